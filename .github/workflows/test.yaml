@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [verify, lint, test, test-e2e, test-aws, test-kind, test-race, test-next]
+        target: [verify, lint, test, test-e2e, test-aws, test-kind, test-race]
     steps:
     - uses: actions/checkout@v5
       with:

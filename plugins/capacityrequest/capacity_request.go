@@ -64,6 +64,7 @@ import (
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/internal/scheduling/exclusions"
 	"github.com/drover-sh/drover/internal/scheduling/gates"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 	"github.com/drover-sh/drover/tracing/provider"
 )
 
@@ -81,6 +82,7 @@ type CapacityRequest struct {
 	namespaces sets.Set[string] // empty: all
 	writer     *demand.Writer
 	gangs      *gangs
+	podGroups  gates.PodGroups
 	asking     *asking
 	stopped    sync.WaitGroup
 	stop       context.CancelFunc
@@ -153,7 +155,7 @@ func newFromArgs(
 		return nil, err
 	}
 	if *args.Events {
-		ignored := ignoredGroups{dependencies: with, profile: handle.ProfileName(), honoured: gates.PodGroupsOf(utilfeature.DefaultMutableFeatureGate)}
+		ignored := ignoredGroups{dependencies: with, profile: handle.ProfileName(), honoured: p.podGroups}
 		if _, err := handle.SharedInformerFactory().Core().V1().Pods().Informer().AddEventHandler(ignored.handler(ctx)); err != nil {
 			return nil, fmt.Errorf("watching pods: %w", err)
 		}
@@ -243,6 +245,7 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, with
 		handle:     handle,
 		namespaces: sets.New(args.Namespaces...),
 		writer:     writer,
+		podGroups:  gates.PodGroupsOf(utilfeature.DefaultMutableFeatureGate),
 		gangs:      newGangs(informer.GetIndexer(), with.groups, writer, judge.Decide),
 		asking:     &asking{Asker: asker, writer: writer, activator: handle, pending: options.Pending, clock: with.clock, logger: with.logger},
 	}, nil
@@ -275,7 +278,7 @@ func (p *CapacityRequest) PostFilter(
 	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, statuses fwk.NodeToStatusReader,
 ) (*fwk.PostFilterResult, *fwk.Status) {
 	switch {
-	case triedOnlySomeNodes(state):
+	case triedOnlySomeNodes(state), p.groupMayFit(pod):
 	case p.namespaces.Len() > 0 && !p.namespaces.Has(pod.Namespace):
 	case pod.Spec.NodeName != "", pod.DeletionTimestamp != nil:
 		// The scheduler also calls this for the resize of bound pods.
@@ -286,6 +289,12 @@ func (p *CapacityRequest) PostFilter(
 		}
 	}
 	return nil, fwk.NewStatus(fwk.Unschedulable)
+}
+
+// groupMayFit reports whether this is the first attempt of a PodGroup's member. Its result is not known yet: another domain may have room,
+// or preemption may help. Otherwise the next attempt follows after the first back-off.
+func (p *CapacityRequest) groupMayFit(pod *corev1.Pod) bool {
+	return p.podGroups.Together && pod.Spec.SchedulingGroup != nil && pending.Unschedulable(pod) == nil
 }
 
 // triedOnlySomeNodes reports whether the plugin PlannedNodes restricted the pod to some nodes in this cycle.

@@ -241,7 +241,7 @@ func noCPU() *fwk.Status {
 	return fwk.NewStatus(fwk.Unschedulable, "Insufficient cpu").WithPlugin("NodeResourcesFit")
 }
 
-func pending(name string) *st.PodWrapper {
+func pendingPod(name string) *st.PodWrapper {
 	return st.MakePod().Namespace("ns").Name(name).UID("uid-" + name).Req(map[corev1.ResourceName]string{"cpu": "4"})
 }
 
@@ -257,9 +257,9 @@ func TestPostFilter(t *testing.T) {
 	gpuOnly := &fleetv1alpha1.AvailableCapacity{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}}
 	gpuOnly.Spec.NodeTemplate.Taints = []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}
 	claim := func(p *st.PodWrapper, name string) *corev1.Pod { return p.PVC(name).Obj() }
-	bound := pending("bound").Obj()
+	bound := pendingPod("bound").Obj()
 	bound.Spec.NodeName = "a"
-	terminating := pending("terminating").Obj()
+	terminating := pendingPod("terminating").Obj()
 	terminating.DeletionTimestamp, terminating.Finalizers = &metav1.Time{Time: time.Unix(1, 0)}, []string{"x/y"}
 
 	for _, c := range []struct {
@@ -271,51 +271,51 @@ func TestPostFilter(t *testing.T) {
 		want      []string
 		warnings  []string
 	}{
-		{name: "insufficient CPU leads to a request", pod: pending("p").Obj(), statuses: on(nodes, noCPU()), want: []string{"p"}},
+		{name: "insufficient CPU leads to a request", pod: pendingPod("p").Obj(), statuses: on(nodes, noCPU()), want: []string{"p"}},
 		{
-			name: "a taint leads to a request while offerings are unknown", pod: pending("p").Obj(),
+			name: "a taint leads to a request while offerings are unknown", pod: pendingPod("p").Obj(),
 			statuses: statuses("TaintToleration", fwk.UnschedulableAndUnresolvable, "node(s) had untolerated taint(s)"),
 			want:     []string{"p"},
 		},
 		{
-			name: "a taint that all offerings have leads to no request", pod: pending("p").Obj(),
+			name: "a taint that all offerings have leads to no request", pod: pendingPod("p").Obj(),
 			statuses:  statuses("TaintToleration", fwk.UnschedulableAndUnresolvable, "node(s) had untolerated taint(s)"),
 			templates: []*fleetv1alpha1.AvailableCapacity{gpuOnly},
 			warnings:  []string{"p: " + capacity.ReasonNoOfferingTolerated},
 		},
 		{
-			name: "a missing claim leads to no request", pod: claim(pending("p"), "data"),
+			name: "a missing claim leads to no request", pod: claim(pendingPod("p"), "data"),
 			statuses: everywhere(fwk.NewStatus(fwk.UnschedulableAndUnresolvable,
 				`persistentvolumeclaim "data" not found`).WithPlugin("VolumeBinding")),
 			warnings: []string{"p: " + capacity.ReasonVolumeClaimMissing},
 		},
 		{
 			name: "node affinity to one node leads to no request",
-			pod:  pending("p").NodeAffinityIn("metadata.name", []string{"gone"}, st.NodeSelectorTypeMatchFields).Obj(),
+			pod:  pendingPod("p").NodeAffinityIn("metadata.name", []string{"gone"}, st.NodeSelectorTypeMatchFields).Obj(),
 			statuses: everywhere(fwk.NewStatus(fwk.UnschedulableAndUnresolvable,
 				"node(s) didn't satisfy plugin(s) [NodeAffinity]")),
 			warnings: []string{"p: " + capacity.ReasonTiedToNode},
 		},
 		{
-			name: "a gang below its minimum gets neither request nor event", pod: pending("p").Obj(),
+			name: "a gang below its minimum gets neither request nor event", pod: pendingPod("p").Obj(),
 			statuses: everywhere(fwk.NewStatus(fwk.UnschedulableAndUnresolvable,
 				"pre-filter pod p cannot find enough sibling pods, current pods number: 1, minMember of group: 2").
 				WithPlugin("Coscheduling")),
 		},
 		{
-			name: "a gang with insufficient resources in the cluster gets a request", pod: pending("p").Obj(),
+			name: "a gang with insufficient resources in the cluster gets a request", pod: pendingPod("p").Obj(),
 			statuses: everywhere(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "resource gap: map[cpu:4]").
 				WithPlugin("Coscheduling")),
 			want: []string{"p"},
 		},
 		{
-			name: "a pod of another namespace gets no request", pod: pending("p").Obj(), statuses: on(nodes, noCPU()),
+			name: "a pod of another namespace gets no request", pod: pendingPod("p").Obj(), statuses: on(nodes, noCPU()),
 			args: configv1alpha1.CapacityRequestArgs{Namespaces: []string{"other"}},
 		},
 		{name: "the resize of a bound pod leads to no request", pod: bound, statuses: on(nodes, noCPU())},
 		{name: "a terminating pod gets no request", pod: terminating, statuses: on(nodes, noCPU())},
 		{
-			name: "events can be disabled", pod: claim(pending("p"), "data"),
+			name: "events can be disabled", pod: claim(pendingPod("p"), "data"),
 			args:     configv1alpha1.CapacityRequestArgs{Events: new(bool)},
 			statuses: everywhere(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "not found").WithPlugin("VolumeBinding")),
 		},
@@ -361,7 +361,7 @@ func TestOrderWithPreemption(t *testing.T) {
 			want: []string{"p"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			pod := pending("p").Priority(c.priority).Obj()
+			pod := pendingPod("p").Priority(c.priority).Obj()
 			nodes := []*corev1.Node{node("a").Obj()}
 			r := newRig(t, rigOptions{pods: []*corev1.Pod{victim, pod}, nodes: nodes, first: c.first, last: c.last})
 			result, _ := r.fail(t, pod, on(nodes, noCPU()))
@@ -415,7 +415,7 @@ func TestPodThatWaitsForPreemptedPodsGetsNoRequest(t *testing.T) {
 			"before": {last: []tf.RegisterPluginFunc{preemption}}, "after": {first: []tf.RegisterPluginFunc{preemption}},
 		} {
 			t.Run(order+" preemption, "+c.name, func(t *testing.T) {
-				pod := pending("p").Priority(10).NominatedNodeName("a").Obj()
+				pod := pendingPod("p").Priority(10).NominatedNodeName("a").Obj()
 				if c.asks {
 					pod.Spec.PreemptionPolicy = &never // so that preemption does not help in either order
 				}
@@ -434,7 +434,7 @@ func TestPodThatWaitsForPreemptedPodsGetsNoRequest(t *testing.T) {
 }
 
 func TestRepeatedAttemptsMakeOneWrite(t *testing.T) {
-	pod, nodes := pending("p").Obj(), []*corev1.Node{node("a").Obj()}
+	pod, nodes := pendingPod("p").Obj(), []*corev1.Node{node("a").Obj()}
 	r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes})
 	for range 1000 {
 		r.fail(t, pod, on(nodes, noCPU()))
@@ -452,7 +452,7 @@ func TestRepeatedAttemptsMakeOneWrite(t *testing.T) {
 }
 
 func TestLeaderChangeMakesNoSecondRequest(t *testing.T) {
-	pod, nodes, api := pending("p").Obj(), []*corev1.Node{node("a").Obj()}, newMemory()
+	pod, nodes, api := pendingPod("p").Obj(), []*corev1.Node{node("a").Obj()}, newMemory()
 	for range 2 {
 		r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes, api: api})
 		r.fail(t, pod, on(nodes, noCPU()))
@@ -470,7 +470,7 @@ func (s nodesLeft) Clone() fwk.StateData { return s }
 
 func TestNothingIsRequestedBeforeAllNodesAreTried(t *testing.T) {
 	nodes := []*corev1.Node{node("a").Obj()}
-	pod := pending("p").Obj()
+	pod := pendingPod("p").Obj()
 	r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes})
 	state := framework.NewCycleState()
 	state.Write(capacity.NodesLeftKey, nodesLeft{})
@@ -488,7 +488,7 @@ func TestHangingAPIServerDoesNotDelayPostFilter(t *testing.T) {
 	api.hang = true
 	var pods []*corev1.Pod
 	for i := range 200 {
-		pods = append(pods, pending(fmt.Sprint("p", i)).Obj())
+		pods = append(pods, pendingPod(fmt.Sprint("p", i)).Obj())
 	}
 	nodes := []*corev1.Node{node("a").Obj()}
 	grace := &metav1.Duration{Duration: time.Nanosecond}
@@ -506,7 +506,7 @@ func TestHangingAPIServerDoesNotDelayPostFilter(t *testing.T) {
 }
 
 func TestBoundPodIsForgotten(t *testing.T) {
-	pod, nodes := pending("p").Obj(), []*corev1.Node{node("a").Obj()}
+	pod, nodes := pendingPod("p").Obj(), []*corev1.Node{node("a").Obj()}
 	r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes})
 	r.fail(t, pod, on(nodes, noCPU()))
 	if !r.plugin.writer.Handled(pod) {

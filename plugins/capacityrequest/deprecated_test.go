@@ -32,7 +32,7 @@ func TestDeprecatedNewIsAPluginThatWritesRequests(t *testing.T) {
 	defer api.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	pod := pending("web").Obj()
+	pod := pendingPod("web").Obj()
 	client := clientsetfake.NewClientset(pod)
 	factory := informers.NewSharedInformerFactory(client, 0)
 	scheduler, err := tf.NewFramework(ctx, []tf.RegisterPluginFunc{

@@ -36,11 +36,13 @@ func defaultPreemptionArgs() *schedulerconfig.DefaultPreemptionArgs {
 	return &schedulerconfig.DefaultPreemptionArgs{MinCandidateNodesPercentage: 10, MinCandidateNodesAbsolute: 100}
 }
 
-func member(name string) *st.PodWrapper { return pending(name).Label(capacity.LabelPodGroup, "train") }
+func member(name string) *st.PodWrapper {
+	return pendingPod(name).Label(capacity.LabelPodGroup, "train")
+}
 
 // inTreeMember adds the pod to an in-tree PodGroup.
 func inTreeMember(name string, claims ...string) *corev1.Pod {
-	group, p := "train", pending(name)
+	group, p := "train", pendingPod(name)
 	for _, claim := range claims {
 		p.PVC(claim)
 	}
@@ -65,13 +67,13 @@ func TestGang(t *testing.T) {
 			name: "the failure of one member leads to requests for all pending ones",
 			pods: []*corev1.Pod{
 				member("m0").Obj(), member("m1").Obj(), member("m2").Obj(), on1(member("m3").Obj(), "managed"),
-				pending("other").Obj(), pending("othergang").Label(capacity.LabelPodGroup, "eval").Obj(),
+				pendingPod("other").Obj(), pendingPod("othergang").Label(capacity.LabelPodGroup, "eval").Obj(),
 			},
 			want: []string{"m0", "m1", "m2"},
 		},
 		{
 			name:   "so does one in a PodGroup of Kubernetes itself",
-			pods:   []*corev1.Pod{inTreeMember("m0"), inTreeMember("m1"), pending("other").Obj()},
+			pods:   []*corev1.Pod{inTreeMember("m0"), inTreeMember("m1"), pendingPod("other").Obj()},
 			groups: groupTable{"train": {MinCount: 2}},
 			want:   []string{"m0", "m1"},
 		},
@@ -153,7 +155,7 @@ func TestGangIsOneGroup(t *testing.T) {
 }
 
 func TestLatePodGroupUpdatesTheRequestsOfItsMembers(t *testing.T) {
-	pods := []*corev1.Pod{member("m0").Obj(), member("m1").Obj(), member("bound").Node("a").Obj(), pending("other").Obj()}
+	pods := []*corev1.Pod{member("m0").Obj(), member("m1").Obj(), member("bound").Node("a").Obj(), pendingPod("other").Obj()}
 	nodes := []*corev1.Node{node("a").Obj()}
 	groups := groupTable{}
 	r := newRig(t, rigOptions{pods: pods, nodes: nodes, groups: groups})

@@ -8,11 +8,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	fwk "k8s.io/kube-scheduler/framework"
 
 	"github.com/drover-sh/drover/demand/podgroups"
-	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 var _ fwk.PodGroupPostFilterPlugin = &CapacityRequest{}
@@ -25,13 +23,13 @@ func (p *CapacityRequest) PodGroupPostFilter(
 	ctx context.Context, _ fwk.PodGroupCycleState, group fwk.PodGroupInfo, _ fwk.PodGroupSchedulingFunc,
 ) (*fwk.PodGroupPostFilterResult, *fwk.Status) {
 	members := unscheduledPodsOf(group)
-	if p.preemptionMayHelp(members) {
+	if slices.ContainsFunc(members, func(pod *corev1.Pod) bool { return p.isPreempting(pod, unknownStatuses{}) }) {
 		return nil, fwk.NewStatus(fwk.Unschedulable)
 	}
 	done := sets.New[string]()
 	for _, pod := range members { // a composite group has several gangs
 		key := podgroups.KeyOf(pod)
-		if done.Has(key) || p.writer.Handled(pod) {
+		if done.Has(key) || p.groupMayFit(pod) || p.writer.Handled(pod) {
 			continue
 		}
 		p.PostFilter(ctx, nil, pod, unknownStatuses{})
@@ -40,22 +38,6 @@ func (p *CapacityRequest) PodGroupPostFilter(
 		}
 	}
 	return nil, fwk.NewStatus(fwk.Unschedulable)
-}
-
-// preemptionMayHelp reports whether the group waits for preempted pods, or has yet to try preempting some. DefaultPreemption comes after
-// this plugin. If it fails, the back-stop or the next attempt writes the requests.
-func (p *CapacityRequest) preemptionMayHelp(members []*corev1.Pod) bool {
-	if slices.ContainsFunc(members, func(pod *corev1.Pod) bool { return p.isPreempting(pod, unknownStatuses{}) }) {
-		return true
-	}
-	if len(members) == 0 || pending.Unschedulable(members[0]) != nil || p.nodes() == nil {
-		return false
-	}
-	priority := corev1helpers.PodPriority(members[0]) // the same for all
-	nodes, err := p.nodes().List()
-	return err == nil && slices.ContainsFunc(nodes, func(node fwk.NodeInfo) bool {
-		return slices.ContainsFunc(node.GetPods(), func(other fwk.PodInfo) bool { return corev1helpers.PodPriority(other.GetPod()) < priority })
-	})
 }
 
 // unknownStatuses is empty, as the scheduler does not pass the statuses of a group's members.

@@ -40,7 +40,7 @@ func (noVictims) PodGroupPostFilter(
 	return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable)
 }
 
-// beforePreemption is the configuration in docs/guides/groups.md.
+// beforePreemption is the configuration in manifests/chart/config/podgroups.yaml.
 func beforePreemption(registry *frameworkruntime.Registry, profile *schedulerconfig.KubeSchedulerProfile) {
 	preemption := schedulerconfig.Plugin{Name: noVictims{}.Name()}
 	if err := registry.Register(preemption.Name, func(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) {
@@ -60,6 +60,7 @@ func TestPodGroupPostFilter(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		minCount int32
+		first    bool
 		pods     []*corev1.Pod
 		want     []string
 		warnings []string
@@ -68,6 +69,11 @@ func TestPodGroupPostFilter(t *testing.T) {
 			name: "all members get requests", minCount: 3,
 			pods: []*corev1.Pod{inTreeMember("m0"), inTreeMember("m1"), inTreeMember("m2")},
 			want: []string{"m0", "m1", "m2"},
+		},
+		{
+			name: "the first attempt writes none, as preemption may help", minCount: 2, first: true,
+			pods: []*corev1.Pod{inTreeMember("m0"), inTreeMember("m1")},
+			want: []string{},
 		},
 		{
 			name: "if one member cannot be helped, but the minimum can, the others get requests", minCount: 2,
@@ -83,6 +89,11 @@ func TestPodGroupPostFilter(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			for _, pod := range c.pods {
+				if !c.first {
+					pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable}}
+				}
+			}
 			r := newRig(t, rigOptions{
 				pods: c.pods, nodes: []*corev1.Node{node("a").Obj()}, groups: groupTable{"train": {MinCount: c.minCount}},
 				last: []tf.RegisterPluginFunc{beforePreemption},

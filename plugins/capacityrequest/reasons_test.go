@@ -89,7 +89,7 @@ func TestReasonsOfTheSchedulerAreClassified(t *testing.T) {
 		{names.GangScheduling, "waiting for minCount pods from a gang to appear in scheduling queue",
 			capacity.ReasonGroupWaiting},
 	} {
-		decision := capacity.Classify(pending("p").Obj(), capacity.Facts{
+		decision := capacity.Classify(pendingPod("p").Obj(), capacity.Facts{
 			Rejections: []capacity.Rejection{{Plugin: c.plugin, Reason: c.reason, Nodes: 3}},
 		})
 		if decision.Reason != c.want || decision.Request != (c.want == helps) {
@@ -147,7 +147,7 @@ func TestRejectionsOfTheDefaultPlugins(t *testing.T) {
 		plugin  string // the first one that rejects the pod; "" for a PreFilterResult
 		want    string
 	}{
-		{name: "too little CPU", pod: pending("p").Req(map[corev1.ResourceName]string{"cpu": "8"}).Obj(), plugin: names.NodeResourcesFit,
+		{name: "too little CPU", pod: pendingPod("p").Req(map[corev1.ResourceName]string{"cpu": "8"}).Obj(), plugin: names.NodeResourcesFit,
 			want: helps},
 		{name: "a sidecar and too little memory", pod: sidecar, plugin: names.NodeResourcesFit, want: helps},
 		{name: "a taint", pod: small().Obj(), plugin: names.TaintToleration, want: helps,

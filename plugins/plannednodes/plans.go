@@ -92,6 +92,19 @@ func (c *plans) places(need needID, now time.Time) (open int, coming bool) {
 	return open, coming
 }
 
+// groupActivations returns 1 when the last machine with a place for the need has become ready, and otherwise 0.
+func (c *plans) groupActivations(n *need) int {
+	wasComplete := n.complete
+	n.complete = len(c.index.byNeed[n.needID]) > 0
+	for _, p := range c.index.byNeed[n.needID] {
+		n.complete = n.complete && p.machine.ready
+	}
+	if n.complete && !wasComplete {
+		return 1
+	}
+	return 0
+}
+
 // hold reports whether to keep the pod out of the queue, because the machine with its place is not ready, or because another pod of the
 // need is being retried. Otherwise thousands of pods that wait for the same nodes would be retried for each new node, and delay others.
 //
@@ -281,7 +294,7 @@ func (c *plans) assign(p *pod, node string) {
 }
 
 func (c *plans) freePlace(p *pod) {
-	if p.assumed {
+	if p.assumed && !p.need.inGroupCycle {
 		c.roomChanged()
 	}
 	if p.on != nil {
@@ -321,7 +334,7 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 	for _, n := range c.needs {
 		open, coming := c.places(n.needID, now)
 		if n.inGroupCycle {
-			open = 0
+			open = c.groupActivations(n)
 		}
 		if n.deferred && !n.lapsed && !coming && now.Sub(n.deferredAt) >= patience {
 			n.lapsed, n.foundRoom = true, true

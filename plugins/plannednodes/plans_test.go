@@ -111,6 +111,7 @@ func TestPods(t *testing.T) {
 			w.ignore(first)
 			w.ignore(second)
 			w.announce("a", first, 1)
+			w.announce("b", first, 1)
 			w.node("a", "8")
 			noNode := func(string, capacity.Resources) (*corev1.Node, bool) { return nil, false }
 			plans.attempt(first.Obj().UID, noNode)
@@ -122,6 +123,13 @@ func TestPods(t *testing.T) {
 			}
 			w.create(small)
 			expect(t, w, "small", "pending")
+			for _, m := range plans.machines {
+				m.ready = true
+			}
+			n := plans.pods[second.Obj().UID].need
+			if once, again := plans.groupActivations(n), plans.groupActivations(n); once != 1 || again != 0 {
+				t.Errorf("%d and then %d activations with all nodes, want 1 and 0", once, again)
+			}
 		}},
 		{"use resources that are reserved for lower priorities", func(t *testing.T, w *world) {
 			w.ignore(elsewhere)

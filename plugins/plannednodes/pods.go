@@ -28,6 +28,8 @@ type need struct {
 	// inGroupCycle: one attempt tries all members, in each domain, and frees their places again unless enough fit. So their places are
 	// reserved, but a free one neither restricts nor activates them: that would retry the group without a pause until its last node is ready.
 	inGroupCycle bool
+	// complete: the group was activated, as all machines with its places are ready.
+	complete bool
 	// followsOthers: a node may refuse the pods only until other pods have their nodes.
 	followsOthers bool
 
@@ -88,7 +90,7 @@ func (c *plans) setPod(p *corev1.Pod) {
 	case p.Spec.NodeName != "":
 		if known != nil {
 			c.assign(known, p.Spec.NodeName)
-			delete(c.pods, p.UID)
+			c.dropPod(known)
 		}
 	case p.DeletionTimestamp != nil, capacity.IsTerminal(p), capacity.IsDaemonPod(p), len(p.Spec.SchedulingGates) > 0:
 		c.forget(known)
@@ -117,7 +119,15 @@ func (c *plans) forget(p *pod) {
 	if p != nil {
 		c.removePending(p)
 		c.freePlace(p)
-		delete(c.pods, p.pod.UID)
+		c.dropPod(p)
+	}
+}
+
+// dropPod removes a bound or deleted pod. Only now does the member of a PodGroup change the room of others: its attempts are trials.
+func (c *plans) dropPod(p *pod) {
+	delete(c.pods, p.pod.UID)
+	if p.need.inGroupCycle {
+		c.roomChanged()
 	}
 }
 
@@ -133,7 +143,9 @@ func (c *plans) removePending(p *pod) {
 	if len(n.pods) == 0 {
 		delete(c.needs, n.needID)
 	}
-	c.roomChanged()
+	if !n.inGroupCycle {
+		c.roomChanged()
+	}
 }
 
 // addPending is the opposite of removePending.
@@ -198,7 +210,7 @@ func (c *plans) setRequested(uid types.UID, profile capacity.Profile) {
 	id := needID{profile: profile.ID()}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p := c.pods[uid]; p != nil && !p.assumed {
+	if p := c.pods[uid]; p != nil && (!p.assumed || p.need.inGroupCycle) { // a member may be assumed only on trial
 		// What the pod has shown about the nodes of one need says nothing about those of another.
 		if id.profile == p.need.profile {
 			id.refused = p.need.refused

@@ -36,6 +36,8 @@ type fleetOptions struct {
 	manager    func(*configv1alpha1.ManagerConfiguration)
 	// values are values of the chart, as for Helm's flag --set.
 	values string
+	// nativeGangs lets the scheduler use the PodGroups of the suite's API server. Otherwise it runs as in most clusters, which lack them.
+	nativeGangs bool
 	// without are the programs that are not started.
 	without []string
 }
@@ -130,7 +132,11 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 	if o.offerings == "" {
 		o.offerings = defaultOfferings
 	}
-	if f.chart, err = chart.Render(t.Context(), o.values, clusterFlags(t)...); err != nil {
+	flags := clusterFlags(t)
+	if !o.nativeGangs {
+		flags = append(flags, "--set=scheduler.featureGates.GenericWorkload=false")
+	}
+	if f.chart, err = chart.Render(t.Context(), o.values, flags...); err != nil {
 		t.Fatal(err)
 	}
 	f.offeringsFile = f.write("offerings.yaml", o.offerings)

@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -68,7 +69,7 @@ func expectRack(t *testing.T, pods []corev1.Pod, want string) {
 }
 
 func TestNativeGangs(t *testing.T) {
-	f := startFleet(t, fleetOptions{offerings: twoRackOfferings, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+	f := startFleet(t, fleetOptions{nativeGangs: true, offerings: twoRackOfferings, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 		// The nodes of a gang register one after another.
 		c.Provider.KWOK.RegisterLatency = &metav1.Duration{Duration: time.Second}
 		c.Provider.KWOK.LatencyJitter = 5
@@ -86,10 +87,15 @@ func TestNativeGangs(t *testing.T) {
 		if !t.Run(story.name, story.play) {
 			return
 		}
-		n, _, _ := f.metric(t.Context(), "scheduler", scraperToken(t), `scheduler_podgroup_schedule_attempts_total{profile="drover-scheduler",result="unschedulable"}`)
-		t.Log("ATTEMPTS", n)
 		waitQuiet(t)
 	}
+	// The back-off is at least a second, and soon ten. Without it there are thousands.
+	const failures = `scheduler_podgroup_schedule_attempts_total{profile="drover-scheduler",result="unschedulable"}`
+	n, found, err := f.metric(t.Context(), "scheduler", scraperToken(t), failures)
+	if err != nil || !found || n > 300 {
+		t.Errorf("%v failed attempts of gangs (there: %t, error: %v), want at most 300", n, found, err)
+	}
+	t.Logf("%v failed attempts of gangs", n)
 }
 
 func gangInOneRack(t *testing.T) {
@@ -145,9 +151,13 @@ func gangThatPreempts(t *testing.T) {
 	create(t, class)
 	defer remove(t, class)
 	job(t, ns, "victim", 2, requests("cpu", "6"))
-	waitRunning(t, ns, "victim", 2)
+	victim := waitRunning(t, ns, "victim", 2)[0]
 	job(t, ns, "train", 2, requests("cpu", "6"), priorityClass(class.Name), nativeGang(t, ns, "train", 2, "priorityClassName: "+class.Name))
 	waitRunning(t, ns, "train", 2)
+	eventually(t, "a pod is preempted", func(ctx context.Context) (bool, string) {
+		err := env.client.Get(ctx, client.ObjectKeyFromObject(&victim), &victim)
+		return apierrors.IsNotFound(err), fmt.Sprint(err)
+	})
 	waitRunning(t, ns, "victim", 2)
 	waitNodes(t, 2)
 }
@@ -167,7 +177,7 @@ func TestNativeGangsThatAreIgnoredGetAWarning(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ns := namespace(t, name)
 			member := nativeGang(t, ns, "train", 2, oneRack)
-			startFleet(t, fleetOptions{values: c.values, without: []string{"autoscaler", "manager"}})
+			startFleet(t, fleetOptions{nativeGangs: true, values: c.values, without: []string{"autoscaler", "manager"}})
 			twoOldRacks(t)
 			job(t, ns, "train", 2, requests("cpu", "6"), member)
 			for _, p := range waitRunning(t, ns, "train", 2) {

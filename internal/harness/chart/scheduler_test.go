@@ -19,19 +19,20 @@ func TestTheSchedulerFollowsTheCluster(t *testing.T) {
 		next            bool
 		gates, warning  string
 	}{
-		"1.36":                {cluster: "1.36.8"},
-		"1.36 with PodGroups": {cluster: "1.36.8" + alpha, gates: "GenericWorkload=true"},
-		"1.37":                {cluster: "1.37.0-eks-1", next: true},
-		"1.37 with PodGroups": {cluster: "1.37.3" + beta, values: "vnaffinity.enabled=true", next: true, gates: "GenericWorkload=true"},
-		"1.38":                {cluster: "1.38.0" + beta, next: true, gates: "GenericWorkload=true"},
-		"1.39":                {cluster: "1.39.0-gke.1", next: true, warning: "and this is v1.39.0"},
-		"a gate turned off":   {cluster: "1.36.8" + alpha, values: "scheduler.featureGates.GenericWorkload=false", gates: "GenericWorkload=false"},
-		"gates of 1.36":       {cluster: "1.36.8", values: old, gates: "DRAWorkloadResourceClaims=true,GangScheduling=true"},
-		"the same on 1.37":    {cluster: "1.37.3", values: old, next: true, gates: "DRAWorkloadResourceClaims=true"},
-		"a chosen version":    {cluster: "1.37.3" + beta, values: "scheduler.version=1.36", warning: ignores},
-		"Coscheduling, 1.37":  {cluster: "1.37.3" + beta, values: coscheduling, warning: ignores},
-		"Coscheduling, 1.38":  {cluster: "1.38.0", values: coscheduling, warning: "and this is v1.38.0"},
-		"a release's values":  {cluster: "1.37.3", values: "scheduler.version=null,scheduler.featureGates=null", next: true},
+		"1.36":                 {cluster: "1.36.8"},
+		"1.36 with PodGroups":  {cluster: "1.36.8" + alpha, gates: "GenericWorkload=true"},
+		"1.37":                 {cluster: "1.37.0-eks-1", next: true},
+		"1.37 with PodGroups":  {cluster: "1.37.3" + beta, values: "vnaffinity.enabled=true", next: true, gates: "GenericWorkload=true"},
+		"1.38":                 {cluster: "1.38.0" + beta, next: true, gates: "GenericWorkload=true"},
+		"1.38 with composites": {cluster: "1.38.0 --api-versions=scheduling.k8s.io/v1beta1/CompositePodGroup", next: true, warning: "ignores CompositePodGroups"},
+		"1.39":                 {cluster: "1.39.0-gke.1", next: true, warning: "and this is v1.39.0"},
+		"a gate turned off":    {cluster: "1.36.8" + alpha, values: "scheduler.featureGates.GenericWorkload=false", gates: "GenericWorkload=false"},
+		"gates of 1.36":        {cluster: "1.36.8", values: old, gates: "DRAWorkloadResourceClaims=true,GangScheduling=true"},
+		"the same on 1.37":     {cluster: "1.37.3", values: old, next: true, gates: "DRAWorkloadResourceClaims=true"},
+		"a chosen version":     {cluster: "1.37.3" + beta, values: "scheduler.version=1.36", warning: ignores},
+		"Coscheduling, 1.37":   {cluster: "1.37.3" + beta, values: coscheduling, warning: ignores},
+		"Coscheduling, 1.38":   {cluster: "1.38.0", values: coscheduling, warning: "and this is v1.38.0"},
+		"a release's values":   {cluster: "1.37.3", values: "scheduler.version=null,scheduler.featureGates=null", next: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects, err := Render(t.Context(), c.values, strings.Fields("--kube-version="+c.cluster)...)
@@ -57,10 +58,33 @@ func TestTheSchedulerFollowsTheCluster(t *testing.T) {
 	}
 }
 
+func TestOwnProfilesGetThePluginsForPodGroups(t *testing.T) {
+	const (
+		requests = `"enabled":[{"name":"CapacityRequest"}]`
+		added    = "podGroupPostFilter: disabled: - name: DefaultPreemption enabled: - name: CapacityRequest "
+	)
+	for _, c := range []struct{ cluster, plugins, want string }{
+		{"1.37.3", `{"postFilter":{` + requests + `}}`, added + "- name: DefaultPreemption postFilter:"},
+		{"1.37.3", `{"postFilter":{"disabled":[{"name":"*"}],` + requests + `}}`, added + "postFilter:"},
+		{"1.37.3", `{"podGroupPostFilter":{},"postFilter":{` + requests + `}}`, "podGroupPostFilter: {}"},
+		{"1.37.3", `{}`, "plugins: {}"},
+		{"1.36.8", `{"podGroupPostFilter":{` + requests + `}}`, "plugins: {}"},
+	} {
+		objects, err := Render(t.Context(), "", "--kube-version="+c.cluster, "--set-json", `scheduler.config.profiles=[{"plugins":`+c.plugins+`}]`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := texts(t, objects)["ConfigMap scheduler-config"]; !strings.Contains(got, c.want) {
+			t.Errorf("%s on %s: got %s, want %s in it", c.plugins, c.cluster, got, c.want)
+		}
+	}
+}
+
 func TestASchedulerThatCannotRunIsRefused(t *testing.T) {
 	for _, c := range []struct{ cluster, values, want string }{
 		{"1.36.8", "scheduler.version=1.37", "scheduler.version: 1.37: must not be newer"},
 		{"1.37.3", "scheduler.version=1.37," + coscheduling, "scheduler.version: 1.37: must be Auto or 1.36"},
+		{"1.37.3", "scheduler.featureGates.GangScheduling=false", "GangScheduling: false: has no effect"},
 		{"1.38.0", "scheduler.version=1.38", "/scheduler/version"},
 		{"1.36.8", "scheduler.featureGates.GenericWorkload=on", "/scheduler/featureGates/GenericWorkload"},
 	} {

@@ -20,11 +20,12 @@ import (
 
 // Not every version of Kubernetes has all of these.
 const (
-	podGroups  featuregate.Feature = "GenericWorkload"
-	gangs      featuregate.Feature = "GangScheduling"
-	topology   featuregate.Feature = "TopologyAwareWorkloadScheduling"
-	composites featuregate.Feature = "CompositePodGroup"
-	taintRules featuregate.Feature = "DRADeviceTaintRules"
+	podGroups   featuregate.Feature = "GenericWorkload"
+	gangs       featuregate.Feature = "GangScheduling"
+	topology    featuregate.Feature = "TopologyAwareWorkloadScheduling"
+	composites  featuregate.Feature = "CompositePodGroup"
+	taintRules  featuregate.Feature = "DRADeviceTaintRules"
+	skipBackoff featuregate.Feature = "SchedulerPopFromBackoffQ"
 )
 
 // automatic are the gates that are on if nothing prevents it. Each affects only pods that use its fields or objects.
@@ -77,6 +78,10 @@ func Follow(ctx context.Context, gate featuregate.MutableVersionedFeatureGate, c
 		}
 	}
 	values := valuesFor(gate, missing)
+	if version.DefaultKubeBinaryVersion == "1.36" && values[string(podGroups)] && !gate.ExplicitlySet(skipBackoff) {
+		// Only the back-off delays the next attempt of a gang. Without it, a gang that waits for nodes is tried hundreds of times a second.
+		values[string(skipBackoff)] = false
+	}
 	logger.Info("Setting feature gates by the cluster's APIs", "gates", values)
 	return gate.SetFromMap(values)
 }

@@ -11,6 +11,7 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+	"k8s.io/component-base/version"
 	"k8s.io/kubernetes/pkg/features"
 )
 
@@ -44,6 +45,9 @@ func TestGatesFollowTheAPIsAndTheFlag(t *testing.T) {
 				return slices.Contains(c.served, api.Resource), nil
 			}); err != nil {
 				t.Fatal(err)
+			}
+			if spins := c.want.Together && version.DefaultKubeBinaryVersion == "1.36"; spins && gate.Enabled(skipBackoff) {
+				t.Errorf("%s is on", skipBackoff)
 			}
 			if got := PodGroupsOf(gate); got != c.want || gate.Enabled(dependent) != c.dependent {
 				t.Errorf("got %+v and %s=%t, want %+v and %t", got, dependent, gate.Enabled(dependent), c.want, c.dependent)

@@ -21,9 +21,6 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- $text = print $text "\n" (include "drover.file" (list $root "config/vnaffinity.yaml")) -}}
 {{- end -}}
 {{- $config := fromYaml $text -}}
-{{- if and (eq $name "scheduler") (ne (include "drover.schedulerVersion" $root) "1.36") -}}
-{{- range $config.profiles }}{{ $_ := mustMerge .plugins ($root.Files.Get "config/podgroups.yaml" | fromYaml) }}{{ end -}}
-{{- end -}}
 {{- if eq $name "manager" -}}
 {{- $_ := set $config "kueue" (dict "enabled" (or $values.kueue.enabled (not (empty $values.kueue.dispatcher)))) -}}
 {{- if $values.kueue.dispatcher -}}
@@ -85,6 +82,7 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- end -}}
 {{- if has $name (list "manager" "coordinator") }}{{ $_ := set $config "namespace" $values.namespace }}{{ end -}}
 {{- $config = mustMergeOverwrite $config (deepCopy (index $values $name).config) -}}
+{{- if eq $name "scheduler" }}{{ range $config.profiles }}{{ include "drover.setGroupPlugins" (list $root (default dict .plugins)) }}{{ end }}{{ end -}}
 {{- if and (eq $name "autoscaler") $values.kueue.dispatcher -}}
 {{- /* The release's dispatcher gets the right for all clusters, unless `config` has an entry for it. */ -}}
 {{- $listed := false -}}

@@ -21,6 +21,24 @@
 {{- end -}}
 {{- end -}}
 
+{{/* drover.setGroupPlugins changes the plugins of a profile. From 1.37 on, a profile with CapacityRequest also needs it at an extension point
+that 1.36 does not know. It prints nothing. */}}
+{{- define "drover.setGroupPlugins" -}}
+{{- $root := index . 0 -}}
+{{- $plugins := index . 1 -}}
+{{- $enabled := toJson (list ($plugins.postFilter).enabled ($plugins.multiPoint).enabled) -}}
+{{- $disabled := toJson (list ($plugins.postFilter).disabled ($plugins.multiPoint).disabled) -}}
+{{- if eq (include "drover.schedulerVersion" $root) "1.36" -}}
+{{- $_ := unset $plugins "podGroupPostFilter" -}}
+{{- else if and (contains "\"CapacityRequest\"" $enabled) (not (hasKey $plugins "podGroupPostFilter")) -}}
+{{- $set := ($root.Files.Get "config/podgroups.yaml" | fromYaml).podGroupPostFilter -}}
+{{- if and (regexMatch `"(DefaultPreemption|\*)"` $disabled) (not (contains "\"DefaultPreemption\"" $enabled)) -}}
+{{- $_ := set $set "enabled" (without $set.enabled (dict "name" "DefaultPreemption")) -}}
+{{- end -}}
+{{- $_ := set $plugins "podGroupPostFilter" $set -}}
+{{- end -}}
+{{- end -}}
+
 {{/* drover.podGroups returns the version of the scheduler that reads the cluster's own PodGroups; empty if Helm finds no such API. */}}
 {{- define "drover.podGroups" -}}
 {{- range $version, $api := dict "1.36" "scheduling.k8s.io/v1alpha2" "1.37" "scheduling.k8s.io/v1beta1" -}}
@@ -37,6 +55,9 @@ whose API it cannot list. It does so only at its start: a change of GenericWorkl
 {{- $_ := set $gates "GenericWorkload" true -}}
 {{- end -}}
 {{- if ne $version "1.36" -}}{{/* These are now part of GenericWorkload, and an unknown gate stops the scheduler. */}}
+{{- if and (eq (toString $gates.GangScheduling) "false") (not (hasKey .Values.scheduler.featureGates "GenericWorkload")) -}}
+{{- fail "scheduler.featureGates.GangScheduling: false: has no effect from 1.37 on. Remove it, or set scheduler.featureGates.GenericWorkload=false" -}}
+{{- end -}}
 {{- $gates = omit $gates "GangScheduling" "WorkloadAwarePreemption" -}}
 {{- end -}}
 {{- $pairs := list -}}
@@ -49,11 +70,14 @@ it would stay pending without it. */}}
 {{- define "drover.schedulerWarning" -}}
 {{- $version := include "drover.schedulerVersion" . -}}
 {{- $cluster := .Capabilities.KubeVersion.Version -}}
+{{- $apis := .Capabilities.APIVersions -}}
 {{- $behind := sub (semver $cluster).Minor (semver $version).Minor -}}
 {{- if not .Values.scheduler.enabled -}}
 {{- else if gt $behind 1 -}}
 drover-scheduler {{ $version }} supports Kubernetes {{ $version }} and the next version, and this is {{ $cluster }}. See docs/reference/versions.md.
 {{- else if and (eq $behind 1) (eq $version "1.36") -}}
 drover-scheduler stays at 1.36{{ if include "drover.coscheduling" . }} for Coscheduling{{ end }}, so it ignores the PodGroups and DeviceTaintRules of Kubernetes {{ $cluster }}. See docs/reference/versions.md.
+{{- else if and ($apis.Has "scheduling.k8s.io/v1beta1/CompositePodGroup") (not ($apis.Has "scheduling.k8s.io/v1alpha3/CompositePodGroup")) -}}
+drover-scheduler {{ $version }} ignores CompositePodGroups unless the cluster also serves scheduling.k8s.io/v1alpha3.
 {{- end -}}
 {{- end -}}
