@@ -79,9 +79,13 @@ func (s state) fill(d demand, pods int32) (a answer) {
 		return answer{err: err}
 	}
 	published := slices.DeleteFunc(slices.Clone(s.slices), func(slice *resourcev1.ResourceSlice) bool { return !drivers.Has(slice.Spec.Driver) })
+	converted, err := forAllocator(published)
+	if err != nil {
+		return answer{err: err}
+	}
 	allocated, ctx := newAllocated(s.taken), &budget{Context: context.Background(), steps: maxSteps}
 	for range min(int(pods), maxPods, max(1, int(maxCost/max(cost, 1)))) {
-		results, err := s.allocate(ctx, published, allocated, claims)
+		results, err := s.allocate(ctx, converted, allocated, claims)
 		if results == nil {
 			a.err = err
 			break
@@ -120,7 +124,7 @@ func (s state) room(d demand, pods int32) (int32, error) {
 }
 
 // allocate calls the allocator for one pod. It returns nil if the pod does not get all devices.
-func (s state) allocate(ctx context.Context, published []*resourcev1.ResourceSlice, allocated structured.AllocatedState,
+func (s state) allocate(ctx context.Context, published []*allocatorSlice, allocated structured.AllocatedState,
 	claims []*resourcev1.ResourceClaim) (results []resourcev1.AllocationResult, err error) {
 	// The allocator relies on the API server's validation, which templates and CapacityRequests have not passed.
 	defer func() {
@@ -176,7 +180,7 @@ func (s state) after(d demand, pods int32) state {
 
 func newAllocated(taken []grant) structured.AllocatedState {
 	allocated := structured.AllocatedState{AllocatedDevices: sets.New[structured.DeviceID](),
-		AllocatedSharedDeviceIDs: sets.New[structured.SharedDeviceID](), AggregatedCapacity: structured.NewConsumedCapacityCollection()}
+		AllocatedSharedDeviceIDs: sets.New[sharedID](), AggregatedCapacity: structured.NewConsumedCapacityCollection()}
 	addGrants(allocated, taken)
 	return allocated
 }
@@ -189,7 +193,7 @@ func addGrants(allocated structured.AllocatedState, grants []grant) {
 		case g.ShareID == nil:
 			allocated.AllocatedDevices.Insert(device)
 		default:
-			allocated.AllocatedSharedDeviceIDs.Insert(structured.MakeSharedDeviceID(device, g.ShareID))
+			allocated.AllocatedSharedDeviceIDs.Insert(sharedIDOf(device, g.ShareID))
 			allocated.AggregatedCapacity.Insert(structured.NewDeviceConsumedCapacity(device, g.ConsumedCapacity))
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
-	"k8s.io/dynamic-resource-allocation/cel"
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
@@ -92,6 +91,10 @@ func (s state) match(r *resourcev1.DeviceSubRequest) match {
 
 // selects passes a device to the library's evaluator.
 func selects(all []resourcev1.DeviceSelector, d device) (selected bool, cost uint64, err error) {
+	input, err := forSelectors(d)
+	if err != nil {
+		return false, 0, err
+	}
 	for i, s := range all {
 		if s.CEL == nil {
 			return false, cost, fmt.Errorf("selector %d has no CEL expression", i)
@@ -100,8 +103,7 @@ func selects(all []resourcev1.DeviceSelector, d device) (selected bool, cost uin
 		if compiled.Error != nil {
 			return false, cost, compiled.Error
 		}
-		matches, details, err := compiled.DeviceMatches(context.Background(), cel.Device{Driver: d.driver, Attributes: d.Attributes,
-			Capacity: d.Capacity, AllowMultipleAllocations: d.AllowMultipleAllocations})
+		matches, details, err := compiled.DeviceMatches(context.Background(), input)
 		cost += ptr.Deref(details.ActualCost(), 0)
 		if err != nil || !matches {
 			return false, cost, err

@@ -169,7 +169,7 @@ func (s state) limitsOfCounters(all []footprint) (limits []limit) {
 			l.uses[f.unit] += s.least(f, func(d device) (sum float64) {
 				for _, use := range d.ConsumesCounters {
 					for _, name := range slices.Sorted(maps.Keys(use.Counters)) {
-						sum += weight(counter{d.driver, name}) * approximate(use.Counters[name].Value)
+						sum += weight(counter{d.driver, name}) * leastConsumed(use, name)
 					}
 				}
 				return sum
