@@ -67,7 +67,7 @@ func planGPUs(b *testing.B, label string) time.Duration {
 	message := wire.SnapshotToProto(capacity.Snapshot{Needs: needs})
 	message.ClusterId, message.Session = "c", "s"
 	if label != "" {
-		message.Devices = allocation.Supplies(allocation.NewClasses([]*resourcev1.DeviceClass{class}), needs, templates, nil)
+		message.Devices = allocation.Supplies(allocation.NewClasses([]*resourcev1.DeviceClass{class}), needs, templates, allocation.Machines{})
 	}
 	rollUp, err := autoscaler.RollUpFromProto(message)
 	if err != nil {

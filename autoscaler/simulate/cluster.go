@@ -236,6 +236,11 @@ func (c *cluster) apply(raw json.RawMessage) error {
 		volumes.Upsert(c.rollup, o)
 	case *policyv1.PodDisruptionBudget:
 		c.budgets.apply(o, c.pods).publish(c.rollup)
+	case *allocation.TaintRule:
+		c.manager.heard = false
+		for _, n := range c.sortedNodes() {
+			c.storeSlices(n.devices)
+		}
 	case *resourcev1.DeviceClass:
 		c.manager.heard = false
 		for _, n := range c.sortedNodes() {

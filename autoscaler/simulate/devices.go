@@ -39,17 +39,22 @@ func (t claimTracker) SignalClaimPendingAllocation(_ types.UID, claim *resourcev
 
 // publish creates ResourceSlices for a node.
 func (c *cluster) publish(n *node, published ...*resourcev1.ResourceSlice) {
-	for _, slice := range published {
-		c.objects.set(slice)
-	}
+	c.storeSlices(published)
 	n.devices = append(n.devices, published...)
 	n.hardware = allocation.HardwareOf(n.devices)
 	c.manager.heard = false
 }
 
+// storeSlices shows slices to the scheduler, with the taints of the rules.
+func (c *cluster) storeSlices(published []*resourcev1.ResourceSlice) {
+	for _, slice := range c.classes().Tainted(published) {
+		c.objects.set(slice)
+	}
+}
+
 // classes returns nil if there are none.
 func (c *cluster) classes() *allocation.Classes {
-	return allocation.NewClasses(list[*resourcev1.DeviceClass](c.objects))
+	return allocation.NewClasses(list[*resourcev1.DeviceClass](c.objects)).WithRules(list[*allocation.TaintRule](c.objects))
 }
 
 // supplies returns the devices of a roll-up.
@@ -58,10 +63,13 @@ func (c *cluster) supplies(needs []capacity.Need, feed *fleetpb.FeedState) *flee
 	if classes == nil {
 		return nil
 	}
-	machines := map[string]*allocation.Hardware{}
+	machines := allocation.Machines{Hardware: map[string]*allocation.Hardware{}}
+	if len(list[*allocation.TaintRule](c.objects)) > 0 {
+		machines.Claims = list[*resourcev1.ResourceClaim](c.objects)
+	}
 	for _, n := range c.nodes {
 		if n.machine != "" && n.hardware != nil {
-			machines[n.machine] = n.hardware
+			machines.Hardware[n.machine] = n.hardware
 		}
 	}
 	return allocation.Supplies(classes, needs, feed.GetDeviceTemplates(), machines)

@@ -29,6 +29,7 @@ import (
 	kjson "sigs.k8s.io/json"
 
 	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
 // objects has the Kubernetes objects of a cluster. The scheduler's plugins read them through informers that are always up to
@@ -49,7 +50,7 @@ var (
 	}
 	global = []client.Object{
 		&corev1.Node{}, &corev1.Namespace{}, &corev1.PersistentVolume{}, &storagev1.StorageClass{}, &storagev1.CSINode{},
-		&storagev1.CSIDriver{}, &storagev1.VolumeAttachment{}, &resourcev1.ResourceSlice{}, &resourcev1.DeviceClass{},
+		&storagev1.CSIDriver{}, &storagev1.VolumeAttachment{}, &resourcev1.ResourceSlice{}, &resourcev1.DeviceClass{}, &allocation.TaintRule{},
 	}
 )
 
@@ -89,6 +90,10 @@ func decode(raw []byte) (client.Object, error) {
 	case *resourcev1.DeviceClass:
 		if err := devices.CheckSelectors(o.Spec.Selectors); err != nil {
 			return nil, fmt.Errorf("spec.%w", err)
+		}
+	case *allocation.TaintRule:
+		if resourcev1.DeviceTaintEffect(o.Spec.Taint.Effect) == resourcev1.DeviceTaintEffectNoExecute {
+			return nil, errors.New("spec.taint.effect: NoExecute: its evictions are not simulated; use NoSchedule")
 		}
 	case *policyv1.PodDisruptionBudget:
 		spec := policy.PodDisruptionBudgetSpec{MinAvailable: o.Spec.MinAvailable, MaxUnavailable: o.Spec.MaxUnavailable, Selector: o.Spec.Selector}

@@ -93,6 +93,11 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 		Watches(&corev1.Node{}, booking.OneRequest, builder.WithPredicates(active, predicate.NewPredicateFuncs(hasMachine), booking.NodeChanged())).
 		WithOptions(booking.OnePass())
 	if devices.Class != nil {
+		rules, err := booking.WatchTaintRules(mgr, opts.Claims)
+		if err != nil {
+			return err
+		}
+		b = b.WatchesRawSource(rules)
 		for _, object := range []client.Object{&resourcev1.ResourceSlice{}, &resourcev1.DeviceClass{}} {
 			b = b.Watches(object, booking.OneRequest, builder.WithPredicates(active, predicate.GenerationChangedPredicate{}))
 		}

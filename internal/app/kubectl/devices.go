@@ -29,7 +29,7 @@ type clusterDevices struct {
 
 func devicesOf(o *objects) *clusterDevices {
 	d := &clusterDevices{objects: o, listed: all[*resourcev1.DeviceClass](o), byNode: map[string][]*resourcev1.ResourceSlice{}}
-	d.classes = allocation.NewClasses(d.listed)
+	d.classes = allocation.NewClasses(d.listed).WithRules(o.taintRules)
 	d.hints = map[corev1.ResourceName]devices.Class{}
 	for _, class := range d.listed {
 		d.hints[devices.ResourceOf(class)] = devices.ClassOf(class)

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -20,7 +21,7 @@ import (
 
 // deviceAnswers has what the allocator says about the offerings of a plan.
 type deviceAnswers struct {
-	supplies []*fleetpb.DeviceSupply
+	reported *fleetpb.ClusterDevices
 	// byOffering lacks the offerings whose devices are unknown.
 	byOffering map[string]*fleetpb.DeviceSupply
 	offerings  []capacity.Offering
@@ -37,16 +38,18 @@ func (c *comparison) applyDevices(in *plan.Cluster, offerings []capacity.Offerin
 		}
 	}
 	needs := in.Needs
-	a.supplies = allocation.Supplies(c.devices.classes, needs, slices.Collect(maps.Values(templates)), nil).GetSupplies()
-	for _, supply := range a.supplies {
+	a.reported = allocation.Supplies(c.devices.classes, needs, slices.Collect(maps.Values(templates)), allocation.Machines{})
+	unknown := amounts.OfNewNode(nil, a.reported.GetTaintedClaims())
+	for _, supply := range a.reported.GetSupplies() {
+		usable := amounts.OfNewNode(supply, a.reported.GetTaintedClaims())
 		for name, t := range templates {
 			if t.GetId() == supply.GetTemplate().GetId() {
-				a.byOffering[name] = supply
+				a.byOffering[name] = usable
 			}
 		}
 	}
 	amounts.Apply(in, offerings, amounts.Supplies{
-		Offering: func(name string) *fleetpb.DeviceSupply { return a.byOffering[name] },
+		Offering: func(name string) *fleetpb.DeviceSupply { return cmp.Or(a.byOffering[name], unknown) },
 		Machine:  func(name string) *fleetpb.DeviceSupply { return c.freeSupply(name, needs) },
 	})
 	return a
@@ -89,7 +92,10 @@ const remedyDevices = "describe them in the field devices of --prices FILE"
 
 // explain returns the reason why the plan has no node for pods.
 func (a *deviceAnswers) explain(reason string, p *capacity.Profile) string {
-	plain := amounts.Explain(reason, p, a.supplies)
+	plain := amounts.Explain(reason, p, a.reported.GetSupplies())
+	if taints := amounts.ExplainTaints(p, a.reported); taints != "" {
+		return plain + taints
+	}
 	if plain == reason || p.Devices == nil {
 		return plain
 	}

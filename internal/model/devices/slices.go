@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	resourcev1 "k8s.io/api/resource/v1"
+	"k8s.io/utils/ptr"
 )
 
 // Slices returns the ResourceSlices that drivers would publish for a node with these pools. They share memory with the pools.
@@ -62,8 +63,8 @@ func Current(all []*resourcev1.ResourceSlice) []*resourcev1.ResourceSlice {
 	return current
 }
 
-// PoolsOf returns the pools of a node's slices, with numbers for names. It leaves out taints, as other nodes will not have them, and the pods
-// that hold a tainted device keep it.
+// PoolsOf returns the pools of a node's slices, with numbers for the names that other nodes may not have. It leaves out taints, as other
+// nodes will not have them, and the pods that hold a tainted device keep it.
 func PoolsOf(published []*resourcev1.ResourceSlice) (pools []Pool) {
 	var last *resourcev1.ResourceSlice
 	var counterSets numbering
@@ -79,7 +80,7 @@ func PoolsOf(published []*resourcev1.ResourceSlice) (pools []Pool) {
 		}
 		for i := range s.Spec.Devices {
 			d := &s.Spec.Devices[i]
-			device := resourcev1.Device{Name: fmt.Sprint("device-", len(pool.Devices)), Attributes: d.Attributes, Capacity: d.Capacity,
+			device := resourcev1.Device{Name: d.Name, Attributes: d.Attributes, Capacity: d.Capacity,
 				AllowMultipleAllocations: d.AllowMultipleAllocations}
 			for _, use := range d.ConsumesCounters {
 				use.CounterSet = counterSets.of("set", use.CounterSet)
@@ -88,7 +89,32 @@ func PoolsOf(published []*resourcev1.ResourceSlice) (pools []Pool) {
 			pool.Devices = append(pool.Devices, device)
 		}
 	}
+	for _, pool := range pools {
+		if !haveCommonNames(pool.Devices, ptr.Deref(last.Spec.NodeName, "")) {
+			numberDevices(pool.Devices)
+		}
+	}
 	return slices.DeleteFunc(pools, func(p Pool) bool { return len(p.Devices) == 0 })
+}
+
+// haveCommonNames reports whether other nodes are likely to give their devices the same names, such as gpu-0. A DeviceTaintRule for such a name
+// also applies to new nodes.
+func haveCommonNames(all []resourcev1.Device, node string) bool {
+	seen := map[string]bool{}
+	for i := range all {
+		name := all[i].Name
+		if seen[name] || serialNumber.MatchString(name) || strings.Contains("-"+name+"-", "-"+node+"-") {
+			return false
+		}
+		seen[name] = true
+	}
+	return true
+}
+
+func numberDevices(all []resourcev1.Device) {
+	for i := range all {
+		all[i].Name = fmt.Sprint("device-", i)
+	}
 }
 
 // numbering replaces texts by numbers, in the order in which it gets them.
@@ -101,13 +127,14 @@ func (n numbering) of(prefix, text string) string {
 	return n[text]
 }
 
-// Anonymize replaces the attributes that identify a single device, so that nodes with the same hardware have equal pools. Equal values stay
+// Anonymize replaces the names and attributes that identify a single device, so that nodes with the same hardware have equal pools. Equal values stay
 // equal, as constraints compare them. It also returns the names of these attributes.
 func Anonymize(pools []Pool) (anonymous []Pool, names []string) {
 	identifiers := numbering{}
 	anonymous = slices.Clone(pools)
 	for i := range anonymous {
 		anonymous[i].Devices = slices.Clone(anonymous[i].Devices)
+		numberDevices(anonymous[i].Devices)
 		for j := range anonymous[i].Devices {
 			d := &anonymous[i].Devices[j]
 			d.Attributes = maps.Clone(d.Attributes)
@@ -125,6 +152,7 @@ func Anonymize(pools []Pool) (anonymous []Pool, names []string) {
 
 var (
 	identifierName = regexp.MustCompile(`(?i)uuid|guid|serial`)
+	serialNumber   = regexp.MustCompile(`[0-9a-f]{6}`)
 	uuidValue      = regexp.MustCompile(`(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 )
 

@@ -54,6 +54,9 @@ func (h *Hint) mayExceed(name corev1.ResourceName, p *capacity.Profile) bool {
 	if !h.classes.Provide(name) {
 		return false
 	}
+	if h.classes.MayTaintNewNodes() { // the rule may be deleted
+		return true
+	}
 	n := h.Node()
 	return n.Free[name] == 0 || dra.Serves(n, p) && n.Counted(p)[name] == 0
 }

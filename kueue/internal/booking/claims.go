@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/scheduling/taintrules"
 	"github.com/drover-sh/drover/kueue/internal/lag"
 	"github.com/drover-sh/drover/kueue/internal/room"
 )
@@ -31,6 +32,7 @@ type Claims struct {
 	requests    lag.Written[*fleetv1alpha1.CapacityRequest]
 	shard       *shard // nil if the leader decides
 	controllers Controllers
+	taintRules  *taintrules.Cache // nil before WatchTaintRules
 }
 
 // NewClaims returns Claims without holders.

@@ -27,7 +27,7 @@ func (s *Templates) correct(newest map[string][]witness) {
 		if maps.Equal(amounts, described.GetAmounts()) {
 			continue
 		}
-		lazymap.Put(&s.corrected, kind, &fleetpb.DeviceSupply{Amounts: amounts, Limits: shown.GetLimits()})
+		lazymap.Put(&s.corrected, kind, &fleetpb.DeviceSupply{Amounts: amounts, Limits: shown.GetLimits(), TaintedNewNode: shown.GetTaintedNewNode()})
 		if last[kind] == nil {
 			s.Remark(m, "its devices differ from those that its offering describes, so plans count with these")
 		}

@@ -151,7 +151,7 @@ func (s *Templates) lacksListed(o *provider.Offering, supply *fleetpb.DeviceSupp
 func withoutRefusals(supply *fleetpb.DeviceSupply) *fleetpb.DeviceSupply {
 	granted := maps.Clone(supply.GetAmounts())
 	maps.DeleteFunc(granted, func(_ string, amount int64) bool { return amount == 0 })
-	return &fleetpb.DeviceSupply{Amounts: granted, Limits: supply.GetLimits()}
+	return &fleetpb.DeviceSupply{Amounts: granted, Limits: supply.GetLimits(), TaintedNewNode: supply.GetTaintedNewNode()}
 }
 
 // Record returns copies of what is stored.

@@ -173,6 +173,9 @@ const (
 
 // candidates returns the offerings that may have devices for a need, and of which it is not known yet whether they do.
 func (s *Learning) candidates(now time.Time, n *capacity.Need) sets.Set[string] {
+	if slices.Contains(s.templates.taintedClaims(), n.Profile.Devices.ID) {
+		return nil
+	}
 	models, rest := s.Stock.DeviceHardware().Models, n.Profile
 	rest.Resources = rest.Resources.Sub(rest.Devices.Counts)
 	open, refutedModels := map[string]string{}, sets.New[string]() // open has the model of each offering

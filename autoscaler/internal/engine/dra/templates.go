@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/demand"
@@ -39,6 +40,10 @@ type Templates struct {
 	provisional map[string]*fleetpb.DeviceSupply
 	// corrected has, by type, the answers that replace those for a wrong description.
 	corrected map[string]*fleetpb.DeviceSupply
+	// neverUntainted has the machines that were launched, and have not yet shown their devices without the taints of rules. It is not stored.
+	neverUntainted sets.Set[string]
+	// ofNewNodes has the results of ofNewNode. Nodes with the same pointer are one kind in a plan.
+	ofNewNodes map[*fleetpb.DeviceSupply]*fleetpb.DeviceSupply
 }
 
 // NewTemplates returns the state of a cluster that has learned no devices.
@@ -101,12 +106,20 @@ func (s *Templates) Update(now time.Time) {
 	}
 	s.review(now)
 	s.correct(ofDescribed)
+	s.followTaints()
 }
 
-// offered returns the answer for a new node of an offering; nil if there is none.
-func (s *Templates) offered(name string) *fleetpb.DeviceSupply { return s.supply(name, nil) }
+// offered returns the answer for a new node of an offering, without DeviceTaintRules; nil if there is none.
+func (s *Templates) offered(name string) *fleetpb.DeviceSupply {
+	i, found := s.Stock.Index.Positions[name]
+	if !found || len(s.supplies) == 0 {
+		return nil
+	}
+	kind := s.Stock.DeviceHardware().Types[i]
+	return cmp.Or(s.corrected[kind], s.provisional[kind], s.supplies[s.of(i).GetId()])
+}
 
-// supply returns the answer that plans count on for a machine of an offering. Without a machine, it is that for a new node.
+// supply returns the answer that plans count on for a machine.
 //
 // A node that may be broken, or whose drivers may still start, does not make a plan refuse a claim:
 //
@@ -114,23 +127,21 @@ func (s *Templates) offered(name string) *fleetpb.DeviceSupply { return s.supply
 //   - The same holds for a template from a single node with fewer devices than its offering lists (provisional).
 //   - While pods wait for a machine, it also counts with what its offering promises. If they then stay pending, the planner records a
 //     setback. Otherwise it would launch one such machine after the other.
-func (s *Templates) supply(name string, m *machine.Machine) *fleetpb.DeviceSupply {
-	var expected *fleetpb.DeviceSupply
-	if i, found := s.Stock.Index.Positions[name]; found && len(s.supplies) > 0 {
-		kind := s.Stock.DeviceHardware().Types[i]
-		expected = cmp.Or(s.corrected[kind], s.provisional[kind], s.supplies[s.of(i).GetId()])
-	}
-	if m == nil {
-		return expected
-	}
+//   - So does a machine that has had taints from its start, as the next one may get them, too. A later taint counts at once.
+func (s *Templates) supply(m *machine.Machine) *fleetpb.DeviceSupply {
 	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return nil
 	}
-	own := reported.ByMachine[m.ID]
+	expected := s.ofNewNode(m.Offering)
+	own, tainted := reported.ByMachine[m.ID], reported.Tainted[m.ID]
 	switch {
+	case tainted != nil && s.neverUntainted.Has(m.ID):
+		return amounts.Most(tainted, expected)
+	case tainted != nil:
+		return tainted
 	case own == expected, reported.Undescribed.Has(m.ID):
-		return expected
+		return s.offered(m.Offering)
 	case own == nil && s.unreported(m):
 		return amounts.Most(nil, expected)
 	case !m.Up(), len(m.Trial) > 0, s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Pending > 0 }) != nil:
@@ -153,12 +164,9 @@ func (s *Templates) Describe(in *plan.Cluster) {
 			if len(s.supplies) > 0 && s.offered(name) == nil && s.of(s.Stock.Index.Positions[name]) != nil {
 				return unanswered()
 			}
-			return s.offered(name)
+			return s.ofNewNode(name)
 		},
-		Machine: func(id string) *fleetpb.DeviceSupply {
-			m := s.machines.ByID[id]
-			return s.supply(m.Offering, m)
-		},
+		Machine: func(id string) *fleetpb.DeviceSupply { return s.supply(s.machines.ByID[id]) },
 	})
 }
 
@@ -172,6 +180,10 @@ func (s *Templates) Explain(verdicts []plan.Verdict) {
 		}
 		p := &n.Profile
 		plain := amounts.Explain(v.Reason, p, s.demand.Last.Message.GetDevices().GetSupplies())
+		if taints := amounts.ExplainTaints(p, s.demand.Last.Message.GetDevices()); taints != "" && v.Short > 0 {
+			v.Reason = plain + taints
+			continue
+		}
 		if plain == v.Reason {
 			continue
 		}

@@ -16,6 +16,8 @@ type Devices struct {
 	ByTemplate, ByMachine map[string]*fleetpb.DeviceSupply
 	Undescribed           sets.Set[string]
 	Classes               map[corev1.ResourceName]devices.Class
+	// Tainted has the answers for the machines of whose devices DeviceTaintRules leave fewer.
+	Tainted map[string]*fleetpb.DeviceSupply
 }
 
 const (
@@ -30,7 +32,7 @@ func clusterDevicesFromProto(in *fleetpb.ClusterDevices) (*Devices, error) {
 		return nil, nil
 	}
 	d := &Devices{ByTemplate: map[string]*fleetpb.DeviceSupply{}, ByMachine: map[string]*fleetpb.DeviceSupply{},
-		Undescribed: sets.New(in.GetUndescribed()...), Classes: map[corev1.ResourceName]devices.Class{}}
+		Undescribed: sets.New(in.GetUndescribed()...), Classes: map[corev1.ResourceName]devices.Class{}, Tainted: map[string]*fleetpb.DeviceSupply{}}
 	for i, s := range in.GetSupplies() {
 		if err := checkSupply(s); err != nil {
 			return nil, fmt.Errorf("supplies[%d].%w", i, err)
@@ -38,6 +40,11 @@ func clusterDevicesFromProto(in *fleetpb.ClusterDevices) (*Devices, error) {
 		d.ByTemplate[s.GetTemplate().GetId()] = s
 		for _, id := range s.GetMachines() {
 			d.ByMachine[id] = s
+		}
+		for _, tainted := range s.GetTaintedMachines() {
+			for _, id := range tainted.GetMachines() {
+				d.Tainted[id] = tainted
+			}
 		}
 	}
 	for i, c := range in.GetClasses() {
@@ -55,7 +62,23 @@ func checkSupply(s *fleetpb.DeviceSupply) error {
 		return fmt.Errorf("template.id: %.40q: must have 1 to %d bytes", t.GetId(), maxTemplateID)
 	case len(t.GetPools()) > devices.MaxPacked:
 		return fmt.Errorf("template.pools: %d bytes: must be at most %d", len(t.GetPools()), devices.MaxPacked)
-	case len(s.GetLimits()) > maxDeviceLimits:
+	}
+	if err := checkAnswer(s.GetTaintedNewNode()); err != nil {
+		return fmt.Errorf("tainted_new_node.%w", err)
+	}
+	for i, tainted := range s.GetTaintedMachines() {
+		if err := checkAnswer(tainted); err != nil {
+			return fmt.Errorf("tainted_machines[%d].%w", i, err)
+		}
+	}
+	return checkAnswer(s)
+}
+
+func checkAnswer(s *fleetpb.DeviceSupply) error {
+	if n := len(s.GetTaintedUnits()); n > len(s.GetAmounts()) {
+		return fmt.Errorf("tainted_units: %d entries: must be at most the %d of amounts", n, len(s.GetAmounts()))
+	}
+	if len(s.GetLimits()) > maxDeviceLimits {
 		return fmt.Errorf("limits: %d entries: must be at most %d", len(s.GetLimits()), maxDeviceLimits)
 	}
 	for unit, text := range s.GetErrors() {

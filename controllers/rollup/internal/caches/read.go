@@ -16,9 +16,10 @@ import (
 
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/scheduling/taintrules"
 )
 
-// +kubebuilder:rbac:groups=resource.k8s.io,resources=resourceclaims;resourceslices;deviceclasses,verbs=list;watch
+// +kubebuilder:rbac:groups=resource.k8s.io,resources=resourceclaims;resourceslices;deviceclasses;devicetaintrules,verbs=list;watch
 
 // Indexes of the cache.
 const (
@@ -72,7 +73,8 @@ func Each(mgr manager.Manager, list client.ObjectList, visit func(client.Object)
 // Devices reads the devices of pods and nodes from the manager's cache. The zero value is for a cluster without the API resource.k8s.io.
 type Devices struct {
 	demand.Devices
-	Reader client.Reader // nil without that API
+	Reader     client.Reader // nil without that API
+	TaintRules *taintrules.Cache
 }
 
 // NewDevices returns the Devices of a manager.
@@ -88,8 +90,15 @@ func NewDevices(ctx context.Context, mgr manager.Manager) (Devices, error) {
 		func(slice *resourcev1.ResourceSlice) string { return ptr.Deref(slice.Spec.NodeName, "") }); err != nil {
 		return Devices{}, err
 	}
+	rules, err := taintrules.New(mgr.GetConfig(), mgr.GetLogger().WithName("rollup"))
+	if err != nil {
+		return Devices{}, err
+	}
+	if err := mgr.Add(rules); err != nil {
+		return Devices{}, fmt.Errorf("adding the cache of DeviceTaintRules: %w", err)
+	}
 	reader := mgr.GetClient()
-	return Devices{Reader: reader, Devices: demand.Devices{
+	return Devices{Reader: reader, TaintRules: rules, Devices: demand.Devices{
 		Claim: func(namespace, name string) (*resourcev1.ResourceClaim, error) {
 			claim := &resourcev1.ResourceClaim{}
 			return claim, reader.Get(context.Background(), client.ObjectKey{Namespace: namespace, Name: name}, claim)

@@ -207,8 +207,9 @@ func (v *view) freeDevices() func(*corev1.Node, []*corev1.Pod) fit.Devices {
 		return nil
 	}
 	classes, err := v.devices.Classes()
-	v.err = cmp.Or(v.err, err)
-	return allocation.OfNodes(allocation.NewClasses(classes), v.devices.Claim, func(node string) []*resourcev1.ResourceSlice {
+	v.err = cmp.Or(v.err, err, v.devices.TaintRules.Await(v.ctx))
+	withRules := allocation.NewClasses(classes).WithRules(v.devices.TaintRules.Rules())
+	return allocation.OfNodes(withRules, v.devices.Claim, func(node string) []*resourcev1.ResourceSlice {
 		published, err := v.devices.SlicesOf(v.ctx, node)
 		v.err = cmp.Or(v.err, err)
 		return published

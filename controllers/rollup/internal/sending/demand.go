@@ -91,9 +91,13 @@ func (d *Demand) watch(ctx context.Context, informers cache.Informers) error {
 		&appsv1.DaemonSet{}:              follow(d, d.upsertDaemonSet, r.DeleteDaemonSet),
 	}
 	if d.devices.Reader != nil {
-		handlers[&resourcev1.ResourceClaim{}] = follow(d, d.claimChanged, func(types.NamespacedName) {})
+		handlers[&resourcev1.ResourceClaim{}] = follow(d, d.claimChanged, func(types.NamespacedName) { d.signalIfTainted() })
 		handlers[&resourcev1.DeviceClass{}] = follow(d, d.classChanged, func(types.NamespacedName) { d.classChanged(nil) })
 		handlers[&resourcev1.ResourceSlice{}] = d.followSlices()
+		if err := d.devices.TaintRules.OnChange(d.signal); err != nil {
+			return err
+		}
+		d.Await(d.devices.TaintRules.HasSynced)
 	}
 	for object, handler := range handlers {
 		informer, err := informers.GetInformer(ctx, object)
@@ -278,10 +282,10 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	omitted = d.omitted(snapshot.Omitted)
 	states, clusterUID := d.nodes.states(d.feed, d.hasPods), d.clusterUID
 	states.Ready.AttachDriver, states.Ready.AttachLimits = d.attachLimits.ByInstanceType(maps.Values(d.nodes.seen))
-	offered, machines := d.feed.DeviceTemplates, d.hardwareByMachine()
+	offered, machines := d.feed.DeviceTemplates, d.machinesWithDevices()
 	d.mu.Unlock()
 	msg = wire.SnapshotToProto(snapshot)
-	msg.Devices = allocation.Supplies(d.classes(), snapshot.Needs, offered, machines)
+	msg.Devices = d.supplies(snapshot.Needs, offered, machines)
 	msg.Standing, msg.IgnoresPlans = wire.SurveyToProto(survey), ignoresPlans
 	msg.ClusterUid = string(clusterUID)
 	msg.Nodes = states

@@ -12,11 +12,14 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
 // claimChanged recounts the pods that own or use a claim.
 func (d *Demand) claimChanged(claim *resourcev1.ResourceClaim) {
+	d.signalIfTainted()
 	recount := func(name string) {
 		var pod corev1.Pod
 		if d.devices.Reader.Get(context.Background(), client.ObjectKey{Namespace: claim.Namespace, Name: name}, &pod) == nil {
@@ -30,6 +33,13 @@ func (d *Demand) claimChanged(claim *resourcev1.ResourceClaim) {
 		if user.Resource == "pods" {
 			recount(user.Name)
 		}
+	}
+}
+
+// signalIfTainted is called when a claim changes. A tainted device counts for as long as a claim holds it.
+func (d *Demand) signalIfTainted() {
+	if len(d.devices.TaintRules.Rules()) > 0 {
+		d.signal()
 	}
 }
 
@@ -85,12 +95,13 @@ func (d *Demand) deleteNode(key client.ObjectKey) {
 	d.nodes.delete(key)
 }
 
-// hardwareByMachine is called with the lock held.
-func (d *Demand) hardwareByMachine() map[string]*allocation.Hardware {
-	machines := map[string]*allocation.Hardware{}
+// machinesWithDevices is called with the lock held.
+func (d *Demand) machinesWithDevices() allocation.Machines {
+	machines := allocation.Machines{Hardware: map[string]*allocation.Hardware{}, Nodes: map[string]*corev1.Node{}}
 	for name, hardware := range d.hardware {
 		if node := d.nodes.seen[name]; node != nil && machineOf(node) != "" {
-			machines[machineOf(node)] = hardware
+			machines.Hardware[machineOf(node)] = hardware
+			machines.Nodes[machineOf(node)] = node
 		}
 	}
 	return machines
@@ -98,13 +109,19 @@ func (d *Demand) hardwareByMachine() map[string]*allocation.Hardware {
 
 func machineOf(node *corev1.Node) string { return node.Labels[fleetv1alpha1.LabelMachine] }
 
-// classes returns nil if there are none.
-func (d *Demand) classes() *allocation.Classes {
+// supplies returns the devices of a roll-up; nil without DeviceClasses.
+func (d *Demand) supplies(needs []capacity.Need, offered []*fleetpb.DeviceTemplate, machines allocation.Machines) *fleetpb.ClusterDevices {
 	if d.devices.Reader == nil {
 		return nil
 	}
 	all, _ := d.devices.Classes() // it fails only while the cache is being stopped
-	return allocation.NewClasses(all)
+	rules := d.devices.TaintRules.Rules()
+	if len(rules) > 0 {
+		var claims resourcev1.ResourceClaimList
+		_ = d.devices.Reader.List(context.Background(), &claims, client.UnsafeDisableDeepCopy) // as above
+		machines.Claims = read.Pointers(claims.Items)
+	}
+	return allocation.Supplies(allocation.NewClasses(all).WithRules(rules), needs, offered, machines)
 }
 
 func sameTemplates(a, b []*fleetpb.DeviceTemplate) bool {

@@ -89,6 +89,9 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 
 // Start implements manager.Runnable.
 func (s *sender) Start(ctx context.Context) error {
+	if s.demand.devices.TaintRules.Await(ctx) != nil { // the manager waits only for its own caches
+		return nil
+	}
 	for s.demand.ready(nil) != nil {
 		if !control.Sleep(ctx, s.env.Clock, syncPoll) {
 			return nil

@@ -135,7 +135,7 @@ func suppliesOf(t *testing.T, machines map[string]*Hardware, offered []*fleetpb.
 	for _, p := range pods {
 		needs = append(needs, capacity.Need{Profile: *p})
 	}
-	return Supplies(twoClasses(t), needs, offered, machines)
+	return Supplies(twoClasses(t), needs, offered, Machines{Hardware: machines})
 }
 
 func TestNodesWithTheSameHardwareShareASupply(t *testing.T) {

@@ -14,13 +14,15 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices"
 )
 
-// Classes are the DeviceClasses of a cluster. They never change.
+// Classes are the DeviceClasses of a cluster, and its DeviceTaintRules. They never change.
 type Classes struct {
 	id     string
 	byName map[string]*resourcev1.DeviceClass
 	// byResource has the class whose devices a container gets for a resource.
 	byResource map[corev1.ResourceName]*resourcev1.DeviceClass
 	hints      map[corev1.ResourceName]devices.Class
+	// rules are no part of id. They change the inventories, which have their own.
+	rules []rule
 }
 
 // NewClasses does not modify its argument. Its result is nil if there are no classes.

@@ -22,6 +22,8 @@ type Hardware struct {
 	// identifiers are the names of these attributes.
 	identifiers []string
 	id          string
+	// devices are in the order of the template.
+	devices []deviceID
 }
 
 // HardwareOf returns nil if the slices have no devices.
@@ -38,6 +40,7 @@ func HardwareOf(published []*resourcev1.ResourceSlice) *Hardware {
 		exact:       sync.OnceValue(func() *devices.Template { return pack(pools, idOf(pools)) }),
 		identifiers: identifiers,
 		id:          idOf(pools),
+		devices:     idsOf(devices.Current(published)),
 	}
 }
 
@@ -46,7 +49,7 @@ func (h *Hardware) Equal(other *Hardware) bool {
 	if h == nil || other == nil {
 		return h == other
 	}
-	return h.id == other.id
+	return h.id == other.id && slices.Equal(h.devices, other.devices)
 }
 
 // templateFor returns the exact template if one of the selectors may read an identifier.

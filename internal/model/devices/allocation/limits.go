@@ -20,7 +20,7 @@ import (
 // footprint is the least that a request of one pod has got.
 type footprint struct {
 	unit string
-	// among are the indexes of the devices that it selects.
+	// among are the indexes of the devices that it can get.
 	among   []int
 	devices float64
 	// shares is what it has got of the capacities of shared devices.
@@ -54,7 +54,7 @@ func (s state) footprints(unit string, claims []*resourcev1.ResourceClaim, a ans
 		}
 		for i := range r.alternatives {
 			if chosen[r.alternatives[i].Name] {
-				f.among = append(f.among, s.match(&r.alternatives[i]).devices...)
+				f.among = append(f.among, s.usable(&r.alternatives[i])...)
 			}
 		}
 		if slices.Sort(f.among); len(f.among) > 0 {
@@ -63,6 +63,11 @@ func (s state) footprints(unit string, claims []*resourcev1.ResourceClaim, a ans
 		}
 	}
 	return all
+}
+
+// usable returns the indexes of the devices that a request selects, and whose taints it tolerates.
+func (s state) usable(r *resourcev1.DeviceSubRequest) []int {
+	return slices.DeleteFunc(slices.Clone(s.match(r).devices), func(i int) bool { return anyRepels(s.devices[i].Taints, r.Tolerations) })
 }
 
 // limit is fleetpb.DeviceLimit before rounding.

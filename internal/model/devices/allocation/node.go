@@ -56,7 +56,7 @@ func OfNodes(classes *Classes, claims Claims, slicesOf func(node string) []*reso
 
 // stateOf returns the state of an existing node.
 func stateOf(classes *Classes, published []*resourcev1.ResourceSlice, pods []*corev1.Pod, claims Claims) state {
-	s := state{inventory: newInventory(published), classes: classes}
+	s := state{inventory: newInventory(classes.Tainted(published)), classes: classes}
 	if len(s.devices) == 0 {
 		return s
 	}
@@ -117,7 +117,7 @@ func OfOffering(classes *Classes, packed []byte, allocatable capacity.Resources)
 		if len(packed) == 0 {
 			return state{inventory: newInventory(nil), classes: classes}
 		}
-		return state{inventory: unpack(packed), classes: classes}
+		return state{inventory: classes.ofNewNode(unpack(packed)), classes: classes}
 	})}
 }
 
@@ -131,7 +131,7 @@ func (n Node) split(d demand) (asked demand, guessed capacity.Resources) {
 	maps.DeleteFunc(asked.direct, func(name corev1.ResourceName, _ int64) bool {
 		return slices.Contains(n.ofPlugins, name) || !s.has(n.classes.byResource[name].Name)
 	})
-	if d.own != nil && n.listed != nil && !s.knows(d.own) {
+	if d.own != nil && n.listed != nil && !s.knows(d.own) && !n.classes.refuses(d.own) {
 		asked.own = nil
 		guessed = d.own.Counts.Clone()
 		maps.DeleteFunc(guessed, func(name corev1.ResourceName, _ int64) bool { return n.listed[name] > 0 })

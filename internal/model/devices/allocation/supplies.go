@@ -17,8 +17,8 @@ import (
 // maxTemplates bounds the templates of machines in a roll-up, and maxError the text of an error.
 const maxTemplates, maxError = 32, 300
 
-// Supplies returns the devices of a roll-up; nil without classes. offered are the templates of the feed, and machines are by ID.
-func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.DeviceTemplate, machines map[string]*Hardware) *fleetpb.ClusterDevices {
+// Supplies returns the devices of a roll-up; nil without classes. offered are the templates of the feed.
+func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.DeviceTemplate, machines Machines) *fleetpb.ClusterDevices {
 	if classes == nil {
 		return nil
 	}
@@ -27,9 +27,11 @@ func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.Device
 		state{inventory: unpack(t.GetPools()), classes: classes}.addClasses(units)
 	}
 	byID := map[string]*fleetpb.DeviceSupply{}
+	templates := map[string]*inventory{}
 	add := func(id string, packed []byte, count int32) *fleetpb.DeviceSupply {
 		if byID[id] == nil {
-			byID[id] = state{inventory: unpack(packed), classes: classes}.supply(units)
+			templates[id] = unpack(packed)
+			byID[id] = state{inventory: templates[id], classes: classes}.supply(units)
 			byID[id].Template = &fleetpb.DeviceTemplate{Id: id, Devices: count}
 		}
 		return byID[id]
@@ -37,7 +39,7 @@ func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.Device
 	for _, t := range offered {
 		add(t.GetId(), t.GetPools(), t.GetDevices())
 	}
-	groups, undescribed := groupMachines(machines, classes.selectorsOf(units))
+	groups, undescribed := groupMachines(machines.Hardware, classes.selectorsOf(units))
 	for _, g := range groups {
 		_, known := byID[g.ID]
 		supply := add(g.ID, g.Packed, g.Devices)
@@ -54,6 +56,7 @@ func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.Device
 			out.Classes = append(out.Classes, &fleetpb.DeviceClass{Resource: unit, Name: class.Name, Vendors: class.Vendors})
 		}
 	}
+	classes.addTainted(out, units, templates, machines)
 	return out
 }
 

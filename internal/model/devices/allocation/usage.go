@@ -36,19 +36,13 @@ func (n Node) Usage() (template *devices.Template, taken []*fleetpb.TakenDevice)
 	for i, d := range s.devices { // the template has the same order
 		own := grants[[3]string{d.driver, d.pool, d.Name}]
 		switch {
-		case d.repels() || slices.ContainsFunc(own, func(g grant) bool { return g.ShareID == nil }):
+		case anyRepels(d.Taints, nil) || slices.ContainsFunc(own, func(g grant) bool { return g.ShareID == nil }):
 			taken = append(taken, &fleetpb.TakenDevice{Index: int32(i)})
 		case len(own) > 0:
 			taken = append(taken, &fleetpb.TakenDevice{Index: int32(i), Shared: true, Consumed: consumedBy(own)})
 		}
 	}
 	return hardware.template, taken
-}
-
-func (d device) repels() bool {
-	return slices.ContainsFunc(d.Taints, func(t resourcev1.DeviceTaint) bool {
-		return t.Effect == resourcev1.DeviceTaintEffectNoSchedule || t.Effect == resourcev1.DeviceTaintEffectNoExecute
-	})
 }
 
 // consumedBy returns the sum of the shares, in thousandths.

@@ -115,7 +115,7 @@ func Most(a, b *fleetpb.DeviceSupply) *fleetpb.DeviceSupply {
 	case maps.Equal(most, b.GetAmounts()):
 		return b
 	}
-	return &fleetpb.DeviceSupply{Amounts: most}
+	return &fleetpb.DeviceSupply{Amounts: most, TaintedUnits: slices.Concat(a.GetTaintedUnits(), b.GetTaintedUnits())}
 }
 
 // Explain returns the reason of a verdict without the names of added resources.

@@ -145,7 +145,8 @@ func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resou
 	byCounts, ofPlugin := map[corev1.ResourceName][]int64{}, map[int]bool{}
 	for i, u := range t.units {
 		amount, answered := supply.GetAmounts()[u.name]
-		if answered && u.claims == nil && amount < allocatable[corev1.ResourceName(u.name)] {
+		tainted := slices.Contains(supply.GetTaintedUnits(), u.name)
+		if answered && !tainted && u.claims == nil && amount < allocatable[corev1.ResourceName(u.name)] {
 			answered = false // a device plugin may provide more
 			ofPlugin[i] = true
 		}
