@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-logr/logr"
 	resourcev1 "k8s.io/api/resource/v1"
+	resourcev1beta2 "k8s.io/api/resource/v1beta2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -31,7 +32,7 @@ const resource = "devicetaintrules"
 func firstServed[T any](read func(schema.GroupVersion) (T, error)) (T, error) {
 	found, err := read(resourcev1.SchemeGroupVersion)
 	if isMissing(err) {
-		return read(schema.GroupVersion{Group: resourcev1.GroupName, Version: "v1beta2"})
+		return read(resourcev1beta2.SchemeGroupVersion)
 	}
 	return found, err
 }
@@ -44,6 +45,10 @@ func decode(u *unstructured.Unstructured) (*allocation.TaintRule, error) {
 	rule := &allocation.TaintRule{}
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, rule); err != nil {
 		return nil, fmt.Errorf("decoding DeviceTaintRule %s: %w", u.GetName(), err)
+	}
+	// A rule without a selector selects nothing, except in the scheduler of 1.36, where it selects all devices.
+	if rule.Spec.DeviceSelector == nil && u.GroupVersionKind().GroupVersion() == resourcev1beta2.SchemeGroupVersion {
+		rule.Spec.DeviceSelector = &resourcev1beta2.DeviceTaintSelector{}
 	}
 	return rule, nil
 }

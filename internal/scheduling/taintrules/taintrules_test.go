@@ -74,3 +74,12 @@ func TestRulesAreReadOnceTheyAreAvailable(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyTheBetaRuleWithoutASelectorSelectsAllDevices(t *testing.T) {
+	for version, all := range map[string]bool{"v1beta2": true, "v1": false} {
+		rule, err := decode(&unstructured.Unstructured{Object: map[string]any{"apiVersion": "resource.k8s.io/" + version}})
+		if err != nil || (rule.Spec.DeviceSelector != nil) != all {
+			t.Errorf("%s: got %v, %v; want a selector: %t", version, rule, err, all)
+		}
+	}
+}
