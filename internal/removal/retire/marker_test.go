@@ -247,11 +247,48 @@ func TestACostThatAUserChangesIsTheirs(t *testing.T) {
 	w.step()
 	w.pods["a-0"].Annotations[corev1.PodDeletionCost] = "9"
 	w.Touch("a")
-	w.expect(t, "remove a-0")
+	w.expect(t, "")
 	w.retire()
-	w.expect(t, "unmark a")
+	w.expect(t, "unmark a, remove a-0")
 	if got := w.pods["a-0"].Annotations; !maps.Equal(got, map[string]string{corev1.PodDeletionCost: "9"}) {
 		t.Errorf("the annotations are %v", got)
+	}
+}
+
+func TestAnOverruledCostIsNotWrittenAgain(t *testing.T) {
+	type write struct{ pod, cost string } // an empty cost is erased
+	for name, test := range map[string]struct {
+		others []write
+		left   map[string]string
+	}{
+		"erased":                               {others: []write{{"a-0", ""}}},
+		"changed, then erased":                 {others: []write{{"a-0", "-3"}, {"a-0", ""}}},
+		"erased, then set":                     {[]write{{"a-0", ""}, {"a-0", "-2147483648"}}, map[string]string{corev1.PodDeletionCost: "-2147483648"}},
+		"the cost of a replica comes and goes": {others: []write{{"a-0", ""}, {"b-0", "-1"}, {"b-0", ""}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(10, "a", "b")
+			w.fill("a", 1)
+			w.add(replica("b-0", "b").Annotation("team", "web"))
+			w.retire("a")
+			w.expect(t, "mark a, set a-0")
+			for _, other := range test.others {
+				annotations := w.pods[other.pod].Annotations
+				annotations[corev1.PodDeletionCost] = other.cost
+				if other.cost == "" {
+					delete(annotations, corev1.PodDeletionCost)
+				}
+				w.Marker = retire.New(10) // the rule outlasts a restart
+				w.retire("a")
+				w.touchAll()
+				w.expect(t, "")
+			}
+			w.retire()
+			w.expect(t, "unmark a, remove a-0")
+			if got := w.pods["a-0"].Annotations; !maps.Equal(got, test.left) {
+				t.Errorf("the annotations are %v, want %v", got, test.left)
+			}
+		})
 	}
 }
 

@@ -49,6 +49,11 @@ func steered(pod *corev1.Pod, cost string) bool {
 	return ok && ours == cost
 }
 
+// overruled reports whether someone else has erased or changed the cost that Drover has written.
+func overruled(pod *corev1.Pod) bool {
+	return PodMarked(pod) && !steered(pod, pod.Annotations[corev1.PodDeletionCost])
+}
+
 // PodMarked reports whether Drover has written to the pod, and has not removed that.
 func PodMarked(pod *corev1.Pod) bool {
 	_, ok := pod.Annotations[fleetv1alpha1.AnnotationDeletionCost]

@@ -46,6 +46,8 @@ func (s *step) podWrites(node *corev1.Node) (writes []PodWrite) {
 	for _, pod := range s.view.PodsOn(node.Name) {
 		switch {
 		case !active(pod) || s.pauses(pod.UID):
+		case retiring && overruled(pod):
+			// Another controller, such as Karpenter's, would undo each further write. Drover's copy stays as the record of that.
 		case retiring && !setByUser(pod) && s.mayHaveCost(pod):
 			if w, needed := steer(pod, cost); needed {
 				writes = append(writes, w)
