@@ -35,4 +35,4 @@ var alwaysAffected = []string{"hack/affected", "internal/harness/architecture", 
 // packages that name them. `make verify` checks some of them, and is never left out.
 var outsideBuilds = []string{"docs", "LICENSE", "buf.yaml", "buf.gen.yaml", "hack/verify.sh", "hack/rules.sh", "hack/krew.sh",
 	"hack/kubernetes.sh", "hack/programs.sh",
-	"hack/servers.sh", "hack/kuberay.sh", "hack/release.sh", ".github"}
+	"hack/servers.sh", "hack/kuberay.sh", "hack/karpenter.sh", "hack/release.sh", ".github"}

@@ -34,8 +34,10 @@ type nodeConfig struct {
 		Kubelet struct {
 			Flags  []string
 			Config struct {
-				awsv1.KubeletConfiguration
-				RegisterWithTaints []corev1.Taint
+				MaxPods, PodsPerCore         *int32
+				KubeReserved, SystemReserved map[string]string
+				EvictionHard, EvictionSoft   map[string]string
+				RegisterWithTaints           []corev1.Taint
 			}
 		}
 	}

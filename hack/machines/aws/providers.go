@@ -33,7 +33,6 @@ var (
 	realClock = clock.RealClock{}
 	caBundle  = new("")
 	noShifts  = arczonalshift.NewNoopProvider()
-	resolver  = amifamily.NewDefaultResolver(region)
 )
 
 // providers are the parts of the AWS provider, connected to the fakes.
@@ -47,6 +46,7 @@ type providers struct {
 	prices        *pricing.DefaultProvider
 	versions      *version.DefaultProvider
 	images        *amifamily.DefaultProvider
+	resolver      amifamily.Resolver
 	placements    placementgroup.Provider
 	templates     *launchtemplate.DefaultProvider
 	reservations  capacityreservation.Provider
@@ -73,11 +73,11 @@ func newProviders(ctx context.Context, c *cloud, kube client.Client, recorder ev
 		placements: placementgroup.NewProvider(c, short(), newCache(awscache.PlacementGroupAvailabilityTTL)),
 	}
 	p.images = amifamily.NewDefaultProvider(realClock, p.versions, ssm.NewDefaultProvider(c, p.parameterCache), c, p.imageCache)
-	p.templates = launchtemplate.NewDefaultProvider(ctx, short(), c, eks, resolver, p.groups, p.subnets, p.placements, caBundle, elected,
+	p.resolver = p.newResolver()
+	p.templates = launchtemplate.NewDefaultProvider(ctx, short(), c, eks, p.resolver, p.groups, p.subnets, p.placements, caBundle, elected,
 		net.IPv4(10, 100, 0, 10), "https://127.0.0.1")
 	p.reservations = capacityreservation.NewProvider(c, realClock, p.reservationCache, newCache(awscache.CapacityReservationAvailabilityTTL))
-	p.types = instancetype.NewDefaultProvider(short(), p.offeringCache, newCache(awscache.DiscoveredCapacityCacheTTL), c, p.subnets, p.prices,
-		p.reservations, p.placements, p.unavailable, instancetype.NewDefaultResolver(region), noShifts, kube)
+	p.types = p.newTypes(c, kube)
 	p.instances = instance.NewDefaultProvider(ctx, region, recorder, c, p.unavailable, p.subnets, p.templates, p.reservations, p.placements, noShifts,
 		newCache(cache.NoExpiration))
 	p.cloudProvider = awscloud.New(p.types, p.instances, recorder, kube, p.images, p.groups, p.reservations, p.placements, p.store, caBundle)

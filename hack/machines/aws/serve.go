@@ -6,13 +6,8 @@ import (
 	"path"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	awsv1 "github.com/aws/karpenter-provider-aws/pkg/apis/v1"
-	awscache "github.com/aws/karpenter-provider-aws/pkg/cache"
-	awscontrollers "github.com/aws/karpenter-provider-aws/pkg/controllers"
-	"github.com/aws/karpenter-provider-aws/pkg/controllers/interruption"
 	"github.com/aws/karpenter-provider-aws/pkg/controllers/metrics"
-	"github.com/aws/karpenter-provider-aws/pkg/providers/instancestatus"
 	"github.com/aws/karpenter-provider-aws/pkg/providers/sqs"
 	"github.com/go-logr/zapr"
 	"k8s.io/apimachinery/pkg/types"
@@ -23,8 +18,6 @@ import (
 	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/karpenter/pkg/cloudprovider"
 	"sigs.k8s.io/karpenter/pkg/cloudprovider/overlay"
-	"sigs.k8s.io/karpenter/pkg/controllers"
-	clusterstate "sigs.k8s.io/karpenter/pkg/controllers/state"
 	"sigs.k8s.io/karpenter/pkg/events"
 	"sigs.k8s.io/karpenter/pkg/operator/logging"
 )
@@ -60,12 +53,7 @@ func lead(ctx context.Context, m manager.Manager, c *cloud, p *providers, record
 	}
 	kube, plain := m.GetClient(), claimLogger{p.cloudProvider, c}
 	provider := overlay.Decorate(plain, kube, p.store)
-	all := controllers.NewControllers(ctx, m, realClock, kube, recorder, provider, plain, clusterstate.NewCluster(realClock, kube, provider), p.store)
-	all = append(all, awscontrollers.NewControllers(ctx, m, aws.Config{Region: region}, realClock, c, kube, recorder, p.unavailable, p.parameterCache,
-		newCache(awscache.ValidationTTL), newCache(awscache.RecreationTTL), provider, p.subnets, p.groups, p.profiles, p.instances, p.prices, p.images,
-		p.templates, p.versions, p.types, p.reservations, p.placements, resolver, noShifts, instancestatus.NewDefaultProvider(c, realClock), caBundle)...)
-	all = append(all, interruption.NewController(kube, realClock, provider, recorder, notices, nil, p.unavailable, p.reservations))
-	for _, controller := range all {
+	for _, controller := range p.newControllers(ctx, m, c, recorder, provider, plain, notices) {
 		if err := controller.Register(ctx, m); err != nil {
 			return err
 		}

@@ -22,8 +22,21 @@ import (
 
 const leaseName = "karpenter-leader-election"
 
+// NextKarpenter returns the directory with the program and the CRDs of `make test-next-karpenter`; empty in other tests.
+func NextKarpenter() string { return os.Getenv("DROVER_NEXT_KARPENTER") }
+
+func awsProgram(root string) string {
+	if dir := NextKarpenter(); dir != "" {
+		return filepath.Join(dir, "aws")
+	}
+	return filepath.Join(root, "bin/machines/aws")
+}
+
 // AWSCRDs returns the directory with the CustomResourceDefinitions of Karpenter and its AWS provider.
 func AWSCRDs(root string) (string, error) {
+	if dir := NextKarpenter(); dir != "" {
+		return filepath.EvalSymlinks(filepath.Join(dir, "crds"))
+	}
 	dir, err := controlplane.ModuleDir(filepath.Join(root, "hack/machines"), "github.com/aws/karpenter-provider-aws")
 	return filepath.Join(dir, "pkg/apis/crds"), err
 }
@@ -68,6 +81,7 @@ func NewAWS(ctx context.Context, root string, group *process.Group, cp *controlp
 		a.replicas.add(root, "aws", health, awsEnv("KUBECONFIG="+cp.Kubeconfig(), "POD_NAME="+name, "EC2_STATE="+a.state),
 			fmt.Sprint("--health-probe-port=", health), fmt.Sprint("--metrics-port=", metrics), gates)
 		a.replicas.parts[i].Name = name
+		a.replicas.parts[i].Path = awsProgram(root)
 		a.Metrics[name] = fmt.Sprintf("http://127.0.0.1:%d/metrics", metrics)
 		pod := &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"app.kubernetes.io/name": "karpenter"}},

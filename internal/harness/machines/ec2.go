@@ -113,7 +113,7 @@ func ReadCatalogue(ctx context.Context, root, dir, nodeClass string, s EC2, flag
 		return nil, err
 	}
 	var stderr strings.Builder
-	cmd := exec.CommandContext(ctx, filepath.Join(root, "bin/machines/aws"), append([]string{"instance-types"}, flags...)...)
+	cmd := exec.CommandContext(ctx, awsProgram(root), append([]string{"instance-types"}, flags...)...)
 	cmd.Env, cmd.Stdin, cmd.Stderr = awsEnv("MACHINES_FILE="+settings), strings.NewReader(nodeClass), &stderr
 	out, err := cmd.Output()
 	if err != nil {
