@@ -59,21 +59,30 @@ type outcome struct {
 
 // outcomes collects them. It is safe for concurrent use.
 type outcomes struct {
-	// poolOf has the NodePool of each launch in progress, by the machine's ID.
-	poolOf sync.Map
-	mu     sync.Mutex
-	byPool map[string]outcome
+	// attempts has an attempt by the machine's ID.
+	attempts sync.Map
+	mu       sync.Mutex
+	byPool   map[string]outcome
 	// unclear has the current series of such failures, by NodePool.
 	unclear map[string]series
+}
+
+// attempt is a launch in progress.
+type attempt struct {
+	pool     string
+	reserved bool
 }
 
 type series struct{ first, last time.Time }
 
 func (o *outcomes) follow(now time.Time, event provider.Event) {
-	stored, _ := o.poolOf.LoadAndDelete(event.ID)
-	pool, known := stored.(string)
+	stored, _ := o.attempts.LoadAndDelete(event.ID)
+	tried, known := stored.(attempt)
+	pool := tried.pool
 	switch {
 	case !known || event.Type != provider.Launched && event.Type != provider.LaunchFailed:
+	case tried.reserved && unclear.MatchString(event.Message):
+		// From version 1.15, Karpenter's metrics show a full reservation as available. It refuses these launches as long as it is full.
 	case unclear.MatchString(event.Message):
 		lasted := o.addUnclear(now, pool)
 		if lasted >= unclearFor {

@@ -160,9 +160,19 @@ func TestAStockOutIsNoRefusal(t *testing.T) {
 		minute        time.Duration
 		message, want string
 	}{{0, ofKarpenter, ""}, {3, ofEC2, ""}, {5, ofKarpenter, ""}, {9, ofKarpenter, "unavailable"}, {60, ofKarpenter, ""}, {61, "Unauthorized", "Unauthorized"}} {
-		o.poolOf.Store("m", "p")
+		o.attempts.Store("m", attempt{pool: "p"})
 		o.follow(noon.Add(step.minute*time.Minute), provider.Event{Type: provider.LaunchFailed, Ref: provider.Ref{ID: "m"}, Message: step.message})
 		expectText(t, fmt.Sprint(step), o.take()["p"].refusal, step.want)
+	}
+}
+
+func TestAFullReservationIsNoRefusal(t *testing.T) {
+	const full = "insufficient capacity, all requested instance types were unavailable during launch"
+	var o outcomes
+	for i, step := range [][2]string{{full, ""}, {full, ""}, {full, ""}, {"Unauthorized", "Unauthorized"}} {
+		o.attempts.Store("m", attempt{pool: "p", reserved: true})
+		o.follow(noon.Add(time.Duration(i)*unclearFor), provider.Event{Type: provider.LaunchFailed, Ref: provider.Ref{ID: "m"}, Message: step[0]})
+		expectText(t, fmt.Sprint("launch ", i), o.take()["p"].refusal, step[1])
 	}
 }
 
