@@ -79,6 +79,24 @@ func TestAnExpressionInANodeClassIsNotSupported(t *testing.T) {
 	}
 }
 
+func TestThePodsOfAnUnsupportedNodeClassAreLeftToKarpenter(t *testing.T) {
+	for fields, want := range map[string]string{
+		"enclaveOptions: {enabled: false}": "",
+		"enclaveOptions: {enabled: true}":  "spec.enclaveOptions.enabled: true",
+		`kubelet: {maxPods: "vcpus * 8"}`:  "spec.kubelet.maxPods",
+	} {
+		s := checkedPool(t, ordinary, fields)
+		s.object = object(t, "{metadata: {name: p}}")
+		s.wanted = true
+		s.update(noon, census{}, working, s.support.reason())
+		expectText(t, fields, s.kept, want)
+		ofKarpenter := slices.ContainsFunc(s.offered(), func(o provider.Offering) bool { return o.LaunchedBy != "" })
+		if s.taken != (want == "") || !ofKarpenter {
+			t.Errorf("%s: taken over: %v; has offerings of Karpenter: %v", fields, s.taken, ofKarpenter)
+		}
+	}
+}
+
 func TestOverlaysCountOnlyWhereTheyApply(t *testing.T) {
 	const labelFamily = groupAWS + "/instance-family"
 	const gpus, price = `capacity: {nvidia.com/gpu: 4}`, `price: "0.1"`

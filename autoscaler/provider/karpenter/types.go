@@ -34,7 +34,7 @@ type classTypes struct {
 	notes     []string
 	// unknown are the offerings that only Karpenter can launch.
 	unknown []provider.Offering
-	// problem is why the offerings cannot be launched now. unsupported is set if Karpenter does not have that problem.
+	// problem is why the offerings cannot be launched now. unsupported is why only Karpenter can launch them.
 	problem, unsupported string
 }
 
@@ -74,15 +74,18 @@ func (t *instanceTypes) of(ctx context.Context, ref configv1alpha1.NodeClassRefe
 func (t *instanceTypes) onAWS(class *unstructured.Unstructured, market *ec2.Market) *classTypes {
 	config := t.config.NodePools
 	settings := ec2.Settings{VMMemoryOverheadPercent: *config.VMMemoryOverheadPercent, ReservedENIs: config.ReservedENIs}
+	out := &classTypes{class: class, market: market, unknown: ec2.Unknown(class, market, settings), problem: whyUnready(class),
+		unsupported: ec2.Unsupported(class)}
 	offerings, notes, err := ec2.Offerings(class, market, settings)
-	notes = slices.DeleteFunc(notes, ec2.IsAboutUnknown)
-	out := &classTypes{class: class, market: market, offerings: t.share(offerings), notes: notes,
-		unknown: ec2.Unknown(class, market, settings), problem: whyUnready(class)}
+	if err != nil && out.problem == "" && condition(class, "Ready").Status == metav1.ConditionTrue {
+		out.unsupported = err.Error()
+		// Without an estimate of what Karpenter launches, its pods would get a second node in another NodePool.
+		offerings, notes, err = ec2.Offerings(ec2.WithDefaultKubelet(class), market, settings)
+	}
 	if err != nil && out.problem == "" {
 		out.problem = err.Error()
-		if condition(class, "Ready").Status == metav1.ConditionTrue {
-			out.unsupported = out.problem
-		}
 	}
+	out.offerings = t.share(offerings)
+	out.notes = slices.DeleteFunc(notes, ec2.IsAboutUnknown)
 	return out
 }

@@ -226,6 +226,9 @@ func (k *karpenterObjects) typesFor(pool *nodepool.Pool, m *market) ([]provider.
 	case slices.Contains(k.classesFromFiles, pool.Class.Name):
 		class = ec2.Assume(class, m.ec2.Zones())
 	}
+	if reason := ec2.Unsupported(class); reason != "" {
+		return nil, errors.New(reason)
+	}
 	if advice := pool.AllowsUnknown(ec2.Unknown(class, m.ec2, m.settings)); advice != "" {
 		return nil, errors.New(advice)
 	}

@@ -26,6 +26,7 @@ type nodeClass struct {
 		ConnectionTracking     *struct{}                             `json:"connectionTracking"`
 		PlacementGroupSelector *struct{ Name, ID string }            `json:"placementGroupSelector"`
 		CPUOptions             struct{ NestedVirtualization string } `json:"cpuOptions"`
+		EnclaveOptions         struct{ Enabled bool }                `json:"enclaveOptions"`
 	} `json:"spec"`
 	Status struct {
 		Subnets              []struct{ Zone, ZoneID string } `json:"subnets"`
@@ -35,6 +36,8 @@ type nodeClass struct {
 
 	// family is the AMI family in lower case, as in an alias.
 	family string
+	// unknown are the fields of the spec that a later Karpenter has added.
+	unknown []string
 }
 
 type networkInterface struct {
@@ -75,7 +78,7 @@ var families = map[string]family{
 }
 
 func parseClass(object *unstructured.Unstructured) (*nodeClass, error) {
-	c := &nodeClass{}
+	c := &nodeClass{unknown: unknownFields(object)}
 	data, err := json.Marshal(object.Object)
 	if err == nil {
 		err = json.Unmarshal(data, c)
@@ -189,7 +192,7 @@ func (c *nodeClass) efaInterfaces() (all, onFirstCard int64) {
 	return all, onFirstCard
 }
 
-// notes names the fields whose effect only EC2 knows.
+// notes names the fields whose effect Drover does not know.
 func (c *nodeClass) notes() (notes []string) {
 	const tried = "only a launch shows whether an instance type supports it"
 	if group := c.Spec.PlacementGroupSelector; group != nil {
@@ -197,6 +200,12 @@ func (c *nodeClass) notes() (notes []string) {
 	}
 	if c.Spec.CPUOptions.NestedVirtualization == "enabled" {
 		notes = append(notes, `spec.cpuOptions.nestedVirtualization: "enabled": `+tried)
+	}
+	if c.Spec.EnclaveOptions.Enabled {
+		notes = append(notes, enclavesNote)
+	}
+	for _, field := range c.unknown {
+		notes = append(notes, fmt.Sprintf("unknown field %q: Drover plans without it", "spec."+field))
 	}
 	return notes
 }

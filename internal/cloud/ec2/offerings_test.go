@@ -247,3 +247,15 @@ func TestOnlyCompleteAndValidMetricsAreAMarket(t *testing.T) {
 		t.Error("the order of the metrics, or an unrelated one, changes the market")
 	}
 }
+
+func TestAFieldWithAnUnknownEffectIsNamed(t *testing.T) {
+	for spec, want := range map[string]string{
+		"role: r, enclaveOptions: {enabled: false}": "",
+		"enclaveOptions: {enabled: true}":           "EC2NodeClass c: " + enclavesNote,
+		"novel: {}":                                 `EC2NodeClass c: unknown field "spec.novel": Drover plans without it`,
+	} {
+		if _, notes := offeringsOf(t, spec, "", onSale("m5.large")); notes != want {
+			t.Errorf("%s: the notes are %q, want %q", spec, notes, want)
+		}
+	}
+}
