@@ -88,6 +88,7 @@ func TestTheNodeClassDecidesTheAllocatableResources(t *testing.T) {
 		{"m5.large", "amiFamily: Windows2022", "pods=110 memory=6012Mi ephemeral-storage=44Gi vpc.amazonaws.com/PrivateIPv4Address=9"},
 		{"m5.large", "kubelet: {kubeReserved: {cpu: '0', pid: '9'}, systemReserved: {memory: 3Mi}}", "cpu=2 memory=6900Mi pid="},
 		{"m5.large", "kubelet: {evictionHard: {memory.available: 100%, nodefs.available: 4Gi}}", "memory=7003Mi ephemeral-storage=15Gi"},
+		{"m5.2xlarge", "kubelet: {reservedSystemCPUs: '0-1,4', kubeReserved: {cpu: '1'}}", "cpu=5"},
 		{"m5.large", disks, "ephemeral-storage=89Gi"},
 		{"m5.large", "amiFamily: Bottlerocket, " + disks, "ephemeral-storage=179Gi"},
 		{"m5.large", "amiFamily: Custom, " + disks, "ephemeral-storage=179Gi"},
@@ -134,6 +135,7 @@ func TestOnlyTypesThatTheClassCanLaunchAreOffered(t *testing.T) {
 		{"", "amis: [{requirements: [{key: karpenter.k8s.aws/instance-gpu-count, operator: DoesNotExist}]}]", "c6g.large m4.large"},
 		{"amiFamily: Windows2019", "", "m4.large p5.48xlarge"},
 		{"connectionTracking: {udpTimeout: 30}", "", "c6g.large p5.48xlarge"},
+		{"kubelet: {reservedSystemCPUs: '2'}", "", "p5.48xlarge"},
 		{withEFA, "", "p5.48xlarge"},
 		{"networkInterfaces: [{networkCardIndex: 1}]", "", "p5.48xlarge"},
 		{"networkInterfaces: [{deviceIndex: 2}]", "", "c6g.large"},
@@ -256,6 +258,16 @@ func TestAFieldWithAnUnknownEffectIsNamed(t *testing.T) {
 	} {
 		if _, notes := offeringsOf(t, spec, "", onSale("m5.large")); notes != want {
 			t.Errorf("%s: the notes are %q, want %q", spec, notes, want)
+		}
+	}
+}
+
+func TestAnInvalidListOfCPUsIsAnError(t *testing.T) {
+	for _, list := range []string{"all", "3-1", "0-99999"} {
+		class := classOf(t, fmt.Sprintf("kubelet: {reservedSystemCPUs: %q}", list), "")
+		_, _, err := Offerings(class, marketOf(t, onSale("m5.large")), DefaultSettings())
+		if want := fmt.Sprintf("reservedSystemCPUs: %q", list); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error is %v, want one with %s", err, want)
 		}
 	}
 }

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/cpuset"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -27,6 +29,8 @@ type kubelet struct {
 	KubeReserved   map[corev1.ResourceName]string `json:"kubeReserved"`
 	SystemReserved map[corev1.ResourceName]string `json:"systemReserved"`
 	EvictionHard   map[string]string              `json:"evictionHard"`
+	// ReservedSystemCPUs is a list such as 0-1,4. It replaces the CPU of KubeReserved and SystemReserved.
+	ReservedSystemCPUs string `json:"reservedSystemCPUs"`
 }
 
 type blockDevice struct {
@@ -46,12 +50,15 @@ func (t threshold) of(total int64) int64 {
 }
 
 // sizer computes the resources of a class's nodes. The results have to equal Karpenter's, which refuses a NodeClaim that requests more.
+// Only for reservedSystemCPUs, which Karpenter passes on and does not read, they follow the kubelet.
 type sizer struct {
 	class                        *nodeClass
 	settings                     Settings
 	volumeSize                   int64
 	kubeReserved, systemReserved capacity.Resources
 	freeMemory, freeStorage      threshold
+	// systemCPUs are the numbers in reservedSystemCPUs.
+	systemCPUs []int
 }
 
 func newSizer(c *nodeClass, settings Settings) (*sizer, error) {
@@ -59,12 +66,13 @@ func newSizer(c *nodeClass, settings Settings) (*sizer, error) {
 	if k.MaxPods != nil && k.MaxPods.Type == intstr.String {
 		return nil, fmt.Errorf("spec.kubelet.maxPods: %q: Drover does not evaluate expressions", k.MaxPods.StrVal)
 	}
-	var errs [5]error
+	var errs [6]error
 	s.volumeSize, errs[0] = parseVolumeSize(c)
 	s.kubeReserved, errs[1] = parseReserved("kubeReserved", k.KubeReserved)
 	s.systemReserved, errs[2] = parseReserved("systemReserved", k.SystemReserved)
 	s.freeMemory, errs[3] = parseThreshold(k.EvictionHard, "memory.available", threshold{bytes: 100 * mi})
 	s.freeStorage, errs[4] = parseThreshold(k.EvictionHard, "nodefs.available", threshold{percent: 10})
+	s.systemCPUs, errs[5] = parseSystemCPUs(k.ReservedSystemCPUs)
 	return s, errors.Join(errs[:]...)
 }
 
@@ -75,10 +83,21 @@ func (s *sizer) resources(t *instanceType) (total, allocatable capacity.Resource
 		corev1.ResourceMemory:           s.freeMemory.of(total[corev1.ResourceMemory]),
 		corev1.ResourceEphemeralStorage: s.freeStorage.of(total[corev1.ResourceEphemeralStorage]),
 	})
+	if len(s.systemCPUs) > 0 {
+		allocatable[corev1.ResourceCPU] = s.cpusForPods(t) * 1000
+	}
 	for _, r := range []capacity.Resources{total, allocatable} {
 		maps.DeleteFunc(r, func(_ corev1.ResourceName, amount int64) bool { return amount <= 0 })
 	}
 	return total, allocatable
+}
+
+// cpusForPods counts the CPUs beside the system's. A type that lacks one of the system's has none, as its kubelet does not start.
+func (s *sizer) cpusForPods(t *instanceType) int64 {
+	if int64(slices.Max(s.systemCPUs)) >= t.cpus {
+		return 0
+	}
+	return t.cpus - int64(len(s.systemCPUs))
 }
 
 func (s *sizer) total(t *instanceType) capacity.Resources {
@@ -162,6 +181,18 @@ func parseReserved(field string, texts map[corev1.ResourceName]string) (amounts 
 		}
 	}
 	return amounts, nil
+}
+
+// hugeNumber matches what would make a list of CPUs too large for the memory.
+var hugeNumber = regexp.MustCompile(`\d{5}`)
+
+func parseSystemCPUs(text string) ([]int, error) {
+	if !hugeNumber.MatchString(text) {
+		if cpus, err := cpuset.Parse(text); err == nil {
+			return cpus.List(), nil
+		}
+	}
+	return nil, fmt.Errorf("spec.kubelet.reservedSystemCPUs: %q: must be a list of CPUs, such as 0-1,4", text)
 }
 
 func parseThreshold(signals map[string]string, signal string, byDefault threshold) (threshold, error) {
