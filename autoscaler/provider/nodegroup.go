@@ -23,6 +23,9 @@ type NodeGroup struct {
 	NeverConsolidate bool
 	// Budgets limit how many machines of the group are removed at the same time. A percentage is that of the group's machines.
 	Budgets []Budget
+	// RepairBudgets limit the termination of machines whose Nodes are not Ready, to which Budgets do not apply. All machines that are being
+	// removed count against them.
+	RepairBudgets []configv1alpha1.DisruptionBudget
 }
 
 // Budget is a disruption budget of a NodeGroup.

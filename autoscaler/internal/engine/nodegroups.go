@@ -101,7 +101,8 @@ func (s *nodeGroups) budget(now time.Time, g *provider.NodeGroup, cause capacity
 	}
 	left, pools := s.size(now, g, cause), map[stock.Pool]bool{}
 	for _, m := range s.members[g.Name] {
-		if pools[m.Pool()] = true; m.State == machine.Reclaiming || m.State == machine.Active && m.Leaving() || m.InGracePeriod() || m.Unready(now) {
+		pools[m.Pool()] = true
+		if beingRemoved(m) || m.Unready(now) {
 			left--
 		}
 	}
@@ -111,6 +112,35 @@ func (s *nodeGroups) budget(now time.Time, g *provider.NodeGroup, cause capacity
 		}
 	}
 	return max(left, 0)
+}
+
+func beingRemoved(m *machine.Machine) bool {
+	return m.State == machine.Reclaiming || m.State == machine.Active && m.Leaving() || m.InGracePeriod()
+}
+
+// allowsRepair reports whether another repair may start in a group, which may be nil. Machines that wait for their repair do not count
+// against the budgets, or they would keep each other.
+func (s *nodeGroups) allowsRepair(now time.Time, g *provider.NodeGroup) bool {
+	if g == nil || len(g.RepairBudgets) == 0 {
+		return true
+	}
+	var total int
+	var used int32
+	for _, m := range s.members[g.Name] {
+		repaired := beingRepaired(now, s.Scope, m)
+		if m.Up() || repaired {
+			total++
+		}
+		if repaired || beingRemoved(m) && !m.Unready(now) {
+			used++
+		}
+	}
+	for _, b := range g.RepairBudgets {
+		if used >= budgetSize(now, s.Scope, b, total) {
+			return false
+		}
+	}
+	return true
 }
 
 // budgets returns budget for the group of a machine. It asks once for each group and cause, so it is valid until a removal starts.

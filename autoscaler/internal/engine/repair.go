@@ -47,9 +47,7 @@ func (s *repairs) run(now time.Time) {
 	}
 	s.outage = len(unready) > limit
 	s.held = s.outage
-	running := s.machines.Count(func(m *machine.Machine) bool {
-		return m.Replaced.Kind == machine.ReplacedUnready && s.Before(now, m.Since.Add(repairedWithin))
-	})
+	running := s.machines.Count(func(m *machine.Machine) bool { return beingRepaired(now, s.Scope, m) })
 	anyReady := s.machines.Count((*machine.Machine).Up) > len(unready)
 	for _, m := range unready {
 		allowed := !s.outage
@@ -58,11 +56,16 @@ func (s *repairs) run(now time.Time) {
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
 			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
+		allowed = allowed && s.brakes.groups.allowsRepair(now, m.NodeGroup)
 		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.Evidence.DownFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
 	}
+}
+
+func beingRepaired(now time.Time, s *scope.Scope, m *machine.Machine) bool {
+	return m.Replaced.Kind == machine.ReplacedUnready && s.Before(now, m.Since.Add(repairedWithin))
 }
 
 // outlastsHold records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // From version 1.15, Karpenter's node repair launches the replacement first, which Drover's limit would forbid. So a NodePool falls back while
@@ -40,8 +42,21 @@ func faultsOf(node *unstructured.Unstructured) (faults []any) {
 	return faults
 }
 
-// overdueRepairs describes one such Node of each NodePool.
-func overdueRepairs(allNodes byName, now time.Time) map[string]string {
+// followRepairBudgets updates repairsForbiddenAt, and returns it by NodePool.
+func followRepairBudgets(pools map[string]*poolState, now time.Time) map[string]time.Time {
+	forbiddenAt := map[string]time.Time{}
+	for name, s := range pools {
+		if s.parsed != nil && s.parsed.ForbidsRepairs(now) {
+			s.repairsForbiddenAt = now
+		}
+		forbiddenAt[name] = s.repairsForbiddenAt
+	}
+	return forbiddenAt
+}
+
+// overdueRepairs describes one such Node of each NodePool. forbiddenAt is when the budgets of each last forbade all repairs: the window
+// does not begin before that.
+func overdueRepairs(allNodes byName, forbiddenAt map[string]time.Time, now time.Time) map[string]string {
 	out := map[string]string{}
 	total, unhealthy := map[string]float64{}, map[string]float64{}
 	for name, node := range allNodes {
@@ -57,7 +72,9 @@ func overdueRepairs(allNodes byName, now time.Time) map[string]string {
 		for _, fault := range faults {
 			kind := text(fault, "type")
 			since, _ := time.Parse(time.RFC3339, text(fault, "lastTransitionTime"))
-			if age := now.Sub(since); age >= repairedAfter[kind]+repairMargin && age < repairWindow {
+			overdue := now.Sub(since) >= repairedAfter[kind]+repairMargin
+			begin := times.Latest(since, forbiddenAt[pool])
+			if overdue && now.After(begin) && now.Sub(begin) < repairWindow {
 				out[pool] = max(out[pool], fmt.Sprintf("its node repair has to replace Node %s, which has %s=False", name, kind))
 			}
 		}

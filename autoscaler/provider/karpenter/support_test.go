@@ -147,7 +147,7 @@ func TestANodeIsOverdueAfterKarpentersToleration(t *testing.T) {
 		_, err := shrink(node)
 		must(t, err)
 		now := noon.Add(c.minutes * time.Minute)
-		expectText(t, "with too many unhealthy Nodes", overdueRepairs(byName{"a": node, "b": node}, now)["p"], "")
+		expectText(t, "with too many unhealthy Nodes", overdueRepairs(byName{"a": node, "b": node}, nil, now)["p"], "")
 
 		s := stateOf(t, "spot", 9, 0)
 		s.wanted = true
@@ -156,6 +156,22 @@ func TestANodeIsOverdueAfterKarpentersToleration(t *testing.T) {
 		passes.types.prices.nodeRepair.Store(true)
 		passes.decide(map[string]*poolState{"p": s}, nil, byName{"a": node})
 		expectText(t, fmt.Sprint(c), s.fallback.Reason, c.want)
+	}
+}
+
+func TestTheFallbackForARepairWaitsForTheBudgets(t *testing.T) {
+	parsed, err := nodepool.Parse(object(t, `{spec: {template: {spec: {nodeClassRef: {group: g, kind: K, name: c}}},
+		disruption: {budgets: [{nodes: "0", reasons: [Unhealthy], schedule: "0 12 * * *", duration: 2h}]}}}`))
+	must(t, err)
+	pools := map[string]*poolState{"p": {poolView: poolView{parsed: parsed}}}
+	all := byName{"a": object(t, `{metadata: {labels: {%s: p}}, status: {conditions: [{type: KernelReady, status: "False", lastTransitionTime: %q}]}}`,
+		labelNodePool, noon.Format(time.RFC3339))}
+	for _, step := range []struct {
+		minutes time.Duration
+		want    string
+	}{{40, ""}, {119, ""}, {121, "Node a"}, {180, ""}} {
+		now := noon.Add(step.minutes * time.Minute)
+		expectText(t, now.String(), overdueRepairs(all, followRepairBudgets(pools, now), now)["p"], step.want)
 	}
 }
 

@@ -59,6 +59,8 @@ type poolState struct {
 	drift       drift
 	// startingAt is when one of its NodeClaims was last seen starting.
 	startingAt time.Time
+	// repairsForbiddenAt is when its budgets last kept Karpenter from repairing any node.
+	repairsForbiddenAt time.Time
 }
 
 func (t *takeover) pass(ctx context.Context) error {
@@ -153,7 +155,7 @@ func (t *takeover) decide(pools map[string]*poolState, counts map[string]census,
 	now := t.kind.clock.Now()
 	var repairs map[string]string
 	if t.types.prices.nodeRepair.Load() {
-		repairs = overdueRepairs(allNodes, now)
+		repairs = overdueRepairs(allNodes, followRepairBudgets(pools, now), now)
 	}
 	for name, s := range pools {
 		if s.parsed == nil {

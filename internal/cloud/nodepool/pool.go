@@ -6,6 +6,7 @@ package nodepool
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,8 @@ type Pool struct {
 	minValues    map[string]int32
 	weight       int32
 	group        provider.NodeGroup
+	// repairBudgets are those that apply to the node repair of Karpenter 1.15.
+	repairBudgets []configv1alpha1.DisruptionBudget
 }
 
 // spec has all fields of a NodePool's spec that Drover knows.
@@ -155,7 +158,7 @@ func (p *Pool) readDisruption(d disruption) (err error) {
 			p.note("spec.disruption.budgets[%d].schedule: %q is invalid or has no duration: the budget allows no disruption", i, b.Schedule)
 		}
 		for _, reason := range b.Reasons {
-			if causes[reason] == nil {
+			if causes[reason] == nil && reason != reasonUnhealthy {
 				p.note("spec.disruption.budgets[%d].reasons: %q is unknown: Drover removes no node for this reason", i, reason)
 			}
 			out.Causes = append(out.Causes, causes[reason]...)
@@ -163,6 +166,13 @@ func (p *Pool) readDisruption(d disruption) (err error) {
 		if len(b.Reasons) == 0 || len(out.Causes) > 0 {
 			p.group.Budgets = append(p.group.Budgets, out)
 		}
+		if len(b.Reasons) == 0 || b.namesUnhealthy() {
+			p.repairBudgets = append(p.repairBudgets, out.DisruptionBudget)
+		}
+	}
+	// Before Karpenter 1.15, a budget without reasons limits no repair. Only the new reason shows that the NodePool was written for 1.15.
+	if slices.ContainsFunc(d.Budgets, budget.namesUnhealthy) {
+		p.group.RepairBudgets = p.repairBudgets
 	}
 	return nil
 }

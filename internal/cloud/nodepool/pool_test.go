@@ -116,6 +116,31 @@ func TestAPoolWithoutBudgetsHasKarpentersDefault(t *testing.T) {
 	}
 }
 
+func TestTheReasonUnhealthyLimitsOnlyRepairs(t *testing.T) {
+	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	type result struct {
+		budgets, repairBudgets int
+		forbidsKarpenter       bool
+	}
+	for budgets, want := range map[string]result{
+		`{nodes: "0", reasons: [Unhealthy]}`:                                    {0, 1, true},
+		`{nodes: "1%", reasons: [Unhealthy, Empty]}`:                            {1, 1, false},
+		`{nodes: "0", reasons: [Drifted]}`:                                      {1, 0, false},
+		`{nodes: "0"}`:                                                          {1, 0, true},
+		`{nodes: "0"}, {nodes: "5", reasons: [Unhealthy]}`:                      {1, 2, true},
+		`{nodes: "0", reasons: [Unhealthy], schedule: "@daily", duration: 13h}`: {0, 1, true},
+		`{nodes: "0", reasons: [Unhealthy], schedule: "@daily", duration: 11h}`: {0, 1, false},
+		`{nodes: "5", reasons: [Unhealthy], schedule: "@daily"}`:                {0, 1, true},
+	} {
+		p := mustParse(t, "", "disruption: {budgets: ["+budgets+"]}")
+		group := p.Offerings(types())[0].NodeGroup
+		got := result{len(group.Budgets), len(group.RepairBudgets), p.ForbidsRepairs(noon)}
+		if got != want || strings.Contains(strings.Join(p.Notes, ""), "unknown") {
+			t.Errorf("%s: got %+v and the notes %q, want %+v", budgets, got, p.Notes, want)
+		}
+	}
+}
+
 func TestAFieldThatIsNotHonouredIsNamed(t *testing.T) {
 	for _, c := range []struct{ template, spec, want string }{
 		{"", "replicas: 3", "spec.replicas"},
