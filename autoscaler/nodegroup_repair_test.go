@@ -73,7 +73,7 @@ func TestOnlyRepairBudgetsLimitRepairs(t *testing.T) {
 func TestRepairsBeginWhenTheirBudgetOpens(t *testing.T) {
 	group := repairBudget("1")
 	group.RepairBudgets = append(group.RepairBudgets,
-		configv1alpha1.DisruptionBudget{Schedule: "@hourly", Duration: &metav1.Duration{Duration: 20 * time.Minute}})
+		configv1alpha1.DisruptionBudget{Schedule: epoch.UTC().Format("4 15 * * *"), Duration: &metav1.Duration{Duration: 20 * time.Minute}})
 	p, _ := filled(t, 4, member(group))
 	dead := p.existing()[:2]
 	p.runUnready(19, dead)
@@ -91,4 +91,20 @@ func TestARepairBudgetLimitsNoOtherRemoval(t *testing.T) {
 	p.run(5 * time.Minute)
 	p.wantLeft(before[:1], 0)
 	p.want("east", states{Active: 1})
+}
+
+func TestAProviderCanHoldARepair(t *testing.T) {
+	p, e := filled(t, 4, member(provider.NodeGroup{}))
+	dead := p.existing()[:1]
+	e.instance = func(i *provider.Instance) bool {
+		i.NoRepair = "it reboots"
+		return true
+	}
+	p.runUnready(15, dead)
+	p.wantLeft(dead, 1)
+	p.wantStay("it is not repaired: it reboots")
+	e.instance = nil
+	p.inventoryChanged()
+	p.runUnready(1, dead)
+	p.wantLeft(dead, 0)
 }

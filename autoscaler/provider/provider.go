@@ -114,6 +114,8 @@ type Instance struct {
 	// HasGracePeriod: protected pods and gangs do not keep the outdated machine. Terminate drains it, and ends protected pods after a period that
 	// the user has chosen.
 	HasGracePeriod bool
+	// NoRepair is why the machine must not be terminated for a Node that is not Ready, as text for users; empty if it may.
+	NoRepair string
 }
 
 // Offering is a kind of machine that the provider can launch.

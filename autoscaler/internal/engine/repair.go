@@ -56,7 +56,7 @@ func (s *repairs) run(now time.Time) {
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
 			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
-		allowed = allowed && s.brakes.groups.allowsRepair(now, m.NodeGroup)
+		allowed = allowed && m.NoRepair == "" && s.brakes.groups.allowsRepair(now, m.NodeGroup)
 		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.Evidence.DownFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)

@@ -102,6 +102,8 @@ func (s *stays) brake(now time.Time, m *machine.Machine, unneeded, noBudget, noG
 	switch refusedUntil := times.Latest(m.KeptUntil, m.DoNotMoveUntil); {
 	case s.brakes.disabled() != "":
 		return stay.Stay{Reason: stay.Disabled, Message: s.brakes.disabled()}, true
+	case m.Unready(now) && m.NoRepair != "":
+		return stay.Stay{Reason: stay.Group, Message: "it is not repaired: " + m.NoRepair}, true
 	case m.Unready(now) && !s.brakes.groups.allowsRepair(now, m.NodeGroup):
 		return stay.Stay{Reason: stay.Group, Message: "the budgets of " + m.GroupName() + " allow no repair now"}, true
 	case unneeded && s.brakes.held != "":

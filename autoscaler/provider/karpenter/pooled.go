@@ -144,7 +144,9 @@ func (k *pooled) Describe(claim *unstructured.Unstructured, instance *provider.I
 	}
 	k.current.Load().takeOn(pool, claim, instance)
 	instance.Outdated = outdated(claim, k.clock.Now())
-	instance.HasGracePeriod = hasGracePeriod(claim, (*k.nodes.Load())[instance.NodeName])
+	node := (*k.nodes.Load())[instance.NodeName]
+	instance.HasGracePeriod = hasGracePeriod(claim, node)
+	instance.NoRepair = noRepair(claim, node)
 }
 
 // hasGracePeriod reports whether Karpenter would delete a NodeClaim in spite of protected pods. It does not if the whole Node is protected.

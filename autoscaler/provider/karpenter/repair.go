@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/drover-sh/drover/internal/base/times"
@@ -31,6 +32,19 @@ const (
 	// repairedShare is the part of a NodePool's Nodes, rounded up, above which Karpenter repairs none.
 	repairedShare = 0.2
 )
+
+const annotationDoNotRepair = "karpenter.sh/do-not-repair"
+
+// noRepair returns why Drover must not terminate a NodeClaim whose Node is not Ready; empty if it may. The Node may be nil.
+func noRepair(claim, node *unstructured.Unstructured) string {
+	switch {
+	case node != nil && annotation(node, annotationDoNotRepair) == "true":
+		return "it has the annotation " + annotationDoNotRepair
+	case condition(claim, "Rebooting").Status == metav1.ConditionTrue: // Karpenter ends a reboot that takes too long
+		return "Karpenter is rebooting it"
+	}
+	return ""
+}
 
 // faultsOf returns those conditions of a Node that lead to a repair.
 func faultsOf(node *unstructured.Unstructured) (faults []any) {
@@ -66,7 +80,7 @@ func overdueRepairs(allNodes byName, forbiddenAt map[string]time.Time, now time.
 		if len(faults) > 0 {
 			unhealthy[pool]++
 		}
-		if node.GetDeletionTimestamp() != nil || annotation(node, "karpenter.sh/do-not-repair") == "true" {
+		if node.GetDeletionTimestamp() != nil || annotation(node, annotationDoNotRepair) == "true" {
 			continue
 		}
 		for _, fault := range faults {

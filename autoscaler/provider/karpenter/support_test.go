@@ -175,6 +175,23 @@ func TestTheFallbackForARepairWaitsForTheBudgets(t *testing.T) {
 	}
 }
 
+func TestAProtectedOrRebootingNodeIsNotRepaired(t *testing.T) {
+	for _, c := range []struct{ annotation, rebooting, want string }{
+		{"false", "False", ""},
+		{"true", "False", annotationDoNotRepair},
+		{"", "True", "rebooting"},
+	} {
+		k := &pooled{claims: &claims{clock: clocktesting.NewFakeClock(noon)}}
+		k.current.Store(&inventory{})
+		k.pools.Store(&map[string]poolView{"p": {taken: true}})
+		k.nodes.Store(&byName{"a": object(t, "{metadata: {annotations: {%s: %q}}}", annotationDoNotRepair, c.annotation)})
+		instance := provider.Instance{NodeName: "a"}
+		k.Describe(object(t, "{metadata: {labels: {%s: p}, annotations: {%s: h}}, status: {conditions: [{type: Rebooting, status: %q}]}}",
+			labelNodePool, annotationPoolHash, c.rebooting), &instance)
+		expectText(t, fmt.Sprint(c), instance.NoRepair, c.want)
+	}
+}
+
 func TestDriftStallsOnlyWhileNoNodeIsReplaced(t *testing.T) {
 	var d drift
 	for i, step := range [][2]string{{"", ""}, {"a b", ""}, {"b c", ""}, {"b c d", "node/b"}, {"c d", ""}, {"", ""}} {

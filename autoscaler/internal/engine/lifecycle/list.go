@@ -93,6 +93,10 @@ func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *
 	if m.Outdated != instance.Outdated || m.Grace.Granted != instance.HasGracePeriod || m.Grace.AwaitsList() {
 		s.Wake(now)
 	}
+	if m.NoRepair != instance.NoRepair {
+		m.NoRepair = instance.NoRepair
+		s.Wake(now)
+	}
 	if m.Outdated == "" {
 		m.OutdatedAt = now
 	}

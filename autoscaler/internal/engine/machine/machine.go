@@ -114,6 +114,8 @@ type Machine struct {
 	Outdated       string
 	ProviderDrains bool
 	Grace          Grace
+	// NoRepair is that of provider.Instance.
+	NoRepair string
 	// Unproven: its Node has taken so long to start that it may have kept a startup taint. Only a pod shows that it works.
 	Unproven bool
 	// Unplanned: it was adopted, and its allotment is not taken from a survey yet.
