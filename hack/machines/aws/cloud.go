@@ -85,6 +85,14 @@ func newCloud(ctx context.Context, settingsFile, stateFile string) (*cloud, erro
 	if err != nil {
 		return nil, err
 	}
+	// The provider's fake does not say which types support enclaves.
+	out = &ec2.DescribeInstanceTypesOutput{InstanceTypes: slices.Clone(out.InstanceTypes)}
+	for i, t := range out.InstanceTypes {
+		if t.InstanceType == ec2types.InstanceTypeM5Xlarge {
+			out.InstanceTypes[i].NitroEnclavesSupport = ec2types.NitroEnclavesSupportSupported
+		}
+	}
+	c.DescribeInstanceTypesOutput.Set(out)
 	c.types = lo.KeyBy(out.InstanceTypes, func(t ec2types.InstanceTypeInfo) string { return string(t.InstanceType) })
 	var s settings
 	if err := readJSON(settingsFile, &s); err != nil {

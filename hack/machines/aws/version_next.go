@@ -44,7 +44,7 @@ func (p *providers) newTypes(c *cloud, kube client.Client) *instancetype.Default
 func (p *providers) newControllers(ctx context.Context, m manager.Manager, c *cloud, recorder events.Recorder, provider, plain cloudprovider.CloudProvider,
 	notices sqs.Provider) []controller.Controller {
 	kube := m.GetClient()
-	repairs := lo.Must(health.NewRepairPolicyMatcher(ctx, provider))
+	repairs := lo.Must(health.NewRepairPolicyMatcher(ctx, withoutTolerations{provider}))
 	cluster := clusterstate.NewCluster(realClock, kube, provider, clusterstate.WithRepairPolicyMatcher(repairs))
 	all := controllers.NewControllers(ctx, m, realClock, kube, recorder, provider, plain, cluster, p.store, prediction.NewStore())
 	all = append(all, awscontrollers.NewControllers(ctx, m, aws.Config{Region: region}, realClock, c, kube, recorder, p.unavailable, p.parameterCache,
@@ -52,4 +52,18 @@ func (p *providers) newControllers(ctx context.Context, m manager.Manager, c *cl
 		p.templates, p.versions, p.types, p.reservations, p.placements, p.resolver, noShifts, instancestatus.NewDefaultProvider(c, realClock), caBundle,
 		expressions)...)
 	return append(all, interruption.NewController(kube, realClock, provider, recorder, notices, nil, p.unavailable))
+}
+
+// withoutTolerations lets Karpenter repair at once after a fault of the kernel. It counts from the creation of the Node at the earliest,
+// so a test cannot date the fault back.
+type withoutTolerations struct{ cloudprovider.CloudProvider }
+
+func (p withoutTolerations) RepairPolicies() []cloudprovider.RepairPolicy {
+	policies := p.CloudProvider.RepairPolicies()
+	for i := range policies {
+		if policies[i].ConditionType == "KernelReady" {
+			policies[i].TolerationDuration = 0
+		}
+	}
+	return policies
 }
