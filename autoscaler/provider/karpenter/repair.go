@@ -8,8 +8,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // From version 1.15, Karpenter's node repair launches the replacement first, which Drover's limit would forbid. So a NodePool falls back while
@@ -87,8 +85,8 @@ func overdueRepairs(allNodes byName, forbiddenAt map[string]time.Time, now time.
 			kind := text(fault, "type")
 			since, _ := time.Parse(time.RFC3339, text(fault, "lastTransitionTime"))
 			overdue := now.Sub(since) >= repairedAfter[kind]+repairMargin
-			begin := times.Latest(since, forbiddenAt[pool])
-			if overdue && now.After(begin) && now.Sub(begin) < repairWindow {
+			repairableFor := min(now.Sub(since), now.Sub(forbiddenAt[pool]))
+			if overdue && repairableFor > 0 && repairableFor < repairWindow {
 				out[pool] = max(out[pool], fmt.Sprintf("its node repair has to replace Node %s, which has %s=False", name, kind))
 			}
 		}
