@@ -108,3 +108,18 @@ func TestAProviderCanHoldARepair(t *testing.T) {
 	p.runUnready(1, dead)
 	p.wantLeft(dead, 0)
 }
+
+func TestAHeldRepairDelaysNoOther(t *testing.T) {
+	p, e := filled(t, 4, member(provider.NodeGroup{}))
+	dead := p.existing()[:2]
+	e.instance = func(i *provider.Instance) bool {
+		if i.ID == dead[0] {
+			i.NoRepair = "it is kept"
+		}
+		return true
+	}
+	p.inventoryChanged()
+	p.runUnready(15, dead)
+	p.wantLeft(dead[:1], 1)
+	p.wantLeft(dead[1:], 0)
+}

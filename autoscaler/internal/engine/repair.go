@@ -41,6 +41,9 @@ type repairs struct {
 
 func (s *repairs) run(now time.Time) {
 	unready := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
+	anyReady := s.machines.Count((*machine.Machine).Up) > len(unready)
+	// A Node that is kept on purpose would turn each later failure into an outage.
+	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.NoRepair != "" })
 	limit, _ := s.brakes.maxReplacements()
 	if len(unready) > limit && !s.outage {
 		s.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", len(unready), limit))
@@ -48,7 +51,6 @@ func (s *repairs) run(now time.Time) {
 	s.outage = len(unready) > limit
 	s.held = s.outage
 	running := s.machines.Count(func(m *machine.Machine) bool { return beingRepaired(now, s.Scope, m) })
-	anyReady := s.machines.Count((*machine.Machine).Up) > len(unready)
 	for _, m := range unready {
 		allowed := !s.outage
 		if s.outlastsHold(now, m) {
@@ -56,7 +58,7 @@ func (s *repairs) run(now time.Time) {
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
 			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
-		allowed = allowed && m.NoRepair == "" && s.brakes.groups.allowsRepair(now, m.NodeGroup)
+		allowed = allowed && s.brakes.groups.allowsRepair(now, m.NodeGroup)
 		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.Evidence.DownFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)

@@ -69,7 +69,8 @@ type outcomes struct {
 
 // attempt is a launch in progress.
 type attempt struct {
-	pool     string
+	pool string
+	// reserved: it is for a reservation, and the NodePool has other offerings, whose launches would show a fault.
 	reserved bool
 }
 

@@ -65,6 +65,15 @@ func (k *pooled) Run(ctx context.Context, changed func()) {
 	w.loop(ctx, func() error { return t.pass(ctx) })
 }
 
+func (k *pooled) offersUnreserved(pool string) bool {
+	for _, o := range k.current.Load().byName {
+		if !o.Prepaid && o.Labels[labelNodePool] == pool {
+			return true
+		}
+	}
+	return false
+}
+
 // Create implements objects.Kind.
 func (k *pooled) Create(ctx context.Context, request provider.Request, meta metav1.ObjectMeta) error {
 	name := request.Labels[labelNodePool]
@@ -84,7 +93,7 @@ func (k *pooled) Create(ctx context.Context, request provider.Request, meta meta
 	pool.object = latest // Karpenter may have written its hash since
 	spec := pool.fromTemplate(request, &meta)
 	k.narrow.Store(name, missedMinValues(offering, request.Alternatives, k.current.Load()))
-	k.outcomes.attempts.Store(request.ID, attempt{pool: name, reserved: offering.Prepaid})
+	k.outcomes.attempts.Store(request.ID, attempt{pool: name, reserved: offering.Prepaid && k.offersUnreserved(name)})
 	err = k.create(ctx, request, pool.parsed.Class, meta, spec)
 	if err != nil && !apierrors.IsAlreadyExists(err) { // an error that is retried causes no event
 		k.outcomes.add(name, outcome{refusal: err.Error()})

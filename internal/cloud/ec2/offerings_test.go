@@ -89,6 +89,7 @@ func TestTheNodeClassDecidesTheAllocatableResources(t *testing.T) {
 		{"m5.large", "kubelet: {kubeReserved: {cpu: '0', pid: '9'}, systemReserved: {memory: 3Mi}}", "cpu=2 memory=6900Mi pid="},
 		{"m5.large", "kubelet: {evictionHard: {memory.available: 100%, nodefs.available: 4Gi}}", "memory=7003Mi ephemeral-storage=15Gi"},
 		{"m5.2xlarge", "kubelet: {reservedSystemCPUs: '0-1,4', kubeReserved: {cpu: '1'}}", "cpu=5"},
+		{"m5.2xlarge", "kubelet: {reservedSystemCPUs: '0', kubeReserved: {cpu: '2'}}", "cpu=6"},
 		{"m5.large", disks, "ephemeral-storage=89Gi"},
 		{"m5.large", "amiFamily: Bottlerocket, " + disks, "ephemeral-storage=179Gi"},
 		{"m5.large", "amiFamily: Custom, " + disks, "ephemeral-storage=179Gi"},

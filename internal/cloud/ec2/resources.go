@@ -50,7 +50,7 @@ func (t threshold) of(total int64) int64 {
 }
 
 // sizer computes the resources of a class's nodes. The results have to equal Karpenter's, which refuses a NodeClaim that requests more.
-// Only for reservedSystemCPUs, which Karpenter passes on and does not read, they follow the kubelet.
+// Only for reservedSystemCPUs, which Karpenter passes on and does not read, they may be lower.
 type sizer struct {
 	class                        *nodeClass
 	settings                     Settings
@@ -84,7 +84,7 @@ func (s *sizer) resources(t *instanceType) (total, allocatable capacity.Resource
 		corev1.ResourceEphemeralStorage: s.freeStorage.of(total[corev1.ResourceEphemeralStorage]),
 	})
 	if len(s.systemCPUs) > 0 {
-		allocatable[corev1.ResourceCPU] = s.cpusForPods(t) * 1000
+		allocatable[corev1.ResourceCPU] = min(allocatable[corev1.ResourceCPU], s.cpusForPods(t)*1000)
 	}
 	for _, r := range []capacity.Resources{total, allocatable} {
 		maps.DeleteFunc(r, func(_ corev1.ResourceName, amount int64) bool { return amount <= 0 })
