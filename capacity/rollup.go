@@ -196,6 +196,8 @@ type pod struct {
 	runningRow *row
 	// awaitedClaims are its claims until it is bound.
 	awaitedClaims []string
+	// gang is nil for most pods.
+	gang *GangMember
 	member
 }
 
@@ -322,6 +324,9 @@ func (r *Rollup) UpsertRequest(cr *fleetv1alpha1.CapacityRequest) error {
 	}
 	if req.owner != nil {
 		r.recount(req.owner)
+		if req.owner.pod.withheld() {
+			r.version++ // its gang may have waited for this request
+		}
 	} else {
 		r.count(&req.counted, contribution{row: req.row, namespace: cr.Namespace, pods: 1, minCount: req.minCount, podless: true, booked: req.booked})
 	}
@@ -392,7 +397,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	known.row, known.ofNode = nil, IsDaemonPod(p) || IsMirrorPod(p)
 	if !known.ofNode {
 		known.row, err = r.acquire(profileOf(p, &rules))
-		terms = eviction.Of(p)
+		terms = eviction.Of(p).WithGang(known.gangMember().Gang != "")
 	}
 	known.attempt = attemptOf(p, known.row)
 	r.running.remove(known)
@@ -672,9 +677,9 @@ func (r *Rollup) NeedOf(key types.NamespacedName) (id string, profile Profile) {
 	if p == nil {
 		return "", Profile{}
 	}
-	w := p.row
-	if requests := p.owner.requests; len(requests) > 0 {
-		w = requests[0].row
+	w := p.baseRow()
+	if p.hasGangRow() {
+		w = p.runningRow
 	}
 	if w == nil {
 		return "", Profile{}

@@ -12,19 +12,20 @@ import (
 
 func (r *Rollup) recount(o *owner) {
 	p := o.pod
-	lives := p != nil && p.needsRoom() && (r.mode != DemandTotal || !r.bookings.standFor(p))
+	lives := p != nil && p.needsRoom() && !p.withheld() && (r.mode != DemandTotal || !r.bookings.standFor(p))
 	running := r.running.rowOf(r, o)
 	defer r.running.setRow(r, p, running)
+	minCount := p.gangMember().MinCount
 	found := false // the request that stands for the pod
 	for i, req := range o.requests {
 		var counted contribution
 		var listed listing
-		if lives {
+		if lives && minCount == 0 {
 			listed = listing{row: req.row, queue: p.queue(), requested: true}
 		}
-		if r.mode == DemandRequestsOnly || i == 0 && lives && (p.node == nil || p.node.managed()) {
-			counted = contribution{row: cmp.Or(running, req.row), namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil, minCount: req.minCount,
-				podless: p == nil || found}
+		if r.mode == DemandRequestsOnly && !p.withheld() || i == 0 && lives && (p.node == nil || p.node.managed()) {
+			counted = contribution{row: cmp.Or(running, req.row), namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil,
+				minCount: max(req.minCount, minCount), podless: p == nil || found}
 		}
 		if p != nil {
 			counted.volumes = r.ownVolumes(p)
@@ -44,11 +45,10 @@ func (r *Rollup) recount(o *owner) {
 	requested := len(o.requests) > 0
 	switch total := r.mode == DemandTotal; {
 	case !lives:
-	case p.node == nil && total && p.waits:
+	case p.node == nil && total && p.waits && minCount == 0:
 		listed = listing{row: p.row, queue: p.queue(), unschedulable: p.unschedulable, unrequested: !requested}
 	case p.node.managed() && total && !requested:
-		// A pod does not know how many members its gang needs.
-		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1, volumes: r.ownVolumes(p)}
+		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1, minCount: minCount, volumes: r.ownVolumes(p)}
 	}
 	r.count(&p.counted, counted)
 	r.list(&p.listed, listed)

@@ -157,15 +157,16 @@ func (r *Rollup) sizeShrunkPods() {
 
 // rowOf acquires the row of a bound pod. It returns nil if that is the row of its request, or its own without a request. Members of a gang keep
 // their row, so that the gang stays one need. On a cordoned node, or one with the room, a resized pod stands for its successor.
+// A pod with a GangMember has the row of that gang, also while it is pending.
 func (s *running) rowOf(r *Rollup, o *owner) *row {
 	p := o.pod
+	if p.gangMember().MinCount > 0 && !p.ended {
+		return r.gangRow(p)
+	}
 	if p == nil || !p.node.managed() || p.ended || r.mode != DemandTotal || p.granted == nil && len(p.terms.Claims()) == 0 {
 		return nil
 	}
-	base := p.row
-	if len(o.requests) > 0 {
-		base = o.requests[0].row
-	}
+	base := p.baseRow()
 	if base == nil || base.profile.Group != nil {
 		return nil
 	}

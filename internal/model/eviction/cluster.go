@@ -23,7 +23,12 @@ type Cluster struct {
 	Volumes     func() []*corev1.PersistentVolume
 	Volume      func(name string) *corev1.PersistentVolume
 	Budgets     func(namespace string) []*policyv1.PodDisruptionBudget
+	// InGang reports whether a pod is in a gang of Volcano or KAI.
+	InGang func(*corev1.Pod) bool
 }
+
+// Of reads a pod, and asks InGang.
+func (c Cluster) Of(pod *corev1.Pod) Pod { return Of(pod).WithGang(c.InGang != nil && c.InGang(pod)) }
 
 // Store keeps what a Cluster needs, for a caller that gets events. It keeps only the few objects that differ from an unknown one. Each
 // setter takes nil for a deleted object, and reports whether the answer for some pod may have changed.

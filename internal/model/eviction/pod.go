@@ -44,6 +44,8 @@ type Pod struct {
 	weighed bool
 	// finite: it runs to completion.
 	finite, gang bool
+	// gangByGroup: only its PodGroup shows that it is in a gang.
+	gangByGroup bool
 	// obstacle is why its own spec lets no successor start first; empty if it does.
 	obstacle string
 	// claims are the PersistentVolumeClaims that a successor would use, too.
@@ -57,6 +59,12 @@ func Of(pod *corev1.Pod) Pod {
 	p.weight, p.weighed, _ = parseWeight(pod.Annotations) // CheckWeight reports the error
 	p.finite = p.Workload.Kind == "Job" || pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
 	p.gang = p.Workload.Kind == "RayCluster" || inGang(pod)
+	return p
+}
+
+// WithGang returns the pod with the answer of Cluster.InGang.
+func (p Pod) WithGang(inGang bool) Pod {
+	p.gangByGroup = inGang
 	return p
 }
 
@@ -83,9 +91,10 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 
 // losesWork is the part of Stays for Jobs and gangs. An eviction weight allows their eviction.
 func (p *Pod) losesWork(c Cluster) string {
-	if (p.finite || p.gang) && !p.weighed {
+	gang := p.gang || p.gangByGroup
+	if (p.finite || gang) && !p.weighed {
 		what := "runs to completion"
-		if p.gang {
+		if gang {
 			what = "is a member of a gang"
 		}
 		switch weight, weighed := p.annotatedWeight(c); {
@@ -134,7 +143,8 @@ func (p *Pod) Serves() bool { return p.Ready && !p.finite && p.Workload.Kind != 
 // SameTerms reports whether two versions of a pod differ at most in whether they are Ready.
 func (p *Pod) SameTerms(o *Pod) bool {
 	return p.Workload == o.Workload && p.Protection == o.Protection && p.weight == o.weight && p.weighed == o.weighed &&
-		p.AllowsDowntime == o.AllowsDowntime && p.finite == o.finite && p.gang == o.gang && p.obstacle == o.obstacle && slices.Equal(p.claims, o.claims)
+		p.AllowsDowntime == o.AllowsDowntime && p.finite == o.finite && p.gang == o.gang && p.gangByGroup == o.gangByGroup &&
+		p.obstacle == o.obstacle && slices.Equal(p.claims, o.claims)
 }
 
 // ProtectionOf returns why only a forced removal may evict the pod. It is empty if the pod has no such protection.

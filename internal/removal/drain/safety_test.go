@@ -146,6 +146,14 @@ func TestTheEndOfADrain(t *testing.T) {
 	})
 }
 
+func TestASavingSparesAGangThatOnlyItsPodGroupShows(t *testing.T) {
+	check(t, []rule{{"the node is kept", func(w *world) {
+		serving(w, ready(replica("a1")))
+		w.cluster.InGang = func(*corev1.Pod) bool { return true }
+		w.send(reclaim("r", surplus, 1, "a"))
+	}, "0s Kept a: pod ns/a1 is a member of a gang..."}})
+}
+
 func TestAReplacementWithoutADeadlineSparesJobs(t *testing.T) {
 	check(t, []rule{{"the node is kept", func(w *world) {
 		serving(w, member("a1", "Job", "train"))

@@ -112,7 +112,7 @@ func (w *workloads) siblings(pod *corev1.Pod, terms *eviction.Pod) []*corev1.Pod
 // a last Ready pod is left to turnOf, as another drain may just have evicted its sibling.
 func (w *workloads) stays(i *Instruction, pods []*corev1.Pod, started bool) string {
 	for _, pod := range pods {
-		terms := eviction.Of(pod)
+		terms := w.cluster.Of(pod)
 		if terminating(pod) || terms.Protection != "" { // the brake Protection has the second
 			continue
 		}
