@@ -1,0 +1,144 @@
+// Package gangs decides how a roll-up counts the pods of Volcano and KAI. These schedulers put every pod into a PodGroup, so only the
+// PodGroup shows whether a pod is in a gang, and whether its queue lets it run. The pods' CapacityRequests say neither.
+//
+// It does no I/O, and imports no module of these projects. Start reading at Tracker.Apply.
+package gangs
+
+import (
+	"errors"
+	"maps"
+	"reflect"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// ErrNotFound is the error of an object that does not exist.
+var ErrNotFound = errors.New("it does not exist")
+
+// Tracker has the pods that name a PodGroup, and the objects that they depend on. It is not safe for concurrent use.
+type Tracker struct {
+	pods map[types.NamespacedName]*corev1.Pod
+	// watched are kept until they are deleted. answers are kept while a pod depends on them.
+	watched, answers map[Key]object
+	// consulted are the objects that the last Apply has looked for.
+	consulted sets.Set[Key]
+}
+
+// NewTracker returns an empty Tracker.
+func NewTracker() *Tracker {
+	return &Tracker{pods: map[types.NamespacedName]*corev1.Pod{}, watched: map[Key]object{}, answers: map[Key]object{}}
+}
+
+func nameOf(pod *corev1.Pod) types.NamespacedName {
+	return types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}
+}
+
+// SetPod takes any pod, which must not be changed afterwards. It reports whether the result of Apply may change.
+func (t *Tracker) SetPod(pod *corev1.Pod) bool {
+	last := t.pods[nameOf(pod)]
+	group, found := groupOf(pod)
+	if last == nil && !found {
+		return false
+	}
+	t.pods[nameOf(pod)] = pod
+	if last == nil || last.Spec.NodeName == "" || capacity.IsTerminal(pod) {
+		return true
+	}
+	lastGroup, _ := groupOf(last)
+	return group != lastGroup
+}
+
+// DeletePod reports whether the pod was known.
+func (t *Tracker) DeletePod(key types.NamespacedName) bool {
+	_, known := t.pods[key]
+	delete(t.pods, key)
+	return known
+}
+
+// Set takes an object from a watch or a list. It reports whether the result of Apply may change.
+func (t *Tracker) Set(kind Kind, u *unstructured.Unstructured) bool {
+	key := Key{kind, u.GetNamespace(), u.GetName()}
+	last, known := t.watched[key]
+	t.watched[key] = parse(kind, u)
+	return !known || !reflect.DeepEqual(last, t.watched[key])
+}
+
+// Delete takes the deletion of an object.
+func (t *Tracker) Delete(key Key) {
+	delete(t.watched, key)
+	delete(t.answers, key)
+	if t.consulted.Has(key) {
+		t.Answer(key, nil, ErrNotFound)
+	}
+}
+
+// Answer takes the result of reading one of Result.Unseen. An object from Set takes precedence.
+func (t *Tracker) Answer(key Key, u *unstructured.Unstructured, err error) {
+	if err != nil {
+		t.answers[key] = object{err: err}
+		return
+	}
+	t.answers[key] = parse(key.Kind, u)
+}
+
+func (t *Tracker) find(key Key) (object, bool) {
+	if o, found := t.watched[key]; found {
+		return o, true
+	}
+	o, found := t.answers[key]
+	return o, found
+}
+
+// InGang reports whether a pod must not be evicted alone. That is assumed until its PodGroup has been looked for.
+func (t *Tracker) InGang(pod *corev1.Pod) bool {
+	key, found := groupOf(pod)
+	if !found {
+		return false
+	}
+	o, seen := t.find(key)
+	return !seen || o.err == nil && o.group.minMember > 1
+}
+
+// Cause is why a pending pod does not count.
+type Cause int
+
+// The causes.
+const (
+	// Waiting: an object has not been read yet, or requests are missing.
+	Waiting Cause = iota
+	// Refused: the scheduler would not run the pod, whatever nodes there are.
+	Refused
+	// HasRoom: the pod fits on a node that is not managed.
+	HasRoom
+)
+
+// Hold says why a pending pod does not count.
+type Hold struct {
+	Cause   Cause
+	Message string
+}
+
+// Result is what Apply has found. Its pods are those given to SetPod.
+type Result struct {
+	// Unseen are objects that the watches do not have. A watch may be late, so the caller has to read each, and call Answer.
+	Unseen []Key
+	Held   map[*corev1.Pod]Hold
+	// Warnings name an object that cannot be read, for each pending pod that is served without it.
+	Warnings map[*corev1.Pod]string
+}
+
+// Apply sets the GangMember of each pod. Call it before each Snapshot, so that a gang changes as a whole.
+func (t *Tracker) Apply(r *capacity.Rollup) Result {
+	t.consulted = sets.New[Key]()
+	p := newPass(t, r)
+	for _, g := range p.gangs() {
+		p.decide(g)
+	}
+	maps.DeleteFunc(t.answers, func(key Key, _ object) bool { return !t.consulted.Has(key) })
+	return p.Result
+}

@@ -1,0 +1,92 @@
+package gangs
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+)
+
+// reasonSchedulable is Volcano's reason for a member that would fit, while its gang does not.
+const reasonSchedulable = "Schedulable"
+
+// WaitsForGang reports whether a pod's condition PodScheduled says that the pod would fit, but its gang does not.
+func WaitsForGang(pod *corev1.Pod, c *corev1.PodCondition) bool {
+	return c.Reason == reasonSchedulable && volcanoGroupName(pod) != ""
+}
+
+func volcanoGroupName(pod *corev1.Pod) string {
+	return cmp.Or(pod.Annotations[AnnotationVolcano], pod.Annotations[AnnotationVolcanoAlias])
+}
+
+// proposedNode returns the node that Volcano would give to a pending pod; empty if it names none.
+func proposedNode(pod *corev1.Pod) string {
+	_, rest, _ := strings.Cut(schedulerMessage(pod), " be assigned to ")
+	node, _, _ := strings.Cut(rest, ",")
+	return node
+}
+
+// failedOnAllNodes reports whether Volcano has tried the pod on the nodes. It often gives up on a gang before it does that.
+func failedOnAllNodes(pod *corev1.Pod) bool {
+	message := schedulerMessage(pod)
+	return strings.HasPrefix(message, "0/") && strings.Contains(message, " nodes are unavailable")
+}
+
+func schedulerMessage(pod *corev1.Pod) string {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled {
+			return c.Message
+		}
+	}
+	return ""
+}
+
+func parseVolcanoGroup(u *unstructured.Unstructured) (podGroup, error) {
+	var g podGroup
+	var phase string
+	err := cmp.Or(decode(u, "spec.minMember", &g.minMember), decode(u, "spec.queue", &g.queue), decode(u, "status.phase", &phase))
+	g.queue = cmp.Or(g.queue, "default")
+	g.enqueued = phase != "" && phase != "Pending"
+	return g, err
+}
+
+// queue has the limits that an administrator has set. Volcano's other limits grow with the cluster, so new nodes raise them.
+type queue struct {
+	parent                string
+	closed                bool
+	capability, allocated capacity.Resources
+}
+
+func parseQueue(u *unstructured.Unstructured) (queue, error) {
+	var q queue
+	var state string
+	err := cmp.Or(decode(u, "spec.parent", &q.parent), decode(u, "status.state", &state),
+		decodeResources(u, "spec.capability", &q.capability), decodeResources(u, "status.allocated", &q.allocated))
+	q.closed = state == "Closed" || state == "Closing"
+	return q, err
+}
+
+// decodeResources keeps an amount of zero, except for CPU and memory: there Volcano takes it as no limit.
+func decodeResources(u *unstructured.Unstructured, path string, into *capacity.Resources) error {
+	var amounts map[corev1.ResourceName]any
+	if err := decode(u, path, &amounts); err != nil {
+		return err
+	}
+	*into = capacity.Resources{}
+	for name, value := range amounts {
+		quantity, err := fleetv1alpha1.ParseQuantity(fmt.Sprint(value))
+		if err != nil {
+			return fmt.Errorf("%s[%s]: %v: %w", path, name, value, err)
+		}
+		amount := capacity.ResourcesOf(corev1.ResourceList{name: quantity})[name]
+		if amount > 0 || name != corev1.ResourceCPU && name != corev1.ResourceMemory {
+			(*into)[name] = amount
+		}
+	}
+	return nil
+}
