@@ -108,7 +108,7 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 	return errors.Join(
 		err,
 		caches.AddIndex(ctx, mgr, &corev1.Pod{}, caches.IndexPodNode, caches.NodeOf),
-		drains.Setup(ctx, env, feed, reports, cmp.Or(opts.HoldDrained, drain.DefaultHold)),
+		drains.Setup(ctx, env, feed, reports, demand, cmp.Or(opts.HoldDrained, drain.DefaultHold)),
 		marks.Setup(ctx, env, feed),
 		nominations.Setup(ctx, env, feed, reports, demand),
 		stays.Setup(env, feed),

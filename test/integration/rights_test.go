@@ -37,6 +37,10 @@ var unusedButNeeded = map[string]string{
 
 // usedByChance are permissions that a story may use or not, depending on timing, with the reason why the role has them.
 var usedByChance = map[string]string{
+	"drover-manager: get podgroups.scheduling.volcano.sh":                "reads an object that the watch does not have",
+	"drover-manager: get queues.scheduling.volcano.sh":                   "reads an object that the watch does not have",
+	"drover-manager: get podgroups.scheduling.run.ai":                    "reads an object that the watch does not have",
+	"drover-manager: get topologies.kai.scheduler":                       "reads an object that the watch does not have",
 	"drover-manager-kueue: get jobsets.jobset.x-k8s.io":                  "reads the stages of a JobSet, if TestKueueKinds runs before",
 	"drover-scheduler: update capacityrequests.fleet.lucy.sh":            "updates the request when the pod has changed",
 	"drover-manager: update capacityrequests.fleet.lucy.sh":              "updates the request when the pod has changed",

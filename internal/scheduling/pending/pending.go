@@ -8,16 +8,21 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
-// Unschedulable returns the condition with which a scheduler says that it has found no node for the pod; nil unless the pod waits for one.
+// Unschedulable returns the condition with which a scheduler says that it has found no node for the pod or its gang; nil unless
+// the pod waits for one.
 func Unschedulable(pod *corev1.Pod) *corev1.PodCondition {
 	if pod.Spec.NodeName != "" || pod.DeletionTimestamp != nil || len(pod.Spec.SchedulingGates) > 0 || capacity.IsTerminal(pod) {
 		return nil
 	}
 	for i := range pod.Status.Conditions {
 		c := &pod.Status.Conditions[i]
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable {
+		if c.Type != corev1.PodScheduled || c.Status != corev1.ConditionFalse {
+			continue
+		}
+		if c.Reason == corev1.PodReasonUnschedulable || gangs.WaitsForGang(pod, c) {
 			return c
 		}
 	}

@@ -119,6 +119,14 @@ rules:
   verbs:
   - patch
 - apiGroups:
+  - kai.scheduler
+  resources:
+  - topologies
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
   - policy
   resources:
   - poddisruptionbudgets
@@ -141,6 +149,23 @@ rules:
   resources:
   - podgroups
   verbs:
+  - list
+  - watch
+- apiGroups:
+  - scheduling.run.ai
+  resources:
+  - podgroups
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - scheduling.volcano.sh
+  resources:
+  - podgroups
+  - queues
+  verbs:
+  - get
   - list
   - watch
 - apiGroups:

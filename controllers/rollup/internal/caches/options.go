@@ -19,6 +19,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
 // annotationPrefixes are the prefixes of annotations that the manager reads. The cache drops the others, which can be large.
@@ -33,6 +34,8 @@ var annotationPrefixes = []string{
 	corev1.BetaStorageClassAnnotation, // of claims
 	volume.AnnSelectedNode,            // of claims
 	corev1.PodDeletionCost,
+	gangs.AnnotationVolcanoAlias,
+	gangs.AnnotationKAI,
 	capacity.AnnotationSafeToEvict,
 	capacity.AnnotationDoNotDisrupt,
 	capacity.AnnotationNoScaleDown,

@@ -21,6 +21,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/caches"
 	"github.com/drover-sh/drover/controllers/rollup/internal/connection"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
+	"github.com/drover-sh/drover/controllers/rollup/internal/sending"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -35,6 +36,7 @@ type stepper struct {
 	reports *connection.Reporter
 	actor   *actor
 	hold    time.Duration
+	demand  *sending.Demand
 	drainer *drain.Drainer
 	// began is the time of the first step; zero before it.
 	began time.Time
@@ -48,8 +50,8 @@ type stepper struct {
 }
 
 // Setup adds the controllers. hold is rollup.Options.HoldDrained.
-func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports *connection.Reporter, hold time.Duration) error {
-	s := &stepper{env: env, feed: feed, reports: reports, hold: hold, drainer: drain.New(env.Config.Reclaim, hold),
+func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports *connection.Reporter, demand *sending.Demand, hold time.Duration) error {
+	s := &stepper{env: env, feed: feed, reports: reports, hold: hold, demand: demand, drainer: drain.New(env.Config.Reclaim, hold),
 		actor: &actor{client: env.GetClient(), live: env.GetAPIReader(), recorder: env.GetEventRecorder(control.EventSource),
 			clock: env.Clock, metrics: env.Metrics, evictionTimeout: evictionTimeout},
 		keys: control.NewKeys("reclaim"), evictions: control.NewQueue[*drain.Action]("drain"), others: control.NewQueue[*drain.Action]("cordon")}
@@ -114,7 +116,7 @@ func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 	done := s.done
 	s.done = nil
 	s.mu.Unlock()
-	v := &view{ctx: ctx, cache: s.env.GetClient(), devices: s.env.Devices}
+	v := &view{ctx: ctx, cache: s.env.GetClient(), devices: s.env.Devices, inGang: s.demand.InGang, refused: s.demand.Refused()}
 	// If the step sees only a part of the cluster or panics, its decisions are dropped. Its Drainer would wait forever for their results,
 	// so the next step continues as after a restart.
 	drainer := s.drainer

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -12,6 +13,8 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/capacity/fit"
@@ -66,6 +69,9 @@ type view struct {
 	ctx     context.Context
 	cache   client.Reader
 	devices caches.Devices
+	inGang  func(*corev1.Pod) bool
+	// refused are the pending pods that can use no node, so they keep none.
+	refused sets.Set[types.UID]
 	err     error // the first one
 }
 
@@ -133,7 +139,9 @@ func (v *view) PodsOn(node string) []*corev1.Pod {
 	return pods
 }
 
-func (v *view) Pending() []*corev1.Pod { return v.PodsOn(caches.NoNode) }
+func (v *view) Pending() []*corev1.Pod {
+	return slices.DeleteFunc(v.PodsOn(caches.NoNode), func(pod *corev1.Pod) bool { return v.refused.Has(pod.UID) })
+}
 
 func (v *view) Released() []*corev1.Pod {
 	var list corev1.PodList
@@ -155,6 +163,7 @@ func (v *view) Evictions() eviction.Cluster {
 			return cached[appsv1.StatefulSet](v, namespace, name)
 		},
 		ReplicaSet: func(namespace, name string) *appsv1.ReplicaSet { return cached[appsv1.ReplicaSet](v, namespace, name) },
+		InGang:     v.inGang,
 		DaemonSets: v.daemonSets,
 		Volumes:    v.volumes,
 		Volume:     func(name string) *corev1.PersistentVolume { return cached[corev1.PersistentVolume](v, "", name) },

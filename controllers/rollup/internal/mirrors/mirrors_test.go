@@ -56,7 +56,8 @@ func TestAChangedVerdictGetsOneEvent(t *testing.T) {
 	c := fake.NewClientBuilder().WithScheme(testScheme()).WithObjects(pod, younger, older, request("another", "5", 2*time.Hour)).Build()
 	clk := clocktesting.NewFakeClock(time.Unix(1_000_000, 0))
 	var events eventLog
-	v := &verdicts{client: c, recorder: &events, clock: clk, log: logr.Discard()}
+	needs := map[string]string{"older": id, "younger": id, "another": "another"}
+	v := &verdicts{client: c, recorder: &events, clock: clk, log: logr.Discard(), needOf: func(key client.ObjectKey) string { return needs[key.Name] }}
 	short := connection.Verdict{State: plan.VerdictShort, Short: 7, Reason: "no stock left of gpu", Nearest: "gpu"}
 	shorter := connection.Verdict{State: plan.VerdictShort, Short: 9, Reason: "no stock left of gpu", Nearest: "gpu"}
 	coming := connection.Verdict{State: plan.VerdictInFlight}

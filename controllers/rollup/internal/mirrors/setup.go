@@ -41,7 +41,8 @@ func Setup(ctx context.Context, env control.Env, feed *connection.Feed, reports 
 	c, namespace := env.GetClient(), env.Config.Namespace
 	hintKeys := control.NewKeys("availablecapacity")
 	onHint := func(hint client.Object) { hintKeys.Enqueue(hint.GetName()) }
-	v := &verdicts{client: c, recorder: env.GetEventRecorder(control.EventSource), clock: env.Clock, log: env.GetLogger().WithName("verdict")}
+	v := &verdicts{client: c, recorder: env.GetEventRecorder(control.EventSource), clock: env.Clock, log: env.GetLogger().WithName("verdict"),
+		needOf: demand.NeedOfRequest}
 	err := setupMachines(ctx, env, feed, reports)
 	feed.OnChange(func(c connection.Change) {
 		if c.NewSession {

@@ -34,6 +34,8 @@ type verdicts struct {
 	recorder events.EventRecorder
 	clock    clock.PassiveClock
 	log      logr.Logger
+	// needOf returns the row of a request; empty if it has none.
+	needOf func(client.ObjectKey) string
 
 	shown map[string]*shownVerdict
 }
@@ -86,11 +88,7 @@ func (v *verdicts) announce(ctx context.Context, changed map[string]*shownVerdic
 	oldest := map[string]*fleetv1alpha1.CapacityRequest{}
 	for i := range requests.Items {
 		cr := &requests.Items[i]
-		profile, err := capacity.ProfileOf(cr)
-		if err != nil {
-			continue // it is not in the roll-up
-		}
-		if id := profile.ID(); changed[id] != nil && (oldest[id] == nil || older(cr, oldest[id])) {
+		if id := v.needOf(client.ObjectKeyFromObject(cr)); changed[id] != nil && (oldest[id] == nil || older(cr, oldest[id])) {
 			oldest[id] = cr
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientfake "k8s.io/client-go/kubernetes/fake"
 	clientscheme "k8s.io/client-go/kubernetes/scheme"
@@ -27,6 +28,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/cloud/fallback"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
 // cluster has a NodePool that is taken over, and no writer of CapacityRequests.
@@ -128,6 +130,22 @@ func TestAPodCountsOnceWithOrWithoutItsRequest(t *testing.T) {
 	c.taken = false
 	c.run(checkPeriod)
 	c.expect("without NodePools", 0, "")
+}
+
+func TestStandInsOfAGangCountOnlyTogether(t *testing.T) {
+	c, tracker := newCluster(t), gangs.NewTracker()
+	addMember := func(name string) {
+		tracker.SetPod(c.add(web("shop", name).Scheduler("kai-scheduler").Annotation(gangs.AnnotationKAI, "pair")))
+		for _, key := range tracker.Apply(c.rollup).Unseen {
+			tracker.Answer(key, &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"minMember": 2}}}, nil)
+		}
+		c.run(3 * patience)
+		tracker.Apply(c.rollup)
+	}
+	addMember("first")
+	c.expect("with one of two members", 0, "")
+	addMember("second")
+	c.expect("with both", 2, "")
 }
 
 func TestAQuotaLimitsOnlyItsNamespace(t *testing.T) {

@@ -32,12 +32,15 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
 	"github.com/drover-sh/drover/internal/model/volumes"
 	"github.com/drover-sh/drover/internal/removal/nodestates"
+	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
 // Demand keeps the roll-up up to date from informer events. It runs on every replica, so that a new leader can send at once.
 type Demand struct {
 	devices caches.Devices
 	hasPods func(*corev1.Node) bool
+	// lookUp has an object read from the API server, and passed to gangs.
+	lookUp func(gangs.Key)
 
 	mu           sync.Mutex
 	rollup       *capacity.Rollup
@@ -58,6 +61,10 @@ type Demand struct {
 	// hasSynced has a function per kind; see cache.ResourceEventHandlerRegistration.
 	hasSynced []func() bool
 
+	gangs *gangs.Tracker
+	// gangResult is that of the last roll-up.
+	gangResult gangs.Result
+
 	// asked is the result of Asked.
 	asked map[string]int32
 
@@ -69,6 +76,7 @@ func newDemand(mode capacity.DemandMode) *Demand {
 	rollup := capacity.NewRollup(mode)
 	return &Demand{rollup: rollup, nodes: newNodes(rollup), hardware: map[string]*allocation.Hardware{}, feed: &connection.State{},
 		attachLimits:   volumes.NewLimits(),
+		gangs:          gangs.NewTracker(),
 		unacknowledged: map[types.NamespacedName]*request{},
 		invalid:        map[types.UID]omission{}, invalidWeights: map[types.UID]omission{}, changed: make(chan struct{}, 1)}
 }
@@ -146,12 +154,18 @@ func (d *Demand) countPod(p *corev1.Pod) {
 	d.checkWeight(p)
 	if !d.nodes.holds(p) {
 		d.recordInvalid(p, d.rollup.UpsertPod(d.devices.WithDevices(p)))
+		if d.gangs.SetPod(p) {
+			d.signal()
+		}
 	}
 }
 
 func (d *Demand) deletePod(key types.NamespacedName) {
 	d.nodes.early.Delete(key.String())
 	d.rollup.DeletePod(key)
+	if d.gangs.DeletePod(key) {
+		d.signal()
+	}
 }
 
 // upsertDaemonSet skips a new or changed DaemonSet until its status is written. With an outdated number of desired pods, it would count on nodes
@@ -267,6 +281,7 @@ func (d *Demand) setAsked(msg *fleetpb.ClusterCapacityNeeds) {
 func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.ClusterCapacityNeeds, included []*request, omitted []omission,
 	exceeded []*capacity.FieldError) {
 	d.mu.Lock()
+	d.applyGangs()
 	snapshot := d.rollup.Snapshot()
 	snapshot.Quotas = d.quotas
 	var survey capacity.Survey

@@ -37,6 +37,8 @@ var (
 	objectLeftOut = omissionKind{"CapacityNotRequested", "Left out of the cluster's demand"}
 	rollUpFailed  = omissionKind{"RollUpFailed", "The autoscaler takes no roll-ups"}
 	weightIgnored = omissionKind{"InvalidEvictionWeight", "Ignored"}
+	gangRefused   = omissionKind{"PodGroupRefused", "No node is launched for the pod"}
+	gangUnread    = omissionKind{"PodGroupUnreadable", "The pod may get a node that it cannot use"}
 )
 
 // omissions writes an event for each omission of one kind, once per reason.

@@ -39,10 +39,12 @@ type sender struct {
 	acks      control.Queue[*request]
 	omissions *omissions
 	weights   omissions
-	failed    omissions
-	currentAt func() time.Time
-	outage    connection.Outage
-	tracer    trace.Tracer
+	// refused and unread write the events about PodGroups of Volcano and KAI.
+	refused, unread omissions
+	failed          omissions
+	currentAt       func() time.Time
+	outage          connection.Outage
+	tracer          trace.Tracer
 
 	sequence uint64
 	// failures counts the sends in a row that have failed, since failingSince.
@@ -78,11 +80,13 @@ func Setup(ctx context.Context, env control.Env, conn grpc.ClientConnInterface, 
 	err := acks.AddWorkers(env, int(env.Config.RollUp.AcknowledgeConcurrency), func(ctx context.Context, r *request) error {
 		return r.acknowledge(ctx, env.GetClient(), env.Metrics)
 	})
-	return d, errors.Join(err, d.watch(ctx, env.GetCache()), env.AddReadyzCheck("rollup", d.ready), env.Add(&sender{
+	return d, errors.Join(err, d.watch(ctx, env.GetCache()), d.watchGangs(env), env.AddReadyzCheck("rollup", d.ready), env.Add(&sender{
 		env: env, session: string(uuid.NewUUID()), demand: d, client: change.NewSender(conn), acks: acks,
 		currentAt: currentAt, tracer: tracer, outage: connection.NewOutage(env.Config.Autoscaler, env.GetLogger().WithName("rollup")),
 		omissions: &omissions{kind: objectLeftOut, recorder: recorder, clock: env.Clock},
 		failed:    omissions{kind: rollUpFailed, recorder: recorder, clock: env.Clock},
+		refused:   omissions{kind: gangRefused, recorder: recorder, clock: env.Clock},
+		unread:    omissions{kind: gangUnread, recorder: recorder, clock: env.Clock},
 		weights:   omissions{kind: weightIgnored, recorder: recorder, clock: env.Clock},
 	}))
 }
@@ -151,6 +155,9 @@ func (s *sender) send(ctx context.Context) error {
 	s.showExceeded(append(exceeded, limitSurvey(msg)...))
 	s.omissions.announce(omitted)
 	s.weights.announce(s.demand.ignoredWeights())
+	refused, unread := s.demand.gangOmissions()
+	s.refused.announce(refused)
+	s.unread.announce(unread)
 	s.env.Metrics.LeftOut.Set(float64(len(omitted)))
 	s.sequence++
 	msg.ClusterId = s.env.Config.ClusterID
