@@ -116,6 +116,7 @@ func (c *command) why() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			o.readGangs(cmd.Context(), reader)
 			w, err := explain(newSurvey(o, c.clock))
 			if err != nil {
 				return err
@@ -191,6 +192,7 @@ func (c *command) status() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			o.readGangs(cmd.Context(), reader)
 			s := newSurvey(o, c.clock)
 			if !s.installed() {
 				return fmt.Errorf("drover is not installed in this cluster; kubectl drover plan needs no installation")
@@ -224,6 +226,10 @@ func (c *command) follow(ctx context.Context, out io.Writer, reader client.Reade
 	}
 	file, ok := out.(interface{ Fd() uintptr })
 	terminal := ok && term.IsTerminal(int(file.Fd()))
+	direct, err := c.cluster.reader() // a cache would wait forever for a forbidden kind
+	if err != nil {
+		return err
+	}
 	shown := ""
 	for {
 		o, err := readObjects(ctx, reader, kinds)
@@ -234,6 +240,7 @@ func (c *command) follow(ctx context.Context, out io.Writer, reader client.Reade
 			return err
 		}
 		o.unread = before.unread
+		o.readGangs(ctx, direct)
 		var text strings.Builder
 		if err := c.print(&text, newSurvey(o, c.clock).status()); err != nil {
 			return err

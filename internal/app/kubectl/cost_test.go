@@ -9,6 +9,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
 func TestASummaryGivesNeitherAPriceNorABound(t *testing.T) {
@@ -16,6 +17,7 @@ func TestASummaryGivesNeitherAPriceNorABound(t *testing.T) {
 	summary.Spec.Summarizes, summary.Spec.Cost = 2, 0.1
 	node := builders.Node("n").Machine("m").Label(corev1.LabelInstanceTypeStable, "large").Obj()
 	o := &objects{found: map[reflect.Type]map[client.ObjectKey]client.Object{reflect.TypeOf(summary): {{}: summary}, reflect.TypeOf(node): {{}: node}}}
+	o.gangs = gangs.NewTracker()
 	if got, want := *costOf(o, nil), (Cost{NoBound: true, Unpriced: 1}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -31,6 +31,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/model/devices"
 )
@@ -179,7 +180,8 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 				if o.Name == "" {
 					pod := o.OwnerReferences[0]
 					o.Name = demand.Name(pod.Name, pod.UID)
-					names[pod.Name], needs[pod.Name] = o.Name, needOfRequest(o)
+					profile, _ := capacity.ProfileOf(o)
+					names[pod.Name], needs[pod.Name] = o.Name, profile.ID()
 				}
 			case *fleetv1alpha1.UpcomingNode:
 				plan := map[string]int32{}

@@ -167,6 +167,7 @@ func planFrom(o *objects, p *prices, blocked blockers) *Plan {
 		c.workloads = map[string]map[string]bool{}
 		c.waiting = map[string]int32{}
 		c.rollUp()
+		c.countPods()
 		c.plan()
 	}
 	slices.SortStableFunc(c.Unplaced, func(a, b Unplaced) int { return cmp.Compare(b.Pods, a.Pods) })
@@ -309,18 +310,7 @@ func (c *comparison) addPod(pod *corev1.Pod, node *corev1.Node) error {
 		c.addUnplaced(1, []string{workloadOf(pod)}, fmt.Sprintf("the gang %s starts with %d pods, and has %d", g.Name, g.MinCount, members))
 		return nil
 	}
-	if err := cmp.Or(c.rollup.UpsertPod(free), c.rollup.UpsertRequest(demand.RequestFor(free, profile))); err != nil {
-		return err
-	}
-	id, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(pod))
-	if c.workloads[id] == nil {
-		c.workloads[id] = map[string]bool{}
-	}
-	c.workloads[id][workloadOf(pod)] = true
-	if pod.Spec.NodeName == "" {
-		c.waiting[id]++
-	}
-	return nil
+	return cmp.Or(c.rollup.UpsertPod(free), c.rollup.UpsertRequest(demand.RequestFor(free, profile)))
 }
 
 // Labels with the model of a node's GPUs, as NVIDIA's feature discovery and Karpenter set them.

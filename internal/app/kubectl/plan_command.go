@@ -72,6 +72,7 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	if err := o.readGroups(ctx, reader); err != nil {
 		return nil, err
 	}
+	o.readGangs(ctx, reader)
 	list, notes, err := c.nodePoolPrices(ctx, reader, o, flags)
 	if err != nil {
 		return nil, err

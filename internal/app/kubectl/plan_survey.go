@@ -69,7 +69,8 @@ func managerRollup(o *objects, unmanaged map[string]string) *capacity.Rollup {
 	each(o, func(v *corev1.PersistentVolume) { volumes.Upsert(r, v) })
 	each(o, func(set *appsv1.DaemonSet) { _ = r.UpsertDaemonSet(set) })
 	each(o, func(pod *corev1.Pod) { _ = r.UpsertPod(pod) }) // an invalid pod keeps its node
-	r.Snapshot()                                            // so does a pod that this leaves out
+	o.gangs.Apply(r)
+	r.Snapshot() // a pod that this leaves out keeps its node, too
 	return r
 }
 

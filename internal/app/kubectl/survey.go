@@ -19,6 +19,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
 // droverKinds are the kinds that the commands why and status read.
@@ -35,6 +36,8 @@ type survey struct {
 	devices *clusterDevices
 	rollup  *capacity.Rollup
 	needs   []capacity.Need
+	// gangResult has the pods that their PodGroups keep out of the roll-up.
+	gangResult gangs.Result
 	// workloads, and the reason why the autoscaler has too few nodes, by need.
 	workloads map[string][]string
 	short     map[string]string
@@ -59,14 +62,13 @@ func newSurvey(o *objects, clock clock.PassiveClock) *survey {
 		_ = s.rollup.UpsertDaemonSet(set)
 	}
 	each(o, s.rollup.UpsertVolumeClaim)
-	requests := map[types.NamespacedName]string{}
 	for _, request := range all[*fleetv1alpha1.CapacityRequest](o) {
 		_ = s.rollup.UpsertRequest(request)
-		requests[client.ObjectKeyFromObject(request)] = needOfRequest(request)
 	}
 	for _, pod := range all[*corev1.Pod](o) {
 		_ = s.rollup.UpsertPod(s.judge.Devices.WithDevices(pod))
 	}
+	s.gangResult = o.gangs.Apply(s.rollup)
 	s.needs = s.rollup.Snapshot().Needs
 	for _, pod := range all[*corev1.Pod](o) {
 		s.addWorkload(s.needOf(pod), workloadOf(pod))
@@ -78,9 +80,9 @@ func newSurvey(o *objects, clock clock.PassiveClock) *survey {
 		} else if len(request.OwnerReferences) > 0 {
 			continue // counted with its pod
 		}
-		s.addWorkload(requests[client.ObjectKeyFromObject(request)], request.Namespace+"/"+name)
+		s.addWorkload(s.needOfRequest(request), request.Namespace+"/"+name)
 	}
-	s.readVerdicts(requests)
+	s.readVerdicts()
 	slices.SortStableFunc(s.upcoming, func(a, b *fleetv1alpha1.UpcomingNode) int {
 		return cmp.Compare(readyTime(a).Unix(), readyTime(b).Unix())
 	})
@@ -95,12 +97,8 @@ func readyTime(un *fleetv1alpha1.UpcomingNode) time.Time {
 	return time.Unix(1<<40, 0)
 }
 
-func needOfRequest(request *fleetv1alpha1.CapacityRequest) string {
-	profile, err := capacity.ProfileOf(request)
-	if err != nil {
-		return ""
-	}
-	return profile.ID()
+func (s *survey) needOfRequest(request *fleetv1alpha1.CapacityRequest) string {
+	return s.rollup.NeedOfRequest(client.ObjectKeyFromObject(request))
 }
 
 func (s *survey) needOf(pod *corev1.Pod) string {
@@ -121,13 +119,13 @@ func (s *survey) addWorkload(need, workload string) {
 
 // readVerdicts finds the needs for which the autoscaler has too few nodes. For each, the manager writes an event CapacityShort for one of its requests,
 // and CapacityFound when there is capacity again.
-func (s *survey) readVerdicts(requests map[types.NamespacedName]string) {
+func (s *survey) readVerdicts() {
 	last := map[string]*corev1.Event{}
 	for _, event := range all[*corev1.Event](s.objects) {
 		if event.InvolvedObject.Kind != "CapacityRequest" || event.Reason != "CapacityShort" && event.Reason != "CapacityFound" {
 			continue
 		}
-		need := requests[types.NamespacedName{Namespace: event.InvolvedObject.Namespace, Name: event.InvolvedObject.Name}]
+		need := s.rollup.NeedOfRequest(types.NamespacedName{Namespace: event.InvolvedObject.Namespace, Name: event.InvolvedObject.Name})
 		if before := last[need]; before == nil || timeOf(before).Before(timeOf(event)) {
 			last[need] = event
 		}

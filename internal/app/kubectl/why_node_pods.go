@@ -73,7 +73,7 @@ func (r *podRules) protection(pod *corev1.Pod) (why, remedy string) {
 const allowDowntime = "allow an outage with the pod annotation " + fleetv1alpha1.AnnotationAllowDowntime + "=true."
 
 func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
-	p := eviction.Of(pod)
+	p := r.cluster.Of(pod)
 	if p.Workload.Kind == "" {
 		return "", "" // see protection
 	}
@@ -179,6 +179,7 @@ func values[T any, P interface {
 
 func (o *objects) forEvictions() eviction.Cluster {
 	return eviction.Cluster{
+		InGang:    o.gangs.InGang,
 		Namespace: func(name string) *corev1.Namespace { return find[*corev1.Namespace](o, "", name) },
 		Deployment: func(namespace, name string) *appsv1.Deployment {
 			return find[*appsv1.Deployment](o, namespace, name)

@@ -1,0 +1,92 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/scheduling/gangs"
+)
+
+// readGangs lists those kinds of Volcano and KAI that the pods depend on. An error becomes a warning about these pods.
+func (o *objects) readGangs(ctx context.Context, reader client.Reader) {
+	each(o, func(pod *corev1.Pod) { o.gangs.SetPod(pod) })
+	listed := map[gangs.Kind]error{}
+	for {
+		unseen := o.gangs.Apply(capacity.NewRollup(capacity.DemandTotal)).Unseen
+		if len(unseen) == 0 {
+			return
+		}
+		for _, key := range unseen {
+			if _, done := listed[key.Kind]; !done {
+				listed[key.Kind] = o.listGangKind(ctx, reader, key.Kind)
+			}
+			o.gangs.Answer(key, nil, cmp.Or(listed[key.Kind], gangs.ErrNotFound))
+		}
+	}
+}
+
+func (o *objects) listGangKind(ctx context.Context, reader client.Reader, kind gangs.Kind) error {
+	var list unstructured.UnstructuredList
+	list.SetGroupVersionKind(kind.Resource.GroupVersion().WithKind(kind.Name + "List"))
+	err := reader.List(ctx, &list)
+	if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
+		return nil
+	}
+	for i := range list.Items {
+		o.gangs.Set(kind, &list.Items[i])
+	}
+	return err
+}
+
+// explainGang reports whether the pod's PodGroup keeps it out of the roll-up. The pod may be nil.
+func (s *survey) explainGang(w *Why, pod *corev1.Pod) bool {
+	if warning := s.gangResult.Warnings[pod]; warning != "" {
+		w.add("gang", "Warning: %s.", warning)
+	}
+	hold, held := s.gangResult.Held[pod]
+	if held {
+		w.add("gang", "No node is launched for the pod: %s.", strings.TrimSuffix(hold.Message, "."))
+	}
+	return held
+}
+
+// countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.
+func (c *comparison) countPods() {
+	result := c.objects.gangs.Apply(c.rollup)
+	for _, pod := range all[*corev1.Pod](c.objects) {
+		key := client.ObjectKeyFromObject(pod)
+		if !c.rollup.DemandOf(key).Requested {
+			continue
+		}
+		if warning := result.Warnings[pod]; warning != "" {
+			c.noteOnce("Warning: " + warning + ".")
+		}
+		if hold, held := result.Held[pod]; held {
+			c.addUnplaced(1, []string{workloadOf(pod)}, hold.Message)
+			continue
+		}
+		id, _ := c.rollup.NeedOf(key)
+		if c.workloads[id] == nil {
+			c.workloads[id] = map[string]bool{}
+		}
+		c.workloads[id][workloadOf(pod)] = true
+		if pod.Spec.NodeName == "" {
+			c.waiting[id]++
+		}
+	}
+}
+
+func (c *comparison) noteOnce(note string) {
+	if !slices.Contains(c.Notes, note) {
+		c.Notes = append(c.Notes, note)
+	}
+}
