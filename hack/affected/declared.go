@@ -34,5 +34,5 @@ var alwaysAffected = []string{"hack/affected", "internal/harness/architecture", 
 // outsideBuilds are files and directories that have no effect on how tests are built and run. Like Markdown files, they affect only the
 // packages that name them. `make verify` checks some of them, and is never left out.
 var outsideBuilds = []string{"docs", "LICENSE", "buf.yaml", "buf.gen.yaml", "hack/verify.sh", "hack/rules.sh", "hack/krew.sh",
-	"hack/kubernetes.sh", "hack/programs.sh",
+	"hack/kubernetes.sh", "hack/programs.sh", "hack/volcano.sh",
 	"hack/servers.sh", "hack/kuberay.sh", "hack/karpenter.sh", "hack/release.sh", ".github"}
