@@ -334,3 +334,25 @@ func TestOnlyMembersOfAGangKeepTheirNode(t *testing.T) {
 		}
 	}
 }
+
+func TestARunningGroupOfKubernetesHasAMinimumWithoutRequests(t *testing.T) {
+	native := func(b *builders.PodBuilder) { b.Scheduler("drover-scheduler").SchedulingGroup("g") }
+	for _, test := range []struct{ version, spec, want string }{
+		{"v1alpha2", "{schedulingPolicy: {gang: {minCount: 3}}}", "3 g min 3"},
+		{"v1alpha2", "{disruptionMode: PodGroup}", "3 g min 2"},
+		{"v1alpha2", "{disruptionMode: Pod}", "3 g min 0"},
+		{"v1beta1", "{disruptionMode: {all: {}}}", "3 g min 2"},
+		{"v1beta1", "{disruptionMode: {single: {}}}", "3 g min 0"},
+	} {
+		c := newCluster(t, capacity.DemandTotal)
+		c.pods(3, native, on("machine"))
+		for _, kind := range gangs.Kinds() {
+			if kind.Resource.GroupVersion().String() == "scheduling.k8s.io/"+test.version {
+				c.tracker.Set(kind, c.object("metadata: {namespace: ns, name: g}, spec: "+test.spec))
+			}
+		}
+		c.expect(test.want)
+		c.requested(1, native)
+		c.expect("4 g min 0")
+	}
+}

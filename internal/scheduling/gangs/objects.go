@@ -29,7 +29,9 @@ var (
 )
 
 // Kinds returns all kinds that a Tracker reads.
-func Kinds() []Kind { return []Kind{volcanoGroup, volcanoQueue, kaiGroup, kaiTopology} }
+func Kinds() []Kind {
+	return []Kind{volcanoGroup, volcanoQueue, kaiGroup, kaiTopology, nativeGroup, nativeGroupAlpha}
+}
 
 // Key names an object.
 type Key struct {
@@ -48,7 +50,7 @@ const (
 	AnnotationKAI          = "pod-group-name"
 )
 
-// groupOf returns the pod's PodGroup. Both schedulers can run under any name, so it only excludes the names of other schedulers.
+// groupOf returns the pod's PodGroup. Volcano and KAI can run under any name, so it only excludes the names of other schedulers.
 func groupOf(pod *corev1.Pod) (key Key, found bool) {
 	volcano := Key{volcanoGroup, pod.Namespace, volcanoGroupName(pod)}
 	kai := Key{kaiGroup, pod.Namespace, pod.Annotations[AnnotationKAI]}
@@ -63,6 +65,9 @@ func groupOf(pod *corev1.Pod) (key Key, found bool) {
 		if key.Name == "" {
 			key = kai
 		}
+	}
+	if key.Name == "" {
+		key = Key{nativeGroup, pod.Namespace, nativeGroupName(pod)}
 	}
 	return key, key.Name != "" && !capacity.IsDaemonPod(pod)
 }
@@ -98,6 +103,8 @@ func parse(kind Kind, u *unstructured.Unstructured) object {
 		o.queue, o.err = parseQueue(u)
 	case kaiGroup:
 		o.group, o.err = parseKAIGroup(u)
+	case nativeGroup, nativeGroupAlpha:
+		o.group, o.err = parseNativeGroup(u)
 	case kaiTopology:
 		o.labels, o.err = parseTopology(u)
 	}

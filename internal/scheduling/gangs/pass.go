@@ -37,6 +37,8 @@ type member struct {
 	static staticFit
 }
 
+func isBooked(m *member) bool { return m.Booked }
+
 // ownGroup is the name of the group that the pod has without its PodGroup, for example by its affinity. It may be empty.
 func (m *member) ownGroup() string {
 	if m.Profile.Group == nil {
@@ -84,7 +86,7 @@ func (p *pass) gangs() []*gang {
 	}
 	for _, g := range byKey {
 		g.sortMembers()
-		if len(g.bound)+len(g.pending) > 0 {
+		if g.key.Kind != nativeGroup && len(g.bound)+len(g.pending) > 0 {
 			p.readObjects(g)
 		}
 	}
@@ -175,7 +177,7 @@ func (p *pass) held(m *member) bool {
 // decide sets the GangMember of the gang's pods. A booking keeps its rows, as Kueue's check has launched the nodes for them.
 func (p *pass) decide(g *gang) {
 	var minCounts map[string]int
-	if !slices.ContainsFunc(g.members, func(m *member) bool { return m.Booked }) {
+	if !slices.ContainsFunc(g.members, isBooked) {
 		minCounts = p.minCounts(g, p.admit(g))
 	}
 	for _, m := range g.members {

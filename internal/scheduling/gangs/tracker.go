@@ -1,5 +1,6 @@
 // Package gangs decides how a roll-up counts the pods of Volcano and KAI. These schedulers put every pod into a PodGroup, so only the
 // PodGroup shows whether a pod is in a gang, and whether its queue lets it run. The pods' CapacityRequests say neither.
+// It also gives a minimum to the running members of Kubernetes' own PodGroups.
 //
 // It does no I/O, and imports no module of these projects. Start reading at Tracker.Apply.
 package gangs
@@ -94,10 +95,10 @@ func (t *Tracker) find(key Key) (object, bool) {
 	return o, found
 }
 
-// InGang reports whether a pod must not be evicted alone. That is assumed until its PodGroup has been looked for.
+// InGang reports whether a pod is in a gang of Volcano or KAI. That is assumed until its PodGroup has been looked for.
 func (t *Tracker) InGang(pod *corev1.Pod) bool {
 	key, found := groupOf(pod)
-	if !found {
+	if !found || key.Kind == nativeGroup {
 		return false
 	}
 	o, seen := t.find(key)
@@ -137,7 +138,11 @@ func (t *Tracker) Apply(r *capacity.Rollup) Result {
 	t.consulted = sets.New[Key]()
 	p := newPass(t, r)
 	for _, g := range p.gangs() {
-		p.decide(g)
+		if g.key.Kind == nativeGroup {
+			p.protectNative(g)
+		} else {
+			p.decide(g)
+		}
 	}
 	maps.DeleteFunc(t.answers, func(key Key, _ object) bool { return !t.consulted.Has(key) })
 	return p.Result
