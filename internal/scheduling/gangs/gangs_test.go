@@ -161,6 +161,7 @@ func TestAGangAsksForWhatItsMinimumLacks(t *testing.T) {
 		"proposed for a static node": {[]pods{of(2, tolerant, proposed("static")), of(6, tolerant, tried)}, []string{"6 g min 6"}},
 		"untried, and some fit":      {[]pods{of(8, tolerant)}, []string{"5 g min 5"}},
 		"untried, and some may fit":  {[]pods{of(8, tolerant, withPort)}, []string{"8 g min 5"}},
+		"tried, and not all marked":  {[]pods{of(7, tolerant), of(1, tolerant, tried)}, []string{"5 g min 5"}},
 		"tried, and none fits":       {[]pods{of(8, tolerant, tried)}, []string{"8 g min 8"}},
 		"all missing seem to fit":    {[]pods{of(6, succeeded), of(2, tolerant)}, []string{"2 g min 2"}},
 		"one rack":                   {[]pods{of(8, tolerant, annotated(demand.AnnotationSameTopology, "rack"))}, []string{"8 g min 8 rack"}},
@@ -202,6 +203,26 @@ func TestTheRollUpFollowsChanges(t *testing.T) {
 			c.pods(1, ofKAI, tolerant)
 			c.requested(3, ofKAI)
 			c.expect("3 g min 3")
+		},
+		"Volcano swaps the nodes of members": func(c *cluster) {
+			c.volcano("g", "spec: {minMember: 4}")
+			c.requested(1, tolerant, proposed("static"))
+			c.requested(3, tolerant, says("0/2 nodes are unavailable"))
+			c.expect("3 g min 3")
+			swapped := c.all[0].DeepCopy()
+			swapped.Status = c.all[1].Status
+			c.upsert(swapped)
+			c.expect("3 g min 3")
+		},
+		"the members for the static node are bound last": func(c *cluster) {
+			c.kai("spec: {minMember: 5}")
+			c.requested(5, ofKAI, tolerant)
+			c.expect("2 g min 2")
+			for _, pod := range c.all[:2] {
+				pod.Spec.NodeName = "machine"
+				c.upsert(pod)
+				c.expect("2 g min 2")
+			}
 		},
 		"the annotation comes and goes": func(c *cluster) {
 			c.volcano("g", "spec: {minMember: 2}")

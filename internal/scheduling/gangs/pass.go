@@ -22,12 +22,14 @@ type pass struct {
 	rollup     *capacity.Rollup
 	staticRoom func() []capacity.Template
 	quotas     map[string]*quota
+	// seenRoom is for the next pass.
+	seenRoom map[Key]*seenRoom
 }
 
 func newPass(t *Tracker, r *capacity.Rollup) *pass {
 	return &pass{
 		Result:  Result{Held: map[*corev1.Pod]Hold{}, Warnings: map[*corev1.Pod]string{}},
-		tracker: t, rollup: r, staticRoom: sync.OnceValue(r.StaticRoom), quotas: map[string]*quota{},
+		tracker: t, rollup: r, staticRoom: sync.OnceValue(r.StaticRoom), quotas: map[string]*quota{}, seenRoom: map[Key]*seenRoom{},
 	}
 }
 

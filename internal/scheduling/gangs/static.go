@@ -1,10 +1,10 @@
 package gangs
 
 import (
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -28,13 +28,21 @@ func (p *pass) findStaticRoom(g *gang) {
 	}
 	nodes := slices.Clone(p.staticRoom())
 	candidates := slices.DeleteFunc(slices.Clone(g.pending), func(m *member) bool { return m.Need == "" || m.Profile.Group != nil })
-	proposed := takeProposed(nodes, candidates)
-	if g.missing() <= 1 {
+	seen := p.tracker.seenRoom[g.key]
+	if seen == nil || g.missing() <= 0 {
+		seen = &seenRoom{proposed: map[place]int{}}
+	}
+	seen.addProposals(candidates)
+	proposed := seen.takeProposed(nodes, candidates)
+	if g.missing() <= 0 {
 		return
 	}
+	p.seenRoom[g.key] = seen
 	fitting := takeFirstFit(nodes, candidates)
-	if proposed+len(fitting) >= g.missing() {
-		return // the gang would have started, so the scheduler has a rule that is unknown here
+	if proposed+len(fitting) < g.missing() {
+		seen.missing = g.missing()
+	} else if g.missing() >= seen.missing {
+		return // all seem to fit, yet the scheduler binds none: it has a rule that is unknown here
 	}
 	for _, m := range fitting {
 		m.static = fitsStatic
@@ -44,17 +52,45 @@ func (p *pass) findStaticRoom(g *gang) {
 	}
 }
 
-// takeProposed gives the members the nodes that Volcano names, and returns how many got one.
-func takeProposed(nodes []capacity.Template, members []*member) (count int) {
+// seenRoom is kept until a gang has started. The scheduler updates and binds the members one by one, and may swap their nodes. Meanwhile
+// the pods alone would show too little room, which would cause a launch.
+type seenRoom struct {
+	// proposed has the most members that Volcano has proposed for each place at a time.
+	proposed map[place]int
+	// missing is gang.missing when the gang last needed a managed node.
+	missing int
+}
+
+type place struct{ need, node string }
+
+func (s *seenRoom) addProposals(members []*member) {
+	now := map[place]int{}
 	for _, m := range members {
-		name := proposedNode(m.pod)
-		if name == "" {
-			continue
+		if node := proposedNode(m.pod); node != "" {
+			at := place{m.Need, node}
+			now[at]++
+			s.proposed[at] = max(s.proposed[at], now[at])
 		}
-		i := slices.IndexFunc(nodes, func(n capacity.Template) bool { return n.Name == name })
-		if i >= 0 && take(&nodes[i], m, requestsOf(m)) {
-			m.static = fitsStatic
-			count++
+	}
+}
+
+// takeProposed gives the proposed places that are still free to members of their shape, and returns how many got one.
+func (s *seenRoom) takeProposed(nodes []capacity.Template, members []*member) (count int) {
+	if len(s.proposed) == 0 {
+		return 0
+	}
+	left := maps.Clone(s.proposed)
+	next := map[string]int{} // by need, the first node that may have a place
+	for _, m := range members {
+		for ; next[m.Need] < len(nodes); next[m.Need]++ {
+			node := &nodes[next[m.Need]]
+			at := place{m.Need, node.Name}
+			if left[at] > 0 && take(node, m, requestsOf(m)) {
+				left[at]--
+				m.static = fitsStatic
+				count++
+				break
+			}
 		}
 	}
 	return count
@@ -62,12 +98,7 @@ func takeProposed(nodes []capacity.Template, members []*member) (count int) {
 
 // takeFirstFit returns the further members that fit. It skips the shapes for which the scheduler has found no more room.
 func takeFirstFit(nodes []capacity.Template, members []*member) (fitting []*member) {
-	failed := sets.New[string]()
-	for _, m := range members {
-		if failedOnAllNodes(m.pod) {
-			failed.Insert(m.Need)
-		}
-	}
+	failed := failedNeeds(members)
 	next := map[string]int{} // by need, the first node that may have room
 	for _, m := range members {
 		if m.static == fitsStatic || failed.Has(m.Need) {

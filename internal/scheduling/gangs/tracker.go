@@ -28,6 +28,7 @@ type Tracker struct {
 	watched, answers map[Key]object
 	// consulted are the objects that the last Apply has looked for.
 	consulted sets.Set[Key]
+	seenRoom  map[Key]*seenRoom
 }
 
 // NewTracker returns an empty Tracker.
@@ -145,5 +146,6 @@ func (t *Tracker) Apply(r *capacity.Rollup) Result {
 		}
 	}
 	maps.DeleteFunc(t.answers, func(key Key, _ object) bool { return !t.consulted.Has(key) })
+	t.seenRoom = p.seenRoom
 	return p.Result
 }

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -31,10 +32,21 @@ func proposedNode(pod *corev1.Pod) string {
 	return node
 }
 
-// failedOnAllNodes reports whether Volcano has tried the pod on the nodes. It often gives up on a gang before it does that.
-func failedOnAllNodes(pod *corev1.Pod) bool {
-	message := schedulerMessage(pod)
-	return strings.HasPrefix(message, "0/") && strings.Contains(message, " nodes are unavailable")
+// failedNeeds returns the shapes for which Volcano has tried all nodes. It often gives up on a gang before it does that. There are none until
+// each member has the result, as the proposals may be written after the failure.
+func failedNeeds(members []*member) sets.Set[string] {
+	failed := sets.New[string]()
+	for _, m := range members {
+		message := schedulerMessage(m.pod)
+		namesFailure := strings.Contains(message, " nodes are unavailable") || strings.Contains(message, " predicated failed")
+		if !namesFailure && proposedNode(m.pod) == "" {
+			return nil
+		}
+		if strings.HasPrefix(message, "0/") { // the other messages quote the failure of another member
+			failed.Insert(m.Need)
+		}
+	}
+	return failed
 }
 
 func schedulerMessage(pod *corev1.Pod) string {

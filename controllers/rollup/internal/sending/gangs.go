@@ -82,7 +82,7 @@ func (d *Demand) watchGangKind(env control.Env, c dynamic.Interface, kind gangs.
 	var failed atomic.Bool
 	onError := func(ctx context.Context, r *toolscache.Reflector, err error) {
 		failed.Store(true)
-		if !apierrors.IsNotFound(err) {
+		if !apierrors.IsNotFound(err) && ctx.Err() == nil {
 			toolscache.DefaultWatchErrorHandler(ctx, r, err)
 		}
 	}
