@@ -66,12 +66,7 @@ func (k *pooled) Run(ctx context.Context, changed func()) {
 }
 
 func (k *pooled) offersUnreserved(pool string) bool {
-	for _, o := range k.current.Load().byName {
-		if !o.Prepaid && o.Labels[labelNodePool] == pool {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(k.current.Load().byFamily[pool], func(o *provider.Offering) bool { return !o.Prepaid })
 }
 
 // Create implements objects.Kind.
