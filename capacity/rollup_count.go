@@ -25,7 +25,7 @@ func (r *Rollup) recount(o *owner) {
 		}
 		if r.mode == DemandRequestsOnly && !p.withheld() || i == 0 && lives && (p.node == nil || p.node.managed()) {
 			counted = contribution{row: cmp.Or(running, req.row), namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil,
-				minCount: max(req.minCount, minCount), podless: p == nil || found}
+				minCount: cmp.Or(minCount, req.minCount), podless: p == nil || found}
 		}
 		if p != nil {
 			counted.volumes = r.ownVolumes(p)

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
@@ -104,6 +105,11 @@ func (c *cluster) request(pods []*corev1.Pod) {
 }
 
 func (c *cluster) requested(n int, options ...option) { c.request(c.pods(n, options...)) }
+
+// verdict gives all needs one verdict, some time after the start.
+func (c *cluster) verdict(after time.Duration, state plan.VerdictState) {
+	c.tracker.SetVerdicts(time.Unix(0, 0).Add(after), func(string) plan.VerdictState { return state })
+}
 
 // expect compares the rows of the next roll-up. A row is its count, and then the name, minimum and topology key of its group.
 func (c *cluster) expect(want ...string) {
@@ -322,6 +328,57 @@ func TestTheRollUpFollowsChanges(t *testing.T) {
 			c.set("topologies.kai.scheduler", "", "t", "spec: {levels: [{nodeLabel: example.com/rack, alias: rack}]}")
 			c.expect("6 g min 3 example.com/rack")
 		},
+		"a gang that does not use its static room gets nodes for all": func(c *cluster) {
+			c.kai("spec: {minMember: 8}")
+			c.requested(8, ofKAI, tolerant)
+			c.expect("5 g min 5")
+			c.verdict(0, plan.VerdictInFlight)
+			c.expect("5 g min 5")
+			c.verdict(time.Hour, plan.VerdictMet)
+			c.expect("5 g min 5")
+			c.verdict(time.Hour+time.Minute, plan.VerdictMet)
+			c.expect("8 g min 8")
+			c.verdict(2*time.Hour, plan.VerdictInFlight)
+			c.expect("8 g min 8")
+		},
+		"a gang without stock leaves the queue to others": func(c *cluster) {
+			c.queue("default", "spec: {capability: {cpu: 4}}")
+			c.volcano("g", "spec: {minMember: 4}")
+			c.volcano("h", "spec: {minMember: 2}")
+			c.requested(4)
+			c.requested(2, annotated(gangs.AnnotationVolcano, "h"))
+			c.expect("4 g min 4")
+			c.verdict(0, plan.VerdictShort)
+			c.expect("2 h min 2", "4 g min 4")
+		},
+		"spare pods of one subgroup do not stand for another": func(c *cluster) {
+			in := func(name string) option {
+				return func(b *builders.PodBuilder) { b.Label("kai.scheduler/subgroup-name", name) }
+			}
+			c.kai("spec: {subGroups: [{name: loaders, minMember: 1}, {name: workers, minMember: 3}]}")
+			c.requested(3, ofKAI, in("workers"), large)
+			c.requested(4, ofKAI, in("loaders"))
+			c.expect("1 g min 4", "3 g min 4")
+			for _, pod := range c.all[:4] {
+				pod.Spec.NodeName = "machine"
+				c.upsert(pod)
+			}
+			c.expect("3 g min 4", "4 g min 4")
+		},
+		"a forbidden kind delays no pod": func(c *cluster) {
+			c.tracker.Forbid(c.volcano("other", "spec: {}").Kind, errors.New("forbidden"))
+			c.requested(3)
+			c.expect("3")
+			c.expectWarning("forbidden")
+		},
+		"a gang of Kubernetes counts static room unless it has a topology": func(c *cluster) {
+			const gang = "schedulingPolicy: {gang: {minCount: 8}}"
+			c.requested(9, tolerant, func(b *builders.PodBuilder) { b.Scheduler("drover-scheduler").SchedulingGroup("g") })
+			c.set("podgroups.scheduling.k8s.io", "ns", "g", "spec: {"+gang+"}")
+			c.expect("6 g min 5")
+			c.set("podgroups.scheduling.k8s.io", "ns", "g", "spec: {"+gang+", schedulingConstraints: {topology: [{key: rack}]}}")
+			c.expect("9 g min 8")
+		},
 		"a booking keeps its row": func(c *cluster) {
 			c.volcano("g", "spec: {minMember: 4}")
 			for _, pod := range c.pods(2) {
@@ -374,6 +431,6 @@ func TestARunningGroupOfKubernetesHasAMinimumWithoutRequests(t *testing.T) {
 		}
 		c.expect(test.want)
 		c.requested(1, native)
-		c.expect("4 g min 0")
+		c.expect("4" + test.want[1:])
 	}
 }

@@ -47,6 +47,12 @@ func parseKAIGroup(u *unstructured.Unstructured) (podGroup, error) {
 	for _, s := range subGroups {
 		children[s.Parent] = append(children[s.Parent], s)
 	}
+	g.parts = map[string]int{}
+	for _, s := range subGroups {
+		if len(children[s.Name]) == 0 {
+			g.parts[s.Name] = int(s.MinMember)
+		}
+	}
 	g.minMember = root.fewestPods(children)
 	g.refusal = refusalOf(conditions)
 	return g, err

@@ -25,28 +25,37 @@ func nativeGroupName(pod *corev1.Pod) string {
 	return ptr.Deref(pod.Spec.SchedulingGroup.PodGroupName, "")
 }
 
-// parseNativeGroup gives a minimum of at least 2 to a group that may only be disrupted as a whole.
 func parseNativeGroup(u *unstructured.Unstructured) (podGroup, error) {
 	var g podGroup
+	var topology []any
 	var mode any // a string in v1alpha2, and a union in v1beta1
-	err := cmp.Or(decode(u, "spec.schedulingPolicy.gang.minCount", &g.minMember), decode(u, "spec.disruptionMode", &mode))
+	err := cmp.Or(
+		decode(u, "spec.schedulingPolicy.gang.minCount", &g.minMember),
+		decode(u, "spec.schedulingConstraints.topology", &topology),
+		decode(u, "spec.disruptionMode", &mode))
 	union, _ := mode.(map[string]any)
-	if mode == "PodGroup" || union["all"] != nil {
-		g.minMember = max(g.minMember, 2)
-	}
+	g.disruptedTogether = mode == "PodGroup" || union["all"] != nil
+	g.inOneDomain = len(topology) > 0
 	return g, err
 }
 
-// protectNative keeps the nodes of a running group from being replaced, for which its row needs a minimum above 1. Members that were bound at
-// once have no request with a minimum. While members are pending, only the requests decide.
-func (p *pass) protectNative(g *gang) {
-	o, found := p.tracker.find(g.key)
+// decideNative treats a gang with pending members like those of other schedulers. A running group gets a minimum above 1, which keeps its
+// nodes from being replaced: members that were bound at once have no request with one. Otherwise only the requests decide.
+func (p *pass) decideNative(g *gang) {
+	o, found := p.tracker.watched[g.key]
 	if !found {
-		o, _ = p.tracker.find(Key{nativeGroupAlpha, g.key.Namespace, g.key.Name})
+		o = p.tracker.watched[Key{nativeGroupAlpha, g.key.Namespace, g.key.Name}]
+	}
+	if o.err == nil && !slices.ContainsFunc(g.members, isBooked) {
+		g.podGroup = o.group
+	}
+	if g.minMember > 1 && len(g.pending) > 0 {
+		p.decide(g)
+		return
 	}
 	var next capacity.GangMember
-	if o.err == nil && o.group.minMember > 1 && len(g.pending) == 0 && !slices.ContainsFunc(g.members, isBooked) {
-		next = capacity.GangMember{Gang: g.key.Name, MinCount: int32(o.group.minMember)}
+	if g.minMember > 1 || g.disruptedTogether && len(g.bound) > 1 {
+		next = capacity.GangMember{Gang: g.key.Name, MinCount: int32(max(g.minMember, 2))}
 	}
 	for _, m := range g.members {
 		p.rollup.SetGangMember(nameOf(m.pod), next)

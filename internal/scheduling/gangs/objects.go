@@ -83,8 +83,13 @@ type object struct {
 
 type podGroup struct {
 	minMember int
+	// parts has the minimum of each task of Volcano or subgroup of KAI, if they add up to minMember.
+	parts map[string]int
 	// topologyKey is that of Drover's annotation.
 	topologyKey string
+
+	// inOneDomain and disruptedTogether are set for a PodGroup of Kubernetes. Its topology key is in the requests.
+	inOneDomain, disruptedTogether bool
 
 	// queue and enqueued are set for Volcano.
 	queue    string
@@ -108,6 +113,7 @@ func parse(kind Kind, u *unstructured.Unstructured) object {
 	case kaiTopology:
 		o.labels, o.err = parseTopology(u)
 	}
+	o.group.dropOptionalParts()
 	o.group.topologyKey = u.GetAnnotations()[demand.AnnotationSameTopology]
 	if o.group.minMember < 0 || o.group.minMember > math.MaxInt32 {
 		o.err = fmt.Errorf("spec.minMember: %d is out of range", o.group.minMember)

@@ -180,6 +180,7 @@ func (p *pass) held(m *member) bool {
 func (p *pass) decide(g *gang) {
 	var minCounts map[string]int
 	if !slices.ContainsFunc(g.members, isBooked) {
+		p.holdSpares(g)
 		minCounts = p.minCounts(g, p.admit(g))
 	}
 	for _, m := range g.members {

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // rootQueue stands for the whole cluster, so its capability is no reason against new nodes.
@@ -45,6 +46,12 @@ func (p *pass) readQuotas(g *gang) {
 func (p *pass) withinQuota(g *gang, members []*member) []*member {
 	if len(g.quotas) == 0 || !slices.ContainsFunc(members, func(m *member) bool { return m.Requested }) {
 		return members
+	}
+	if len(members) <= g.missing() && p.allAre(plan.VerdictShort, members) {
+		// It may never get them, so it charges only copies of the queues, and keeps no other gang waiting.
+		for i, q := range g.quotas {
+			g.quotas[i] = new(*q)
+		}
 	}
 	least := max(g.missing(), 1)
 	admitted := slices.Clone(members[:least])

@@ -3,6 +3,7 @@ package gangs
 import (
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -23,11 +24,11 @@ const (
 // findStaticRoom sets member.static. All gangs see the same room, as one that cannot start must not keep it from the others. When a gang
 // takes the room, the others ask for more nodes.
 func (p *pass) findStaticRoom(g *gang) {
-	if g.topologyKey != "" || g.minMember == 1 {
+	if g.topologyKey != "" || g.inOneDomain || g.minMember <= 1 {
 		return // the new nodes may be in another domain, or the scheduler has tried each pod alone
 	}
 	nodes := slices.Clone(p.staticRoom())
-	candidates := slices.DeleteFunc(slices.Clone(g.pending), func(m *member) bool { return m.Need == "" || m.Profile.Group != nil })
+	candidates := slices.DeleteFunc(slices.Clone(g.pending), func(m *member) bool { return m.Need == "" || m.sharesDomain() })
 	seen := p.tracker.seenRoom[g.key]
 	if seen == nil || g.missing() <= 0 {
 		seen = &seenRoom{proposed: map[place]int{}}
@@ -44,6 +45,9 @@ func (p *pass) findStaticRoom(g *gang) {
 	} else if g.missing() >= seen.missing {
 		return // all seem to fit, yet the scheduler binds none: it has a rule that is unknown here
 	}
+	if p.doubts(g, seen, len(fitting)) {
+		return
+	}
 	for _, m := range fitting {
 		m.static = fitsStatic
 		if m.hasUncheckedRules() {
@@ -59,6 +63,9 @@ type seenRoom struct {
 	proposed map[place]int
 	// missing is gang.missing when the gang last needed a managed node.
 	missing int
+	// metSince is since when it has all the managed nodes that it asks for. doubted is the most room that it has then failed to use.
+	metSince time.Time
+	doubted  int
 }
 
 type place struct{ need, node string }
@@ -121,6 +128,10 @@ func take(node *capacity.Template, m *member, requests capacity.Resources) bool 
 	}
 	node.Allocatable = node.Allocatable.Sub(requests)
 	return true
+}
+
+func (m *member) sharesDomain() bool {
+	return m.Profile.Group != nil && m.Profile.Group.TopologyKey != ""
 }
 
 // hasUncheckedRules includes volumes unless the pod has a request, which has their requirements.

@@ -1,6 +1,6 @@
 // Package gangs decides how a roll-up counts the pods of Volcano and KAI. These schedulers put every pod into a PodGroup, so only the
 // PodGroup shows whether a pod is in a gang, and whether its queue lets it run. The pods' CapacityRequests say neither.
-// It also gives a minimum to the running members of Kubernetes' own PodGroups.
+// For Kubernetes' own PodGroups, it adds the room on static nodes, and the minimum of running members.
 //
 // It does no I/O, and imports no module of these projects. Start reading at Tracker.Apply.
 package gangs
@@ -9,6 +9,7 @@ import (
 	"errors"
 	"maps"
 	"reflect"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -16,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // ErrNotFound is the error of an object that does not exist.
@@ -28,12 +30,17 @@ type Tracker struct {
 	watched, answers map[Key]object
 	// consulted are the objects that the last Apply has looked for.
 	consulted sets.Set[Key]
-	seenRoom  map[Key]*seenRoom
+	// forbidden has the errors of kinds that may not be listed.
+	forbidden map[Kind]error
+	// now and verdict are those of SetVerdicts.
+	now      time.Time
+	verdict  func(need string) plan.VerdictState
+	seenRoom map[Key]*seenRoom
 }
 
 // NewTracker returns an empty Tracker.
 func NewTracker() *Tracker {
-	return &Tracker{pods: map[types.NamespacedName]*corev1.Pod{}, watched: map[Key]object{}, answers: map[Key]object{}}
+	return &Tracker{pods: map[types.NamespacedName]*corev1.Pod{}, watched: map[Key]object{}, answers: map[Key]object{}, forbidden: map[Kind]error{}}
 }
 
 func nameOf(pod *corev1.Pod) types.NamespacedName {
@@ -66,9 +73,13 @@ func (t *Tracker) DeletePod(key types.NamespacedName) bool {
 func (t *Tracker) Set(kind Kind, u *unstructured.Unstructured) bool {
 	key := Key{kind, u.GetNamespace(), u.GetName()}
 	last, known := t.watched[key]
+	delete(t.forbidden, kind)
 	t.watched[key] = parse(kind, u)
 	return !known || !reflect.DeepEqual(last, t.watched[key])
 }
+
+// Forbid answers for all objects of a kind until the next Set, so that they are not read one by one.
+func (t *Tracker) Forbid(kind Kind, err error) { t.forbidden[kind] = err }
 
 // Delete takes the deletion of an object.
 func (t *Tracker) Delete(key Key) {
@@ -91,6 +102,9 @@ func (t *Tracker) Answer(key Key, u *unstructured.Unstructured, err error) {
 func (t *Tracker) find(key Key) (object, bool) {
 	if o, found := t.watched[key]; found {
 		return o, true
+	}
+	if err := t.forbidden[key.Kind]; err != nil {
+		return object{err: err}, true
 	}
 	o, found := t.answers[key]
 	return o, found
@@ -140,7 +154,7 @@ func (t *Tracker) Apply(r *capacity.Rollup) Result {
 	p := newPass(t, r)
 	for _, g := range p.gangs() {
 		if g.key.Kind == nativeGroup {
-			p.protectNative(g)
+			p.decideNative(g)
 		} else {
 			p.decide(g)
 		}

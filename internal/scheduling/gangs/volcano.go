@@ -61,7 +61,8 @@ func schedulerMessage(pod *corev1.Pod) string {
 func parseVolcanoGroup(u *unstructured.Unstructured) (podGroup, error) {
 	var g podGroup
 	var phase string
-	err := cmp.Or(decode(u, "spec.minMember", &g.minMember), decode(u, "spec.queue", &g.queue), decode(u, "status.phase", &phase))
+	err := cmp.Or(decode(u, "spec.minMember", &g.minMember), decode(u, "spec.minTaskMember", &g.parts),
+		decode(u, "spec.queue", &g.queue), decode(u, "status.phase", &phase))
 	g.queue = cmp.Or(g.queue, "default")
 	g.enqueued = phase != "" && phase != "Pending"
 	return g, err

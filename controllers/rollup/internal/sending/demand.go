@@ -281,7 +281,7 @@ func (d *Demand) setAsked(msg *fleetpb.ClusterCapacityNeeds) {
 func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.ClusterCapacityNeeds, included []*request, omitted []omission,
 	exceeded []*capacity.FieldError) {
 	d.mu.Lock()
-	d.applyGangs()
+	d.applyGangs(now)
 	snapshot := d.rollup.Snapshot()
 	snapshot.Quotas = d.quotas
 	var survey capacity.Survey

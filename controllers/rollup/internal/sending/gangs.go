@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/controllers/rollup/internal/control"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
@@ -63,7 +64,7 @@ func (d *Demand) watchGangs(env control.Env) error {
 	})
 }
 
-// watchGangKind makes the first roll-up wait until the kind was listed, or that has failed.
+// watchGangKind makes the first roll-up wait until the kind was listed, or has turned out to be missing or forbidden.
 func (d *Demand) watchGangKind(env control.Env, c dynamic.Interface, kind gangs.Kind) error {
 	informer := dynamicinformer.NewFilteredDynamicInformer(c, kind.Resource, metav1.NamespaceAll, 0, nil, nil).Informer()
 	upsert := func(u *unstructured.Unstructured) {
@@ -81,7 +82,14 @@ func (d *Demand) watchGangKind(env control.Env, c dynamic.Interface, kind gangs.
 	}
 	var failed atomic.Bool
 	onError := func(ctx context.Context, r *toolscache.Reflector, err error) {
-		failed.Store(true)
+		if apierrors.IsForbidden(err) {
+			d.mu.Lock()
+			d.gangs.Forbid(kind, err)
+			d.mu.Unlock()
+		}
+		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
+			failed.Store(true)
+		}
 		if !apierrors.IsNotFound(err) && ctx.Err() == nil {
 			toolscache.DefaultWatchErrorHandler(ctx, r, err)
 		}
@@ -106,7 +114,8 @@ func (run onEveryReplica) Start(ctx context.Context) error {
 func (onEveryReplica) NeedLeaderElection() bool { return false }
 
 // applyGangs is called with the lock held.
-func (d *Demand) applyGangs() {
+func (d *Demand) applyGangs(now time.Time) {
+	d.gangs.SetVerdicts(now, func(need string) plan.VerdictState { return d.feed.Verdicts[need].State })
 	d.gangResult = d.gangs.Apply(d.rollup)
 	for _, key := range d.gangResult.Unseen {
 		d.lookUp(key)
