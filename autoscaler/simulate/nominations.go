@@ -149,9 +149,6 @@ type nominated struct {
 	pods             map[string][]fwk.PodInfo
 }
 
-// NominatedPodsForNode implements fwk.PodNominator.
-func (n *nominated) NominatedPodsForNode(node string) []fwk.PodInfo { return n.pods[node] }
-
 func (n *nominated) add(pod *corev1.Pod, node string) {
 	if n.nodes == nil {
 		n.nodes, n.pods = map[types.UID]string{}, map[string][]fwk.PodInfo{}

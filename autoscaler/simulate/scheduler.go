@@ -22,6 +22,7 @@ import (
 	internalcache "k8s.io/kubernetes/pkg/scheduler/backend/cache"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins"
+	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/defaultpreemption"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/dynamicresources"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/nodevolumelimits"
 	frameworkruntime "k8s.io/kubernetes/pkg/scheduler/framework/runtime"
@@ -88,9 +89,11 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 		return nil, fmt.Errorf("reading the configuration of scheduler %s: %w", name, err)
 	}
 	registry, profile := plugins.NewInTreeRegistry(), &config.Profiles[0]
+	all := &profile.Plugins.MultiPoint
+	all.Enabled = slices.DeleteFunc(all.Enabled, func(p schedulerconfig.Plugin) bool { return p.Name == defaultpreemption.Name })
 	s := &scheduler{cache: newCache(ctx), snapshot: internalcache.NewEmptySnapshot(), random: random,
 		logger: klog.FromContext(ctx), percentage: int(ptr.Deref(cmp.Or(profile.PercentageOfNodesToScore, config.PercentageOfNodesToScore), 0))}
-	tracker, err := resourceslicetracker.StartTracker(ctx, resourceslicetracker.Options{SliceInformer: o.factory.Resource().V1().ResourceSlices()})
+	tracker, err := resourceslicetracker.StartTracker(ctx, o.trackerOptions())
 	if err != nil {
 		return nil, fmt.Errorf("watching ResourceSlices: %w", err)
 	}

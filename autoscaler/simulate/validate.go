@@ -14,7 +14,6 @@ import (
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	podapi "k8s.io/kubernetes/pkg/api/pod"
 	appsvalidation "k8s.io/kubernetes/pkg/apis/apps/validation"
 	"k8s.io/kubernetes/pkg/apis/core"
 	corev1defaults "k8s.io/kubernetes/pkg/apis/core/v1"
@@ -268,7 +267,7 @@ func (v *validator) template(path *field.Path, template *corev1.PodTemplateSpec)
 		v.add(field.Invalid(path, template.Name, err.Error()))
 		return
 	}
-	v.add(corevalidation.ValidatePodTemplateSpec(&converted, path, podapi.GetValidationOptionsFromPodTemplate(&converted, nil))...)
+	v.add(corevalidation.ValidatePodTemplateSpec(&converted, path, validationOptionsOf(&converted, nil))...)
 }
 
 func (v *validator) event(path *field.Path, e *Event) {

@@ -126,8 +126,8 @@ type rigOptions struct {
 	first, last []tf.RegisterPluginFunc
 }
 
-// withSnapshot is an additional option of the framework from Kubernetes 1.37 on.
-var withSnapshot func(*internalcache.Snapshot) frameworkruntime.Option
+// laterOptions are those that the framework needs in later versions of Kubernetes.
+var laterOptions []func(*internalcache.Snapshot) frameworkruntime.Option
 
 func newRig(t *testing.T, o rigOptions) *rig {
 	t.Helper()
@@ -176,8 +176,8 @@ func newRig(t *testing.T, o rigOptions) *rig {
 		frameworkruntime.WithWaitingPods(frameworkruntime.NewWaitingPodsMap()),
 		frameworkruntime.WithPodsInPreBind(frameworkruntime.NewPodsInPreBindMap()),
 	}
-	if withSnapshot != nil {
-		options = append(options, withSnapshot(snapshot))
+	for _, option := range laterOptions {
+		options = append(options, option(snapshot))
 	}
 	f, err := tf.NewFramework(ctx, register, "", options...)
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	schedulingv1beta1 "k8s.io/api/scheduling/v1beta1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	featuregatetesting "k8s.io/component-base/featuregate/testing"
@@ -24,9 +23,9 @@ import (
 )
 
 func init() {
-	withSnapshot = func(s *internalcache.Snapshot) frameworkruntime.Option {
+	laterOptions = append(laterOptions, func(s *internalcache.Snapshot) frameworkruntime.Option {
 		return frameworkruntime.WithMutableSnapshotLister(s)
-	}
+	})
 }
 
 // noVictims returns the same as DefaultPreemption if there are no pods to preempt. The scheduler then calls no further plugins.
@@ -54,6 +53,15 @@ func beforePreemption(registry *frameworkruntime.Registry, profile *schedulercon
 		Enabled:  []schedulerconfig.Plugin{{Name: Name}, preemption},
 	}
 }
+
+// groupOf has the method for its pods under the names of 1.37 and 1.38.
+type groupOf struct {
+	fwk.PodGroupInfo
+	pods []*corev1.Pod
+}
+
+func (g groupOf) GetUnscheduledPods() []*corev1.Pod    { return g.pods }
+func (g groupOf) GetAllUnscheduledPods() []*corev1.Pod { return g.pods }
 
 func TestPodGroupPostFilter(t *testing.T) {
 	featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.GenericWorkload, true)
@@ -98,9 +106,7 @@ func TestPodGroupPostFilter(t *testing.T) {
 				pods: c.pods, nodes: []*corev1.Node{node("a").Obj()}, groups: groupTable{"train": {MinCount: c.minCount}},
 				last: []tf.RegisterPluginFunc{beforePreemption},
 			})
-			group := &framework.PodGroupInfo{
-				Namespace: "ns", Name: "train", Type: fwk.PodGroupKeyType, PodGroup: &schedulingv1beta1.PodGroup{}, UnscheduledPods: c.pods,
-			}
+			group := groupOf{pods: c.pods}
 			result, status := r.framework.RunPodGroupPostFilterPlugins(t.Context(), framework.NewCycleState(), group, nil)
 			if result != nil || !status.IsRejected() {
 				t.Errorf("got %v, %v; want a rejection without a result", result, status)

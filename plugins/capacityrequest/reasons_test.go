@@ -46,7 +46,7 @@ func TestReasonsOfTheSchedulerAreClassified(t *testing.T) {
 		{names.NodeName, nodename.ErrReason, capacity.ReasonNodeNameSet},
 		{names.NodePorts, nodeports.ErrReason, helps},
 		{names.NodeUnschedulable, nodeunschedulable.ErrReasonUnschedulable, helps},
-		{names.NodeUnschedulable, nodeunschedulable.ErrReasonUnknownCondition, helps},
+		{names.NodeUnschedulable, "node(s) had unknown conditions", helps},
 		{names.NodeAffinity, nodeaffinity.ErrReasonPod, helps},
 		{names.NodeVolumeLimits, nodevolumelimits.ErrReasonMaxVolumeCountExceeded, helps},
 		{names.TaintToleration, tainttoleration.ErrReasonNotMatch, helps},
