@@ -214,14 +214,18 @@ func sayings(t *testing.T, pod *corev1.Pod, node *corev1.Node, objects []runtime
 	profile := &schedulerconfig.KubeSchedulerProfile{
 		SchedulerName: "default", Plugins: plugins, PluginConfig: defaults.PluginConfigsV1,
 	}
-	f, err := frameworkruntime.NewFramework(ctx, frameworkplugins.NewInTreeRegistry(), profile,
+	options := []frameworkruntime.Option{
 		frameworkruntime.WithClientSet(cs),
 		frameworkruntime.WithInformerFactory(factory),
 		frameworkruntime.WithPodNominator(internalqueue.NewSchedulingQueue(nil, factory)),
 		frameworkruntime.WithSnapshotSharedLister(snapshot),
 		frameworkruntime.WithSharedCSIManager(nodevolumelimits.NewCSIManager(factory.Storage().V1().CSINodes().Lister())),
 		frameworkruntime.WithLogger(logger),
-	)
+	}
+	for _, option := range laterOptions {
+		options = append(options, option(snapshot))
+	}
+	f, err := frameworkruntime.NewFramework(ctx, frameworkplugins.NewInTreeRegistry(), profile, options...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -69,33 +69,35 @@ func expectRack(t *testing.T, pods []corev1.Pod, want string) {
 }
 
 func TestNativeGangs(t *testing.T) {
-	f := startFleet(t, fleetOptions{nativeGangs: true, offerings: twoRackOfferings, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
-		// The nodes of a gang register one after another.
+	oneAfterAnother := func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Provider.KWOK.RegisterLatency = &metav1.Duration{Duration: time.Second}
 		c.Provider.KWOK.LatencyJitter = 5
-	}})
-	for _, story := range []struct {
-		name string
-		play func(*testing.T)
-	}{
-		{"one rack", gangInOneRack},
-		{"a leader and workers from zero", gangOfTwoShapes},
-		{"old and new nodes", gangOnOldAndNewNodes},
-		{"beyond the stock", gangBeyondTheStock},
-		{"preemption", gangThatPreempts},
+	}
+	for name, play := range map[string]func(*testing.T){
+		"one rack":                       gangInOneRack,
+		"a leader and workers from zero": gangOfTwoShapes,
+		"old and new nodes":              gangOnOldAndNewNodes,
+		"beyond the stock":               gangBeyondTheStock,
+		"preemption":                     gangThatPreempts,
 	} {
-		if !t.Run(story.name, story.play) {
-			return
-		}
-		waitQuiet(t)
+		t.Run(name, func(t *testing.T) {
+			f := startFleet(t, fleetOptions{nativeGangs: true, offerings: twoRackOfferings, autoscaler: oneAfterAnother})
+			play(t)
+			if name == "one rack" {
+				expectBackOff(t, f)
+			}
+		})
 	}
-	// The back-off is at least a second, and soon ten. Without it there are thousands.
-	const failures = `scheduler_podgroup_schedule_attempts_total{profile="drover-scheduler",result="unschedulable"}`
-	n, found, err := f.metric(t.Context(), "scheduler", scraperToken(t), failures)
-	if err != nil || !found || n > 300 {
-		t.Errorf("%v failed attempts of gangs (there: %t, error: %v), want at most 300", n, found, err)
+}
+
+// The back-off is at least a second, and soon ten. Without it, a gang has a thousand attempts.
+func expectBackOff(t *testing.T, f *fleet) {
+	t.Helper()
+	const attempts = `scheduler_schedule_attempts_total{profile="drover-scheduler",result="unschedulable"}`
+	n, found, err := f.metric(t.Context(), "scheduler", scraperToken(t), attempts)
+	if err != nil || !found || n > 200 {
+		t.Errorf("the members had %v failed attempts (metric found: %t, error: %v), want at most 200", n, found, err)
 	}
-	t.Logf("%v failed attempts of gangs", n)
 }
 
 func gangInOneRack(t *testing.T) {
