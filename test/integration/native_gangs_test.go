@@ -72,13 +72,15 @@ func TestNativeGangs(t *testing.T) {
 	oneAfterAnother := func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Provider.KWOK.RegisterLatency = &metav1.Duration{Duration: time.Second}
 		c.Provider.KWOK.LatencyJitter = 5
+		c.Policy.SettleTime = nil // the default, which is more than a gang's back-off
 	}
 	for name, play := range map[string]func(*testing.T){
-		"one rack":                       gangInOneRack,
-		"a leader and workers from zero": gangOfTwoShapes,
-		"old and new nodes":              gangOnOldAndNewNodes,
-		"beyond the stock":               gangBeyondTheStock,
-		"preemption":                     gangThatPreempts,
+		"one rack":                         gangInOneRack,
+		"a leader and workers from zero":   gangOfTwoShapes,
+		"old and new nodes":                gangOnOldAndNewNodes,
+		"beyond the stock":                 gangBeyondTheStock,
+		"without its PodGroup or a member": incompleteGang,
+		"preemption":                       gangThatPreempts,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := startFleet(t, fleetOptions{nativeGangs: true, offerings: twoRackOfferings, autoscaler: oneAfterAnother})
@@ -125,7 +127,7 @@ func gangOfTwoShapes(t *testing.T) {
 func gangOnOldAndNewNodes(t *testing.T) {
 	ns, seen := namespace(t, "gang-mixed"), record(t)
 	twoOldRacks(t)
-	job(t, ns, "train", 9, requests("cpu", "6"), nativeGang(t, ns, "train", 9))
+	job(t, ns, "train", 9, requests("cpu", "1"), apart("train"), nativeGang(t, ns, "train", 9))
 	waitRunning(t, ns, "train", 9)
 	seen.expectNodes(t, 7)
 }
@@ -144,6 +146,15 @@ func gangBeyondTheStock(t *testing.T) {
 	waitRunning(t, ns, "later", 3)
 	seen.expectNodes(t, 1)
 	waitRunning(t, ns, "train", 0)
+}
+
+func incompleteGang(t *testing.T) {
+	ns := namespace(t, "gang-incomplete")
+	why := []string{"why", "first", "-n", ns}
+	pod(t, ns, "first", func(s *corev1.PodSpec) { s.SchedulingGroup = &corev1.PodSchedulingGroup{PodGroupName: new("train")} })
+	expectParts(t, why, "PodGroup train of scheduling.k8s.io does not exist")
+	nativeGang(t, ns, "train", 2)
+	expectParts(t, why, "PodGroup train starts with 2 pods, and has 1")
 }
 
 func gangThatPreempts(t *testing.T) {

@@ -16,9 +16,14 @@ import (
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
-// readGangs lists those kinds of Volcano and KAI that the pods depend on. An error becomes a warning about these pods.
+// readGangs lists the kinds that the gangs of the pods depend on. An error becomes a warning about these pods.
 func (o *objects) readGangs(ctx context.Context, reader client.Reader) {
 	each(o, func(pod *corev1.Pod) { o.gangs.SetPod(pod) })
+	if slices.ContainsFunc(all[*corev1.Pod](o), func(pod *corev1.Pod) bool { return pod.Spec.SchedulingGroup != nil }) {
+		for _, kind := range gangs.NativeKinds() {
+			_ = o.listGangKind(ctx, reader, kind) // each pod whose group is missing gets a warning
+		}
+	}
 	listed := map[gangs.Kind]error{}
 	for {
 		unseen := o.gangs.Apply(capacity.NewRollup(capacity.DemandTotal)).Unseen
@@ -57,6 +62,11 @@ func (s *survey) explainGang(w *Why, pod *corev1.Pod) bool {
 		w.add("gang", "No node is launched for the pod: %s.", strings.TrimSuffix(hold.Message, "."))
 	}
 	return held
+}
+
+// gangStops reports whether a pod's PodGroup explains why it has no request. Schedulers do not try a pod whose PodGroup or queue is missing.
+func (s *survey) gangStops(pod *corev1.Pod, tried bool) bool {
+	return s.gangResult.Held[pod].Cause == gangs.Refused || !tried && s.gangResult.Warnings[pod] != ""
 }
 
 // countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.

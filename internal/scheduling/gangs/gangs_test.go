@@ -69,6 +69,7 @@ type option func(*builders.PodBuilder)
 func ofKAI(b *builders.PodBuilder)     { b.Scheduler("kai-scheduler").Annotation(gangs.AnnotationKAI, "g") }
 func tolerant(b *builders.PodBuilder)  { b.Tolerates("static", corev1.TaintEffectNoSchedule) }
 func withPort(b *builders.PodBuilder)  { b.HostPort(80) }
+func overZones(b *builders.PodBuilder) { b.Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule) }
 func large(b *builders.PodBuilder)     { b.Requests("cpu", "2") }
 func succeeded(b *builders.PodBuilder) { b.Node("machine").Phase(corev1.PodSucceeded) }
 func on(node string) option            { return func(b *builders.PodBuilder) { b.Node(node) } }
@@ -166,7 +167,8 @@ func TestAGangAsksForWhatItsMinimumLacks(t *testing.T) {
 		"proposed for a machine":     {[]pods{of(3, proposed("machine")), of(5, tried)}, []string{"8 g min 8"}},
 		"proposed for a static node": {[]pods{of(2, tolerant, proposed("static")), of(6, tolerant, tried)}, []string{"6 g min 6"}},
 		"untried, and some fit":      {[]pods{of(8, tolerant)}, []string{"5 g min 5"}},
-		"untried, and some may fit":  {[]pods{of(8, tolerant, withPort)}, []string{"8 g min 5"}},
+		"untried, and some may fit":  {[]pods{of(8, tolerant, overZones)}, []string{"8 g min 5"}},
+		"one for each node":          {[]pods{of(8, tolerant, withPort)}, []string{"7 g min 7"}},
 		"tried, and not all marked":  {[]pods{of(7, tolerant), of(1, tolerant, tried)}, []string{"5 g min 5"}},
 		"tried, and none fits":       {[]pods{of(8, tolerant, tried)}, []string{"8 g min 8"}},
 		"all missing seem to fit":    {[]pods{of(6, succeeded), of(2, tolerant)}, []string{"2 g min 2"}},

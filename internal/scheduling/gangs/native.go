@@ -18,6 +18,9 @@ var (
 	nativeGroupAlpha = Kind{"PodGroup", nativeGroup.Resource.GroupResource().WithVersion("v1alpha2")}
 )
 
+// NativeKinds returns the versions of Kubernetes' own PodGroup. They are never in Result.Unseen, as requests have their minimum, too.
+func NativeKinds() []Kind { return []Kind{nativeGroup, nativeGroupAlpha} }
+
 func nativeGroupName(pod *corev1.Pod) string {
 	if pod.Spec.SchedulingGroup == nil {
 		return ""
@@ -44,7 +47,10 @@ func parseNativeGroup(u *unstructured.Unstructured) (podGroup, error) {
 func (p *pass) decideNative(g *gang) {
 	o, found := p.tracker.watched[g.key]
 	if !found {
-		o = p.tracker.watched[Key{nativeGroupAlpha, g.key.Namespace, g.key.Name}]
+		o, found = p.tracker.watched[Key{nativeGroupAlpha, g.key.Namespace, g.key.Name}]
+	}
+	if !found {
+		p.warn(g, g.key.String()+" does not exist, or cannot be read")
 	}
 	if o.err == nil && !slices.ContainsFunc(g.members, isBooked) {
 		g.podGroup = o.group

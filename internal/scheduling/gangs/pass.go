@@ -150,7 +150,7 @@ func (p *pass) read(g *gang, key Key) (object, bool) {
 	case !seen:
 		g.unseen = new(key)
 	case o.err != nil:
-		p.warn(g, fmt.Sprintf("%s cannot be read, so the pod gets a node regardless of it: %v", key, o.err))
+		p.warn(g, fmt.Sprintf("%s cannot be read, so Drover plans without it: %v", key, o.err))
 	default:
 		return o, true
 	}
@@ -159,9 +159,7 @@ func (p *pass) read(g *gang, key Key) (object, bool) {
 
 func (p *pass) warn(g *gang, message string) {
 	for _, m := range g.pending {
-		if m.Requested {
-			p.Warnings[m.pod] = message
-		}
+		p.Warnings[m.pod] = message
 	}
 }
 
@@ -232,7 +230,7 @@ func (p *pass) placeable(g *gang) []*member {
 		}
 	}
 	if g.together() && len(found) < g.missing() {
-		const format = "PodGroup %s needs nodes for %d pods at once, and only %d have a request or room"
+		const format = "PodGroup %s needs nodes for %d pods at once, and only %d have a request or room; see the events of the others"
 		p.hold(Waiting, fmt.Sprintf(format, g.key.Name, g.missing(), len(found)), g.pending...)
 		return nil
 	}

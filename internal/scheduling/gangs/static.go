@@ -115,12 +115,17 @@ func takeFirstFit(nodes []capacity.Template, members []*member) (fitting []*memb
 		for ; next[m.Need] < len(nodes); next[m.Need]++ {
 			if take(&nodes[next[m.Need]], m, requests) {
 				fitting = append(fitting, m)
+				if slices.ContainsFunc(m.Profile.AntiAffinity, isByHost) {
+					next[m.Need]++
+				}
 				break
 			}
 		}
 	}
 	return fitting
 }
+
+func isByHost(a capacity.AntiAffinity) bool { return a.TopologyKey == corev1.LabelHostname }
 
 func take(node *capacity.Template, m *member, requests capacity.Resources) bool {
 	if !requests.Fits(node.Allocatable) || !m.Profile.MatchesLabels(node.Labels) || !capacity.Tolerates(m.Profile.Tolerations, node.Taints) {
@@ -137,7 +142,8 @@ func (m *member) sharesDomain() bool {
 // hasUncheckedRules includes volumes unless the pod has a request, which has their requirements.
 func (m *member) hasUncheckedRules() bool {
 	p := &m.Profile
-	if len(p.AntiAffinity)+len(p.Avoids)+len(p.Joins)+len(p.Spread)+len(m.pod.Spec.ResourceClaims) > 0 {
+	byDomain := slices.ContainsFunc(p.AntiAffinity, func(a capacity.AntiAffinity) bool { return !isByHost(a) })
+	if byDomain || len(p.Avoids)+len(p.Joins)+len(p.Spread)+len(m.pod.Spec.ResourceClaims) > 0 {
 		return true
 	}
 	return !m.Requested && slices.ContainsFunc(m.pod.Spec.Volumes, func(v corev1.Volume) bool { return capacity.ClaimOf(m.pod, &v) != "" })

@@ -20,8 +20,13 @@ const (
 )
 
 // SettleTime returns how long the scheduler has to bind the first pods to a new machine. No terminating pod holds its room, so that
-// may be less than Policy.SettleTime.
+// may be less than Policy.SettleTime. A gang gets all of it: kube-scheduler retries one after its back-off, and not for a new node.
 func (d *Demand) SettleTime(m *machine.Machine) time.Duration {
+	for id := range m.Allotment.Pods {
+		if n := d.Needs[id]; n != nil && IsGang(n) {
+			return d.Policy.SettleTime
+		}
+	}
 	return min(max(m.ReadyAt.Sub(m.RequestedAt), d.Policy.SettleTime)/newFactor, d.Policy.SettleTime)
 }
 

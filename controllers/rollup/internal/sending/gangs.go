@@ -132,7 +132,9 @@ func (d *Demand) gangOmissions() (refused, unread []omission) {
 		}
 	}
 	for pod, warning := range d.gangResult.Warnings {
-		unread = append(unread, omission{pod, warning})
+		if d.rollup.DemandOf(client.ObjectKeyFromObject(pod)).Requested {
+			unread = append(unread, omission{pod, warning})
+		}
 	}
 	return refused, unread
 }
