@@ -13,7 +13,7 @@ func (w *world) second() *world {
 	w.t.Helper()
 	other := newWorld(w.t, w.policy)
 	other.clock, other.cloud, other.ids, other.name = w.clock, w.cloud, 1_000_000, "second"
-	w.name = "first"
+	w.name, other.wrap = "first", w.wrap
 	other.start()
 	w.cloud.Provider().Connect(func(event provider.Event) {
 		w.runner.Event(event)

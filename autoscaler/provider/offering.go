@@ -8,6 +8,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/prepaid"
 )
 
 // noLimit is the stock of a domain whose stock is unknown and has no limit. It is more than any fleet launches in one pool.
@@ -27,7 +28,13 @@ func OfferingFrom(in *configv1alpha1.Offering) (Offering, error) {
 		Offering: capacity.Offering{Name: in.Name, Labels: labels, Allocatable: allocatable, Taints: in.Taints, Cost: in.Cost,
 			Atomic: in.Atomic, Spot: isSpot(labels)},
 		InstanceType: in.InstanceType, Availability: in.Availability, Template: in.Template, StockUnknown: in.StockUnknown, Clusters: in.Clusters,
-		Devices: in.Devices,
+		Devices: in.Devices, Prepaid: in.Prepaid,
+	}
+	if in.Prepaid {
+		out.Offering, _ = prepaid.WithToken(out.Offering)
+	}
+	if in.EndsAt != nil {
+		out.EndsAt = in.EndsAt.UTC()
 	}
 	if in.ProvisioningTime != nil {
 		out.ProvisioningTime = in.ProvisioningTime.Duration

@@ -150,8 +150,12 @@ type Offering struct {
 	Launching bool
 	// StockUnknown: only a launch shows whether there are machines, as on a cloud. The stock of a domain is then a limit.
 	StockUnknown bool
-	// Prepaid: the stock is set aside for this customer, as by a capacity reservation. A machine that is terminated can be launched again.
+	// Prepaid: the stock is paid for and set aside for this customer, as by a capacity reservation. It is used before other offerings of its
+	// weight, and counts as free of charge. A machine that is terminated can be launched again.
 	Prepaid bool
+	// EndsAt is when the provider ends the offering's machines; zero: never. In the last 30 minutes none is launched, and they are outdated.
+	// In the last 10 they are interrupted.
+	EndsAt time.Time
 	// Devices are those that DRA drivers publish for one node. Without any, the autoscaler learns them from the nodes of each cluster.
 	Devices []configv1alpha1.DevicePool
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
@@ -29,6 +30,12 @@ func (c *Cluster) usable(offerings []capacity.Offering) []capacity.Offering {
 	return out
 }
 
+// stockOf returns the pool from whose stock a pool is launched.
+func (c *Cluster) stockOf(at model.PoolName) model.PoolName {
+	at.OfferingName = cmp.Or(c.SameStock[at.OfferingName], at.OfferingName)
+	return at
+}
+
 // unreserved returns the launches that need the shared stock, as the cluster's reserved machines do not cover them.
 func (c *Cluster) unreserved(launches []Launch) []Launch {
 	if len(c.Reserved) == 0 {
@@ -36,7 +43,8 @@ func (c *Cluster) unreserved(launches []Launch) []Launch {
 	}
 	seen := map[model.PoolName]int32{}
 	return slices.DeleteFunc(slices.Clone(launches), func(l Launch) bool {
-		seen[l.at()]++
-		return seen[l.at()] <= c.Reserved[l.Offering][l.Domain]
+		at := c.stockOf(l.at())
+		seen[at]++
+		return seen[at] <= c.Reserved[at.OfferingName][at.Domain]
 	})
 }

@@ -65,7 +65,7 @@ func (f *fleet) left() map[model.PoolName]int64 {
 	}
 	for i := range f.plans {
 		for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
-			left[l.at()]--
+			left[f.clusters[i].stockOf(l.at())]--
 		}
 	}
 	return left
@@ -109,7 +109,7 @@ func (f *fleet) recordWanted(at model.PoolName, i int) (total int32) {
 	}
 	wants := map[int32]int32{}
 	for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
-		if l.at() == at {
+		if f.clusters[i].stockOf(l.at()) == at {
 			priority := int32(math.MinInt32)
 			for id := range l.Allotment.Pods {
 				priority = max(priority, priorities[id])
@@ -135,7 +135,7 @@ func (f *fleet) divide(at model.PoolName, stock int32) (got []int32, forRivals i
 	got, has := make([]int32, len(f.clusters)), make([]int32, len(f.clusters))
 	for i, c := range f.clusters {
 		for j := range c.Machines {
-			if m := &c.Machines[j]; m.Offering == at.OfferingName && m.Domain == at.Domain {
+			if m := &c.Machines[j]; c.stockOf(model.PoolName{OfferingName: m.Offering, Domain: m.Domain}) == at {
 				has[i]++
 			}
 		}
@@ -182,7 +182,7 @@ func (f *fleet) finish() (changed bool) {
 			again = again || short && left[at] > 0
 		}
 		for _, l := range f.clusters[i].unreserved(f.plans[i].Launches) {
-			again = again || left[l.at()] < 0
+			again = again || left[c.stockOf(l.at())] < 0
 		}
 		if !again {
 			continue

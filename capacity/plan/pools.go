@@ -5,11 +5,13 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan/internal/arith"
 	"github.com/drover-sh/drover/capacity/plan/internal/model"
 	"github.com/drover-sh/drover/internal/model/poollabels"
+	"github.com/drover-sh/drover/internal/model/prepaid"
 )
 
 // The functions in this file translate offerings to the pools of the model.
@@ -55,7 +57,7 @@ func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vect
 			pl.Unpaused = slices.Contains(p.in.Unpaused[o.Name], d.Name)
 			pl.Closed = slices.Contains(closed, d.Name)
 			if !pl.Closed {
-				pl.Available = max(0, d.Available)
+				pl.Available = max(0, p.available(offerings, o, d))
 			}
 			pl.Uses = p.LimitUses.Of(pl)
 			p.AllPools = append(p.AllPools, pl)
@@ -78,12 +80,66 @@ func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vect
 	for i, pl := range p.AllPools {
 		pl.Index = i
 	}
+	p.linkStocks()
 	return largest
+}
+
+// available returns the stock of an offering in a domain.
+func (p preparation) available(offerings []capacity.Offering, o *capacity.Offering, in capacity.Domain) int32 {
+	name, shares := p.in.SameStock[o.Name]
+	if !shares {
+		return in.Available
+	}
+	for i := range offerings {
+		for _, d := range offerings[i].Domains {
+			if offerings[i].Name == name && d.Name == in.Name {
+				return d.Available
+			}
+		}
+	}
+	return 0
+}
+
+// linkStocks sets Problem.SameStock.
+func (p preparation) linkStocks() {
+	if len(p.in.SameStock) == 0 {
+		return
+	}
+	p.SameStock = map[int][]int{}
+	for _, pl := range p.AllPools {
+		if pl.Closed || p.in.SameStock[pl.OfferingName] == "" {
+			continue
+		}
+		at := p.in.stockOf(pl.PoolName)
+		for _, other := range p.AllPools {
+			if other == pl || other.Closed || p.in.stockOf(other.PoolName) != at || !ptr.Equal(other.Occupied, pl.Occupied) {
+				continue
+			}
+			p.SameStock[pl.Index] = append(p.SameStock[pl.Index], other.Index)
+			if other.PoolName == at { // the outer loop skips it
+				p.SameStock[other.Index] = append(p.SameStock[other.Index], pl.Index)
+			}
+		}
+	}
+}
+
+// occupiedRows returns Cluster.Occupied, with a copy of each row for the offerings that share its stock.
+func (c *Cluster) occupiedRows() []Occupied {
+	rows := slices.Clone(c.Occupied)
+	for _, name := range arith.SortedKeys(c.SameStock) {
+		for _, o := range c.Occupied {
+			if o.Offering == c.SameStock[name] {
+				o.Offering = name
+				rows = append(rows, o)
+			}
+		}
+	}
+	return rows
 }
 
 // occupiedPools returns a pool for each entry of Cluster.Occupied. dearest is the highest cost of a free node.
 func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
-	occupied := slices.SortedFunc(slices.Values(p.in.Occupied), func(a, b Occupied) int {
+	occupied := slices.SortedFunc(slices.Values(p.in.occupiedRows()), func(a, b Occupied) int {
 		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Machines, b.Machines))
 	})
 	priorities := 0 // how many different ones there were so far
@@ -104,7 +160,7 @@ func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
 }
 
 func setCost(pl *model.Pool, cost, nodePrice float64) {
-	pl.Price, pl.Prepaid = arith.Price(cost), model.IsPrepaid(cost, pl.Offering.Allocatable)
+	pl.Price, pl.Prepaid = arith.Price(cost), prepaid.IsToken(cost, pl.Offering.Allocatable)
 	if pl.Prepaid {
 		pl.Price = cost // price would make all sizes equal
 	}

@@ -32,8 +32,9 @@ func rivalsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Rival {
 	for i, c := range clusters {
 		planned[c.ID] = &plans[i]
 	}
-	for _, r := range clusters[len(clusters)-1].Rivals {
-		if p := planned[r.ID]; p == nil || r.Collects && p.stillWaits(r.Want) {
+	last := clusters[len(clusters)-1]
+	for _, r := range last.Rivals {
+		if p := planned[r.ID]; p == nil || r.Collects && p.stillWaits(r.Want, last) {
 			rivals[r.at()] = append(rivals[r.at()], r)
 		}
 	}
@@ -41,9 +42,11 @@ func rivalsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Rival {
 }
 
 // stillWaits reports whether a gang waits for the pool of an earlier want, and the plan uses none of its machines.
-func (p *Plan) stillWaits(earlier Want) bool {
-	return slices.ContainsFunc(p.Wants, func(w Want) bool { return w.at() == earlier.at() && w.Priority == earlier.Priority && w.AtOnce > 1 }) &&
-		!slices.ContainsFunc(p.Launches, func(l Launch) bool { return l.at() == earlier.at() })
+func (p *Plan) stillWaits(earlier Want, c *Cluster) bool {
+	return slices.ContainsFunc(p.Wants, func(w Want) bool {
+		return c.stockOf(w.at()) == earlier.at() && w.Priority == earlier.Priority && w.AtOnce > 1
+	}) &&
+		!slices.ContainsFunc(p.Launches, func(l Launch) bool { return c.stockOf(l.at()) == earlier.at() })
 }
 
 // claim returns the rival's claim, if it has got some machines for a higher priority.

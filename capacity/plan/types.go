@@ -95,6 +95,9 @@ type Cluster struct {
 	Replaced []Machine
 	// Barred lists the offerings that the cluster may not use. The plan is made as if they did not exist.
 	Barred []string
+	// SameStock has the offerings that are launched from the stock of another one, with the name of that one. Reserved, Occupied and Rivals
+	// name only that one. It has to be equal for all clusters in a call of Fleet.
+	SameStock map[string]string
 	// Reserved are machines that only this cluster may launch, by offering and domain. They are not part of Domain.Available.
 	Reserved map[string]map[string]int32
 	// Standing is how many pods run on each machine, by machine and need, or nil if unknown. Pods that must not move also

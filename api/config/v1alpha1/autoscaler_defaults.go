@@ -39,15 +39,7 @@ func (c *AutoscalerConfiguration) Default() {
 		setDuration(&k.RegisterLatency, 0)
 	}
 	if k := c.Provider.Karpenter; k != nil {
-		setDuration(&k.TerminationGracePeriod, 0)
-		if p := k.NodePools; p != nil {
-			setDefault(&p.Namespace, metav1.NamespaceSystem)
-			setDuration(&p.PricePeriod, 15*time.Second)
-			setDefault(&p.VMMemoryOverheadPercent, new(0.075))
-			if p.Fallback != nil {
-				setDuration(&p.Fallback.After, time.Minute)
-			}
-		}
+		k.setDefaults()
 	}
 	if a := c.Provider.ClusterAPI; a != nil {
 		for i := range a.Clusters {
@@ -224,37 +216,6 @@ func (p *ProviderConfig) validate(path *field.Path) (errs field.ErrorList) {
 	}
 	if len(set) != 1 {
 		errs = append(errs, field.Invalid(path, strings.Join(set, ", "), "exactly one has to be set: provider.kwok, provider.karpenter, provider.clusterapi or provider.grpc"))
-	}
-	return errs
-}
-
-func (k *KarpenterProvider) validate(path *field.Path) field.ErrorList {
-	if k.NodePools != nil {
-		return append(required(path.Child("cluster"), k.Cluster, ""), k.NodePools.validate(path.Child("nodePools"))...)
-	}
-	nodeClass := path.Child("nodeClass")
-	return slices.Concat(
-		required(path.Child("cluster"), k.Cluster, ""),
-		required(path.Child("offeringsFile"), k.OfferingsFile, ""),
-		required(nodeClass.Child("group"), k.NodeClass.Group, ""),
-		required(nodeClass.Child("kind"), k.NodeClass.Kind, ""),
-		required(nodeClass.Child("name"), k.NodeClass.Name, ""),
-		atLeast(path.Child("terminationGracePeriod"), k.TerminationGracePeriod, 0))
-}
-
-func (p *KarpenterNodePools) validate(path *field.Path) field.ErrorList {
-	errs := slices.Concat(
-		checkEach(path.Child("names"), p.Names, validation.IsDNS1123Subdomain),
-		check(path.Child("namespace"), p.Namespace, validation.IsDNS1123Label),
-		positive(path.Child("pricePeriod"), p.PricePeriod),
-		notNegative(path, map[string]float64{"reservedENIs": float64(p.ReservedENIs)}))
-	if f := p.Fallback; f != nil {
-		errs = slices.Concat(errs,
-			check(path.Child("fallback", "namespace"), f.Namespace, validation.IsDNS1123Label),
-			atLeast(path.Child("fallback", "after"), f.After, 10*time.Second))
-	}
-	if share := p.VMMemoryOverheadPercent; share != nil && !(*share >= 0 && *share < 1) {
-		errs = append(errs, field.Invalid(path.Child("vmMemoryOverheadPercent"), *share, "must be at least 0 and less than 1, such as 0.075"))
 	}
 	return errs
 }

@@ -97,7 +97,7 @@ type FeedConfig struct {
 // ProviderConfig selects what launches nodes. Exactly one field has to be set.
 type ProviderConfig struct {
 	KWOK *KWOKProvider `json:"kwok,omitempty"`
-	// Karpenter launches nodes for the cluster in which it runs.
+	// Karpenter launches the nodes of each cluster with that cluster's Karpenter.
 	Karpenter *KarpenterProvider `json:"karpenter,omitempty"`
 	// ClusterAPI launches nodes for the workload clusters of one management cluster.
 	ClusterAPI *ClusterAPIProvider `json:"clusterapi,omitempty"`
@@ -107,10 +107,15 @@ type ProviderConfig struct {
 
 // KarpenterProvider creates a NodeClaim for each machine.
 type KarpenterProvider struct {
-	// Cluster is the id of the cluster.
+	// Cluster is the id of the cluster. With clusters it is optional.
 	Cluster string `json:"cluster"`
 	// Kubeconfig file; empty: the in-cluster configuration.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
+	// Clusters are further clusters. All share the stock of the offerings file, or of the reservations that their NodePools select.
+	Clusters []KarpenterCluster `json:"clusters,omitempty"`
+	// Reservations has the number of machines in capacity reservations, by their id. It needs clusters and nodePools. Karpenter does not
+	// publish these numbers. Default: they are learned from refused launches.
+	Reservations map[string]int32 `json:"reservations,omitempty"`
 	// OfferingsFile is a YAML file of kind OfferingList; it is read again when it changes. `drover-autoscaler offerings` writes it. With
 	// nodePools it is optional, and lists the instance types of clouds other than AWS.
 	OfferingsFile string `json:"offeringsFile"`
@@ -123,6 +128,21 @@ type KarpenterProvider struct {
 	// TerminationGracePeriod is how long Karpenter waits for the pods of a node that it terminates. After it, Karpenter deletes them in
 	// spite of PodDisruptionBudgets and the annotation karpenter.sh/do-not-disrupt. Default 0: there is no limit.
 	TerminationGracePeriod *metav1.Duration `json:"terminationGracePeriod,omitempty"`
+}
+
+// KarpenterCluster is a further cluster of a KarpenterProvider.
+type KarpenterCluster struct {
+	// ID of the cluster in the fleet.
+	ID string `json:"id"`
+	// Kubeconfig file. It is read again while the cluster cannot be reached. Required.
+	Kubeconfig string `json:"kubeconfig"`
+	// MetricsService is Karpenter's Service, from which the cluster's API server gets the prices for NodePools. Default: the autoscaler
+	// connects to Karpenter's pods itself.
+	MetricsService string `json:"metricsService,omitempty"`
+	// NodePools, NodeClass and StartupTaints replace the provider's fields for this cluster. Either all clusters use NodePools, or none.
+	NodePools     *KarpenterNodePools `json:"nodePools,omitempty"`
+	NodeClass     *NodeClassReference `json:"nodeClass,omitempty"`
+	StartupTaints []corev1.Taint      `json:"startupTaints,omitempty"`
 }
 
 // KarpenterNodePools selects the NodePools that the autoscaler takes over, and describes the cluster's Karpenter.

@@ -27,6 +27,11 @@ type Offering struct {
 	Taints      []corev1.Taint    `json:"taints,omitempty"`
 	// Cost of one node for one hour.
 	Cost float64 `json:"cost"`
+	// Prepaid machines are paid for whether they run or not, as in a reservation or a data centre. They are used before all others, and
+	// count as free of charge. Their cost only chooses among them.
+	Prepaid bool `json:"prepaid,omitempty"`
+	// EndsAt is when the provider ends all machines of the offering, such as 2027-03-01T11:00:00Z. They are drained before. Default: never.
+	EndsAt *metav1.Time `json:"endsAt,omitempty"`
 	// Atomic offerings can launch several nodes all together or not at all.
 	Atomic bool `json:"atomic,omitempty"`
 	// Availability is High (default), Medium, Low or None, as in AvailableCapacity.

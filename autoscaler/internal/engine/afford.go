@@ -22,17 +22,17 @@ type bundle struct {
 
 func poolOf(l *plan.Launch) stock.Pool { return stock.Pool{Offering: l.Offering, Domain: l.Domain} }
 
-func countByPool(launches []plan.Launch) map[stock.Pool]int32 {
+func countBySource(launches []plan.Launch, source func(stock.Pool) stock.Pool) map[stock.Pool]int32 {
 	wanted := map[stock.Pool]int32{}
 	for i := range launches {
-		wanted[poolOf(&launches[i])]++
+		wanted[source(poolOf(&launches[i]))]++
 	}
 	return wanted
 }
 
-// affords reports whether there are machines for all launches. left returns their number in a pool.
-func affords(launches []plan.Launch, left func(stock.Pool) int32) bool {
-	for at, n := range countByPool(launches) {
+// affords reports whether there are machines for all launches. left returns their number in a source.
+func affords(launches []plan.Launch, source func(stock.Pool) stock.Pool, left func(stock.Pool) int32) bool {
+	for at, n := range countBySource(launches, source) {
 		if n > left(at) {
 			return false
 		}
@@ -42,7 +42,7 @@ func affords(launches []plan.Launch, left func(stock.Pool) int32) bool {
 
 // affordable returns the bundles for which there are machines, the highest priority first. The next plan finds other places for the rest, so
 // each pool keeps as many machines as those of a higher priority lack. Launches for a consolidation are left out, as they need the whole plan.
-func affordable(launches []plan.Launch, needs []capacity.Need, left func(stock.Pool) int32) []plan.Launch {
+func affordable(launches []plan.Launch, needs []capacity.Need, source func(stock.Pool) stock.Pool, left func(stock.Pool) int32) []plan.Launch {
 	profiles := make(map[string]capacity.Profile, len(needs))
 	for i := range needs {
 		profiles[needs[i].ID] = needs[i].Profile
@@ -58,14 +58,14 @@ func affordable(launches []plan.Launch, needs []capacity.Need, left func(stock.P
 		if slices.ContainsFunc(b.launches, func(l plan.Launch) bool { return l.Allotment.Keeps > 0 }) {
 			continue
 		}
-		if affords(b.launches, func(at stock.Pool) int32 { return left(at) - taken[at] - lackingAbove }) {
+		if affords(b.launches, source, func(at stock.Pool) int32 { return left(at) - taken[at] - lackingAbove }) {
 			made = append(made, b)
 		} else {
 			refused = append(refused, b)
 			lacking += int32(len(b.launches))
 		}
 		// A gang that lacks one machine can use the others in the next plan.
-		for at, n := range countByPool(b.launches) {
+		for at, n := range countBySource(b.launches, source) {
 			taken[at] += n
 		}
 	}

@@ -42,13 +42,17 @@ type brakes struct {
 // reclaimWindow is the unit of time of Policy.MaxReclaimsPerMinute.
 const reclaimWindow = time.Minute
 
-// disabled returns why the policy allows no removal; empty if it does.
+const unreachableReason = "the autoscaler cannot reach the cluster's API server"
+
+// disabled returns why no removal is allowed; empty if any is.
 func (b *brakes) disabled() string {
 	switch {
 	case b.Policy.DryRun:
 		return "dry run"
 	case b.Policy.DisableReclaim:
 		return "reclaim is disabled"
+	case b.Unreachable:
+		return unreachableReason
 	}
 	return ""
 }

@@ -181,6 +181,7 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 		ShortSince: c.verdicts.shortSince, NodeCost: c.Policy.NodeCostPerHour, PreferenceShare: c.Policy.PreferenceShare, SecondNode: c.Policy.SecondNode}
 	in.Memory = c.memory
 	in.Barred, in.Reserved = c.Barred(), c.reservations.usable()
+	in.SameStock = c.Stock.SameStock
 	in.Avoided = c.machines.Interruptions.Avoided(now)
 	c.machines.Failing.Describe(now, in, c.machines.Sorted(), c.machines.Backoffs)
 	in.Allocatable, in.Labels = c.machines.Corrections.ForPlan(c.demand.Last)
@@ -320,7 +321,7 @@ func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering,
 		return
 	}
 	part := *p
-	part.Launches = affordable(p.Launches, in.Needs, c.reservations.launchable)
+	part.Launches = affordable(p.Launches, in.Needs, c.Stock.Source, c.reservations.launchable)
 	c.launcher.launch(now, offerings, c.expectedSizes, &part)
 	if !c.current { // only a whole plan confirms a launch
 		c.machines.RecheckLaunches(false)

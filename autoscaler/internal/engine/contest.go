@@ -2,6 +2,7 @@ package engine
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // contest names the clusters that wait for free machines. Without it, the cluster that is planned first would get all of them: one with
-// few needs, or one of the replica that has freed them.
+// few needs, or one of the replica that has freed them. Its pools are sources.
 type contest struct {
 	fleet   *scope.Shared
 	own     map[string]*cluster
@@ -30,21 +31,23 @@ type prize struct {
 // and a large plan. After it others get the machines, as a want is only an estimate.
 const prizeTime = 15 * time.Second
 
-// rivals returns the clusters whose shares of the free machines a plan has to leave.
-func (s *contest) rivals(now time.Time) (out []plan.Rival) {
+// rivals returns the clusters whose shares of the free machines a plan has to leave. Their pools have the names that they have in offered.
+func (s *contest) rivals(now time.Time, offered *stock.Stock) (out []plan.Rival) {
 	last := s.prizes
 	s.prizes = map[stock.Pool]prize{}
 	for _, r := range s.waiting() {
 		at := stock.Pool{Offering: r.Offering, Domain: r.Domain}
-		p := prize{s.fleet.Stock.Free(at), last[at].until}
+		p := prize{s.fleet.StockOf(r.ID).Free(at), last[at].until}
 		if p.free > last[at].free {
 			p.until = now.Add(prizeTime)
 		}
 		s.prizes[at] = p
-		if r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.Stock.Total(at)); r.Collects {
+		if r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.StockOf(r.ID).Total(at)); r.Collects {
 			r.Machines = min(r.Machines, r.Guaranteed-r.Has)
 		}
 		if r.Collects || r.AtOnce <= p.free && now.Before(p.until) {
+			own := offered.PoolOf(at)
+			r.Offering, r.Domain = own.Offering, own.Domain
 			out = append(out, r)
 		}
 	}
@@ -61,7 +64,7 @@ func (s *contest) owed(cluster string) map[stock.Pool]int32 {
 	each, out := map[key]int32{}, map[stock.Pool]int32{}
 	for _, r := range s.waiting() {
 		k := key{r.ID, stock.Pool{Offering: r.Offering, Domain: r.Domain}}
-		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.Stock.Total(k.at)) {
+		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.StockOf(r.ID).Total(k.at)) {
 			each[k] = max(each[k], min(r.Machines, r.Guaranteed-r.Has))
 		}
 		if c := s.own[r.ID]; c != nil { // the claims of other replicas are subtracted from the stock already
@@ -78,6 +81,7 @@ func (s *contest) owed(cluster string) map[stock.Pool]int32 {
 
 // othersWant reports whether another cluster than this one waits for machines of a pool.
 func (s *contest) othersWant(cluster string, at stock.Pool) bool {
+	at = s.fleet.Stock.Source(at)
 	inPool := func(w plan.Want) bool { return stock.Pool{Offering: w.Offering, Domain: w.Domain} == at }
 	for id := range s.fleet.Agenda.Short {
 		if c := s.own[id]; c != nil && id != cluster && slices.ContainsFunc(c.verdicts.wants, inPool) {
@@ -92,11 +96,29 @@ func (s *contest) othersWant(cluster string, at stock.Pool) bool {
 	return false
 }
 
+// wantsBySource names the sources in place of the pools, and adds up the wants for the same one.
+func wantsBySource(wants []plan.Want, usage *stock.Usage) (out []plan.Want) {
+	positions := map[plan.Want]int{}
+	for _, w := range wants {
+		source := usage.Source(stock.Pool{Offering: w.Offering, Domain: w.Domain})
+		w.Offering, w.Domain = source.Offering, source.Domain
+		key := plan.Want{Offering: w.Offering, Domain: w.Domain, Priority: w.Priority}
+		if i, known := positions[key]; known {
+			out[i].Machines += min(w.Machines, math.MaxInt32-out[i].Machines)
+			out[i].AtOnce = min(out[i].AtOnce, w.AtOnce)
+			continue
+		}
+		positions[key] = len(out)
+		out = append(out, w)
+	}
+	return out
+}
+
 // waiting returns the wants of all clusters for pools that have free machines.
 func (s *contest) waiting() (out []plan.Rival) {
 	add := func(id string, since time.Time, wants []plan.Want, has func(stock.Pool) int32) {
 		for _, w := range wants {
-			if at := (stock.Pool{Offering: w.Offering, Domain: w.Domain}); s.fleet.Stock.Free(at) > 0 {
+			if at := (stock.Pool{Offering: w.Offering, Domain: w.Domain}); s.fleet.StockOf(id).Free(at) > 0 {
 				share := s.fleet.ShareOf(id)
 				out = append(out, plan.Rival{ID: id, Weight: share.Weight, Guaranteed: share.Guaranteed, ShortSince: since, Want: w, Has: has(at)})
 			}

@@ -8,11 +8,15 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/catalogue"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/lazymap"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
+	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/base/times"
@@ -36,6 +40,42 @@ func (e Control) Unlistable(now time.Time, id string) {
 		c.machines.Handover.Listed(now, now, c.Scope)
 	}
 }
+
+// Unreachable records that the provider could not reach a cluster for a list that was requested at started. That ends with the next Survey.
+func (e Control) Unreachable(now, started time.Time, id string) {
+	if c := e.clusters[id]; c != nil && c.halted == nil {
+		c.machines.Handover.Lost(now, started, c.Scope)
+		c.reclaims.withdrawAll(now, unreachableReason)
+		c.verdicts.setWants(now, nil)
+		e.claim(now, &c.claims, nil)
+	}
+}
+
+// SeparateOfferings gives each of the clusters its own offerings. reservation is that of stock.Usage. Call it before any input.
+func (e Control) SeparateOfferings(clusters []string, reservation func(offering string) string) {
+	usage := e.shared.Stock.Usage
+	usage.Reservation = reservation
+	for _, id := range clusters {
+		own := stock.New(usage)
+		lazymap.Put(&e.shared.OwnStock, id, own)
+		e.outlines[own] = &catalogue.CommonOutlines{}
+	}
+}
+
+// SetOfferingsOf is SetOfferings for one of these clusters.
+func (e Control) SetOfferingsOf(now time.Time, id string, offerings []provider.Offering) {
+	s := e.shared.OwnStock[id]
+	if c := e.clusters[id]; c != nil && !s.Known {
+		c.Publish()
+		c.Wake(now)
+	}
+	if !s.SameList(offerings) {
+		e.setOfferings(now, s, offerings)
+	}
+}
+
+// LacksOfferings reports whether a cluster still waits for SetOfferingsOf. Its feed would say that nothing can be launched.
+func (e Control) LacksOfferings(id string) bool { return e.lacksOfferings(id) }
 
 // Accept is RollUp with the reason for a roll-up that is ignored. Its sender has to learn of an ErrOtherSender.
 func (e Control) Accept(now time.Time, r *message.RollUp) error {
@@ -67,14 +107,21 @@ func (e Control) Stock() []capacity.Offering { return e.shared.Stock.Remaining()
 
 // NotableStock is Stock for metrics. If there are more than limit pools, it leaves out the offerings that are not in use and whose stock is unknown.
 func (e Control) NotableStock(limit int) (notable []capacity.Offering) {
-	pools, inUse := 0, e.shared.Stock.InUse()
-	for i, o := range e.Stock() {
-		if pools += len(o.Domains); inUse[o.Name] || !e.shared.Stock.Offerings[i].StockUnknown {
-			notable = append(notable, o)
+	var all []capacity.Offering
+	pools := 0
+	for _, s := range e.shared.Stocks() {
+		inUse := s.InUse()
+		for i, o := range s.Remaining() {
+			if pools += len(o.Domains); pools <= limit {
+				all = append(all, o)
+			}
+			if inUse[o.Name] || !s.Offerings[i].StockUnknown {
+				notable = append(notable, o)
+			}
 		}
 	}
 	if pools <= limit {
-		return e.Stock()
+		return all
 	}
 	return notable
 }
@@ -151,6 +198,7 @@ type Status struct {
 	// Pods is the demand without headroom, by verdict.
 	Pods                 map[plan.VerdictState]int64
 	Held, Silent, Halted bool
+	Unreachable          bool
 	// Reclaims is how many machines the cluster has to drain, selected or not.
 	Reclaims int32
 	// Overdue counts the machines that have to be replaced, and Closed those of them that are closed. OverdueSince is the earliest time at which one became due.
@@ -168,6 +216,8 @@ type Status struct {
 	Needs []capacity.Need
 	// Barred are the names of the offerings that the cluster may not use.
 	Barred []string
+	// OwnOfferings are set if the cluster does not have those of Stock.
+	OwnOfferings []capacity.Offering
 }
 
 // Status returns the state of a known cluster.
@@ -176,7 +226,10 @@ func (e Control) Status(id string) Status {
 	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.Silent,
 		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
 		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids()), UnmatchedNodes: c.machines.Evidence.UnmatchedNodes(),
-		UnusedNodes: c.unused.Nodes(), Slowed: c.unused.Slowed(c.demand.HeardAt)}
+		UnusedNodes: c.unused.Nodes(), Slowed: c.unused.Slowed(c.demand.HeardAt), Unreachable: c.Unreachable}
+	if c.Stock != e.shared.Stock {
+		s.OwnOfferings = c.Stock.Remaining()
+	}
 	for _, m := range c.machines.Sorted() {
 		s.Machines[m.State]++
 		if m.Due() {

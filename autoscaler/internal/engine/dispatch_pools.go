@@ -40,10 +40,10 @@ func poolsOf(now time.Time, c *cluster) (out []*fleetpb.Pool) {
 			maps.Copy(labels, expected.Labels)
 			maps.Copy(labels, d.Labels)
 			row := &fleetpb.Pool{Offering: o.Name, Domain: d.Name, Total: d.Available, Choices: choices, DeviceTemplate: c.devices.Largest(i),
-				Free:         max(remaining[i].Domains[j].Available-owed[stock.Pool{Offering: o.Name, Domain: d.Name}], 0),
+				Free:         max(remaining[i].Domains[j].Available-owed[c.Stock.Source(stock.Pool{Offering: o.Name, Domain: d.Name})], 0),
 				StockUnknown: o.StockUnknown, Cost: offering.CostIn(&o.Offering, d.Name), Shape: &fleetpb.NodeShape{Labels: labels, Taints: wire.TaintsToProto(o.Taints),
 					Resources: besideDaemons(expected.Allocatable, c.demand.Last.Daemons, labels, o.Taints).Strings()}}
-			if !slices.Contains(closed[o.Name], d.Name) {
+			if !c.Unreachable && !slices.Contains(closed[o.Name], d.Name) {
 				row.Available = row.Free
 			}
 			if o.ProvisioningTime > 0 {

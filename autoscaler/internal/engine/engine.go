@@ -33,6 +33,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/pace"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -50,7 +51,7 @@ type Engine struct {
 	*preemption
 	contest  *contest
 	steps    *pace.Schedule
-	outlines catalogue.CommonOutlines
+	outlines map[*stock.Stock]*catalogue.CommonOutlines
 	plan     Planner
 	clusters map[string]*cluster
 }
@@ -64,7 +65,8 @@ func New(policy scope.Policy, planner Planner, newID func() string) *Engine {
 	clusters := map[string]*cluster{}
 	others := map[string]*foreign{}
 	return &Engine{shared: s, outbox: outbox{s.Touched, clusters}, preemption: &preemption{fleet: s, own: clusters, foreign: others},
-		contest: &contest{fleet: s, own: clusters, foreign: others}, steps: &pace.Schedule{}, plan: planner, clusters: clusters}
+		contest: &contest{fleet: s, own: clusters, foreign: others}, steps: &pace.Schedule{}, plan: planner, clusters: clusters,
+		outlines: map[*stock.Stock]*catalogue.CommonOutlines{s.Stock: {}}}
 }
 
 // cluster returns the cluster with this ID, and adds it if it is new.
@@ -75,7 +77,7 @@ func (e *Engine) cluster(id string, now time.Time) *cluster {
 		e.clusters[id] = c
 		c.Publish()
 		e.foreignToOwn(c)
-		if len(e.shared.Stock.Index.Groups) > 0 || e.shared.ListsFirst {
+		if len(c.Stock.Index.Groups) > 0 || e.shared.ListsFirst {
 			c.machines.Handover.ListFirst(now, c.Scope)
 		}
 	}
@@ -140,25 +142,32 @@ func (e *Engine) Survey(now, started time.Time, clusterID string, instances []pr
 // SetOfferings updates the provider's offerings. Their Available is the total stock. Invalid ones are ignored: a price of
 // NaN, for example, would compare as the lowest.
 func (e *Engine) SetOfferings(now time.Time, offerings []provider.Offering) {
-	if e.shared.Stock.SameList(offerings) {
-		return
+	if !e.shared.Stock.SameList(offerings) {
+		e.setOfferings(now, e.shared.Stock, offerings)
 	}
-	unchanged := e.shared.Stock.EqualList(offerings)
-	last, version := e.shared.Stock.Index, e.shared.Stock.Version
-	ignored := e.shared.Stock.Set(offerings)
-	if unchanged {
+}
+
+func (e *Engine) setOfferings(now time.Time, s *stock.Stock, offerings []provider.Offering) {
+	unchanged := s.EqualList(offerings)
+	last, version := s.Index, s.Version
+	ignored := s.Set(now, offerings)
+	if unchanged && s.Version == version {
 		return
 	}
 	for _, o := range ignored {
 		e.shared.Notes = append(e.shared.Notes, scope.Note{Subject: o.Name, Why: o.Why})
 	}
-	if e.shared.Stock.Version != version {
-		e.publishAll()
+	if s.Version != version {
+		e.publishAll(s)
 	}
-	e.wakeAll(now)
 	// A new node group may have machines already.
-	newGroup := slices.ContainsFunc(e.shared.Stock.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
-	for _, c := range e.clusters {
+	newGroup := slices.ContainsFunc(s.Index.Groups, func(g *provider.NodeGroup) bool { return !last.HasGroup(g.Name) })
+	for _, id := range slices.Sorted(maps.Keys(e.clusters)) {
+		c := e.clusters[id]
+		if c.Stock != s {
+			continue
+		}
+		c.Wake(now)
 		c.machines.Corrections.Update(now, c.machines.Sorted())
 		if newGroup {
 			c.machines.Handover.ListFirst(now, c.Scope)
@@ -180,9 +189,12 @@ func (e *Engine) wakeAll(now time.Time) {
 	}
 }
 
-func (e *Engine) publishAll() {
+// publishAll publishes the feeds that show a stock.
+func (e *Engine) publishAll(s *stock.Stock) {
 	for _, c := range e.clusters {
-		c.Publish()
+		if c.Stock == s {
+			c.Publish()
+		}
 	}
 }
 

@@ -45,7 +45,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	out.DeviceTemplates = c.devices.Rows()
 	single, summaries := c.catalogue.Rows(c.machines.Corrections, c.machines.Sorted())
 	for _, i := range single {
-		f.addOffering(i, c.catalogue.Outline(c.machines.Corrections, &e.outlines, i))
+		f.addOffering(i, c.catalogue.Outline(c.machines.Corrections, e.outlines[c.Stock], i))
 	}
 	for i := range summaries {
 		f.addSummary(&summaries[i])
@@ -156,7 +156,7 @@ func (f feed) shapeFor(offering string, node catalogue.NodeShape) int32 {
 func (f feed) left(index int) (available, reserved int64) {
 	o := &f.Stock.Remaining()[index]
 	for _, d := range o.Domains {
-		if !slices.Contains(f.closed[o.Name], d.Name) {
+		if !f.Unreachable && !slices.Contains(f.closed[o.Name], d.Name) {
 			available += int64(d.Available)
 			reserved += int64(f.reserved[o.Name][d.Name])
 		}

@@ -92,14 +92,14 @@ func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []
 		h := add(id, v.machines.Staying(at))
 		h.starting = slices.ContainsFunc(v.machines.In(at), func(m *machine.Machine) bool { return m.State == machine.Launched || m.State == machine.Registered })
 		h.victims = slices.DeleteFunc(victimsIn(now, v, c, math.MaxInt32), func(v victim) bool {
-			return v.machine.Pool() != at || v.priority == machine.PriorityEnding
+			return v.source() != at || v.priority == machine.PriorityEnding
 		})
 		slices.SortStableFunc(h.victims, leastDisruptiveFirst)
 		for _, victim := range h.victims {
 			h.offers[victim.priority]++
 		}
 		for _, r := range v.reclaims.all {
-			if r.Cause == capacity.RemovalPreempted && r.pool == at && !slices.Contains(pending, claimed{id, r.ID}) {
+			if r.Cause == capacity.RemovalPreempted && v.Stock.Source(r.pool) == at && !slices.Contains(pending, claimed{id, r.ID}) {
 				h.has, h.offers[r.Below-1] = h.has-r.Want, max(h.offers[r.Below-1]-r.Want, 0)
 			}
 		}
@@ -122,7 +122,7 @@ func (p *preemption) holders(now time.Time, c *claims, at stock.Pool, pending []
 func (p *preemption) lacks(id string, at stock.Pool) int32 {
 	guaranteed := p.fleet.ShareOf(id).Guaranteed
 	if c := p.own[id]; c != nil {
-		return guaranteed - c.machines.Staying(at) - c.reservations.held[at]
+		return guaranteed - c.machines.Staying(at) - c.reservations.heldIn(at)
 	}
 	return guaranteed - p.foreign[id].staying(at)
 }
@@ -138,7 +138,7 @@ func (p *preemption) addOwed(now time.Time, c *cluster, machines map[plan.Occupi
 		row := func(priority int32) plan.Occupied {
 			return plan.Occupied{Offering: at.Offering, Domain: at.Domain, Priority: priority}
 		}
-		owed := p.lacks(c.ID, at) - p.fleet.Stock.Free(at) - machines[row(machine.PriorityEnding)]
+		owed := p.lacks(c.ID, at) - c.Stock.Free(at) - machines[row(machine.PriorityEnding)]
 		if owed <= 0 {
 			continue
 		}
@@ -185,7 +185,7 @@ func (p *preemption) claimOwed(now time.Time, c *claims, want map[plan.Occupied]
 func (p *preemption) underway(c *claims, at stock.Pool) (n int32) {
 	for _, l := range c.here {
 		v := p.own[l.cluster]
-		if r := v.reclaims.byID(l.reclaim); r != nil && r.pool == at {
+		if r := v.reclaims.byID(l.reclaim); r != nil && v.Stock.Source(r.pool) == at {
 			n += r.Want + int32(v.machines.Count(func(m *machine.Machine) bool { return m.State == machine.Reclaiming && m.Reclaim == r.ID }))
 		}
 	}

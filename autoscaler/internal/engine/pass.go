@@ -14,6 +14,8 @@ import (
 type Batch struct {
 	Offerings []capacity.Offering
 	Clusters  []*plan.Cluster
+	// alone: the offerings are those of its only cluster.
+	alone bool
 }
 
 // many is the number of needs or machines from which a cluster is planned separately, as its plan may take a second.
@@ -32,18 +34,20 @@ func (e *Engine) Pass(now time.Time) {
 	}
 }
 
-// Batches calls begin until there is no more, and joins the batches, except large clusters.
+// Batches calls begin until there is no more, and joins the batches, except large clusters and those with their own offerings.
 func Batches(begin func() (Batch, bool)) (out []Batch) {
 	common := Batch{}
 	for more := true; more; {
 		var next Batch
 		next, more = begin()
-		common.Offerings = next.Offerings
+		if !next.alone {
+			common.Offerings = next.Offerings
+		}
 		for _, c := range next.Clusters {
-			if !IsLarge(c) {
+			if !IsLarge(c) && !next.alone {
 				common.Clusters = append(common.Clusters, c)
 			} else {
-				out = append(out, Batch{next.Offerings, []*plan.Cluster{c}})
+				out = append(out, Batch{Offerings: next.Offerings, Clusters: []*plan.Cluster{c}})
 			}
 		}
 	}
@@ -77,27 +81,44 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	if at := e.shared.Stock.PublishAt; !at.IsZero() && !now.Before(at) {
 		e.publishStock(now)
 	}
-	for _, s := range e.shared.Agenda.Take(now, MaxDue) {
+	for _, s := range e.shared.Stocks() {
+		if !s.ChangesAt.IsZero() && !now.Before(s.ChangesAt) {
+			e.setOfferings(now, s, s.Received)
+		}
+	}
+	size, offered := MaxDue, e.shared.Stock
+	if len(e.shared.OwnStock) > 0 {
+		size, b.alone = 1, true
+	}
+	for _, s := range e.shared.Agenda.Take(now, size) {
+		offered = s.Stock
 		if in := e.beginPlan(now, e.clusters[s.ID]); in != nil {
 			b.Clusters = append(b.Clusters, in)
 		}
 	}
-	rivals := e.contest.rivals(now)
+	rivals := e.contest.rivals(now, offered)
 	for _, in := range b.Clusters {
 		in.Rivals = rivals
 	}
-	b.Offerings = e.shared.Stock.Remaining()
+	b.Offerings = offered.Remaining()
 	return b, len(e.shared.Agenda.Due) > 0
+}
+
+// lacksOfferings reports whether a cluster has its own offerings, and these are not known yet.
+func (e *Engine) lacksOfferings(id string) bool {
+	s := e.shared.OwnStock[id]
+	return s != nil && !s.Known
 }
 
 // beginPlan returns the input for the plan of a cluster that is due; nil if it cannot be planned now.
 func (e *Engine) beginPlan(now time.Time, c *cluster) *plan.Cluster {
-	if c.halted != nil || c.awaitsHandover(now) {
+	if c.halted != nil || e.lacksOfferings(c.ID) || c.awaitsHandover(now) {
 		return nil
 	}
 	c.Turn.Phase = scope.Planning
 	c.Turn.MachinesAtBegin = len(c.machines.ByID)
 	c.Turn.Deadline = now.Add(replanPeriod)
+	c.Before(now, c.Stock.ChangesAt)
 	in := c.begin(now)
 	// The input has what begin has changed.
 	c.Turn.Phase, c.Turn.Woken = scope.Planning, false
@@ -126,7 +147,7 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 			continue
 		case len(c.machines.ByID) > c.Turn.MachinesAtBegin || c.replacer.postpone(now, in.Needs, p.Verdicts) || c.replacer.postponeNarrowing(now, p):
 			again = true
-		case !affords(p.Launches, c.reservations.launchable):
+		case !affords(p.Launches, c.Stock.Source, c.reservations.launchable):
 			c.launchAffordable(now, b.Offerings, in, p)
 			again = true
 		default:
@@ -152,9 +173,9 @@ func (e *Engine) carryOut(now time.Time, c *cluster, offerings []capacity.Offeri
 	before := c.verdicts.shortPriority()
 	c.carryOut(now, offerings, in, p)
 	c.stays.update(now, p)
-	e.claim(now, &c.claims, p.Claims)
+	e.claim(now, &c.claims, inPools(p.Claims, c.Stock.Source))
 	// The next plan may use machines of other clusters, or those that were left for them.
-	wantsMore := c.verdicts.setWants(now, p.Wants) && in.Guaranteed > 0
+	wantsMore := c.verdicts.setWants(now, wantsBySource(p.Wants, c.Stock.Usage)) && in.Guaranteed > 0
 	if e.preempts() && (wantsMore || c.verdicts.shortPriority() > before) {
 		c.Wake(now)
 	}
@@ -165,7 +186,10 @@ func (e *Engine) carryOut(now time.Time, c *cluster, offerings []capacity.Offeri
 }
 
 func (e *Engine) publishStock(now time.Time) {
-	if e.shared.Stock.Outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
-		e.publishAll()
+	e.shared.Stock.PublishAt = time.Time{}
+	for _, s := range e.shared.Stocks() {
+		if s.Outdated(now, len(e.clusters), len(e.clusters) > 1 || len(e.foreign) > 0) {
+			e.publishAll(s)
+		}
 	}
 }

@@ -10,11 +10,12 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// preemption moves stock between clusters: the cause Preempted. It also knows the clusters of other replicas.
+// preemption moves stock between clusters: the cause Preempted. It also knows the clusters of other replicas. Its pools are sources.
 type preemption struct {
 	fleet *scope.Shared
 	own   map[string]*cluster
@@ -52,8 +53,11 @@ const (
 
 var preempted = removalOf(capacity.RemovalPreempted)
 
+func (v victim) source() stock.Pool { return v.cluster.Stock.Source(v.machine.Pool()) }
+
 func (v victim) occupied() plan.Occupied {
-	return plan.Occupied{Offering: v.machine.Offering, Domain: v.machine.Domain, Priority: v.priority}
+	at := v.source()
+	return plan.Occupied{Offering: at.Offering, Domain: at.Domain, Priority: v.priority}
 }
 
 func (p *preemption) preempts() bool {
@@ -71,6 +75,9 @@ func (p *preemption) victims(now time.Time, c *claims, priority int32) (out []vi
 }
 
 func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []victim) {
+	if v.Unreachable { // not even those that are terminated become free
+		return nil
+	}
 	spared := v.ID == c.claimant || v.halted != nil || v.brakes.stop(preempted)
 	for _, m := range v.machines.Sorted() {
 		switch {
@@ -103,7 +110,20 @@ func (p *preemption) occupied(now time.Time, c *cluster) []plan.Occupied {
 		}
 	}
 	p.addOwed(now, c, machines, priority)
-	return occupiedRows(machines)
+	maps.DeleteFunc(machines, func(o plan.Occupied, _ int32) bool { // it could not launch them
+		return c.Stock.Total(stock.Pool{Offering: o.Offering, Domain: o.Domain}) == 0
+	})
+	return inPools(occupiedRows(machines), c.Stock.PoolOf)
+}
+
+// inPools returns the rows with other names for their pools.
+func inPools(rows []plan.Occupied, name func(stock.Pool) stock.Pool) (out []plan.Occupied) {
+	for _, o := range rows {
+		at := name(stock.Pool{Offering: o.Offering, Domain: o.Domain})
+		o.Offering, o.Domain = at.Offering, at.Domain
+		out = append(out, o)
+	}
+	return out
 }
 
 // claim instructs other clusters to give up the machines that a plan claims, and withdraws earlier instructions.
@@ -125,11 +145,12 @@ func (p *preemption) claim(now time.Time, c *claims, planned []plan.Occupied) {
 		if r == nil {
 			return true
 		}
-		o := plan.Occupied{Offering: r.pool.Offering, Domain: r.pool.Domain, Priority: r.Below - 1}
+		at := v.Stock.Source(r.pool)
+		o := plan.Occupied{Offering: at.Offering, Domain: at.Domain, Priority: r.Below - 1}
 		most := int32(unlimited)
 		if r.owed {
 			o.Priority--
-			most = max(-p.lacks(v.ID, r.pool), 0)
+			most = max(-p.lacks(v.ID, at), 0)
 		}
 		if most = min(most, want[o]); r.Want > most {
 			r.Want = most

@@ -75,7 +75,7 @@ func (s *reservations) growth(want *message.Reservation) (map[stock.Pool]int32, 
 		if s.Offering(at.Offering) == nil {
 			return nil, fmt.Errorf("%w: cluster %q has no offering %q", ErrNoStock, s.ID, at.Offering)
 		}
-		if free := s.Stock.Free(at); n > free {
+		if free := s.Stock.Free(at) - s.Stock.BySource(more)[s.Stock.Source(at)]; n > free {
 			return nil, fmt.Errorf("%w: %d more machines of %s in %s are wanted, and %d are free", ErrNoStock, n, at.Offering, at.Domain, free)
 		}
 		more[at] = n
@@ -155,7 +155,8 @@ func (s *reservations) launched(now time.Time, machines map[stock.Pool][]*machin
 			for _, r := range s.all {
 				for _, from := range stock.SortedPools(r.machines) {
 					n := min(int32(len(machines[at])), r.machines[from])
-					if n == 0 || from.Offering != at.Offering || samePool && from != at {
+					same := s.Stock.Source(from) == s.Stock.Source(at)
+					if n == 0 || !same && (samePool || from.Offering != at.Offering) {
 						continue
 					}
 					for _, m := range machines[at][:n] {
@@ -163,7 +164,7 @@ func (s *reservations) launched(now time.Time, machines map[stock.Pool][]*machin
 					}
 					machines[at] = machines[at][n:]
 					stock.AddTo(r.machines, from, -n)
-					if s.hold(from, -n); from != at {
+					if s.hold(from, -n); !same {
 						s.Agenda.StockFreed(now.Add(s.Policy.PassDebounce))
 					}
 				}
@@ -184,7 +185,8 @@ func (s *reservations) kept(at stock.Pool) (machines int, until time.Time) {
 
 // usable returns the reserved machines that the cluster can launch, by offering and domain. They are fewer than it holds if the stock has shrunk.
 func (s *reservations) usable() (out map[string]map[string]int32) {
-	for at, n := range s.held {
+	for source, n := range s.Stock.BySource(s.held) {
+		at := s.Stock.PoolOf(source)
 		if out == nil {
 			out = map[string]map[string]int32{}
 		}
@@ -196,19 +198,21 @@ func (s *reservations) usable() (out map[string]map[string]int32) {
 	return out
 }
 
-// launchable returns how many machines of a pool the cluster can launch, from its reservations and from the free stock.
+// launchable returns how many machines of a source the cluster can launch, from its reservations and from the free stock.
 func (s *reservations) launchable(at stock.Pool) int32 {
-	if s.Offering(at.Offering) == nil {
+	if s.Unreachable || s.Offering(s.Stock.PoolOf(at).Offering) == nil {
 		return 0
 	}
-	return int32(min(int64(min(s.held[at], s.Stock.Unused(at)))+int64(s.Stock.Free(at)), math.MaxInt32))
+	return int32(min(int64(min(s.heldIn(at), s.Stock.Unused(at)))+int64(s.Stock.Free(at)), math.MaxInt32))
 }
+
+func (s *reservations) heldIn(source stock.Pool) int32 { return s.Stock.BySource(s.held)[source] }
 
 // shared returns what other replicas have to subtract from the stock.
 func (s *reservations) shared() []plan.Occupied {
 	rows := map[plan.Occupied]int32{}
 	for _, machines := range append(slices.Collect(maps.Values(s.announced)), s.held) {
-		for at, n := range machines {
+		for at, n := range s.Stock.BySource(machines) {
 			rows[plan.Occupied{Offering: at.Offering, Domain: at.Domain}] += n
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/percluster"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/queue"
 	"github.com/drover-sh/drover/sharding"
@@ -168,6 +169,9 @@ func (c *Calls) List(ctx context.Context, cluster string) error {
 	started := c.clock.Now()
 	instances, err := c.provider.List(ctx, cluster)
 	c.Metrics.lists.WithLabelValues(outcome(err, "ok", "error")).Inc()
+	if errors.Is(err, percluster.ErrUnreachable) {
+		c.With(func(now time.Time, e engine.Control) { e.Unreachable(now, started, cluster) })
+	}
 	if errors.Is(err, provider.ErrUnknownCluster) {
 		c.With(func(now time.Time, e engine.Control) { e.Unlistable(now, cluster) })
 	}

@@ -168,7 +168,7 @@ type job struct {
 func (in *Inbox) jobs(now time.Time, work []engine.Work) (jobs []job) {
 	for _, w := range work {
 		j := job{Work: w, waiters: in.waiters[w.Cluster]}
-		if w.Feed && !in.starting() && in.Hub.subscribed(w.Cluster) {
+		if w.Feed && in.hasOfferings(w.Cluster) && in.Hub.subscribed(w.Cluster) {
 			j.feed = in.engine.Feed(now, w.Cluster)
 		} else if w.Record == nil && w.RollUp == nil && len(w.Calls) == 0 {
 			in.engine.Done(now, w, nil)
@@ -180,7 +180,7 @@ func (in *Inbox) jobs(now time.Time, work []engine.Work) (jobs []job) {
 	for id := range in.unknown {
 		if in.engine.Knows(id) || !in.Hub.subscribed(id) {
 			delete(in.unknown, id)
-		} else if !in.starting() {
+		} else if in.hasOfferings(id) {
 			in.Hub.Publish(in.engine.Feed(now, id))
 		}
 	}

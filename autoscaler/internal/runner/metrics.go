@@ -58,7 +58,7 @@ const maxStockSeries = 500
 type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds *prometheus.GaugeVec
 	overdue, overdueFor, closed, repairsHeld, unmatched              *prometheus.GaugeVec
-	cost, bound, reserved, unused, slowed                            *prometheus.GaugeVec
+	cost, bound, reserved, unused, slowed, unreachable               *prometheus.GaugeVec
 	all                                                              []*prometheus.GaugeVec
 }
 
@@ -71,6 +71,7 @@ func newGaugeSet() (v gaugeSet) {
 	v.pods = gauge("pods", "Demand in pods by cluster and verdict: Met, InFlight, Short.", "cluster", "verdict")
 	v.held = gauge("cluster_held", "1 while only interrupted machines are reclaimed from the cluster.", "cluster")
 	v.silent = gauge("cluster_silent", "1 while the cluster's roll-ups have stopped.", "cluster")
+	v.unreachable = gauge("cluster_unreachable", "1 while the provider cannot reach the cluster's API server: nothing is launched or removed.", "cluster")
 	v.halted = gauge("cluster_state_corrupt", "1 while the cluster's stored state cannot be read: nothing is launched, ended or acknowledged.", "cluster")
 	v.reclaims = gauge("reclaims_wanted", "Machines that the cluster is asked to drain, chosen or not.", "cluster")
 	v.overdue = gauge("overdue_machines", "Machines that have to be replaced, and are still in service.", "cluster")
@@ -112,6 +113,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			}
 			v.held.WithLabelValues(id).Set(one[s.Held])
 			v.silent.WithLabelValues(id).Set(one[s.Silent])
+			v.unreachable.WithLabelValues(id).Set(one[s.Unreachable])
 			v.halted.WithLabelValues(id).Set(one[s.Halted])
 			v.reclaims.WithLabelValues(id).Set(float64(s.Reclaims))
 			v.overdue.WithLabelValues(id).Set(float64(s.Overdue))
@@ -136,7 +138,10 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	// prices are by the offerings that a cluster may not use.
 	prices := map[string]bound.Prices{}
 	for id, s := range states { // a linear program for each cluster, so not while the engine is locked
-		key := strings.Join(s.Barred, " ")
+		key, offerings := strings.Join(s.Barred, " "), offerings
+		if s.OwnOfferings != nil {
+			key, offerings = id+"/", s.OwnOfferings
+		}
 		if _, known := prices[key]; !known {
 			prices[key] = bound.NewPrices(slices.DeleteFunc(slices.Clone(offerings), func(o capacity.Offering) bool { return slices.Contains(s.Barred, o.Name) }))
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/percluster"
 	"github.com/drover-sh/drover/autoscaler/internal/replica"
 	"github.com/drover-sh/drover/autoscaler/internal/store"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -73,6 +74,11 @@ type env struct {
 // feed would say that nothing can be launched. The caller holds the lock.
 func (e *env) starting() bool { return !e.offered && e.offeringsErr != "" }
 
+// hasOfferings reports whether those of a cluster are known. The caller holds the lock.
+func (e *env) hasOfferings(cluster string) bool {
+	return !e.starting() && !e.engine.LacksOfferings(cluster)
+}
+
 // Read calls f with the locked engine.
 func (e *env) Read(f func(now time.Time, e engine.Control)) {
 	e.mu.Lock()
@@ -100,6 +106,9 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 	if e != nil { // a caller may want only the metrics
 		env.engine.RequireLists()
 		env.engine.LetSearchesYield()
+		if each, is := p.(percluster.Offerings); is {
+			env.engine.SeparateOfferings(each.Clusters(), each.Reservation)
+		}
 	}
 	r := &Runner{env: env, Inbox: newInbox(env), Store: store.ForEngine(s), Tracer: noop.Tracer{}, lanes: newLanes(),
 		writes: make(chan struct{}, store.Concurrency), listing: map[string]bool{}}
@@ -196,6 +205,7 @@ func (r *Runner) Restore(ctx context.Context) error {
 // Turn starts all work that is due, and returns when to call it again; zero: after the next input.
 func (r *Runner) Turn(ctx context.Context) (next time.Time) {
 	r.readOfferings(ctx)
+	r.readOwnOfferings(ctx)
 	r.startLists(ctx)
 	var due bool
 	r.Read(func(now time.Time, e engine.Control) {
@@ -258,6 +268,18 @@ func (r *Runner) readOfferings(ctx context.Context) {
 		r.offered, r.offeringsErr = true, ""
 		e.SetOfferings(now, offerings)
 	})
+}
+
+func (r *Runner) readOwnOfferings(ctx context.Context) {
+	each, is := r.provider.(percluster.Offerings)
+	if !is {
+		return
+	}
+	for _, id := range each.Clusters() {
+		if offerings, known := each.OfferingsOf(ctx, id); known {
+			r.Read(func(now time.Time, e engine.Control) { e.SetOfferingsOf(now, id, offerings) })
+		}
+	}
 }
 
 // startLists starts the lists that the engine asks for. If one fails, the next periodic list takes its place.

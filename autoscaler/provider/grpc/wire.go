@@ -108,7 +108,10 @@ func eventFrom(e *pb.Event) (provider.Event, error) {
 func offeringTo(o provider.Offering) *pb.Offering {
 	out := &pb.Offering{Name: o.Name, InstanceType: o.InstanceType, Labels: o.Labels, Allocatable: o.Allocatable.Strings(),
 		Taints: taintsTo(o.Taints), Cost: o.Cost, Atomic: o.Atomic, Availability: o.Availability, Template: o.Template, Templates: o.Templates,
-		ProvisioningTime: durationpb.New(o.ProvisioningTime), Clusters: o.Clusters, Devices: devicesTo(o.Devices)}
+		ProvisioningTime: durationpb.New(o.ProvisioningTime), Clusters: o.Clusters, Devices: devicesTo(o.Devices), Prepaid: o.Prepaid}
+	if !o.EndsAt.IsZero() {
+		out.EndsAt = timestamppb.New(o.EndsAt)
+	}
 	// In the protocol, an unknown stock of 0 has no limit. So domains with a limit of 0 are left out, and if all have it, the stock is known.
 	out.StockUnknown = o.StockUnknown && slices.ContainsFunc(o.Domains, func(d capacity.Domain) bool { return d.Available > 0 })
 	for _, d := range o.Domains {
@@ -125,8 +128,11 @@ func offeringsFrom(in []*pb.Offering) (out []provider.Offering, errs error) {
 	var list configv1alpha1.OfferingList
 	for _, o := range in {
 		read := configv1alpha1.Offering{Name: o.GetName(), InstanceType: o.GetInstanceType(), Labels: o.GetLabels(), Allocatable: o.GetAllocatable(),
-			Cost: o.GetCost(), Atomic: o.GetAtomic(), Availability: o.GetAvailability(), Template: o.GetTemplate(),
+			Cost: o.GetCost(), Atomic: o.GetAtomic(), Availability: o.GetAvailability(), Template: o.GetTemplate(), Prepaid: o.GetPrepaid(),
 			StockUnknown: o.GetStockUnknown(), Clusters: o.GetClusters(), ProvisioningTime: &metav1.Duration{Duration: o.GetProvisioningTime().AsDuration()}}
+		if end := o.GetEndsAt(); end.GetSeconds() > 0 { // an empty message must not end all machines
+			read.EndsAt = &metav1.Time{Time: end.AsTime()}
+		}
 		for _, t := range o.GetTaints() {
 			read.Taints = append(read.Taints, corev1.Taint{Key: t.GetKey(), Value: t.GetValue(), Effect: corev1.TaintEffect(t.GetEffect())})
 		}

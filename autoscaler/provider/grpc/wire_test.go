@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -89,5 +92,16 @@ func TestInvalidDevicesLoseOnlyTheirOffering(t *testing.T) {
 		if len(read) != 1 || read[0].Name != small.Name || !strings.Contains(fmt.Sprint(err), "offerings[0]: "+want) {
 			t.Errorf("%s: got %d offerings and the error %v, want the other one and %s", text, len(read), err, want)
 		}
+	}
+}
+
+func TestPrepaidMachinesAndTheirEndAreSent(t *testing.T) {
+	block := small
+	block.Prepaid, block.EndsAt = true, time.Date(2027, 3, 1, 11, 0, 0, 0, time.UTC)
+	plain := offeringTo(small)
+	plain.EndsAt = &timestamppb.Timestamp{}
+	read, err := offeringsFrom([]*pb.Offering{offeringTo(block), plain})
+	if err != nil || !read[0].Prepaid || !read[0].EndsAt.Equal(block.EndsAt) || read[1].Prepaid || !read[1].EndsAt.IsZero() {
+		t.Errorf("got %+v, %v", read, err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -50,6 +51,30 @@ type image struct{ Requirements []capacity.Requirement }
 type reservation struct {
 	ID, InstanceType, AvailabilityZone, ReservationType, State string
 	Interruptible                                              bool
+	EndTime                                                    time.Time
+}
+
+// blockEndsEarly is how long before the end of a Capacity Block EC2 begins to terminate its instances.
+const blockEndsEarly = 30 * time.Minute
+
+// endsAt returns Offering.EndsAt. The instances of other reservations go on after the end, on demand.
+func (r reservation) endsAt() time.Time {
+	if r.ReservationType != "capacity-block" || r.EndTime.IsZero() {
+		return time.Time{}
+	}
+	return r.EndTime.UTC().Add(-blockEndsEarly)
+}
+
+// Ends returns Offering.EndsAt for the reservations of a node class, by their ID.
+func Ends(class *unstructured.Unstructured) map[string]time.Time {
+	var status struct{ CapacityReservations []reservation }
+	data, _ := json.Marshal(class.Object["status"]) // cannot fail: it was decoded from JSON
+	_ = json.Unmarshal(data, &status)               // the API server has validated it
+	ends := map[string]time.Time{}
+	for _, r := range status.CapacityReservations {
+		ends[r.ID] = r.endsAt()
+	}
+	return ends
 }
 
 // family is what differs between AMI families.

@@ -21,6 +21,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/prepaid"
 )
 
 // Settings are Karpenter's settings with these names.
@@ -33,12 +34,8 @@ type Settings struct {
 // DefaultSettings returns Karpenter's defaults.
 func DefaultSettings() Settings { return Settings{VMMemoryOverheadPercent: 0.075} }
 
-const (
-	// noLimit is the stock of an available zone: EC2 does not tell the real one.
-	noLimit = 1_000_000
-	// reservedDiscount divides the price on demand, as in Karpenter. Reservations are then almost free, and a smaller one is still cheaper.
-	reservedDiscount = 1e7
-)
+// NoLimit is the stock of an available zone: EC2 does not tell the real one.
+const NoLimit = 1_000_000
 
 // Offerings returns what an EC2NodeClass can launch, sorted by name: one offering for each instance type and capacity type, and one for each
 // reservation. They share maps, so callers must copy what they change. The notes name fields and instance types that are not honoured in full.
@@ -175,7 +172,7 @@ func (c *catalogue) addSold(o provider.Offering, t *instanceType, capacityType s
 	for _, zone := range c.zones {
 		p := pool{t.name, capacityType, zone.Name}
 		if zone.Cost = c.market.prices[p]; zone.Cost > 0 && c.market.available[p] {
-			zone.Available = noLimit
+			zone.Available = NoLimit
 		}
 		o.Domains, o.Cost = append(o.Domains, zone), max(o.Cost, zone.Cost)
 	}
@@ -198,11 +195,12 @@ func (c *catalogue) addReserved(o provider.Offering, t *instanceType, r reservat
 	}
 	zone := c.zones[at]
 	// Some types are sold only in capacity blocks, and have no price.
-	zone.Cost = cmp.Or(c.market.prices[pool{t.name, onDemand, zone.Name}], t.listPrice, 1) / reservedDiscount
+	zone.Cost = cmp.Or(c.market.prices[pool{t.name, onDemand, zone.Name}], t.listPrice, 1) / prepaid.Discount
 	if available && r.State != "expiring" {
-		zone.Available = noLimit
+		zone.Available = NoLimit
 	}
 	o.Name, o.Prepaid, o.Cost, o.Domains, o.Labels = Name(t.name, r.ID), true, zone.Cost, []capacity.Domain{zone}, maps.Clone(o.Labels)
+	o.EndsAt = r.endsAt()
 	o.Labels[labelCapacityType] = reserved
 	o.Labels[prefix+"capacity-reservation-id"] = r.ID
 	o.Labels[prefix+"capacity-reservation-type"] = cmp.Or(r.ReservationType, "default")

@@ -83,7 +83,7 @@ func (p *Pool) offering(o provider.Offering) (_ provider.Offering, allowed bool)
 
 	o.Name, o.Labels, o.Taints = Name(p.Name, o.Name), labels, p.taints
 	o.Weight, o.NodeGroup, o.Template = p.weight, &p.group, "" // Karpenter reports drift for each NodeClaim
-	o.Spot, o.Prepaid, o.StockUnknown, o.Atomic = capacityType == "spot", capacityType == "reserved", true, true
+	o.Spot, o.Prepaid, o.StockUnknown, o.Atomic = capacityType == "spot", o.Prepaid || capacityType == "reserved", true, true
 	if o.Spot || len(p.minValues) > 0 && !o.Prepaid {
 		o.Interchangeable, o.MinValues = p.Name+"/"+capacityType, p.minValues
 	}
@@ -123,12 +123,33 @@ func (p *Pool) Unmet(types []provider.Offering) string {
 
 var notInNames = regexp.MustCompile(`[^a-z0-9-]+`)
 
-// Name returns the name of a NodePool's offering. It is a DNS label: a name that has to be changed for that ends with a hash.
+// Name returns the name of a NodePool's offering. It is a DNS label: a name that has to be changed for that gets a hash, and keeps the ID of a
+// reservation at its end.
 func Name(pool, offering string) string {
 	name := pool + "-" + offering
 	if len(name) <= 63 && !notInNames.MatchString(name) {
 		return name
 	}
 	valid := notInNames.ReplaceAllString(strings.ToLower(name), "-")
-	return fmt.Sprintf("%.52s-%.5x", valid, sha256.Sum256([]byte(name)))
+	end := fmt.Sprintf("-%.5x", sha256.Sum256([]byte(name)))
+	if id := ReservationOf(offering); id != "" {
+		end += "-" + id
+	}
+	return valid[:min(len(valid), 63-len(end))] + end
+}
+
+// reservationDigits is the length of EC2's IDs, after their prefix.
+const reservationDigits = 17
+
+// ReservationOf returns the ID of a reservation with which the name of an offering ends; empty if there is none.
+func ReservationOf(offering string) string {
+	const prefix = "-cr-"
+	at := strings.LastIndex(offering, prefix)
+	if at < 0 {
+		return ""
+	}
+	if digits := offering[at+len(prefix):]; len(digits) > reservationDigits || strings.Trim(digits, "0123456789abcdef") != "" {
+		return ""
+	}
+	return offering[at+1:]
 }

@@ -181,3 +181,14 @@ func TestNamesAreDistinctDNSLabels(t *testing.T) {
 		}
 	}
 }
+
+func TestANameKeepsItsReservation(t *testing.T) {
+	const id = "cr-0123456789abcdef0"
+	for _, pool := range []string{"a", "a.b", "my-cr-1", strings.Repeat("x", 63)} {
+		for offering, want := range map[string]string{"p5-48xlarge-" + id: id, "p5-48xlarge-spot": ""} {
+			if name := Name(pool, offering); ReservationOf(name) != want || len(validation.IsDNS1123Label(name)) > 0 {
+				t.Errorf("%q is invalid, or does not have the reservation %q", name, want)
+			}
+		}
+	}
+}

@@ -672,7 +672,13 @@ type Offering struct {
 	// has; default 1), devices and sharedCounters. The last two are as in a ResourceSlice of resource.k8s.io/v1. Unknown fields are errors.
 	// Example: [{"driver": "gpu.nvidia.com", "count": 8, "devices": [{"name": "gpu", "attributes": {"type": {"string": "gpu"}}}]}]
 	// Empty: the autoscaler learns the devices from the first Node.
-	Devices       string `protobuf:"bytes,15,opt,name=devices,proto3" json:"devices,omitempty"`
+	Devices string `protobuf:"bytes,15,opt,name=devices,proto3" json:"devices,omitempty"`
+	// The machines are paid for whether they run or not. They are used before all others, and count as free of charge. Their cost only
+	// chooses among them.
+	Prepaid bool `protobuf:"varint,16,opt,name=prepaid,proto3" json:"prepaid,omitempty"`
+	// When the provider ends all machines of the offering. In the last 30 minutes none is launched, and they are replaced. In the last 10,
+	// those that are left are drained. Default: never.
+	EndsAt        *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -810,6 +816,20 @@ func (x *Offering) GetDevices() string {
 		return x.Devices
 	}
 	return ""
+}
+
+func (x *Offering) GetPrepaid() bool {
+	if x != nil {
+		return x.Prepaid
+	}
+	return false
+}
+
+func (x *Offering) GetEndsAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndsAt
+	}
+	return nil
 }
 
 // Domain is a place where an offering can be launched, such as a zone.
@@ -1052,7 +1072,7 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\vinterrupted\x18\x05 \x01(\bR\vinterrupted\"\x12\n" +
 	"\x10OfferingsRequest\"U\n" +
 	"\x11OfferingsResponse\x12@\n" +
-	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\xf0\x06\n" +
+	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\xbf\a\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rinstance_type\x18\x02 \x01(\tR\finstanceType\x12F\n" +
@@ -1069,7 +1089,9 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\ttemplates\x18\f \x03(\v21.drover.provider.v1alpha1.Offering.TemplatesEntryR\ttemplates\x12#\n" +
 	"\rstock_unknown\x18\r \x01(\bR\fstockUnknown\x12\x1a\n" +
 	"\bclusters\x18\x0e \x03(\tR\bclusters\x12\x18\n" +
-	"\adevices\x18\x0f \x01(\tR\adevices\x1a9\n" +
+	"\adevices\x18\x0f \x01(\tR\adevices\x12\x18\n" +
+	"\aprepaid\x18\x10 \x01(\bR\aprepaid\x123\n" +
+	"\aends_at\x18\x11 \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -1155,22 +1177,23 @@ var file_provider_v1alpha1_provider_proto_depIdxs = []int32{
 	22, // 11: drover.provider.v1alpha1.Offering.provisioning_time:type_name -> google.protobuf.Duration
 	12, // 12: drover.provider.v1alpha1.Offering.domains:type_name -> drover.provider.v1alpha1.Domain
 	19, // 13: drover.provider.v1alpha1.Offering.templates:type_name -> drover.provider.v1alpha1.Offering.TemplatesEntry
-	20, // 14: drover.provider.v1alpha1.Domain.labels:type_name -> drover.provider.v1alpha1.Domain.LabelsEntry
-	2,  // 15: drover.provider.v1alpha1.Provider.Launch:input_type -> drover.provider.v1alpha1.LaunchRequest
-	4,  // 16: drover.provider.v1alpha1.Provider.Terminate:input_type -> drover.provider.v1alpha1.TerminateRequest
-	6,  // 17: drover.provider.v1alpha1.Provider.List:input_type -> drover.provider.v1alpha1.ListRequest
-	9,  // 18: drover.provider.v1alpha1.Provider.Offerings:input_type -> drover.provider.v1alpha1.OfferingsRequest
-	13, // 19: drover.provider.v1alpha1.Provider.Watch:input_type -> drover.provider.v1alpha1.WatchRequest
-	3,  // 20: drover.provider.v1alpha1.Provider.Launch:output_type -> drover.provider.v1alpha1.LaunchResponse
-	5,  // 21: drover.provider.v1alpha1.Provider.Terminate:output_type -> drover.provider.v1alpha1.TerminateResponse
-	7,  // 22: drover.provider.v1alpha1.Provider.List:output_type -> drover.provider.v1alpha1.ListResponse
-	10, // 23: drover.provider.v1alpha1.Provider.Offerings:output_type -> drover.provider.v1alpha1.OfferingsResponse
-	14, // 24: drover.provider.v1alpha1.Provider.Watch:output_type -> drover.provider.v1alpha1.Event
-	20, // [20:25] is the sub-list for method output_type
-	15, // [15:20] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	21, // 14: drover.provider.v1alpha1.Offering.ends_at:type_name -> google.protobuf.Timestamp
+	20, // 15: drover.provider.v1alpha1.Domain.labels:type_name -> drover.provider.v1alpha1.Domain.LabelsEntry
+	2,  // 16: drover.provider.v1alpha1.Provider.Launch:input_type -> drover.provider.v1alpha1.LaunchRequest
+	4,  // 17: drover.provider.v1alpha1.Provider.Terminate:input_type -> drover.provider.v1alpha1.TerminateRequest
+	6,  // 18: drover.provider.v1alpha1.Provider.List:input_type -> drover.provider.v1alpha1.ListRequest
+	9,  // 19: drover.provider.v1alpha1.Provider.Offerings:input_type -> drover.provider.v1alpha1.OfferingsRequest
+	13, // 20: drover.provider.v1alpha1.Provider.Watch:input_type -> drover.provider.v1alpha1.WatchRequest
+	3,  // 21: drover.provider.v1alpha1.Provider.Launch:output_type -> drover.provider.v1alpha1.LaunchResponse
+	5,  // 22: drover.provider.v1alpha1.Provider.Terminate:output_type -> drover.provider.v1alpha1.TerminateResponse
+	7,  // 23: drover.provider.v1alpha1.Provider.List:output_type -> drover.provider.v1alpha1.ListResponse
+	10, // 24: drover.provider.v1alpha1.Provider.Offerings:output_type -> drover.provider.v1alpha1.OfferingsResponse
+	14, // 25: drover.provider.v1alpha1.Provider.Watch:output_type -> drover.provider.v1alpha1.Event
+	21, // [21:26] is the sub-list for method output_type
+	16, // [16:21] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_provider_v1alpha1_provider_proto_init() }

@@ -26,7 +26,7 @@ func gpuCluster(t *testing.T, now time.Time) *Templates {
 
 func newCluster(now time.Time, listed capacity.Resources) *Templates {
 	shared := scope.NewShared(scope.Policy{SettleTime: 30 * time.Second}, nil)
-	shared.Stock.Set([]provider.Offering{{Offering: capacity.Offering{Name: "gpu", Cost: 1, Allocatable: listed,
+	shared.Stock.Set(time.Time{}, []provider.Offering{{Offering: capacity.Offering{Name: "gpu", Cost: 1, Allocatable: listed,
 		Domains: []capacity.Domain{{Name: "a", Available: 10}}}}})
 	own := scope.New(shared, "east")
 	s := NewTemplates(own, demand.New(own, now), &machine.Index{})

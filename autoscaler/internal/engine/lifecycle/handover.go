@@ -19,6 +19,8 @@ type Handover struct {
 	relistAt   time.Time
 	// movedAt is when a machine was last adopted or released, and releasedAt when one was last released.
 	movedAt, releasedAt time.Time
+	// lostAt is when the last list was requested that has found the cluster unreachable.
+	lostAt time.Time
 }
 
 // adoptedMessage tells people why an adopted machine is on its way.
@@ -36,6 +38,31 @@ func (h *Handover) Listed(now, started time.Time, s *scope.Scope) {
 	if !h.listAfter.IsZero() && !started.Before(h.listAfter) {
 		h.listAfter = time.Time{}
 		s.Wake(now)
+	}
+}
+
+// Lost is Listed for a list that has found the cluster unreachable. Plans go on, so that the verdicts say so.
+func (h *Handover) Lost(now, started time.Time, s *scope.Scope) {
+	h.lostAt = started
+	if h.everListed {
+		h.Listed(now, started, s)
+	}
+	setUnreachable(now, s, true)
+}
+
+// reached is the reverse of Lost.
+func (h *Handover) reached(now, started time.Time, s *scope.Scope) {
+	if !started.Before(h.lostAt) {
+		setUnreachable(now, s, false)
+	}
+}
+
+func setUnreachable(now time.Time, s *scope.Scope, is bool) {
+	if s.Unreachable != is {
+		s.Unreachable = is
+		s.Publish()
+		s.Wake(now)
+		s.Agenda.StockFreed(now) // other clusters may wait for its machines, or leave some for it
 	}
 }
 

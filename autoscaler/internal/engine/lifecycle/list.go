@@ -5,6 +5,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 )
 
@@ -14,6 +15,7 @@ func (s *Machines) Compare(now, started time.Time, instances []provider.Instance
 		s.repeatRefusedLaunches()
 	}
 	s.Handover.Listed(now, started, s.Scope)
+	s.Handover.reached(now, started, s.Scope)
 	s.countUnlisted(instances)
 	defer s.UpdateEnded()
 	listed := make(map[*machine.Machine]bool, len(instances))
@@ -90,7 +92,11 @@ func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *
 	if instance.Interrupted {
 		s.interrupted(now, m, instance.Draining)
 	}
-	if m.Outdated != instance.Outdated || m.Grace.Granted != instance.HasGracePeriod || m.Grace.AwaitsList() {
+	outdated := instance.Outdated
+	if o := s.Stock.Offering(m.Offering); outdated == "" && stock.Ending(now, o) {
+		outdated = "the provider will end it at " + o.EndsAt.UTC().Format(time.RFC3339)
+	}
+	if m.Outdated != outdated || m.Grace.Granted != instance.HasGracePeriod || m.Grace.AwaitsList() {
 		s.Wake(now)
 	}
 	if m.NoRepair != instance.NoRepair {
@@ -100,7 +106,7 @@ func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *
 	if m.Outdated == "" {
 		m.OutdatedAt = now
 	}
-	m.Outdated, m.Grace.Granted, m.Grace.ListedAt = instance.Outdated, instance.HasGracePeriod, started
+	m.Outdated, m.Grace.Granted, m.Grace.ListedAt = outdated, instance.HasGracePeriod, started
 }
 
 // missing handles a machine that is not in the list. Unless it is up, the list counts only if the provider had accepted the machine's call

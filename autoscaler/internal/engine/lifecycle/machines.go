@@ -15,10 +15,12 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/offering"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/base/times"
 	"github.com/drover-sh/drover/internal/model/kubeletlabels"
+	"github.com/drover-sh/drover/internal/model/prepaid"
 )
 
 // Machines are the machines of a cluster. Only its methods change their states.
@@ -43,6 +45,7 @@ type Machines struct {
 func New(s *scope.Scope, d *demand.Demand, flapping *failures.Flapping) *Machines {
 	machines := &Machines{Scope: s, demand: d, flapping: flapping, Backoffs: failures.NewBackoffs(s), Late: failures.Lateness{},
 		Interruptions: failures.NewInterruptions(s), Corrections: &corrections.Corrections{Scope: s}, Failing: failures.NewFailing(s)}
+	machines.Source = s.Stock.Source
 	machines.Evidence = failures.NewEvidence(s, d, &machines.Index)
 	return machines
 }
@@ -144,6 +147,7 @@ func (s *Machines) Expire(now time.Time) {
 	slowest := failures.SlowestStarts(s.Sorted())
 	for _, m := range s.Sorted() {
 		s.Evidence.Follow(now, m)
+		s.expireOffering(now, m)
 		if m.InFlight() {
 			s.expireStart(now, m, slowest)
 		}
@@ -159,6 +163,14 @@ func (s *Machines) Expire(now time.Time) {
 		}
 	}
 	s.Failing.Update(now, s.Sorted(), s.Evidence)
+}
+
+// expireOffering interrupts a machine whose offering is about to end. The end may have been postponed while the cluster is unreachable.
+func (s *Machines) expireOffering(now time.Time, m *machine.Machine) {
+	o := s.Stock.Offering(m.Offering)
+	if stock.Ending(now, o) && !s.Unreachable && !s.Before(now, o.EndsAt.Add(-stock.DrainAhead)) {
+		s.interrupted(now, m, false)
+	}
 }
 
 // expireStart applies the time limit of a machine on its way. Each state has its own.
@@ -214,10 +226,10 @@ func (s *Machines) failLate(now time.Time, m *machine.Machine, why string) {
 	s.fail(now, m, why)
 }
 
-// Reprice gives the current price to spot machines, and to those whose offering was unknown.
+// Reprice gives the current price to spot machines, to those that are or were prepaid, and to those whose offering was unknown.
 func (s *Machines) Reprice() {
 	for _, m := range s.Sorted() {
-		if o := s.Offering(m.Offering); o != nil && (o.Spot || m.Cost == 0) {
+		if o := s.Offering(m.Offering); o != nil && (o.Spot || o.Prepaid || m.Cost == 0 || prepaid.IsToken(m.Cost, o.Allocatable)) {
 			m.Cost = offering.CostIn(&o.Offering, m.Domain)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 type Index struct {
 	// ByID is changed only by Insert and Delete.
 	ByID map[string]*Machine
+	// Source is that of stock.Usage. It may be nil.
+	Source func(stock.Pool) stock.Pool
 	// order and pools are rebuilt after a machine was inserted or deleted.
 	order []*Machine
 	pools map[stock.Pool][]*Machine
@@ -36,13 +38,20 @@ func (s *Index) Sorted() []*Machine {
 		s.order = slices.SortedFunc(maps.Values(s.ByID), func(a, b *Machine) int { return strings.Compare(a.ID, b.ID) })
 		s.pools = map[stock.Pool][]*Machine{}
 		for _, m := range s.order {
-			s.pools[m.Pool()] = append(s.pools[m.Pool()], m)
+			at := m.Pool()
+			s.pools[at] = append(s.pools[at], m)
+			if s.Source == nil {
+				continue
+			}
+			if source := s.Source(at); source != at {
+				s.pools[source] = append(s.pools[source], m)
+			}
 		}
 	}
 	return s.order
 }
 
-// In returns the machines of a pool, sorted by ID.
+// In returns the machines of a pool or a source, sorted by ID.
 func (s *Index) In(p stock.Pool) []*Machine {
 	s.Sorted()
 	return s.pools[p]

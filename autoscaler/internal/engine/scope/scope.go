@@ -3,6 +3,9 @@
 package scope
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
@@ -13,8 +16,10 @@ import (
 type Shared struct {
 	Policy Policy
 	NewID  func() string
-	Stock  stock.Stock
-	Agenda Agenda
+	// Stock is that of all clusters, except those in OwnStock. All have the same Usage.
+	Stock    *stock.Stock
+	OwnStock map[string]*stock.Stock
+	Agenda   Agenda
 	// Touched are the clusters that may have Work.
 	Touched map[string]bool
 	// Unlisted are the clusters whose machines should be listed now.
@@ -32,21 +37,37 @@ type Shared struct {
 // NewShared returns the state for an engine without clusters and offerings.
 func NewShared(policy Policy, newID func() string) *Shared {
 	return &Shared{Policy: policy, NewID: newID, Touched: map[string]bool{}, Owner: map[string]string{}, Tombstones: map[string]time.Time{},
-		Unlisted: map[string]bool{}, Stock: stock.New(), Agenda: Agenda{Short: map[string]*Scope{}}}
+		Unlisted: map[string]bool{}, Stock: stock.New(stock.NewUsage()), Agenda: Agenda{Short: map[string]*Scope{}}}
+}
+
+// StockOf returns the stock with the offerings of a cluster.
+func (s *Shared) StockOf(cluster string) *stock.Stock { return cmp.Or(s.OwnStock[cluster], s.Stock) }
+
+// Stocks returns all stocks.
+func (s *Shared) Stocks() []*stock.Stock {
+	all := []*stock.Stock{s.Stock}
+	for _, id := range slices.Sorted(maps.Keys(s.OwnStock)) {
+		all = append(all, s.OwnStock[id])
+	}
+	return all
 }
 
 // Scope is what the parts of one cluster have in common. Through it, they say what has to be stored, published and planned.
 type Scope struct {
 	*Shared
-	ID      string
-	Pending Pending
-	Turn    Turn
-	Contact Contact
+	ID string
+	// Stock has the cluster's offerings.
+	Stock *stock.Stock
+	// Unreachable: the provider cannot reach the cluster, so no machine is launched or removed there. Roll-ups may still arrive.
+	Unreachable bool
+	Pending     Pending
+	Turn        Turn
+	Contact     Contact
 }
 
 // New returns the scope of a new cluster.
 func New(all *Shared, id string) *Scope {
-	return &Scope{Shared: all, ID: id, Pending: Pending{Calls: map[string]bool{}}}
+	return &Scope{Shared: all, ID: id, Stock: all.StockOf(id), Pending: Pending{Calls: map[string]bool{}}}
 }
 
 // Store schedules storing the cluster's record.

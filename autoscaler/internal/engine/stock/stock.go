@@ -1,5 +1,5 @@
-// Package stock has the provider's valid offerings, and counts how much of each pool is used. All clusters share it. It never decides who
-// gets a free machine. Start reading at Stock.
+// Package stock has the provider's valid offerings, and counts how much of each pool is used. All clusters share the counts, and
+// usually the offerings. It never decides who gets a free machine. Start reading at Stock.
 package stock
 
 import (
@@ -15,15 +15,19 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
-// Pool is an offering in a domain. Each pool has its own stock.
+// Pool is an offering in a domain. Each pool has its own stock, unless several have the same Source.
 type Pool struct{ Offering, Domain string }
 
 // Stock has the provider's offerings, and how much of each pool is used.
 type Stock struct {
-	// received are the provider's last offerings, and Offerings the valid ones of them.
-	received, Offerings []provider.Offering
+	*Usage
+	// Known: Set was called.
+	Known bool
+	// Received are the provider's last offerings, and Offerings the valid ones of them.
+	Received, Offerings []provider.Offering
 	// Version counts the changes of the offerings.
 	Version int
 	// hardware has the device types of the offerings; nil until a cluster needs it.
@@ -33,39 +37,45 @@ type Stock struct {
 	// OthersVersion counts their changes. They change whenever that autoscaler launches.
 	OthersVersion int
 	Index         *Index
-	// used counts the machines of this replica, and reserved those that clusters of other replicas use or claim.
-	used, reserved map[Pool]int32
-	// usedElsewhere is reserved without the claims. held counts the reservations of dispatchers for this replica's clusters.
-	usedElsewhere, held map[Pool]int32
-	// left caches the result of Remaining.
-	left []capacity.Offering
+	// SameStock is the field of plan.Cluster. It is replaced when it changes.
+	SameStock map[string]string
+	bySource  map[Pool][]Pool
+	// ChangesAt is when Set has to be repeated with Received; zero: never.
+	ChangesAt time.Time
+	// left caches the result of Remaining, for this value of Usage.changes.
+	left   []capacity.Offering
+	leftAt int
 
-	// published is the stock in the clusters' last feeds, and publishAfter is when they may be updated again. PublishAt is when that is
-	// due; zero: the stock has not changed.
-	published               []int64
-	publishAfter, PublishAt time.Time
+	// published is the stock in the clusters' last feeds, and publishAfter is when they may be updated again.
+	published    []int64
+	publishAfter time.Time
+	// compared is the last state in which published was up to date.
+	compared state
+}
+
+type state struct {
+	version, changes int
+	coarse           bool
 }
 
 // New returns a stock without offerings.
-func New() Stock {
-	return Stock{Index: newOfferingIndex(nil), used: map[Pool]int32{}, held: map[Pool]int32{}}
-}
+func New(usage *Usage) *Stock { return &Stock{Usage: usage, Index: newOfferingIndex(nil)} }
 
 // Ignored is an offering that is invalid.
 type Ignored struct{ Name, Why string }
 
 // SameList reports whether the provider's last list is the same memory as this one.
 func (s *Stock) SameList(offerings []provider.Offering) bool {
-	return len(s.received) == len(offerings) && (len(offerings) == 0 || &s.received[0] == &offerings[0])
+	return s.Known && len(s.Received) == len(offerings) && (len(offerings) == 0 || &s.Received[0] == &offerings[0])
 }
 
 // EqualList reports whether the provider's last list has the same content as this one.
 func (s *Stock) EqualList(offerings []provider.Offering) bool {
-	return equalOfferings(s.received, offerings)
+	return equalOfferings(s.Received, offerings)
 }
 
 // Set replaces the offerings, and returns the invalid ones.
-func (s *Stock) Set(offerings []provider.Offering) (ignored []Ignored) {
+func (s *Stock) Set(now time.Time, offerings []provider.Offering) (ignored []Ignored) {
 	var own, ofOthers []int
 	seen := make(map[string]bool, len(offerings))
 	for i, o := range offerings {
@@ -87,8 +97,9 @@ func (s *Stock) Set(offerings []provider.Offering) (ignored []Ignored) {
 	}
 	last, lastOfOthers := s.Offerings, s.OfOthers
 	// Equal offerings are replaced, too. Otherwise they would keep the provider's last list in memory.
-	s.received = offerings
-	s.Offerings = offeringsAt(offerings, own)
+	s.Received = offerings
+	s.Known = true
+	s.Offerings, s.ChangesAt = asPlanned(now, offeringsAt(offerings, own))
 	s.OfOthers = offeringsAt(offerings, ofOthers)
 	s.left = nil
 	if !equalOfferings(last, s.Offerings) {
@@ -99,6 +110,7 @@ func (s *Stock) Set(offerings []provider.Offering) (ignored []Ignored) {
 		s.OthersVersion++
 	}
 	s.Index = newOfferingIndex(s.Offerings)
+	s.indexSources()
 	return ignored
 }
 
@@ -138,52 +150,30 @@ func (s *Stock) Offering(name string) *provider.Offering {
 	return nil
 }
 
-// Use takes n machines from a pool; a negative n returns them.
-func (s *Stock) Use(at Pool, n int32) {
-	s.left = nil
-	AddTo(s.used, at, n)
-}
-
-// Hold is Use for a reservation.
-func (s *Stock) Hold(at Pool, n int32) {
-	s.left = nil
-	AddTo(s.held, at, n)
-}
-
-// SetElsewhere sets what the clusters of other replicas use, and what they use or claim.
-func (s *Stock) SetElsewhere(used, reserved map[Pool]int32) {
-	s.usedElsewhere, s.reserved, s.left = used, reserved, nil
-}
-
-// AddTo changes a count, and removes it at zero.
-func AddTo(counts map[Pool]int32, at Pool, n int32) {
-	if counts[at] += n; counts[at] == 0 {
-		delete(counts, at)
-	}
-}
-
-// Total returns the whole stock of a pool; 0 if it does not exist.
+// Total returns the whole stock of a pool or a source; 0 if it does not exist.
 func (s *Stock) Total(at Pool) int32 {
+	at = s.PoolOf(at)
 	if o := s.Offering(at.Offering); o != nil {
 		return offering.DomainOf(&o.Offering, at.Domain).Available
 	}
 	return 0
 }
 
-// taken returns how much of a pool is not free.
-func (s *Stock) taken(at Pool) int32 { return s.used[at] + s.reserved[at] + s.held[at] }
-
 // Free returns the stock of a pool that any cluster may take.
 func (s *Stock) Free(at Pool) int32 { return max(s.Total(at)-s.taken(at), 0) }
 
 // Unused returns the stock of a pool from which the reservations of this replica's clusters can be launched.
-func (s *Stock) Unused(at Pool) int32 { return max(s.Total(at)-s.used[at]-s.usedElsewhere[at], 0) }
+func (s *Stock) Unused(at Pool) int32 {
+	source := s.Source(at)
+	return max(s.Total(at)-s.used[source]-s.usedElsewhere[source], 0)
+}
 
 // Remaining returns the offerings with the stock that no machine uses and no reservation holds. The result is not modified later.
 func (s *Stock) Remaining() []capacity.Offering {
-	if s.left != nil {
+	if s.left != nil && s.leftAt == s.changes {
 		return s.left
 	}
+	s.leftAt = s.changes
 	inUse := s.InUse()
 	s.left = make([]capacity.Offering, len(s.Offerings))
 	for i := range s.Offerings {
@@ -204,6 +194,9 @@ func (s *Stock) InUse() map[string]bool {
 	for _, counts := range []map[Pool]int32{s.used, s.reserved, s.held} {
 		for at := range counts {
 			names[at.Offering] = true
+			for _, own := range s.bySource[at] {
+				names[own.Offering] = true
+			}
 		}
 	}
 	return names
@@ -212,9 +205,13 @@ func (s *Stock) InUse() map[string]bool {
 // publishPause is the pause between two updates of the stock, for each cluster, as every feed contains it.
 const publishPause = 500 * time.Microsecond
 
-// Outdated reports whether the feeds of all clusters have to be published now, as the stock in them has changed. If coarse is set, they
-// show it rounded.
+// Outdated reports whether the feeds of its clusters have to be published now, as the stock in them has changed. If coarse is set, they
+// show it rounded. If it is too early, it moves PublishAt forward.
 func (s *Stock) Outdated(now time.Time, clusters int, coarse bool) bool {
+	current := state{s.Version, s.changes, coarse}
+	if current == s.compared {
+		return false
+	}
 	shown := make([]int64, 0, len(s.published))
 	show := func(n int64) {
 		if coarse {
@@ -235,13 +232,15 @@ func (s *Stock) Outdated(now time.Time, clusters int, coarse bool) bool {
 			shown = append(shown, int64(unused))
 		}
 	}
-	if s.PublishAt = (time.Time{}); slices.Equal(shown, s.published) {
+	if slices.Equal(shown, s.published) {
+		s.compared = current
 		return false
 	}
 	if now.Before(s.publishAfter) {
-		s.PublishAt = s.publishAfter
+		s.PublishAt = times.Earliest(s.PublishAt, s.publishAfter)
 		return false
 	}
+	s.compared = current
 	s.published, s.publishAfter = shown, now.Add(time.Duration(clusters)*publishPause)
 	return true
 }

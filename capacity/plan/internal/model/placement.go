@@ -165,6 +165,9 @@ func (p *Placement) Buy(n int32, hosts ...*Host) {
 
 func (p *Placement) charge(pl *Pool, n int32) {
 	p.Stock[pl.Index] -= n
+	for _, other := range p.SameStock[pl.Index] {
+		p.Stock[other] -= n
+	}
 	p.InZone[pl.Zone] += n
 	for j, part := range pl.Uses {
 		p.Left[j] -= float64(n) * part

@@ -26,6 +26,8 @@ type Problem struct {
 	// AllPools are the pools, sorted by name. Pools are the shortlist of them, followed by its copies with the labels that pods choose.
 	AllPools, Pools []*Pool
 	Tiers           int
+	// SameStock lists the other pools whose stock a node of a pool takes, too. All numbers are values of Pool.Index.
+	SameStock map[int][]int
 	// families is a cache of Relatives.
 	families  map[family][]*Pool
 	LimitUses *LimitUses

@@ -8,14 +8,6 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// prepaidCorePrice: a lower price of a core is only a token, which says that the nodes are paid for already.
-const prepaidCorePrice = 1e-6
-
-// IsPrepaid reports whether the cost of a node is only a token.
-func IsPrepaid(cost float64, allocatable capacity.Resources) bool {
-	return cost > 0 && cost < prepaidCorePrice*CoresOf(allocatable)
-}
-
 // CoresOf returns the CPU of the resources, in cores.
 func CoresOf(r capacity.Resources) float64 { return float64(r[corev1.ResourceCPU]) / 1000 }
 
