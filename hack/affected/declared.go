@@ -9,7 +9,7 @@ var programs = []string{"cmd/scheduler", "cmd/manager", "cmd/autoscaler", "cmd/c
 var declared = map[string]inputs{
 	"bench":            {packages: programs},
 	"playground":       {packages: programs},
-	"test/aws":         {packages: programs},
+	"test/aws":         {packages: programs, paths: []string{"hack/kubeconfig.sh"}},
 	"test/docs":        {packages: programs},
 	"test/integration": {packages: programs, paths: []string{"hack/kind", "hack/tools/images", "hack/released"}},
 	"test/nodes": {packages: append([]string{"autoscaler/provider/conformance", "test/nodes/workload"}, programs...),

@@ -98,6 +98,10 @@ karpenter:
     vmMemoryOverheadPercent: 0.075
     reservedENIs: 0
     instanceTypes: [] # only for clouds other than AWS, in the form of autoscaler.offerings
+  # Further clusters of this autoscaler, such as {id: east}: see docs/guides/karpenter-fleet.md. The Secret drover-clusters has their kubeconfigs.
+  clusters: []
+  reservations: {} # the sizes of the capacity reservations that their NodePools share, such as cr-0123456789abcdef0: 32
+  metricsService: karpenter # Karpenter's Service in the further clusters
   # The other values apply without nodePools. `drover-autoscaler offerings -o values` then writes autoscaler.offerings.
   nodeClass: {group: karpenter.k8s.aws, kind: EC2NodeClass, name: default}
   startupTaints: [] # that an agent removes from a new node, such as {key: node.cilium.io/agent-not-ready, value: "true", effect: NoExecute}

@@ -3,6 +3,7 @@ package aws
 import (
 	"slices"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -16,12 +17,14 @@ func TestReservations(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.changeEC2(func(e *machines.EC2) {
-		e.Reservations = []machines.Reservation{{ID: "cr-1", Type: "m5.xlarge", Zone: zoneC, Count: 2}, {ID: "cr-2", Type: "c6g.large", Zone: zoneB, Count: 1}}
+		e.Reservations = []machines.Reservation{{ID: "cr-1", Type: "m5.xlarge", Zone: zoneC, Count: 2}, {ID: "cr-2", Type: "c6g.large", Zone: zoneB, Count: 1},
+			{ID: "cr-3", Type: "t3.large", Zone: zoneA, Count: 1, BlockEnd: time.Now().Add(24 * time.Hour)}}
 	})
 	b.apply(nodeClass("default", withReservations))
 	runPoolCases(b, []poolCase{
 		{"a reservation is used first", "first", "reserved, spot, on-demand", "m5.large, m5.xlarge", reservationFirst},
 		{"a full reservation is renewed", "full", "reserved", "c6g.large", reservationRenewal},
+		{"the pods of a Capacity Block get another node before it ends", "block", "reserved, on-demand", "t3.large", endOfABlock},
 	})
 }
 
@@ -34,6 +37,18 @@ func reservationFirst(b *bench, pool string) {
 	slices.Sort(got)
 	if want := []string{"m5.large spot", "m5.xlarge reserved", "m5.xlarge reserved"}; !slices.Equal(got, want) {
 		b.t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// endOfABlock ends a block in 55 minutes. Karpenter would drain its node only in 15.
+func endOfABlock(b *bench, pool string) {
+	b.deploy(1, alone(pool))
+	old := b.awaitLaunches(pool, 1)[0]
+	b.check(unless(old.Reservation == "cr-3", "the pod is on %s", old))
+	b.changeEC2(func(e *machines.EC2) { e.Reservations[2].BlockEnd = time.Now().Add(55 * time.Minute) })
+	b.awaitTermination(old)
+	if l := b.awaitLaunches(pool, 1)[0]; l.CapacityType != "on-demand" || !l.From.Before(b.launchOf(old.Node).Until) {
+		b.t.Errorf("the pod is on %s, want an instance on demand that was launched before the old one ended", l)
 	}
 }
 

@@ -37,6 +37,10 @@ type claims struct {
 	log   logr.Logger
 	// current is nil until the offerings are known.
 	current atomic.Pointer[inventory]
+	// fleet is nil if the provider has a single cluster.
+	fleet *reservations
+	// metricsService is that of a further cluster.
+	metricsService string
 }
 
 // pinned are the labels, besides the instance type, that select what Karpenter launches.
@@ -133,7 +137,13 @@ func (k *claims) Status(claim *unstructured.Unstructured) objects.Status {
 
 // Deleted implements objects.Kind. If there is no capacity, Karpenter deletes the NodeClaim and records the reason only in an Event.
 func (k *claims) Deleted(ctx context.Context, ref provider.Ref, claim *unstructured.Unstructured) (string, error) {
-	if claim == nil || k.Status(claim).Launched {
+	if claim == nil {
+		return "", nil
+	}
+	if k.Status(claim).Launched {
+		if k.fleet != nil {
+			k.fleet.free(k.clock.Now(), ref.Cluster, claim.GetLabels())
+		}
 		return "", nil
 	}
 	selector := fields.Set{"involvedObject.kind": "NodeClaim", "involvedObject.name": ref.ID, "type": corev1.EventTypeWarning}
@@ -152,4 +162,10 @@ func (k *claims) Deleted(ctx context.Context, ref provider.Ref, claim *unstructu
 	}
 	slices.Sort(messages)
 	return strings.Join(slices.Compact(messages), "; "), nil
+}
+
+// Repeats implements an optional method of objects.Kind.
+func (k *claims) Repeats(request provider.Request, failure string) bool {
+	noRoom := soldOut.MatchString(failure) || unclear.MatchString(failure)
+	return k.fleet != nil && request.Labels[labelCapacityType] == capacityReserved && noRoom && k.fleet.refuse(k.clock.Now(), request)
 }

@@ -1,7 +1,7 @@
 // Package karpenter is a provider that launches machines with Karpenter, but without its scheduling: each machine is a NodeClaim. It works
 // with all cloud providers of Karpenter. The offerings are those of NodePools that it takes over, or those of a file.
 //
-// Start reading at pooled.Run for NodePools, and at standalone.Create for a file.
+// Start reading at pooled.Run for NodePools, at standalone.Create for a file, and at fleet for several clusters.
 package karpenter
 
 // Rights of the provider in the cluster.
@@ -35,6 +35,7 @@ var (
 
 const (
 	groupAWS          = "karpenter.k8s.aws"
+	capacityReserved  = "reserved"
 	labelCapacityType = nodepool.LabelCapacityType
 	labelNodePool     = nodepool.LabelNodePool
 	labelTenancy      = groupAWS + "/instance-tenancy"
@@ -43,26 +44,41 @@ const (
 
 // New returns the provider of a configuration.
 func New(config *configv1alpha1.KarpenterProvider, log logr.Logger) (provider.Interface, error) {
+	if len(config.Clusters) > 0 {
+		return newFleet(config, log)
+	}
 	client, mapper, err := objects.Connect(config.Kubeconfig)
 	if err != nil {
 		return nil, fmt.Errorf("provider.karpenter.kubeconfig: %q: %w", config.Kubeconfig, err)
 	}
-	common := &claims{config: config, client: client, mapper: mapper, clock: clock.RealClock{}, log: log}
-	if config.NodePools == nil || config.OfferingsFile != "" {
-		if common.file, err = provider.ReadCatalogue(config.OfferingsFile, common.clock, log); err != nil {
-			return nil, fmt.Errorf("provider.karpenter.offeringsFile: %w", err)
-		}
+	return newSingle(&claims{config: config, client: client, mapper: mapper, clock: clock.RealClock{}, log: log})
+}
+
+// newSingle returns the provider for one cluster.
+func newSingle(common *claims) (provider.Interface, error) {
+	if err := common.readFile(); err != nil {
+		return nil, err
 	}
-	options := objects.Options{Client: client, Resource: nodeClaims, Namespaces: map[string]string{config.Cluster: ""}, Clock: common.clock, Log: log}
-	if config.NodePools != nil {
+	options := objects.Options{Client: common.client, Resource: nodeClaims, Namespaces: map[string]string{common.config.Cluster: ""}, Clock: common.clock, Log: common.log}
+	if common.config.NodePools != nil {
 		return newPooled(common, options)
 	}
-	k := &standalone{claims: common}
-	if err := k.refresh(); err != nil {
-		return nil, fmt.Errorf("provider.karpenter.offeringsFile: %w", err)
-	}
-	options.Kind = k
+	options.Kind = &standalone{claims: common}
 	return objects.New(options)
+}
+
+// readFile reads the offerings file, if there is one. Without NodePools, its offerings become the current ones.
+func (k *claims) readFile() (err error) {
+	if k.config.NodePools == nil || k.config.OfferingsFile != "" {
+		k.file, err = provider.ReadCatalogue(k.config.OfferingsFile, k.clock, k.log)
+	}
+	if err == nil && k.config.NodePools == nil {
+		err = (&standalone{claims: k}).refresh()
+	}
+	if err != nil {
+		return fmt.Errorf("provider.karpenter.offeringsFile: %w", err)
+	}
+	return nil
 }
 
 func newPooled(common *claims, options objects.Options) (_ provider.Interface, err error) {

@@ -15,8 +15,10 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider/objects"
 	"github.com/drover-sh/drover/internal/cloud/ec2"
 )
 
@@ -121,9 +123,12 @@ func (p *prices) read(ctx context.Context) (*ec2.Market, error) {
 	}
 	p.nodeRepair.Store(hasGate(list.Items, "NodeRepair=true"))
 	p.noOverlays.Store(hasGate(list.Items, "NodeOverlay=false"))
+	if p.metricsService != "" {
+		return p.readService(ctx, len(list.Items))
+	}
 	for i := range list.Items {
 		if address := metricsAddress(&list.Items[i]); address != "" {
-			market, failure := scrape(ctx, address)
+			market, failure := scrape(ctx, direct, "http://"+address+"/metrics")
 			if failure == nil {
 				return market, nil
 			}
@@ -134,6 +139,36 @@ func (p *prices) read(ctx context.Context) (*ec2.Market, error) {
 		err = fmt.Errorf("provider.karpenter.nodePools.namespace: %q has no running pod with the label %s and the port %s", namespace, karpenterPods, metricsPort)
 	}
 	return nil, err
+}
+
+// triesPerPod makes it unlikely that a read misses the leader: the API server chooses a pod of the Service at random.
+const triesPerPod = 5
+
+// readService asks Karpenter's Service through the API server. The pods' addresses may mean nothing outside of their cluster.
+func (p *prices) readService(ctx context.Context, pods int) (market *ec2.Market, err error) {
+	config, err := objects.RESTConfig(p.config.Kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	config.Timeout = callTimeout
+	client, err := rest.HTTPClientFor(config)
+	if err != nil {
+		return nil, err
+	}
+	server, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		return nil, err
+	}
+	url := server.JoinPath("api/v1/namespaces", p.config.NodePools.Namespace, "services", p.metricsService+":"+metricsPort, "proxy/metrics")
+	for range max(triesPerPod*pods, 1) {
+		if market, err = scrape(ctx, client, url.String()); !errors.Is(err, ec2.ErrNoPrices) {
+			break
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("metricsService: %q: reading prices through the API server: %w", p.metricsService, err)
+	}
+	return market, nil
 }
 
 // hasGate reports whether one of Karpenter's pods has the setting of a feature gate in its environment or its arguments.
@@ -156,12 +191,12 @@ func metricsAddress(pod *unstructured.Unstructured) string {
 	return ""
 }
 
-func scrape(ctx context.Context, address string) (*ec2.Market, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+func scrape(ctx context.Context, client *http.Client, url string) (*ec2.Market, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
 	}
-	response, err := direct.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package karpenter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,6 +28,8 @@ type standalone struct {
 	class atomic.Pointer[unstructured.Unstructured]
 	// unready is why the node class cannot be used now. Only Run changes it.
 	unready string
+	// ends has Offering.EndsAt by reservation. Only Run changes it.
+	ends map[string]time.Time
 }
 
 // annotationTemplate has the template in the offerings file with which a NodeClaim was launched on AWS.
@@ -109,7 +113,9 @@ func (k *standalone) refresh() (err error) {
 		templates[o.Name] = o.Template
 		o.StockUnknown = true // Karpenter does not report any
 		o.OnRequest, o.AlsoUnrequested = ec2.OnRequest(o.Allocatable)
-		o.Spot, o.Prepaid = o.Labels[labelCapacityType] == "spot", o.Labels[labelCapacityType] == "reserved"
+		o.Spot = o.Labels[labelCapacityType] == "spot"
+		o.Prepaid = o.Prepaid || o.Labels[labelCapacityType] == capacityReserved
+		o.EndsAt = cmp.Or(k.ends[o.Labels[labelReservation]], o.EndsAt)
 		if o.Spot {
 			o.Interchangeable = fmt.Sprint(k.ownLabels(o.Labels), taints(o.Taints), o.Template)
 		}
@@ -165,6 +171,9 @@ func (k *standalone) removePoolLabels(ctx context.Context, w *watches) error {
 // setClass stores the node class, and reports whether it has changed in a way that matters.
 func (k *standalone) setClass(class *unstructured.Unstructured) (changed bool) {
 	changed, k.unready = k.unready != whyUnready(class), whyUnready(class)
+	if ends := ec2.Ends(class); !maps.Equal(ends, k.ends) {
+		k.ends, changed = ends, true
+	}
 	if !settled(class) {
 		return changed
 	}

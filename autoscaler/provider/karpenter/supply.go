@@ -24,6 +24,7 @@ type supply struct {
 	room capacity.Resources
 	// full has the size of each reservation that is full, by offering. Karpenter does not publish sizes, so it is the highest number of the
 	// NodePool's machines since then. A machine that ends can thus be replaced before Karpenter's metrics show the room.
+	// In a fleet, it has the stock that all clusters share, full or not.
 	full map[string]int32
 }
 
@@ -69,16 +70,28 @@ func (s *poolState) update(now time.Time, count census, facts fallback.Facts, ve
 	s.drift.update(now, count.drifted)
 	s.supply.launching = !s.supply.active && now.Sub(s.startingAt) < launchGap
 
-	for i := range s.offerings {
-		if o := &s.offerings[i]; o.Prepaid && o.Domains[0].Available == 0 {
-			s.supply.full[o.Name] = max(last.full[o.Name], count.reserved[o.Labels[labelReservation]])
-		}
-	}
+	s.sizeReservations(last, count)
 	// A node that is starting may have reached the limit, and its pods must not get another one from Drover.
 	if len(s.offerings) > 0 && !blocked && !count.starting {
 		used := amounts(s.object.Object, "status", "resources")
 		for name, limit := range s.offerings[0].NodeGroup.Limits {
 			s.supply.room[name] = limit - used[name]
+		}
+	}
+}
+
+// sizeReservations sets supply.full.
+func (s *poolState) sizeReservations(last supply, count census) {
+	for i := range s.offerings {
+		o := &s.offerings[i]
+		if !o.Prepaid {
+			continue
+		}
+		id := o.Labels[labelReservation]
+		if stock, known := s.fleetStocks[id]; known {
+			s.supply.full[o.Name] = stock
+		} else if s.fleetStocks == nil && id != "" && o.Domains[0].Available == 0 {
+			s.supply.full[o.Name] = max(last.full[o.Name], count.reserved[id])
 		}
 	}
 }

@@ -57,6 +57,8 @@ type poolState struct {
 	limitLostAt time.Time
 	supply      supply
 	drift       drift
+	// fleetStocks is the result of reservations.count; nil in a single cluster.
+	fleetStocks map[string]int32
 	// startingAt is when one of its NodeClaims was last seen starting.
 	startingAt time.Time
 	// repairsForbiddenAt is when its budgets last kept Karpenter from repairing any node.
@@ -75,12 +77,17 @@ func (t *takeover) pass(ctx context.Context) error {
 	}
 	t.kind.nodes.Store(&allNodes)
 	t.kind.status.Set(slices.Collect(maps.Values(allPools)))
+	var fleetStocks map[string]int32
+	if t.kind.fleet != nil {
+		fleetStocks = t.kind.fleet.count(now, t.kind.config.Cluster, allClaims)
+	}
 	counts, next := countClaims(allClaims, now), map[string]*poolState{}
 	for name, object := range allPools {
 		next[name], err = t.read(ctx, object, counts[name], overlays)
 		if err != nil {
 			return err
 		}
+		next[name].fleetStocks = fleetStocks
 	}
 	t.checkLaunches(ctx, next)
 	t.kind.heartbeat.beat(ctx, t.kind.clock.Now())

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -13,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/fake"
 	clienttesting "k8s.io/client-go/testing"
@@ -57,6 +59,8 @@ func (thing) Offerings(context.Context) ([]provider.Offering, error) {
 func (thing) Releasing(object *unstructured.Unstructured) bool {
 	return object.GetAnnotations()["releasing"] != ""
 }
+
+func (thing) Repeats(_ provider.Request, failure string) bool { return failure == "not yet" }
 
 func (thing) Run(context.Context, func()) {}
 
@@ -223,4 +227,27 @@ func TestAMachineThatIsGivenBackIsNotTerminated(t *testing.T) {
 			t.Errorf("complete %v: the events are %v, want %v; reading the object: %v", complete, got, want, err)
 		}
 	}
+}
+
+func TestALaunchIsRepeatedIfTheKindSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, p, events := run(t)
+		changes, err := client.Resource(things).Watch(t.Context(), metav1.ListOptions{})
+		err = errors.Join(err, p.Launch(t.Context(), provider.Request{Ref: provider.Ref{ID: "one", Cluster: "east"}, Offering: "small", Domain: "a"}))
+		for _, why := range []string{"not yet", "not yet", "never"} {
+			change := <-changes.ResultChan()
+			for change.Type != watch.Added {
+				change = <-changes.ResultChan()
+			}
+			object := change.Object.(*unstructured.Unstructured).DeepCopy()
+			err = errors.Join(err, unstructured.SetNestedField(object.Object, why, "metadata", "annotations", "why"))
+			object.SetDeletionTimestamp(new(metav1.Now()))
+			_, updateErr := client.Resource(things).Update(t.Context(), object, metav1.UpdateOptions{})
+			synctest.Wait()
+			err = errors.Join(err, updateErr, client.Resource(things).Delete(t.Context(), "one", metav1.DeleteOptions{}))
+		}
+		if e := next(t, events); err != nil || e.Type != provider.LaunchFailed || e.Message != "never" {
+			t.Errorf("the first event is %+v, %v", e, err)
+		}
+	})
 }

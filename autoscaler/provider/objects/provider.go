@@ -35,6 +35,8 @@ const (
 	callTimeout = 15 * time.Second
 	// tombstoneLife is how long an ended machine is remembered, so that a late request does not create it again.
 	tombstoneLife = time.Hour
+	// repeatPause is the pause before a refused launch is repeated.
+	repeatPause = 10 * time.Second
 )
 
 // Kind is the part that depends on the kind of the objects.
@@ -69,6 +71,12 @@ type quotaReader interface {
 type releaser interface {
 	// Releasing reports whether that is about to happen to an object. It must not be deleted then.
 	Releasing(object *unstructured.Unstructured) bool
+}
+
+// repeater is a Kind whose controller may refuse a launch that would succeed soon.
+type repeater interface {
+	// Repeats reports whether an object that was deleted before its launch is to be created again. It may be asked twice for one failure.
+	Repeats(request provider.Request, failure string) bool
 }
 
 // Status is the status of a machine.

@@ -56,7 +56,7 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 			if err != nil {
 				return err
 			}
-			if why != "" {
+			if why != "" && !p.repeats(&m, why) {
 				p.fail(&m, why)
 			}
 		}
@@ -236,12 +236,31 @@ func (p *Provider) end(ctx context.Context, m *machine, status Status) error {
 	event := provider.Event{Type: provider.Terminated, Ref: m.Ref}
 	if !m.terminating && !status.Launched {
 		event = p.failure(m, cmp.Or(m.failed, why, "it was deleted before it was launched"))
+		if p.repeats(m, event.Message) {
+			p.repeat(m)
+			return nil
+		}
 		if m.failed == "" {
 			p.fail(m, event.Message)
 		}
 	}
 	p.remove(m.Ref, event)
 	return nil
+}
+
+func (p *Provider) repeats(m *machine, failure string) bool {
+	r, is := p.Kind.(repeater)
+	return is && m.failed == "" && r.Repeats(m.Request, failure)
+}
+
+// repeat forgets the deleted object of a machine, so that another one is created.
+func (p *Provider) repeat(m *machine) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if current := p.machines[m.Ref]; current.deleted {
+		current.object, current.deleted = nil, false
+	}
+	p.queue.AddAfter(m.Ref, repeatPause)
 }
 
 func (p *Provider) remove(ref provider.Ref, event provider.Event) {

@@ -25,6 +25,7 @@ type settings struct {
 	Throttled      bool
 	Prices         map[string]float64
 	Reservations   []reservation
+	Neighbours     []string
 	Images         map[string]int
 	Notices        []notice
 	HoldBoots      bool
@@ -37,6 +38,7 @@ type settings struct {
 type reservation struct {
 	ID, Type, Zone string
 	Count          int
+	BlockEnd       time.Time
 }
 
 // pool is an instance type in a zone, with a capacity type.
@@ -52,6 +54,7 @@ type launch struct {
 	pool
 	Instance, NodeClaim, Node, Reservation string
 	Terminated                             bool
+	From, Until                            time.Time
 	Description                            *ec2types.Instance
 	// Booting is the Node, until it is registered.
 	Booting *corev1.Node
@@ -163,7 +166,7 @@ func (c *cloud) update(change func(*launch), instances ...string) error {
 }
 
 func (c *cloud) TerminateInstances(ctx context.Context, in *ec2.TerminateInstancesInput, _ ...func(*ec2.Options)) (*ec2.TerminateInstancesOutput, error) {
-	if err := c.update(func(l *launch) { l.Terminated = true }, in.InstanceIds...); err != nil {
+	if err := c.update(func(l *launch) { l.Terminated, l.Until = true, time.Now() }, in.InstanceIds...); err != nil {
 		return nil, err
 	}
 	return c.EC2API.TerminateInstances(ctx, in)

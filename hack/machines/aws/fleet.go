@@ -85,7 +85,7 @@ func (c *cloud) candidates(in *ec2.CreateFleetInput) (out []candidate) {
 // refusal returns the error code with which EC2 refuses a candidate, or "".
 func (c *cloud) refusal(s settings, o candidate) string {
 	if o.reservation != "" {
-		if slices.ContainsFunc(s.Reservations, func(r reservation) bool { return r.ID == o.reservation && c.state.unused(r) > 0 }) {
+		if slices.ContainsFunc(s.Reservations, func(r reservation) bool { return r.ID == o.reservation && c.state.unused(s, r) > 0 }) {
 			return ""
 		}
 		return "ReservationCapacityExceeded"
@@ -110,8 +110,14 @@ func (st *state) left(s settings, p pool) int {
 	return lo.ValueOr(s.Stock, p.String(), math.MaxInt) - lo.CountBy(st.running(), func(l *launch) bool { return l.pool == p })
 }
 
-func (st *state) unused(r reservation) int {
-	return max(0, r.Count-lo.CountBy(st.running(), func(l *launch) bool { return l.Reservation == r.ID }))
+func (st *state) unused(s settings, r reservation) int {
+	running := st.running()
+	for _, file := range s.Neighbours {
+		var other state
+		lo.Must0(readJSON(file, &other))
+		running = append(running, other.running()...)
+	}
+	return max(0, r.Count-lo.CountBy(running, func(l *launch) bool { return l.Reservation == r.ID }))
 }
 
 // choose returns the cheapest candidate. For spot it imitates the strategy price-capacity-optimized, and looks only at the pools that have at
@@ -126,7 +132,7 @@ func (c *cloud) choose(s settings, open []candidate) candidate {
 
 // start creates the instance of a launch.
 func (c *cloud) start(ctx context.Context, s settings, l *launch, o candidate, tags []ec2types.Tag) (err error) {
-	l.pool, l.Reservation = o.pool, o.reservation
+	l.pool, l.Reservation, l.From = o.pool, o.reservation, time.Now()
 	l.Instance = fmt.Sprintf("i-%017x", len(c.state.Launches)+1)
 	l.Node = l.Instance + "." + region + ".compute.internal"
 	if l.Booting, err = newNode(ctx, s, l, c.types[l.Type], o.template); err != nil {

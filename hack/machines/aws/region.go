@@ -85,10 +85,12 @@ func (c *cloud) DescribeCapacityReservations(_ context.Context, in *ec2.Describe
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var all []ec2types.CapacityReservation
-	for _, r := range c.settings().Reservations {
+	s := c.settings()
+	for _, r := range s.Reservations {
+		kind := lo.Ternary(r.BlockEnd.IsZero(), ec2types.CapacityReservationTypeDefault, ec2types.CapacityReservationTypeCapacityBlock)
 		all = append(all, ec2types.CapacityReservation{CapacityReservationId: &r.ID, InstanceType: &r.Type, AvailabilityZone: &r.Zone,
-			AvailableInstanceCount: new(int32(c.state.unused(r))), OwnerId: new("000000000000"), Tags: discovery, State: ec2types.CapacityReservationStateActive,
-			InstanceMatchCriteria: ec2types.InstanceMatchCriteriaOpen, ReservationType: ec2types.CapacityReservationTypeDefault})
+			AvailableInstanceCount: new(int32(c.state.unused(s, r))), OwnerId: new("000000000000"), Tags: discovery, State: ec2types.CapacityReservationStateActive,
+			InstanceMatchCriteria: ec2types.InstanceMatchCriteriaOpen, ReservationType: kind, EndDate: lo.EmptyableToPtr(r.BlockEnd)})
 	}
 	return &ec2.DescribeCapacityReservationsOutput{CapacityReservations: fake.FilterDescribeCapacityReservations(all, in.CapacityReservationIds, in.Filters)}, nil
 }

@@ -33,6 +33,8 @@ var Combinations = map[string]string{
 	"scheduler-only":      "manager.enabled=false,autoscaler.enabled=false",
 	"sharded-autoscaler":  "autoscaler.sharded=true,autoscaler.replicas=3,coordinator.enabled=true,autoscaler.config.state=s3://drover",
 	"sharded-manager":     "manager.sharded=true,manager.replicas=3,coordinator.enabled=true",
+	"karpenter-fleet":     "karpenter.enabled=true,karpenter.nodePools.enabled=true,karpenter.clusters[0].id=east,karpenter.reservations.cr-1=4",
+	"karpenter-served":    "karpenter.enabled=true,karpenter.nodePools.enabled=true,autoscaler.enabled=false,manager.config.autoscaler.address=fleet.example.com:9443",
 	"standby":             "karpenter.enabled=true,karpenter.nodePools.enabled=true,autoscaler.standby=true",
 	"vnaffinity":          "manager.enabled=false,autoscaler.enabled=false,vnaffinity.enabled=true",
 	"watchgroup":          "scheduler.enabled=false,manager.enabled=false,autoscaler.enabled=false,coordinator.enabled=true",

@@ -53,6 +53,9 @@ func TestCombinationsInstallTheirObjects(t *testing.T) {
 
 func TestErrorNamesTheWrongValue(t *testing.T) {
 	for values, want := range map[string]string{
+		"karpenter.clusters[0].id=east":                    "karpenter.clusters: must be empty",
+		fileMode + "karpenter.clusters[0].id=cluster-1":    "karpenter.clusters[0].id: cluster-1",
+		nodePoolMode + "karpenter.reservations.cr-1=4":     "karpenter.reservations: has no effect",
 		"clusterapi.enabled=true,karpenter.enabled=true":   "clusterapi.enabled: must be false where",
 		"kueue.dispatcher=true,manager.enabled=false":      "kueue.dispatcher: must be false where manager.enabled is false",
 		"kueue.dispatcher=hub":                             "at '/kueue/dispatcher'",

@@ -69,6 +69,13 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 			values: nodePoolMode + "karpenter.nodePools.names={a,b},karpenter.nodePools.namespace=k,karpenter.nodePools.vmMemoryOverheadPercent=0.05",
 			has: byObject{autoscalerConfig: "names: - a - b namespace: k pricePeriod: 15s reservedENIs: 0 vmMemoryOverheadPercent: 0.05",
 				"Role autoscaler-karpenter": `"namespace":"k"`, "NetworkPolicy autoscaler-karpenter": `"kubernetes.io/metadata.name":"k"`}},
+		"further clusters": {values: nodePoolMode + "karpenter.nodePools.names={a},karpenter.clusters[0].id=east,karpenter.clusters[0].nodePools.namespace=k",
+			has: byObject{autoscaler: `"secretName":"drover-clusters"`, autoscalerConfig: "clusters: - id: east kubeconfig: /etc/drover-clusters/east " +
+				"metricsService: karpenter nodePools: fallback: after: 60s namespace: fleet-system namespace: k pricePeriod"},
+			lacks: byObject{"Role autoscaler-karpenter": "proxy", "ClusterRole autoscaler-fleet": exists}},
+		"an autoscaler elsewhere": {values: nodePoolMode + "clusterID=east,autoscaler.enabled=false,manager.config.autoscaler.address=fleet:9443",
+			has:   byObject{"ClusterRole autoscaler-fleet": `["east"]`, "Role autoscaler-karpenter": "karpenter:http-metrics", "Job give-back": exists},
+			lacks: byObject{autoscaler: exists, "Service autoscaler": exists, "Role autoscaler-state": exists}},
 		"NodePools in another cloud": {values: nodePoolMode + "karpenter.nodePools.instanceTypes[0].name=d4",
 			has: byObject{autoscalerConfig: "offeringsFile", offerings: "offerings: - name: d4"}},
 		"NodePools beside Auto Mode": {values: nodePoolMode, flags: "-a eks.amazonaws.com/v1/NodeClass -a karpenter.k8s.aws/v1",

@@ -126,6 +126,9 @@ func (a *AWS) Change(change func(*EC2)) error {
 	return writeJSON(a.replicas.settings, a.settings)
 }
 
+// StateFile returns the file with the instances.
+func (a *AWS) StateFile() string { return a.state }
+
 // Launches returns all launches in their order, also those that EC2 has refused.
 func (a *AWS) Launches() ([]Launch, error) {
 	data, err := os.ReadFile(a.state)

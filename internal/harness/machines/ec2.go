@@ -25,6 +25,8 @@ type EC2 struct {
 	// Prices of spot by Pool.String, and of on-demand by instance type. Default: the list price, and for spot 40%, 41% and 42% of it, by zone.
 	Prices       map[string]float64
 	Reservations []Reservation
+	// Neighbours are the StateFiles of other clusters. Their instances use the same reservations.
+	Neighbours []string
 	// Images is the release of the latest images, by architecture.
 	Images map[string]int
 	// Notices are delivered to Karpenter once each. Only append to them.
@@ -46,6 +48,8 @@ type EC2 struct {
 type Reservation struct {
 	ID, Type, Zone string
 	Count          int
+	// BlockEnd makes it a Capacity Block.
+	BlockEnd time.Time
 }
 
 // Notice is a message in Karpenter's interruption queue.
@@ -72,6 +76,8 @@ type Launch struct {
 	Pool
 	Instance, NodeClaim, Node, Reservation string
 	Terminated                             bool
+	// From and Until are the times of the launch and the termination.
+	From, Until time.Time
 }
 
 func (l Launch) String() string {

@@ -102,6 +102,14 @@ groups:
       summary: A cluster has stopped sending its demand.
       description: Cluster {{ $labels.cluster }} sends no roll-ups. It keeps its nodes and gets no new ones.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverclustersilent
+  - alert: DroverClusterUnreachable
+    expr: max by (cluster) (drover_autoscaler_cluster_unreachable) == 1
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: The autoscaler cannot reach a cluster's API server.
+      description: Drover launches and removes no nodes in cluster {{ $labels.cluster }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverclusterunreachable
   - alert: DroverNodeOverdue
     expr: max by (cluster) (drover_autoscaler_longest_overdue_seconds) > 86400
     for: 15m

@@ -65,8 +65,8 @@
 {{- if and $values.kueue.dispatcher (not $values.manager.enabled) }}
 {{- fail "kueue.dispatcher: must be false where manager.enabled is false: the dispatcher is a part of the manager" }}
 {{- end }}
-{{- if and $values.karpenter.enabled (not $values.autoscaler.enabled) }}
-{{- fail "karpenter.enabled: must be false where autoscaler.enabled is false: the autoscaler launches machines with Karpenter" }}
+{{- if and $values.karpenter.enabled (not $values.autoscaler.enabled) (not $values.manager.enabled) }}
+{{- fail "karpenter.enabled: must be false where autoscaler.enabled and manager.enabled are false: nothing would use it" }}
 {{- end }}
 {{- if and $values.clusterapi.enabled (or $values.karpenter.enabled (not $values.autoscaler.enabled)) }}
 {{- fail "clusterapi.enabled: must be false where autoscaler.enabled is false or karpenter.enabled is true" }}

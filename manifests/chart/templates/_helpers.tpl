@@ -82,6 +82,7 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- end -}}
 {{- if has $name (list "manager" "coordinator") }}{{ $_ := set $config "namespace" $values.namespace }}{{ end -}}
 {{- $config = mustMergeOverwrite $config (deepCopy (index $values $name).config) -}}
+{{- if and (eq $name "autoscaler") $config.provider.karpenter }}{{ include "drover.addClusters" (list $root $config.provider.karpenter) }}{{ end -}}
 {{- if eq $name "scheduler" }}{{ range $config.profiles }}{{ include "drover.setGroupPlugins" (list $root (default dict .plugins)) }}{{ end }}{{ end -}}
 {{- if and (eq $name "autoscaler") $values.kueue.dispatcher -}}
 {{- /* The release's dispatcher gets the right for all clusters, unless `config` has an entry for it. */ -}}

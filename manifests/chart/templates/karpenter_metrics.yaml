@@ -12,6 +12,12 @@ rules:
 - apiGroups: [""]
   resources: [pods]
   verbs: [list]
+{{- if and (include "drover.servedFromElsewhere" .) (include "drover.metricsService" .) }}
+- apiGroups: [""]
+  resources: [services/proxy]
+  resourceNames: ["{{ include "drover.metricsService" . }}:http-metrics"]
+  verbs: [get]
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -28,6 +34,7 @@ subjects:
 - kind: ServiceAccount
   name: drover-autoscaler
   namespace: {{ .Values.namespace }}
+{{- if .Values.autoscaler.enabled }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -51,4 +58,5 @@ spec:
           app.kubernetes.io/name: karpenter
     ports:
     - {protocol: TCP, port: http-metrics}
+{{- end }}
 {{- end }}

@@ -1,6 +1,6 @@
 {{- /* Installs the files in the folder of each enabled part. */}}
 {{- $values := .Values }}
-{{- range list "version" "components" "standby" "storage" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
+{{- range list "version" "components" "standby" "storage" "fleet" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
 {{- $kwok := and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled ($values.grpc).address)) }}
 {{- $devices := false }}
 {{- range $values.autoscaler.offerings }}{{ $devices = or $devices .devices }}{{ end }}
@@ -12,10 +12,11 @@
   "remove-marks" $values.manager.enabled
   "sharded-manager" (and $values.manager.enabled $values.manager.sharded)
   "kueue" (and $values.manager.enabled (or $values.kueue.enabled $values.kueue.dispatcher))
-  "autoscaler" $values.autoscaler.enabled
+  "autoscaler" (or $values.autoscaler.enabled $values.karpenter.enabled)
   "kwok" $kwok
   "kwok-devices" (and $kwok $devices (not (dig "config" "provider" "grpc" nil $values.autoscaler)))
-  "karpenter" (and $values.autoscaler.enabled $values.karpenter.enabled)
+  "karpenter" $values.karpenter.enabled
+  "karpenter-fleet" (include "drover.servedFromElsewhere" .)
   "nodepools" (include "drover.nodePools" .)
   "clusterapi" (and $values.autoscaler.enabled $values.clusterapi.enabled)
   "sharded-autoscaler" (and $values.autoscaler.enabled $values.autoscaler.sharded)
@@ -31,6 +32,9 @@
 }}
 {{- $omitted := dict
   "coordinator/mutating_policy.yaml" (include "drover.before136" .)
+  "autoscaler/network_policy.yaml" (not $values.autoscaler.enabled)
+  "autoscaler/pod_disruption_budget.yaml" (not $values.autoscaler.enabled)
+  "autoscaler/service.yaml" (not $values.autoscaler.enabled)
   "karpenter/fence.yaml" (not (include "drover.fence" .))
 }}
 {{- $additions := dict }}

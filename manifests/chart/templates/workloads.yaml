@@ -57,6 +57,10 @@
 {{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "provider-ca" "mountPath" "/etc/drover-provider-ca" "readOnly" true)) }}
 {{- $_ := set $template.spec "volumes" (append $template.spec.volumes (dict "name" "provider-ca" "configMap" (dict "name" .))) }}
 {{- end }}
+{{- if $.Values.karpenter.clusters }}{{/* Without the Secret, the autoscaler still serves its own cluster. */}}
+{{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "clusters" "mountPath" "/etc/drover-clusters" "readOnly" true)) }}
+{{- $_ := set $template.spec "volumes" (append $template.spec.volumes (dict "name" "clusters" "secret" (dict "secretName" "drover-clusters" "optional" true))) }}
+{{- end }}
 {{- with $values.credentials }}
 {{- $_ := set $container "envFrom" (list (dict "secretRef" (dict "name" .))) }}
 {{- end }}

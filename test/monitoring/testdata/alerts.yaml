@@ -22,6 +22,7 @@ tests:
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0x30 3x90}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="accepted"}', values: 0+1x120}
   - {series: 'drover_autoscaler_cluster_silent{cluster="east"}', values: 0x30 1x2 0x90}
+  - {series: 'drover_autoscaler_cluster_unreachable{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_longest_overdue_seconds{cluster="east"}', values: 0+60x120}
   - {series: 'drover_autoscaler_unmatched_nodes{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_slowed_launches{cluster="east"}', values: 0x30 1x2 0x90}
@@ -50,6 +51,7 @@ tests:
   - {series: 'drover_autoscaler_machines{cluster="east",state="Failed"}', values: 1x120}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0+1x120}
   - {series: 'drover_autoscaler_cluster_silent{cluster="east"}', values: 1x120}
+  - {series: 'drover_autoscaler_cluster_unreachable{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_longest_overdue_seconds{cluster="east"}', values: 86400+60x120}
   - {series: 'drover_autoscaler_unmatched_nodes{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_slowed_launches{cluster="east"}', values: 1x120}
@@ -75,6 +77,7 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesFail",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverProviderRefusesCalls",alertstate="firing",severity="critical",verb="launch"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverClusterSilent",alertstate="firing",severity="critical",cluster="east"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverClusterUnreachable",alertstate="firing",severity="critical",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverNodeOverdue",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverNodeUnmatched",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesUnused",alertstate="firing",severity="warning",cluster="east"}'}
