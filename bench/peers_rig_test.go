@@ -358,22 +358,29 @@ func (r *peerRound) scale(sets []*appsv1.ReplicaSet, replicas []int) {
 // cpu returns the CPU time of each program, in seconds.
 func (r *peerRound) cpu() map[string]float64 {
 	r.b.Helper()
-	const ticks = 100 // per second, on all Linux systems
 	used := map[string]float64{}
 	for name, p := range r.running {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
+		used[name] = processCPU(r.b, p.PID())
+	}
+	return used
+}
+
+// processCPU returns the CPU time of a process, in seconds.
+func processCPU(b *testing.B, pid int) (used float64) {
+	b.Helper()
+	const ticks = 100 // per second, on all Linux systems
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		b.Fatal(err)
+	}
+	// The second field, the name, may contain spaces. utime and stime are fields 14 and 15.
+	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
+	for _, field := range fields[11:13] {
+		n, err := strconv.ParseFloat(field, 64)
 		if err != nil {
-			r.b.Fatal(err)
+			b.Fatalf("/proc/%d/stat: %v", pid, err)
 		}
-		// The second field, the name, may contain spaces. utime and stime are fields 14 and 15.
-		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-		for _, field := range fields[11:13] {
-			n, err := strconv.ParseFloat(field, 64)
-			if err != nil {
-				r.b.Fatalf("/proc/%d/stat: %v", p.PID(), err)
-			}
-			used[name] += n / ticks
-		}
+		used += n / ticks
 	}
 	return used
 }

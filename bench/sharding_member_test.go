@@ -89,13 +89,15 @@ type memberConfig struct {
 	Group      string
 	Name       string
 	Pod        sharded.Pod
-	Socket     string // of the benchmark
-	QPS        float32
+	Socket     string  // of the benchmark
+	QPS        float32 // negative for no limit, as in rest.Config
 	Workers    int
 	Work       time.Duration // of each reconcile, in addition to its requests
 	// Beat is the interval in which each Parent is reconciled without a write, and each reconcile is reported to the benchmark.
 	// With 0, the member is the unchanged sample controller.
 	Beat time.Duration
+	// Plain runs the sample's reconciler with controller-runtime alone.
+	Plain bool
 }
 
 // A message is a report of a member to the benchmark. At is from recording.Now.
@@ -115,6 +117,7 @@ type usage struct {
 	WatchBytes  int64  // of the watches of Parents and Children
 	WatchEvents int64  // of these, without bookmarks
 	Watched     int    // Virtual Nodes that the watches select, of Parents and of Children
+	Reconciles  int
 }
 
 // A reporter sends messages to the benchmark's socket.
@@ -148,25 +151,26 @@ func (b *reporter) answer() {
 				u.Resident = pages * uint64(os.Getpagesize())
 			}
 		}
-		u.Watched = watched()
+		u.Watched = metricSum("drover_sharded_watched_virtual_nodes")
+		u.Reconciles = metricSum("controller_runtime_reconcile_total")
 		b.tell(message{At: recording.Now(), Usage: &u})
 	}
 }
 
-// watched returns the metric drover_sharded_watched_virtual_nodes.
-func watched() (vns int) {
+// metricSum adds up all series of a gauge or a counter.
+func metricSum(name string) (total int) {
 	families, err := ctrlmetrics.Registry.Gather()
 	if err != nil {
 		return -1
 	}
 	for _, f := range families {
-		if f.GetName() == "drover_sharded_watched_virtual_nodes" {
+		if f.GetName() == name {
 			for _, m := range f.GetMetric() {
-				vns += int(m.GetGauge().GetValue())
+				total += int(m.GetGauge().GetValue() + m.GetCounter().GetValue())
 			}
 		}
 	}
-	return vns
+	return total
 }
 
 // runMember runs the sample controller as a member, and reports to the benchmark.
@@ -199,6 +203,9 @@ func runMember(ctx context.Context, text string) error {
 	scheme := kruntime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		return err
+	}
+	if c.Plain {
+		return runPlain(ctx, config, scheme, c.Workers)
 	}
 	group := sharded.New(sharded.Options{
 		WatchGroup: c.Group, Namespace: namespace, Member: c.Name, Pod: c.Pod,

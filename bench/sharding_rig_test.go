@@ -53,6 +53,8 @@ type shardedRig struct {
 	parents int
 	changes int
 
+	coordinator *process.Process
+
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced when one of the next fields changes
 	slices   map[string]sharding.Slice
@@ -78,9 +80,10 @@ type rigMember struct {
 }
 
 type rigOptions struct {
-	virtualNodes int
-	webhook      bool
-	lease        lbv1alpha1.LeaseParameters
+	virtualNodes  int
+	webhook       bool
+	noCoordinator bool
+	lease         lbv1alpha1.LeaseParameters
 }
 
 // startSharded starts everything except for members. There is no webhook, because the benchmark creates labelled objects.
@@ -135,7 +138,9 @@ func startSharded(b *testing.B, o rigOptions) *shardedRig {
 	r.makeGroup(o)
 	r.listen()
 	r.watch()
-	r.startCoordinator(o)
+	if !o.noCoordinator {
+		r.startCoordinator(o)
+	}
 	return r
 }
 
@@ -180,7 +185,7 @@ webhook: %s
 	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
 		r.b.Fatal(err)
 	}
-	r.launch("coordinator", coordinatorEnv+"="+file, kubeconfigEnv+"="+r.cp.Kubeconfig())
+	r.coordinator = r.launch("coordinator", coordinatorEnv+"="+file, kubeconfigEnv+"="+r.cp.Kubeconfig())
 }
 
 func (r *shardedRig) launch(name string, env ...string) *process.Process {

@@ -18,6 +18,9 @@ import (
 // EtcdURL is the address of etcd, without TLS.
 func (cp *ControlPlane) EtcdURL() string { return cp.env.ControlPlane.Etcd.URL.String() }
 
+// PID returns the process id of "etcd" or "kube-apiserver".
+func (cp *ControlPlane) PID(name string) (int, error) { return cp.group.WrappedPID(name) }
+
 const apiServerName = "kube-apiserver"
 
 // StopAPIServer kills kube-apiserver. RestartAPIServer starts it again.
