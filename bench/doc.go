@@ -8,7 +8,8 @@
 // These benchmarks measure sharded controllers, with the real coordinator and the sample controller of examples/parentchild:
 //
 //   - BenchmarkHandoff: how long no member reconciles an object during its handoff, and how long all handoffs of a new member take;
-//   - BenchmarkMembers: how much more work nine members do than one;
+//   - BenchmarkMembers: how much more work nine members do than one, if each has a rate limit;
+//   - BenchmarkUnlimited: speed, CPU time and memory without a rate limit, beside plain controller-runtime;
 //   - BenchmarkFootprint: memory and watch traffic of one of one, three and nine members;
 //   - BenchmarkLeaveAndCrash: how long no member reconciles an object after its owner leaves or crashes;
 //   - BenchmarkPendingAtCrash: how long changes wait that a member had not handled when it crashed.
@@ -29,6 +30,8 @@
 // BenchmarkSimulator measures the price of a pod and the engine's CPU time in a cluster with ten times the services. It needs no cluster.
 //
 // BenchmarkDay compares the bill of a simulated working day with its lower bound: `make bench-day`. It needs no cluster.
+//
+// BenchmarkPooling, in internal/pooling, compares ways to divide GPU machines among clusters: `make bench-pooling`. It needs no cluster.
 //
 // The command in bench/scale measures large clusters and fleets, beside the last release: `make bench-scale`.
 //

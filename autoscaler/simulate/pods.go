@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/scheduling/probe"
 )
 
 // phase is a step in the life of a pod. A pod may skip phases, and goes back to starting only if its node is unreachable.
@@ -245,3 +247,29 @@ func (c *cluster) removePod(p *pod) {
 }
 
 func isGone(p *pod) bool { return p.phase == gone }
+
+func (c *cluster) probedPods() []probe.Pod {
+	pods := make([]probe.Pod, 0, len(c.pods))
+	for _, name := range slices.Sorted(maps.Keys(c.workloads.byName)) {
+		for _, p := range c.workloads.byName[name].pods {
+			if p.phase < stopping {
+				pods = append(pods, probe.Pod{Workload: name, Priority: ptr.Deref(p.Spec.Priority, 0), State: c.probedState(p), Since: p.since,
+					Delete: func() { c.deletePod(p) }})
+			}
+		}
+	}
+	return pods
+}
+
+func (c *cluster) probedState(p *pod) probe.State {
+	closes := func(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoSchedule }
+	switch {
+	case p.node == nil && (c.retry || len(p.Status.Conditions) == 0):
+		return probe.Queued
+	case p.node == nil:
+		return probe.Unschedulable
+	case p.node.Spec.Unschedulable || slices.ContainsFunc(p.node.Spec.Taints, closes):
+		return probe.Draining
+	}
+	return probe.Bound
+}

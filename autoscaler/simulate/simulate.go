@@ -15,6 +15,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/drover-sh/drover/internal/scheduling/probe"
 )
 
 // heartbeat is how often a cluster repeats its roll-up in a scenario without faults.
@@ -41,7 +43,15 @@ type watch struct {
 
 // Run simulates a scenario.
 func Run(ctx context.Context, scenario *Scenario) (*Result, error) {
-	return runWith(ctx, scenario, watch{})
+	var w watch
+	if f := probe.From(ctx); f != nil {
+		w.step = func(s *simulation) {
+			for _, c := range scenario.Clusters {
+				f(s.agenda.now.Sub(epoch), c.ID, s.clusters[c.ID].probedPods())
+			}
+		}
+	}
+	return runWith(ctx, scenario, w)
 }
 
 // RunWithProgress is Run, and calls progress with the virtual time that has passed, at each step.

@@ -1,0 +1,109 @@
+package pooling
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"slices"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+var sides = []Side{Split, FirstCome, Shares}
+
+// BenchmarkPooling prints a row for each variant and side. Waits are the mean and the 95th percentile of the Jobs of all days, in minutes.
+// Bills are the mean of the days.
+func BenchmarkPooling(b *testing.B) {
+	for _, variant := range []Variant{{SchedulerPreempts: true}, {}, {OnDemand: true}} {
+		fmt.Printf("\n%+v\n\n", variant)
+		fmt.Println("| side | urgent | normal | low | lost work | bill | of that, prepaid |")
+		fmt.Println("|---|---|---|---|---|---|---|")
+		for _, side := range sides {
+			printRow(side, simulateDays(b, side, variant))
+		}
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
+func simulateDays(b *testing.B, side Side, variant Variant) []Result {
+	b.Helper()
+	const seeds = 5
+	group, ctx := errgroup.WithContext(b.Context())
+	group.SetLimit(runtime.GOMAXPROCS(0))
+	days := make([]Result, seeds)
+	for i := range days {
+		group.Go(func() (err error) {
+			days[i], err = Simulate(ctx, Day(uint64(i+1)), side, variant)
+			if err != nil {
+				return fmt.Errorf("%s, seed %d: %w", side, i+1, err)
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		b.Fatal(err)
+	}
+	return days
+}
+
+func printRow(side Side, days []Result) {
+	var sum Result
+	for _, d := range days {
+		sum.Work += d.Work
+		sum.Lost += d.Lost
+		sum.Hourly += d.Hourly
+		sum.Prepaid += d.Prepaid
+	}
+	n := float64(len(days))
+	fmt.Printf("| %s | %s | %s | %s | %.1f%% | $%.0f | $%.0f |\n", side, waitsOf(days, Urgent), waitsOf(days, Normal), waitsOf(days, Low),
+		100*sum.Lost.Hours()/sum.Work.Hours(), (sum.Hourly+sum.Prepaid)/n, sum.Prepaid/n)
+}
+
+func waitsOf(days []Result, priority int) string {
+	var waits []time.Duration
+	for _, d := range days {
+		waits = append(waits, d.Waits[priority]...)
+	}
+	slices.Sort(waits)
+	var sum time.Duration
+	for _, wait := range waits {
+		sum += wait
+	}
+	return fmt.Sprintf("%.0f, %.0f", sum.Minutes()/float64(len(waits)), waits[len(waits)*95/100].Minutes())
+}
+
+// Low Jobs want all machines for three hours. Two urgent pods come after one hour. All figures are rounded to hours of virtual time.
+func TestWhatAnUrgentJobGetsOnEachSide(t *testing.T) {
+	for name, c := range map[string]struct {
+		side       Side
+		variant    Variant
+		cluster    string
+		wait, lost float64
+	}{
+		"a split keeps its machines free":               {side: Split, cluster: "d"},
+		"a split lends none":                            {side: Split, cluster: "a", wait: 2},
+		"the scheduler preempts in its cluster":         {side: Split, variant: Variant{SchedulerPreempts: true}, cluster: "a", lost: 2},
+		"first come takes nothing from another cluster": {side: FirstCome, variant: Variant{SchedulerPreempts: true}, cluster: "d", wait: 2},
+		"Drover preempts in another cluster":            {side: Shares, cluster: "d", lost: 2},
+		"on-demand machines come before preemption":     {side: Shares, variant: Variant{OnDemand: true}, cluster: "d"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			jobs := []Job{
+				{Name: "low", Cluster: "a", Duration: 3 * time.Hour, Pods: machines, Priority: Low},
+				{Name: "urgent", Cluster: c.cluster, At: time.Hour, Duration: time.Hour, Pods: 2, Priority: Urgent},
+			}
+			r, err := Simulate(t.Context(), jobs, c.side, c.variant)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if wait := r.Waits[Urgent][0]; math.Round(wait.Hours()) != c.wait {
+				t.Errorf("it waited %s, want about %.0f hours", wait, c.wait)
+			}
+			if math.Round(r.Lost.Hours()) != c.lost {
+				t.Errorf("%s of work were lost, want about %.0f hours", r.Lost, c.lost)
+			}
+		})
+	}
+}
