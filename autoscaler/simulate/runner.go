@@ -35,6 +35,8 @@ type runner struct {
 	heartbeat time.Duration
 	// retried has the calls that wait in the queue.
 	retried map[callKey]bool
+	// listsAlways: machines are listed periodically, as in production.
+	listsAlways bool
 }
 
 func newRunner(policy configv1alpha1.PolicyConfig, agenda *agenda, cloud *cloud, clusters map[string]*cluster) *runner {
@@ -61,11 +63,23 @@ func (r *runner) list(clusters []string) {
 	}
 }
 
+// listUntilGone is for a termination that the engine has held back. It repeats the call only after a list.
+func (r *runner) listUntilGone(cluster, machine string) {
+	if r.cloud.machines[machine] == nil {
+		return
+	}
+	r.agenda.after(r.policy.SurveyPeriod, func() {
+		r.list([]string{cluster})
+		r.listUntilGone(cluster, machine)
+	})
+}
+
 // expectFaults repeats messages and lists as often as in production. Without faults nothing is lost, and they would only slow the run down.
 func (r *runner) expectFaults() {
 	var config configv1alpha1.ManagerConfiguration
 	config.Default()
 	r.heartbeat = config.RollUp.Period.Duration
+	r.listsAlways = true
 	r.agenda.every(r.policy.SurveyPeriod, func() { r.list(r.control().Clusters()) })
 }
 
@@ -102,6 +116,9 @@ func (r *runner) turn(end time.Time) time.Time {
 	}
 	for _, n := range r.engine.Notes() {
 		r.note(n)
+		if n.To == "Terminating" && n.From != n.To && !r.listsAlways {
+			r.listUntilGone(n.Cluster, n.Subject)
+		}
 	}
 	next := end
 	for _, t := range []time.Time{delayed, r.engine.PassDue()} {
