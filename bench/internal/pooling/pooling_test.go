@@ -107,3 +107,18 @@ func TestWhatAnUrgentJobGetsOnEachSide(t *testing.T) {
 		})
 	}
 }
+
+func TestPreemptionTakesThePodThatStartedLast(t *testing.T) {
+	jobs := []Job{
+		{Name: "old", Cluster: "a", Duration: 4 * time.Hour, Pods: machines - 1, Priority: Low},
+		{Name: "young", Cluster: "a", At: 2 * time.Hour, Duration: 4 * time.Hour, Pods: 1, Priority: Low},
+		{Name: "urgent", Cluster: "b", At: 3 * time.Hour, Duration: time.Hour, Pods: 1, Priority: Urgent},
+	}
+	r, err := Simulate(t.Context(), jobs, Shares, Variant{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.Lost.Round(time.Hour) != time.Hour {
+		t.Errorf("%s of work were lost, want the one hour of the young pod", r.Lost)
+	}
+}

@@ -43,6 +43,7 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 		return cmp.Or(
 			cmp.Compare(topPriority(a), topPriority(b)),
 			cmp.Compare(len(a.Residents), len(b.Residents)),
+			cmp.Compare(preemptedWorkSince(b), preemptedWorkSince(a)),
 			cmp.Compare(a.Name, b.Name),
 		)
 	})
@@ -103,6 +104,18 @@ func topPriority(h *Host) int32 {
 		top = max(top, p.Priority)
 	}
 	return top
+}
+
+// preemptedWorkSince returns the Unix time at which the first pod started that a preemption of the host would end. As in kube-scheduler,
+// the latest goes first, because it loses the least work.
+func preemptedWorkSince(h *Host) int64 {
+	first := int64(math.MaxInt64)
+	for _, p := range h.Residents {
+		if h.Below != nil && p.started != nil {
+			first = min(first, p.started.Unix())
+		}
+	}
+	return first
 }
 
 // simulatedHost is a host with the pods that a simulation has placed there.

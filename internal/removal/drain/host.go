@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -37,6 +38,8 @@ type Resident struct {
 	// next are the requests of its successor, if it may have been resized.
 	next capacity.Resources
 	wish apart.Wish
+	// started is nil until the kubelet has accepted the pod.
+	started *metav1.Time
 }
 
 // successor returns the pod that takes its place.
@@ -49,6 +52,7 @@ func (r Resident) successor() Resident {
 
 // complete adds what other objects say about a pod.
 func (r *Resident) complete(pod *corev1.Pod, c eviction.Cluster) {
+	r.started = pod.Status.StartTime
 	if eviction.MayBeResized(pod) {
 		granted := capacity.RequestsOf(eviction.Granted(pod))
 		template := capacity.RequestsOf(cmp.Or(c.RolloutOf(r.workload).Template, &corev1.PodSpec{}))
