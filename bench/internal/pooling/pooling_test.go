@@ -11,20 +11,19 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-var sides = []Side{Split, FirstCome, Shares}
+var sides = []Side{Split, FirstCome, Shares, Preemption}
 
-// BenchmarkPooling prints a row for each variant and side. Waits are the mean and the 95th percentile of the Jobs of all days, in minutes.
-// Bills are the mean of the days.
+// BenchmarkPooling simulates five days for each variant and side. Waits are the mean and the 95th percentile of the Jobs of all days, in
+// minutes. Bills are the mean of the days.
 func BenchmarkPooling(b *testing.B) {
-	for _, variant := range []Variant{{SchedulerPreempts: true}, {}, {OnDemand: true}} {
-		fmt.Printf("\n%+v\n\n", variant)
-		fmt.Println("| side | urgent | normal | low | lost work | bill | of that, prepaid |")
-		fmt.Println("|---|---|---|---|---|---|---|")
+	run := func(name string, variant Variant) {
 		for _, side := range sides {
-			printRow(side, simulateDays(b, side, variant))
+			b.Run(name+"/"+string(side), func(b *testing.B) { report(b, simulateDays(b, side, variant)) })
 		}
 	}
-	b.ReportMetric(0, "ns/op")
+	run("schedulers preempt", Variant{SchedulerPreempts: true})
+	run("schedulers queue", Variant{})
+	run("on-demand", Variant{OnDemand: true})
 }
 
 func simulateDays(b *testing.B, side Side, variant Variant) []Result {
@@ -48,7 +47,7 @@ func simulateDays(b *testing.B, side Side, variant Variant) []Result {
 	return days
 }
 
-func printRow(side Side, days []Result) {
+func report(b *testing.B, days []Result) {
 	var sum Result
 	for _, d := range days {
 		sum.Work += d.Work
@@ -57,11 +56,16 @@ func printRow(side Side, days []Result) {
 		sum.Prepaid += d.Prepaid
 	}
 	n := float64(len(days))
-	fmt.Printf("| %s | %s | %s | %s | %.1f%% | $%.0f | $%.0f |\n", side, waitsOf(days, Urgent), waitsOf(days, Normal), waitsOf(days, Low),
-		100*sum.Lost.Hours()/sum.Work.Hours(), (sum.Hourly+sum.Prepaid)/n, sum.Prepaid/n)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(100*sum.Lost.Hours()/sum.Work.Hours(), "lost-%")
+	b.ReportMetric((sum.Hourly+sum.Prepaid)/n, "bill")
+	b.ReportMetric(sum.Prepaid/n, "bill-prepaid")
+	reportWaits(b, days, Urgent, "urgent")
+	reportWaits(b, days, Normal, "normal")
+	reportWaits(b, days, Low, "low")
 }
 
-func waitsOf(days []Result, priority int) string {
+func reportWaits(b *testing.B, days []Result, priority int, name string) {
 	var waits []time.Duration
 	for _, d := range days {
 		waits = append(waits, d.Waits[priority]...)
@@ -71,7 +75,8 @@ func waitsOf(days []Result, priority int) string {
 	for _, wait := range waits {
 		sum += wait
 	}
-	return fmt.Sprintf("%.0f, %.0f", sum.Minutes()/float64(len(waits)), waits[len(waits)*95/100].Minutes())
+	b.ReportMetric(sum.Minutes()/float64(len(waits)), name+"-mean")
+	b.ReportMetric(waits[len(waits)*95/100].Minutes(), name+"-p95")
 }
 
 // Low Jobs want all machines for three hours. Two urgent pods come after one hour. All figures are rounded to hours of virtual time.
@@ -86,8 +91,8 @@ func TestWhatAnUrgentJobGetsOnEachSide(t *testing.T) {
 		"a split lends none":                            {side: Split, cluster: "a", wait: 2},
 		"the scheduler preempts in its cluster":         {side: Split, variant: Variant{SchedulerPreempts: true}, cluster: "a", lost: 2},
 		"first come takes nothing from another cluster": {side: FirstCome, variant: Variant{SchedulerPreempts: true}, cluster: "d", wait: 2},
-		"Drover preempts in another cluster":            {side: Shares, cluster: "d", lost: 2},
-		"on-demand machines come before preemption":     {side: Shares, variant: Variant{OnDemand: true}, cluster: "d"},
+		"Drover preempts in another cluster":            {side: Preemption, cluster: "d", lost: 2},
+		"on-demand machines come before preemption":     {side: Preemption, variant: Variant{OnDemand: true}, cluster: "d"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			jobs := []Job{
@@ -114,7 +119,7 @@ func TestPreemptionTakesThePodThatStartedLast(t *testing.T) {
 		{Name: "young", Cluster: "a", At: 2 * time.Hour, Duration: 4 * time.Hour, Pods: 1, Priority: Low},
 		{Name: "urgent", Cluster: "b", At: 3 * time.Hour, Duration: time.Hour, Pods: 1, Priority: Urgent},
 	}
-	r, err := Simulate(t.Context(), jobs, Shares, Variant{})
+	r, err := Simulate(t.Context(), jobs, Preemption, Variant{})
 	if err != nil {
 		t.Fatal(err)
 	}

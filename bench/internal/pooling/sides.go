@@ -30,8 +30,10 @@ const (
 	// FirstCome hides the stock, as if each cluster had its own autoscaler. The first launch after a machine has become free gets it.
 	// A cluster tries again at most a minute after a refusal.
 	FirstCome Side = "first come"
-	// Shares guarantees 8 machines to each cluster, with preemption between clusters.
-	Shares Side = "Drover"
+	// Shares hands out free machines by priority, and then to clusters below their guaranteed 8.
+	Shares Side = "shares"
+	// Preemption also takes machines that other clusters use.
+	Preemption Side = "shares, preemption"
 )
 
 // Variant has the conditions that are the same for all sides.
@@ -71,8 +73,8 @@ func (s Side) policy() (policy configv1alpha1.PolicyConfig) {
 	switch s {
 	case FirstCome:
 		policy.LaunchBackoffMax = &metav1.Duration{Duration: time.Minute}
-	case Shares:
-		policy.Preemption = true
+	case Shares, Preemption:
+		policy.Preemption = s == Preemption
 		for _, id := range clusters {
 			policy.Shares = append(policy.Shares, configv1alpha1.Share{Cluster: id, Guaranteed: share})
 		}
@@ -93,7 +95,7 @@ func (s Side) offerings(cost float64) (all []configv1alpha1.Offering) {
 		hidden.StockUnknown = true
 		hidden.Domains[0].HiddenStock = new(int32(machines))
 		all = append(all, hidden)
-	case Shares:
+	case Shares, Preemption:
 		all = append(all, offering("reserved", cost, machines))
 	}
 	return all
