@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/component-helpers/storage/volume"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -45,8 +46,13 @@ var annotationPrefixes = []string{
 func Options(namespace string) cache.Options {
 	inNamespace := cache.ByObject{Namespaces: map[string]cache.Config{namespace: {}}}
 	withoutDeployment, _ := labels.Parse("!" + appsv1.DefaultDeploymentUniqueLabelKey) // a constant that is valid
+	known := lru.New(maxSharedValues)
 	return cache.Options{
-		DefaultTransform: strip,
+		DefaultTransform: func(obj any) (any, error) {
+			obj, err := strip(obj)
+			shareFields(known, obj)
+			return obj, err
+		},
 		ByObject: map[client.Object]cache.ByObject{
 			&fleetv1alpha1.UpcomingNode{}:      inNamespace,
 			&fleetv1alpha1.AvailableCapacity{}: inNamespace,
@@ -66,8 +72,8 @@ func strip(obj any) (any, error) {
 		o.Status = corev1.NodeStatus{Capacity: o.Status.Capacity, Allocatable: o.Status.Allocatable, Conditions: o.Status.Conditions}
 	case *appsv1.DaemonSet:
 		template := &o.Spec.Template.Spec
-		stripContainers(template.Containers)
-		stripContainers(template.InitContainers)
+		template.Containers = stripContainers(template.Containers)
+		template.InitContainers = stripContainers(template.InitContainers)
 		template.Volumes = nil
 		o.Status = appsv1.DaemonSetStatus{ObservedGeneration: o.Status.ObservedGeneration, DesiredNumberScheduled: o.Status.DesiredNumberScheduled,
 			UpdatedNumberScheduled: o.Status.UpdatedNumberScheduled, NumberUnavailable: o.Status.NumberUnavailable}
@@ -108,8 +114,8 @@ func strip(obj any) (any, error) {
 // stripPod drops the fields that neither the pod's profile, nor the reason why it is pending, nor its eviction depends on.
 func stripPod(pod *corev1.Pod) {
 	spec, status := &pod.Spec, &pod.Status
-	stripContainers(spec.Containers)
-	stripContainers(spec.InitContainers)
+	spec.Containers = stripContainers(spec.Containers)
+	spec.InitContainers = stripContainers(spec.InitContainers)
 	// Keep only volumes with a claim. The copy frees the memory of the others.
 	spec.Volumes = slices.Clone(slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool {
 		return v.PersistentVolumeClaim == nil && v.Ephemeral == nil
@@ -119,14 +125,20 @@ func stripPod(pod *corev1.Pod) {
 	status.ContainerStatuses = grantedResources(pod, status.ContainerStatuses)
 	status.InitContainerStatuses = grantedResources(pod, status.InitContainerStatuses)
 	status.EphemeralContainerStatuses = nil
+	status.Conditions = slices.Clone(slices.DeleteFunc(status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReadyToStartContainers || c.Type == corev1.PodInitialized || c.Type == corev1.ContainersReady
+	}))
 	status.PodIPs, status.HostIPs = nil, nil
 }
 
-// stripContainers keeps the resources and host ports of containers, and whether they are sidecars.
-func stripContainers(containers []corev1.Container) {
+// stripContainers keeps the resources and host ports of containers, and whether they are sidecars. It returns a copy, as an informer
+// may transform a pod again after shareFields.
+func stripContainers(containers []corev1.Container) []corev1.Container {
+	containers = slices.Clone(containers)
 	for i, c := range containers {
 		containers[i] = corev1.Container{Name: c.Name, Resources: c.Resources, Ports: c.Ports, RestartPolicy: c.RestartPolicy}
 	}
+	return containers
 }
 
 // grantedResources keeps what the statuses say about a resize.
@@ -140,7 +152,7 @@ func grantedResources(pod *corev1.Pod, statuses []corev1.ContainerStatus) (out [
 }
 
 func onlyRequests(spec *corev1.PodSpec) corev1.PodTemplateSpec {
-	stripContainers(spec.Containers)
-	stripContainers(spec.InitContainers)
+	spec.Containers = stripContainers(spec.Containers)
+	spec.InitContainers = stripContainers(spec.InitContainers)
 	return corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: spec.Containers, InitContainers: spec.InitContainers, Resources: spec.Resources}}
 }
