@@ -101,7 +101,9 @@ func (c *cluster) upsert(pod *corev1.Pod) {
 
 func (c *cluster) request(pods []*corev1.Pod) {
 	for _, pod := range pods {
-		c.must(c.rollup.UpsertRequest(demand.RequestFor(pod, capacity.ProfileOfPod(pod))))
+		request := demand.RequestFor(pod, capacity.ProfileOfPod(pod))
+		c.must(c.rollup.UpsertRequest(request))
+		c.tracker.SetRequest(request)
 	}
 }
 

@@ -3,12 +3,12 @@ package gangs
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/drover-sh/drover/capacity"
@@ -57,6 +57,9 @@ type gang struct {
 	members, bound, pending []*member
 	succeeded               int
 	quotas                  []*quota
+	boundRequests           capacity.Resources
+	// hasPending stays set if holdSpares removes all pending members.
+	hasPending bool
 	// unseen is an object that has to be read first; nil if there is none.
 	unseen *Key
 }
@@ -72,30 +75,41 @@ func byAge(a, b *member) int {
 		cmp.Compare(a.pod.Name, b.pod.Name))
 }
 
-// gangs returns the gangs in the order in which they get quota.
+// gangs returns the gangs that are not settled, in the order in which they get quota.
 func (p *pass) gangs() []*gang {
-	byKey := map[Key]*gang{}
-	for name, pod := range p.tracker.pods {
-		key, found := groupOf(pod)
-		if !found { // its annotation was removed
-			p.rollup.SetGangMember(name, capacity.GangMember{})
+	var open []*gang
+	for key, pods := range p.tracker.groups {
+		if key == (Key{}) { // their annotation was removed
+			for pod := range pods {
+				p.rollup.SetGangMember(nameOf(pod), capacity.GangMember{})
+			}
 			continue
 		}
-		if byKey[key] == nil {
-			byKey[key] = &gang{key: key}
+		g, settled := p.tracker.settled[key]
+		if !settled {
+			g = p.newGang(key, pods)
+			open = append(open, &g)
 		}
-		byKey[key].members = append(byKey[key].members, &member{PodDemand: p.rollup.DemandOf(name), pod: pod})
-	}
-	for _, g := range byKey {
-		g.sortMembers()
-		if g.key.Kind != nativeGroup && len(g.bound)+len(g.pending) > 0 {
-			p.readObjects(g)
+		if key.Kind != nativeGroup && (g.hasPending || g.boundRequests[corev1.ResourcePods] > 0) {
+			p.readObjects(&g)
 		}
 	}
-	return slices.SortedFunc(maps.Values(byKey), func(a, b *gang) int {
+	slices.SortFunc(open, func(a, b *gang) int {
 		x, y := a.members[0], b.members[0]
 		return cmp.Or(capacity.CompareBools(b.enqueued, a.enqueued), cmp.Compare(y.Profile.Priority, x.Profile.Priority), byAge(x, y))
 	})
+	return open
+}
+
+func (p *pass) newGang(key Key, pods sets.Set[*corev1.Pod]) gang {
+	g := gang{key: key}
+	for pod := range pods {
+		g.members = append(g.members, &member{PodDemand: p.rollup.DemandOf(nameOf(pod)), pod: pod})
+	}
+	g.sortMembers()
+	g.hasPending = len(g.pending) > 0
+	g.boundRequests = requestsOf(g.bound...)
+	return g
 }
 
 func (g *gang) sortMembers() {

@@ -38,7 +38,7 @@ func (p *pass) readQuotas(g *gang) {
 		name = o.queue.parent
 	}
 	for _, q := range g.quotas {
-		q.bound = q.bound.Add(requestsOf(g.bound...))
+		q.bound = q.bound.Add(g.boundRequests)
 	}
 }
 

@@ -26,6 +26,11 @@ var ErrNotFound = errors.New("it does not exist")
 // Tracker has the pods that name a PodGroup, and the objects that they depend on. It is not safe for concurrent use.
 type Tracker struct {
 	pods map[types.NamespacedName]*corev1.Pod
+	// groups has the same pods by keyOf.
+	groups map[Key]sets.Set[*corev1.Pod]
+	// settled has the gangs whose pods are up to date in rollup, which is that of the last Apply.
+	settled map[Key]gang
+	rollup  *capacity.Rollup
 	// watched are kept until they are deleted. answers are kept while a pod depends on them.
 	watched, answers map[Key]object
 	// consulted are the objects that the last Apply has looked for.
@@ -40,33 +45,56 @@ type Tracker struct {
 
 // NewTracker returns an empty Tracker.
 func NewTracker() *Tracker {
-	return &Tracker{pods: map[types.NamespacedName]*corev1.Pod{}, watched: map[Key]object{}, answers: map[Key]object{}, forbidden: map[Kind]error{}}
+	return &Tracker{pods: map[types.NamespacedName]*corev1.Pod{}, watched: map[Key]object{}, answers: map[Key]object{}, forbidden: map[Kind]error{},
+		groups: map[Key]sets.Set[*corev1.Pod]{}, settled: map[Key]gang{}}
 }
 
 func nameOf(pod *corev1.Pod) types.NamespacedName {
 	return types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}
 }
 
+// keyOf returns the pod's PodGroup, or the zero Key if it has none.
+func keyOf(pod *corev1.Pod) Key {
+	if key, found := groupOf(pod); found {
+		return key
+	}
+	return Key{}
+}
+
 // SetPod takes any pod, which must not be changed afterwards. It reports whether the result of Apply may change.
 func (t *Tracker) SetPod(pod *corev1.Pod) bool {
 	last := t.pods[nameOf(pod)]
-	group, found := groupOf(pod)
-	if last == nil && !found {
+	group := keyOf(pod)
+	if last == nil && group == (Key{}) {
 		return false
 	}
+	t.DeletePod(nameOf(pod))
 	t.pods[nameOf(pod)] = pod
+	if t.groups[group] == nil {
+		t.groups[group] = sets.New[*corev1.Pod]()
+	}
+	t.groups[group].Insert(pod)
+	t.unsettle(group)
 	if last == nil || last.Spec.NodeName == "" || capacity.IsTerminal(pod) {
 		return true
 	}
-	lastGroup, _ := groupOf(last)
-	return group != lastGroup
+	return group != keyOf(last)
 }
 
 // DeletePod reports whether the pod was known.
 func (t *Tracker) DeletePod(key types.NamespacedName) bool {
-	_, known := t.pods[key]
+	pod := t.pods[key]
+	if pod == nil {
+		return false
+	}
 	delete(t.pods, key)
-	return known
+	group := keyOf(pod)
+	t.groups[group].Delete(pod)
+	if len(t.groups[group]) == 0 {
+		delete(t.groups, group)
+	}
+	t.unsettle(group)
+	return true
 }
 
 // Set takes an object from a watch or a list. It reports whether the result of Apply may change.
@@ -74,6 +102,7 @@ func (t *Tracker) Set(kind Kind, u *unstructured.Unstructured) bool {
 	key := Key{kind, u.GetNamespace(), u.GetName()}
 	last, known := t.watched[key]
 	delete(t.forbidden, kind)
+	t.unsettle(key)
 	t.watched[key] = parse(kind, u)
 	return !known || !reflect.DeepEqual(last, t.watched[key])
 }
@@ -83,6 +112,7 @@ func (t *Tracker) Forbid(kind Kind, err error) { t.forbidden[kind] = err }
 
 // Delete takes the deletion of an object.
 func (t *Tracker) Delete(key Key) {
+	t.unsettle(key)
 	delete(t.watched, key)
 	delete(t.answers, key)
 	if t.consulted.Has(key) {
@@ -92,6 +122,7 @@ func (t *Tracker) Delete(key Key) {
 
 // Answer takes the result of reading one of Result.Unseen. An object from Set takes precedence.
 func (t *Tracker) Answer(key Key, u *unstructured.Unstructured, err error) {
+	t.unsettle(key)
 	if err != nil {
 		t.answers[key] = object{err: err}
 		return
@@ -150,6 +181,10 @@ type Result struct {
 
 // Apply sets the GangMember of each pod. Call it before each Snapshot, so that a gang changes as a whole.
 func (t *Tracker) Apply(r *capacity.Rollup) Result {
+	if t.rollup != r {
+		clear(t.settled)
+		t.rollup = r
+	}
 	t.consulted = sets.New[Key]()
 	p := newPass(t, r)
 	for _, g := range p.gangs() {
@@ -158,6 +193,7 @@ func (t *Tracker) Apply(r *capacity.Rollup) Result {
 		} else {
 			p.decide(g)
 		}
+		t.settle(g)
 	}
 	maps.DeleteFunc(t.answers, func(key Key, _ object) bool { return !t.consulted.Has(key) })
 	t.seenRoom = p.seenRoom

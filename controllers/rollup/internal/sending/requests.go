@@ -37,6 +37,7 @@ func (d *Demand) upsertRequest(cr *fleetv1alpha1.CapacityRequest) {
 		d.signal() // even if no row changes, as its pod was counted before: the request has to be acknowledged
 	}
 	d.recordInvalid(cr, d.rollup.UpsertRequest(cr))
+	d.gangs.SetRequest(cr)
 }
 
 func (d *Demand) deleteRequest(key types.NamespacedName) {
