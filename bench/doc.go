@@ -19,6 +19,8 @@
 //
 // BenchmarkMemory measures the memory of Drover's programs by the number of pods. It needs `make binaries`.
 //
+// BenchmarkManager measures the manager with 250,000 pods, and BenchmarkDeletion the deletion of 10,000. They need `make binaries`.
+//
 // BenchmarkTakeover measures how soon a standby of the scheduler binds a pod after the leader's Lease has ended. It needs `make binaries`.
 //
 // BenchmarkFallback measures how soon Kueue admits a job in its second flavor when the first is sold out. It needs `make binaries`.

@@ -16,6 +16,8 @@ type peerSettings struct {
 	nodePoolPatch string
 	karpenterEnv  []string
 	droverPolicy  *configv1alpha1.PolicyConfig
+	// managerMetrics is an address on which the manager serves its metrics, without TLS.
+	managerMetrics string
 }
 
 // thriftyPolicy is that of "Lower the bill" in docs/guides/operations.md.

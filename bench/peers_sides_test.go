@@ -197,6 +197,10 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 	manager.ClusterID = provider.Clusters[0].ID
 	manager.Autoscaler.Address, manager.Autoscaler.TLS = address, configv1alpha1.ClientTLS{Insecure: true}
 	manager.HealthProbeBindAddress, manager.MetricsBindAddress = fmt.Sprint("127.0.0.1:", r.port()), "0"
+	if r.settings.managerMetrics != "" {
+		manager.MetricsBindAddress = r.settings.managerMetrics
+		manager.MetricsInsecure = true
+	}
 	manager.LeaderElection.LeaderElect = ptr.To(false)
 	manager.Backstop.SchedulerNames = append(manager.Backstop.SchedulerNames, corev1.DefaultSchedulerName)
 
