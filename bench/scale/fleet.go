@@ -11,9 +11,6 @@ import (
 	"github.com/drover-sh/drover/bench/scale/internal/load"
 )
 
-// releaseClusters is the most that the release gets.
-const releaseClusters = 8
-
 // fleet measures many large clusters on one autoscaler. Of ten changes of a cluster, one is a pod that needs a launch, and the next one
 // binds it. The others are pods that start on nodes with room.
 func (b *bench) fleet(ctx context.Context) (*table, error) {
@@ -26,11 +23,13 @@ func (b *bench) fleet(ctx context.Context) (*table, error) {
 		"version", "clusters that change, of all", "to launch: p50, p99", "launches", "to acknowledgement: p50, p99", "cores: autoscaler, benchmark",
 		"peak resident memory", "backlog", "recovery after kill -9")
 
-	l.clusters = min(b.clusters, releaseClusters)
-	limited, cancel := context.WithTimeout(ctx, max(timeLeft(ctx)/4, 13*b.period))
-	defer cancel()
-	if err := b.measureFleet(limited, b.release, l, measuredPeriods, t); err != nil {
-		log.Printf("the release's fleet has ended early: %v", err)
+	l.clusters = min(b.clusters, b.releaseClusters)
+	if l.clusters > 0 {
+		limited, cancel := context.WithTimeout(ctx, max(timeLeft(ctx)/4, 13*b.period))
+		defer cancel()
+		if err := b.measureFleet(limited, b.release, l, measuredPeriods, t); err != nil {
+			log.Printf("the release's fleet has ended early: %v", err)
+		}
 	}
 	l.clusters = b.clusters
 	err := b.measureFleet(ctx, b.today, l, b.periods, t)
@@ -75,16 +74,17 @@ func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, per
 }
 
 func (f *runningFleet) describeRecovery(n int, limit time.Duration) (string, error) {
-	took, recovered, recoverErr := f.recover(n, limit)
+	r, recoverErr := f.recover(n, limit)
 	surplus, err := f.surplusLaunches()
 	if err := errors.Join(recoverErr, err); err != nil {
 		return "failed", err
 	}
-	text := duration(took)
-	if !recovered {
+	text := duration(r.took)
+	if !r.complete {
 		text = "over " + text
 	}
-	return fmt.Sprintf("%s, at %s; %d surplus launches", text, mebibytes(f.peakMemory()), surplus), nil
+	return fmt.Sprintf("%s, at %s; %d surplus launches; %d pending pods launched after %s (p50, p99), %d not launched",
+		text, mebibytes(f.peakMemory()), surplus, len(r.launches), percentiles(r.launches), r.missing), nil
 }
 
 // bisection searches for the most clusters without a backlog.

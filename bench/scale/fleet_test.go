@@ -51,3 +51,13 @@ func TestLateLaunchesAndFailedCallsOfTheRoundAreABacklog(t *testing.T) {
 		}
 	}
 }
+
+func TestARecoveryCountsThePodsOfItsFirstPeriodFromTheKill(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(second, 0) }
+	h := history{pods: []pendingPod{{at(1), "before"}, {at(9), "waiting"}, {at(15), "next"}, {since: at(19)}, {at(20), "later"}}}
+	var r recovery
+	r.add(&h, window{at(10), at(20)}, map[string]time.Time{"before": at(2), "waiting": at(13), "next": at(17), "later": at(21)})
+	if want := []time.Duration{3 * time.Second, 7 * time.Second}; !slices.Equal(r.launches, want) || r.missing != 1 {
+		t.Errorf("got %v and %d missing, want %v and 1", r.launches, r.missing, want)
+	}
+}

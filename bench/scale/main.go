@@ -23,6 +23,8 @@ import (
 type bench struct {
 	release, today  side
 	nodes, clusters int
+	// releaseClusters is the most that the release gets in the part fleet.
+	releaseClusters int
 	// period is the time between two roll-ups of a cluster.
 	period time.Duration
 	// periods is the length of a measurement in the parts change and fleet.
@@ -34,6 +36,8 @@ type side struct {
 	name, program string
 	// planLimit is the CPU time after which a measurement of plans is given up.
 	planLimit time.Duration
+	// memoryGiB is the resident memory at which it is killed. Go's limit follows from that, as in a pod.
+	memoryGiB uint64
 }
 
 func (b *bench) sides() []side { return []side{b.release, b.today} }
@@ -59,11 +63,14 @@ func main() {
 	flag.StringVar(&b.today.program, "today", "", "internal/subject, built in the work tree")
 	flag.IntVar(&b.nodes, "nodes", 5000, "nodes of a cluster")
 	flag.IntVar(&b.clusters, "clusters", 200, "clusters of the fleet")
+	flag.IntVar(&b.releaseClusters, "release-clusters", 8, "most clusters of the release's fleet; 0 leaves it out")
+	flag.Uint64Var(&b.today.memoryGiB, "memory", 12, "GiB of the autoscaler's container")
 	flag.DurationVar(&b.period, "period", 10*time.Second, "time between two roll-ups of a cluster")
 	flag.IntVar(&b.periods, "periods", measuredPeriods, "length of a measurement in the parts change and fleet")
 	names := flag.String("parts", "change,size,large,fleet", "comma-separated list of change, size, large, small and fleet")
 	limit := flag.Duration("limit", 14*time.Minute+30*time.Second, "time limit of the whole run")
 	flag.Parse()
+	b.release.memoryGiB = b.today.memoryGiB
 	log.SetFlags(log.Ltime)
 	if err := b.run(*names, *limit); err != nil {
 		log.Fatal(err)
@@ -103,6 +110,8 @@ func (b *bench) validate() error {
 		return fmt.Errorf("-nodes: %d: must be at least 10", b.nodes)
 	case b.clusters < 1:
 		return fmt.Errorf("-clusters: %d: must be positive", b.clusters)
+	case b.today.memoryGiB == 0:
+		return errors.New("-memory: 0: must be positive")
 	case b.periods < 2:
 		return fmt.Errorf("-periods: %d: must be at least 2", b.periods)
 	case b.period < time.Second:

@@ -145,14 +145,19 @@ func (f *runningFleet) measure(n, periods int) (round, error) {
 		return r, err
 	}
 	r.usage = used
-	await(f.ctx, f.period, func() bool {
-		return !anyIs(active, func(h *history) bool { return h.waits() && measured.has(h.pods[len(h.pods)-1].since) })
-	})
+	f.awaitLaunches(active, measured)
 	launches, err := f.launches()
 	for _, m := range active {
 		m.with(func(h *history) { r.add(h, measured, launches) })
 	}
 	return r, errors.Join(err, f.err())
+}
+
+// awaitLaunches waits for those of the pods that became pending in a window, for at most a period.
+func (f *runningFleet) awaitLaunches(managers []*manager, w window) {
+	await(f.ctx, f.period, func() bool {
+		return !anyIs(managers, func(h *history) bool { return h.waits() && w.has(h.pods[len(h.pods)-1].since) })
+	})
 }
 
 func (r *round) add(h *history, measured window, launches map[string]time.Time) {
@@ -192,13 +197,35 @@ func (r *round) cores() string {
 	return fmt.Sprintf("%.2f, %.2f", r.cpu/r.length.Seconds(), r.driverCPU/r.length.Seconds())
 }
 
-// recover kills the autoscaler while n clusters change, and starts another one. It returns how long it takes until each of them has an
-// acknowledged roll-up and a plan from the new process, and no pod has waited for longer than a period.
-func (f *runningFleet) recover(n int, limit time.Duration) (took time.Duration, recovered bool, err error) {
+// recovery has the times from the kill of the autoscaler.
+type recovery struct {
+	// After took, each cluster has an acknowledged roll-up and a plan from the new process, and no pod has waited for longer than a
+	// period. Unless complete is set, the time has run out before.
+	took     time.Duration
+	complete bool
+	// launches are those of the pods that are pending at the kill, or in their cluster's next roll-up. missing counts those without one.
+	launches []time.Duration
+	missing  int
+}
+
+func (r *recovery) add(h *history, firstPeriod window, launches map[string]time.Time) {
+	for _, pod := range h.pods {
+		switch at, launched := launches[pod.machine]; {
+		case !pod.since.Before(firstPeriod.end):
+		case !launched:
+			r.missing++
+		case at.After(firstPeriod.start):
+			r.launches = append(r.launches, at.Sub(firstPeriod.start))
+		}
+	}
+}
+
+// recover kills the autoscaler while n clusters change, and starts another one.
+func (f *runningFleet) recover(n int, limit time.Duration) (r recovery, err error) {
 	active := f.activate(n)
 	killed := time.Now()
 	if err := f.restart(); err != nil {
-		return 0, false, err
+		return r, err
 	}
 	restarted := time.Now()
 	behind := func(h *history) bool {
@@ -206,8 +233,17 @@ func (f *runningFleet) recover(n int, limit time.Duration) (took time.Duration, 
 		overdue := h.waits() && time.Since(h.pods[len(h.pods)-1].since) >= f.period
 		return !acknowledged || h.plannedFeedSince.Before(restarted) || overdue
 	}
-	recovered = await(f.ctx, limit, func() bool { return !anyIs(active, behind) })
-	return time.Since(killed), recovered, f.err()
+	r.complete = await(f.ctx, limit, func() bool { return !anyIs(active, behind) })
+	r.took = time.Since(killed)
+	firstPeriod := window{killed, killed.Add(f.period)}
+	if r.complete {
+		f.awaitLaunches(active, firstPeriod)
+	}
+	launches, err := f.launches()
+	for _, m := range active {
+		m.with(func(h *history) { r.add(h, firstPeriod, launches) })
+	}
+	return r, errors.Join(err, f.err())
 }
 
 // surplusLaunches returns how many more machines were launched than pods have needed one.

@@ -25,8 +25,6 @@ import (
 )
 
 const (
-	// containerMemory is the resident memory at which an autoscaler is killed. Go's limit follows from it, as in a pod.
-	containerMemory = 12 << 30
 	// reservedMemory is the least that has to stay available on the machine.
 	reservedMemory = 2 << 30
 	// serverName is the name of the process in its group.
@@ -121,7 +119,7 @@ func (s *server) restart() error {
 		}
 	}
 	started, err := s.group.Start(process.Spec{Name: serverName, Path: s.side.program, Args: []string{"serve", s.settingsFile()},
-		Env: []string{"GOMAXPROCS=2", "GOGC=100", fmt.Sprint("GOMEMLIMIT=", memory.Soft(containerMemory))}})
+		Env: []string{"GOMAXPROCS=2", "GOGC=100", fmt.Sprint("GOMEMLIMIT=", memory.Soft(s.side.memoryGiB<<30))}})
 	if err != nil {
 		return err
 	}
@@ -158,8 +156,8 @@ func (s *server) check() error {
 	}
 	status, _ := own.NewStatus()
 	s.peak = max(s.peak, status.VmHWM)
-	if s.peak > containerMemory {
-		return fmt.Errorf("%w: the autoscaler takes more than %s", errMemory, mebibytes(containerMemory))
+	if s.peak > s.side.memoryGiB<<30 {
+		return fmt.Errorf("%w: the autoscaler takes more than %d GiB", errMemory, s.side.memoryGiB)
 	}
 	return checkMachine()
 }
