@@ -9,13 +9,28 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/model/bounds"
+	"github.com/drover-sh/drover/internal/model/change"
 	"github.com/drover-sh/drover/internal/model/intake"
 	"github.com/drover-sh/drover/transport"
 )
 
 // bounded returns a gRPC server that refuses messages beyond the limits of package bounds.
 func (s *Server) bounded(options ...grpc.ServerOption) *intake.Server {
-	return intake.NewServer(intake.Hooks{SenderOf: senderOf, Invalid: s.countInvalid}, append(options, grpc.MaxRecvMsgSize(bounds.MaxMessage))...)
+	hooks := intake.Hooks{SenderOf: senderOf, Invalid: s.countInvalid, GivesWay: givesWay, Unmarshal: unmarshal}
+	return intake.NewServer(hooks, append(options, grpc.MaxRecvMsgSize(bounds.MaxMessage))...)
+}
+
+// givesWay is true for a complete roll-up without pending pods.
+func givesWay(data []byte, m proto.Message) bool {
+	_, complete := m.(*fleetpb.ClusterCapacityNeeds)
+	return complete && !change.HasPending(data)
+}
+
+func unmarshal(data []byte, m proto.Message) error {
+	if rollUp, complete := m.(*fleetpb.ClusterCapacityNeeds); complete {
+		return change.Unmarshal(data, rollUp)
+	}
+	return proto.Unmarshal(data, m)
 }
 
 // senderOf gives the same name to all clients without the certificate of a cluster.

@@ -4,6 +4,7 @@ package intake
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -32,20 +33,28 @@ type Hooks struct {
 	SenderOf func(context.Context) Sender
 	// Invalid gets an empty message of the type of each one that exceeds a limit.
 	Invalid func(proto.Message)
+	// GivesWay reports whether an encoded large message is less urgent than others. It gets an empty message of its type.
+	GivesWay func([]byte, proto.Message) bool
+	// Unmarshal replaces proto.Unmarshal.
+	Unmarshal func([]byte, proto.Message) error
 }
 
 // Server applies the limits of package bounds to all services that are registered with it.
 type Server struct {
 	*grpc.Server
-	hooks   Hooks
-	waiting *waitingRoom
+	hooks Hooks
+	// A message that gives way needs a place in both rooms.
+	waiting, givingWay *waitingRoom
 	// With one budget, two servers that forward calls to each other could wait for each other.
 	direct, forwarded budget
 }
 
 // NewServer is grpc.NewServer. Unary interceptors get only messages that are within the limits.
 func NewServer(hooks Hooks, options ...grpc.ServerOption) *Server {
-	s := &Server{hooks: hooks, waiting: newWaitingRoom(), direct: newBudget(), forwarded: newBudget()}
+	if hooks.Unmarshal == nil {
+		hooks.Unmarshal = proto.Unmarshal
+	}
+	s := &Server{hooks: hooks, waiting: newWaitingRoom(waitingPerCore), givingWay: newWaitingRoom(givingWayPerCore), direct: newBudget(), forwarded: newBudget()}
 	own := []grpc.ServerOption{grpc.ForceServerCodecV2(codec{encoding.GetCodecV2("proto")}), grpc.ChainStreamInterceptor(s.countStream)}
 	s.Server = grpc.NewServer(append(own, options...)...)
 	return s
@@ -70,6 +79,9 @@ func (s *Server) countUnary(next grpc.MethodHandler) grpc.MethodHandler {
 			held, err = s.receive(ctx, read, m.(proto.Message), bounds.MaxMessage)
 			return err
 		}, interceptor)
+		if errors.Is(err, errGivesWay) {
+			delayRefusal(ctx)
+		}
 		if answer := status.Convert(err); len(answer.Message()) > maxError {
 			return nil, status.Errorf(answer.Code(), "%.*s", maxError, answer.Message())
 		}
@@ -117,6 +129,13 @@ func (s *Server) receive(ctx context.Context, read func(any) error, m proto.Mess
 		defer s.waiting.leave(sender, size)
 	}
 	data := in.bytes()
+	givesWay := size >= largeMessage && s.hooks.GivesWay != nil && s.hooks.GivesWay(data, m)
+	if givesWay {
+		if !s.givingWay.enter(sender, size) {
+			return share{}, errGivesWay
+		}
+		defer s.givingWay.leave(sender, size)
+	}
 	memory, err := bounds.CheckEncoded(descriptor, data)
 	if err != nil {
 		if s.hooks.Invalid != nil {
@@ -124,11 +143,11 @@ func (s *Server) receive(ctx context.Context, read func(any) error, m proto.Mess
 		}
 		return share{}, status.Error(codes.InvalidArgument, err.Error())
 	}
-	held, err := s.budgetOf(sender).take(ctx, memory)
+	held, err := s.budgetOf(sender).take(ctx, memory, givesWay)
 	if err != nil {
-		return share{}, status.FromContextError(err).Err()
+		return held, status.FromContextError(err).Err()
 	}
-	if err := proto.Unmarshal(data, m); err != nil { // with the code that gRPC has for it
+	if err := s.hooks.Unmarshal(data, m); err != nil { // with the code that gRPC has for it
 		return held, status.Errorf(codes.Internal, "decoding the %s: %v", descriptor.Name(), err)
 	}
 	return held, nil

@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
@@ -110,6 +112,30 @@ func TestALargeMessageIsRefusedForNowIfManyWait(t *testing.T) {
 		start(t, s, east, &fleetpb.DeviceTemplate{Id: "a"}).expect(t, "a small message", "runs")
 		first.end()
 		start(t, s, east, large).expect(t, "after another has left", "waits")
+	})
+}
+
+func TestUrgentMessagesOvertakeThoseThatGiveWayAndDoNotStarveThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallServer(t)
+		s.hooks.GivesWay = func(data []byte, _ proto.Message) bool { return !bytes.Contains(data, []byte("urgent")) }
+		s.direct.givingWay = semaphore.NewWeighted(s.direct.size / givingWayDivisor)
+		s.givingWay.free = 1
+		send := func(id string) call {
+			return start(t, s, Sender{}, &fleetpb.DeviceTemplate{Id: id, Pools: make([]byte, exempt/2)})
+		}
+		first, second := send("calm"), send("calm")
+		if err := <-send("calm").answer; status.Code(err) != codes.Unavailable {
+			t.Errorf("beyond the places of those that give way: got %v, want Unavailable", err)
+		}
+		urgent := send("urgent")
+		first.end()
+		urgent.expect(t, "an urgent message", "runs")
+		second.expect(t, "an earlier one that gives way", "waits")
+		later := send("urgent")
+		urgent.end()
+		second.expect(t, "one that has given way", "runs")
+		later.expect(t, "a later urgent message", "waits")
 	})
 }
 

@@ -1,8 +1,13 @@
 package intake
 
 import (
+	"context"
 	"runtime"
 	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/drover-sh/drover/internal/model/bounds"
 )
@@ -13,9 +18,24 @@ const (
 	// waitingPerCore bounds the large messages that are not decoded yet. After a restart, all clusters send one at once. If all were
 	// accepted, all would time out, and be sent again.
 	waitingPerCore = 9
-	// waitingPerSender bounds their bytes for one sender.
+	// givingWayPerCore is how many of them may be messages that give way.
+	givingWayPerCore = 3
+	// refusalDelay is less than the default timeout of a roll-up.
+	refusalDelay = 3 * time.Second
+	// waitingPerSender bounds the bytes of one sender's large messages.
 	waitingPerSender = 2 * bounds.MaxMessage
 )
+
+var errGivesWay = status.Error(codes.Unavailable, "the server is decoding other large messages, and keeps room for urgent ones")
+
+// delayRefusal holds back errGivesWay, when the message is freed. The first pauses of a sender are short, and receiving its message again
+// and again would take the cores from urgent ones.
+func delayRefusal(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(refusalDelay):
+	}
+}
 
 // waitingRoom bounds the large messages that are received, but not decoded yet.
 type waitingRoom struct {
@@ -24,8 +44,8 @@ type waitingRoom struct {
 	bytes map[Sender]int
 }
 
-func newWaitingRoom() *waitingRoom {
-	return &waitingRoom{free: waitingPerCore * runtime.GOMAXPROCS(0), bytes: map[Sender]int{}}
+func newWaitingRoom(perCore int) *waitingRoom {
+	return &waitingRoom{free: perCore * runtime.GOMAXPROCS(0), bytes: map[Sender]int{}}
 }
 
 // enter reports whether a message may wait.
