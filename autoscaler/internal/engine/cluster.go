@@ -66,6 +66,8 @@ type cluster struct {
 	// halted is why nothing is planned, launched, terminated or stored for the cluster: its stored state cannot be read, or
 	// another replica gets the cluster.
 	halted error
+	// summary stands for the machines of its record until that is loaded; nil otherwise.
+	summary *record.Summary
 }
 
 func (e *Engine) newCluster(id string, now time.Time) *cluster {

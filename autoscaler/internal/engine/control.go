@@ -88,6 +88,9 @@ func (e Control) LetSearchesYield() { e.shared.SearchesYield = true }
 // SpaceSteps spaces the steps of all large clusters' searches for savings, so that they take a bounded share of so many cores.
 func (e Control) SpaceSteps(cores int) { e.steps.Cores = cores }
 
+// QueuePlans lets the plans of large clusters without pending pods wait for one of so many cores.
+func (e Control) QueuePlans(cores int) { e.shared.Agenda.Queue.Cores = cores }
+
 // Awaits reports whether the plan for an input of Begin is still wanted. If not, it must not be passed to Finish or FailPlan.
 func (e Control) Awaits(in *plan.Cluster) bool {
 	c := e.clusters[in.ID]
@@ -224,7 +227,7 @@ type Status struct {
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
 	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.Silent,
-		Halted: c.halted != nil, Reclaims: c.reclaims.wanted(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
+		Halted: c.halted != nil && !e.Summarized(id), Reclaims: c.reclaims.wanted(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
 		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids()), UnmatchedNodes: c.machines.Evidence.UnmatchedNodes(),
 		UnusedNodes: c.unused.Nodes(), Slowed: c.unused.Slowed(c.demand.HeardAt), Unreachable: c.Unreachable}
 	if c.Stock != e.shared.Stock {

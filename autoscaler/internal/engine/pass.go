@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"iter"
 	"maps"
 	"time"
 
@@ -63,7 +64,7 @@ func (e *Engine) PassDue() time.Time {
 	if len(e.shared.Agenda.Timers) > 0 {
 		due = times.Earliest(due, e.shared.Agenda.Timers[0].Turn.Timer)
 	}
-	return due
+	return times.Earliest(due, e.shared.Agenda.Queue.Due())
 }
 
 const (
@@ -86,11 +87,9 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 			e.setOfferings(now, s, s.Received)
 		}
 	}
-	size, offered := MaxDue, e.shared.Stock
-	if len(e.shared.OwnStock) > 0 {
-		size, b.alone = 1, true
-	}
-	for _, s := range e.shared.Agenda.Take(now, size) {
+	offered := e.shared.Stock
+	b.alone = len(e.shared.OwnStock) > 0
+	for s := range e.takeDue(now, b.alone) {
 		offered = s.Stock
 		if in := e.beginPlan(now, e.clusters[s.ID]); in != nil {
 			b.Clusters = append(b.Clusters, in)
@@ -108,6 +107,38 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 func (e *Engine) lacksOfferings(id string) bool {
 	s := e.shared.OwnStock[id]
 	return s != nil && !s.Known
+}
+
+// takeDue returns the clusters to plan now. After the last that is due, it returns one of the queue: its input takes long to prepare, and
+// the other plans wait for that. With alone, it returns at most one cluster.
+func (e *Engine) takeDue(now time.Time, alone bool) iter.Seq[*scope.Scope] {
+	return func(yield func(*scope.Scope) bool) {
+		agenda := &e.shared.Agenda
+		size := MaxDue
+		if alone {
+			size = 1
+		}
+		for _, s := range agenda.Take(now, size) {
+			if e.clusters[s.ID].passesQueue(now) && (!yield(s) || alone) {
+				return
+			}
+		}
+		if len(agenda.Due) > 0 {
+			return
+		}
+		if s := agenda.Queue.Next(); s != nil {
+			yield(s)
+		}
+	}
+}
+
+// passesQueue reports whether a cluster that is due is planned at once. If not, it is in the queue.
+func (c *cluster) passesQueue(now time.Time) bool {
+	if max(len(c.demand.Needs), len(c.machines.ByID)) < many {
+		c.Agenda.Queue.Remove(c.Scope)
+		return true
+	}
+	return c.Agenda.Queue.Admit(now, c.Scope, c.demand.HasPending() && !c.awaitsOmittedSurvey())
 }
 
 // beginPlan returns the input for the plan of a cluster that is due; nil if it cannot be planned now.

@@ -43,6 +43,12 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 			e.cluster(id, now).halted, skip[id] = err, true
 		}
 	}
+	for _, c := range e.clusters {
+		if c.summary != nil && !skip[c.ID] {
+			c.dropSummary()
+			c.machines.Handover.ListFirst(now, c.Scope) // it has missed the provider's events
+		}
+	}
 	for _, r := range saved.RollUps {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
@@ -57,6 +63,52 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 			e.cluster(rec.Cluster, now).restore(now, rec)
 		}
 	}
+}
+
+// errSummarized holds a cluster of which the engine has only a summary.
+var errSummarized = errors.New("its state is not loaded yet")
+
+// TakesSummaries reports whether RestoreSummary may be used. A preemption has to know the pods of all clusters to choose its victims.
+func (e Control) TakesSummaries() bool { return len(e.clusters) == 0 && !e.preempts() }
+
+// RestoreSummary adds a cluster, and holds it until Restore gets its state. Meanwhile its machines use their stock, and no other
+// cluster adopts them.
+func (e Control) RestoreSummary(now time.Time, s *record.Summary) {
+	c := e.cluster(s.Cluster, now)
+	c.halted = errSummarized
+	c.summary = s
+	for at, n := range s.Used {
+		c.Stock.Use(at, n)
+	}
+	for _, id := range s.Machines {
+		if c.Owner[id] == "" {
+			c.Owner[id] = c.ID
+		}
+	}
+}
+
+// Summarized reports whether a cluster waits for the first Restore after RestoreSummary.
+func (e Control) Summarized(id string) bool {
+	c := e.clusters[id]
+	return c != nil && errors.Is(c.halted, errSummarized)
+}
+
+// HasSummary reports whether a cluster is Summarized with this summary.
+func (e Control) HasSummary(s *record.Summary) bool {
+	return e.Summarized(s.Cluster) && e.clusters[s.Cluster].summary == s
+}
+
+// dropSummary frees the stock and the IDs of the summary.
+func (c *cluster) dropSummary() {
+	for at, n := range c.summary.Used {
+		c.Stock.Use(at, -n)
+	}
+	for _, id := range c.summary.Machines {
+		if c.Owner[id] == c.ID {
+			delete(c.Owner, id)
+		}
+	}
+	c.summary = nil
 }
 
 func (c *cluster) restore(now time.Time, rec *record.Record) {
@@ -170,6 +222,9 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 		return false
 	}
 	e.ownToForeign(now, c)
+	if c.summary != nil {
+		c.dropSummary()
+	}
 	for _, m := range c.machines.Sorted() {
 		c.machines.Drop(now, m)
 	}

@@ -73,7 +73,7 @@ func (alone) Do(ctx context.Context, _ string, _ uint64, work func(context.Conte
 type Table struct {
 	Replicas
 	log logr.Logger
-	// lost wakes Follow after another process has taken over a cluster.
+	// lost wakes Follow for LoadAgain.
 	lost chan struct{}
 
 	mu sync.RWMutex
@@ -136,12 +136,17 @@ func (t *Table) Work(ctx context.Context, cluster string, f func(context.Context
 		t.mu.Lock()
 		t.reload[cluster] = true
 		t.mu.Unlock()
-		select {
-		case t.lost <- struct{}{}:
-		default:
-		}
+		t.LoadAgain()
 	}
 	return err
+}
+
+// LoadAgain makes Follow load the clusters that are lost, or whose state could not be read.
+func (t *Table) LoadAgain() {
+	select {
+	case t.lost <- struct{}{}:
+	default:
+	}
 }
 
 // LoadError returns why the replica has loaded none of its clusters. It returns nil before the first attempt.
@@ -230,7 +235,7 @@ func (t *Table) Release(now time.Time, owned []Ownership, e engine.Control) Chan
 	for _, id := range e.Clusters() {
 		if loaded := !t.reload[id] && find(t.loaded, id) != 0; !loaded && !e.Forget(now, id) {
 			c.busy[id], t.reload[id] = true, true
-		} else if loaded && e.Refuses(id) != nil { // its state could not be read
+		} else if loaded && e.Refuses(id) != nil && !e.Summarized(id) { // its state could not be read
 			c.again[id] = true
 		}
 	}

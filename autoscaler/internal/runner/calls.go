@@ -85,6 +85,7 @@ func (c *Calls) reconcile(ctx context.Context, request queue.Request) (_ queue.R
 	if rest == "" {
 		return queue.Result{}, c.List(ctx, cluster)
 	}
+	c.loads.await(cluster)
 	var call engine.Call
 	verb := "terminate"
 	c.Read(func(_ time.Time, e engine.Control) {
@@ -156,7 +157,7 @@ func (c *Calls) listKeys(context.Context) iter.Seq2[string, error] {
 func (c *Calls) List(ctx context.Context, cluster string) error {
 	var known, halted bool
 	c.Read(func(_ time.Time, e engine.Control) {
-		known, halted = e.Knows(cluster) && !c.starting(), e.Refuses(cluster) != nil
+		known, halted = e.Knows(cluster) && !e.Summarized(cluster) && !c.starting(), e.Refuses(cluster) != nil
 	})
 	if !known {
 		return nil

@@ -27,7 +27,7 @@ func (r *Runner) Dispatch() Dispatch {
 // read calls f with the locked engine, if the replica has the cluster. It does not wake the loop, as dispatchers ask often.
 func (d Dispatch) read(cluster string, f func(now time.Time, e engine.Dispatch)) (err error) {
 	d.in.Read(func(now time.Time, e engine.Control) {
-		if err = engine.ErrNotOwned; d.in.Replicas.Loaded(cluster) {
+		if err = engine.ErrNotOwned; d.in.Replicas.Loaded(cluster) && !e.Summarized(cluster) {
 			err = nil
 			f(now, e.Dispatch())
 		}

@@ -127,6 +127,7 @@ func (in *Inbox) admit(cluster string, f func(now time.Time)) (err error) {
 
 // await gives an input of a cluster to the engine with apply, and returns once its effect is stored. what describes the input in errors.
 func (in *Inbox) await(ctx context.Context, cluster, what string, apply func(time.Time)) error {
+	in.loads.await(cluster)
 	done := make(chan error, 1)
 	if err := in.admit(cluster, func(now time.Time) {
 		apply(now)
@@ -146,6 +147,14 @@ func (in *Inbox) await(ctx context.Context, cluster, what string, apply func(tim
 
 // Subscribe adds a subscriber and schedules the cluster's feed. It adds no state for a cluster that has never sent a roll-up.
 func (in *Inbox) Subscribe(cluster string) (sub *Subscriber, err error) {
+	in.Read(func(_ time.Time, e engine.Control) {
+		if e.Summarized(cluster) { // all clusters subscribe at once, so this starts no load
+			sub = in.Hub.Subscribe(cluster)
+		}
+	})
+	if sub != nil {
+		return sub, nil
+	}
 	err = in.admit(cluster, func(time.Time) {
 		if sub = in.Hub.Subscribe(cluster); in.engine.Knows(cluster) {
 			in.engine.Publish(cluster)

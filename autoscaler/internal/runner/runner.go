@@ -1,7 +1,7 @@
 // Package runner carries out what an engine decides: it plans, stores, acknowledges, publishes and calls the provider. It decides nothing
 // about machines, and knows no transport.
 //
-// Start reading at Runner.Turn, then inbox.go, plans.go and calls.go.
+// Start reading at Runner.Turn, then inbox.go, plans.go, calls.go and loads.go.
 package runner
 
 import (
@@ -39,6 +39,8 @@ type Runner struct {
 	*env
 	Store  store.Store
 	Tracer trace.Tracer
+	// Summaries is the same store. If it is set, Restore leaves the state of large clusters to their first call, or to Run.
+	Summaries SummaryStore
 	// Note receives the notes of the engine; by default they are logged.
 	Note func(scope.Note)
 	// Start runs the work for one cluster; by default in a goroutine, which running counts.
@@ -61,7 +63,8 @@ type env struct {
 	provider provider.Interface
 	clock    clock.Clock
 	// kick wakes the loop.
-	kick chan struct{}
+	kick  chan struct{}
+	loads loads
 
 	mu     sync.Mutex
 	engine engine.Control
@@ -103,6 +106,7 @@ func signal(c chan struct{}) {
 // New returns a runner that registers its metrics in registry. Without replicas, it owns all clusters.
 func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica.Replicas, c clock.Clock, log logr.Logger, registry prometheus.Registerer) *Runner {
 	env := &env{Log: log, Replicas: replica.NewTable(replicas, log), provider: p, clock: c, kick: make(chan struct{}, 1), engine: engine.Control{Engine: e}}
+	env.loads.added = make(chan struct{}, 1)
 	if e != nil { // a caller may want only the metrics
 		env.engine.RequireLists()
 		env.engine.LetSearchesYield()
@@ -126,10 +130,14 @@ func New(e *engine.Engine, s store.Store, p provider.Interface, replicas replica
 
 // Run works until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
-	r.Read(func(_ time.Time, e engine.Control) { e.SpaceSteps(runtime.GOMAXPROCS(0)) })
+	r.Read(func(_ time.Time, e engine.Control) {
+		e.SpaceSteps(runtime.GOMAXPROCS(0))
+		e.QueuePlans(runtime.GOMAXPROCS(0))
+	})
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return r.provider.Run(ctx, r.Event) })
 	group.Go(func() error { return r.turns(ctx) })
+	group.Go(func() error { return r.loads.runAll(ctx) })
 	group.Go(func() error { return r.Dispatcher.Run(ctx) })
 	group.Go(func() error { return r.listPeriodically(ctx) })
 	group.Go(func() error { return r.Replicas.Follow(ctx, r.clock, r.Restore) })
@@ -187,7 +195,7 @@ func (r *Runner) Restore(ctx context.Context) error {
 	if change.Empty() {
 		return nil
 	}
-	saved, err := r.Store.Load(ctx, change.Has)
+	saved, summaries, err := r.readState(ctx, change.Has)
 	if err != nil {
 		return err
 	}
@@ -196,6 +204,10 @@ func (r *Runner) Restore(ctx context.Context) error {
 	}
 	r.With(func(now time.Time, e engine.Control) {
 		e.Restore(now, saved)
+		for _, s := range summaries {
+			e.RestoreSummary(now, s)
+			r.loads.add(s.Cluster, func() { r.loadCluster(ctx, s) })
+		}
 		r.Replicas.Add(change, saved.Corrupt)
 		r.Dispatcher.Wake()
 	})

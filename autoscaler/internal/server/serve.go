@@ -97,6 +97,7 @@ func Serve(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, con
 	}
 	clk := clock.RealClock{}
 	r := runner.New(engine.New(scope.PolicyFrom(cfg.Policy), plan.Fleet, RandomID), saves, p, replicas, clk, log, registry)
+	r.Summaries = store.EngineStore{BlobStore: state}
 	traces, err := tracingprovider.New(ctx, "drover-autoscaler", cfg.Tracing)
 	if err != nil {
 		return wrong("tracing", err)

@@ -40,7 +40,7 @@ var (
 		field:  "machines",
 		key:    func(m *record.Machine) string { return m.ID },
 		same:   record.SameMachine,
-		encode: func(m *record.Machine) ([]byte, error) { return json.Marshal(m) },
+		encode: record.EncodeMachine,
 	}
 	needList = list[*fleetpb.CapacityNeed]{
 		field:  "needs",

@@ -56,6 +56,12 @@ func load[T any](ctx context.Context, s *BlobStore, prefix string, own func(stri
 	if err != nil {
 		return nil, err
 	}
+	return takeAll(ctx, s, last, corrupt, decode), ctx.Err()
+}
+
+// takeAll takes over an object of each cluster, and adds the errors to corrupt.
+func takeAll[T any](ctx context.Context, s *BlobStore, last map[string]stored, corrupt map[string]error,
+	decode func(cluster string, data []byte) (T, error)) (out []T) {
 	clusters := slices.Sorted(maps.Keys(last))
 	records, errs := make([]T, len(clusters)), make([]error, len(clusters))
 	var takes errgroup.Group
@@ -78,7 +84,7 @@ func load[T any](ctx context.Context, s *BlobStore, prefix string, own func(stri
 			corrupt[cluster] = fmt.Errorf("loading the state object %s: %w: %w", last[cluster].key(), ErrNotLoaded, err)
 		}
 	}
-	return out, ctx.Err()
+	return out
 }
 
 // isDamage reports whether an error is about the content of an object.

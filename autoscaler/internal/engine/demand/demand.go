@@ -115,7 +115,7 @@ func (d *Demand) Update(now time.Time, r message.Detailed, busy bool) {
 	}
 	d.follow(change)
 	d.set(now, r)
-	if d.hasPending() {
+	if d.HasPending() {
 		d.IgnoresPlans = r.Message.GetIgnoresPlans()
 	}
 	d.Reported = true
@@ -235,7 +235,7 @@ func (d *Demand) nextCorrection() time.Time {
 	if d.Last.Message.GetIgnoresPlans() && d.correctedAt.Before(d.BoundAt) {
 		return d.correctedAt.Add(correctDelay)
 	}
-	if !d.hasPending() {
+	if !d.HasPending() {
 		return d.BoundAt.Add(correctDelay)
 	}
 	// Pods that the scheduler does not bind must not wait until it has nothing else to do.
@@ -247,8 +247,8 @@ func (d *Demand) PendingFor(id string) time.Duration {
 	return d.HeardAt.Sub(cmp.Or(d.pendingSince[id], d.HeardAt))
 }
 
-// hasPending reports whether any pod is pending.
-func (d *Demand) hasPending() bool { return len(d.pendingSince) > 0 }
+// HasPending reports whether any pod is pending.
+func (d *Demand) HasPending() bool { return len(d.pendingSince) > 0 }
 
 // firstPending returns since when the cluster has had pending pods.
 func (d *Demand) firstPending() (since time.Time) {

@@ -22,7 +22,7 @@ type lag struct {
 // MeasureLag compares the next survey with the last one, so it has to be called before Update. It does not use the plan, which
 // changes often while a scheduler lags. A machine that has lost a pod shows nothing: its room may have become free only now.
 func (d *Demand) MeasureLag(now time.Time, survey map[string]map[string]int32, machines *machine.Index) {
-	if !d.hasPending() {
+	if !d.HasPending() {
 		return
 	}
 	var newest time.Time

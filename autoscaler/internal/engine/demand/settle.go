@@ -85,7 +85,7 @@ func (d *Demand) Allot(now time.Time, m *machine.Machine, next map[string]int32)
 // expects that. So the survey leaves out drained nodes that linger, for example because their pods take long to stop.
 func (d *Demand) Standing(now time.Time, all *machine.Index) map[string]map[string]int32 {
 	survey, copied := d.Last.Standing, false
-	if !d.hasPending() {
+	if !d.HasPending() {
 		return survey
 	}
 	for _, m := range all.Sorted() {

@@ -73,9 +73,13 @@ func LowestVersion(r *Record) int {
 
 // Decode reads and validates the stored record of a cluster.
 func Decode(cluster string, data []byte) (*Record, error) {
-	var r Record
-	if err := r.UnmarshalJSON(data); err != nil {
-		return nil, err
+	r, decoded := decodeLines(data)
+	if !decoded {
+		r = &Record{}
+		if err := r.UnmarshalJSON(data); err != nil {
+			return nil, err
+		}
+		r.shareNeedIDs()
 	}
 	if r.Cluster != cluster {
 		return nil, fmt.Errorf("cluster: %q: must be %q", r.Cluster, cluster)
@@ -96,7 +100,6 @@ func Decode(cluster string, data []byte) (*Record, error) {
 			return nil, fmt.Errorf("machines[%d].state: %q: not a state", i, m.State)
 		}
 	}
-	r.shareNeedIDs()
 	for i, t := range r.DeviceTemplates {
 		if t == nil || t.ID == "" {
 			return nil, fmt.Errorf(`deviceTemplates[%d].id: "": must not be empty`, i)
@@ -109,7 +112,7 @@ func Decode(cluster string, data []byte) (*Record, error) {
 			}
 		}
 	}
-	return &r, nil
+	return r, nil
 }
 
 // shareNeedIDs gives all allotments one string for each need. Otherwise there is one for each machine and need, and after a restart these

@@ -19,6 +19,7 @@ type Agenda struct {
 	// Short are the clusters that are short of machines. They are planned again when stock was freed.
 	Short map[string]*Scope
 	freed bool
+	Queue Queue
 }
 
 // Phase is how far a cluster's next plan has got.
@@ -26,7 +27,7 @@ type Phase int8
 
 // The last three phases are between Begin and Finish.
 const (
-	// Idle: the cluster waits for an input or its timer.
+	// Idle: the cluster waits for an input, its timer, or its turn in the Queue.
 	Idle Phase = iota
 	// Due: it is in Agenda.Due.
 	Due
@@ -99,4 +100,5 @@ func (a *Agenda) Forget(s *Scope) {
 	a.SetTimer(s, time.Time{})
 	a.Due = slices.DeleteFunc(a.Due, func(o *Scope) bool { return o == s })
 	delete(a.Short, s.ID)
+	a.Queue.Remove(s)
 }

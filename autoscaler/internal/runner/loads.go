@@ -1,0 +1,124 @@
+package runner
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
+)
+
+// At a start, the engine gets only summaries of large clusters. Each of them is loaded at its first call, and the others one by one.
+
+// SummaryStore is implemented by store.EngineStore.
+type SummaryStore interface {
+	LoadSummaries(ctx context.Context, own func(cluster string) bool) (engine.Saved, []*record.Summary, error)
+	LoadCluster(ctx context.Context, cluster string) engine.Saved
+}
+
+// loads has the clusters that are not loaded yet.
+type loads struct {
+	added chan struct{}
+
+	mu sync.Mutex
+	// open has those first whose load has begun.
+	open []*load
+}
+
+type load struct {
+	cluster string
+	// run works only once. Further calls wait for the first.
+	run func()
+}
+
+func (l *loads) add(cluster string, run func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open = append(l.open, &load{cluster, sync.OnceFunc(run)})
+	signal(l.added)
+}
+
+// await loads a cluster, unless it is loaded.
+func (l *loads) await(cluster string) {
+	l.runFirst(func(o *load) bool { return o.cluster == cluster })
+}
+
+// runAll loads all clusters. It begins no load while a call waits for another one.
+func (l *loads) runAll(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if l.runFirst(func(*load) bool { return true }) {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+		case <-l.added:
+		}
+	}
+	return ctx.Err()
+}
+
+func (l *loads) runFirst(matches func(*load) bool) (found bool) {
+	first := l.begin(matches)
+	if first == nil {
+		return false
+	}
+	first.run()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open = slices.DeleteFunc(l.open, func(o *load) bool { return o == first })
+	return true
+}
+
+func (l *loads) begin(matches func(*load) bool) *load {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.open, matches)
+	if i < 0 {
+		return nil
+	}
+	first := l.open[i]
+	l.open = slices.Insert(slices.Delete(l.open, i, i+1), 0, first)
+	return first
+}
+
+// readState reads the state of some clusters. A replica that exchanges shares needs all of it.
+func (r *Runner) readState(ctx context.Context, own func(cluster string) bool) (engine.Saved, []*record.Summary, error) {
+	var summarize bool
+	r.Read(func(_ time.Time, e engine.Control) { summarize = e.TakesSummaries() })
+	if summarize && r.Summaries != nil && r.Replicas.Member() == "" {
+		return r.Summaries.LoadSummaries(ctx, own)
+	}
+	saved, err := r.Store.Load(ctx, own)
+	return saved, nil, err
+}
+
+// loadCluster replaces the summary of a cluster by its state. If that fails, the cluster is held like any other with unreadable state.
+func (r *Runner) loadCluster(ctx context.Context, s *record.Summary) {
+	cluster := s.Cluster
+	var summarized bool
+	r.Read(func(_ time.Time, e engine.Control) { summarized = e.HasSummary(s) })
+	if !summarized {
+		return
+	}
+	isCluster := func(id string) bool { return id == cluster }
+	var saved engine.Saved
+	err := r.Replicas.Work(ctx, cluster, func(ctx context.Context) error {
+		saved = r.Summaries.LoadCluster(ctx, cluster)
+		return saved.Corrupt[cluster]
+	})
+	if err != nil {
+		saved = engine.Saved{Own: isCluster, Corrupt: map[string]error{cluster: err}}
+	}
+	r.With(func(now time.Time, e engine.Control) {
+		if !e.HasSummary(s) { // the replica has lost the cluster meanwhile
+			return
+		}
+		e.Restore(now, saved)
+		if err := e.Refuses(cluster); err != nil {
+			r.Hub.end(isCluster, err)
+			r.Replicas.LoadAgain()
+		}
+	})
+}

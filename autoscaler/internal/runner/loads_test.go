@@ -1,0 +1,170 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
+	"gocloud.dev/blob/memblob"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/internal/engine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/record"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/store"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/autoscaler/provider/fake"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+const storedMachines, freeMachines = 4000, 2
+
+// restarted is a runner after a restart with the large clusters a, b and c. The load of a takes until proceed gets its error.
+type restarted struct {
+	*Runner
+	store.EngineStore
+	t       *testing.T
+	clock   *clocktesting.FakeClock
+	cloud   *fake.Cloud
+	former  *store.BlobStore
+	proceed chan error
+
+	mu     sync.Mutex
+	loaded []string
+}
+
+// withStored also lists the machines of the records.
+type withStored struct{ provider.Interface }
+
+func (p withStored) List(ctx context.Context, cluster string) ([]provider.Instance, error) {
+	list, err := p.Interface.List(ctx, cluster)
+	for i := range storedMachines {
+		list = append(list, provider.Instance{Request: provider.Request{Ref: provider.Ref{ID: fmt.Sprint(cluster, i), Cluster: cluster}}, Launched: true})
+	}
+	return list, err
+}
+
+func restartLarge(t *testing.T, policy scope.Policy) *restarted {
+	bucket := memblob.OpenBucket(nil)
+	s := &restarted{t: t, clock: clocktesting.NewFakeClock(time.Now()), former: store.New(bucket), proceed: make(chan error)}
+	size := capacity.Resources{"cpu": 1000, "pods": 10}
+	for _, id := range []string{"a", "b", "c"} {
+		stored := &record.Record{Version: 1, Cluster: id, Shapes: []record.Shape{{Offering: "small", Domain: "z", Allocatable: size}}}
+		for i := range storedMachines {
+			stored.Machines = append(stored.Machines, record.Machine{ID: fmt.Sprint(id, i), State: machine.Active})
+		}
+		if err := s.former.SaveRecord(t.Context(), stored); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.cloud = fake.NewCloud(s.clock, provider.Offering{Offering: capacity.Offering{Name: "small", Cost: 1, Allocatable: size,
+		Domains: []capacity.Domain{{Name: "z", Available: 3*storedMachines + freeMachines}}}})
+	ids := 0
+	e := engine.New(policy, plan.Fleet, func() string { ids++; return fmt.Sprintf("%010d", ids) })
+	s.BlobStore = store.New(bucket)
+	s.Runner = New(e, s.BlobStore, withStored{s.cloud.Provider()}, nil, s.clock, logr.Discard(), prometheus.NewRegistry())
+	s.Summaries = s
+	if err := s.Runner.Restore(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	go s.Run(t.Context())
+	synctest.Wait()
+	return s
+}
+
+func (s *restarted) LoadCluster(ctx context.Context, cluster string) engine.Saved {
+	if cluster == "a" {
+		if err := <-s.proceed; err != nil {
+			return engine.Saved{Corrupt: map[string]error{cluster: err}}
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.loaded = append(s.loaded, cluster)
+	return s.EngineStore.LoadCluster(ctx, cluster)
+}
+
+func (s *restarted) expect(launches int, loaded ...string) {
+	s.t.Helper()
+	for range 3 {
+		synctest.Wait()
+		s.clock.Step(time.Second)
+	}
+	synctest.Wait()
+	if got := len(s.cloud.Launched()); got != launches || !slices.Equal(s.loaded, loaded) {
+		s.t.Errorf("%d launches after the loads of %v, want %d after %v", got, s.loaded, launches, loaded)
+	}
+	s.Read(func(_ time.Time, e engine.Control) {
+		if got := int(e.Stock()[0].Domains[0].Available); got != freeMachines-launches {
+			s.t.Errorf("%d machines are free, want %d", got, freeMachines-launches)
+		}
+		if e.Status("a").Halted {
+			s.t.Error("the state of a counts as corrupt")
+		}
+	})
+}
+
+func defaultPolicy() scope.Policy { return scope.PolicyFrom(configv1alpha1.PolicyConfig{}) }
+
+func TestAClusterGetsOnlyTheFreeStockBeforeTheOthersAreLoaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := restartLarge(t, defaultPolicy())
+		sub, err := s.Subscribe("b")
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.expect(0)
+		if err := s.former.SaveRecord(t.Context(), &record.Record{Version: 1, Cluster: "b"}); !errors.Is(err, store.ErrLost) {
+			t.Errorf("a save of the former process: got %v, want ErrLost", err)
+		}
+		err = s.RollUp(t.Context(), &fleetpb.ClusterCapacityNeeds{ClusterId: "c", Needs: []*fleetpb.CapacityNeed{
+			{Count: storedMachines + 5, Pending: 5, Resources: map[string]string{"cpu": "1"}}}})
+		if err != nil {
+			t.Error(err)
+		}
+		s.expect(freeMachines, "c")
+		if s.Hub.Take(sub) != nil {
+			t.Error("b has a feed without its state")
+		}
+		s.proceed <- nil
+		s.expect(freeMachines, "c", "a", "b")
+		if s.Hub.Take(sub) == nil {
+			t.Error("b has no feed after its load")
+		}
+	})
+}
+
+func TestAFailedLoadIsRepeatedAndCountsTheStockOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := restartLarge(t, defaultPolicy())
+		sub, _ := s.Subscribe("a")
+		s.proceed <- store.ErrNotLoaded
+		s.expect(0, "b", "c")
+		if err := context.Cause(sub); !errors.Is(err, store.ErrNotLoaded) {
+			t.Errorf("the subscription has got %v, want the error of the load", err)
+		}
+	})
+}
+
+func TestWithPreemptionAllClustersAreLoadedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		policy := defaultPolicy()
+		policy.Preemption = true
+		restartLarge(t, policy).Read(func(_ time.Time, e engine.Control) {
+			if got := e.Status("a").Machines[machine.Active]; got != storedMachines {
+				t.Errorf("a has %d machines, want %d", got, storedMachines)
+			}
+		})
+	})
+}
