@@ -64,13 +64,16 @@ func (p *placer) allotmentOf(h *model.Host) Allotment {
 }
 
 // plannedPods returns the host's pods by need, with the resting ones. With a Memory, it returns the map of the last plan if
-// they have not changed.
+// they have not changed. A plan that makes a Memory returns the map of the survey if that is equal.
 func (p *placer) plannedPods(h *model.Host) map[string]int32 {
 	if h.Pods == 0 {
 		return nil
 	}
 	if p.in.Memory.last != nil && !h.Added() && hasLoads(h.Machine.Planned, h.Loads) {
 		return p.machineOf(h).Allotment.Pods
+	}
+	if p.in.remembers() && !h.Added() && h.Resting.Pods == 0 && hasLoads(h.Machine.Running, h.Loads) {
+		return h.Machine.Running
 	}
 	pods := make(map[string]int32, len(h.Loads))
 	if h.Resting.Pods > 0 {
