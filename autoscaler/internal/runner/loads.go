@@ -83,11 +83,13 @@ func (l *loads) begin(matches func(*load) bool) *load {
 	return first
 }
 
-// readState reads the state of some clusters. A replica that exchanges shares needs all of it.
+// readState reads the state of some clusters. A replica that exchanges shares needs all of it. So does a provider whose
+// clusters launch by themselves without roll-ups: only their lists show that use of the stock, and a list has to wait for the load.
 func (r *Runner) readState(ctx context.Context, own func(cluster string) bool) (engine.Saved, []*record.Summary, error) {
 	var summarize bool
 	r.Read(func(_ time.Time, e engine.Control) { summarize = e.TakesSummaries() })
-	if summarize && r.Summaries != nil && r.Replicas.Member() == "" {
+	_, fallsBack := r.provider.(rollUpObserver)
+	if summarize && !fallsBack && r.Summaries != nil && r.Replicas.Member() == "" {
 		return r.Summaries.LoadSummaries(ctx, own)
 	}
 	saved, err := r.Store.Load(ctx, own)

@@ -168,3 +168,20 @@ func TestWithPreemptionAllClustersAreLoadedAtOnce(t *testing.T) {
 		})
 	})
 }
+
+type withFallback struct{ provider.Interface }
+
+func (withFallback) RollUpStored(string) {}
+
+func TestAProviderWithAFallbackGetsNoSummaries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := restartLarge(t, defaultPolicy())
+		s.proceed <- nil
+		synctest.Wait()
+		next := New(engine.New(defaultPolicy(), nil, nil), s.former, withFallback{}, nil, s.clock, logr.Discard(), prometheus.NewRegistry())
+		next.Summaries = store.EngineStore{BlobStore: s.former}
+		if saved, _, err := next.readState(t.Context(), nil); err != nil || len(saved.Records) != 3 {
+			t.Errorf("got %d records and %v, want all 3", len(saved.Records), err)
+		}
+	})
+}
