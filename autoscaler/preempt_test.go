@@ -162,3 +162,20 @@ func TestPreemptionWaitsForOwnMachines(t *testing.T) {
 		t.Errorf("batch is asked for %v", asked)
 	}
 }
+
+func TestAPreemptionIsNoSignOfFlapping(t *testing.T) {
+	policy := guaranteeing(true, nil)
+	policy.CollapseHold = 0
+	w := newWorld(t, policy, cpu4(byZone{"a": 1}))
+	w.demand("low", nodes(0, 1, false))
+	w.advance(time.Minute)
+	w.demand("urgent", nodes(1, 1, false))
+	w.advance(time.Minute)
+	w.wantActive("low", 0)
+	w.demand("urgent")
+	w.advance(2 * time.Minute)
+	w.wantActive("low", 1)
+	w.demand("low")
+	w.advance(policy.ConsolidationDelay + 10*time.Second)
+	w.wantActive("low", 0)
+}

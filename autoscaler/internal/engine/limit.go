@@ -24,7 +24,7 @@ const launchWindow = time.Minute
 // limits returns the remaining limits for a cluster, from the policy, the cluster's quotas and the node groups.
 func limits(now time.Time, s *lifecycle.Machines, quotas []capacity.Quota) (out []plan.Limit) {
 	if s.Unreachable {
-		out = append(out, plan.Limit{Text: "no launches while " + unreachableReason, Unit: plan.UnitLaunches})
+		out = append(out, plan.Limit{Text: unreachableReason, Unit: plan.UnitLaunches})
 	}
 	for _, l := range s.Policy.Limits {
 		if l.Cluster != "" && l.Cluster != s.ID {

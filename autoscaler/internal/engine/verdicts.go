@@ -57,6 +57,9 @@ func (s *verdicts) set(now time.Time, all []plan.Verdict) {
 			reasons := []string{v.Reason, s.nextTry(now, v.NeedID), s.preempted, s.backoffs.Describe(now, v.Nearest, usable), s.failing.Reason(usable)}
 			v.Reason = strings.Join(slices.DeleteFunc(reasons, func(r string) bool { return r == "" }), "; ")
 		}
+		if v.Short > 0 && s.Unreachable {
+			v.Reason = unreachableReason
+		}
 		if s.Policy.DryRun {
 			v.Reason = strings.TrimSuffix("dry run: "+v.Reason, ": ")
 		}

@@ -92,10 +92,10 @@ func (u *Flapping) grown(l plan.Launch) bool {
 	return false
 }
 
-// Removed records that a drained machine is terminated. A later launch is no sign of flapping if it replaces the machine. Nor does
+// Removed records that a drained machine is terminated. A later launch is no sign of flapping if the machine was not surplus. Nor does
 // flapping begin with a machine whose pods had ended by themselves, as during a rollout, or that never had any.
 func (u *Flapping) Removed(now time.Time, m *machine.Machine) {
-	if m.Cause == capacity.RemovalReplaced || m.Cause == capacity.RemovalInterrupted || m.Partial ||
+	if m.Cause == capacity.RemovalReplaced || m.Cause == capacity.RemovalInterrupted || m.Cause == capacity.RemovalPreempted || m.Partial ||
 		m.RanEmpty && u.Delay(m.Pool()) == u.Policy.ConsolidationDelay {
 		return
 	}
