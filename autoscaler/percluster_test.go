@@ -15,7 +15,6 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/percluster"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
 
 // separate is a provider whose clusters have their own offerings.
@@ -25,8 +24,8 @@ type separate struct {
 	unreachable map[string]bool
 }
 
-func (s *separate) Clusters() []string                 { return slices.Sorted(maps.Keys(s.offerings)) }
-func (s *separate) Reservation(offering string) string { return nodepool.ReservationOf(offering) }
+func (s *separate) Clusters() []string        { return slices.Sorted(maps.Keys(s.offerings)) }
+func (s *separate) Reservation(string) string { return "cr-1" }
 
 func (s *separate) Offerings(context.Context) ([]provider.Offering, error) { return nil, nil }
 
@@ -187,6 +186,22 @@ func TestAnUnreachableClusterTakesNothing(t *testing.T) {
 	w.wantActive("west", 4)
 	w.advance(5 * time.Minute)
 	w.wantActive("west", 4)
+}
+
+// Somebody else has one of the two machines, so launches have been refused.
+func TestAFreedMachineEndsThePausesOfAllClusters(t *testing.T) {
+	policy := testPolicy()
+	policy.CollapseHold = 0
+	w, _ := sharingAReservation(t, policy, 2)
+	w.demand("east", nodes(0, 1, false))
+	w.advance(time.Minute)
+	w.cloud.Fail = func(provider.Request) string { return "full" }
+	w.demand("west", nodes(1, 1, false))
+	w.advance(6 * time.Minute)
+	w.cloud.Fail = nil
+	w.demand("east")
+	w.advance(time.Minute)
+	w.wantActive("west", 1)
 }
 
 // A NodePool that has fallen back to Karpenter has no stock.

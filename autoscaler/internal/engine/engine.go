@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/catalogue"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/message"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/pace"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
@@ -126,7 +127,22 @@ func (e *Engine) Event(now time.Time, event provider.Event) {
 	case event.Type == provider.InventoryChanged:
 		c.machines.Handover.ListFirst(now, c.Scope)
 	case c.machines.ByID[event.ID] != nil:
-		c.machines.Event(now, c.machines.ByID[event.ID], event)
+		m := c.machines.ByID[event.ID]
+		if event.Type == provider.Terminated && m.State == machine.Terminating && !m.LaunchedAt.IsZero() {
+			e.endPauses(c.Stock.Source(m.Pool()))
+		}
+		c.machines.Event(now, m, event)
+	}
+}
+
+// endPauses lets all clusters launch in a reservation in which a machine has become free, so that priorities decide who gets it.
+func (e *Engine) endPauses(source stock.Pool) {
+	for id, s := range e.shared.OwnStock {
+		for _, at := range s.PoolsOf(source) {
+			if c := e.clusters[id]; c != nil {
+				c.machines.Backoffs.End(at)
+			}
+		}
 	}
 }
 

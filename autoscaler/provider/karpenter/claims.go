@@ -142,7 +142,7 @@ func (k *claims) Deleted(ctx context.Context, ref provider.Ref, claim *unstructu
 	}
 	if k.Status(claim).Launched {
 		if k.fleet != nil {
-			k.fleet.free(k.clock.Now(), ref.Cluster, claim.GetLabels())
+			k.fleet.free(k.clock.Now(), ref, claim.GetLabels())
 		}
 		return "", nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -117,8 +118,9 @@ func TestARefusalShowsTheSizeOfAReservation(t *testing.T) {
 
 func TestOneLaunchWaitsForEachMachineThatAnotherClusterHasFreed(t *testing.T) {
 	r := newReservations(nil, 2)
-	r.free(noon, "west", inReservation)
-	r.free(noon, "west", map[string]string{corev1.LabelInstanceTypeStable: "p5.48xlarge"})
+	r.free(noon, provider.Ref{Cluster: "west"}, inReservation)
+	r.free(noon, provider.Ref{Cluster: "west"}, map[string]string{corev1.LabelInstanceTypeStable: "p5.48xlarge"})
+	r.free(noon, provider.Ref{Cluster: "west"}, with(maps.Clone(inReservation), labelReservation, "cr-2"))
 	want := func(after time.Duration, cluster, id string, waits bool) {
 		t.Helper()
 		if got := r.refuse(noon.Add(after), reservedLaunch(cluster, id)); got != waits {
@@ -132,6 +134,20 @@ func TestOneLaunchWaitsForEachMachineThatAnotherClusterHasFreed(t *testing.T) {
 	r.giveUp(reservedLaunch("east", "first").Ref)
 	want(time.Minute, "east", "third", true)
 	want(unclearFor, "east", "third", false)
+}
+
+func TestAClusterThatCannotUseAFreedMachinePauses(t *testing.T) {
+	r := newReservations(map[string]int32{"cr-1": 4}, 2)
+	r.count(noon, "west", reservedClaims(t, 0, 4))
+	r.count(noon, "west", reservedClaims(t, 3, 0)) // Karpenter has removed one, and Drover has adopted the others
+	end := noon.Add(unclearFor)
+	if !r.refuse(noon, reservedLaunch("east", "m")) || r.refuse(noon, reservedLaunch("east", "other")) || r.refuse(end, reservedLaunch("east", "m")) {
+		t.Fatal("want one launch that waits, and then fails")
+	}
+	got := fmt.Sprint(r.count(end, "east", nil), r.count(end, "west", nil), r.count(end.Add(learnedFor), "east", nil))
+	if got != "map[cr-1:0] map[cr-1:4] map[cr-1:4]" {
+		t.Errorf("the stocks of east, of west, and of east after the pause are %s", got)
+	}
 }
 
 func TestAnOfferingOfAFileEndsWithItsCapacityBlock(t *testing.T) {

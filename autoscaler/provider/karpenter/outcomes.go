@@ -70,7 +70,8 @@ type outcomes struct {
 // attempt is a launch in progress.
 type attempt struct {
 	pool string
-	// reserved: it is for a reservation, and the NodePool has other offerings, whose launches would show a fault.
+	// reserved: it is for a reservation, and the NodePool has other offerings, whose launches would show a fault. Or a fleet uses the
+	// reservation, and a cluster that cannot be reached may have filled it.
 	reserved bool
 }
 

@@ -88,7 +88,8 @@ func (k *pooled) Create(ctx context.Context, request provider.Request, meta meta
 	pool.object = latest // Karpenter may have written its hash since
 	spec := pool.fromTemplate(request, &meta)
 	k.narrow.Store(name, missedMinValues(offering, request.Alternatives, k.current.Load()))
-	k.outcomes.attempts.Store(request.ID, attempt{pool: name, reserved: offering.Prepaid && k.offersUnreserved(name)})
+	usedByFleet := k.fleet != nil && k.fleet.inUse(request.Labels[labelReservation])
+	k.outcomes.attempts.Store(request.ID, attempt{pool: name, reserved: usedByFleet || offering.Prepaid && k.offersUnreserved(name)})
 	err = k.create(ctx, request, pool.parsed.Class, meta, spec)
 	if err != nil && !apierrors.IsAlreadyExists(err) { // an error that is retried causes no event
 		k.outcomes.add(name, outcome{refusal: err.Error()})

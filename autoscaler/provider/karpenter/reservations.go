@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/cloud/ec2"
@@ -24,7 +25,12 @@ type reservations struct {
 	byCluster map[string]map[string]use
 	learned   map[string]learnedSize
 	freed     []freedMachine
+	// waiting are the launches that have been repeated. failedAt is when one has failed nevertheless, in a cluster without a machine there.
+	waiting  sets.Set[provider.Ref]
+	failedAt map[access]time.Time
 }
+
+type access struct{ cluster, reservation string }
 
 // use counts the launched NodeClaims of a reservation. The autoscaler does not know those of Karpenter.
 type use struct{ all, karpenters int32 }
@@ -41,14 +47,24 @@ const learnedFor = unclearGap
 
 // freedMachine is a reserved machine that a cluster has terminated lately.
 type freedMachine struct {
-	cluster, instanceType string
-	at                    time.Time
+	access
+	instanceType string
+	at           time.Time
 	// awaitedBy is the machine of another cluster that is to get its place.
 	awaitedBy provider.Ref
 }
 
+// suits reports whether a launch would take the machine's place. An offering of a file need not name its reservation.
+func (f freedMachine) suits(request provider.Request) bool {
+	if id := request.Labels[labelReservation]; id != "" {
+		return id == f.reservation
+	}
+	return f.instanceType == request.Labels[corev1.LabelInstanceTypeStable]
+}
+
 func newReservations(declared map[string]int32, clusters int) *reservations {
-	return &reservations{declared: declared, clusters: clusters, byCluster: map[string]map[string]use{}, learned: map[string]learnedSize{}}
+	return &reservations{declared: declared, clusters: clusters, byCluster: map[string]map[string]use{}, learned: map[string]learnedSize{},
+		waiting: sets.New[provider.Ref](), failedAt: map[access]time.Time{}}
 }
 
 // count takes all NodeClaims of a cluster, and returns the stock of each reservation for the whole fleet. It leaves out those of an unknown
@@ -57,6 +73,12 @@ func (r *reservations) count(now time.Time, cluster string, all byName) map[stri
 	own := usesOf(all)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.forgetFreed(now)
+	for id, last := range r.byCluster[cluster] { // free is not called for the machines of Karpenter
+		for range min(last.all-own[id].all, last.karpenters-own[id].karpenters) {
+			r.freed = append(r.freed, freedMachine{access: access{cluster, id}, at: now})
+		}
+	}
 	r.byCluster[cluster] = own
 	sums, stocks := map[string]use{}, map[string]int32{}
 	for _, uses := range r.byCluster {
@@ -70,7 +92,25 @@ func (r *reservations) count(now time.Time, cluster string, all byName) map[stri
 	for id, size := range sizes {
 		stocks[id] = max(size-sums[id].karpenters, 0)
 	}
+	// The cause may be in this cluster, as in a zonal shift. Others must not give up one machine after another for it.
+	for a, at := range r.failedAt {
+		if a.cluster == cluster && now.Sub(at) < learnedFor {
+			stocks[a.reservation] = 0
+		}
+	}
 	return stocks
+}
+
+// inUse reports whether any cluster has a machine in the reservation.
+func (r *reservations) inUse(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, uses := range r.byCluster {
+		if uses[id].all > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // learn returns the sizes that refusals have shown. There are none before the machines of all clusters are known.
@@ -105,14 +145,15 @@ func usesOf(all byName) map[string]use {
 }
 
 // free records the end of a machine with these labels.
-func (r *reservations) free(now time.Time, cluster string, labels map[string]string) {
+func (r *reservations) free(now time.Time, ref provider.Ref, labels map[string]string) {
 	if labels[labelCapacityType] != capacityReserved {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.forgetFreed(now)
-	r.freed = append(r.freed, freedMachine{cluster: cluster, instanceType: labels[corev1.LabelInstanceTypeStable], at: now})
+	r.waiting.Delete(ref)
+	r.freed = append(r.freed, freedMachine{access: access{ref.Cluster, labels[labelReservation]}, instanceType: labels[corev1.LabelInstanceTypeStable], at: now})
 }
 
 func (r *reservations) forgetFreed(now time.Time) {
@@ -129,14 +170,19 @@ func (r *reservations) refuse(now time.Time, request provider.Request) (doubtful
 		return true
 	}
 	for i, f := range r.freed {
-		if f.awaitedBy.ID == "" && f.cluster != request.Cluster && f.instanceType == request.Labels[corev1.LabelInstanceTypeStable] {
+		if f.awaitedBy.ID == "" && f.cluster != request.Cluster && f.suits(request) {
+			r.waiting.Insert(request.Ref)
 			r.freed[i].awaitedBy = request.Ref
 			return true
 		}
 	}
-	if id := request.Labels[labelReservation]; id != "" {
+	id := request.Labels[labelReservation]
+	if r.waiting.Has(request.Ref) && r.byCluster[request.Cluster][id].all == 0 {
+		r.failedAt[access{request.Cluster, id}] = now
+	} else if id != "" {
 		r.learned[id] = learnedSize{refusedAt: now}
 	}
+	r.waiting.Delete(request.Ref)
 	return false
 }
 
@@ -144,6 +190,7 @@ func (r *reservations) refuse(now time.Time, request provider.Request) (doubtful
 func (r *reservations) giveUp(ref provider.Ref) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.waiting.Delete(ref)
 	for i := range r.freed {
 		if r.freed[i].awaitedBy == ref {
 			r.freed[i].awaitedBy = provider.Ref{}

@@ -30,3 +30,6 @@ func (s *Stock) PoolOf(source Pool) Pool {
 	}
 	return source
 }
+
+// PoolsOf returns all pools of a reservation that have stock; none for another source.
+func (s *Stock) PoolsOf(source Pool) []Pool { return s.bySource[source] }
