@@ -201,7 +201,9 @@ func TestAFreedMachineEndsThePausesOfAllClusters(t *testing.T) {
 	w.cloud.Fail = nil
 	w.demand("east")
 	w.advance(time.Minute)
-	w.wantActive("west", 1)
+	if got := w.states("west"); got[Active] != 1 {
+		t.Errorf("west has %v", got)
+	}
 }
 
 // A NodePool that has fallen back to Karpenter has no stock.

@@ -69,8 +69,10 @@ func (r *runner) listUntilGone(cluster, machine string) {
 		return
 	}
 	r.agenda.after(r.policy.SurveyPeriod, func() {
-		r.list([]string{cluster})
-		r.listUntilGone(cluster, machine)
+		if r.cloud.machines[machine] != nil {
+			r.list([]string{cluster})
+			r.listUntilGone(cluster, machine)
+		}
 	})
 }
 

@@ -150,6 +150,9 @@ func (e *Engine) endPauses(source stock.Pool) {
 // events and a lost state store: a machine without a record gets one, and can be reclaimed like any other.
 func (e *Engine) Survey(now, started time.Time, clusterID string, instances []provider.Instance) {
 	c := e.cluster(clusterID, now)
+	if c.summary != nil { // its record cannot be read, so the listed machines count instead
+		c.dropSummary()
+	}
 	if found := c.machines.Compare(now, started, instances); found > 0 {
 		c.demand.AssumePast(now, found) // the demand for these machines is unknown, so hold reclaims for a while
 	}

@@ -3,8 +3,10 @@ package engine
 import (
 	"iter"
 	"maps"
+	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -138,7 +140,9 @@ func (c *cluster) passesQueue(now time.Time) bool {
 		c.Agenda.Queue.Remove(c.Scope)
 		return true
 	}
-	return c.Agenda.Queue.Admit(now, c.Scope, c.demand.HasPending() && !c.awaitsOmittedSurvey())
+	interrupted := func(m *machine.Machine) bool { return m.Cause == capacity.RemovalInterrupted }
+	urgent := c.demand.HasPending() || slices.ContainsFunc(c.machines.Sorted(), interrupted)
+	return c.Agenda.Queue.Admit(now, c.Scope, urgent && !c.awaitsOmittedSurvey())
 }
 
 // beginPlan returns the input for the plan of a cluster that is due; nil if it cannot be planned now.

@@ -91,6 +91,8 @@ func (c *Calls) reconcile(ctx context.Context, request queue.Request) (_ queue.R
 	c.Read(func(_ time.Time, e engine.Control) {
 		if offering, domain, launch := strings.Cut(rest, "/"); !c.Replicas.Loaded(cluster) {
 			err = engine.ErrNotOwned // the next owner finds the key in the queue
+		} else if held := e.Refuses(cluster); held != nil {
+			err = held // the key is needed once the state can be read
 		} else if launch {
 			call, verb = e.Launch(cluster, offering, domain), "launch"
 		} else {

@@ -96,6 +96,9 @@ func (r *Runner) readState(ctx context.Context, own func(cluster string) bool) (
 	return saved, nil, err
 }
 
+// loadTimeout bounds how long a store that does not answer for one cluster delays the loads of others.
+const loadTimeout = time.Minute
+
 // loadCluster replaces the summary of a cluster by its state. If that fails, the cluster is held like any other with unreadable state.
 func (r *Runner) loadCluster(ctx context.Context, s *record.Summary) {
 	cluster := s.Cluster
@@ -107,6 +110,8 @@ func (r *Runner) loadCluster(ctx context.Context, s *record.Summary) {
 	isCluster := func(id string) bool { return id == cluster }
 	var saved engine.Saved
 	err := r.Replicas.Work(ctx, cluster, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+		defer cancel()
 		saved = r.Summaries.LoadCluster(ctx, cluster)
 		return saved.Corrupt[cluster]
 	})

@@ -1,6 +1,7 @@
 package gangs
 
 import (
+	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -35,6 +36,24 @@ func (t *Tracker) SetRequest(request *fleetv1alpha1.CapacityRequest) {
 	for _, owner := range request.OwnerReferences {
 		if pod := t.pods[types.NamespacedName{Namespace: request.Namespace, Name: owner.Name}]; pod != nil {
 			t.unsettle(keyOf(pod))
+		} else if owner.Kind != "Pod" { // a booking, which does not name its pods
+			t.RequestsChanged(request.Namespace)
 		}
 	}
+}
+
+// RequestsChanged is for a change that may concern any pod of a namespace, such as the deletion of a request.
+func (t *Tracker) RequestsChanged(namespace string) {
+	if len(t.settled) == 0 {
+		return
+	}
+	if t.changedRequests == nil {
+		t.changedRequests = map[string]bool{}
+	}
+	t.changedRequests[namespace] = true
+}
+
+func (t *Tracker) unsettleNamespaces() {
+	maps.DeleteFunc(t.settled, func(key Key, _ gang) bool { return t.changedRequests[key.Namespace] })
+	t.changedRequests = nil
 }

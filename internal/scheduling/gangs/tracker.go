@@ -30,7 +30,9 @@ type Tracker struct {
 	groups map[Key]sets.Set[*corev1.Pod]
 	// settled has the gangs whose pods are up to date in rollup, which is that of the last Apply.
 	settled map[Key]gang
-	rollup  *capacity.Rollup
+	// changedRequests are the namespaces whose gangs the next Apply decides again.
+	changedRequests map[string]bool
+	rollup          *capacity.Rollup
 	// watched are kept until they are deleted. answers are kept while a pod depends on them.
 	watched, answers map[Key]object
 	// consulted are the objects that the last Apply has looked for.
@@ -181,6 +183,7 @@ type Result struct {
 
 // Apply sets the GangMember of each pod. Call it before each Snapshot, so that a gang changes as a whole.
 func (t *Tracker) Apply(r *capacity.Rollup) Result {
+	t.unsettleNamespaces()
 	if t.rollup != r {
 		clear(t.settled)
 		t.rollup = r

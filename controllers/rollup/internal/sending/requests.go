@@ -42,6 +42,7 @@ func (d *Demand) upsertRequest(cr *fleetv1alpha1.CapacityRequest) {
 
 func (d *Demand) deleteRequest(key types.NamespacedName) {
 	d.rollup.DeleteRequest(key)
+	d.gangs.RequestsChanged(key.Namespace)
 	d.forgetRequest(key)
 }
 
