@@ -65,6 +65,19 @@ func TestPodsWithoutAnotherPlaceRunUntilTheLastMinutes(t *testing.T) {
 	}
 }
 
+func TestTheLastDrainIsForcedFiveMinutesBeforeTheEnd(t *testing.T) {
+	w := newWorld(t, testPolicy(), blockUntil(35*time.Minute))
+	w.demand("east", nodes(0, 1, false))
+	w.operator("east").mute = true
+	w.advance(27 * time.Minute)
+	for _, forced := range []bool{false, true} {
+		w.advance(2 * time.Minute)
+		if all := w.feed("east").GetReclaims(); len(all) != 1 || all[0].GetForced() != forced {
+			t.Errorf("at %s the feed has %v, want one drain, forced: %t", w.clock.Now().Sub(epoch), all, forced)
+		}
+	}
+}
+
 func TestAnEndCanBePostponed(t *testing.T) {
 	p, _ := filled(t, 2, blockUntil(35*time.Minute))
 	before := p.existing()

@@ -97,6 +97,24 @@ func (cl *cloud) interrupt(c *cluster, i *Interrupt) {
 	}
 }
 
+// scheduleEnds ends the machines of each offering at its EndsAt. It reports whether any has one.
+func (cl *cloud) scheduleEnds() (found bool) {
+	for _, o := range cl.offerings {
+		if o.EndsAt.IsZero() {
+			continue
+		}
+		found = true
+		cl.agenda.after(max(o.EndsAt.Sub(cl.agenda.now), 0), func() {
+			for _, id := range slices.Sorted(maps.Keys(cl.machines)) {
+				if m := cl.machines[id]; m.Offering == o.Name {
+					cl.terminate(m.Ref)
+				}
+			}
+		})
+	}
+	return found
+}
+
 // later calls do after a time, if the machine still exists.
 func (cl *cloud) later(m *machine, d time.Duration, do func()) {
 	cl.agenda.after(d, func() {

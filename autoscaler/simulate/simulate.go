@@ -76,7 +76,7 @@ func runWith(ctx context.Context, scenario *Scenario, watch watch) (*Result, err
 		return nil, err
 	}
 	s.runner = newRunner(scenario.Policy, s.agenda, s.cloud, s.clusters)
-	if slices.ContainsFunc(scenario.Events, func(e Event) bool { return e.Fault != nil }) {
+	if s.cloud.scheduleEnds() || slices.ContainsFunc(scenario.Events, func(e Event) bool { return e.Fault != nil }) {
 		s.runner.expectFaults()
 	}
 	for i, in := range scenario.Clusters {

@@ -12,9 +12,11 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/stock"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/base/times"
 )
 
 // replacer removes machines whose pods need other ones: the causes Replaced and Interrupted.
@@ -172,6 +174,15 @@ func (s replacer) keep(m *machine.Machine, why string) {
 // seconds to two minutes.
 const noticeTime = 75 * time.Second
 
+// forcedAt returns from when the pods of an interrupted machine no longer wait. If the end of its offering is the cause, they have half of the time.
+func (s replacer) forcedAt(m *machine.Machine) time.Time {
+	at := m.CausedAt.Add(noticeTime)
+	if o := s.Stock.Offering(m.Offering); o != nil && !m.CausedAt.Before(o.EndsAt.Add(-stock.DrainAhead)) {
+		return times.Latest(at, o.EndsAt.Add(-stock.DrainAhead/2))
+	}
+	return at
+}
+
 // instruct asks the cluster to drain the machines that are replaced or interrupted. It does so once their pods have another place, and for an
 // interrupted machine in any case before it ends.
 func (s replacer) instruct(now time.Time) {
@@ -183,7 +194,7 @@ func (s replacer) instruct(now time.Time) {
 			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == machine.Active })
 			continue
 		case m.Cause == capacity.RemovalInterrupted:
-			want.Forced, reason = !s.Before(now, m.CausedAt.Add(noticeTime)), lifecycle.InterruptedReason
+			want.Forced, reason = !s.Before(now, s.forcedAt(m)), lifecycle.InterruptedReason
 		case isRenewed(m):
 			want = renewal
 		}
