@@ -75,7 +75,7 @@ func restartLarge(t *testing.T, policy scope.Policy) *restarted {
 	s.BlobStore = store.New(bucket)
 	s.Runner = New(e, s.BlobStore, withStored{s.cloud.Provider()}, nil, s.clock, logr.Discard(), prometheus.NewRegistry())
 	s.Summaries = s
-	if err := s.Runner.Restore(t.Context()); err != nil {
+	if err := s.Restore(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	go s.Run(t.Context())
