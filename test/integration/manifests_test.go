@@ -187,6 +187,8 @@ func TestManifestsMountAllFiles(t *testing.T) {
 							files[filepath.Join(m.MountPath, key)] = true
 							text += "\n" + value
 						}
+					case v.Secret != nil && v.Secret.SecretName == "drover-clusters": // the user creates it, with a key for each cluster
+						files[filepath.Join(m.MountPath, "east")] = true
 					case v.Secret != nil:
 						if !slices.Contains(secrets, v.Secret.SecretName) {
 							t.Errorf("%s mounts Secret %s, which nothing creates", workload, v.Secret.SecretName)
