@@ -153,11 +153,14 @@ func machineID(offering, random string) string {
 
 // request returns a new machine. expected are the resources of earlier nodes, if they differ from the offering.
 func (s launcher) request(now time.Time, o *capacity.Offering, l plan.Launch, expected capacity.Resources) *machine.Machine {
-	m := &machine.Machine{Cost: offering.CostIn(o, l.Domain), State: machine.Requested, Since: now, Trace: s.demand.Span(),
+	m := &machine.Machine{Cost: offering.CostIn(o, l.Domain), State: machine.Requested, Since: now,
 		Allotment: l.Allotment, Trial: l.Trial, Learned: expected,
 		Request: provider.Request{Ref: provider.Ref{ID: machineID(o.Name, s.NewID())}, Offering: o.Name, Domain: l.Domain, Alternatives: l.Alternatives,
 			Labels: offering.LabelsIn(o, l.Domain), Allocatable: o.Allocatable, Taints: slices.Clone(o.Taints), RequestedAt: now}}
 	maps.Copy(m.Labels, l.Labels)
+	if span := s.demand.Span(); span.IsValid() {
+		m.Trace = &span
+	}
 	if offered := s.Offering(o.Name); offered != nil {
 		requested := func(name corev1.ResourceName) bool {
 			return slices.ContainsFunc(slices.AppendSeq(slices.Clone(l.Trial), maps.Keys(l.Allotment.Pods)), func(id string) bool {

@@ -25,30 +25,35 @@ type content interface {
 // cache has the long lists of a record or of a roll-up.
 type cache struct {
 	shapes   listCache[record.Shape]
-	machines listCache[record.Machine]
+	machines listCache[record.Fingerprint]
 	needs    listCache[*fleetpb.CapacityNeed]
 }
 
 var (
-	shapeList = list[record.Shape]{
-		field:  "shapes",
-		key:    func(s *record.Shape) string { return s.Offering },
-		same:   record.SameShape,
-		encode: func(s *record.Shape) ([]byte, error) { return json.Marshal(s) },
+	shapeList = list[record.Shape, record.Shape]{
+		field:       "shapes",
+		key:         func(s *record.Shape) string { return s.Offering },
+		fingerprint: itself[record.Shape],
+		same:        func(a, b record.Shape) bool { return record.SameShape(&a, &b) },
+		encode:      func(s *record.Shape) ([]byte, error) { return json.Marshal(s) },
 	}
-	machineList = list[record.Machine]{
-		field:  "machines",
-		key:    func(m *record.Machine) string { return m.ID },
-		same:   record.SameMachine,
-		encode: record.EncodeMachine,
+	machineList = list[record.Machine, record.Fingerprint]{
+		field:       "machines",
+		key:         func(m *record.Machine) string { return m.ID },
+		fingerprint: record.FingerprintOf,
+		same:        record.Fingerprint.Same,
+		encode:      record.EncodeMachine,
 	}
-	needList = list[*fleetpb.CapacityNeed]{
-		field:  "needs",
-		key:    func(n **fleetpb.CapacityNeed) string { return (*n).GetId() },
-		same:   func(a, b **fleetpb.CapacityNeed) bool { return *a == *b || proto.Equal(*a, *b) },
-		encode: func(n **fleetpb.CapacityNeed) ([]byte, error) { return protojson.Marshal(*n) },
+	needList = list[*fleetpb.CapacityNeed, *fleetpb.CapacityNeed]{
+		field:       "needs",
+		key:         func(n **fleetpb.CapacityNeed) string { return (*n).GetId() },
+		fingerprint: itself[*fleetpb.CapacityNeed],
+		same:        func(a, b *fleetpb.CapacityNeed) bool { return a == b || proto.Equal(a, b) },
+		encode:      func(n **fleetpb.CapacityNeed) ([]byte, error) { return protojson.Marshal(*n) },
 	}
 )
+
+func itself[T any](item *T) T { return *item }
 
 type recordContent struct{ *record.Record }
 

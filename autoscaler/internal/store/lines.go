@@ -3,25 +3,19 @@ package store
 import (
 	"bytes"
 	"encoding/json"
-	"hash/maphash"
+
+	"github.com/drover-sh/drover/internal/base/sums"
 )
 
 // line is a line of a JSON text. Lines are equal if their sums are.
 type line struct {
-	sum  lineSum
+	sum  sums.Sum
 	size int
 	// text is nil once the base is known to have the line.
 	text []byte
 }
 
-// lineSum is a hash of 128 bits. It is never stored, and its seeds are random, so no sender can choose two lines with the same one.
-type lineSum [2]uint64
-
-var seeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
-
-func newLine(text []byte) line {
-	return line{sum: lineSum{maphash.Bytes(seeds[0], text), maphash.Bytes(seeds[1], text)}, size: len(text), text: text}
-}
+func newLine(text []byte) line { return line{sum: sums.Of(text), size: len(text), text: text} }
 
 var newline = []byte("\n")
 
@@ -65,25 +59,31 @@ func (d document) text() []byte {
 }
 
 // list says how a long list of a document is encoded, with a line for each item.
-type list[T any] struct {
+type list[T, F any] struct {
 	field string
 	// key finds an item again after others were added or removed. If keys are not unique, more items are encoded than necessary.
 	key func(*T) string
-	// same must return false if the items have different encodings.
-	same   func(a, b *T) bool
-	encode func(*T) ([]byte, error)
+	// fingerprint is what the cache keeps of an item. same must return false for those of items with different encodings.
+	fingerprint func(*T) F
+	same        func(a, b F) bool
+	encode      func(*T) ([]byte, error)
 }
 
-// listCache has the items of a list as they were last saved, and their lines. The size of a line is 0 if the item has not been encoded.
-type listCache[T any] struct {
-	items []T
+// listCache describes the items of a list as they were last saved. The size of a line is 0 if the item has not been encoded.
+type listCache[F any] struct {
+	items []cachedItem[F]
 	lines []line
 }
 
+type cachedItem[F any] struct {
+	key         string
+	fingerprint F
+}
+
 // addTo adds the list to a document. It encodes the items that have changed. With allTexts, it also encodes those whose lines have no text.
-func (l list[T]) addTo(d *document, items []T, cache *listCache[T], allTexts bool) error {
+func (l list[T, F]) addTo(d *document, items []T, cache *listCache[F], allTexts bool) error {
 	if len(items) == 0 {
-		*cache = listCache[T]{}
+		*cache = listCache[F]{}
 		return nil
 	}
 	// No comma follows the last item, so its line is not cached.
@@ -96,14 +96,15 @@ func (l list[T]) addTo(d *document, items []T, cache *listCache[T], allTexts boo
 	for i := range items {
 		known := &cache.lines[i]
 		unusable := known.size == 0 || allTexts && known.text == nil
-		if unusable || !l.same(&cache.items[i], &items[i]) {
+		fingerprint := l.fingerprint(&items[i])
+		if unusable || !l.same(cache.items[i].fingerprint, fingerprint) {
 			text, err := l.encode(&items[i])
 			if err != nil {
 				return err
 			}
 			*known = newLine(append(text, ','))
 		}
-		cache.items[i] = items[i]
+		cache.items[i] = cachedItem[F]{l.key(&items[i]), fingerprint}
 	}
 	d.add(`,"` + l.field + `":[`)
 	*d = append(*d, cache.lines, []line{newLine(last)})
@@ -112,15 +113,15 @@ func (l list[T]) addTo(d *document, items []T, cache *listCache[T], allTexts boo
 }
 
 // align moves each entry of the cache to the position of the item with its key.
-func (l list[T]) align(cache *listCache[T], items []T) {
+func (l list[T, F]) align(cache *listCache[F], items []T) {
 	if l.aligned(cache.items, items) {
 		return
 	}
 	positions := make(map[string]int, len(cache.items))
 	for i := range cache.items {
-		positions[l.key(&cache.items[i])] = i
+		positions[cache.items[i].key] = i
 	}
-	next := listCache[T]{items: make([]T, len(items)), lines: make([]line, len(items))}
+	next := listCache[F]{items: make([]cachedItem[F], len(items)), lines: make([]line, len(items))}
 	for i := range items {
 		if from, found := positions[l.key(&items[i])]; found {
 			next.items[i], next.lines[i] = cache.items[from], cache.lines[from]
@@ -129,12 +130,12 @@ func (l list[T]) align(cache *listCache[T], items []T) {
 	*cache = next
 }
 
-func (l list[T]) aligned(a, b []T) bool {
+func (l list[T, F]) aligned(a []cachedItem[F], b []T) bool {
 	if len(a) != len(b) {
 		return false
 	}
 	for i := range a {
-		if l.key(&a[i]) != l.key(&b[i]) {
+		if a[i].key != l.key(&b[i]) {
 			return false
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/sums"
 	"github.com/drover-sh/drover/internal/model/bounds"
 )
 
@@ -18,8 +19,8 @@ var ErrGap = errors.New("the receiver does not have this roll-up, and needs a co
 type Received struct {
 	// Message has the same pointers as the previous one for the rows and the machines that have not changed.
 	Message *fleetpb.ClusterCapacityNeeds
-	// rows are the encoded rows of Message.
-	rows   []string
+	// rows are the sums of the encoded rows of Message.
+	rows   []sums.Sum
 	survey bounds.Survey
 }
 
@@ -115,19 +116,25 @@ func (r Received) isBaseOf(c *fleetpb.RollUpChange) bool {
 
 // setRows decodes the rows, except those that last has with the same bytes.
 func (r *Received) setRows(last Received, encoded [][]byte) error {
-	r.rows = make([]string, len(encoded))
-	r.Message.Needs = make([]*fleetpb.CapacityNeed, len(encoded))
-	index := make(map[string]int, len(last.rows))
-	for i, row := range last.rows {
-		index[row] = i
-	}
+	r.rows = make([]sums.Sum, len(encoded))
 	for i, row := range encoded {
-		at, known := index[string(row)]
-		if known {
-			r.rows[i], r.Message.Needs[i] = last.rows[at], last.Message.GetNeeds()[at]
+		r.rows[i] = sums.Of(row)
+	}
+	if slices.Equal(r.rows, last.rows) {
+		r.Message.Needs = last.Message.GetNeeds()
+		return nil
+	}
+	known := make(map[sums.Sum]*fleetpb.CapacityNeed, len(last.rows))
+	for i, sum := range last.rows {
+		known[sum] = last.Message.GetNeeds()[i]
+	}
+	r.Message.Needs = make([]*fleetpb.CapacityNeed, len(encoded))
+	for i, row := range encoded {
+		r.Message.Needs[i] = known[r.rows[i]]
+		if r.Message.Needs[i] != nil {
 			continue
 		}
-		r.rows[i], r.Message.Needs[i] = string(row), &fleetpb.CapacityNeed{}
+		r.Message.Needs[i] = &fleetpb.CapacityNeed{}
 		err := proto.Unmarshal(row, r.Message.Needs[i])
 		if err != nil {
 			return fmt.Errorf("needs[%d]: %.40q: %w", i, row, err)

@@ -34,7 +34,7 @@ func (n PossibleNode) String() string {
 // long as any other.
 func (e Evidence) PossibleNode(m *machine.Machine) PossibleNode {
 	node := e.ReadyPossibleNode(m)
-	if last := m.Unmatched; node.Name == "" && last.Name != "" && e.Contact.HeardAt.Before(e.Contact.Deadline(last.At, e.Policy.UnreadyAfter)) {
+	if last := m.Unmatched; node.Name == "" && last != nil && e.Contact.HeardAt.Before(e.Contact.Deadline(last.At, e.Policy.UnreadyAfter)) {
 		return PossibleNode{Name: last.Name}
 	}
 	return node

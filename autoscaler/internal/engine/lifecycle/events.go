@@ -60,7 +60,7 @@ func (s *Machines) Observe(now time.Time, m *machine.Machine, o message.Observat
 			s.Updated(now)
 		}
 		if m.InFlight() {
-			m.Message, m.ReadyAt, m.Unmatched = "", now, machine.Sighting{}
+			m.Message, m.ReadyAt, m.Unmatched = "", now, nil
 			if now.Sub(m.RequestedAt) < s.Policy.RegistrationDeadline {
 				s.Late.Punctual(m)
 			}

@@ -89,7 +89,10 @@ func (s *Machines) Enter(now time.Time, m *machine.Machine, to machine.State, wh
 func (s *Machines) enterWithin(now time.Time, m *machine.Machine, to machine.State, why string, delay time.Duration) {
 	s.NoteState(m, m.State, to, why)
 	if note := &s.Notes[len(s.Notes)-1]; m.InFlight() && !m.Unplanned && (to == machine.Active || to == machine.Failed) {
-		note.Took, note.Trace = now.Sub(m.RequestedAt), m.Trace
+		note.Took = now.Sub(m.RequestedAt)
+		if m.Trace != nil {
+			note.Trace = *m.Trace
+		}
 	}
 	m.State, m.Since = to, now
 	s.Changed()

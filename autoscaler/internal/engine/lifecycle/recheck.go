@@ -73,7 +73,7 @@ func (s *Machines) servesUnmatched(now time.Time, m *machine.Machine) bool {
 func (s *Machines) noteUnmatched(m *machine.Machine, node failures.PossibleNode) {
 	heardAt := s.Contact.HeardAt
 	if heardAt.Sub(m.RequestedAt) >= s.Policy.RegistrationDeadline && s.Evidence.ReadyPossibleNode(m) == node {
-		m.Unmatched = machine.Sighting{Name: node.Name, At: heardAt}
+		m.Unmatched = &machine.Sighting{Name: node.Name, At: heardAt}
 	}
 	if text := "it is not terminated: " + node.String(); m.Message != text {
 		m.Message = text

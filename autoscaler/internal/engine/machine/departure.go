@@ -14,13 +14,14 @@ type Departure struct {
 	CausedAt time.Time
 	// Replaced is zero for other causes.
 	Replaced ReplacementReason
-	// Renewed: it is terminated before its replacement is launched.
-	Renewed bool
-	// Reclaim is the ID of the instruction for which it is drained. Drained: the cluster has reported the end of the drain.
+	// Reclaim is the ID of the instruction for which it is drained.
 	Reclaim string
-	Drained bool
 	// DelayedAt is when its termination was last held back, or failed to reach the provider; zero if it has reached it since.
 	DelayedAt time.Time
+	// Renewed: it is terminated before its replacement is launched.
+	Renewed bool
+	// Drained: the cluster has reported the end of the drain.
+	Drained bool
 	// Final: the provider has accepted its termination after the drain. Further calls only repeat that.
 	Final bool
 	// RanEmpty: its pods had ended before the cluster selected it.

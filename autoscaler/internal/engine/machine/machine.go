@@ -55,14 +55,52 @@ func (s State) Interned() State {
 }
 
 // Machine is the state of a machine. The package record says which fields are stored.
+//
+// Machines are a quarter of the autoscaler's memory, and each pass reads all of them many times. So the state and the flags come first, where
+// they share a cache line and need no padding.
 type Machine struct {
-	provider.Request
+	State State
+	// Relabelled: its Node has got a label long after its start, so probably from a person.
+	Relabelled bool
+	// Released: it has failed, and the provider has confirmed that it does not exist.
+	Released bool
+	// Adopted: it had a Node before it had a record.
+	Adopted bool
+	// Found: the provider has listed it without a record.
+	Found bool
+	// Retried: the provider has not accepted its last launch call, which the queue repeats.
+	Retried bool
+	// NodeGone: it is terminated because its Node was deleted.
+	NodeGone    bool
+	LaunchCheck LaunchCheck
+	// Loaded: it is from the stored state. Listed: a list of the provider has had it since the load.
+	Loaded, Listed bool
+	// Recovered: its Node was reported as Ready while it was being terminated.
+	Recovered bool
+	// Probe: it was launched into a failing area.
+	Probe bool
+	// Unproven: its Node has taken so long to start that it may have kept a startup taint. Only a pod shows that it works.
+	Unproven bool
+	// Unplanned: it was adopted, and its allotment is not taken from a survey yet.
+	Unplanned bool
+	// Offered: the last plan allows the cluster to select it for a reclaim.
+	Offered bool
+	// LostPod: a survey has shown that a pod has left it while pods were pending.
+	LostPod bool
+	// ProviderDrains is Draining of provider.Instance.
+	ProviderDrains bool
+	// Partial: the need in Awaits is withdrawn, or the rest of its launch has failed. Such a machine is never kept for longer than
+	// Policy.ConsolidationDelay.
+	Partial bool
+	// Stalled: it would be settled if the scheduler had tried a pod.
+	Stalled bool
+
 	Departure
+	provider.Request
 	DueState
 	Closure
 
-	Cost  float64
-	State State
+	Cost float64
 	// Since is when State was entered, and LaunchedAt when the machine was first known to exist.
 	Since, LaunchedAt    time.Time
 	ProviderID, NodeName string
@@ -80,27 +118,8 @@ type Machine struct {
 	known   knownResources
 	// NodeLabels are the same for labels, without those that follow from the request. allLabels caches the result of KnownLabels.
 	NodeLabels, allLabels map[string]string
-	// Relabelled: its Node has got a label long after its start, so probably from a person.
-	Relabelled bool
-	// Released: it has failed, and the provider has confirmed that it does not exist.
-	Released bool
-	// Adopted: it had a Node before it had a record.
-	Adopted bool
-	// Found: the provider has listed it without a record.
-	Found bool
-	// Retried: the provider has not accepted its last launch call, which the queue repeats.
-	Retried bool
-	// NodeGone: it is terminated because its Node was deleted.
-	NodeGone    bool
-	LaunchCheck LaunchCheck
-	// Loaded: it is from the stored state. Listed: a list of the provider has had it since the load.
-	Loaded, Listed bool
-	// Unmatched is the last Ready Node that has kept it beyond its deadline.
-	Unmatched Sighting
-	// Recovered: its Node was reported as Ready while it was being terminated.
-	Recovered bool
-	// Probe: it was launched into a failing area.
-	Probe bool
+	// Unmatched is the last Ready Node that has kept it beyond its deadline; nil if there is none.
+	Unmatched *Sighting
 	// OutdatedAt is when the provider's list first had it as outdated.
 	OutdatedAt time.Time
 	// SpreadsUntil is until when it gets no taint, because a spread has needed it.
@@ -110,22 +129,13 @@ type Machine struct {
 	NodeGroup  *provider.NodeGroup
 	QuietSince time.Time
 	QuietPods  map[string]int32
-	// Outdated and ProviderDrains are Outdated and Draining of provider.Instance.
-	Outdated       string
-	ProviderDrains bool
-	Grace          Grace
+	// Outdated is that of provider.Instance.
+	Outdated string
+	Grace    Grace
 	// NoRepair is that of provider.Instance.
 	NoRepair string
-	// Unproven: its Node has taken so long to start that it may have kept a startup taint. Only a pod shows that it works.
-	Unproven bool
-	// Unplanned: it was adopted, and its allotment is not taken from a survey yet.
-	Unplanned bool
-	// Offered: the last plan allows the cluster to select it for a reclaim.
-	Offered bool
-	// Awaits is the need for which it was launched, until it has pods of a need that is served. Partial: that need is withdrawn, or
-	// the rest of its launch has failed. Such a machine is never kept for longer than Policy.ConsolidationDelay.
-	Awaits  string
-	Partial bool
+	// Awaits is the need for which it was launched, until it has pods of a need that is served.
+	Awaits string
 	// Reservation is the one from which it was launched, if any.
 	Reservation interface{ Ended() bool }
 	// KeptUntil is until when it is no candidate, as the cluster has refused to drain it.
@@ -145,18 +155,15 @@ type Machine struct {
 	// GrownAt is when the plan last added pods to it, or the last restart. GrownFrom are the pods that ran there then.
 	GrownAt   time.Time
 	GrownFrom map[string]int32
-	// Stalled: it would be settled if the scheduler had tried a pod. ResumedAt is when that ended.
-	Stalled   bool
+	// ResumedAt is when Stalled ended.
 	ResumedAt time.Time
-	// LostPod: a survey has shown that a pod has left it while pods were pending.
-	LostPod bool
-	Steady  Steadiness
+	Steady    Steadiness
 	// Trial is plan.Machine.Trial.
 	Trial []string
 	// ReadyAt is when its Node first became Ready; zero if that was before the last restart.
 	ReadyAt time.Time
-	// Trace is that of the roll-up for which it was requested, if there is one.
-	Trace trace.SpanContext
+	// Trace is that of the roll-up for which it was requested; nil if there is none.
+	Trace *trace.SpanContext
 }
 
 // Sighting is the name of a Node, and when a roll-up had it.

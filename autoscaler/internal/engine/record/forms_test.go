@@ -84,7 +84,7 @@ func TestEveryFieldIsCompared(t *testing.T) {
 		}
 	}
 	same := func() bool {
-		return record.SameShape(&a.Shapes[0], &b.Shapes[0]) && record.SameMachine(&a.Machines[0], &b.Machines[0])
+		return record.SameShape(&a.Shapes[0], &b.Shapes[0]) && record.FingerprintOf(&a.Machines[0]).Same(record.FingerprintOf(&b.Machines[0]))
 	}
 	if !same() {
 		t.Fatal("equal records differ")

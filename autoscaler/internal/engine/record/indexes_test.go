@@ -43,7 +43,7 @@ func TestIndexesKeepTheirMeaningAndOtherMachinesKeepTheirForm(t *testing.T) {
 			if !reflect.DeepEqual(got.Request, m.Request) || !reflect.DeepEqual(got.NodeLabels, m.NodeLabels) || got.Cost != m.Cost {
 				t.Fatalf("round %d: restored %+v, want %+v", round, got, m)
 			}
-			if before, known := last[m.ID]; known && m != changed && !SameMachine(&before, &stored) {
+			if before, known := last[m.ID]; known && m != changed && !FingerprintOf(&before).Same(FingerprintOf(&stored)) {
 				t.Fatalf("round %d: %+v has become %+v", round, before, stored)
 			}
 			last[m.ID] = stored

@@ -1,11 +1,12 @@
 package record
 
 import (
+	"hash/maphash"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/sharedmap"
 )
 
@@ -21,18 +22,42 @@ func sameTaint(a, b corev1.Taint) bool {
 	return a.Key == b.Key && a.Value == b.Value && a.Effect == b.Effect && a.TimeAdded.Equal(b.TimeAdded)
 }
 
-// SameMachine reports whether two machines are equal.
-func SameMachine(a, b *Machine) bool {
-	sameTexts := a.ID == b.ID && a.State == b.State && a.ProviderID == b.ProviderID && a.NodeName == b.NodeName && a.Message == b.Message &&
-		a.Reclaim == b.Reclaim && a.Replaced == b.Replaced && a.Replacement == b.Replacement && a.Group == b.Group
-	sameTimes := a.Since.Equal(b.Since) && a.RequestedAt.Equal(b.RequestedAt) && a.LaunchedAt.Equal(b.LaunchedAt) &&
-		a.TurnSince.Equal(b.TurnSince) && a.OutageSince.Equal(b.OutageSince)
-	sameFlags := a.Drained == b.Drained && a.Released == b.Released && a.Leaving == b.Leaving && a.Interrupted == b.Interrupted &&
-		a.Renewed == b.Renewed && a.Adopted == b.Adopted && a.Retried == b.Retried && a.Found == b.Found && a.Closed == b.Closed
-	return sameTexts && sameTimes && sameFlags && a.Shape == b.Shape && slices.Equal(a.NodeLabels, b.NodeLabels) &&
-		sharedmap.Equal(a.Learned, b.Learned) && sameAllotment(&a.Allotment, &b.Allotment)
+// Fingerprint shows whether a Machine has changed, in a tenth of its memory. It shares the maps, and has a hash of the other fields.
+type Fingerprint struct {
+	sum     uint64
+	pods    map[string]int32
+	learned capacity.Resources
 }
 
-func sameAllotment(a, b *plan.Allotment) bool {
-	return a.Leaving == b.Leaving && a.Keeps == b.Keeps && slices.Equal(a.Full, b.Full) && sharedmap.Equal(a.Pods, b.Pods)
+// seed is random. As only fingerprints of the same machine are compared, one change in 2^64 is missed.
+var seed = maphash.MakeSeed()
+
+// FingerprintOf returns the fingerprint of a machine.
+func FingerprintOf(m *Machine) Fingerprint {
+	var h maphash.Hash
+	h.SetSeed(seed)
+	writeTexts(&h, m.ID, string(m.State), m.ProviderID, m.NodeName, m.Message, m.Reclaim, m.Replaced, string(m.Replacement.Kind), m.Replacement.Detail, m.Group)
+	writeTexts(&h, m.Allotment.Full...)
+	maphash.WriteComparable(&h, [...]int64{m.Since.UnixNano(), m.RequestedAt.UnixNano(), m.LaunchedAt.UnixNano(), m.TurnSince.UnixNano(),
+		m.OutageSince.UnixNano()})
+	maphash.WriteComparable(&h, [...]bool{m.Drained, m.Released, m.Leaving, m.Interrupted, m.Renewed, m.Adopted, m.Retried, m.Found, m.Closed,
+		m.Allotment.Leaving})
+	maphash.WriteComparable(&h, [...]int{m.Shape, int(m.Allotment.Keeps), len(m.NodeLabels)})
+	for _, label := range m.NodeLabels {
+		maphash.WriteComparable(&h, label)
+	}
+	return Fingerprint{h.Sum64(), m.Allotment.Pods, m.Learned}
+}
+
+// writeTexts ends each text with a byte that UTF-8 does not have.
+func writeTexts(h *maphash.Hash, texts ...string) {
+	for _, text := range texts {
+		_, _ = h.WriteString(text)
+		_ = h.WriteByte(0xff)
+	}
+}
+
+// Same reports whether two machines are equal.
+func (f Fingerprint) Same(o Fingerprint) bool {
+	return f.sum == o.sum && sharedmap.Equal(f.pods, o.pods) && sharedmap.Equal(f.learned, o.learned)
 }
