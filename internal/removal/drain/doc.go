@@ -1,5 +1,5 @@
-// Package drain decides which nodes of a cluster are drained for the autoscaler's instructions, and each step of a drain. The manager, the
-// simulator and test/scaledown all run it, and only carry out its actions.
+// Package drain decides which nodes of a cluster are drained for the autoscaler's instructions, and each step of a drain. The manager and
+// the simulator both run it, and only carry out its actions.
 //
 // It does no I/O, reads no clock and starts no goroutine. It does not decide how many nodes are removed, and removes none.
 //
