@@ -55,9 +55,8 @@ func TestPlanWithExtremeNumbers(t *testing.T) {
 			[]capacity.Need{one(cpuNeed("a", 1))}, nil, 1, "sane"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			f := simFleet(test.offerings[0], test.needs...)
 			plan := makePlan(input{Offerings: test.offerings, Clusters: []plan.Cluster{
-				{ID: f.clusters[0].ID, Needs: test.needs, Daemons: test.daemons}}})
+				{ID: "main", Needs: test.needs, Daemons: test.daemons}}})
 			if got := len(plan.Launches); got != test.launches {
 				t.Errorf("%d launches, want %d", got, test.launches)
 			}

@@ -5,6 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -15,6 +18,23 @@ type fleet struct {
 	offerings []capacity.Offering
 	clusters  []plan.Cluster
 	machines  int // ever made, for ids
+}
+
+func cpuOffering(name string, cpu int64, cost float64, stock ...int32) capacity.Offering {
+	o := capacity.Offering{
+		Name: name, Labels: map[string]string{}, Cost: cost, Allocatable: capacity.Resources{corev1.ResourceCPU: cpu * 1000},
+	}
+	for i, n := range stock {
+		zone := string(rune('a' + i))
+		o.Domains = append(o.Domains, capacity.Domain{
+			Name: zone, Available: n, Labels: map[string]string{corev1.LabelTopologyZone: zone, "rack": "r-" + zone},
+		})
+	}
+	return o
+}
+
+func cpuNeed(id string, cpu int64) capacity.Need {
+	return capacity.Need{ID: id, Profile: capacity.Profile{Resources: capacity.Resources{corev1.ResourceCPU: cpu * 1000}}}
 }
 
 func (f *fleet) input() input {
@@ -309,3 +329,12 @@ func writeRuns(b *strings.Builder, names, texts []string) {
 		i = last + 1
 	}
 }
+
+func want[T comparable](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

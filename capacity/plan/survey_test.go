@@ -1,0 +1,102 @@
+package plan_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/drover-sh/drover/capacity/plan"
+)
+
+// checkedPlan makes a plan, and checks its invariants.
+func checkedPlan(t *testing.T, f *fleet) decision {
+	t.Helper()
+	p := makePlan(f.input())
+	if err := checkPlan(f.input(), p); err != nil {
+		t.Fatalf("%v\n%s", err, describe(f, p))
+	}
+	return p
+}
+
+// The last plan has no room for the small pods, so the plan adds a machine. Its consolidation then finds them on the other machines.
+func TestAConsolidationLeavesNoEmptyLaunch(t *testing.T) {
+	f := fleetOf(podsOf("large", 8, 7), cpuOffering("cpu-16", 16, 1, 100)).running("cpu-16", 2, 2, 2, 2).and(podsOf("small", 9, 3))
+	c := f.cluster("main")
+	c.Needs[0].Count = 5
+	c.IgnoresPlans = true
+	c.Correct = false
+	c.Review = nil
+	for _, m := range c.Machines[1:] {
+		c.Standing[m.ID] = map[string]int32{"large": 1, "small": 3}
+	}
+	want(t, "launches", len(checkedPlan(t, f).Launches), 0)
+}
+
+func TestAConsolidationBeginsBesideALaunchOfTheSameOffering(t *testing.T) {
+	whole := podsOf("whole", 1, 16)
+	whole.Pending = 1
+	f := fleetOf(podsOf("web", 4, 6), cpuOffering("cpu-16", 16, 1, 100)).running("cpu-16", 1, 1, 1, 1).and(whole)
+	p := checkedPlan(t, f)
+	want(t, "launches", len(p.Launches), 1)
+	want(t, "sets to reclaim", len(p.Reclaims), 1)
+}
+
+// The invariants hold wherever the scheduler has put the pods, and whichever it has left pending.
+func TestAPlanIsValidForAnySurvey(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		f := &fleet{}
+		f.offerings = append(f.offerings, cpuOffering("cpu-16", 16, 1, 1000, 1000))
+		c := f.cluster("main")
+		c.Consolidate = true
+		c.IgnoresPlans = rapid.Bool().Draw(t, "ignoresPlans")
+		for _, cpu := range rapid.SampledFrom([][]int64{{10, 6}, {10, 6, 1}, {9, 7, 5, 3}, {16, 6, 5}, {8, 4, 2, 1}, {7, 4, 1}}).Draw(t, "sizes") {
+			c.Needs = append(c.Needs, cpuNeed(fmt.Sprint("cpu-", cpu), cpu))
+		}
+		for range 20 { // each plan starts from the allotments and setbacks of the last one
+			drawSurvey(t, c)
+			c.Correct = rapid.Bool().Draw(t, "correct")
+			p := makePlan(f.input())
+			p.Launches = slices.DeleteFunc(p.Launches, isSpareTrial)
+			if err := checkPlan(f.input(), p); err != nil {
+				t.Fatalf("%v\n%s", err, describe(f, p))
+			}
+			f.apply(p)
+			if rapid.Bool().Draw(t, "settled") {
+				f.settle()
+			}
+			for _, r := range p.Reclaims {
+				m := f.machine(rapid.SampledFrom(r.Candidates).Draw(t, "drained"))
+				m.State, m.Settled = plan.MachineReclaiming, false
+			}
+		}
+	})
+}
+
+// isSpareTrial reports whether a launch is meant to have no pods, which checkPlan does not allow.
+func isSpareTrial(l launch) bool { return len(l.Trial) > 0 && len(l.Allotment.Pods) == 0 }
+
+// drawSurvey replaces the demand by some pending pods, and by any pods that fit on the active machines.
+func drawSurvey(t *rapid.T, c *plan.Cluster) {
+	for i := range c.Needs {
+		n := &c.Needs[i]
+		n.Pending = rapid.SampledFrom([]int32{0, 0, 0, 1, 3, 10}).Draw(t, "pending")
+		n.Count = n.Pending
+	}
+	c.Standing = map[string]map[string]int32{}
+	for _, m := range c.Machines {
+		c.Standing[m.ID] = map[string]int32{}
+		if m.State != plan.MachineActive {
+			continue
+		}
+		free := m.Allocatable
+		for _, i := range rapid.SliceOf(rapid.IntRange(0, len(c.Needs)-1)).Draw(t, "pods") {
+			if n := &c.Needs[i]; n.Profile.Resources.Fits(free) {
+				free = free.Sub(n.Profile.Resources)
+				c.Standing[m.ID][n.ID]++
+				n.Count++
+			}
+		}
+	}
+}
