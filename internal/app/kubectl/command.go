@@ -188,7 +188,7 @@ func (c *command) status() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			o, err := readObjects(cmd.Context(), reader, droverKinds())
+			o, err := readObjects(cmd.Context(), reader, statusKinds())
 			if err != nil {
 				return err
 			}
@@ -219,7 +219,7 @@ const clear = "\x1b[H\x1b[2J"
 // follow prints the status after each change, until the context ends. It reads only the kinds that before contains.
 func (c *command) follow(ctx context.Context, out io.Writer, reader client.Reader, before *objects, ticks <-chan time.Time) error {
 	var kinds []client.ObjectList
-	for _, list := range droverKinds() {
+	for _, list := range statusKinds() {
 		if before.found[kindOf(list)] != nil {
 			kinds = append(kinds, list)
 		}

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -15,6 +16,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/base/money"
+	"github.com/drover-sh/drover/internal/removal/drain"
+	"github.com/drover-sh/drover/internal/removal/stay"
 )
 
 // Cost compares the price of Drover's machines with the least that their pods could cost.
@@ -74,7 +77,7 @@ func costOf(o *objects, needs []capacity.Need) *Cost {
 	}
 	cost := &Cost{NoBound: slices.ContainsFunc(offerings, func(o *fleetv1alpha1.AvailableCapacity) bool { return o.Spec.Summarizes > 0 })}
 	if !cost.NoBound {
-		cost.BoundPerHour = round(offerings.bound(needs, devicesOf(o)))
+		cost.BoundPerHour = round(offerings.bound(devicesOf(o))(needs))
 	}
 	for machine, nodeLabels := range machines {
 		price, known := offerings.priceOf(machine, nodeLabels)
@@ -123,4 +126,124 @@ func printCost(out io.Writer, cost *Cost, evictions map[string]int) {
 		text = "none"
 	}
 	fmt.Fprintf(out, "Evictions in the last hour: %s\n\n", text)
+}
+
+// excessFactor is how many times its lower bound a cost has to be to need an explanation.
+const excessFactor = 2
+
+// Excess is a reason why some nodes cost much more than their pods need. Each node has only its first reason.
+type Excess struct {
+	Blocker
+	// PerHour is what the nodes cost above the lower bound for their pods.
+	PerHour float64 `json:"perHour"`
+}
+
+func (c *Cost) isExcessive() bool {
+	return c != nil && !c.NoBound && c.PerHour > 0 && c.PerHour >= excessFactor*c.BoundPerHour
+}
+
+// excess explains the nodes that cost much more than their pods need. The dearest reason comes first.
+func (s *survey) excess() (found []Excess) {
+	unmanaged := map[string]string{}
+	for _, node := range all[*corev1.Node](s.objects) {
+		if node.Labels[fleetv1alpha1.LabelMachine] == "" {
+			unmanaged[node.Name] = "is not Drover's"
+		}
+	}
+	search := newBlockerSearch(s.objects, unmanaged, s.now)
+	offerings := catalogueOf(s.objects)
+	bound := offerings.bound(s.devices)
+	for _, node := range all[*corev1.Node](s.objects) {
+		if unmanaged[node.Name] != "" {
+			continue
+		}
+		price, _ := offerings.priceOf(node.Labels[fleetv1alpha1.LabelMachine], node.Labels)
+		var needs []capacity.Need
+		for _, pod := range search.pods[node.Name] {
+			needs = append(needs, capacity.Need{Count: 1, Profile: s.profileOf(pod)})
+		}
+		least := bound(needs)
+		if price == 0 || price < excessFactor*least {
+			continue
+		}
+		cause := s.causeOfExcess(node, search)
+		at := slices.IndexFunc(found, func(e Excess) bool { return e.Reason == cause.why })
+		if at < 0 {
+			at = len(found)
+			found = append(found, Excess{Blocker: Blocker{Reason: cause.why, Remedy: cause.remedy}})
+		}
+		found[at].add(node, cause.pod)
+		found[at].PerHour = round(found[at].PerHour + price - least)
+	}
+	slices.SortStableFunc(found, func(a, b Excess) int { return cmp.Compare(b.PerHour, a.PerHour) })
+	return found
+}
+
+func (s *survey) causeOfExcess(node *corev1.Node, search *blockerSearch) blocker {
+	pods := search.pods[node.Name]
+	ask := "See kubectl drover why node/" + node.Name + "."
+	if drain.ReclaimOf(node) != "" {
+		return blocker{why: "a drain is in progress", remedy: ask}
+	}
+	if blocked := search.ofNode(node, pods); len(blocked) > 0 {
+		return blocked[0]
+	}
+	if stays, _ := stay.Of(node, s.now); len(stays) > 0 { // the command why reports an invalid annotation
+		why := fmt.Sprintf("the autoscaler gives the reason %s", stays[0].Reason)
+		if stays[0].Message != "" {
+			why += " (" + stays[0].Message + ")"
+		}
+		return blocker{why: why, remedy: ask}
+	}
+	if len(pods) == 0 {
+		return blocker{why: "no workload runs there", remedy: ask}
+	}
+	for _, rule := range []podRule{s.keepsApart, s.requestsNothing, s.selectsNodes} {
+		for _, pod := range pods {
+			if found := apply(pod, rule); len(found) > 0 {
+				return found[0]
+			}
+		}
+	}
+	return blocker{why: "the pods may move, but the autoscaler has found no cheaper place that pays for their eviction", remedy: ask}
+}
+
+func (s *survey) keepsApart(pod *corev1.Pod) (why, remedy string) {
+	if p := s.profileOf(pod); len(p.AntiAffinity)+len(p.Avoids)+len(p.Spread) == 0 {
+		return "", ""
+	}
+	return "has a spread, an anti-affinity or a host port, which the bound ignores", "Relax the rule, or offer smaller nodes."
+}
+
+func (s *survey) requestsNothing(pod *corev1.Pod) (why, remedy string) {
+	if r := s.profileOf(pod).Resources; r[corev1.ResourceCPU] > 0 || r[corev1.ResourceMemory] > 0 {
+		return "", ""
+	}
+	return "requests no CPU and no memory, so the bound is too low", "Give the pod requests."
+}
+
+func (s *survey) selectsNodes(pod *corev1.Pod) (why, remedy string) {
+	narrows := func(r capacity.Requirement) bool { return r.Key != corev1.LabelOSStable }
+	if !slices.ContainsFunc(s.profileOf(pod).Requirements, narrows) {
+		return "", ""
+	}
+	return "can run only on certain nodes, which the bound ignores", "Widen its node selector or affinity, or offer smaller nodes that match."
+}
+
+func printExcess(out io.Writer, cost *Cost, excess []Excess) {
+	if len(excess) == 0 {
+		return
+	}
+	title := "Why the cost is far above the bound:"
+	if cost.BoundPerHour > 0 {
+		title = fmt.Sprintf("Why the cost is %.1f times the bound:", cost.PerHour/cost.BoundPerHour)
+	}
+	rows := []string{"NODES\tEXCESS/H\tREASON"}
+	for _, e := range excess[:min(len(excess), maxRows)] {
+		rows = append(rows, fmt.Sprintf("%d\t%s\t%s", len(e.Nodes), money.Format(e.PerHour), e.text()), "\t\t"+e.Remedy)
+	}
+	if more := len(excess) - maxRows; more > 0 {
+		rows = append(rows, fmt.Sprintf("and %d more", more))
+	}
+	table(out, title, rows)
 }

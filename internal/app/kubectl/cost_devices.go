@@ -14,8 +14,9 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
-// bound returns the least that the needs can cost. It leaves out the devices that pods may share: their number says nothing about the nodes.
-func (c catalogue) bound(needs []capacity.Need, d *clusterDevices) float64 {
+// bound returns a function for the least that needs can cost. It leaves out the devices that pods may share: their number says nothing about
+// the nodes.
+func (c catalogue) bound(d *clusterDevices) func([]capacity.Need) float64 {
 	shareable := capacity.Resources{}
 	for _, published := range d.byNode {
 		maps.Copy(shareable, d.shareable(published))
@@ -31,6 +32,11 @@ func (c catalogue) bound(needs []capacity.Need, d *clusterDevices) float64 {
 		}
 		offerings[i] = capacity.Offering{Cost: o.Spec.Cost, Allocatable: size}
 	}
+	prices := bound.NewPrices(offerings)
+	return func(needs []capacity.Need) float64 { return prices.PerHour(c.withoutShared(needs, shareable, d)) }
+}
+
+func (c catalogue) withoutShared(needs []capacity.Need, shareable capacity.Resources, d *clusterDevices) []capacity.Need {
 	needs = slices.Clone(needs)
 	for i := range needs {
 		p := &needs[i].Profile
@@ -43,7 +49,7 @@ func (c catalogue) bound(needs []capacity.Need, d *clusterDevices) float64 {
 			delete(p.Resources, name)
 		}
 	}
-	return bound.NewPrices(offerings).PerHour(needs)
+	return needs
 }
 
 // shareable counts the devices of a node that several claims can get, by class.

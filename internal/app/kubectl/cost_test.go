@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -20,5 +21,32 @@ func TestASummaryGivesNeitherAPriceNorABound(t *testing.T) {
 	o.gangs = gangs.NewTracker()
 	if got, want := *costOf(o, nil), (Cost{NoBound: true, Unpriced: 1}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestStatusSaysWhyTheCostIsFarAboveTheBound(t *testing.T) {
+	offering := yamlObject("fleet.lucy.sh/v1alpha1", "AvailableCapacity", "namespace: fleet-system, name: big",
+		`spec: {resources: {cpu: "33", memory: 128Gi}, cost: 3.3}`)
+	node := strings.Replace(yamlNode("a", ""), "labels: {", "labels: {fleet.lucy.sh/machine: big-a, ", 1)
+	pod := yamlPod("w", "a", "ReplicaSet", "", "")
+	with := func(from, to string) string { return strings.Replace(pod, from, to, 1) }
+	recreate := yamlObject("apps/v1", "Deployment", "namespace: shop, name: w", "spec: {strategy: {type: Recreate}}")
+	for name, tc := range map[string]struct {
+		objects string
+		want    []string
+	}{
+		"database":    {with("ReplicaSet", "StatefulSet"), []string{"33.0 times the bound", "3.20", "shop/w is the last Ready pod", "second replica"}},
+		"Recreate":    {join(pod, recreate), []string{"Recreate"}},
+		"budget":      {join(pod, yamlBudget("b", "maxUnavailable: 0", 1)), []string{"PodDisruptionBudget b"}},
+		"kube-system": {yamlSystemPod(""), []string{"is in kube-system"}},
+		"host port":   {with("name: c,", "name: c, ports: [{hostPort: 80, containerPort: 80}],"), []string{"host port"}},
+		"no requests": {with(`cpu: "1", memory: 1Gi`, ""), []string{"far above the bound", "requests no CPU"}},
+		"selector":    {with("spec: {", "spec: {nodeSelector: {karpenter.sh/nodepool: p}, "), []string{"only on certain nodes"}},
+		"movable":     {pod, []string{"no cheaper place", "why node/a"}},
+		"well used":   {with(`cpu: "1"`, `cpu: "17"`), []string{"not Why the cost"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantLines(t, clusterOf(t, offering, node, tc.objects).run("status"), tc.want...)
+		})
 	}
 }

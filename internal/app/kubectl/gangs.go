@@ -71,6 +71,8 @@ func (s *survey) gangStops(pod *corev1.Pod, tried bool) bool {
 
 // countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.
 func (c *comparison) countPods() {
+	c.workloads = map[string]map[string]bool{}
+	c.waiting = map[string]int32{}
 	result := c.objects.gangs.Apply(c.rollup)
 	for _, pod := range all[*corev1.Pod](c.objects) {
 		key := client.ObjectKeyFromObject(pod)

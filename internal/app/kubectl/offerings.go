@@ -11,17 +11,10 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
 )
 
 // stock is the number of nodes of each instance type: in effect unlimited.
 const stock = 100_000
-
-// offerings are the planner's input.
-type offerings struct {
-	list   []capacity.Offering
-	limits []plan.Limit
-}
 
 // pool is a set of nodes with the same taints, and the same values of labels that pods require. The plan can have nodes in each pool.
 type pool struct {
@@ -49,7 +42,7 @@ func hasPrefix(prefixes []string) func(string) bool {
 }
 
 // offerings returns those of the NodePools, or else each instance type of the price list for each pool of the example nodes.
-func (c *comparison) offerings(demand *capacity.Snapshot) offerings {
+func (c *comparison) offerings(demand *capacity.Snapshot) []capacity.Offering {
 	if c.prices.nodePools != nil {
 		return c.nodePoolOfferings()
 	}
@@ -67,7 +60,7 @@ func (c *comparison) offerings(demand *capacity.Snapshot) offerings {
 	}
 	pools, zones := poolsOf(nodes, keysOf(demand), c.devices), domainsOf(nodes)
 	devices := c.prices.devices()
-	var out offerings
+	var out []capacity.Offering
 	for i := range c.prices.types {
 		t := &c.prices.types[i]
 		for _, p := range pools {
@@ -85,7 +78,7 @@ func (c *comparison) offerings(demand *capacity.Snapshot) offerings {
 			for j := range o.Domains {
 				o.Domains[j].Available = stock
 			}
-			out.list = append(out.list, o)
+			out = append(out, o)
 		}
 	}
 	return out

@@ -16,8 +16,8 @@ import (
 
 const labelReservation = "karpenter.k8s.aws/capacity-reservation-id"
 
-// nodePoolOfferings returns the offerings and limits of the NodePools.
-func (c *comparison) nodePoolOfferings() (out offerings) {
+// nodePoolOfferings returns the offerings of the NodePools.
+func (c *comparison) nodePoolOfferings() (out []capacity.Offering) {
 	kind := func(labels map[string]string) [2]string {
 		return [2]string{labels[nodepool.LabelNodePool], labels[corev1.LabelInstanceTypeStable]}
 	}
@@ -34,16 +34,26 @@ func (c *comparison) nodePoolOfferings() (out offerings) {
 			correct(&o, nodes)
 		}
 		if o.Labels[labelReservation] != "" {
-			out.limits = append(out.limits, c.reservationLimit(&o))
 			o.Domains = slices.Clone(o.Domains)
 			o.Domains[0].Available = stock
 		}
-		out.list = append(out.list, o)
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.prices.nodePools)) {
-		out.limits = append(out.limits, c.nodePoolLimits(name)...)
+		out = append(out, o)
 	}
 	return out
+}
+
+// limits returns what some running nodes leave of the reservations, and of the limits of the NodePools.
+func (c *comparison) limits(running []*corev1.Node) (limits []plan.Limit) {
+	for i := range c.prices.types {
+		o := &c.prices.types[i].Offering
+		if c.prices.nodePools[o.Labels[nodepool.LabelNodePool]] != nil && o.Labels[labelReservation] != "" {
+			limits = append(limits, c.reservationLimit(o, running))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.prices.nodePools)) {
+		limits = append(limits, c.nodePoolLimits(name, running)...)
+	}
+	return limits
 }
 
 // correct gives an offering the resources and the labels of hardware that all its running nodes have. An installation learns them, too,
@@ -66,24 +76,28 @@ func correct(o *capacity.Offering, nodes []*corev1.Node) {
 	}
 }
 
-// reservationLimit is the number of nodes that a reservation is known to hold: those that are replaced, and one more unless it is full.
-func (c *comparison) reservationLimit(o *capacity.Offering) plan.Limit {
+// reservationLimit is what is left of a reservation. It is known to hold its present nodes, and one more unless it is full.
+func (c *comparison) reservationLimit(o *capacity.Offering, running []*corev1.Node) plan.Limit {
 	id := o.Labels[labelReservation]
 	limit := plan.Limit{Text: "the known size of the reservation " + id, Unit: plan.UnitMachines, Left: float64(min(o.Domains[0].Available, 1)),
 		Requirements: []capacity.Requirement{{Key: labelReservation, Operator: capacity.OperatorIn, Values: []string{id}}}}
 	for _, node := range c.nodes {
-		if node.Labels[labelReservation] == id && c.kept[node.Name] == "" {
+		if node.Labels[labelReservation] == id {
 			limit.Left++
+		}
+	}
+	for _, node := range running {
+		if node.Labels[labelReservation] == id {
+			limit.Left--
 		}
 	}
 	return limit
 }
 
-// nodePoolLimits returns what the nodes that stay leave of a NodePool's limits.
-func (c *comparison) nodePoolLimits(name string) (limits []plan.Limit) {
+func (c *comparison) nodePoolLimits(name string, running []*corev1.Node) (limits []plan.Limit) {
 	group, used := c.prices.nodePools[name], capacity.Resources{}
-	for _, node := range c.nodes {
-		if c.kept[node.Name] != "" && node.Labels[nodepool.LabelNodePool] == name {
+	for _, node := range running {
+		if node.Labels[nodepool.LabelNodePool] == name {
 			used = used.Add(countedInLimits(node))
 		}
 	}
@@ -126,5 +140,9 @@ func (c *comparison) keptByNodePool(node *corev1.Node) string {
 // neverAllows reports whether a budget forbids removals with this cause at all times. A budget with a schedule only delays them.
 func neverAllows(b provider.Budget, cause capacity.RemovalCause) bool {
 	nodes, _ := intstr.GetScaledValueFromIntOrPercent(&b.Nodes, 1, true) // an invalid number is 0, as for the autoscaler
-	return nodes <= 0 && b.Schedule == "" && (len(b.Causes) == 0 || slices.Contains(b.Causes, cause))
+	return nodes <= 0 && alwaysApplies(b, cause)
+}
+
+func alwaysApplies(b provider.Budget, cause capacity.RemovalCause) bool {
+	return b.Schedule == "" && (len(b.Causes) == 0 || slices.Contains(b.Causes, cause))
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +18,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -32,9 +34,14 @@ type Plan struct {
 	// Prices is the title of the price list.
 	Prices string `json:"prices"`
 	// Needs are the pods for which nodes are planned. Those that request the most CPU in total come first.
-	Needs  []PlanNeed `json:"needs"`
-	Now    Fleet      `json:"now"`
-	Drover Fleet      `json:"drover"`
+	Needs []PlanNeed `json:"needs"`
+	Now   Fleet      `json:"now"`
+	// Drover is what the planner's savings leave of the present nodes, with the nodes that it launches.
+	Drover Fleet `json:"drover"`
+	// SavingPerHour is the part of the difference between Now and Drover that the plan claims.
+	SavingPerHour float64 `json:"savingPerHour"`
+	// Repacked has new nodes for all pods that may move. Drover would not get there from the present nodes. It is absent unless it costs less.
+	Repacked *Fleet `json:"repacked,omitempty"`
 	// SameTypes is absent if no instance type of the cluster has a price.
 	SameTypes *SameTypes `json:"sameTypes,omitempty"`
 	// Waiting is the number of pending pods that would have a node.
@@ -122,20 +129,22 @@ type comparison struct {
 }
 
 // makePlan plans with all instance types, then without the blockers, and then with the instance types of the cluster's nodes.
-func makePlan(o *objects, p *prices, blocked blockers) *Plan {
-	made := planFrom(o, p, blocked)
+func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
+	made := planFrom(o, p, blocked, now)
+	made.SavingPerHour = claimedSaving(made.Now.Total.CostPerHour, made.Drover.Total.CostPerHour)
 	if len(made.Blockers) > 0 {
-		made.WithoutBlockers = &planFrom(o, p, nil).Drover
+		made.WithoutBlockers = &planFrom(o, p, nil, now).Drover
 	}
 	if own := p.typesOf(all[*corev1.Node](o)); len(own.types) > 0 {
-		same := planFrom(o, own, blocked)
+		same := planFrom(o, own, blocked, now)
 		made.SameTypes = &SameTypes{same.Drover, same.Waiting}
 	}
 	return made
 }
 
-// planFrom plans as if the cluster's nodes did not exist and their pods were pending, except for nodes that are kept.
-func planFrom(o *objects, p *prices, blocked blockers) *Plan {
+// planFrom first plans as if the pods were pending, except on nodes that are kept. That also shows for which pods there is no new node.
+// Then it plans from the present nodes, unless none has a price by which the planner could judge a saving.
+func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	c := &comparison{
 		objects: o, prices: p, judge: read.Judge(o, metav1.NamespaceAll),
 		pods: map[string][]*corev1.Pod{}, members: map[string]int32{}, kept: map[string]string{}, extra: map[*corev1.Pod][]capacity.Requirement{},
@@ -161,14 +170,20 @@ func planFrom(o *objects, p *prices, blocked blockers) *Plan {
 	c.typeDevices = newTypeDevices(p, c.nodes, c.devices)
 	c.unmanaged = unmanagedNodes(c.nodes, p)
 	c.findKept(blocked)
+	var offered []capacity.Offering
 	for again := true; again; again = c.keepUnserved() {
 		c.Plan = Plan{Prices: p.title, Needs: []PlanNeed{}, Now: Fleet{Nodes: []NodeGroup{}}, Drover: Fleet{Nodes: []NodeGroup{}}}
 		c.rollup = capacity.NewRollup(capacity.DemandRequestsOnly) // the pods of kept nodes get no request
-		c.workloads = map[string]map[string]bool{}
-		c.waiting = map[string]int32{}
 		c.rollUp()
 		c.countPods()
-		c.plan()
+		offered = c.repack()
+	}
+	if slices.ContainsFunc(c.nodes, func(node *corev1.Node) bool { return p.find(node) != nil }) {
+		repacked := c.Plan
+		c.planFromPresent(offered, now)
+		if repacked.Drover.Total.CostPerHour < c.Drover.Total.CostPerHour && repacked.Waiting >= c.Waiting {
+			c.Repacked = &repacked.Drover
+		}
 	}
 	slices.SortStableFunc(c.Unplaced, func(a, b Unplaced) int { return cmp.Compare(b.Pods, a.Pods) })
 	c.addBlockers(blocked)
@@ -196,23 +211,34 @@ func unbound(pod *corev1.Pod) *corev1.Pod {
 	return &free
 }
 
-// addCurrentNodes adds the cluster's nodes to the fleets. arriving has the requests of the pods that the plan moves to each kept node.
-func (c *comparison) addCurrentNodes(arriving map[string]capacity.Resources) {
+// addCurrentNodes adds the cluster's nodes to the fleets. arriving has the pods that the plan moves to each kept node.
+func (c *comparison) addCurrentNodes(arriving map[string]plan.Allotment, needs map[string]capacity.Need) {
 	for _, node := range c.nodes {
-		group := NodeGroup{InstanceType: cmp.Or(node.Labels[corev1.LabelInstanceTypeStable], "unknown"), Nodes: 1, Kept: c.kept[node.Name],
-			allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, c.pods[node.Name]).Free}
-		if t := c.prices.find(node); t != nil {
-			group.CostPerHour = domainOf(&t.Offering, node.Labels[corev1.LabelTopologyZone]).Cost
-		}
-		if c.prices.nodePools != nil {
-			group.NodePool, group.CapacityType = node.Labels[nodepool.LabelNodePool], capacityTypeOf(node)
-		}
+		group := c.groupOf(node)
 		c.Now.add(group)
 		if group.Kept != "" {
-			group.free = group.free.Sub(arriving[node.Name])
+			group.free = group.free.Sub(requestsOf(arriving[node.Name], needs))
 			c.Drover.add(group)
 		}
 	}
+}
+
+func (c *comparison) groupOf(node *corev1.Node) NodeGroup {
+	group := NodeGroup{InstanceType: instanceTypeOf(node.Labels), Nodes: 1, Kept: c.kept[node.Name], CostPerHour: c.priceOf(node),
+		allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, c.pods[node.Name]).Free}
+	if c.prices.nodePools != nil {
+		group.NodePool, group.CapacityType = node.Labels[nodepool.LabelNodePool], capacityTypeOf(node)
+	}
+	return group
+}
+
+// priceOf returns 0 for a node without a price.
+func (c *comparison) priceOf(node *corev1.Node) float64 {
+	t := c.prices.find(node)
+	if t == nil {
+		return 0
+	}
+	return domainOf(&t.Offering, node.Labels[corev1.LabelTopologyZone]).Cost
 }
 
 // add adds nodes to those of the same type, and to the total.
@@ -392,12 +418,12 @@ func (c *comparison) addUnplaced(pods int32, workloads []string, reason string) 
 	u.Workloads = slices.Compact(slices.Sorted(slices.Values(slices.Concat(u.Workloads, workloads))))
 }
 
-func (c *comparison) plan() {
+// repack plans new nodes for the pods of the roll-up, and returns the offerings.
+func (c *comparison) repack() []capacity.Offering {
 	snapshot := c.rollup.Snapshot()
 	c.barUsedPorts(snapshot.Needs)
-	needs := map[string]capacity.Need{}
+	needs := needsByID(snapshot.Needs)
 	for _, need := range snapshot.Needs {
-		needs[need.ID] = need
 		c.Needs = append(c.Needs, PlanNeed{Pods: need.Count, Requests: need.Profile.Resources.Strings(), Workloads: c.workloadsOf(need.ID)})
 	}
 	slices.SortStableFunc(c.Needs, func(a, b PlanNeed) int { return cmp.Compare(b.cpu(), a.cpu()) })
@@ -406,6 +432,29 @@ func (c *comparison) plan() {
 	}
 	slices.Sort(c.Notes)
 
+	offered := c.offerings(&snapshot)
+	in, daemons := c.plannerInput(&snapshot)
+	in.Machines = c.keptMachines(daemons)
+	in.Limits = c.limits(slices.DeleteFunc(slices.Clone(c.nodes), func(node *corev1.Node) bool { return c.kept[node.Name] == "" }))
+	answers := c.applyDevices(in, offered, func(node string) *fleetpb.DeviceSupply { return c.freeSupply(node, snapshot.Needs) })
+	made := plan.Make(offered, in)
+	c.noteCounted(answers, made.Launches, needs)
+	c.addCurrentNodes(made.Allotments, needs)
+	c.addLaunches(made.Launches, offered, daemons, needs)
+	c.addVerdicts(made.Verdicts, answers, needs)
+	return offered
+}
+
+func needsByID(list []capacity.Need) map[string]capacity.Need {
+	needs := map[string]capacity.Need{}
+	for _, need := range list {
+		needs[need.ID] = need
+	}
+	return needs
+}
+
+// plannerInput returns the demand with the chart's default settings, and what runs on each node.
+func (c *comparison) plannerInput(snapshot *capacity.Snapshot) (*plan.Cluster, fit.Cluster) {
 	snapshot.Daemons = append(snapshot.Daemons, capacity.Daemon{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 		Resources: c.staticPods()})
 
@@ -415,20 +464,31 @@ func (c *comparison) plan() {
 	}
 	var policy configv1alpha1.AutoscalerConfiguration
 	policy.Default()
-	offerings := c.offerings(&snapshot)
-	in := &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons, Limits: offerings.limits,
-		Machines: c.keptMachines(daemons), NodeCost: policy.Policy.NodeCostPerHour, PreferenceShare: *policy.Policy.PreferenceShare,
-		SecondNode: len(c.prices.nodePools) > 0}
-	answers := c.applyDevices(in, offerings.list)
-	made := plan.Make(offerings.list, in)
-	c.noteCounted(answers, made.Launches, needs)
+	return &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons, NodeCost: policy.Policy.NodeCostPerHour,
+		PreferenceShare: *policy.Policy.PreferenceShare, SecondNode: len(c.prices.nodePools) > 0}, daemons
+}
 
-	c.addCurrentNodes(requestsByMachine(made.Allotments, needs))
-	for _, launch := range made.Launches {
-		o := &offerings.list[slices.IndexFunc(offerings.list, func(o capacity.Offering) bool { return o.Name == launch.Offering })]
-		domain, labels := domainOf(o, launch.Domain), maps.Clone(o.Labels)
-		maps.Copy(labels, domain.Labels)
-		maps.Copy(labels, launch.Labels)
+func offeringNamed(offered []capacity.Offering, name string) *capacity.Offering {
+	for i := range offered {
+		if offered[i].Name == name {
+			return &offered[i]
+		}
+	}
+	return nil
+}
+
+func labelsOf(o *capacity.Offering, launch *plan.Launch) map[string]string {
+	labels := maps.Clone(o.Labels)
+	maps.Copy(labels, domainOf(o, launch.Domain).Labels)
+	maps.Copy(labels, launch.Labels)
+	return labels
+}
+
+func (c *comparison) addLaunches(launches []plan.Launch, offered []capacity.Offering, daemons fit.Cluster, needs map[string]capacity.Need) {
+	for _, launch := range launches {
+		o := offeringNamed(offered, launch.Offering)
+		domain := domainOf(o, launch.Domain)
+		labels := labelsOf(o, &launch)
 		node := daemons.New(launch.Offering, labels, o.Taints, o.Allocatable)
 		for id, pods := range launch.Allotment.Pods {
 			node.Take(&fit.Pod{Profile: capacity.Profile{Resources: needs[id].Profile.Resources}}, pods)
@@ -439,8 +499,12 @@ func (c *comparison) plan() {
 		}
 		c.Drover.add(group)
 	}
+}
+
+func (c *comparison) addVerdicts(verdicts []plan.Verdict, answers *deviceAnswers, needs map[string]capacity.Need) {
+	c.Waiting = 0
 	c.served = map[string]bool{}
-	for _, v := range made.Verdicts {
+	for _, v := range verdicts {
 		c.served[v.NeedID] = v.Short == 0
 		c.Waiting += max(0, c.waiting[v.NeedID]-v.Short)
 		if v.Short > 0 {
@@ -450,14 +514,11 @@ func (c *comparison) plan() {
 	}
 }
 
-// requestsByMachine adds up the requests of the pods that are planned on each machine.
-func requestsByMachine(allotments map[string]plan.Allotment, needs map[string]capacity.Need) map[string]capacity.Resources {
-	requests := map[string]capacity.Resources{}
-	for machine, allotment := range allotments {
-		for id, pods := range allotment.Pods {
-			for range pods {
-				requests[machine] = requests[machine].Add(needs[id].Profile.Resources)
-			}
+// requestsOf adds up the requests of the pods that are planned on a machine.
+func requestsOf(allotment plan.Allotment, needs map[string]capacity.Need) (requests capacity.Resources) {
+	for id, pods := range allotment.Pods {
+		for range pods {
+			requests = requests.Add(needs[id].Profile.Resources)
 		}
 	}
 	return requests
@@ -509,7 +570,7 @@ func (c *comparison) addNotes() {
 		if !c.isExample(node) {
 			continue
 		}
-		if isSpot(node) && c.prices.nodePools == nil {
+		if c.lacksSpotPrice(node) {
 			spot++
 		}
 		for _, pod := range c.pods[node.Name] {
@@ -527,7 +588,7 @@ func (c *comparison) addNotes() {
 	if c.Now.Total.CostPerHour > 0 {
 		note(unpriced, "%s without a price in the list, and counted as 0 in both sums.", count(unpriced, "node is", "nodes are"))
 	}
-	note(spot, "%s. The price list has on-demand prices, and counts them so.", count(spot, "node is a spot node", "nodes are spot nodes"))
+	note(spot, "%s. The price list has on-demand prices, so the plan claims no saving there.", count(spot, "node is a spot node", "nodes are spot nodes"))
 	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
 		"pods without a node request"))
 	if slices.ContainsFunc(c.Drover.Nodes, func(g NodeGroup) bool { return g.CapacityType == "reserved" }) {

@@ -44,8 +44,8 @@ type blockerSearch struct {
 	awaited   eviction.AwaitedClaims
 }
 
-func newBlockerSearch(o *objects, p *prices, now time.Time) *blockerSearch {
-	s := &blockerSearch{objects: o, unmanaged: unmanagedNodes(all[*corev1.Node](o), p), pods: podsToEvict(o), rules: newPodRules(o, now)}
+func newBlockerSearch(o *objects, unmanaged map[string]string, now time.Time) *blockerSearch {
+	s := &blockerSearch{objects: o, unmanaged: unmanaged, pods: podsToEvict(o), rules: newPodRules(o, now)}
 	s.survey = surveyMoves(o, s.unmanaged, now)
 	s.awaited = s.rules.cluster.AwaitedClaims()
 	return s

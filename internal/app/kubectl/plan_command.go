@@ -27,7 +27,7 @@ func (c *command) plan() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Compares the nodes of a cluster with those that Drover would launch for its pods",
-		Long: `Reads the pods of a cluster, and plans nodes for them with Drover's planner.
+		Long: `Reads the nodes and pods of a cluster, and runs Drover's planner on them until it finds no further saving.
 If the cluster has NodePools of Karpenter, it plans as if Drover had taken them over.
 It works without Drover in the cluster, and changes nothing.`,
 		Example: `  kubectl drover plan
@@ -89,8 +89,8 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 			return nil, err
 		}
 	}
-	search := newBlockerSearch(o, list, c.clock.Now())
-	p := makePlan(o, list, search.blockers())
+	search := newBlockerSearch(o, unmanagedNodes(all[*corev1.Node](o), list), c.clock.Now())
+	p := makePlan(o, list, search.blockers(), c.clock.Now())
 	p.Differences = findDifferences(list, search)
 	p.Notes = append(notes, p.Notes...)
 	return p, nil

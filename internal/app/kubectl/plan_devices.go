@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	resourcev1 "k8s.io/api/resource/v1"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -17,7 +18,7 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices/amounts"
 )
 
-// This file gives the planner the allocator's answers for the devices of offerings and of kept nodes.
+// This file gives the planner the allocator's answers for the devices of offerings and of nodes.
 
 // deviceAnswers has what the allocator says about the offerings of a plan.
 type deviceAnswers struct {
@@ -29,7 +30,7 @@ type deviceAnswers struct {
 }
 
 // applyDevices replaces the claims in the planner's input by amounts.
-func (c *comparison) applyDevices(in *plan.Cluster, offerings []capacity.Offering) *deviceAnswers {
+func (c *comparison) applyDevices(in *plan.Cluster, offerings []capacity.Offering, ofNode func(string) *fleetpb.DeviceSupply) *deviceAnswers {
 	a := &deviceAnswers{offerings: offerings, byOffering: map[string]*fleetpb.DeviceSupply{}, devices: c.devices}
 	templates := map[string]*fleetpb.DeviceTemplate{}
 	for i := range offerings {
@@ -50,9 +51,31 @@ func (c *comparison) applyDevices(in *plan.Cluster, offerings []capacity.Offerin
 	}
 	amounts.Apply(in, offerings, amounts.Supplies{
 		Offering: func(name string) *fleetpb.DeviceSupply { return cmp.Or(a.byOffering[name], unknown) },
-		Machine:  func(name string) *fleetpb.DeviceSupply { return c.freeSupply(name, needs) },
+		Machine:  ofNode,
 	})
 	return a
+}
+
+// wholeSupplies returns a function with all devices of each node, also those in use.
+func (c *comparison) wholeSupplies(needs []capacity.Need) func(node string) *fleetpb.DeviceSupply {
+	machines := allocation.Machines{Hardware: map[string]*allocation.Hardware{}, Nodes: map[string]*corev1.Node{},
+		Claims: all[*resourcev1.ResourceClaim](c.objects)}
+	for _, node := range c.nodes {
+		if hardware := allocation.HardwareOf(c.devices.byNode[node.Name]); hardware != nil {
+			machines.Hardware[node.Name] = hardware
+			machines.Nodes[node.Name] = node
+		}
+	}
+	byNode := map[string]*fleetpb.DeviceSupply{}
+	for _, untainted := range allocation.Supplies(c.devices.classes, needs, nil, machines).GetSupplies() {
+		for _, supply := range append([]*fleetpb.DeviceSupply{untainted}, untainted.GetTaintedMachines()...) {
+			for _, node := range supply.GetMachines() {
+				byNode[node] = supply
+			}
+		}
+	}
+	none := amounts.None(needs)
+	return func(node string) *fleetpb.DeviceSupply { return cmp.Or(byNode[node], none) }
 }
 
 // freeSupply returns the free devices of a kept node. It gives them to the one need that fills the most places, as the allocator's
@@ -139,7 +162,7 @@ func (c *comparison) noteCounted(a *deviceAnswers, launches []plan.Launch, needs
 		}
 	}
 	if len(types) > 0 {
-		c.Notes = append(c.Notes, fmt.Sprintf("The devices of %s are unknown, so the plan only counts them for ResourceClaims. To have them checked, %s.",
+		c.noteOnce(fmt.Sprintf("The devices of %s are unknown, so the plan only counts them for ResourceClaims. To have them checked, %s.",
 			firstOf(slices.Sorted(maps.Keys(types)), 3), remedyDevices))
 	}
 }

@@ -6,10 +6,13 @@ import (
 	"testing"
 )
 
-// nodesOf counts the nodes of a fleet by type. Those that stay have the reason after their type.
+// nodesOf counts the nodes of a fleet by type. Those that stay have the reason after their type, unless they could have gone.
 func nodesOf(f Fleet) map[string]int {
 	nodes := map[string]int{}
 	for _, g := range f.Nodes {
+		if g.Kept == keptNoSaving {
+			g.Kept = ""
+		}
 		nodes[strings.TrimSpace(g.InstanceType+" "+g.Kept)] += g.Nodes
 	}
 	return nodes
@@ -101,8 +104,11 @@ func TestThePlanLearnsTheDevicesOfANodePool(t *testing.T) {
 	pool := strings.Replace(yamlPool("", ""), "[m5]", "[p5, g5]", 1)
 	node := strings.Replace(gpuNode("n1", "p5.48xlarge", "", gpus("H100", 8, "")), "labels: {", "labels: {karpenter.sh/nodepool: p, ", 1)
 	p := clusterOf(t, pool, yamlClasses(), node, holding("n1", 8, anyGPU), waiting("p", 9, selectedH100)).plan(t)
-	// The small type has the same label for its model, so a plain claim may move there.
-	if got, want := nodesOf(p.Drover), map[string]int{"p5.48xlarge": 2, "p5.4xlarge": 1}; !maps.Equal(got, want) {
-		t.Errorf("got %v and the unplaced %v, want %v", got, p.Unplaced, want)
+	if got, want := nodesOf(p.Drover), map[string]int{"p5.48xlarge": 3}; !maps.Equal(got, want) || p.Repacked == nil {
+		t.Fatalf("got %v and the unplaced %v, want %v and a cheaper repacking", got, p.Unplaced, want)
+	}
+	// The small type has the same label for its model, so a plain claim may run there. But no saving evicts it from a full node.
+	if got, want := nodesOf(*p.Repacked), map[string]int{"p5.48xlarge": 2, "p5.4xlarge": 1}; !maps.Equal(got, want) {
+		t.Errorf("repacked: got %v, want %v", got, want)
 	}
 }

@@ -24,6 +24,8 @@ const (
 	keptClaims       = "has ResourceClaims that no known offering serves"
 	keptProtected    = "is protected"
 	keptBlocked      = "has pods that Drover does not move"
+	keptSpot         = "has no spot price"
+	keptNoSaving     = "no saving removes it"
 )
 
 // unmanagedNodes returns the reason for each node that the plan does not treat as Drover's. A missing price is no reason if no node has one.
@@ -116,29 +118,37 @@ func (c *comparison) takesPods(node *corev1.Node) bool {
 	if c.kept[node.Name] == "" || c.unmanaged[node.Name] != "" {
 		return false
 	}
+	return isOpen(node)
+}
+
+func isOpen(node *corev1.Node) bool {
 	return capacity.IsReady(node) && !node.Spec.Unschedulable && node.DeletionTimestamp == nil
 }
 
 // keptMachines returns the free room of the nodes that take pods. It costs nothing, as these nodes run in any case.
 func (c *comparison) keptMachines(daemons fit.Cluster) (machines []plan.Machine) {
-	// The planner subtracts only a part of the expected DaemonSets, so their room must not be added below.
+	// The planner subtracts only a part of the expected DaemonSets, so their room must not be added.
 	daemons.Daemons = slices.DeleteFunc(slices.Clone(daemons.Daemons), func(d fit.Daemon) bool { return d.Expected })
 	for _, node := range c.nodes {
-		if !c.takesPods(node) {
-			continue
+		if c.takesPods(node) {
+			machines = append(machines, machineBeside(node, c.pods[node.Name], daemons))
 		}
-		allocatable := capacity.ResourcesOf(node.Status.Allocatable)
-		empty := daemons.New(node.Name, node.Labels, node.Spec.Taints, allocatable)
-		free := fit.Cluster{}.Node(node, c.pods[node.Name]).Free
-		room := capacity.Resources{}
-		for name, amount := range allocatable {
-			forDaemons := amount - empty.Free[name] // the planner subtracts this again
-			room[name] = max(free[name], 0) + forDaemons
-		}
-		machines = append(machines, plan.Machine{ID: node.Name, Domain: node.Labels[corev1.LabelTopologyZone], State: plan.MachineActive,
-			Labels: node.Labels, Taints: node.Spec.Taints, Allocatable: room})
 	}
 	return machines
+}
+
+// machineBeside returns a machine with the room that some pods leave of a node. They include those of DaemonSets.
+func machineBeside(node *corev1.Node, pods []*corev1.Pod, daemons fit.Cluster) plan.Machine {
+	allocatable := capacity.ResourcesOf(node.Status.Allocatable)
+	empty := daemons.New(node.Name, node.Labels, node.Spec.Taints, allocatable)
+	free := fit.Cluster{}.Node(node, pods).Free
+	room := capacity.Resources{}
+	for name, amount := range allocatable {
+		forDaemons := amount - empty.Free[name] // the planner subtracts this again
+		room[name] = min(amount, max(free[name], 0)+forDaemons)
+	}
+	return plan.Machine{ID: node.Name, Domain: node.Labels[corev1.LabelTopologyZone], State: plan.MachineActive,
+		Labels: node.Labels, Taints: node.Spec.Taints, Allocatable: room}
 }
 
 // barUsedPorts keeps pods off the kept nodes on which their host ports are in use. The planner knows only the ports of the pods that it places.

@@ -19,7 +19,9 @@ type moveSurvey struct {
 }
 
 func surveyMoves(o *objects, unmanaged map[string]string, now time.Time) moveSurvey {
-	rollup := managerRollup(o, unmanaged)
+	rollup := managerRollup(o, func(node string) bool { return unmanaged[node] != "" })
+	o.gangs.Apply(rollup)
+	rollup.Snapshot() // a pod that this leaves out keeps its node, too
 	s := moveSurvey{byNode: rollup.SurveyAt(now)}
 	for name, pods := range podsToEvict(o) {
 		if !s.keepsNode(name) {
@@ -52,10 +54,10 @@ func (s *moveSurvey) protects(pod *corev1.Pod) bool {
 }
 
 // managerRollup returns a roll-up with the objects on which the manager's survey depends.
-func managerRollup(o *objects, unmanaged map[string]string) *capacity.Rollup {
+func managerRollup(o *objects, static func(node string) bool) *capacity.Rollup {
 	r := capacity.NewRollup(capacity.DemandTotal)
 	each(o, func(node *corev1.Node) {
-		if unmanaged[node.Name] != "" {
+		if static(node.Name) {
 			r.UpsertNode(asStatic(node))
 		} else {
 			r.UpsertNode(asMachine(node, node.Name))
@@ -69,8 +71,6 @@ func managerRollup(o *objects, unmanaged map[string]string) *capacity.Rollup {
 	each(o, func(v *corev1.PersistentVolume) { volumes.Upsert(r, v) })
 	each(o, func(set *appsv1.DaemonSet) { _ = r.UpsertDaemonSet(set) })
 	each(o, func(pod *corev1.Pod) { _ = r.UpsertPod(pod) }) // an invalid pod keeps its node
-	o.gangs.Apply(r)
-	r.Snapshot() // a pod that this leaves out keeps its node, too
 	return r
 }
 

@@ -115,8 +115,23 @@ func (p *Plan) print(out io.Writer) {
 	for _, note := range p.Notes {
 		fmt.Fprintln(out, "- "+note)
 	}
+	p.printFurther(out)
 	p.printDifferences(out)
 	fmt.Fprintf(out, "\nPrices are approximate: %s. Use --prices for others.\n", p.Prices)
+}
+
+// printFurther shows the costs that an installation alone does not reach.
+func (p *Plan) printFurther(out io.Writer) {
+	var lines []string
+	if p.WithoutBlockers != nil && p.WithoutBlockers.Total.CostPerHour < p.Drover.Total.CostPerHour {
+		lines = append(lines, fmt.Sprintf("- If you allow the moves above, it would cost %.2f.", p.WithoutBlockers.Total.CostPerHour))
+	}
+	if p.Repacked != nil {
+		lines = append(lines, fmt.Sprintf("- If all pods that may move started again on new nodes, it would cost %.2f.", p.Repacked.Total.CostPerHour))
+	}
+	if len(lines) > 0 {
+		fmt.Fprintf(out, "\nWhat Drover would not save by itself:\n%s\n", strings.Join(lines, "\n"))
+	}
 }
 
 func (p *Plan) printDifferences(out io.Writer) {
@@ -192,8 +207,9 @@ func (p *Plan) summary() string {
 	if now.CostPerHour > 0 {
 		text += fmt.Sprintf(" instead of %.2f", now.CostPerHour)
 	}
-	if saved := now.CostPerHour - then.CostPerHour; saved > 0 {
-		text += fmt.Sprintf(". That is %.0f%% less, or %.0f a month", 100*saved/now.CostPerHour, hoursPerMonth*saved)
+	if saved := p.SavingPerHour; saved > 0 {
+		text += fmt.Sprintf(". With a margin for where the scheduler puts the pods, expect %.0f%% less, or %.0f a month",
+			100*saved/now.CostPerHour, hoursPerMonth*saved)
 	}
 	if p.Waiting > 0 {
 		text += fmt.Sprintf(". %s no node now would have one", count(int(p.Waiting), "pod that has", "pods that have"))
@@ -203,9 +219,6 @@ func (p *Plan) summary() string {
 		if more := p.Waiting - p.SameTypes.Waiting; more > 0 {
 			text += fmt.Sprintf(", and %s would wait", count(int(more), "more pod", "more pods"))
 		}
-	}
-	if p.WithoutBlockers != nil && p.WithoutBlockers.Total.CostPerHour < then.CostPerHour {
-		text += fmt.Sprintf(". If you allow the moves above, it would cost %.2f", p.WithoutBlockers.Total.CostPerHour)
 	}
 	return text + "."
 }

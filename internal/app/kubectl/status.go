@@ -23,6 +23,8 @@ import (
 type Status struct {
 	// Cost is not set if no offerings could be read.
 	Cost *Cost `json:"cost,omitempty"`
+	// Excess is set if the cost is at least twice its lower bound.
+	Excess []Excess `json:"excess,omitempty"`
 	// Evictions counts the pods that Drover has evicted in the last hour, by cause. It is null if the events could not be read.
 	Evictions map[string]int `json:"evictionsInLastHour"`
 	// Demand has the rows of the roll-up.
@@ -104,6 +106,9 @@ type Group struct {
 func (s *survey) status() *Status {
 	out := &Status{Demand: []Demand{}, Machines: []Machines{}, Shortfalls: []Shortfall{}, Offerings: []Offering{}, Groups: []Group{},
 		Cost: costOf(s.objects, s.needs), Evictions: evictionsOf(s.objects, s.now), Slowed: s.slowedLaunches(), Unread: s.forbidden(), now: s.now}
+	if out.Cost.isExcessive() {
+		out.Excess = s.excess()
+	}
 	for i := range s.needs {
 		n := &s.needs[i]
 		row := Demand{Need: n.ID, Pods: n.Count, Pending: n.Pending, Requests: n.Profile.Resources.Strings(), Workloads: s.workloads[n.ID]}
@@ -186,6 +191,7 @@ func (s *Status) print(out io.Writer) {
 		fmt.Fprintf(out, "You may not read %s. The output lacks them.\n\n", strings.Join(s.Unread, ", "))
 	}
 	printCost(out, s.Cost, s.Evictions)
+	printExcess(out, s.Cost, s.Excess)
 	if len(s.Slowed) > 0 {
 		fmt.Fprintf(out, "Launches are slowed down for %s: too many new nodes got no pod.\n\n", firstOf(s.Slowed, 3))
 	}

@@ -28,6 +28,11 @@ func droverKinds() []client.ObjectList {
 		&fleetv1alpha1.UpcomingNodeList{}, &fleetv1alpha1.AvailableCapacityList{}, &loadbalancev1alpha1.WatchGroupList{})
 }
 
+// statusKinds has the further kinds that decide whether a pod may move.
+func statusKinds() []client.ObjectList {
+	return append(droverKinds(), &corev1.NamespaceList{}, &appsv1.DeploymentList{}, &appsv1.StatefulSetList{})
+}
+
 // survey has the roll-up of a cluster, as Drover's manager sends it, and the autoscaler's response.
 type survey struct {
 	*objects
@@ -103,6 +108,11 @@ func (s *survey) needOfRequest(request *fleetv1alpha1.CapacityRequest) string {
 
 func (s *survey) needOf(pod *corev1.Pod) string {
 	return s.rollup.CurrentNeedOf(client.ObjectKeyFromObject(pod))
+}
+
+func (s *survey) profileOf(pod *corev1.Pod) capacity.Profile {
+	_, profile := s.rollup.NeedOf(client.ObjectKeyFromObject(pod))
+	return profile
 }
 
 // hasNode reports whether the scheduler has chosen a node for the pod.

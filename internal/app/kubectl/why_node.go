@@ -209,7 +209,7 @@ func (a *nodeAnswer) explainUse(machine string) {
 	}
 	offerings := catalogueOf(a.cluster.objects)
 	if price, known := offerings.priceOf(machine, a.node.Labels); known && price > 0 {
-		least := offerings.bound(needs, a.cluster.devices)
+		least := offerings.bound(a.cluster.devices)(needs)
 		verdict := "On"
 		if least >= wellUsed*price {
 			verdict = "It is well used: on"
