@@ -45,7 +45,9 @@ var gangSides = []gangSide{
 //
 //	make bench-gangs
 //
-// The sides run at the same time, each with its own clusters. docs/reference/benchmarks.md has the method and the results.
+// The sides run at the same time, each with its own clusters. gangs.yaml has the stock, and internal/gangs the load. The run is faster than
+// production, and the results are scaled back; the delays of Kubernetes and Kueue do not shrink. A gang that has not started at the end counts
+// with its wait so far. In mode Provision, Kueue's side also admits a gang only when its nodes are Ready.
 //
 // Environment variables:
 //
