@@ -2,28 +2,18 @@ package kubectl
 
 import (
 	"cmp"
-	"embed"
 	"fmt"
-	"maps"
-	"os"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
-	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
+	"github.com/drover-sh/drover/internal/cloud/pricelist"
 )
 
-// priceFiles are price lists in the format of the autoscaler's offerings.
-//
-//go:embed prices/*.yaml
-var priceFiles embed.FS
-
-// clouds are the names of the price lists, by the scheme of spec.providerID.
-var clouds = map[string]string{"aws": "aws", "gce": "gcp", "azure": "azure"}
+var clouds = pricelist.Clouds
 
 // prices are the instance types of a price list, or of NodePools.
 type prices struct {
@@ -50,7 +40,7 @@ type instanceType struct {
 	priced bool
 }
 
-func isCloud(name string) bool { return slices.Contains(slices.Collect(maps.Values(clouds)), name) }
+func isCloud(name string) bool { return pricelist.IsCloud(name) }
 
 func readPrices(name string) (*prices, error) {
 	data, err := priceList(name)
@@ -60,36 +50,16 @@ func readPrices(name string) (*prices, error) {
 	return parsePrices(name, data)
 }
 
-// priceList returns the text of the embedded list for a cloud, or of a file.
-func priceList(name string) ([]byte, error) {
-	if isCloud(name) {
-		return priceFiles.ReadFile("prices/" + name + ".yaml")
-	}
-	data, err := os.ReadFile(name)
-	if err != nil {
-		return nil, fmt.Errorf("--prices %q: must be aws, azure, gcp or a file: %w", name, err)
-	}
-	return data, nil
-}
+func priceList(name string) ([]byte, error) { return pricelist.Text(name) }
 
 func parsePrices(name string, data []byte) (*prices, error) {
-	var list configv1alpha1.OfferingList
-	if err := configv1alpha1.Decode(data, &list); err != nil {
-		return nil, fmt.Errorf("price list %s: %w", name, err)
+	title, offerings, err := pricelist.Parse(name, data)
+	if err != nil {
+		return nil, err
 	}
-	p := &prices{title: name}
-	first, _, _ := strings.Cut(string(data), "\n")
-	if title, commented := strings.CutPrefix(first, "#"); commented {
-		p.title = strings.TrimSpace(title)
-	}
-	if len(list.Offerings) == 0 {
-		return nil, fmt.Errorf("price list %s: offerings: Required value", name)
-	}
-	for i := range list.Offerings {
-		if list.Offerings[i].Cost == 0 { // the plan would use only this type
-			return nil, fmt.Errorf("price list %s: offerings[%d].cost: Required value", name, i)
-		}
-		o, err := provider.OfferingFrom(&list.Offerings[i])
+	p := &prices{title: title}
+	for i := range offerings {
+		o, err := provider.OfferingFrom(&offerings[i])
 		if err != nil {
 			return nil, fmt.Errorf("price list %s: offerings[%d]: %w", name, i, err)
 		}
@@ -105,22 +75,7 @@ func (p *prices) add(offerings []provider.Offering) {
 	}
 }
 
-// cloudOf returns the name of the price list for most of the nodes, or "" if there is none.
-func cloudOf(nodes []*corev1.Node) (name string) {
-	count := map[string]int{}
-	for _, node := range nodes {
-		scheme, _, _ := strings.Cut(node.Spec.ProviderID, "://")
-		if cloud := clouds[scheme]; cloud != "" {
-			count[cloud]++
-		}
-	}
-	for _, cloud := range slices.Sorted(maps.Keys(count)) {
-		if name == "" || count[cloud] > count[name] {
-			name = cloud
-		}
-	}
-	return name
-}
+func cloudOf(nodes []*corev1.Node) string { return pricelist.CloudOf(nodes) }
 
 // typesOf returns the list with only the instance types of the nodes, which can all be used for new nodes.
 func (p *prices) typesOf(nodes []*corev1.Node) *prices {

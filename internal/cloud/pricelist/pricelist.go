@@ -1,0 +1,76 @@
+// Package pricelist has the list prices of three clouds, and reads a user's own list. It never asks a cloud. Start reading at Text.
+package pricelist
+
+import (
+	"embed"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+)
+
+// files are in the format of the autoscaler's offerings.
+//
+//go:embed *.yaml
+var files embed.FS
+
+// Clouds are the names of the built-in lists, by the scheme of spec.providerID.
+var Clouds = map[string]string{"aws": "aws", "gce": "gcp", "azure": "azure"}
+
+// IsCloud reports whether there is a built-in list of that name.
+func IsCloud(name string) bool { return slices.Contains(slices.Collect(maps.Values(Clouds)), name) }
+
+// Text returns the built-in list for a cloud, or the content of a file.
+func Text(name string) ([]byte, error) {
+	if IsCloud(name) {
+		return files.ReadFile(name + ".yaml")
+	}
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return nil, fmt.Errorf("--prices %q: must be aws, azure, gcp or a file: %w", name, err)
+	}
+	return data, nil
+}
+
+// Parse checks the text of a list. The title is the comment in its first line, or else its name.
+func Parse(name string, data []byte) (title string, _ []configv1alpha1.Offering, _ error) {
+	var list configv1alpha1.OfferingList
+	if err := configv1alpha1.Decode(data, &list); err != nil {
+		return "", nil, fmt.Errorf("price list %s: %w", name, err)
+	}
+	if len(list.Offerings) == 0 {
+		return "", nil, fmt.Errorf("price list %s: offerings: Required value", name)
+	}
+	for i := range list.Offerings {
+		if list.Offerings[i].Cost == 0 { // a plan would use only this type
+			return "", nil, fmt.Errorf("price list %s: offerings[%d].cost: Required value", name, i)
+		}
+	}
+	first, _, _ := strings.Cut(string(data), "\n")
+	if comment, commented := strings.CutPrefix(first, "#"); commented {
+		return strings.TrimSpace(comment), list.Offerings, nil
+	}
+	return name, list.Offerings, nil
+}
+
+// CloudOf returns the name of the list for most of the nodes, or "" if there is none.
+func CloudOf(nodes []*corev1.Node) (name string) {
+	count := map[string]int{}
+	for _, node := range nodes {
+		scheme, _, _ := strings.Cut(node.Spec.ProviderID, "://")
+		if cloud := Clouds[scheme]; cloud != "" {
+			count[cloud]++
+		}
+	}
+	for _, cloud := range slices.Sorted(maps.Keys(count)) {
+		if name == "" || count[cloud] > count[name] {
+			name = cloud
+		}
+	}
+	return name
+}
