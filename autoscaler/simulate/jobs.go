@@ -18,7 +18,7 @@ type job struct {
 func newJob(w *workload) *job {
 	object := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name}}
 	return &job{w: w, revision: newRevision(object, batchv1.SchemeGroupVersion.WithKind(kindJob), &w.Template,
-		labels.Set{batchv1.JobNameLabel: w.Name, "job-name": w.Name})}
+		labels.Merge(labels.Set{batchv1.JobNameLabel: w.Name, "job-name": w.Name}, w.Template.Labels))}
 }
 
 func (j *job) sync() { j.w.scale(j.revision, max(0, j.w.Replicas-j.succeeded)) }

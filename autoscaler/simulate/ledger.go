@@ -47,7 +47,9 @@ type figures struct {
 	running, down int
 	// waiting counts the pods without a node.
 	waiting int
-	history *page.History
+	// pendingOwners counts the pods that are pending at the end, by reason and owner.
+	pendingOwners map[string]map[string]int
+	history       *page.History
 	// settled is the time up to which the figures that grow with time are added up.
 	settled time.Time
 }
@@ -64,7 +66,7 @@ func newLedger(agenda *agenda, quietFrom time.Time) *ledger {
 func (l *ledger) newFigures(quietFrom time.Time) *figures {
 	return &figures{prices: &l.prices, quietFrom: quietFrom, settled: l.agenda.now, history: page.NewHistory(l.length), Figures: Figures{
 		PendingReasons: map[string]int{}, Zones: map[string]int{}, Offerings: map[string]int{},
-	}}
+	}, pendingOwners: map[string]map[string]int{}}
 }
 
 // keepHistory keeps the figures over time, from the start of the run. Call it before the first cluster is added.
@@ -102,6 +104,7 @@ func (l *ledger) result(clusters map[string]*cluster, timeline []Decision) *Resu
 		r.Clusters[id], r.histories[id] = l.each[id].result(), l.each[id].history
 	}
 	r.Figures = l.all.result()
+	r.pendingOwners = l.all.pendingOwners
 	return r
 }
 
@@ -173,6 +176,13 @@ func (f *figures) countIdle(c *cluster) {
 		if id, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(p)); !p.hopeless && verdicts[id] != "" {
 			why = verdicts[id]
 		}
+		if gates := p.Spec.SchedulingGates; len(gates) > 0 {
+			why = "the pod has the scheduling gate " + gates[0].Name
+		}
+		if f.pendingOwners[why] == nil {
+			f.pendingOwners[why] = map[string]int{}
+		}
+		f.pendingOwners[why][p.describeOwner()]++
 		f.Pending++
 		f.PendingDaemonPods += count(p.workload == nil)
 		f.PendingReasons[why]++

@@ -246,6 +246,18 @@ func (c *cluster) removePod(p *pod) {
 	}
 }
 
+// describeOwner names the workload or DaemonSet of a pending pod.
+func (p *pod) describeOwner() string {
+	if p.workload == nil {
+		return "DaemonSet " + p.Namespace + "/" + p.revision.template.Name
+	}
+	name := p.Namespace + "/" + p.workload.Name
+	if s, ok := p.workload.controller.(*statefulSet); ok && len(s.pods) < p.workload.Replicas {
+		return fmt.Sprintf("%s (this StatefulSet waits to create %d more)", name, p.workload.Replicas-len(s.pods))
+	}
+	return name
+}
+
 func isGone(p *pod) bool { return p.phase == gone }
 
 func (c *cluster) probedPods() []probe.Pod {

@@ -21,6 +21,8 @@ type Result struct {
 	// history is that of all clusters, and histories has that of each.
 	history   *page.History
 	histories map[string]*page.History
+	// pendingOwners counts the pending pods by reason and owner.
+	pendingOwners map[string]map[string]int
 }
 
 // Figures of a cluster, or of all.
@@ -103,13 +105,20 @@ func (r *Result) Print(out io.Writer) {
 	for _, counts := range []struct {
 		title string
 		of    map[string]int
-	}{{"Nodes by offering", r.Offerings}, {"Nodes by zone", r.Zones}, {"Pending", r.PendingReasons}} {
+		parts map[string]map[string]int
+	}{{"Nodes by offering", r.Offerings, nil}, {"Nodes by zone", r.Zones, nil}, {"Pending", r.PendingReasons, r.pendingOwners}} {
 		for i, name := range slices.Sorted(maps.Keys(counts.of)) {
 			if i == 0 {
 				fmt.Fprintf(out, "\n%s:\n", counts.title)
 			}
 			fmt.Fprintf(out, "  %d  %s\n", counts.of[name], name)
+			for _, part := range slices.Sorted(maps.Keys(counts.parts[name])) {
+				fmt.Fprintf(out, "       %d of %s\n", counts.parts[name][part], part)
+			}
 		}
+	}
+	if len(r.Timeline) == 0 {
+		return
 	}
 	fmt.Fprintln(out, "\nDecisions:")
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)

@@ -14,10 +14,12 @@ import (
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	podapi "k8s.io/kubernetes/pkg/api/pod"
 	appsvalidation "k8s.io/kubernetes/pkg/apis/apps/validation"
 	"k8s.io/kubernetes/pkg/apis/core"
 	corev1defaults "k8s.io/kubernetes/pkg/apis/core/v1"
 	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
+	"k8s.io/kubernetes/pkg/capabilities"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -267,6 +269,9 @@ func (v *validator) template(path *field.Path, template *corev1.PodTemplateSpec)
 		v.add(field.Invalid(path, template.Name, err.Error()))
 		return
 	}
+	// An ordinary API server runs with --allow-privileged. The validation reads that only from this global setting.
+	capabilities.Initialize(capabilities.Capabilities{AllowPrivileged: true})
+	podapi.DropDisabledTemplateFields(&converted, nil)
 	v.add(corevalidation.ValidatePodTemplateSpec(&converted, path, validationOptionsOf(&converted, nil))...)
 }
 

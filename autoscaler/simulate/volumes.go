@@ -65,12 +65,20 @@ func volumeClaimsOf(o *objects, p *pod) (claims []*corev1.PersistentVolumeClaim)
 	return claims
 }
 
+// volumeNameOf returns a name that differs between namespaces.
+func volumeNameOf(claim *corev1.PersistentVolumeClaim) string {
+	if claim.Namespace == namespace {
+		return "pv-" + claim.Name
+	}
+	return "pv." + claim.Namespace + "." + claim.Name
+}
+
 // removeVolumeClaims removes the pod's ephemeral volumes and their claims.
 func removeVolumeClaims(o *objects, p *pod) {
 	for _, claim := range volumeClaimsOf(o, p) {
 		if metav1.IsControlledBy(claim, p) {
 			o.remove(claim)
-			o.remove(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-" + claim.Name}})
+			o.remove(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: volumeNameOf(claim)}})
 		}
 	}
 }
@@ -82,7 +90,7 @@ func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
 			continue
 		}
 		claim = claim.DeepCopy()
-		volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-" + claim.Name}}
+		volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: volumeNameOf(claim)}}
 		volume.Spec.StorageClassName = ptr.Deref(claim.Spec.StorageClassName, "")
 		volume.Spec.ClaimRef = &corev1.ObjectReference{Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID}
 		volume.Spec.Capacity, volume.Spec.AccessModes = claim.Spec.Resources.Requests, claim.Spec.AccessModes
