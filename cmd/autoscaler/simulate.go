@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,47 +17,82 @@ import (
 )
 
 func newSimulate() *cobra.Command {
-	var file, output string
+	var flags inputFlags
+	var output string
 	command := &cobra.Command{
-		Use:   "simulate -f FILE [-o json|html]",
-		Short: "Shows the nodes that would be launched for clusters and pods in a file",
-		Long: `Runs the autoscaler with simulated clusters in virtual time, and prints what it launches and terminates, and why.
-It needs no cluster and no configuration. docs/guides/simulate.md describes the file.`,
+		Use:   "simulate -f FILE [-o json|html|scenario]",
+		Short: "Shows the nodes that would be launched for your manifests, or for a scenario",
+		Long: `Runs the autoscaler with simulated clusters in virtual time, and prints the nodes, their price, and why pods cannot run.
+The input is Kubernetes objects in YAML or JSON, or a scenario, with at most 64 MiB in a file.
+It needs no cluster and no configuration. docs/guides/simulate.md describes the input.`,
+		Example: `  helm template shop my-chart | drover-autoscaler simulate -f -
+  kubectl get all,pdb,pvc,storageclasses,namespaces,nodes -A -o json | drover-autoscaler simulate -f -
+  drover-autoscaler simulate -f manifests.yaml -o scenario > scenario.yaml`,
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if output != "" && output != "json" && output != "html" {
-				return fmt.Errorf("--output: %q: must be json, html or empty", output)
+			if !slices.Contains([]string{"", "json", "html", "scenario"}, output) {
+				return fmt.Errorf("--output: %q: must be json, html, scenario or empty", output)
 			}
-			data, err := read(file, cmd.InOrStdin())
+			in, err := flags.load(cmd.InOrStdin())
 			if err != nil {
 				return err
 			}
-			scenario, err := simulate.Parse(data)
+			for _, remark := range in.remarks {
+				fmt.Fprintln(cmd.ErrOrStderr(), remark)
+			}
+			out := cmd.OutOrStdout()
+			if output == "scenario" {
+				_, err := out.Write(in.text)
+				return err
+			}
+			result, err := simulateWithProgress(cmd.Context(), in.scenario, cmd.ErrOrStderr())
 			if err != nil {
-				return fmt.Errorf("scenario %s: %w", file, err)
+				return fmt.Errorf("scenario %s: %w", flags.files[0], err)
 			}
-			result, err := simulateWithProgress(cmd.Context(), scenario, cmd.ErrOrStderr())
-			if err != nil {
-				return fmt.Errorf("scenario %s: %w", file, err)
+			switch {
+			case output == "json":
+				return json.NewEncoder(out).Encode(result)
+			case output == "html":
+				return result.WriteHTML(out, titleOf(flags.files[0]))
+			case in.converted:
+				printAnswer(out, *result)
+			default:
+				result.Print(out)
 			}
-			switch output {
-			case "json":
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(result)
-			case "html":
-				return result.WriteHTML(cmd.OutOrStdout(), titleOf(file))
-			}
-			result.Print(cmd.OutOrStdout())
 			return nil
 		},
 	}
-	command.Flags().StringVarP(&file, "filename", "f", "", "scenario; - reads standard input")
-	command.Flags().StringVarP(&output, "output", "o", "", "json: one JSON object; html: one page with plots")
+	command.Flags().StringArrayVarP(&flags.files, "filename", "f", nil, "Kubernetes objects (may be repeated), or a scenario; - reads standard input")
+	command.Flags().StringVar(&flags.prices, "prices", "", "aws, azure, gcp or an offerings file (default: the cloud of the Nodes in the input, else aws)")
+	command.Flags().StringVarP(&flags.namespace, "namespace", "n", "", "namespace of the objects that name none")
+	command.Flags().StringVarP(&output, "output", "o", "", "json: one JSON object; html: one page with plots; scenario: the scenario, without running it")
 	if err := command.MarkFlagRequired("filename"); err != nil {
 		panic(err)
 	}
 	return command
+}
+
+// hoursPerMonth is the number that the large clouds use.
+const hoursPerMonth = 730
+
+// printAnswer prints the result for Kubernetes objects. It leaves out the decisions, which would push the nodes and pending pods off the screen.
+func printAnswer(out io.Writer, result simulate.Result) {
+	result.Timeline = nil
+	fmt.Fprintln(out)
+	result.Print(out)
+	nodes := "nodes"
+	if result.Nodes == 1 {
+		nodes = "node"
+	}
+	fmt.Fprintf(out, "\nDrover would run %d %s for %.2f an hour, or %.0f a month. ", result.Nodes, nodes, result.CostPerHour, result.CostPerHour*hoursPerMonth)
+	if result.Pending == 0 {
+		fmt.Fprintln(out, "No pod is pending.")
+		return
+	}
+	fmt.Fprintln(out, "The pending pods are not in that price.")
+	fmt.Fprintln(out, "If they need other nodes or node labels, print the scenario with -o scenario, and change its offerings.")
 }
 
 // simulateWithProgress runs a scenario, and shows its progress if out is a terminal.
@@ -96,12 +132,7 @@ func (p *progressLine) clear() {
 }
 
 // titleOf names a scenario on its page. It leaves out the directory, as the page may be passed on.
-func titleOf(file string) string {
-	if file == "-" {
-		return "standard input"
-	}
-	return filepath.Base(file)
-}
+func titleOf(file string) string { return filepath.Base(nameOf(file)) }
 
 func read(file string, in io.Reader) ([]byte, error) {
 	if file == "-" {

@@ -26,7 +26,7 @@ func TestTheProgressLineChangesOnceASecondAndIsErased(t *testing.T) {
 func TestTheOutputIsTextJSONOrHTML(t *testing.T) {
 	const scenario = `{until: 1m, offerings: [{name: small, allocatable: {cpu: "2"}, domains: [{name: a, stock: 1}]}], clusters: [{id: a}]}`
 	for output, want := range map[string]string{
-		"": "CLUSTER ", "json": `{"pending":0,`, "html": "<!DOCTYPE html>", "svg": `--output: "svg": must be json, html or empty`,
+		"": "CLUSTER ", "json": `{"pending":0,`, "html": "<!DOCTYPE html>", "svg": `--output: "svg": must be json, html, scenario or empty`,
 	} {
 		var out strings.Builder
 		command := newSimulate()

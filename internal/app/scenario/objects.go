@@ -1,0 +1,222 @@
+package scenario
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	resourcev1 "k8s.io/api/resource/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kjson "sigs.k8s.io/json"
+
+	"github.com/drover-sh/drover/internal/base/decoding"
+	"github.com/drover-sh/drover/internal/base/documents"
+)
+
+// namespaced and global are the kinds that are read.
+var (
+	namespaced = byKind(appsv1.Deployment{}, appsv1.ReplicaSet{}, appsv1.StatefulSet{}, appsv1.DaemonSet{}, batchv1.Job{}, batchv1.CronJob{},
+		corev1.Pod{}, corev1.ReplicationController{}, corev1.PersistentVolumeClaim{}, corev1.LimitRange{}, policyv1.PodDisruptionBudget{},
+		autoscalingv2.HorizontalPodAutoscaler{}, resourcev1.ResourceClaim{}, resourcev1.ResourceClaimTemplate{})
+	global = byKind(corev1.Node{}, corev1.Namespace{}, schedulingv1.PriorityClass{}, storagev1.StorageClass{}, nodev1.RuntimeClass{},
+		resourcev1.DeviceClass{})
+)
+
+func byKind(objects ...any) map[string]reflect.Type {
+	types := map[string]reflect.Type{}
+	for _, o := range objects {
+		types[reflect.TypeOf(o).Name()] = reflect.TypeOf(o)
+	}
+	return types
+}
+
+// key identifies an object. The kind of a custom resource includes its group.
+type key struct{ kind, namespace, name string }
+
+func (k key) String() string {
+	return strings.TrimSpace(k.kind + " " + strings.Trim(k.namespace+"/"+k.name, "/"))
+}
+
+func keyOf(o metav1.Object) key {
+	return key{reflect.TypeOf(o).Elem().Name(), o.GetNamespace(), o.GetName()}
+}
+
+// qualified adds the group to the kind of a custom resource, which may be named like a built-in kind.
+func qualified(apiVersion, kind string) string {
+	group, _, _ := strings.Cut(apiVersion, "/")
+	builtIn := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io")
+	if builtIn && group != "gateway.networking.k8s.io" { // the controller of a Gateway may create pods
+		return kind
+	}
+	return kind + "." + group
+}
+
+// Objects are the Kubernetes objects of a user's files.
+type Objects struct {
+	// namespace is for the objects that name none.
+	namespace string
+	byKey     map[key]metav1.Object
+	positions map[key]string
+	// others and custom count the built-in objects and the custom resources that are not read, by kind.
+	others, custom map[string]int
+	remarks        remarks
+}
+
+// Is reports whether the documents already are a scenario, and not Kubernetes objects.
+func Is(docs []documents.Document) bool {
+	for _, d := range docs {
+		var fields struct{ Kind, Until, Offerings, Clusters, Events json.RawMessage }
+		if json.Unmarshal(d.JSON, &fields) != nil || fields.Kind != nil {
+			return false
+		}
+		if len(fields.Until)+len(fields.Offerings)+len(fields.Clusters)+len(fields.Events) == 0 {
+			return false
+		}
+	}
+	return len(docs) > 0
+}
+
+// Read decodes objects and lists of objects. Those without a namespace get the given one.
+func Read(docs []documents.Document, namespace string) (*Objects, error) {
+	if len(docs) == 0 {
+		return nil, errors.New("the input is empty")
+	}
+	in := &Objects{namespace: namespace, byKey: map[key]metav1.Object{}, positions: map[key]string{},
+		others: map[string]int{}, custom: map[string]int{}, remarks: remarks{}}
+	for _, d := range docs {
+		if err := in.read(d, metav1.TypeMeta{}); err != nil {
+			return nil, err
+		}
+	}
+	return in, nil
+}
+
+// header is what objects and lists of all kinds have.
+type header struct {
+	metav1.TypeMeta
+	Metadata struct{ Name, GenerateName, Namespace string }
+	Items    json.RawMessage
+}
+
+// read adds an object or a list. The items of a typed list, such as a PodList, have their type only from that list.
+func (in *Objects) read(d documents.Document, implied metav1.TypeMeta) error {
+	if d.JSON[0] == '[' {
+		return in.readItems(d.Position, d.JSON, implied)
+	}
+	h := header{TypeMeta: implied}
+	err := json.Unmarshal(d.JSON, &h)
+	k := key{qualified(h.APIVersion, h.Kind), h.Metadata.Namespace, h.Metadata.Name}
+	switch {
+	case h.Kind == "" && h.Items != nil: // kubectl prints the kind last
+		return fmt.Errorf("%s: the list has no kind; its end may be missing", d.Position)
+	case h.Kind == "" && k.name == "":
+		return fmt.Errorf("%s: the document has no kind; the input must be either Kubernetes objects or one scenario", d.Position)
+	case strings.HasSuffix(h.Kind, "List") && h.Items != nil:
+		h.Kind = strings.TrimSuffix(h.Kind, "List")
+		return in.readItems(d.Position, h.Items, h.TypeMeta)
+	case h.Kind == "" || h.APIVersion == "":
+		err = errors.New("apiVersion and kind are required")
+	case namespaced[k.kind] != nil || global[k.kind] != nil:
+		err = in.decode(d, k.kind)
+	case k.kind != h.Kind:
+		in.custom[h.Kind]++
+	case isMisspelled(h.Kind):
+		err = errors.New("kind: check its capital letters")
+	default:
+		in.others[h.Kind]++
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %s: %w", d.Position, k, err)
+	}
+	return nil
+}
+
+// isMisspelled reports whether an unknown kind, such as Statefulset, differs from a known one only in its case.
+func isMisspelled(kind string) bool {
+	for known := range namespaced {
+		if strings.EqualFold(kind, known) {
+			return true
+		}
+	}
+	return false
+}
+
+func (in *Objects) readItems(position string, list json.RawMessage, implied metav1.TypeMeta) error {
+	const maxDepth = 5 // each level reads all of its content again
+	if strings.Count(position, ", items[") >= maxDepth {
+		return fmt.Errorf("%s: more than %d lists are nested", position, maxDepth)
+	}
+	var items []json.RawMessage
+	if json.Unmarshal(list, &items) != nil {
+		return fmt.Errorf("%s: items: must be a list", position)
+	}
+	for i, item := range items {
+		if err := in.read(documents.Document{Position: fmt.Sprintf("%s, items[%d]", position, i), JSON: item}, implied); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in *Objects) decode(d documents.Document, kind string) error {
+	o := reflect.New(cmp.Or(namespaced[kind], global[kind])).Interface().(metav1.Object)
+	unknown, err := kjson.UnmarshalStrict(d.JSON, o, kjson.DisallowUnknownFields)
+	if err != nil {
+		return decoding.Strict(d.JSON, o) // its error names the field
+	}
+	if o.GetName() == "" {
+		if o.GetGenerateName() == "" {
+			return errors.New("metadata.name: Required value")
+		}
+		o.SetName(fmt.Sprint(o.GetGenerateName(), len(in.byKey)))
+	}
+	o.SetNamespace(cmp.Or(o.GetNamespace(), in.namespace))
+	if global[kind] != nil {
+		o.SetNamespace("")
+	}
+	k := keyOf(o)
+	for _, field := range unknown {
+		// The versions of a HorizontalPodAutoscaler differ only in fields that are not read.
+		if kind != "HorizontalPodAutoscaler" && !strings.Contains(field.Error(), `"status.`) {
+			in.remarks.add("Warning: the "+field.Error()+" is ignored", k.String())
+		}
+	}
+	if in.byKey[k] != nil {
+		in.remarks.add("Of objects that appear twice, the last one counts", k.String())
+	}
+	in.byKey[k] = o
+	in.positions[k] = d.Position
+	return nil
+}
+
+// Nodes returns the Nodes among the objects.
+func (in *Objects) Nodes() []*corev1.Node { return all[*corev1.Node](in) }
+
+// find returns an object, or nil.
+func find[T metav1.Object](in *Objects, namespace, name string) T {
+	o, _ := in.byKey[key{reflect.TypeFor[T]().Elem().Name(), namespace, name}].(T)
+	return o
+}
+
+// all returns the objects of a type. They are sorted, so that the order of the input has no effect.
+func all[T metav1.Object](in *Objects) (objects []T) {
+	for _, o := range in.byKey {
+		if typed, is := o.(T); is {
+			objects = append(objects, typed)
+		}
+	}
+	slices.SortFunc(objects, func(a, b T) int { return cmp.Compare(keyOf(a).String(), keyOf(b).String()) })
+	return objects
+}
