@@ -84,7 +84,7 @@ func (b *brakes) allow(now time.Time, r removal.Removal) int32 {
 func (b *brakes) noStock(now time.Time, r removal.Removal) map[string]bool {
 	paused := map[string]bool{}
 	for _, m := range b.machines.Sorted() {
-		if r.Obeys(removal.NoStock) && b.Before(now, m.PostponedAt.Add(replanPeriod)) {
+		if r.Obeys(removal.NoStock) && b.Before(now, m.Pauses.Get().PostponedAt.Add(replanPeriod)) {
 			paused[m.GroupName()] = true
 		}
 	}

@@ -35,11 +35,11 @@ func (s closing) update(now time.Time) {
 	spreads := s.pendingSpreads()
 	var candidates []*machine.Machine
 	for _, m := range s.machines.Sorted() {
-		if m.Held {
-			m.Turnover.Follow(now, s.endingPods(m))
+		if m.DueState.Get().Held {
+			m.Closure.Edit().Turnover.Follow(now, s.endingPods(m))
 		}
-		if m.Held && slices.ContainsFunc(spreads, func(n *capacity.Need) bool { return s.skews(m, n) }) {
-			m.SpreadAt = now
+		if m.DueState.Get().Held && slices.ContainsFunc(spreads, func(n *capacity.Need) bool { return s.skews(m, n) }) {
+			m.Closure.Edit().SpreadAt = now
 		}
 		s.forgetTurn(now, m)
 		if s.helps(now, m) {
@@ -65,10 +65,10 @@ func (s closing) update(now time.Time) {
 
 // forgetTurn ends the pause after a turn. It also does so while reclaims are disabled, so that an earlier release can read the record.
 func (s closing) forgetTurn(now time.Time, m *machine.Machine) {
-	if !m.TurnSince.IsZero() && (s.brakes.disabled() != "" || !s.Before(now, m.TurnSince.Add(closingTurn+closingPause))) {
+	if !m.Closure.Get().TurnSince.IsZero() && (s.brakes.disabled() != "" || !s.Before(now, m.Closure.Get().TurnSince.Add(closingTurn+closingPause))) {
 		s.set(now, m, false)
-		m.LastTurnAt = m.TurnSince
-		m.TurnSince = time.Time{}
+		m.Closure.Edit().LastTurnAt = m.Closure.Get().TurnSince
+		m.Closure.Edit().TurnSince = time.Time{}
 		s.Store()
 	}
 }
@@ -76,18 +76,18 @@ func (s closing) forgetTurn(now time.Time, m *machine.Machine) {
 // helps reports whether a machine can go if it is closed. It stays closed after its last Job, as the next one would come before the drain.
 func (s closing) helps(now time.Time, m *machine.Machine) bool {
 	switch {
-	case !m.Due(), m.DueFor.Kind == machine.ReplacedNoRoom: // the pod of the DaemonSet has to get the room that a Job leaves
+	case !m.Due(), m.DueState.Get().DueFor.Kind == machine.ReplacedNoRoom: // the pod of the DaemonSet has to get the room that a Job leaves
 		return false
-	case !m.TurnSince.IsZero() && !s.Before(now, m.TurnSince.Add(closingTurn)):
+	case !m.Closure.Get().TurnSince.IsZero() && !s.Before(now, m.Closure.Get().TurnSince.Add(closingTurn)):
 		return false
-	case s.Before(now, m.DoNotMoveUntil), s.Before(now, m.PostponedAt.Add(replanPeriod)): // its other pods cannot move
+	case s.Before(now, m.Pauses.Get().DoNotMoveUntil), s.Before(now, m.Pauses.Get().PostponedAt.Add(replanPeriod)): // its other pods cannot move
 		return false
-	case s.Before(now, m.SpreadAt.Add(replanPeriod)):
+	case s.Before(now, m.Closure.Get().SpreadAt.Add(replanPeriod)):
 		return false
 	}
 	last := s.demand.Last
 	lasting := last.Standing[m.ID][""] - last.Unprotected[m.ID] - last.Transient()[m.ID]
-	return lasting <= 0 && (m.Held || m.Closed)
+	return lasting <= 0 && (m.DueState.Get().Held || m.Closed)
 }
 
 // pendingSpreads returns the needs with pending pods and a hard spread by host name that counts closed nodes. Beside a closed node without
@@ -127,11 +127,11 @@ func (s closing) set(now time.Time, m *machine.Machine, closed bool) {
 	m.Closed = closed
 	s.Changed()
 	if closed {
-		m.TurnSince = times.Earliest(m.TurnSince, now)
-		s.machines.Remark(m, "it is closed until its pods have ended: "+m.DueFor.Detail)
+		m.Closure.Edit().TurnSince = times.Earliest(m.Closure.Get().TurnSince, now)
+		s.machines.Remark(m, "it is closed until its pods have ended: "+m.DueState.Get().DueFor.Detail)
 		return
 	}
-	m.OpenedAt = now
+	m.Closure.Edit().OpenedAt = now
 	if m.Up() {
 		s.machines.Remark(m, "it is no longer closed")
 	}

@@ -19,13 +19,15 @@ const slowFactor = 4
 func sortForClosing(now time.Time, machines []*machine.Machine) {
 	fastest := math.Inf(1)
 	for _, m := range machines {
-		if m.Turnover.Rounds >= 2 { // before that, the time says little
-			fastest = min(fastest, m.Turnover.SecondsPerRound(now))
+		if m.Closure.Get().Turnover.Rounds >= 2 { // before that, the time says little
+			fastest = min(fastest, m.Closure.Get().Turnover.SecondsPerRound(now))
 		}
 	}
-	slow := func(m *machine.Machine) bool { return m.Held && m.Turnover.SecondsPerRound(now) > slowFactor*fastest }
+	slow := func(m *machine.Machine) bool {
+		return m.DueState.Get().Held && m.Closure.Get().Turnover.SecondsPerRound(now) > slowFactor*fastest
+	}
 	slices.SortStableFunc(machines, func(a, b *machine.Machine) int {
 		return cmp.Or(capacity.CompareBools(slow(a), slow(b)), capacity.CompareBools(b.Closed, a.Closed),
-			times.Latest(a.RequestedAt, a.LastTurnAt).Compare(times.Latest(b.RequestedAt, b.LastTurnAt)))
+			times.Latest(a.RequestedAt, a.Closure.Get().LastTurnAt).Compare(times.Latest(b.RequestedAt, b.Closure.Get().LastTurnAt)))
 	})
 }

@@ -238,7 +238,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 		c.outlook.noteKeeps(m)
 		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.Settling(now, m, untried[m])
-			next.ReclaimRefused = c.Before(now, m.DoNotMoveUntil) || c.machines.Evidence.Dead(now, m)
+			next.ReclaimRefused = c.Before(now, m.Pauses.Get().DoNotMoveUntil) || c.machines.Evidence.Dead(now, m)
 			c.outlook.describe(now, m, &next)
 		}
 		in.Machines = append(in.Machines, next)

@@ -237,7 +237,7 @@ func (e Control) Status(id string) Status {
 		s.Machines[m.State]++
 		if m.Due() {
 			s.Overdue++
-			s.OverdueSince = times.Earliest(s.OverdueSince, m.DueSince)
+			s.OverdueSince = times.Earliest(s.OverdueSince, m.DueState.Get().DueSince)
 		}
 		switch o := c.Offering(m.Offering); {
 		case !m.UsesStock():

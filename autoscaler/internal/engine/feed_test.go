@@ -32,7 +32,7 @@ func TestAChangeOfOnlyTheCandidatesIsPublished(t *testing.T) {
 			e.Restore(epoch, Saved{Records: []*record.Record{{Cluster: "east", Shapes: []record.Shape{{}},
 				Machines: []record.Machine{{ID: "a", State: machine.Active}, {ID: "b", State: machine.Active}}}}})
 			if test.refused {
-				e.clusters["east"].machines.ByID["a"].KeptUntil = epoch.Add(time.Minute)
+				e.clusters["east"].machines.ByID["a"].Pauses.Edit().KeptUntil = epoch.Add(time.Minute)
 			}
 			var published []string
 			pass := func(now time.Time) {

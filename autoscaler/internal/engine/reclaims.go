@@ -125,7 +125,7 @@ func (s *reclaims) wanted() int32 {
 
 // kept evaluates the brake Refusal for a machine.
 func (s *reclaims) kept(now time.Time, r removal.Removal, m *machine.Machine) bool {
-	return r.Obeys(removal.Refusal) && s.Before(now, m.KeptUntil)
+	return r.Obeys(removal.Refusal) && s.Before(now, m.Pauses.Get().KeptUntil)
 }
 
 // candidates returns the machines that the cluster may select: those that it is draining already, and the others.
@@ -178,16 +178,16 @@ func (s *reclaims) refused(now time.Time, r *instruction, m *machine.Machine, me
 		return
 	}
 	pause, why := s.Policy.KeptBackoff, "the cluster cannot drain it: "+message
-	if m.KeptUntil = now.Add(pause); m.Cause == capacity.RemovalInterrupted {
-		m.KeptUntil = now.Add(min(pause, noticeTime/10))
+	if m.Pauses.Edit().KeptUntil = now.Add(pause); m.Cause == capacity.RemovalInterrupted {
+		m.Pauses.Edit().KeptUntil = now.Add(min(pause, noticeTime/10))
 		if forcedAt := m.CausedAt.Add(noticeTime); !r.Forced {
-			m.KeptUntil = times.Earliest(m.KeptUntil, forcedAt)
+			m.Pauses.Edit().KeptUntil = times.Earliest(m.Pauses.Get().KeptUntil, forcedAt)
 		}
 	}
 	// The pods of a machine that is replaced may wait for their new node.
 	if !m.AwaitsReplacement() || !now.Before(m.CausedAt.Add(s.Policy.RegistrationDeadline)) {
-		m.DoNotMoveUntil = now.Add(pause << min(m.Refusals, maxRefusals))
-		m.Refusals++
+		m.Pauses.Edit().DoNotMoveUntil = now.Add(pause << min(m.Pauses.Get().Refusals, maxRefusals))
+		m.Pauses.Edit().Refusals++
 		if m.State == machine.Reclaiming {
 			s.withdraw(now, m, why)
 			return

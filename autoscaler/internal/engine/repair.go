@@ -59,7 +59,7 @@ func (s *repairs) run(now time.Time) {
 			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
 		allowed = allowed && s.brakes.groups.allowsRepair(now, m.NodeGroup)
-		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.Evidence.DownFor(now, m, m.UnreadySince, s.Policy.UnreadyAfter) {
+		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.Evidence.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
@@ -76,17 +76,17 @@ func (s *repairs) outlastsHold(now time.Time, m *machine.Machine) bool {
 	switch {
 	case s.brakes.disabled() != "":
 		s.machines.EndOutage(m)
-	case s.outage && m.OutageSince.IsZero():
-		m.OutageSince = m.UnreadySince
+	case s.outage && m.Downtime.Get().OutageSince.IsZero():
+		m.Downtime.Edit().OutageSince = m.Downtime.Get().UnreadySince
 		s.Store()
 	}
-	return !m.OutageSince.IsZero() && !s.Before(now, m.OutageSince.Add(outageHold))
+	return !m.Downtime.Get().OutageSince.IsZero() && !s.Before(now, m.Downtime.Get().OutageSince.Add(outageHold))
 }
 
 func (s *repairs) start(now time.Time, m *machine.Machine) {
 	waited := s.Policy.UnreadyAfter
-	if !m.OutageSince.IsZero() {
-		waited = now.Sub(m.OutageSince).Round(time.Second)
+	if !m.Downtime.Get().OutageSince.IsZero() {
+		waited = now.Sub(m.Downtime.Get().OutageSince).Round(time.Second)
 	}
 	s.lastAt = now
 	m.Cause, m.Renewed = repair.Cause, false

@@ -47,14 +47,14 @@ func (s replacer) start(now time.Time) {
 		s.reconsider(m)
 		_, lacksRoom := withoutRoom[m]
 		s.examine(now, m, lacksRoom)
-		if !m.Due() || m.Held || m.Leaving() {
+		if !m.Due() || m.DueState.Get().Held || m.Leaving() {
 			continue
 		}
 		if m.State == machine.Reclaiming && !m.WasEmpty && s.brakes.everAllow(now, m) {
-			m.Replaced = m.DueFor // so new demand does not end its drain
+			m.Replaced = m.DueState.Get().DueFor // so new demand does not end its drain
 			s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 		}
-		if m.State == machine.Active && s.knowsPods(now, m, m.DueFor.Kind) && !s.Before(now, m.DoNotMoveUntil) {
+		if m.State == machine.Active && s.knowsPods(now, m, m.DueState.Get().DueFor.Kind) && !s.Before(now, m.Pauses.Get().DoNotMoveUntil) {
 			expired = append(expired, m)
 		}
 	}
@@ -66,7 +66,8 @@ func (s replacer) start(now time.Time) {
 	// Closed machines come first, and those that were tried in vain last. Of the others, empty ones come first.
 	groups, noStock := s.brakes.groups, s.brakes.noStock(now, replacement)
 	slices.SortStableFunc(expired, func(a, b *machine.Machine) int {
-		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), a.PostponedAt.Compare(b.PostponedAt), cmp.Compare(a.Refusals, b.Refusals),
+		ofA, ofB := a.Pauses.Get(), b.Pauses.Get()
+		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), ofA.PostponedAt.Compare(ofB.PostponedAt), cmp.Compare(ofA.Refusals, ofB.Refusals),
 			capacity.CompareBools(groups.empty(b), groups.empty(a)))
 	})
 	allowed, budget, started := s.brakes.allow(now, replacement), groups.budgets(now), map[*provider.NodeGroup]int32{}
@@ -84,7 +85,7 @@ func (s replacer) start(now time.Time) {
 		}
 		allowed--
 		started[m.NodeGroup]++
-		m.Replaced = m.DueFor
+		m.Replaced = m.DueState.Get().DueFor
 		if m.Replaced.Kind == machine.ReplacedNoRoom {
 			s.daemons.Started(now, withoutRoom[m])
 			// The scheduler may have placed pods elsewhere than planned, and the new nodes have to suit those that really leave.
@@ -148,7 +149,7 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 			homeless[id] -= n
 		}
 		s.keep(m, "there is no other place for its pods")
-		m.PostponedAt, cancelled = now, true
+		m.Pauses.Edit().PostponedAt, cancelled = now, true
 	}
 	return cancelled
 }
@@ -202,8 +203,8 @@ func (s replacer) instruct(now time.Time) {
 			continue
 		}
 		// The cluster has refused the drain while the new machines were missing.
-		if m.AwaitsReplacement() && now.Before(m.KeptUntil) && s.daemons.Prepared(m, m.KeptUntil.Add(-s.Policy.KeptBackoff)) {
-			m.KeptUntil = now
+		if m.AwaitsReplacement() && now.Before(m.Pauses.Get().KeptUntil) && s.daemons.Prepared(m, m.Pauses.Get().KeptUntil.Add(-s.Policy.KeptBackoff)) {
+			m.Pauses.Edit().KeptUntil = now
 		}
 		// An instruction for several machines cannot be forced.
 		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == machine.Reclaiming && (r == nil || r.Machine == "") {

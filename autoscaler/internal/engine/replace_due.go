@@ -11,8 +11,8 @@ import (
 
 // examine updates the machine.DueState of a machine.
 func (s replacer) examine(now time.Time, m *machine.Machine, lacksRoom bool) {
-	since := times.Earliest(m.DueSince, now)
-	m.DueState = machine.DueState{}
+	since := times.Earliest(m.DueState.Get().DueSince, now)
+	m.DueState.Clear()
 	if !m.Up() || m.Unready(now) {
 		return
 	}
@@ -21,7 +21,7 @@ func (s replacer) examine(now time.Time, m *machine.Machine, lacksRoom bool) {
 		since = times.Earliest(since, m.RequestedAt.Add(s.Policy.ExpireAfter))
 	}
 	if due {
-		m.DueState = machine.DueState{DueFor: why, DueSince: since, Held: s.heldByPods(m, why.Kind)}
+		*m.DueState.Edit() = machine.DueState{DueFor: why, DueSince: since, Held: s.heldByPods(m, why.Kind)}
 	}
 }
 

@@ -25,12 +25,13 @@ func (s replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool
 		return false
 	}
 	for _, m := range s.machines.Sorted() {
-		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted || now.Sub(times.Latest(m.DueSince, m.DoNotMoveUntil)) >= triedAnywayAfter {
+		waitsSince := times.Latest(m.DueState.Get().DueSince, m.Pauses.Get().DoNotMoveUntil)
+		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted || now.Sub(waitsSince) >= triedAnywayAfter {
 			continue
 		}
 		if s.demand.NeedOf(s.demand.Last.Standing[m.ID], func(n *capacity.Need) bool { return s.losesZone(n, zoneOf(m), p) }) != nil {
 			s.keep(m, "no other place keeps the zones of its pods")
-			m.PostponedAt, cancelled = now, true
+			m.Pauses.Edit().PostponedAt, cancelled = now, true
 		}
 	}
 	return cancelled

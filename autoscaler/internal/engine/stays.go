@@ -63,8 +63,8 @@ func (s *stays) update(now time.Time, p *plan.Plan) {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Leaving, Message: leavingText(m)}})
 		} else if m.Outdated != "" {
 			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.Outdated}})
-		} else if m.Held || m.Due() && m.Refusals > 0 { // not for all that are due: a new template would cause a write for each Node
-			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.DueFor.Detail}})
+		} else if m.DueState.Get().Held || m.Due() && m.Pauses.Get().Refusals > 0 { // not for all that are due: a new template would cause a write for each Node
+			all = append(all, machineStay{m.ID, stay.Stay{Reason: stay.Outdated, Message: m.DueState.Get().DueFor.Detail}})
 		}
 		for len(retiring) > 0 && retiring[0].Machine < m.ID {
 			retiring = retiring[1:]
@@ -99,7 +99,7 @@ func leavingText(m *machine.Machine) string {
 func (s *stays) brake(now time.Time, m *machine.Machine, unneeded, noBudget, noGroupBudget bool) (brake stay.Stay, applies bool) {
 	spare, surplus := s.spare[m.ID]
 	rule, kept := s.brakes.groups.keeps(now, m)
-	switch refusedUntil := times.Latest(m.KeptUntil, m.DoNotMoveUntil); {
+	switch refusedUntil := times.Latest(m.Pauses.Get().KeptUntil, m.Pauses.Get().DoNotMoveUntil); {
 	case s.brakes.disabled() != "":
 		return stay.Stay{Reason: stay.Disabled, Message: s.brakes.disabled()}, true
 	case m.Unready(now) && m.NoRepair != "":

@@ -59,7 +59,9 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 			"a Disabled reclaim is disabled; b Disabled reclaim is disabled"},
 		{"only those that it keeps show a hold", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}},
 			func(s *scripted) { s.clusters["east"].demand.Block(epoch, "planning failed") }, "a Hold planning failed"},
-		{"a refusal", plan.Plan{}, func(s *scripted) { s.clusters["east"].machines.ByID["b"].DoNotMoveUntil = epoch.Add(time.Hour) }, "b Refusal 1h0m0s"},
+		{"a refusal", plan.Plan{}, func(s *scripted) {
+			s.clusters["east"].machines.ByID["b"].Pauses.Edit().DoNotMoveUntil = epoch.Add(time.Hour)
+		}, "b Refusal 1h0m0s"},
 		{"a consolidation that waits", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Leaving: true}}}, func(*scripted) {},
 			"a Leaving cause Consolidated"},
 		{"headroom", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Pods: map[string]int32{"web": 1}}, "b": {Pods: map[string]int32{"spare": 1}}}},

@@ -158,8 +158,8 @@ func (s *surplus) byGain(sets map[stock.Pool]plan.ReclaimSet) []stock.Pool {
 	fewest := map[stock.Pool]int{}
 	for at, set := range sets {
 		for i, id := range set.Surplus {
-			if m := s.machines.ByID[id]; m != nil && (i == 0 || m.Refusals < fewest[at]) {
-				fewest[at] = m.Refusals
+			if m := s.machines.ByID[id]; m != nil && (i == 0 || m.Pauses.Get().Refusals < fewest[at]) {
+				fewest[at] = m.Pauses.Get().Refusals
 			}
 		}
 	}

@@ -14,7 +14,7 @@ func TestPoolsWithRefusedDrainsGetTheBudgetLast(t *testing.T) {
 	s := surplus{machines: &lifecycle.Machines{Index: machine.Index{ByID: map[string]*machine.Machine{}}}}
 	for id, refusals := range map[string]int{"a": 2, "b": 1, "c1": 3, "c2": 0} {
 		m := &machine.Machine{}
-		m.Refusals = refusals
+		m.Pauses.Edit().Refusals = refusals
 		s.machines.ByID[id] = m
 	}
 	a, b, c := stock.Pool{Offering: "m", Domain: "a"}, stock.Pool{Offering: "m", Domain: "b"}, stock.Pool{Offering: "m", Domain: "c"}

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -120,17 +121,17 @@ func (r *Received) setRows(last Received, encoded [][]byte) error {
 	for i, row := range encoded {
 		r.rows[i] = sums.Of(row)
 	}
-	if slices.Equal(r.rows, last.rows) {
-		r.Message.Needs = last.Message.GetNeeds()
-		return nil
-	}
-	known := make(map[sums.Sum]*fleetpb.CapacityNeed, len(last.rows))
-	for i, sum := range last.rows {
-		known[sum] = last.Message.GetNeeds()[i]
-	}
 	r.Message.Needs = make([]*fleetpb.CapacityNeed, len(encoded))
+	displaced := map[sums.Sum]*fleetpb.CapacityNeed{}
+	for i, sum := range last.rows {
+		if i < len(r.rows) && r.rows[i] == sum {
+			r.Message.Needs[i] = last.Message.GetNeeds()[i]
+		} else {
+			displaced[sum] = last.Message.GetNeeds()[i]
+		}
+	}
 	for i, row := range encoded {
-		r.Message.Needs[i] = known[r.rows[i]]
+		r.Message.Needs[i] = cmp.Or(r.Message.Needs[i], displaced[r.rows[i]])
 		if r.Message.Needs[i] != nil {
 			continue
 		}

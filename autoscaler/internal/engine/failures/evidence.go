@@ -138,7 +138,7 @@ func (e Evidence) Dead(now time.Time, m *machine.Machine) bool {
 func (e Evidence) Unschedulable(now time.Time, m *machine.Machine) bool {
 	nodes := e.demand.Last.Nodes()
 	cordoned := nodes != nil && m.State == machine.Active && nodes.Cordoned.Has(m.ID)
-	return e.Dead(now, m) || cordoned && !e.Before(now, times.Latest(m.ReadyAt, m.OpenedAt).Add(e.Policy.SettleTime))
+	return e.Dead(now, m) || cordoned && !e.Before(now, times.Latest(m.ReadyAt, m.Closure.Get().OpenedAt).Add(e.Policy.SettleTime))
 }
 
 // Follow takes from the roll-up what no observation says: that a Node has vanished, or is not Ready while it is being drained.
@@ -147,11 +147,11 @@ func (e Evidence) Follow(now time.Time, m *machine.Machine) {
 	switch drained := m.State == machine.Reclaiming && nodes != nil; {
 	case drained && nodes.NotReady.Has(m.ID), e.Vanished(m):
 		if !m.Unready(now) {
-			m.UnreadySince = now
+			m.Downtime.Edit().UnreadySince = now
 		}
-		m.UnreadyAt = now
+		m.Downtime.Edit().UnreadyAt = now
 		e.After(now, machine.ReportPeriod/2)
 	case drained:
-		m.UnreadySince = time.Time{}
+		m.Downtime.Edit().UnreadySince = time.Time{}
 	}
 }

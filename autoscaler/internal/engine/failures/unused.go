@@ -222,7 +222,7 @@ func (u *Unused) slowDown(now time.Time, l *launch) {
 			if expiry := m.RequestedAt.Add(u.Policy.ExpireAfter); expiry.After(now) {
 				s.pausedUntil = times.Earliest(s.pausedUntil, expiry)
 			}
-			m.DoNotMoveUntil = times.Latest(m.DoNotMoveUntil, s.pausedUntil)
+			m.Pauses.Edit().DoNotMoveUntil = times.Latest(m.Pauses.Get().DoNotMoveUntil, s.pausedUntil)
 		}
 	}
 }

@@ -34,21 +34,23 @@ func (s *Machines) Observe(now time.Time, m *machine.Machine, o message.Observat
 	switch {
 	case o.State == message.ObservedRegistered && m.State == machine.Active:
 		if !m.Unready(now) { // the last report is too old
-			m.UnreadySince = now
+			m.Downtime.Edit().UnreadySince = now
 			s.Remark(m, "its Node is no longer Ready")
 		}
-		m.UnreadyAt = now
+		m.Downtime.Edit().UnreadyAt = now
 		s.Wake(now)
 	case o.State == message.ObservedRegistered:
 		s.Registered(now, m)
 	case o.State == message.ObservedReady:
 		if s.startedLate(now, m) {
 			m.Unproven = true
-		} else if m.InFlight() || m.Up() && !m.UnreadySince.IsZero() {
+		} else if m.InFlight() || m.Up() && !m.Downtime.Get().UnreadySince.IsZero() {
 			s.Failing.Work(now, m)
 			s.Wake(now)
 		}
-		m.UnreadySince = time.Time{}
+		if !m.Downtime.Get().UnreadySince.IsZero() {
+			m.Downtime.Edit().UnreadySince = time.Time{}
+		}
 		s.EndOutage(m)
 		if m.State == machine.Reclaiming && m.Drained { // the Node has lost the taint of its drain, and may get pods
 			m.Drained = false
@@ -215,7 +217,7 @@ func (s *Machines) interrupted(now time.Time, m *machine.Machine, providerDrains
 	}
 	if m.Cause != capacity.RemovalInterrupted && (m.InFlight() || m.Up()) {
 		s.Leave(now, m, capacity.RemovalInterrupted, InterruptedReason)
-		m.KeptUntil = time.Time{} // that refusal was for another cause
+		m.Pauses.Edit().KeptUntil = time.Time{} // that refusal was for another cause
 		if o := s.Offering(m.Offering); o != nil && o.Spot {
 			s.Interruptions.Record(now, m.Pool())
 		}
@@ -234,8 +236,8 @@ func (s *Machines) release(now time.Time, m *machine.Machine) {
 
 // EndOutage records that a machine is no longer part of an outage.
 func (s *Machines) EndOutage(m *machine.Machine) {
-	if !m.OutageSince.IsZero() {
-		m.OutageSince = time.Time{}
+	if !m.Downtime.Get().OutageSince.IsZero() {
+		m.Downtime.Edit().OutageSince = time.Time{}
 		s.Store()
 	}
 }

@@ -6,10 +6,9 @@ import (
 	"github.com/drover-sh/drover/internal/base/times"
 )
 
-// Closure is whether a machine is closed, so that it gets no new pods.
+// Closure is when a machine was closed.
 type Closure struct {
-	// Closed: the feed lists the machine as closed. TurnSince is the start of its last turn, in which it may also be open at times.
-	Closed    bool
+	// TurnSince is the start of its last turn, in which it may also be open at times.
 	TurnSince time.Time
 	// OpenedAt is when Closed last ended, and SpreadAt when a spread last needed the machine.
 	OpenedAt, SpreadAt time.Time
@@ -36,6 +35,6 @@ func (t *Turnover) Follow(now time.Time, pods int32) {
 }
 
 // SecondsPerRound returns about how long one of these pods runs.
-func (t *Turnover) SecondsPerRound(now time.Time) float64 {
+func (t Turnover) SecondsPerRound(now time.Time) float64 {
 	return now.Sub(t.since).Seconds() / max(t.Rounds, 1)
 }

@@ -93,7 +93,7 @@ type DueState struct {
 }
 
 // Due reports whether the machine has to be replaced.
-func (d *DueState) Due() bool { return d.DueFor.Kind != "" }
+func (m *Machine) Due() bool { return m.DueState.Get().DueFor.Kind != "" }
 
 // AwaitsReplacement reports whether the machine will be replaced, and its drain has not started.
 func (m *Machine) AwaitsReplacement() bool {

@@ -87,6 +87,8 @@ type Machine struct {
 	Offered bool
 	// LostPod: a survey has shown that a pod has left it while pods were pending.
 	LostPod bool
+	// Closed: the feed lists the machine as closed, so that it gets no new pods.
+	Closed bool
 	// ProviderDrains is Draining of provider.Instance.
 	ProviderDrains bool
 	// Partial: the need in Awaits is withdrawn, or the rest of its launch has failed. Such a machine is never kept for longer than
@@ -95,10 +97,12 @@ type Machine struct {
 	// Stalled: it would be settled if the scheduler had tried a pod.
 	Stalled bool
 
+	DueState Rare[DueState]
+	Closure  Rare[Closure]
+	Pauses   Rare[Pauses]
+	Downtime Rare[Downtime]
 	Departure
 	provider.Request
-	DueState
-	Closure
 
 	Cost float64
 	// Since is when State was entered, and LaunchedAt when the machine was first known to exist.
@@ -138,18 +142,6 @@ type Machine struct {
 	Awaits string
 	// Reservation is the one from which it was launched, if any.
 	Reservation interface{ Ended() bool }
-	// KeptUntil is until when it is no candidate, as the cluster has refused to drain it.
-	KeptUntil time.Time
-	// Refusals is how often the cluster has refused. No plan moves its pods before DoNotMoveUntil. As each
-	// attempt may have launched another machine in vain, this pause is doubled each time.
-	Refusals       int
-	DoNotMoveUntil time.Time
-	// PostponedAt is when its replacement was last cancelled because its pods had no other place.
-	PostponedAt time.Time
-	// UnreadySince is when its Node was first reported not Ready, and UnreadyAt when it was last reported.
-	UnreadySince, UnreadyAt time.Time
-	// OutageSince is UnreadySince if too many Nodes were not Ready at once. It is zero again when the Node is Ready.
-	OutageSince time.Time
 	// AcceptedAt is when the provider accepted the call for the current state; zero: not since the start of the process.
 	AcceptedAt time.Time
 	// GrownAt is when the plan last added pods to it, or the last restart. GrownFrom are the pods that ran there then.
@@ -241,7 +233,7 @@ const ReportPeriod = 2 * time.Minute
 
 // Unready reports whether the machine's Node is not Ready, according to a recent report.
 func (m *Machine) Unready(now time.Time) bool {
-	return m.Up() && !m.UnreadySince.IsZero() && now.Before(m.UnreadyAt.Add(ReportPeriod))
+	return m.Up() && !m.Downtime.Get().UnreadySince.IsZero() && now.Before(m.Downtime.Get().UnreadyAt.Add(ReportPeriod))
 }
 
 // KnownAllocatable returns the resources that the node has reported. Those that it has not reported are taken from the offering,

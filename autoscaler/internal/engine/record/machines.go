@@ -65,7 +65,7 @@ func storedMachine(m *machine.Machine, shape int, nodeLabels []int) Machine {
 		Drained: m.Drained, Released: m.Released, Leaving: m.Leaving() && !m.IsReplaced(), Learned: m.Learned,
 		Interrupted: m.Cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: nodeLabels,
 		Replaced: m.ReplacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.BeingAdopted(), Retried: m.Retried && m.State == machine.Requested,
-		Found: m.Found && m.InFlight(), Closed: m.Closed, TurnSince: m.TurnSince, OutageSince: m.OutageSince,
+		Found: m.Found && m.InFlight(), Closed: m.Closed, TurnSince: m.Closure.Get().TurnSince, OutageSince: m.Downtime.Get().OutageSince,
 	}
 }
 
@@ -98,8 +98,13 @@ func (r *Machine) machine(now time.Time, shape Shape) *machine.Machine {
 		Departure: machine.Departure{CausedAt: now, Replaced: r.Replacement, Renewed: r.Renewed, Reclaim: r.Reclaim, Drained: r.Drained},
 		Cost:      shape.Cost, State: r.State.Interned(), Since: times.NotAfter(now, r.Since), LaunchedAt: times.NotAfter(now, r.LaunchedAt), ProviderID: r.ProviderID,
 		NodeName: r.NodeName, Message: r.Message, Allotment: r.Allotment, Released: r.Released, Learned: r.Learned, GrownAt: now, Offered: true,
-		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, Closure: machine.Closure{Closed: r.Closed, TurnSince: times.NotAfter(now, r.TurnSince)},
-		OutageSince: times.NotAfter(now, r.OutageSince), Loaded: true,
+		Adopted: r.Adopted, Retried: r.Retried, Found: r.Found, Closed: r.Closed, Loaded: true,
+	}
+	if !r.TurnSince.IsZero() {
+		m.Closure.Edit().TurnSince = times.NotAfter(now, r.TurnSince)
+	}
+	if !r.OutageSince.IsZero() {
+		m.Downtime.Edit().OutageSince = times.NotAfter(now, r.OutageSince)
 	}
 	if m.ReplacedAsOutdated() {
 		m.Outdated = m.Replaced.Detail

@@ -1,0 +1,45 @@
+package machine
+
+import "time"
+
+// Rare holds fields that are zero for most machines. They take memory only after the first Edit.
+type Rare[T any] struct{ value *T }
+
+// Get returns the fields.
+func (r Rare[T]) Get() (value T) {
+	if r.value != nil {
+		value = *r.value
+	}
+	return value
+}
+
+// Edit returns the fields for a change.
+func (r *Rare[T]) Edit() *T {
+	if r.value == nil {
+		r.value = new(T)
+	}
+	return r.value
+}
+
+// Clear sets all fields to zero.
+func (r *Rare[T]) Clear() { r.value = nil }
+
+// Pauses delay the removal of a machine after an attempt that has failed.
+type Pauses struct {
+	// KeptUntil is until when it is no candidate, as the cluster has refused to drain it.
+	KeptUntil time.Time
+	// Refusals is how often the cluster has refused. No plan moves its pods before DoNotMoveUntil. As each
+	// attempt may have launched another machine in vain, this pause is doubled each time.
+	Refusals       int
+	DoNotMoveUntil time.Time
+	// PostponedAt is when its replacement was last cancelled because its pods had no other place.
+	PostponedAt time.Time
+}
+
+// Downtime is when the Node of a machine has not been Ready.
+type Downtime struct {
+	// UnreadySince is when its Node was first reported not Ready, and UnreadyAt when it was last reported.
+	UnreadySince, UnreadyAt time.Time
+	// OutageSince is UnreadySince if too many Nodes were not Ready at once. It is zero again when the Node is Ready.
+	OutageSince time.Time
+}
