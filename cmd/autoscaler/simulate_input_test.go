@@ -234,10 +234,53 @@ func TestManifestsGetNodesOrAReason(t *testing.T) {
 		{"a missing claim of devices", one(small + "resourceClaims: [{name: g, resourceClaimTemplateName: gpu}]"), []string{"ResourceClaim", "1 of default/web"}},
 		{"a gate", controller("StatefulSet", "db", "replicas: 3", small+"schedulingGates: [{name: quota}]"),
 			[]string{"scheduling gate quota", "waits to create 2 more"}},
+		{"a gate of Kueue", one(small + "schedulingGates: [{name: kueue.x-k8s.io/admission}]"), []string{runs}},
 		{"a custom resource", one(small) + manifest("example.com/v1", "Job", "j", ""), []string{runs, "not in the input: 1 Job"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, remarks := simulated(t, c.input)
+			checkContains(t, remarks+out, c.want...)
+		})
+	}
+}
+
+func TestNodePoolsAreAssumedButHardwareIsNot(t *testing.T) {
+	const runs, waits = "No pod is pending", "1 of default/a"
+	const gpu = "containers: [{name: c, resources: {limits: {nvidia.com/gpu: 1}}}], "
+	selects := func(name, selector string) string {
+		return controller("Deployment", name, "", small+"nodeSelector: {"+selector+"}")
+	}
+	requires := func(terms ...string) string {
+		return controller("Deployment", "a", "", small+"affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: "+
+			"{nodeSelectorTerms: [{matchExpressions: ["+strings.Join(terms, "]}, {matchExpressions: [")+"]}]}}}")
+	}
+	const contradiction = "{key: p, operator: In, values: [a]}, {key: p, operator: DoesNotExist}"
+	for _, c := range []struct {
+		name, cloud, input string
+		want               []string
+	}{
+		{"two pools", "aws", selects("a", "p: a") + selects("b", "p: b"), []string{runs, "2 nodes", "pool1 (p=a), pool2 (p=b)."}},
+		{"a shared pool", "azure", selects("a", "p: a") + selects("b", "p: a, q: b"), []string{runs, "1 node ", ": pool1 (p=a,q=b)."}},
+		{"spot", "aws", selects("a", "karpenter.sh/capacity-type: spot"), []string{runs, "on-demand prices"}},
+		{"operators", "aws", requires("{key: p, operator: In, values: [a, b]}, {key: p, operator: NotIn, values: [a]}, {key: q, operator: Exists}"),
+			[]string{runs, "(p=b,q=assumed)"}},
+		{"a second term", "aws", requires(contradiction, "{key: q, operator: Exists}"), []string{runs}},
+		{"a spread", "aws", controller("Deployment", "a", "", small+
+			"topologySpreadConstraints: [{maxSkew: 1, topologyKey: p, whenUnsatisfiable: DoNotSchedule}]"), []string{runs}},
+		{"a type in a pool", "gcp", selects("a", "p: a, node.kubernetes.io/instance-type: n2-standard-8"), []string{runs, "1  n2-standard-8-pool1"}},
+		{"an earlier type", "aws", selects("a", "node.kubernetes.io/instance-type: m5.xlarge"), []string{runs, "1  m5-xlarge"}},
+		{"a family", "gcp", selects("a", "cloud.google.com/machine-family: n1"), []string{runs, "1  n1-"}},
+		{"a generation", "aws", requires("{key: karpenter.k8s.aws/instance-generation, operator: Gt, values: ['6']}"), []string{runs, "1  c7i-large"}},
+		{"a GPU model", "gcp", controller("Deployment", "a", "", gpu+"nodeSelector: {cloud.google.com/gke-accelerator: nvidia-tesla-a100}"),
+			[]string{runs, "1  a2-"}},
+		{"a pool of GPUs", "aws", controller("Deployment", "a", "", gpu+"nodeSelector: {p: h100}"), []string{runs, "the cheapest GPU"}},
+		{"a contradiction", "aws", requires(contradiction), []string{waits}},
+		{"one host", "aws", selects("a", "p: a, kubernetes.io/hostname: old"), []string{waits, "kubernetes.io/hostname"}},
+		{"an unknown family", "aws", selects("a", "karpenter.k8s.aws/instance-family: z9"), []string{waits, "instance-family"}},
+		{"an invalid label", "aws", selects("a", "p: a b"), []string{"error: standard input, line 2: Deployment default/a"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			out, remarks := simulated(t, c.input, "--prices", c.cloud)
 			checkContains(t, remarks+out, c.want...)
 		})
 	}

@@ -1,8 +1,11 @@
 package scenario
 
 import (
+	"cmp"
 	"maps"
+	"regexp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -10,20 +13,33 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/aliases"
 )
 
 const (
 	// assumedDisk is the ephemeral storage of a node. The built-in lists have none, as a user chooses the disk.
-	assumedDisk       = "100Gi"
-	labelCapacityType = "karpenter.sh/capacity-type"
+	assumedDisk = "100Gi"
+
+	labelGPUProduct     = "nvidia.com/gpu.product"
+	labelGKEAccelerator = "cloud.google.com/gke-accelerator"
+	labelGKEFamily      = "cloud.google.com/machine-family"
+	prefixEC2           = "karpenter.k8s.aws/instance-"
+)
+
+var (
+	// ec2Name matches the family, category, generation and size of a type such as m6a.large.
+	ec2Name = regexp.MustCompile(`^(([a-z]+)(\d+)[^.]*)\.(.+)`)
+	// gkeAccelerators has GKE's names for the GPUs in the lists.
+	gkeAccelerators = map[string]string{"Tesla-T4": "nvidia-tesla-t4", "NVIDIA-L4": "nvidia-l4",
+		"NVIDIA-A100-SXM4-40GB": "nvidia-tesla-a100", "NVIDIA-H100-80GB-HBM3": "nvidia-h100-80gb"}
 )
 
 // Prices is a price list.
 type Prices struct {
 	Title     string
 	Offerings []configv1alpha1.Offering
-	// BuiltIn lists are adapted to the zones and architectures of the input. A user's own list is taken as it is.
+	// BuiltIn lists are adapted to the zones, architectures and node pools of the input. A user's own list is taken as it is.
 	BuiltIn bool
 }
 
@@ -31,6 +47,7 @@ func (c *converter) offerings(prices Prices, workloads []*workload) (offerings [
 	if !prices.BuiltIn {
 		return prices.Offerings
 	}
+	required := requiredLabels(workloads)
 	named := c.namedLabels(workloads)
 	domains := c.domains(named, prices.Offerings[0].Domains)
 	// An image may not run on arm64, and these types would win by their price.
@@ -42,21 +59,38 @@ func (c *converter) offerings(prices Prices, workloads []*workload) (offerings [
 	if regions := sets.List(named[corev1.LabelTopologyRegion]); len(regions) > 0 {
 		common[corev1.LabelTopologyRegion] = regions[0]
 	}
-	if named[labelCapacityType] != nil {
-		common[labelCapacityType] = "on-demand"
-	}
 	for _, o := range prices.Offerings {
+		hardware := hardwareLabels(&o)
+		maps.DeleteFunc(hardware, func(key, value string) bool { return required[key] == nil || value == "" })
+		if o.Availability == "None" && required.namesType(hardware) {
+			c.remarks.add("Pods select earlier or burstable instance types, so other pods may run on them, too", o.Name)
+			o.Availability = ""
+		}
 		if o.Availability == "None" || o.Labels[corev1.LabelArchStable] == "arm64" && !arm {
 			continue
 		}
 		allocatable := map[string]string{string(corev1.ResourceEphemeralStorage): assumedDisk}
 		maps.Copy(allocatable, o.Allocatable)
 		o.Allocatable = allocatable
-		o.Labels = labels.Merge(common, o.Labels)
+		o.Labels = labels.Merge(labels.Merge(common, hardware), o.Labels)
 		o.Domains = domains
 		offerings = append(offerings, o)
 	}
-	return offerings
+	return c.withPools(offerings, workloads)
+}
+
+// hardwareLabels returns the labels with which Karpenter and GKE describe an instance type, as far as a list shows them.
+func hardwareLabels(o *configv1alpha1.Offering) labels.Set {
+	name := cmp.Or(o.InstanceType, o.Name)
+	set := labels.Set{corev1.LabelInstanceTypeStable: name, labelGKEAccelerator: gkeAccelerators[o.Labels[labelGPUProduct]]}
+	if parts := ec2Name.FindStringSubmatch(name); parts != nil {
+		for i, key := range []string{"family", "category", "generation", "size"} {
+			set[prefixEC2+key] = parts[i+1]
+		}
+	} else if family, _, found := strings.Cut(name, "-"); found {
+		set[labelGKEFamily] = family
+	}
+	return set
 }
 
 // domains returns the zones that the input names. Unless its Nodes show all zones, those of the list fill them up.
@@ -99,7 +133,7 @@ func (l labelValues) add(key string, values ...string) {
 
 // namedLabels returns the labels that Nodes have, and that workloads and StorageClasses require.
 func (c *converter) namedLabels(workloads []*workload) labelValues {
-	named := labelValues{}
+	named := requiredLabels(workloads)
 	for _, node := range c.Nodes() {
 		for key, value := range node.Labels {
 			named.add(key, value)
@@ -112,27 +146,25 @@ func (c *converter) namedLabels(workloads []*workload) labelValues {
 			}
 		}
 	}
-	for _, w := range workloads {
-		if w.Kind != kindDaemonSet { // no node is launched for one
-			named.addRequired(&w.Template.Spec)
-		}
-	}
 	return named
 }
 
-func (l labelValues) addRequired(pod *corev1.PodSpec) {
-	for key, value := range pod.NodeSelector {
-		l.add(key, value)
-	}
-	a := pod.Affinity
-	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
-		return
-	}
-	for _, term := range a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms {
-		for _, e := range term.MatchExpressions {
-			if e.Operator == corev1.NodeSelectorOpIn {
-				l.add(e.Key, e.Values...)
+// requiredLabels returns the keys in the workloads' requirements, with the values that they ask for.
+func requiredLabels(workloads []*workload) labelValues {
+	required := labelValues{}
+	for _, w := range workloads {
+		for _, r := range slices.Concat(w.nodeTerms()...) {
+			required.add(r.Key)
+			if r.Operator == capacity.OperatorIn {
+				required.add(r.Key, r.Values...)
 			}
 		}
 	}
+	return required
+}
+
+// namesType reports whether an instance type or its family is among the values.
+func (l labelValues) namesType(hardware labels.Set) bool {
+	keys := []string{corev1.LabelInstanceTypeStable, prefixEC2 + "family", labelGKEFamily}
+	return slices.ContainsFunc(keys, func(key string) bool { return l[key].Has(hardware[key]) })
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
@@ -39,7 +40,7 @@ func (c *converter) templateOf(owner key, template *corev1.PodTemplateSpec) core
 		Affinity:                  in.Affinity,
 		Tolerations:               in.Tolerations,
 		TopologySpreadConstraints: in.TopologySpreadConstraints,
-		SchedulingGates:           in.SchedulingGates,
+		SchedulingGates:           slices.DeleteFunc(in.SchedulingGates, isKueueGate),
 		Priority:                  c.priorityOf(in),
 		HostNetwork:               in.HostNetwork,
 		Hostname:                  in.Hostname, // with it, no successor can start first
@@ -61,6 +62,11 @@ func (c *converter) templateOf(owner key, template *corev1.PodTemplateSpec) core
 		c.remarks.add("Warning: pods without requests take almost no room, so the price may be too low", owner.String())
 	}
 	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: template.Labels, Annotations: c.annotationsOf(owner, template)}, Spec: spec}
+}
+
+// isKueueGate reports whether Kueue removes the gate when it admits the pod.
+func isKueueGate(gate corev1.PodSchedulingGate) bool {
+	return strings.HasPrefix(gate.Name, "kueue.x-k8s.io/")
 }
 
 func hasResources(c corev1.Container) bool {
