@@ -92,8 +92,6 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"replicas: 20", "kind: CronJob", `events[0].create.kind: Unsupported value: "CronJob"`},
 		{"replicas: 20", "strategy: Replace", `events[0].create.strategy: Unsupported value: "Replace"`},
 		{"replicas: 20", "kind: StatefulSet, strategy: Recreate", `events[0].create.strategy: Invalid value: "Recreate": is only for kind Deployment`},
-		{"labels: {app: web}", "annotations: {fleet.lucy.sh/eviction-weight: low}",
-			`events[0].create.template.metadata.annotations[fleet.lucy.sh/eviction-weight]: Invalid value: "low"`},
 		{"delete: {name: web}", `apply: {apiVersion: v1, kind: Namespace, metadata: {name: a, annotations: {fleet.lucy.sh/eviction-weight: "-1"}}}`,
 			`events[3].apply.metadata.annotations[fleet.lucy.sh/eviction-weight]: Invalid value: "-1"`},
 		{"replicas: 20", "kind: Job", `events[0].create.duration: Invalid value: "0s": must be positive`},

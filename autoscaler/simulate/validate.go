@@ -232,7 +232,6 @@ func (v *validator) workload(path *field.Path, w *Workload, kinds ...string) {
 		v.require(cmp.Or(w.Kind, kindDeployment) == kindDeployment, at, w.Strategy, "is only for kind Deployment")
 		oneOf(v, at, w.Strategy, appsv1.RollingUpdateDeploymentStrategyType, appsv1.RecreateDeploymentStrategyType)
 	}
-	v.weight(path.Child("template"), &w.Template)
 	if at, policy := path.Child("podManagementPolicy"), w.PodManagementPolicy; policy != "" {
 		v.require(w.Kind == kindStatefulSet, at, policy, "is only for kind StatefulSet")
 		oneOf(v, at, policy, appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement)
@@ -246,7 +245,7 @@ func (v *validator) workload(path *field.Path, w *Workload, kinds ...string) {
 	v.template(path.Child("template"), w.templateOf(w.Name))
 }
 
-// weight checks the eviction weight of a template or namespace. A real manager would ignore an invalid one, and write an event.
+// weight checks the eviction weight of a namespace. A real manager would ignore an invalid one, and write an event.
 func (v *validator) weight(path *field.Path, o metav1.Object) {
 	const key = fleetv1alpha1.AnnotationEvictionWeight
 	v.require(eviction.CheckWeight(o) == nil, path.Child("metadata", "annotations").Key(key), o.GetAnnotations()[key],

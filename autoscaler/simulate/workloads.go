@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/removal/drain"
 	"github.com/drover-sh/drover/internal/removal/retire"
 )
@@ -169,14 +170,15 @@ func (w *workload) disrupt(p *pod) {
 	}
 }
 
-// cannotSpare reports whether the eviction of a pod is less careful than a rollout. It uses none of Drover's code. The simulated API server
-// has checked the pod's budget, if it has one.
+// cannotSpare reports whether the eviction of a pod is less careful than a rollout. It uses none of Drover's decisions. The simulated API
+// server has checked the pod's budget, if it has one.
 func (w *workload) cannotSpare(p *pod) bool {
 	if w.Kind == kindJob {
 		ns, _ := get[*corev1.Namespace](w.c.objects, "", p.Namespace)
 		const weight = fleetv1alpha1.AnnotationEvictionWeight
 		expired := !p.node.expiresAt.IsZero() && !w.c.now().Before(p.node.expiresAt)
-		return !expired && p.Annotations[weight] == "" && ns.Annotations[weight] == ""
+		weighed := p.Annotations[weight] != "" && eviction.CheckWeight(p) == nil
+		return !expired && !weighed && ns.Annotations[weight] == ""
 	}
 	if p.phase != ready || slices.ContainsFunc(w.budgets.UnsortedList(), func(b *budget) bool { return b.selects(p) }) {
 		return false

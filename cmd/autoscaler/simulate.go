@@ -49,13 +49,13 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			}
 			result, err := simulateWithProgress(cmd.Context(), in.scenario, cmd.ErrOrStderr())
 			if err != nil {
-				return fmt.Errorf("scenario %s: %w", flags.files[0], err)
+				return fmt.Errorf("scenario %s: %w", flags.lastFile(), err)
 			}
 			switch {
 			case output == "json":
 				return json.NewEncoder(out).Encode(result)
 			case output == "html":
-				return result.WriteHTML(out, titleOf(flags.files[0]))
+				return result.WriteHTML(out, titleOf(flags.lastFile()))
 			case in.converted:
 				printAnswer(out, *result)
 			default:
@@ -92,7 +92,7 @@ func printAnswer(out io.Writer, result simulate.Result) {
 		return
 	}
 	fmt.Fprintln(out, "The pending pods are not in that price.")
-	fmt.Fprintln(out, "If they need other nodes or node labels, print the scenario with -o scenario, and change its offerings.")
+	fmt.Fprintln(out, "If they need other nodes, choose a cloud with --prices, or print the scenario with -o scenario and change its offerings.")
 }
 
 // simulateWithProgress runs a scenario, and shows its progress if out is a terminal.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/internal/app/scenario"
 	"github.com/drover-sh/drover/internal/base/documents"
 	"github.com/drover-sh/drover/internal/cloud/pricelist"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // inputFlags say what to simulate.
@@ -30,34 +32,60 @@ type input struct {
 	remarks   []string
 }
 
+// load starts with the last file: if that is a scenario, the others are not read.
 func (f *inputFlags) load(stdin io.Reader) (*input, error) {
 	var all []documents.Document
-	for _, file := range f.files {
+	for i, file := range slices.Backward(f.files) {
 		data, err := readLimited(file, stdin)
 		if err != nil {
 			return nil, err
 		}
 		docs, err := documents.Split(nameOf(file), data)
+		if errors.Is(err, documents.ErrTooLarge) {
+			return nil, err
+		}
+		if i == len(f.files)-1 && (err != nil || scenario.Is(docs)) { // broken text may follow a scenario
+			in, parseErr := f.parse(file, data)
+			if parseErr != nil {
+				return nil, cmp.Or(err, parseErr)
+			}
+			if len(f.files) > 1 || len(docs) != 1 {
+				in.remarks = append(in.remarks, "Warning: "+nameOf(file)+" starts with a scenario, so all other documents and files are ignored.")
+			}
+			return in, nil
+		}
 		if err != nil {
 			return nil, err
 		}
-		if scenario.Is(docs) {
-			return f.parse(file, data)
-		}
-		all = append(all, docs...)
+		all = append(docs, all...)
 	}
 	return f.convert(all)
 }
 
+func (f *inputFlags) lastFile() string { return f.files[len(f.files)-1] }
+
 func (f *inputFlags) parse(file string, data []byte) (*input, error) {
-	if len(f.files) > 1 || f.prices != "" || f.namespace != "" {
-		return nil, errors.New("--prices, --namespace and several files are only for Kubernetes objects, but " + nameOf(file) + " is a scenario")
+	if f.prices != "" || f.namespace != "" {
+		return nil, errors.New("--prices and --namespace are only for Kubernetes objects, but " + nameOf(file) + " is a scenario")
 	}
 	parsed, err := simulate.Parse(data)
 	if err != nil {
 		return nil, fmt.Errorf("scenario %s: %w", file, err)
 	}
-	return &input{scenario: parsed, text: data}, nil
+	return &input{scenario: parsed, text: data, remarks: weightWarnings(parsed)}, nil
+}
+
+// weightWarnings stand for the events that a real manager writes about invalid eviction weights.
+func weightWarnings(s *simulate.Scenario) (warnings []string) {
+	for i, e := range s.Events {
+		if e.Create == nil {
+			continue
+		}
+		if err := eviction.CheckWeight(&e.Create.Template); err != nil {
+			warnings = append(warnings, fmt.Sprintf("Warning: an invalid eviction weight is ignored: events[%d].create.template.%v.", i, err))
+		}
+	}
+	return warnings
 }
 
 // convert parses the same text that -o scenario prints, so both have the same result.

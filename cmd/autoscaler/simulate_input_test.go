@@ -286,6 +286,30 @@ func TestNodePoolsAreAssumedButHardwareIsNot(t *testing.T) {
 	}
 }
 
+const onePod = `{until: 5m, offerings: [{name: m, allocatable: {cpu: "2"}, domains: [{name: a, stock: 1}]}], clusters: [{id: a}],
+  events: [{cluster: a, create: {name: w, template: {metadata: {}, spec: {` + small + `}}}}]}`
+
+func TestAScenarioAtTheStartOfTheLastFileCountsAlone(t *testing.T) {
+	want, _ := simulated(t, onePod)
+	for rest, args := range map[string][]string{
+		"":                       {"-f", "missing.yaml", "-f", "-"},
+		"\n---\nuntil: 1h":       nil,
+		"\n---\nnotes: a: b":     nil,
+		"\n" + boundPod("p", ""): nil,
+	} {
+		got, remarks := simulated(t, onePod+rest, args...)
+		checkContains(t, remarks, "other documents and files are ignored")
+		if got != want {
+			t.Errorf("with %q and %q, the result differs:\n%s", rest, args, got)
+		}
+	}
+}
+
+func TestAnInvalidWeightOfAPodIsIgnoredWithAWarning(t *testing.T) {
+	out, remarks := simulated(t, strings.Replace(onePod, "metadata: {", "metadata: {annotations: {fleet.lucy.sh/eviction-weight: low}", 1), "-o", "json")
+	checkContains(t, out+remarks, `{"pending":0,`, `ignored: events[0].create.template.metadata.annotations[fleet.lucy.sh/eviction-weight]: "low"`)
+}
+
 func TestPodsGetThePriorityOfTheirClass(t *testing.T) {
 	classes := manifest("scheduling.k8s.io/v1", "PriorityClass", "high", "value: 9") +
 		manifest("scheduling.k8s.io/v1", "PriorityClass", "usual", "value: 5, globalDefault: true")

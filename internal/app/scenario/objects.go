@@ -74,18 +74,13 @@ type Objects struct {
 	remarks        remarks
 }
 
-// Is reports whether the documents already are a scenario, and not Kubernetes objects.
+// Is reports whether the first document is a scenario, and not a Kubernetes object.
 func Is(docs []documents.Document) bool {
-	for _, d := range docs {
-		var fields struct{ Kind, Until, Offerings, Clusters, Events json.RawMessage }
-		if json.Unmarshal(d.JSON, &fields) != nil || fields.Kind != nil {
-			return false
-		}
-		if len(fields.Until)+len(fields.Offerings)+len(fields.Clusters)+len(fields.Events) == 0 {
-			return false
-		}
+	var fields struct{ Kind, Until, Offerings, Clusters, Events json.RawMessage }
+	if len(docs) == 0 || json.Unmarshal(docs[0].JSON, &fields) != nil || fields.Kind != nil {
+		return false
 	}
-	return len(docs) > 0
+	return len(fields.Until)+len(fields.Offerings)+len(fields.Clusters)+len(fields.Events) > 0
 }
 
 // Read decodes objects and lists of objects. Those without a namespace get the given one.
