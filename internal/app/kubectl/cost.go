@@ -166,7 +166,7 @@ func (s *survey) excess() (found []Excess) {
 		if price == 0 || price < excessFactor*least {
 			continue
 		}
-		cause := s.causeOfExcess(node, search)
+		cause := s.causeOfExcess(node, search, offerings.farCheaper(price, needs))
 		at := slices.IndexFunc(found, func(e Excess) bool { return e.Reason == cause.why })
 		if at < 0 {
 			at = len(found)
@@ -179,33 +179,72 @@ func (s *survey) excess() (found []Excess) {
 	return found
 }
 
-func (s *survey) causeOfExcess(node *corev1.Node, search *blockerSearch) blocker {
+// farCheaper returns the offerings of which one node holds some pods for a fraction of a price. Each need is one pod.
+func (c catalogue) farCheaper(price float64, needs []capacity.Need) (cheaper []capacity.Template) {
+	var requests capacity.Resources
+	for i := range needs {
+		requests = requests.Add(needs[i].Profile.Resources)
+	}
+	for _, o := range c {
+		if excessFactor*o.Spec.Cost > price {
+			continue
+		}
+		if t := capacity.TemplateOf(o); requests.Fits(t.Room()) {
+			cheaper = append(cheaper, t)
+		}
+	}
+	return cheaper
+}
+
+// overridesPods reports whether a reason applies whether or not the node's pods may move.
+func overridesPods(s stay.Stay) bool {
+	return slices.Contains([]stay.Reason{stay.Disabled, stay.Hold, stay.Group, stay.Leaving}, s.Reason)
+}
+
+func stayText(s stay.Stay) string {
+	text := fmt.Sprintf("the autoscaler gives the reason %s", s.Reason)
+	if s.Message != "" {
+		text += " (" + s.Message + ")"
+	}
+	return text
+}
+
+func (s *survey) causeOfExcess(node *corev1.Node, search *blockerSearch, cheaper []capacity.Template) blocker {
 	pods := search.pods[node.Name]
 	ask := "See kubectl drover why node/" + node.Name + "."
 	if drain.ReclaimOf(node) != "" {
 		return blocker{why: "a drain is in progress", remedy: ask}
 	}
+	stays, _ := stay.Of(node, s.now) // the command why reports an invalid annotation
+	if at := slices.IndexFunc(stays, overridesPods); at >= 0 {
+		return blocker{why: stayText(stays[at]), remedy: ask}
+	}
 	if blocked := search.ofNode(node, pods); len(blocked) > 0 {
 		return blocked[0]
 	}
-	if stays, _ := stay.Of(node, s.now); len(stays) > 0 { // the command why reports an invalid annotation
-		why := fmt.Sprintf("the autoscaler gives the reason %s", stays[0].Reason)
-		if stays[0].Message != "" {
-			why += " (" + stays[0].Message + ")"
-		}
-		return blocker{why: why, remedy: ask}
+	if len(stays) > 0 {
+		return blocker{why: stayText(stays[0]), remedy: ask}
 	}
 	if len(pods) == 0 {
 		return blocker{why: "no workload runs there", remedy: ask}
 	}
-	for _, rule := range []podRule{s.keepsApart, s.requestsNothing, s.selectsNodes} {
-		for _, pod := range pods {
-			if found := apply(pod, rule); len(found) > 0 {
-				return found[0]
-			}
-		}
+	if found := applyToAll(pods, s.keepsApart); len(found) > 0 {
+		return found[0]
+	}
+	if found := applyToAll(pods, s.requestsNothing); 2*len(found) > len(pods) {
+		return found[0]
+	}
+	if found := applyToAll(pods, s.selectsNoneOf(cheaper)); len(found) > 0 {
+		return found[0]
 	}
 	return blocker{why: "the pods may move, but the autoscaler has found no cheaper place that pays for their eviction", remedy: ask}
+}
+
+func applyToAll(pods []*corev1.Pod, rule podRule) (found []blocker) {
+	for _, pod := range pods {
+		found = append(found, apply(pod, rule)...)
+	}
+	return found
 }
 
 func (s *survey) keepsApart(pod *corev1.Pod) (why, remedy string) {
@@ -222,12 +261,17 @@ func (s *survey) requestsNothing(pod *corev1.Pod) (why, remedy string) {
 	return "requests no CPU and no memory, so the bound is too low", "Give the pod requests."
 }
 
-func (s *survey) selectsNodes(pod *corev1.Pod) (why, remedy string) {
-	narrows := func(r capacity.Requirement) bool { return r.Key != corev1.LabelOSStable }
-	if !slices.ContainsFunc(s.profileOf(pod).Requirements, narrows) {
-		return "", ""
+// selectsNoneOf blames a pod's selector only if it excludes all cheaper offerings whose taints the pod tolerates.
+func (s *survey) selectsNoneOf(cheaper []capacity.Template) podRule {
+	return func(pod *corev1.Pod) (why, remedy string) {
+		profile := s.profileOf(pod)
+		tolerated := func(t capacity.Template) bool { return capacity.Tolerates(profile.Tolerations, t.Taints) }
+		admits := func(t capacity.Template) bool { return t.Admits(profile) }
+		if !slices.ContainsFunc(cheaper, tolerated) || slices.ContainsFunc(cheaper, admits) {
+			return "", ""
+		}
+		return "can run only on certain nodes, which the bound ignores", "Widen its node selector or affinity, or offer smaller nodes that match."
 	}
-	return "can run only on certain nodes, which the bound ignores", "Widen its node selector or affinity, or offer smaller nodes that match."
 }
 
 func printExcess(out io.Writer, cost *Cost, excess []Excess) {

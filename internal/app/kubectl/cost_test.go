@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/removal/stay"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
@@ -24,10 +26,17 @@ func TestASummaryGivesNeitherAPriceNorABound(t *testing.T) {
 	}
 }
 
+// yamlDearMachine is the node a, with its offering and a smaller one.
+func yamlDearMachine(meta string) string {
+	offering := func(name, spec string) string {
+		return yamlObject("fleet.lucy.sh/v1alpha1", "AvailableCapacity", "namespace: fleet-system, name: "+name, "spec: {"+spec+"}")
+	}
+	return join(offering("big", `resources: {cpu: "33", memory: 128Gi}, cost: 3.3`),
+		offering("small", `resources: {cpu: "4", memory: 8Gi}, cost: 0.4, nodeTemplate: {labels: {kubernetes.io/arch: amd64, karpenter.sh/nodepool: q}}`),
+		strings.Replace(yamlNode("a", meta), "labels: {", "labels: {fleet.lucy.sh/machine: big-a, ", 1))
+}
+
 func TestStatusSaysWhyTheCostIsFarAboveTheBound(t *testing.T) {
-	offering := yamlObject("fleet.lucy.sh/v1alpha1", "AvailableCapacity", "namespace: fleet-system, name: big",
-		`spec: {resources: {cpu: "33", memory: 128Gi}, cost: 3.3}`)
-	node := strings.Replace(yamlNode("a", ""), "labels: {", "labels: {fleet.lucy.sh/machine: big-a, ", 1)
 	pod := yamlPod("w", "a", "ReplicaSet", "", "")
 	with := func(from, to string) string { return strings.Replace(pod, from, to, 1) }
 	recreate := yamlObject("apps/v1", "Deployment", "namespace: shop, name: w", "spec: {strategy: {type: Recreate}}")
@@ -35,18 +44,46 @@ func TestStatusSaysWhyTheCostIsFarAboveTheBound(t *testing.T) {
 		objects string
 		want    []string
 	}{
-		"database":    {with("ReplicaSet", "StatefulSet"), []string{"33.0 times the bound", "3.20", "shop/w is the last Ready pod", "second replica"}},
-		"Recreate":    {join(pod, recreate), []string{"Recreate"}},
-		"budget":      {join(pod, yamlBudget("b", "maxUnavailable: 0", 1)), []string{"PodDisruptionBudget b"}},
-		"kube-system": {yamlSystemPod(""), []string{"is in kube-system"}},
-		"host port":   {with("name: c,", "name: c, ports: [{hostPort: 80, containerPort: 80}],"), []string{"host port"}},
-		"no requests": {with(`cpu: "1", memory: 1Gi`, ""), []string{"far above the bound", "requests no CPU"}},
-		"selector":    {with("spec: {", "spec: {nodeSelector: {karpenter.sh/nodepool: p}, "), []string{"only on certain nodes"}},
-		"movable":     {pod, []string{"no cheaper place", "why node/a"}},
-		"well used":   {with(`cpu: "1"`, `cpu: "17"`), []string{"not Why the cost"}},
+		"database":           {with("ReplicaSet", "StatefulSet"), []string{"33.0 times the bound", "3.20", "shop/w is the last Ready pod", "second replica"}},
+		"Recreate":           {join(pod, recreate), []string{"Recreate"}},
+		"budget":             {join(pod, yamlBudget("b", "maxUnavailable: 0", 1)), []string{"PodDisruptionBudget b"}},
+		"kube-system":        {yamlSystemPod(""), []string{"is in kube-system"}},
+		"host port":          {with("name: c,", "name: c, ports: [{hostPort: 80, containerPort: 80}],"), []string{"host port"}},
+		"no requests":        {with(`cpu: "1", memory: 1Gi`, ""), []string{"far above the bound", "requests no CPU"}},
+		"selector":           {with("spec: {", "spec: {nodeSelector: {karpenter.sh/nodepool: p}, "), []string{"only on certain nodes"}},
+		"harmless selector":  {with("spec: {", "spec: {nodeSelector: {kubernetes.io/arch: amd64}, "), []string{"no cheaper place"}},
+		"one lacks requests": {join(with(`cpu: "1", memory: 1Gi`, ""), yamlPod("w2", "a", "ReplicaSet", "", "")), []string{"no cheaper place"}},
+		"movable":            {pod, []string{"no cheaper place", "why node/a"}},
+		"well used":          {with(`cpu: "1"`, `cpu: "17"`), []string{"not Why the cost"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantLines(t, clusterOf(t, offering, node, tc.objects).run("status"), tc.want...)
+			wantLines(t, clusterOf(t, yamlDearMachine(""), tc.objects).run("status"), tc.want...)
 		})
 	}
+}
+
+func TestStatusBlamesAPodOnlyIfItsMoveWouldHelp(t *testing.T) {
+	for reason, want := range map[stay.Reason]string{stay.Disabled: "reason Disabled", stay.Group: "reason Group", stay.Refusal: "last Ready pod"} {
+		node := yamlDearMachine(fmt.Sprintf(`annotations: {%s: '[{"reason": "Headroom"}, {"reason": %q}]'}`, stay.Annotation, reason))
+		wantLines(t, clusterOf(t, node, yamlPod("db", "a", "StatefulSet", "", "")).run("status"), want)
+	}
+}
+
+func TestStatusNeedsWorkloadsOnlyToExplainAHighCost(t *testing.T) {
+	restricted := func(c *testCluster) *testCluster {
+		for _, kind := range []string{"Namespace", "Deployment", "StatefulSet", "DeviceTaintRule"} {
+			c.forbid(kind)
+		}
+		return c
+	}
+	pod := yamlPod("w{i}", "a", "ReplicaSet", "", "")
+	for _, format := range []string{"--output=", "--output=json"} {
+		c := clusterOf(t, yamlClasses(), yamlDearMachine(""), "copies: 20\n"+pod)
+		want := c.run("status", format)
+		if got := restricted(c).run("status", format); got != want || !strings.Contains(got, "shop/w") {
+			t.Errorf("got\n%s\nwant the demand, as in\n%s", got, want)
+		}
+	}
+	out := restricted(clusterOf(t, yamlDearMachine(""), pod)).run("status")
+	wantLines(t, out, "Why the cost", "You may not read Deployments, Namespaces, StatefulSets.")
 }

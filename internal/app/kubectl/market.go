@@ -25,6 +25,8 @@ type market struct {
 	settings ec2.Settings
 	// listed are the offerings of the user's price list, if there is one.
 	listed []provider.Offering
+	// onDemandOnly: ec2 has list prices.
+	onDemandOnly bool
 }
 
 // scrapeTimeout limits the wait for each pod: a security group may drop what the API server sends to it.
@@ -37,6 +39,7 @@ func readMarket(ctx context.Context, cluster cluster, flags *planFlags, o *objec
 	})
 	m, zones := &market{settings: settingsOf(pods)}, zonesOf(o, k)
 	m.ec2, m.title = ec2.ListPrices(zones)
+	listPrices := m.ec2
 	switch {
 	case flags.metrics != "":
 		if err := m.readFile(flags.metrics); err != nil {
@@ -54,6 +57,7 @@ func readMarket(ctx context.Context, cluster cluster, flags *planFlags, o *objec
 				"instance types that your region lacks. --metrics reads Karpenter's metrics from a file", err)
 		}
 	}
+	m.onDemandOnly = m.ec2 == listPrices
 	return m, nil
 }
 

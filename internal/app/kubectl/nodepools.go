@@ -158,6 +158,7 @@ func decodeObjects(in io.Reader) (objects []*unstructured.Unstructured, _ error)
 // prices returns the offerings of the NodePools, as an installation makes them. It is nil if no instance types are known for any NodePool.
 func (k *karpenterObjects) prices(m *market) *prices {
 	p := &prices{title: m.title, offerings: m.listed, nodePools: map[string]*provider.NodeGroup{}, karpenter: k,
+		parsed: map[string]*nodepool.Pool{}, onDemandOnly: m.onDemandOnly,
 		replacesAll: len(k.clusterPools) == 0, editedClasses: len(k.classesFromFiles) > 0}
 	known := false
 	for _, name := range slices.Sorted(maps.Keys(k.pools)) {
@@ -176,6 +177,7 @@ func (k *karpenterObjects) prices(m *market) *prices {
 		}
 		for _, o := range offerings {
 			p.nodePools[name] = o.NodeGroup
+			p.parsed[name] = pool
 		}
 		p.add(offerings)
 	}

@@ -125,7 +125,7 @@ func (c *comparison) keptByNodePool(node *corev1.Node) string {
 		cause = capacity.RemovalConsolidated
 	}
 	switch {
-	case group == nil || c.prices.replacesAll:
+	case group == nil || c.prices.replacesAll || c.drifts(node):
 		return ""
 	case group.NeverConsolidate:
 		return "its NodePool never consolidates"
@@ -135,6 +135,20 @@ func (c *comparison) keptByNodePool(node *corev1.Node) string {
 		return "its NodePool has a budget of 0"
 	}
 	return ""
+}
+
+// drifts reports whether a node does not meet the requirements of its NodePool, and the budgets allow its replacement.
+func (c *comparison) drifts(node *corev1.Node) bool {
+	name := node.Labels[nodepool.LabelNodePool]
+	pool := c.prices.parsed[name]
+	if pool == nil {
+		return false
+	}
+	if slices.ContainsFunc(c.prices.nodePools[name].Budgets, func(b provider.Budget) bool { return neverAllows(b, capacity.RemovalReplaced) }) {
+		return false
+	}
+	t := c.prices.find(node)
+	return t != nil && pool.Forbids(with(node.Labels, nodepool.LabelCapacityType, capacityTypeOf(node)), t.Labels)
 }
 
 // neverAllows reports whether a budget forbids removals with this cause at all times. A budget with a schedule only delays them.

@@ -42,6 +42,8 @@ type Plan struct {
 	SavingPerHour float64 `json:"savingPerHour"`
 	// Repacked has new nodes for all pods that may move. Drover would not get there from the present nodes. It is absent unless it costs less.
 	Repacked *Fleet `json:"repacked,omitempty"`
+	// SpotAsOnDemand is what Drover would run if spot nodes cost as much as on-demand. It is absent unless they lack a price, and it differs.
+	SpotAsOnDemand *Fleet `json:"spotAsOnDemand,omitempty"`
 	// SameTypes is absent if no instance type of the cluster has a price.
 	SameTypes *SameTypes `json:"sameTypes,omitempty"`
 	// Waiting is the number of pending pods that would have a node.
@@ -55,6 +57,9 @@ type Plan struct {
 	// Differences are those from Karpenter that apply to the NodePools.
 	Differences []Difference `json:"differences,omitempty"`
 	Notes       []string     `json:"notes,omitempty"`
+
+	// emptyPerHour is the cost of the nodes that are empty now, and that Drover removes.
+	emptyPerHour float64
 }
 
 // SameTypes is a plan with only the instance types of the cluster's nodes.
@@ -128,10 +133,17 @@ type comparison struct {
 	served map[string]bool
 }
 
-// makePlan plans with all instance types, then without the blockers, and then with the instance types of the cluster's nodes.
+// makePlan plans with all instance types, then with on-demand prices for spot, then without the blockers, and then with the instance types of the cluster's nodes.
 func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	made := planFrom(o, p, blocked, now)
-	made.SavingPerHour = claimedSaving(made.Now.Total.CostPerHour, made.Drover.Total.CostPerHour)
+	made.SavingPerHour = claimedSaving(made.Now.Total.CostPerHour, made.Drover.Total.CostPerHour, made.emptyPerHour)
+	if slices.ContainsFunc(made.Drover.Nodes, func(g NodeGroup) bool { return g.Kept == keptSpot }) {
+		assumed := *p
+		assumed.spotAsOnDemand = true
+		if fleet := planFrom(o, &assumed, blocked, now).Drover; fleet.Total.CostPerHour != made.Drover.Total.CostPerHour {
+			made.SpotAsOnDemand = &fleet
+		}
+	}
 	if len(made.Blockers) > 0 {
 		made.WithoutBlockers = &planFrom(o, p, nil, now).Drover
 	}
@@ -570,7 +582,7 @@ func (c *comparison) addNotes() {
 		if !c.isExample(node) {
 			continue
 		}
-		if c.lacksSpotPrice(node) {
+		if c.prices.lacksSpotPrice(node) {
 			spot++
 		}
 		for _, pod := range c.pods[node.Name] {
@@ -591,7 +603,8 @@ func (c *comparison) addNotes() {
 	note(spot, "%s. The price list has on-demand prices, so the plan claims no saving there.", count(spot, "node is a spot node", "nodes are spot nodes"))
 	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
 		"pods without a node request"))
-	if slices.ContainsFunc(c.Drover.Nodes, func(g NodeGroup) bool { return g.CapacityType == "reserved" }) {
+	isFree := func(g NodeGroup) bool { return g.CapacityType == "reserved" && g.Kept != keptReserved }
+	if !c.prices.onDemandOnly && slices.ContainsFunc(c.Drover.Nodes, isFree) {
 		c.Notes = append(c.Notes, "Reserved nodes count as free. The size of a reservation is unknown, so the plan adds at most one node to each.")
 	}
 	if names := c.objects.forbidden(); len(names) > 0 {

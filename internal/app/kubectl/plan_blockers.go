@@ -124,11 +124,11 @@ func (s *blockerSearch) otherReason(pod *corev1.Pod) (why, remedy string) {
 	return "has a spread that a move could narrow", remedySpread
 }
 
-// addBlockers groups the blockers by their reason. It leaves out nodes that their NodePool keeps in any case.
+// addBlockers groups the blockers by their reason. It leaves out nodes that their NodePool or their reservation keeps in any case.
 func (c *comparison) addBlockers(blocked blockers) {
 	index := map[string]int{}
 	for _, node := range c.nodes {
-		if c.keptByNodePool(node) != "" {
+		if c.keptByNodePool(node) != "" || c.kept[node.Name] == keptReserved {
 			continue
 		}
 		for _, b := range blocked[node.Name] {

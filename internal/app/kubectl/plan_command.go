@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -57,7 +56,7 @@ It works without Drover in the cluster, and changes nothing.`,
 
 // planKinds are the kinds that a plan reads, besides PodGroups and those of Karpenter.
 func planKinds() []client.ObjectList {
-	return append(coreKinds(), &corev1.NamespaceList{}, &appsv1.DeploymentList{}, &appsv1.StatefulSetList{})
+	return append(coreKinds(), moveKinds()...)
 }
 
 func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {

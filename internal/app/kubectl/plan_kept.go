@@ -25,6 +25,7 @@ const (
 	keptProtected    = "is protected"
 	keptBlocked      = "has pods that Drover does not move"
 	keptSpot         = "has no spot price"
+	keptReserved     = "is reserved, so it is paid for"
 	keptNoSaving     = "no saving removes it"
 )
 
@@ -57,6 +58,8 @@ func (c *comparison) findKept(blocked blockers) {
 		switch {
 		case c.unmanaged[node.Name] != "":
 			c.kept[node.Name] = c.unmanaged[node.Name]
+		case c.prices.lacksReservation(node):
+			c.kept[node.Name] = keptReserved
 		case byNodePool != "":
 			c.kept[node.Name] = byNodePool
 		case slices.ContainsFunc(c.pods[node.Name], c.tied):
@@ -110,7 +113,7 @@ func (c *comparison) keepUnserved() (again bool) {
 // isExample reports whether new nodes may be like this one, with its zone, labels, taints and static pods.
 func (c *comparison) isExample(node *corev1.Node) bool {
 	reason := c.kept[node.Name]
-	return reason == "" || reason == keptProtected || reason == keptBlocked
+	return reason == "" || reason == keptProtected || reason == keptBlocked || reason == keptReserved
 }
 
 // takesPods reports whether a node is kept, and the plan may move other pods there.

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/plan"
@@ -25,7 +24,7 @@ const (
 	roleMachine role = iota
 	// roleStatic: the node stays as it is.
 	roleStatic
-	// roleDrifted: its NodePool does not allow it, so it is replaced at any price.
+	// roleDrifted: its NodePool does not allow it, so it gets no pods, and is replaced at any price.
 	roleDrifted
 )
 
@@ -92,17 +91,15 @@ func (p *present) sells(o *capacity.Offering, node *corev1.Node) bool {
 }
 
 func (p *present) roleOf(node *corev1.Node) role {
-	group := p.prices.nodePools[node.Labels[nodepool.LabelNodePool]]
-	forbids := func(b provider.Budget) bool { return neverAllows(b, capacity.RemovalReplaced) }
 	switch {
 	case p.unmanaged[node.Name] != "", p.kept[node.Name] == keptClaims:
 		return roleStatic
-	case p.prices.nodePools == nil, p.kept[node.Name] != "", p.offering[node.Name] != "":
+	case p.kept[node.Name] != "", p.prices.lacksSpotPrice(node):
 		return roleMachine
-	case group != nil && slices.ContainsFunc(group.Budgets, forbids):
-		return roleMachine
+	case p.drifts(node), p.prices.replacesAll && p.offering[node.Name] == "":
+		return roleDrifted
 	}
-	return roleDrifted
+	return roleMachine
 }
 
 // rollUp computes the demand of all pods, except those of static nodes.
@@ -118,12 +115,9 @@ func (p *present) rollUp() {
 			switch {
 			case err != nil && node.Name == "":
 				p.addUnplaced(1, []string{workloadOf(pod)}, err.Error())
-			case node.Name != "" && p.roles[node.Name] == roleMachine:
+			case node.Name != "":
 				_ = p.rollup.UpsertPod(pod) // an invalid pod keeps its node
 			}
-		}
-		if p.roles[node.Name] == roleDrifted {
-			p.rollup.DeleteNode(node.Name)
 		}
 	}
 	p.countPods()
@@ -139,20 +133,23 @@ func (p *present) start() *steps {
 	in.Standing = survey.Pods
 	in.EvictionWeights = survey.EvictionWeights
 	s := &steps{comparison: p.comparison, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
-		launches: map[string]plan.Launch{}, before: map[string]plan.Allotment{}}
+		launches: map[string]plan.Launch{}, before: map[string]plan.Allotment{}, drifted: map[string][]string{}}
 	for _, node := range p.nodes {
-		switch p.roles[node.Name] {
-		case roleStatic:
+		if p.roles[node.Name] == roleStatic {
 			s.static = append(s.static, node)
-		case roleDrifted:
-			s.drifted = append(s.drifted, node)
-		case roleMachine:
-			delete(in.Standing[node.Name], "") // the blockers decide which nodes are kept
-			m := p.machineOf(node, daemons)
-			m.Allotment.Pods = in.Standing[node.Name]
-			s.before[m.ID] = m.Allotment
-			in.Machines = append(in.Machines, m)
+			continue
 		}
+		delete(in.Standing[node.Name], "") // the blockers decide which nodes are kept
+		m := p.machineOf(node, daemons)
+		m.Allotment.Pods = in.Standing[node.Name]
+		if p.roles[node.Name] == roleDrifted {
+			m.Unschedulable = true
+			m.ReclaimRefused = true
+			pool := node.Labels[nodepool.LabelNodePool]
+			s.drifted[pool] = append(s.drifted[pool], m.ID)
+		}
+		s.before[m.ID] = m.Allotment
+		in.Machines = append(in.Machines, m)
 	}
 	s.answers = p.applyDevices(in, p.offered, p.wholeSupplies(in.Needs))
 	return s
@@ -187,30 +184,16 @@ func (p *present) machineOf(node *corev1.Node, daemons fit.Cluster) plan.Machine
 	m.Offering = p.offering[node.Name]
 	m.Cost = p.priceOf(node)
 	m.Unschedulable = closed
-	m.ReclaimRefused = p.kept[node.Name] != "" || p.lacksSpotPrice(node)
+	m.ReclaimRefused = p.kept[node.Name] != "" || p.prices.lacksSpotPrice(node)
 	return m
 }
 
-// lacksSpotPrice reports whether a spot node has the on-demand price of a list. A node that seems cheaper may cost more.
-func (c *comparison) lacksSpotPrice(node *corev1.Node) bool {
-	if c.prices.nodePools != nil || !isSpot(node) {
-		return false
-	}
-	t := c.prices.find(node)
-	return t != nil && !t.Spot
-}
-
 // setAside makes the nodes static for whose pods the first plan has no place, and reports whether there were any. For example, a pod
-// does not tolerate a later taint of its node, or the limits allow no replacement.
+// does not tolerate a later taint of its node.
 func (p *present) setAside(first *plan.Plan) (found bool) {
-	short := map[string]bool{}
-	for _, v := range first.Verdicts {
-		short[v.NeedID] = v.Short > p.waiting[v.NeedID]
-	}
 	for _, node := range p.nodes {
 		for need, pods := range p.podsByNeed(node) {
-			displaced := p.roles[node.Name] == roleMachine && first.Allotments[node.Name].Pods[need] < pods
-			if displaced || p.roles[node.Name] == roleDrifted && short[need] {
+			if p.roles[node.Name] != roleStatic && first.Allotments[node.Name].Pods[need] < pods {
 				p.roles[node.Name] = roleStatic
 				found = true
 			}
@@ -245,13 +228,17 @@ func (p *present) report(s *steps) {
 		}
 		node := find[*corev1.Node](p.objects, "", m.ID)
 		group := p.groupOf(node)
-		if p.lacksSpotPrice(node) {
+		if p.prices.lacksSpotPrice(node) {
 			group.Kept = cmp.Or(group.Kept, keptSpot)
+		}
+		if p.roles[node.Name] == roleDrifted {
+			group.Kept = keptUnserved
 		}
 		group.Kept = cmp.Or(group.Kept, keptNoSaving)
 		group.free = group.free.Add(requestsOf(s.before[m.ID], s.needs)).Sub(requestsOf(m.Allotment, s.needs))
 		p.Drover.add(group)
 	}
+	p.emptyPerHour = s.costOfRemovedEmpty()
 	p.addLaunches(launches, p.offered, s.daemons, s.needs)
 	p.noteCounted(s.answers, launches, s.needs)
 	p.addVerdicts(s.verdicts, s.answers, s.needs)

@@ -62,3 +62,101 @@ func TestPlanLaunchesNothingForAPodThatRunsDespiteALaterTaint(t *testing.T) {
 		t.Errorf("plans %v, and has no node for %v; want only the present node", p.Drover.Nodes, p.Unplaced)
 	}
 }
+
+func nodeSoldAs(capacityType string) string {
+	return strings.Replace(yamlNode("a", ""), "labels: {", "labels: {karpenter.sh/capacity-type: "+capacityType+", ", 1)
+}
+
+// poolOfM6a does not allow the nodes of yamlNode.
+func poolOfM6a(spec string) string { return strings.Replace(yamlPool("", spec), "[m5]", "[m6a]", 1) }
+
+func nodesOfFamily(f *Fleet, family string) (nodes int) {
+	for _, g := range f.Nodes {
+		if strings.HasPrefix(g.InstanceType, family+".") {
+			nodes += g.Nodes
+		}
+	}
+	return nodes
+}
+
+func TestPlanKeepsAReservedNodeAtListPrices(t *testing.T) {
+	c := clusterOf(t, yamlPool("", ""), nodeSoldAs("reserved"), yamlPod("w", "a", "ReplicaSet", "", ""))
+	for _, flag := range []string{"--prices=aws", "--ignore-nodepools"} {
+		wantLines(t, c.run("plan", flag), keptReserved, "for 0.77 an hour instead of 0.77.", "not count as free", "not would not save")
+	}
+}
+
+func TestPlanClaimsASavingOnSpotOnlyAtItsPrice(t *testing.T) {
+	var metrics string
+	for name, price := range map[string]float64{"m5.4xlarge": 0.3, "m5.large": 0.04, "m6a.large": 0.04} {
+		const line = `karpenter_cloudprovider_instance_type_offering_%s{instance_type=%q,capacity_type="spot",zone="us-east-1a"} %v` + "\n"
+		metrics += fmt.Sprintf(line, "available", name, 1) + fmt.Sprintf(line, "price_estimate", name, price)
+	}
+	withMetrics := strings.Replace(poolFile(t, metrics), "--filename", "--metrics", 1)
+	for _, pool := range []string{yamlPool("", ""), poolOfM6a("")} {
+		c := clusterOf(t, pool, nodeSoldAs("spot"), yamlPod("w", "a", "ReplicaSet", "", ""))
+		for _, flag := range []string{"--prices=aws", "--prices="} { // no Karpenter answers
+			wantLines(t, c.run("plan", flag), keptSpot, "not a month", "if spot nodes cost as much", ".large (p, ")
+		}
+		wantLines(t, c.run("plan", withMetrics), "instead of 0.30: ", "not if spot nodes cost as much")
+	}
+}
+
+func TestPlanReplacesDriftedNodesInTurn(t *testing.T) {
+	const spread = `topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule,
+  labelSelector: {matchLabels: {app: w}}}]`
+	for name, tc := range map[string]struct {
+		limit, pods, stay int
+		spec              string
+	}{
+		"room for two":            {limit: 200, pods: 150},
+		"room for one":            {limit: 176, pods: 150},
+		"room for a smaller node": {limit: 164, pods: 30},
+		"spread":                  {limit: 200, pods: 30, spec: spread},
+		"too little room":         {limit: 168, pods: 150, stay: 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pods := fmt.Sprintf("copies: %d\n", tc.pods) + yamlPod("w{i}", "n{i%10}", "ReplicaSet", "", tc.spec)
+			c := clusterOf(t, yamlPool("", ""), "copies: 10\n"+yamlNode("n{i}", ""), pods)
+			p := c.plan(t, poolFile(t, poolOfM6a(fmt.Sprintf("limits: {cpu: %d}", tc.limit))))
+			if nodesOfFamily(&p.Drover, "m5") != tc.stay || (nodesOfFamily(&p.Drover, "m6a") == 0) != (tc.stay > 0) || len(p.Unplaced) > 0 {
+				t.Errorf("plans %v, and has no node for %v; want that %d nodes stay", p.Drover.Nodes, p.Unplaced, tc.stay)
+			}
+		})
+	}
+}
+
+func TestPlanJudgesDriftByTheRequirements(t *testing.T) {
+	pool := yamlPool("", "disruption: {consolidateAfter: Never}")
+	pool = strings.Replace(pool, "requirements: [", "requirements: [{key: team, operator: In, values: [ads]}, ", 1)
+	for label, drifted := range map[string]bool{"team: ads, ": false, "team: web, ": true, "": false} {
+		node := strings.Replace(yamlNode("a", ""), "labels: {", "labels: {"+label, 1)
+		p := clusterOf(t, pool, node, yamlPod("w", "a", "ReplicaSet", "", "")).plan(t)
+		if (p.SavingPerHour > 0) != drifted {
+			t.Errorf("with the label %q, the plan has %v; want a replacement: %v", label, p.Drover.Nodes, drifted)
+		}
+	}
+}
+
+func TestRulesOfConsolidationDoNotStopDrift(t *testing.T) {
+	for rule, replaced := range map[string]bool{
+		"consolidationPolicy: WhenEmpty":                                       true,
+		"consolidateAfter: Never":                                              true,
+		`budgets: [{nodes: "0", reasons: [Underutilized]}]`:                    true,
+		`budgets: [{nodes: "0"}]`:                                              false,
+		`consolidateAfter: Never, budgets: [{nodes: "0", reasons: [Drifted]}]`: false,
+	} {
+		for _, protection := range []string{"", doNotDisrupt} {
+			p := clusterOf(t, poolOfM6a("disruption: {"+rule+"}"), yamlNode("a", ""), yamlPod("w", "a", "ReplicaSet", protection, "")).plan(t)
+			gone := nodesOfFamily(&p.Drover, "m5") == 0
+			if gone != (replaced && protection == "") || (len(p.Blockers) > 0) != (replaced && protection != "") {
+				t.Errorf("%s, %q: plans %v with the blockers %v", rule, protection, p.Drover.Nodes, p.Blockers)
+			}
+		}
+	}
+}
+
+func TestPlanClaimsTheWholePriceOfAnEmptyNode(t *testing.T) {
+	c := clusterOf(t, yamlNode("a", ""), yamlNode("empty", ""), yamlPod("db", "a", "StatefulSet", "", ""))
+	wantLines(t, c.run("plan"), "for 0.77 an hour instead of 1.54: 50% less", "not margin")
+}

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,13 +28,16 @@ const (
 const (
 	maxSteps      = 50
 	slowestBudget = 20
+	// maxReplacements is the number of plans for the drifted nodes of one NodePool.
+	maxReplacements = 200
 )
 
 // claimedSaving subtracts a margin: the scheduler puts pods elsewhere than planned, which changes the later steps. The margin is a quarter of
-// the planned cost, and at most half of the saving. It is chosen from simulations, and is no proven bound.
-func claimedSaving(now, planned float64) float64 {
+// the planned cost, and at most half of the saving that is not from empty nodes. It is chosen from simulations, and is no proven bound.
+func claimedSaving(now, planned, empty float64) float64 {
 	saving := max(now-planned, 0)
-	return round(saving - min(planned/4, saving/2))
+	fromMoves := max(saving-empty, 0)
+	return round(saving - min(planned/4, fromMoves/2))
 }
 
 // steps repeats the planner's search for savings, as the autoscaler does. It assumes that the pods of each step go to their planned places.
@@ -44,8 +48,10 @@ type steps struct {
 	daemons fit.Cluster
 	answers *deviceAnswers
 	needs   map[string]capacity.Need
-	// static and drifted nodes are no machines, but count in the limits.
-	static, drifted []*corev1.Node
+	// static nodes are no machines, but count in the limits.
+	static []*corev1.Node
+	// drifted has the machines to replace, by NodePool.
+	drifted map[string][]string
 	// launches has the new machines, and before the pods that the others run now. Both are by machine.
 	launches map[string]plan.Launch
 	before   map[string]plan.Allotment
@@ -53,10 +59,12 @@ type steps struct {
 	verdicts []plan.Verdict
 }
 
-// run carries out the plan for the pending pods, and then savings until there is no further one.
+// run carries out the plan for the pending pods, the replacements, and then savings until there is no further one.
 func (s *steps) run(first *plan.Plan) {
 	s.carryOut(first)
-	s.drifted = nil
+	for _, pool := range slices.Sorted(maps.Keys(s.drifted)) {
+		s.replaceInTurn(s.drifted[pool])
+	}
 	s.in.Consolidate = true
 	for range maxSteps {
 		made := s.plan()
@@ -65,6 +73,64 @@ func (s *steps) run(first *plan.Plan) {
 		}
 	}
 	s.noteOnce(fmt.Sprintf("The plan ends after %d rounds of drains. An installation may save more.", maxSteps))
+}
+
+// replaceInTurn replaces as many machines at a time as the limits allow. The least used come first, as they need the least room.
+func (s *steps) replaceInTurn(ids []string) {
+	cpu := map[string]int64{}
+	for _, id := range ids {
+		cpu[id] = requestsOf(s.before[id], s.needs)[corev1.ResourceCPU]
+	}
+	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(cpu[a], cpu[b]) })
+	size := len(ids)
+	for range maxReplacements {
+		if s.replace(ids[:size]) {
+			ids = ids[size:]
+			size = min(size+1, len(ids))
+		} else {
+			size /= 2
+		}
+		if size == 0 {
+			return
+		}
+	}
+	s.noteOnce("The limits leave so little room that the plan ends before all drifted nodes are replaced. An installation may replace more.")
+}
+
+// replace removes some machines if all their pods get a place while they still run, and reports whether it did.
+func (s *steps) replace(ids []string) bool {
+	before := s.in.Machines
+	s.in.Machines = nil
+	for _, m := range before {
+		if slices.Contains(ids, m.ID) {
+			s.in.Replaced = append(s.in.Replaced, m)
+		} else {
+			s.in.Machines = append(s.in.Machines, m)
+		}
+	}
+	made := s.plan()
+	s.in.Replaced = nil
+	short := s.short()
+	if slices.ContainsFunc(made.Verdicts, func(v plan.Verdict) bool { return v.Short > short[v.NeedID] }) {
+		s.in.Machines = before
+		return false
+	}
+	s.carryOut(&made)
+	return true
+}
+
+// costOfRemovedEmpty adds up the prices of the removed nodes from which no pod had to move.
+func (s *steps) costOfRemovedEmpty() (cost float64) {
+	removed := maps.Clone(s.before)
+	for _, m := range s.in.Machines {
+		delete(removed, m.ID)
+	}
+	for _, node := range s.nodes {
+		if before, gone := removed[node.Name]; gone && len(before.Pods) == 0 {
+			cost += s.priceOf(node)
+		}
+	}
+	return cost
 }
 
 func (s *steps) plan() plan.Plan {
@@ -80,8 +146,8 @@ func (s *steps) plan() plan.Plan {
 
 // running returns all nodes, with what the limits count of them.
 func (s *steps) running() []*corev1.Node {
-	nodes := slices.Concat(s.static, s.drifted)
-	for _, m := range s.in.Machines {
+	nodes := slices.Clone(s.static)
+	for _, m := range slices.Concat(s.in.Machines, s.in.Replaced) {
 		node := find[*corev1.Node](s.objects, "", m.ID)
 		if node == nil {
 			o := offeringNamed(s.offered, m.Offering)
@@ -157,12 +223,18 @@ func (s *steps) carryOut(made *plan.Plan) (changed bool) {
 	return changed
 }
 
-// bindPlaced leaves only those pods pending for which the last plan has no node.
-func (s *steps) bindPlaced() {
+// short counts the pods for which the last plan has no node, by need.
+func (s *steps) short() map[string]int32 {
 	short := map[string]int32{}
 	for _, v := range s.verdicts {
 		short[v.NeedID] = v.Short
 	}
+	return short
+}
+
+// bindPlaced leaves only those pods pending for which the last plan has no node.
+func (s *steps) bindPlaced() {
+	short := s.short()
 	for i := range s.in.Needs {
 		need := &s.in.Needs[i]
 		need.Pending = short[need.ID]

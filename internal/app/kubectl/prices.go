@@ -22,9 +22,15 @@ type prices struct {
 	types []instanceType
 	// offerings are the entries of the file, also in a plan with NodePools.
 	offerings []provider.Offering
+	// onDemandOnly: the types for spot have the price of on-demand.
+	onDemandOnly bool
+	// spotAsOnDemand: the plan takes that price for the real one of a spot node.
+	spotAsOnDemand bool
 
 	// nodePools has the rules of the NodePools that have offerings, by name. It is nil in a plan without NodePools.
 	nodePools map[string]*provider.NodeGroup
+	// parsed has the same NodePools, for their requirements.
+	parsed map[string]*nodepool.Pool
 	// karpenter has the objects from which nodePools were read.
 	karpenter *karpenterObjects
 	// replacesAll: nodes outside of the NodePools are replaced, too.
@@ -114,6 +120,24 @@ func (p *prices) find(node *corev1.Node) (found *instanceType) {
 		}
 	}
 	return found
+}
+
+// lacksSpotPrice reports whether a spot node has the on-demand price of a list. A node that seems cheaper may cost more.
+func (p *prices) lacksSpotPrice(node *corev1.Node) bool {
+	if p.spotAsOnDemand || !isSpot(node) {
+		return false
+	}
+	t := p.find(node)
+	return t != nil && (p.onDemandOnly || !t.Spot)
+}
+
+// lacksReservation reports whether a reserved node has the price of another capacity type. Its removal would not save that.
+func (p *prices) lacksReservation(node *corev1.Node) bool {
+	if capacityTypeOf(node) != "reserved" {
+		return false
+	}
+	t := p.find(node)
+	return t != nil && t.Labels[nodepool.LabelCapacityType] != "reserved"
 }
 
 func capacityTypeOf(node *corev1.Node) string {

@@ -103,6 +103,9 @@ func (p *Plan) print(out io.Writer) {
 	}
 	table(out, "What runs now:", p.Now.rows())
 	table(out, "What Drover would run instead:", p.Drover.rows())
+	if p.SpotAsOnDemand != nil {
+		table(out, "What it would run if spot nodes cost as much as on-demand (not part of the saving):", p.SpotAsOnDemand.rows())
+	}
 	if len(p.Unplaced) > 0 {
 		rows = []string{"PODS\tWORKLOADS\tREASON"}
 		for _, u := range p.Unplaced {
@@ -124,10 +127,10 @@ func (p *Plan) print(out io.Writer) {
 func (p *Plan) printFurther(out io.Writer) {
 	var lines []string
 	if p.WithoutBlockers != nil && p.WithoutBlockers.Total.CostPerHour < p.Drover.Total.CostPerHour {
-		lines = append(lines, fmt.Sprintf("- If you allow the moves above, it would cost %.2f.", p.WithoutBlockers.Total.CostPerHour))
+		lines = append(lines, fmt.Sprintf("- If you allow the moves above, the planned cost is %.2f.", p.WithoutBlockers.Total.CostPerHour))
 	}
 	if p.Repacked != nil {
-		lines = append(lines, fmt.Sprintf("- If all pods that may move started again on new nodes, it would cost %.2f.", p.Repacked.Total.CostPerHour))
+		lines = append(lines, fmt.Sprintf("- If all pods that may move started again on new nodes, the planned cost would be %.2f.", p.Repacked.Total.CostPerHour))
 	}
 	if len(lines) > 0 {
 		fmt.Fprintf(out, "\nWhat Drover would not save by itself:\n%s\n", strings.Join(lines, "\n"))
@@ -201,21 +204,27 @@ const hoursPerMonth = 730
 func (p *Plan) summary() string {
 	now, then := p.Now.Total, p.Drover.Total
 	text := fmt.Sprintf("Drover would run %s instead of %d", count(then.Nodes, "node", "nodes"), now.Nodes)
+	expected := then.CostPerHour
+	if p.SavingPerHour > 0 {
+		expected = now.CostPerHour - p.SavingPerHour
+	}
 	if now.CostPerHour+then.CostPerHour > 0 {
-		text += fmt.Sprintf(", for %.2f an hour", then.CostPerHour)
+		text += fmt.Sprintf(", for %.2f an hour", expected)
 	}
 	if now.CostPerHour > 0 {
 		text += fmt.Sprintf(" instead of %.2f", now.CostPerHour)
 	}
 	if saved := p.SavingPerHour; saved > 0 {
-		text += fmt.Sprintf(". With a margin for where the scheduler puts the pods, expect %.0f%% less, or %.0f a month",
-			100*saved/now.CostPerHour, hoursPerMonth*saved)
+		text += fmt.Sprintf(": %.0f%% less, or %.0f a month", 100*saved/now.CostPerHour, hoursPerMonth*saved)
+	}
+	if planned := fmt.Sprintf("%.2f", then.CostPerHour); planned != fmt.Sprintf("%.2f", expected) {
+		text += ". That cost is the planned " + planned + " plus a margin for where the scheduler puts the pods"
 	}
 	if p.Waiting > 0 {
 		text += fmt.Sprintf(". %s no node now would have one", count(int(p.Waiting), "pod that has", "pods that have"))
 	}
 	if p.SameTypes != nil && then.CostPerHour < now.CostPerHour {
-		text += fmt.Sprintf(". With only the instance types that run now, it would cost %.2f", p.SameTypes.Total.CostPerHour)
+		text += fmt.Sprintf(". With only the instance types that run now, the planned cost is %.2f", p.SameTypes.Total.CostPerHour)
 		if more := p.Waiting - p.SameTypes.Waiting; more > 0 {
 			text += fmt.Sprintf(", and %s would wait", count(int(more), "more pod", "more pods"))
 		}

@@ -105,10 +105,11 @@ type Group struct {
 
 func (s *survey) status() *Status {
 	out := &Status{Demand: []Demand{}, Machines: []Machines{}, Shortfalls: []Shortfall{}, Offerings: []Offering{}, Groups: []Group{},
-		Cost: costOf(s.objects, s.needs), Evictions: evictionsOf(s.objects, s.now), Slowed: s.slowedLaunches(), Unread: s.forbidden(), now: s.now}
+		Cost: costOf(s.objects, s.needs), Evictions: evictionsOf(s.objects, s.now), Slowed: s.slowedLaunches(), now: s.now}
 	if out.Cost.isExcessive() {
 		out.Excess = s.excess()
 	}
+	out.Unread = slices.DeleteFunc(s.forbidden(), out.doesWithout)
 	for i := range s.needs {
 		n := &s.needs[i]
 		row := Demand{Need: n.ID, Pods: n.Count, Pending: n.Pending, Requests: n.Profile.Resources.Strings(), Workloads: s.workloads[n.ID]}

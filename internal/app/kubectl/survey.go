@@ -3,6 +3,7 @@ package kubectl
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
@@ -28,9 +30,19 @@ func droverKinds() []client.ObjectList {
 		&fleetv1alpha1.UpcomingNodeList{}, &fleetv1alpha1.AvailableCapacityList{}, &loadbalancev1alpha1.WatchGroupList{})
 }
 
-// statusKinds has the further kinds that decide whether a pod may move.
-func statusKinds() []client.ObjectList {
-	return append(droverKinds(), &corev1.NamespaceList{}, &appsv1.DeploymentList{}, &appsv1.StatefulSetList{})
+// moveKinds are the further kinds that decide whether a pod may move.
+func moveKinds() []client.ObjectList {
+	return []client.ObjectList{&corev1.NamespaceList{}, &appsv1.DeploymentList{}, &appsv1.StatefulSetList{}}
+}
+
+func statusKinds() []client.ObjectList { return append(droverKinds(), moveKinds()...) }
+
+// doesWithout reports whether the status is the same without the objects of a kind.
+func (s *Status) doesWithout(kind string) bool {
+	if kind == nameOf(reflect.TypeFor[*allocation.TaintRule]()) {
+		return true
+	}
+	return len(s.Excess) == 0 && slices.ContainsFunc(moveKinds(), func(list client.ObjectList) bool { return nameOf(kindOf(list)) == kind })
 }
 
 // survey has the roll-up of a cluster, as Drover's manager sends it, and the autoscaler's response.

@@ -108,3 +108,14 @@ func (p *Pool) OwnLabels() (keys []string) {
 	}
 	return keys
 }
+
+// Forbids reports whether the requirements exclude a node. ofType has the labels of its instance type, for those that the node lacks. A
+// missing label of the user is ignored.
+func (p *Pool) Forbids(node, ofType map[string]string) bool {
+	return slices.ContainsFunc(p.requirements, func(r capacity.Requirement) bool {
+		if _, has := node[r.Key]; has {
+			return !r.Matches(node)
+		}
+		return WellKnown(r.Key, p.Class) && !r.Matches(ofType)
+	})
+}
