@@ -14,7 +14,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// These tests run the scenarios of capacity/plan/testdata with engine, store, provider and the real planner.
+// These tests run the scenarios of capacity/plan/sim_test.go with engine, store, provider and the real planner.
 
 type states = map[MachineState]int
 

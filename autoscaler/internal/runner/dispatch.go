@@ -76,7 +76,7 @@ func (d Dispatch) commit(ctx context.Context, r *message.Reservation, grows bool
 		}
 	}
 	var refusal error
-	err := d.in.await(ctx, r.Cluster, "reservation", true, func(now time.Time) { refusal = d.in.engine.Dispatch().Reserve(now, r) })
+	err := d.in.await(ctx, r.Cluster, "reservation", func(now time.Time) { refusal = d.in.engine.Dispatch().Reserve(now, r) })
 	return cmp.Or(refusal, err)
 }
 
@@ -87,7 +87,7 @@ func (d Dispatch) tellFreed(ctx context.Context) { _ = d.exchange(ctx) }
 // Release ends a reservation, and returns once that is stored.
 func (d Dispatch) Release(ctx context.Context, dispatcher, cluster, id string) error {
 	var existed bool
-	err := d.in.await(ctx, cluster, "release", false, func(now time.Time) { existed = d.in.engine.Dispatch().Release(now, dispatcher, cluster, id) })
+	err := d.in.await(ctx, cluster, "release", func(now time.Time) { existed = d.in.engine.Dispatch().Release(now, dispatcher, cluster, id) })
 	if err == nil && existed {
 		d.tellFreed(ctx)
 	}

@@ -72,7 +72,7 @@ func (in *Inbox) receive(ctx context.Context, cluster string, next func(last cha
 	rollUp.Trace = trace.SpanContextFromContext(ctx)
 	var entry *cachedRollUp
 	var ignored error
-	err = in.await(ctx, rollUp.Cluster, "roll-up", received.HasPending(), func(now time.Time) {
+	err = in.await(ctx, rollUp.Cluster, "roll-up", func(now time.Time) {
 		in.cache.drain(in.engine.Seen)
 		ignored = in.engine.Accept(now, rollUp)
 		if ignored == nil {
@@ -108,7 +108,7 @@ func (in *Inbox) tellProvider(cluster string) {
 
 // Report gives observations to the engine, and returns once their effect is stored.
 func (in *Inbox) Report(ctx context.Context, cluster string, observations []message.Observation) error {
-	err := in.await(ctx, cluster, "report", false, func(now time.Time) { in.engine.Report(now, cluster, observations) })
+	err := in.await(ctx, cluster, "report", func(now time.Time) { in.engine.Report(now, cluster, observations) })
 	in.Metrics.Reports.WithLabelValues(outcome(err, "stored", "unavailable")).Inc()
 	return err
 }
@@ -126,13 +126,7 @@ func (in *Inbox) admit(cluster string, f func(now time.Time)) (err error) {
 }
 
 // await gives an input of a cluster to the engine with apply, and returns once its effect is stored. what describes the input in errors.
-// It is urgent if pods wait for it.
-func (in *Inbox) await(ctx context.Context, cluster, what string, urgent bool, apply func(time.Time)) error {
-	answered, err := in.loads.takeTurn(ctx, cluster, urgent)
-	if err != nil {
-		return fmt.Errorf("waiting with the %s for clusters with pending pods: %w", what, err)
-	}
-	defer answered()
+func (in *Inbox) await(ctx context.Context, cluster, what string, apply func(time.Time)) error {
 	in.loads.await(cluster)
 	done := make(chan error, 1)
 	if err := in.admit(cluster, func(now time.Time) {

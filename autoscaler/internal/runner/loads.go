@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine"
@@ -26,23 +25,18 @@ type loads struct {
 	mu sync.Mutex
 	// open has those first whose load has begun.
 	open []*load
-	// urgent counts the calls for which others wait. answered is closed when that becomes 0.
-	urgent   int
-	answered chan struct{}
 }
 
 type load struct {
 	cluster string
 	// run works only once. Further calls wait for the first.
 	run func()
-	// hurried: the cluster has had an urgent call.
-	hurried atomic.Bool
 }
 
 func (l *loads) add(cluster string, run func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.open = append(l.open, &load{cluster: cluster, run: sync.OnceFunc(run)})
+	l.open = append(l.open, &load{cluster, sync.OnceFunc(run)})
 	signal(l.added)
 }
 
@@ -51,65 +45,10 @@ func (l *loads) await(cluster string) {
 	l.runFirst(func(o *load) bool { return o.cluster == cluster })
 }
 
-// takeTurn orders the calls that need a load: others wait until the urgent ones are answered, or have timed out. They wait only for one call
-// of each cluster, as its load may hang. Call done after the answer.
-func (l *loads) takeTurn(ctx context.Context, cluster string, urgent bool) (done func(), err error) {
-	switch open := l.find(cluster); {
-	case open == nil:
-	case urgent && !open.hurried.Swap(true):
-		l.countUrgent(1)
-		call, end := context.WithCancel(ctx)
-		context.AfterFunc(call, func() { l.countUrgent(-1) })
-		return end, nil
-	case !open.hurried.Load():
-		l.giveWay(ctx)
-		err = ctx.Err()
-	}
-	return func() {}, err
-}
-
-// find returns nil if the cluster is loaded.
-func (l *loads) find(cluster string) *load {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, o := range l.open {
-		if o.cluster == cluster {
-			return o
-		}
-	}
-	return nil
-}
-
-func (l *loads) countUrgent(n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.urgent == 0 {
-		l.answered = make(chan struct{})
-	}
-	l.urgent += n
-	if l.urgent == 0 {
-		close(l.answered)
-	}
-}
-
-func (l *loads) giveWay(ctx context.Context) {
-	l.mu.Lock()
-	answered := l.answered
-	l.mu.Unlock()
-	if answered == nil {
-		return
-	}
-	select {
-	case <-ctx.Done():
-	case <-answered:
-	}
-}
-
 // runAll loads all clusters. It begins no load while a call waits for another one.
 func (l *loads) runAll(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if l.runFirst(func(*load) bool { return true }) {
-			l.giveWay(ctx)
 			continue
 		}
 		select {

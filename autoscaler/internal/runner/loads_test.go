@@ -145,35 +145,6 @@ func TestAClusterGetsOnlyTheFreeStockBeforeTheOthersAreLoaded(t *testing.T) {
 	})
 }
 
-func TestCallsWaitForThoseWithPendingPodsUntilTheseEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := restartLarge(t, defaultPolicy())
-		urgent, timeOut := context.WithCancel(t.Context())
-		defer timeOut()
-		for _, call := range []context.Context{urgent, t.Context()} { // nothing waits for the second call
-			if _, err := s.loads.takeTurn(call, "a", true); err != nil {
-				t.Fatal(err)
-			}
-		}
-		impatient, giveUp := context.WithCancel(t.Context())
-		answers := make(chan error, 2)
-		go func() { answers <- s.Report(impatient, "b", nil) }()
-		go func() { answers <- s.RollUp(t.Context(), &fleetpb.ClusterCapacityNeeds{ClusterId: "c"}) }()
-		s.expect(0)
-		giveUp()
-		if err := <-answers; !errors.Is(err, context.Canceled) {
-			t.Errorf("the report has got %v, want the end of its context", err)
-		}
-		s.expect(0)
-		timeOut()
-		s.expect(0, "c")
-		if err := <-answers; err != nil {
-			t.Errorf("the roll-up has got %v", err)
-		}
-		s.proceed <- nil
-	})
-}
-
 func TestAFailedLoadIsRepeatedAndCountsTheStockOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := restartLarge(t, defaultPolicy())

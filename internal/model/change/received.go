@@ -175,11 +175,6 @@ func (r Received) Repeats(last Received) bool {
 	return proto.Equal(a, b)
 }
 
-// HasPending reports whether any pod is pending.
-func (r Received) HasPending() bool {
-	return slices.ContainsFunc(r.Message.GetNeeds(), func(row *fleetpb.CapacityNeed) bool { return row.GetPending() > 0 })
-}
-
 // WithSequence returns r with another sequence, for a repetition.
 func (r Received) WithSequence(sequence uint64) Received {
 	r.Message = ShallowCopy(r.Message)
