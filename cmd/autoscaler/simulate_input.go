@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -19,7 +20,7 @@ import (
 
 // inputFlags say what to simulate.
 type inputFlags struct {
-	files             []string
+	files             fileNames
 	prices, namespace string
 }
 
@@ -133,3 +134,17 @@ func nameOf(file string) string {
 	}
 	return file
 }
+
+// fileNames is a flag that takes one name each time.
+type fileNames []string
+
+// Set implements pflag.Value.
+func (n *fileNames) Set(name string) error {
+	*n = append(*n, name)
+	return nil
+}
+
+func (n *fileNames) String() string { return strings.Join(*n, ", ") }
+
+// Type implements pflag.Value.
+func (*fileNames) Type() string { return "string" }

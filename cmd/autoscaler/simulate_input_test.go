@@ -90,6 +90,22 @@ func TestThePrintedScenarioHasNoSecretsAndTheSameResult(t *testing.T) {
 	checkContains(t, scaled+problem, "\n  30m")
 }
 
+func TestErrorsShowNoSecrets(t *testing.T) {
+	for _, containers := range []string{"[{env: {A: s839201}}]", "[{env: [A=839201]}]", "[{args: p=839201}]", "[{env: [{name: A, value: 839201}]}]",
+		"{env: [{name: A, value: s839201}]}"} {
+		_, problem := simulated(t, controller("Deployment", "web", "", "containers: "+containers))
+		checkContains(t, problem, "error: ", "spec.template.spec.containers")
+		if strings.Contains(problem, "839201") {
+			t.Errorf("%s: the error has the secret: %s", containers, problem)
+		}
+	}
+}
+
+func TestPodsKeepTheirGroupsOfKueue(t *testing.T) {
+	printed, _ := simulated(t, boundPod("p, annotations: {kueue.x-k8s.io/workload: w, kueue.x-k8s.io/podset-group-name: g}", ""), "-o", "scenario")
+	checkContains(t, printed, "workload: w", "podset-group-name: g")
+}
+
 func TestAllFormsOfTheSameObjectsGiveTheSameScenario(t *testing.T) {
 	plain := shop(t)
 	var items, typed []string
@@ -208,6 +224,12 @@ func TestManifestsGetNodesOrAReason(t *testing.T) {
 		{"a misspelled field", one("containers: [{name: c, resouces: {}}]"), []string{"containers[0].resouces"}},
 		{"a LimitRange", one("containers: [{name: c}]") + manifest("v1", "LimitRange", "l", "spec: {limits: [{type: Container, default: {cpu: 6}}]}"),
 			[]string{runs, eightCores}},
+		{"a later LimitRange", boundPod("p, uid: u", "") + manifest("v1", "LimitRange", "l", "spec: {limits: [{type: Container, default: {cpu: 1m}}]}"),
+			[]string{runs}},
+		{"a pod that Kueue has placed", manifest("v1", "Pod", "p, annotations: {kueue.x-k8s.io/workload: w, kueue.x-k8s.io/podset-required-topology: rack}",
+			"spec: {"+small+"nodeName: old, nodeSelector: {kubernetes.io/hostname: old}}"), []string{runs, "rack=assumed"}},
+		{"a DaemonSet on all Nodes", one(small) + manifest("v1", "Node", "old, labels: {net: ready}", "") +
+			controller("DaemonSet", "net", "", "nodeSelector: {net: ready}, containers: [{name: c, resources: {requests: {cpu: 6}}}]"), []string{runs, eightCores}},
 		{"a sidecar", one(small + sidecar), []string{runs, eightCores}},
 		{"an injected sidecar", controller("StatefulSet", "db", "", small) +
 			manifest("v1", "Pod", "db-0"+ownedBy("apps/v1", "StatefulSet", "db"), "spec: {"+small+sidecar+"}"), []string{runs, eightCores, "newest pod"}},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +20,7 @@ import (
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	kjson "sigs.k8s.io/json"
 
 	"github.com/drover-sh/drover/internal/base/decoding"
@@ -169,7 +171,7 @@ func (in *Objects) decode(d documents.Document, kind string) error {
 	o := reflect.New(cmp.Or(namespaced[kind], global[kind])).Interface().(metav1.Object)
 	unknown, err := kjson.UnmarshalStrict(d.JSON, o, kjson.DisallowUnknownFields)
 	if err != nil {
-		return decoding.Strict(d.JSON, o) // its error names the field
+		return withoutSecrets(decoding.Strict(d.JSON, o)) // its error names the field
 	}
 	if o.GetName() == "" {
 		if o.GetGenerateName() == "" {
@@ -182,10 +184,10 @@ func (in *Objects) decode(d documents.Document, kind string) error {
 		o.SetNamespace("")
 	}
 	k := keyOf(o)
-	for _, field := range unknown {
+	for _, ignored := range unknown {
 		// The versions of a HorizontalPodAutoscaler differ only in fields that are not read.
-		if kind != "HorizontalPodAutoscaler" && !strings.Contains(field.Error(), `"status.`) {
-			in.remarks.add("Warning: the "+field.Error()+" is ignored", k.String())
+		if kind != "HorizontalPodAutoscaler" && !strings.Contains(ignored.Error(), `"status.`) {
+			in.remarks.add("Warning: the "+ignored.Error()+" is ignored", k.String())
 		}
 	}
 	if in.byKey[k] != nil {
@@ -194,6 +196,22 @@ func (in *Objects) decode(d documents.Document, kind string) error {
 	in.byKey[k] = o
 	in.positions[k] = d.Position
 	return nil
+}
+
+// privateFields may have secrets in a single value.
+var privateFields = regexp.MustCompile(`\b(env|args|command|annotations|httpHeaders|parameters|volumeAttributes)\b`)
+
+// withoutSecrets removes the value from an error if it is private, or if it is a list or a map, which may contain a private one.
+func withoutSecrets(err error) error {
+	invalid, is := errors.AsType[*field.Error](err)
+	if !is {
+		return err
+	}
+	kind := reflect.ValueOf(invalid.BadValue).Kind()
+	if kind == reflect.Map || kind == reflect.Slice || privateFields.MatchString(invalid.Field) {
+		invalid.BadValue = field.OmitValueType{}
+	}
+	return invalid
 }
 
 // Nodes returns the Nodes among the objects.

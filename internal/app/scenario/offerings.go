@@ -55,7 +55,7 @@ func (c *converter) offerings(prices Prices, workloads []*workload) (offerings [
 	if arm {
 		c.remarks.add("The input uses arm64, so pods that select no architecture may run on it, too")
 	}
-	common := labels.Set{}
+	common := c.daemonLabels(workloads)
 	if regions := sets.List(named[corev1.LabelTopologyRegion]); len(regions) > 0 {
 		common[corev1.LabelTopologyRegion] = regions[0]
 	}

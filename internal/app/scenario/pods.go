@@ -69,6 +69,7 @@ func (c *converter) takeAdmitted(w *workload, pod *corev1.Pod) {
 	if !maps.Equal(capacity.RequestsOf(spec), capacity.RequestsOf(&pod.Spec)) {
 		c.remarks.add("Requests are from the newest pod, as they differ from the template", w.source.String())
 	}
+	w.admitted = true
 	spec.Containers = pod.Spec.Containers
 	spec.InitContainers = pod.Spec.InitContainers
 	spec.Resources = pod.Spec.Resources
@@ -79,6 +80,10 @@ func (c *converter) takeAdmitted(w *workload, pod *corev1.Pod) {
 // setPod makes a workload from a pod whose controller is not in the input.
 func (w *workload) setPod(pod *corev1.Pod) {
 	pod = pod.DeepCopy()
+	w.admitted = pod.UID != ""
+	if pod.Annotations[annotationKueueWorkload] != "" {
+		delete(pod.Spec.NodeSelector, corev1.LabelHostname) // topology-aware scheduling has chosen the node
+	}
 	pod.Spec.NodeName = ""
 	if owner, owned := ownerOf(pod); owned {
 		w.owner = owner

@@ -103,15 +103,54 @@ func (w *workload) nodeTerms() [][]capacity.Requirement {
 	if w.Kind == kindDaemonSet {
 		return nil
 	}
-	pod := &w.Template.Spec
+	return termsOf(&w.Template)
+}
+
+// daemonLabels returns the labels that DaemonSets select and all Nodes have, such as those of a cloud's network plugin.
+func (c *converter) daemonLabels(workloads []*workload) labels.Set {
+	shared := labels.Set{}
+	nodes := c.Nodes()
+	for _, w := range workloads {
+		if w.Kind != kindDaemonSet || len(nodes) == 0 {
+			continue
+		}
+		for _, r := range slices.Concat(termsOf(&w.Template)...) {
+			value, has := nodes[0].Labels[r.Key]
+			differs := func(node *corev1.Node) bool { return node.Labels[r.Key] != value }
+			if has && !isFixed(r) && !slices.ContainsFunc(nodes, differs) {
+				shared[r.Key] = value
+			}
+		}
+	}
+	return shared
+}
+
+// topologyKeys returns the labels without which a node gets none of the pods.
+func topologyKeys(template *corev1.PodTemplateSpec) (keys []string) {
+	if key := template.Annotations[capacity.AnnotationRequiredTopology]; key != "" {
+		keys = append(keys, key)
+	}
+	for _, spread := range template.Spec.TopologySpreadConstraints {
+		if spread.WhenUnsatisfiable == corev1.DoNotSchedule {
+			keys = append(keys, spread.TopologyKey)
+		}
+	}
+	if a := template.Spec.Affinity; a != nil && a.PodAffinity != nil {
+		for _, term := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
+			keys = append(keys, term.TopologyKey)
+		}
+	}
+	return keys
+}
+
+func termsOf(template *corev1.PodTemplateSpec) [][]capacity.Requirement {
+	pod := &template.Spec
 	var common []capacity.Requirement
 	for key, value := range pod.NodeSelector {
 		common = append(common, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{value}})
 	}
-	for _, spread := range pod.TopologySpreadConstraints {
-		if spread.WhenUnsatisfiable == corev1.DoNotSchedule {
-			common = append(common, capacity.Requirement{Key: spread.TopologyKey, Operator: capacity.OperatorExists})
-		}
+	for _, key := range topologyKeys(template) {
+		common = append(common, capacity.Requirement{Key: key, Operator: capacity.OperatorExists})
 	}
 	a := pod.Affinity
 	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {

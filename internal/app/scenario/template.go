@@ -17,9 +17,15 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
+const (
+	annotationKueueWorkload = "kueue.x-k8s.io/workload"
+	// prefixKueuePodSet is that of the annotations for topology-aware scheduling, which are kept, too.
+	prefixKueuePodSet = "kueue.x-k8s.io/podset-"
+)
+
 // keptAnnotations are those that decide where a pod runs, or whether it is evicted.
 var keptAnnotations = []string{
-	eviction.AnnotationSafeToEvict, eviction.AnnotationDoNotDisrupt, eviction.AnnotationRequiredTopology,
+	eviction.AnnotationSafeToEvict, eviction.AnnotationDoNotDisrupt, annotationKueueWorkload,
 	fleetv1alpha1.AnnotationEvictionWeight, fleetv1alpha1.AnnotationAllowDowntime, "fleet.lucy.sh/same-topology",
 }
 
@@ -27,11 +33,12 @@ var keptAnnotations = []string{
 var systemPriorities = map[string]int32{"system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000}
 
 // templateOf returns the fields that matter for scheduling, with what the API server's admission would add.
-func (c *converter) templateOf(owner key, template *corev1.PodTemplateSpec) corev1.PodTemplateSpec {
+func (c *converter) templateOf(w *workload) corev1.PodTemplateSpec {
+	owner, template := w.owner, &w.Template
 	in := template.Spec.DeepCopy()
 	spec := corev1.PodSpec{
-		Containers:                c.containersOf(owner.namespace, in, in.Containers),
-		InitContainers:            c.containersOf(owner.namespace, in, in.InitContainers),
+		Containers:                c.containersOf(w, in.Containers),
+		InitContainers:            c.containersOf(w, in.InitContainers),
 		Resources:                 in.Resources,
 		Overhead:                  in.Overhead,
 		ResourceClaims:            in.ResourceClaims,
@@ -75,7 +82,9 @@ func hasResources(c corev1.Container) bool {
 
 func (c *converter) annotationsOf(owner key, o metav1.Object) map[string]string {
 	annotations := maps.Clone(o.GetAnnotations())
-	maps.DeleteFunc(annotations, func(name, _ string) bool { return !slices.Contains(keptAnnotations, name) })
+	maps.DeleteFunc(annotations, func(name, _ string) bool {
+		return !slices.Contains(keptAnnotations, name) && !strings.HasPrefix(name, prefixKueuePodSet)
+	})
 	if eviction.CheckWeight(o) != nil {
 		delete(annotations, fleetv1alpha1.AnnotationEvictionWeight)
 		c.remarks.add("Warning: an invalid eviction weight is ignored", owner.String())
@@ -83,15 +92,17 @@ func (c *converter) annotationsOf(owner key, o metav1.Object) map[string]string 
 	return annotations
 }
 
-func (c *converter) containersOf(namespace string, pod *corev1.PodSpec, containers []corev1.Container) (out []corev1.Container) {
+func (c *converter) containersOf(w *workload, containers []corev1.Container) (out []corev1.Container) {
 	for _, in := range containers {
 		kept := corev1.Container{Name: in.Name, Resources: in.Resources, RestartPolicy: in.RestartPolicy}
 		for _, port := range in.Ports {
-			if port.HostPort != 0 || pod.HostNetwork {
+			if port.HostPort != 0 || w.Template.Spec.HostNetwork {
 				kept.Ports = append(kept.Ports, port)
 			}
 		}
-		c.applyLimitRanges(namespace, &kept.Resources)
+		if !w.admitted {
+			c.applyLimitRanges(w.Namespace, &kept.Resources)
+		}
 		out = append(out, kept)
 	}
 	return out

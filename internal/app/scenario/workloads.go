@@ -41,6 +41,8 @@ type workload struct {
 	source, owner key
 	// start is the time of the event.
 	start string
+	// admitted: its containers are those of a pod in a cluster, to which LimitRanges no longer apply.
+	admitted bool
 }
 
 // workloads returns the workloads, in which each pod counts once.
@@ -61,7 +63,7 @@ func (c *converter) workloads() (workloads []*workload) {
 		if w.Kind == kindDaemonSet && w.source != w.owner {
 			c.remarks.add("Missing DaemonSets are assumed to have no node affinity", w.Namespace+"/"+w.Name)
 		}
-		w.Template = c.templateOf(w.owner, &w.Template)
+		w.Template = c.templateOf(w)
 		workloads = append(workloads, w)
 	}
 	workloads = joinEqualPods(c.withoutRunningCronJobs(workloads))
