@@ -220,7 +220,11 @@ func (s *survey) causeOfExcess(node *corev1.Node, search *blockerSearch, cheaper
 		return blocker{why: stayText(stays[at]), remedy: ask}
 	}
 	if blocked := search.ofNode(node, pods); len(blocked) > 0 {
-		return blocked[0]
+		first := blocked[0]
+		if slices.ContainsFunc(blocked, func(b blocker) bool { return b.why != first.why }) {
+			first.remedy += " There are further reasons. " + ask
+		}
+		return first
 	}
 	if len(stays) > 0 {
 		return blocker{why: stayText(stays[0]), remedy: ask}

@@ -53,8 +53,10 @@ func TestStatusSaysWhyTheCostIsFarAboveTheBound(t *testing.T) {
 		"selector":           {with("spec: {", "spec: {nodeSelector: {karpenter.sh/nodepool: p}, "), []string{"only on certain nodes"}},
 		"harmless selector":  {with("spec: {", "spec: {nodeSelector: {kubernetes.io/arch: amd64}, "), []string{"no cheaper place"}},
 		"one lacks requests": {join(with(`cpu: "1", memory: 1Gi`, ""), yamlPod("w2", "a", "ReplicaSet", "", "")), []string{"no cheaper place"}},
-		"movable":            {pod, []string{"no cheaper place", "why node/a"}},
-		"well used":          {with(`cpu: "1"`, `cpu: "17"`), []string{"not Why the cost"}},
+		"two blockers": {join(yamlPod("a", "a", "ReplicaSet", `annotations: {karpenter.sh/do-not-disrupt: "true"}`, ""),
+			yamlPod("b", "a", "Job", "", "")), []string{"further reasons"}},
+		"movable":   {pod, []string{"no cheaper place", "why node/a"}},
+		"well used": {with(`cpu: "1"`, `cpu: "17"`), []string{"not Why the cost"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantLines(t, clusterOf(t, yamlDearMachine(""), tc.objects).run("status"), tc.want...)

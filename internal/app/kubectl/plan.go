@@ -618,7 +618,8 @@ func (c *comparison) addNotes() {
 // isSpot checks the labels of the large clouds and of Karpenter.
 func isSpot(node *corev1.Node) bool {
 	return node.Labels["karpenter.sh/capacity-type"] == "spot" || node.Labels["eks.amazonaws.com/capacityType"] == "SPOT" ||
-		node.Labels["cloud.google.com/gke-spot"] == "true" || node.Labels["kubernetes.azure.com/scalesetpriority"] == "spot"
+		node.Labels["cloud.google.com/gke-spot"] == "true" || node.Labels["cloud.google.com/gke-preemptible"] == "true" ||
+		node.Labels["kubernetes.azure.com/scalesetpriority"] == "spot"
 }
 
 // count returns the number with the singular or the plural.

@@ -31,6 +31,7 @@ func TestPlanShowsApartWhatThePlannerWouldNotSave(t *testing.T) {
 		"dear eviction":              {[]string{node, heavy}, prices(0.8, ""), false},
 		"spot, half the price":       {[]string{spot, pod}, prices(0.5, spotLabel), true},
 		"spot, a fifth cheaper":      {[]string{spot, pod}, prices(0.8, spotLabel), false},
+		"preemptible":                {[]string{strings.Replace(node, "labels: {", `labels: {cloud.google.com/gke-preemptible: "true", `, 1), pod}, prices(0.5, ""), false},
 		"spot without its price":     {[]string{spot, pod}, prices(0.5, ""), false},
 		"room to launch first":       {[]string{node, pod, yamlPool("", `limits: {cpu: "18"}`)}, "--prices=aws", true},
 		"no room to launch first":    {[]string{node, pod, yamlPool("", full)}, "--prices=aws", false},

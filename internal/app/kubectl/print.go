@@ -223,6 +223,13 @@ func (p *Plan) summary() string {
 	if p.Waiting > 0 {
 		text += fmt.Sprintf(". %s no node now would have one", count(int(p.Waiting), "pod that has", "pods that have"))
 	}
+	var unplaced int32
+	for _, u := range p.Unplaced {
+		unplaced += u.Pods
+	}
+	if unplaced > 0 && p.SavingPerHour > 0 {
+		text += fmt.Sprintf(". The cost leaves out %s without a node", count(int(unplaced), "pod", "pods"))
+	}
 	if p.SameTypes != nil && then.CostPerHour < now.CostPerHour {
 		text += fmt.Sprintf(". With only the instance types that run now, the planned cost is %.2f", p.SameTypes.Total.CostPerHour)
 		if more := p.Waiting - p.SameTypes.Waiting; more > 0 {
