@@ -43,6 +43,33 @@ func TestAConsolidationBeginsBesideALaunchOfTheSameOffering(t *testing.T) {
 	want(t, "sets to reclaim", len(p.Reclaims), 1)
 }
 
+// The last plan had room for a pending pod on the second machine. A consolidation finds that the scheduler has put other pods there.
+func TestAConsolidationTakesNoPlaceFromAPendingPod(t *testing.T) {
+	for name, test := range map[string]struct {
+		running []int32
+		place   int
+	}{
+		"it goes to the machine that has room":       {running: []int32{1, 4, 4, 2}, place: 0},
+		"without such room, the consolidation waits": {running: []int32{3, 3, 3, 2}, place: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			large := podsOf("large", 1, 10)
+			large.Pending = 1
+			f := fleetOf(podsOf("small", 11, 4), cpuOffering("cpu-16", 16, 1, 100)).running("cpu-16", 4, 1, 4, 2).and(large)
+			c := f.cluster("main")
+			c.Correct = false
+			c.Machines[1].Allotment.Pods["large"] = 1
+			c.Machines[1].Settled = false
+			for i, m := range c.Machines {
+				c.Standing[m.ID] = map[string]int32{"small": test.running[i]}
+			}
+			p := checkedPlan(t, f)
+			want(t, "places of the pending pod", p.Allotments[c.Machines[test.place].ID].Pods["large"], 1)
+			want(t, "launches", len(p.Launches), 0)
+		})
+	}
+}
+
 // The invariants hold wherever the scheduler has put the pods, and whichever it has left pending.
 func TestAPlanIsValidForAnySurvey(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -63,6 +90,12 @@ func TestAPlanIsValidForAnySurvey(t *testing.T) {
 				t.Fatalf("%v\n%s", err, describe(f, p))
 			}
 			f.apply(p)
+			for _, v := range p.Verdicts {
+				setBack := slices.ContainsFunc(c.Setbacks, func(b plan.Setback) bool { return b.Need == v.NeedID })
+				if v.Short > 0 && !setBack {
+					t.Fatalf("%d pods of %s have no place, although there is stock: %s", v.Short, v.NeedID, v.Reason)
+				}
+			}
 			if rapid.Bool().Draw(t, "settled") {
 				f.settle()
 			}
