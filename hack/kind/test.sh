@@ -18,5 +18,5 @@ $cluster load "$released/images.tar" "$current"
 $cluster image kueue /manager
 
 mkdir -p "$results"
-$cluster run gotestsum --format testname --hide-summary skipped --jsonfile "$results/kind.json" -- -vet=off -count=1 -timeout 75m ./test/integration \
+$cluster run gotestsum --format testname --hide-summary skipped --jsonfile "$results/kind.json" -- -vet=off -count=1 -timeout 2h ./test/integration \
 	-kubeconfig "$PWD/bin/kind/inside.kubeconfig" -audit-log "$PWD/bin/kind/audit/audit.log" "$@"

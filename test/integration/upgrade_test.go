@@ -24,12 +24,13 @@ import (
 )
 
 // TestRelease installs the chart and the images of the commit in hack/released on a kind cluster, upgrades them to today's, and
-// tests what needs real kubelets. `make test-kind` runs it. It must be the last test, and so in the last file: it uninstalls
-// Drover and deletes the workers.
+// tests what needs real kubelets. `make test-kind` runs it.
 func TestRelease(t *testing.T) {
 	if !env.given {
 		t.Skip("needs a cluster with kubelets: make test-kind")
 	}
+	// It uninstalls Drover and deletes the workers, so it has to be the last test. A parallel test waits for all sequential ones.
+	t.Parallel()
 	r := &release{chart: filepath.Join(kindScript(t, "images.sh", "released"), "chart")}
 	for _, step := range []struct {
 		name string
@@ -37,6 +38,8 @@ func TestRelease(t *testing.T) {
 	}{
 		{"install the released commit", r.install},
 		{"upgrade", r.upgrade},
+		{"rollback", r.rollBack},
+		{"upgrade after the rollback", r.upgradeAgain},
 		{"leader change", leaderChange},
 		{"renewed certificates", renewedCertificates},
 		{"webhook through its Service", webhookThroughService},
@@ -102,7 +105,7 @@ func (r *release) upgrade(t *testing.T) {
 	k := submitExampleJob(t)
 	workload := waitForCapacity(t, k, 2)
 
-	helm(t, append(documentedUpgrade(t), "--set", "image.tag="+currentTag, "--wait", "--timeout=3m")...)
+	upgradeAsDocumented(t)
 	r.current = waitImages(t, func(string) string { return currentTag })
 	for program, id := range r.current {
 		if id == r.released[program] {
@@ -145,20 +148,40 @@ func (r *release) upgrade(t *testing.T) {
 	seen.expect(t, slices.Concat(staying, trainers.Items), ending)
 }
 
-// documentedUpgrade returns the arguments of `helm upgrade` in docs/guides/upgrade.md.
-func documentedUpgrade(t *testing.T) []string {
+// The released programs continue with the state that today's have stored.
+func (r *release) rollBack(t *testing.T) {
+	rollBack := func() {
+		helm(t, append(documentedHelm(t, "docs/guides/operations.md", "Stop reclaiming nodes"), "--wait", "--timeout=3m")...)
+		helm(t, append(documentedHelm(t, "docs/guides/upgrade.md", "Rollback"), "--wait", "--timeout=3m")...)
+	}
+	r.across(t, "release-rollback", rollBack, slices.Collect(maps.Keys(r.released))...)
+}
+
+func (r *release) upgradeAgain(t *testing.T) {
+	r.across(t, "release-again", func() { upgradeAsDocumented(t) })
+}
+
+func upgradeAsDocumented(t *testing.T) {
 	t.Helper()
-	commands := commandsOf(t, "docs/guides/upgrade.md", "Upgrade")
-	i := slices.IndexFunc(commands, func(c pages.Command) bool { return strings.HasPrefix(strings.Join(c.Args, " "), "helm upgrade ") })
+	helm(t, append(documentedHelm(t, "docs/guides/upgrade.md", "Upgrade"), "--set", "image.tag="+currentTag, "--wait", "--timeout=3m")...)
+}
+
+// documentedHelm returns the arguments of the first `helm upgrade` or `helm rollback` in a section of the docs.
+func documentedHelm(t *testing.T, page, title string) []string {
+	t.Helper()
+	commands := commandsOf(t, page, title)
+	changesRelease := regexp.MustCompile(`^helm (upgrade|rollback) `)
+	i := slices.IndexFunc(commands, func(c pages.Command) bool { return changesRelease.MatchString(strings.Join(c.Args, " ")) })
 	if i < 0 {
-		t.Fatalf("no helm upgrade among %v", commands)
+		t.Fatalf("no helm upgrade or rollback among %v", commands)
 	}
 	return commands[i].Args[1:]
 }
 
 // A cluster that is not upgraded yet works with the fleet's upgraded autoscaler.
 func (r *release) oldManager(t *testing.T) {
-	r.mix(t, "drover-manager", func() { replaceProgram(t, "drover-manager", r.chart, "image.tag="+releasedTag) })
+	replace := func() { replaceProgram(t, "drover-manager", r.chart, "image.tag="+releasedTag) }
+	r.across(t, "release-old-manager", replace, "drover-manager")
 }
 
 // An upgraded cluster works with the fleet's autoscaler that is not upgraded yet.
@@ -166,20 +189,21 @@ func (r *release) oldAutoscaler(t *testing.T) {
 	// It starts with an empty state: a release does not have to read what a later one has stored.
 	replaceProgram(t, "drover-autoscaler", r.chart, "image.tag="+releasedTag+",autoscaler.config.state=file:///tmp")
 	r.waitOld(t, "drover-autoscaler", "drover-manager")
-	r.mix(t, "drover-autoscaler", func() { replaceProgram(t, "drover-manager", chart.Dir, "image.tag="+currentTag) })
+	replace := func() { replaceProgram(t, "drover-manager", chart.Dir, "image.tag="+currentTag) }
+	r.across(t, "release-old-autoscaler", replace, "drover-autoscaler")
 }
 
-// mix calls replace while a pod runs. After it, only the program old runs its released image. The pod keeps its node, another pod
-// gets one node, and both nodes are reclaimed when their pods end.
-func (r *release) mix(t *testing.T, old string, replace func()) {
+// across calls replace while a pod runs in a new namespace. After it, only the programs old run their released images. The pod keeps
+// its node, another pod gets one node, and both nodes are reclaimed when their pods end.
+func (r *release) across(t *testing.T, ns string, replace func(), old ...string) {
 	t.Helper()
 	waitQuiet(t)
-	ns := namespace(t, "release-old-"+old)
+	namespace(t, ns)
 	seen := watchFleet(t, ns)
 	pod(t, ns, "before", wholeNode)
 	pods := waitRunning(t, ns, "before", 1)
 	replace()
-	r.waitOld(t, old)
+	r.waitOld(t, old...)
 	pod(t, ns, "after", wholeNode)
 	pods = append(pods, waitRunning(t, ns, "after", 1)...)
 	seen.expect(t, pods, nil)
