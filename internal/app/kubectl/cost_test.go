@@ -89,3 +89,43 @@ func TestStatusNeedsWorkloadsOnlyToExplainAHighCost(t *testing.T) {
 	out := restricted(clusterOf(t, yamlDearMachine(""), pod)).run("status")
 	wantLines(t, out, "Why the cost", "You may not read Deployments, Namespaces, StatefulSets.")
 }
+
+func yamlHostSpread(more string) string {
+	return "topologySpreadConstraints: [{topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, " +
+		"labelSelector: {matchLabels: {app: w}}, " + more + "}]"
+}
+
+// The tainted node has none of the pods. While the spread counts it, no other node may get a second one.
+func TestASpreadIsBlamedOnlyIfItKeepsThePodsApart(t *testing.T) {
+	tainted := yamlNode("system", "") + "\nspec: {taints: [{key: system, effect: NoSchedule}]}"
+	for policy, want := range map[string]map[string][]string{
+		"Ignore": {
+			"status":     {"has a hard spread by host name", "nodeTaintsPolicy: Honor", "not fit on other nodes"},
+			"why node/a": {"fits on no other node", "nodeTaintsPolicy: Honor"},
+		},
+		"Honor": {
+			"status":     {"the pods fit on other nodes", "policy.evictionPrice", "not spread"},
+			"why node/a": {"would fit on the other nodes", "not nodeTaintsPolicy"},
+		},
+	} {
+		spread := yamlHostSpread("nodeTaintsPolicy: " + policy)
+		c := clusterOf(t, yamlDearMachine(""), tainted, yamlPod("w", "a", "ReplicaSet", "", spread),
+			"copies: 2\n"+yamlNode("n{i}", ""), "copies: 2\n"+yamlPod("w{i}", "n{i}", "ReplicaSet", "", spread))
+		for command, lines := range want {
+			t.Run(policy+" "+command, func(t *testing.T) { wantLines(t, c.run(strings.Fields(command)...), lines...) })
+		}
+	}
+}
+
+func TestStatusCountsTheRoomOfANodeThatHasToStay(t *testing.T) {
+	second := strings.Replace(yamlNode("b", ""), "labels: {", "labels: {fleet.lucy.sh/machine: big-b, ", 1)
+	c := clusterOf(t, yamlDearMachine(""), second, yamlPod("db", "a", "StatefulSet", "", ""), yamlPod("w", "b", "ReplicaSet", "", ""))
+	wantLines(t, c.run("status"), "shop/db is the last Ready pod", "the pods fit on other nodes")
+}
+
+func TestWhyExplainsASavingAboveThePrice(t *testing.T) {
+	for saving, want := range map[float64]string{3.3: "not nodeCostPerHour", 3.35: "nodeCostPerHour"} {
+		node := yamlDearMachine(fmt.Sprintf(`annotations: {fleet.lucy.sh/retiring: '{"savingPerHour": %v}'}`, saving))
+		wantLines(t, clusterOf(t, node, yamlPod("w", "a", "ReplicaSet", "", "")).run("why", "node/a"), "Removing it saves", want)
+	}
+}

@@ -200,6 +200,7 @@ func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	slices.SortStableFunc(c.Unplaced, func(a, b Unplaced) int { return cmp.Compare(b.Pods, a.Pods) })
 	c.addBlockers(blocked)
 	c.addNotes()
+	c.noteTied(blocked)
 	return &c.Plan
 }
 
@@ -275,6 +276,10 @@ func (g *NodeGroup) requested(name corev1.ResourceName) float64 {
 		return 0
 	}
 	return round(1 - float64(g.free[name])/float64(g.allocatable[name]))
+}
+
+func (g *NodeGroup) isLittleUsed() bool {
+	return excessFactor*max(g.requested(corev1.ResourceCPU), g.requested(corev1.ResourceMemory)) <= 1
 }
 
 // round removes rounding errors of sums.
@@ -565,54 +570,6 @@ func (c *comparison) workloadsOf(need string) []string {
 func (n *PlanNeed) cpu() int64 {
 	r, _ := capacity.ParseResources(n.Requests)
 	return r[corev1.ResourceCPU] * int64(n.Pods)
-}
-
-// addNotes explains limitations of the figures.
-func (c *comparison) addNotes() {
-	var bare, spot, unpriced, devices int
-	for _, pod := range c.pods[""] {
-		if c.usesDevice(pod) {
-			devices++
-		}
-	}
-	for _, node := range c.nodes {
-		if c.prices.find(node) == nil {
-			unpriced++
-		}
-		if !c.isExample(node) {
-			continue
-		}
-		if c.prices.lacksSpotPrice(node) {
-			spot++
-		}
-		for _, pod := range c.pods[node.Name] {
-			if r := capacity.RequestsOf(&pod.Spec); !isPerNode(pod) && (r[corev1.ResourceCPU] == 0 || r[corev1.ResourceMemory] == 0) {
-				bare++
-			}
-		}
-	}
-	note := func(n int, format string, args ...any) {
-		if n > 0 {
-			c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
-		}
-	}
-	note(bare, "%s no CPU or no memory. The plan has no room for what they really use, and costs too little.", count(bare, "pod requests", "pods request"))
-	if c.Now.Total.CostPerHour > 0 {
-		note(unpriced, "%s without a price in the list, and counted as 0 in both sums.", count(unpriced, "node is", "nodes are"))
-	}
-	note(spot, "%s. The price list has on-demand prices, so the plan claims no saving there.", count(spot, "node is a spot node", "nodes are spot nodes"))
-	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
-		"pods without a node request"))
-	isFree := func(g NodeGroup) bool { return g.CapacityType == "reserved" && g.Kept != keptReserved }
-	if !c.prices.onDemandOnly && slices.ContainsFunc(c.Drover.Nodes, isFree) {
-		c.Notes = append(c.Notes, "Reserved nodes count as free. The size of a reservation is unknown, so the plan adds at most one node to each.")
-	}
-	if names := c.objects.forbidden(); len(names) > 0 {
-		c.Notes = append(c.Notes, fmt.Sprintf("You may not read %s. The plan ignores them.", strings.Join(names, ", ")))
-	}
-	if unknown := unknownBlockers(c.objects); len(unknown) > 0 {
-		c.Notes = append(c.Notes, fmt.Sprintf("The saving may be too high. It is unknown whether these keep nodes: %s.", strings.Join(unknown, ", ")))
-	}
 }
 
 // isSpot checks the labels of the large clouds and of Karpenter.

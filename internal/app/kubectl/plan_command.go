@@ -81,7 +81,7 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 		if name == "" {
 			if name = cloudOf(all[*corev1.Node](o)); name == "" {
 				name = "aws"
-				notes = append(notes, "No node is of a cloud that has a price list here. The plan takes instance types of AWS; --prices takes others.")
+				notes = append(notes, "No node's providerID names a cloud that has a price list here. The plan takes instance types of AWS; --prices takes others.")
 			}
 		}
 		if list, err = readPrices(name); err != nil {
@@ -91,7 +91,7 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	search := newBlockerSearch(o, unmanagedNodes(all[*corev1.Node](o), list), c.clock.Now())
 	p := makePlan(o, list, search.blockers(), c.clock.Now())
 	p.Differences = findDifferences(list, search)
-	p.Notes = append(notes, p.Notes...)
+	p.Notes = slices.Concat(notes, list.doubts(), p.Notes)
 	return p, nil
 }
 

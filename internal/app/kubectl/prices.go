@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
@@ -73,6 +74,28 @@ func parsePrices(name string, data []byte) (*prices, error) {
 	}
 	p.add(p.offerings)
 	return p, nil
+}
+
+// leastMemory is less than any node has. A smaller number lacks its unit.
+const leastMemory = 16 << 20
+
+// doubts names the entries of a file that are valid, but probably wrong.
+func (p *prices) doubts() (notes []string) {
+	first := map[string]int{}
+	for i := range p.offerings {
+		o := &p.offerings[i]
+		if memory := o.Allocatable[corev1.ResourceMemory]; memory > 0 && memory < leastMemory {
+			notes = append(notes, fmt.Sprintf("In the price list, offerings[%d].allocatable.memory is %d bytes. Add a unit, such as Mi.", i, memory))
+		}
+		key := o.InstanceType + " " + labels.Set(o.Labels).String()
+		if at, known := first[key]; !known {
+			first[key] = i
+		} else if earlier := &p.offerings[at]; earlier.Cost != o.Cost {
+			notes = append(notes, fmt.Sprintf("In the price list, offerings[%d] and offerings[%d] are both for %s. Present nodes have the price of the first, %v.",
+				at, i, o.InstanceType, earlier.Cost))
+		}
+	}
+	return notes
 }
 
 func (p *prices) add(offerings []provider.Offering) {

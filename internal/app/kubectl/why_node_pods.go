@@ -3,6 +3,7 @@ package kubectl
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -137,9 +138,21 @@ func (r *podRules) admission(pod *corev1.Pod) (why, remedy string) {
 	return "is in kube-system, where Drover's admission policy forbids evictions", "Run kubectl label namespace kube-system " + labelAllowEviction + "=true."
 }
 
-// lacksRoom returns why the pods of a node do not fit on the other nodes, by the check that the manager makes before a drain. It is empty if
-// they fit.
-func lacksRoom(s *survey, node *corev1.Node) string {
+const (
+	hostSpread       = "a hard spread by host name, which also counts tainted nodes and those that are being drained"
+	remedyHostSpread = "Set nodeTaintsPolicy: Honor in the constraint, or ScheduleAnyway."
+)
+
+func spreadsByHost(pod *corev1.Pod) (why, remedy string) {
+	if !drain.CountsDrainedNodes(pod) {
+		return "", ""
+	}
+	return "has " + hostSpread, remedyHostSpread
+}
+
+// lackOfRoom makes the manager's check before a drain, for some nodes together. It returns the reason for each one whose pods do not fit
+// on the remaining nodes.
+func lackOfRoom(s *survey, drained ...*corev1.Node) map[string]string {
 	podsOn := map[string][]*corev1.Pod{}
 	for _, pod := range all[*corev1.Pod](s.objects) {
 		podsOn[pod.Spec.NodeName] = append(podsOn[pod.Spec.NodeName], s.judge.Devices.WithDevices(pod))
@@ -147,23 +160,28 @@ func lacksRoom(s *survey, node *corev1.Node) string {
 	nodes := all[*corev1.Node](s.objects)
 	in := fit.Cluster{Daemons: fit.DaemonsOf(values[appsv1.DaemonSet](s.objects), len(nodes)), Devices: s.devices.free(s.judge.Devices.Claim)}.
 		WithVolumes(values[corev1.PersistentVolume](s.objects), values[storagev1.CSINode](s.objects))
-	var hosts []*drain.Host
-	var own *drain.Host
+	var hosts, candidates []*drain.Host
 	for _, n := range nodes {
-		if hosts = append(hosts, drain.HostOf(s.devices.addTo(n), podsOn[n.Name], in, s.now)); n == node {
-			own = hosts[len(hosts)-1]
+		host := drain.HostOf(s.devices.addTo(n), podsOn[n.Name], in, s.now)
+		hosts = append(hosts, host)
+		if slices.Contains(drained, n) {
+			candidates = append(candidates, host)
 		}
 	}
-	own.AsSaving()
-	// What must not move has its own lines.
-	own.Unmovable = ""
-	for i := range own.Residents {
-		own.Residents[i].Unmovable = ""
+	for _, host := range candidates {
+		host.AsSaving()
+		// What must not move has its own lines.
+		host.Unmovable = ""
+		for i := range host.Residents {
+			host.Residents[i].Unmovable = ""
+		}
 	}
-	if _, kept := drain.Choose(1, []*drain.Host{own}, drain.Cluster{Hosts: func() []*drain.Host { return hosts }}); len(kept) > 0 {
-		return kept[0].Reason
+	_, kept := drain.Choose(len(candidates), candidates, drain.Cluster{Hosts: func() []*drain.Host { return hosts }})
+	reasons := map[string]string{}
+	for _, k := range kept {
+		reasons[k.Host.Name] = k.Reason
 	}
-	return ""
+	return reasons
 }
 
 // values returns shallow copies of the objects of a kind.

@@ -46,7 +46,7 @@ func (a *nodeAnswer) explainStay() {
 	if slices.ContainsFunc(a.pods, hasClaims) && a.cluster.devices.unread() {
 		noRoom = "it is unknown whether other nodes have free devices for its pods"
 	} else if len(a.pods) > 0 {
-		noRoom = lacksRoom(a.cluster, a.node)
+		noRoom = lackOfRoom(a.cluster, a.node)[a.node.Name]
 	}
 	fits := noRoom == ""
 	figures, retiring := retire.FiguresOf(a.node)
@@ -59,6 +59,9 @@ func (a *nodeAnswer) explainStay() {
 	kept := a.explainKeepers()
 	if !fits {
 		a.add("room", "At the moment, %s.", noRoom)
+		if found := applyToAll(a.pods, spreadsByHost); len(found) > 0 {
+			a.remedy("Pod %s %s. %s", podName(found[0].pod), found[0].why, found[0].remedy)
+		}
 	} else if len(a.pods) > 0 {
 		a.add("room", "Its pods would fit on the other nodes.")
 	}
@@ -99,6 +102,9 @@ func (a *nodeAnswer) explainRetiring(f retire.Figures, fits bool) {
 		when = ", once its pods have ended or have room elsewhere"
 	}
 	a.add("retiring", "It gets new pods only if they fit nowhere else. Removing it saves about %s an hour%s.", money.Format(f.SavingPerHour), when)
+	if price, known := catalogueOf(a.cluster.objects).priceOf(a.node.Labels[fleetv1alpha1.LabelMachine], a.node.Labels); known && f.SavingPerHour > price {
+		a.add("retiring", "That saving includes the overhead of a node, policy.nodeCostPerHour.")
+	}
 	if len(a.pods) == 0 || f.EvictionPrice <= 0 {
 		return
 	}

@@ -2,6 +2,7 @@ package drain
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -66,6 +67,11 @@ func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, running []*corev1.Pod, 
 func toleratesDrain(pod *corev1.Pod, node *corev1.Node) bool {
 	cordon := corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
 	return capacity.Tolerates(pod.Spec.Tolerations, []corev1.Taint{reclaimTaint(node), cordon})
+}
+
+// CountsDrainedNodes reports whether a pod has a hard spread by host name that ignores taints.
+func CountsDrainedNodes(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(spread corev1.TopologySpreadConstraint) bool { return countsDrainedNode(&spread) })
 }
 
 // countsDrainedNode reports whether a constraint is hard, is by host name, and ignores taints.

@@ -1,0 +1,97 @@
+package kubectl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/removal/drain"
+)
+
+// addNotes explains limitations of the figures.
+func (c *comparison) addNotes() {
+	var bare, spot, unpriced, devices int
+	for _, pod := range c.pods[""] {
+		if c.usesDevice(pod) {
+			devices++
+		}
+	}
+	for _, node := range c.nodes {
+		if c.prices.find(node) == nil {
+			unpriced++
+		}
+		if !c.isExample(node) {
+			continue
+		}
+		if c.prices.lacksSpotPrice(node) {
+			spot++
+		}
+		for _, pod := range c.pods[node.Name] {
+			if r := capacity.RequestsOf(&pod.Spec); !isPerNode(pod) && (r[corev1.ResourceCPU] == 0 || r[corev1.ResourceMemory] == 0) {
+				bare++
+			}
+		}
+	}
+	note := func(n int, format string, args ...any) {
+		if n > 0 {
+			c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
+		}
+	}
+	note(bare, "%s no CPU or no memory. The plan has no room for what they really use, and costs too little.", count(bare, "pod requests", "pods request"))
+	if c.Now.Total.CostPerHour > 0 {
+		note(unpriced, "%s without a price in the list, and counted as 0 in both sums.", count(unpriced, "node is", "nodes are"))
+	} else {
+		note(unpriced, "No node has a price in the list, so the plan shows a start on new nodes, and no saving. Nodes that stay count as 0.")
+	}
+	note(spot, "%s. The price list has on-demand prices, so the plan claims no saving there.", count(spot, "node is a spot node", "nodes are spot nodes"))
+	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
+		"pods without a node request"))
+	isFree := func(g NodeGroup) bool { return g.CapacityType == "reserved" && g.Kept != keptReserved }
+	if !c.prices.onDemandOnly && slices.ContainsFunc(c.Drover.Nodes, isFree) {
+		c.Notes = append(c.Notes, "Reserved nodes count as free. The size of a reservation is unknown, so the plan adds at most one node to each.")
+	}
+	if names := c.objects.forbidden(); len(names) > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf("You may not read %s. The plan ignores them.", strings.Join(names, ", ")))
+	}
+	if unknown := unknownBlockers(c.objects); len(unknown) > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf("The saving may be too high. It is unknown whether these keep nodes: %s.", strings.Join(unknown, ", ")))
+	}
+}
+
+// noteTied names the pods that keep their nodes because they can run nowhere else, unless a blocker explains the node.
+func (c *comparison) noteTied(blocked blockers) {
+	var pods []string
+	for _, node := range c.nodes {
+		if c.kept[node.Name] != keptTied || len(blocked[node.Name]) > 0 {
+			continue
+		}
+		for _, pod := range c.pods[node.Name] {
+			if c.tied(pod) {
+				pods = append(pods, podName(pod))
+			}
+		}
+	}
+	if len(pods) > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf("These pods can run only on their present node: %s. Widen their node selector or affinity.", firstOf(pods, 3)))
+	}
+}
+
+// noteHostSpreads names the workloads whose spread may be the reason why no saving removes some little used nodes.
+func (c *comparison) noteHostSpreads(littleUsed []*corev1.Node) {
+	var workloads []string
+	for _, node := range littleUsed {
+		for _, pod := range c.pods[node.Name] {
+			if drain.CountsDrainedNodes(pod) {
+				workloads = append(workloads, workloadOf(pod))
+			}
+		}
+	}
+	if len(workloads) == 0 {
+		return
+	}
+	slices.Sort(workloads)
+	c.Notes = append(c.Notes, fmt.Sprintf("Little used nodes stay with pods of %s. These have %s. %s", firstOf(slices.Compact(workloads), 3), hostSpread, remedyHostSpread))
+}

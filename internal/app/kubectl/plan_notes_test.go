@@ -1,0 +1,34 @@
+package kubectl
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestPlanNamesWhatItCannotSave(t *testing.T) {
+	const (
+		head  = "apiVersion: config.drover.sh/v1alpha1\nkind: OfferingList\nofferings:\n"
+		large = "- {name: large, instanceType: m5.4xlarge, allocatable: {cpu: '15', memory: 58Gi}, cost: 1, domains: [{name: a, stock: 9}]}\n"
+	)
+	pod := yamlPod("w", "a", "ReplicaSet", "", "")
+	spread := func(more string) string {
+		tainted := strings.Replace(yamlNode("system", ""), "m5.4xlarge", "own", 1) + "\nspec: {taints: [{key: system, effect: NoSchedule}]}"
+		return join(tainted, yamlNode("b", ""), yamlPod("w", "a", "ReplicaSet", "", yamlHostSpread(more)), yamlPod("w2", "b", "ReplicaSet", "", yamlHostSpread(more)))
+	}
+	another := strings.NewReplacer("name: large", "name: other", "cost: 1", "cost: 0.5").Replace(large)
+	for name, tc := range map[string]struct{ objects, prices, want string }{
+		"a spread by host name":     {spread(""), large, "Little used nodes stay with pods of shop/w. These have a hard spread by host name"},
+		"one that honours taints":   {spread("nodeTaintsPolicy: Honor"), large, "not spread"},
+		"a selector for its node":   {yamlPod("w", "a", "ReplicaSet", "", "nodeSelector: {kubernetes.io/hostname: a}"), large, "only on their present node: shop/w."},
+		"no node has a price":       {pod, strings.Replace(large, "m5.4xlarge", "other", 1), "a start on new nodes, and no saving"},
+		"two prices for a type":     {pod, large + another, "offerings[0] and offerings[1] are both for m5.4xlarge"},
+		"prices for other labels":   {pod, large + strings.Replace(another, "cost:", "labels: {capacity: spot}, cost:", 1), "not In the price list"},
+		"memory without its unit":   {pod, strings.Replace(large, "58Gi", "59392", 1), "offerings[0].allocatable.memory is 59392 bytes"},
+		"nothing to say about them": {pod, large, "not \n- "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := strings.TrimPrefix(poolFile(t, head+tc.prices), "--filename=")
+			wantLines(t, clusterOf(t, yamlNode("a", ""), tc.objects).run("plan", "--prices", file), tc.want)
+		})
+	}
+}
