@@ -5,8 +5,10 @@ import (
 	"slices"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	"pgregory.net/rapid"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -68,6 +70,22 @@ func TestAConsolidationTakesNoPlaceFromAPendingPod(t *testing.T) {
 			want(t, "launches", len(p.Launches), 0)
 		})
 	}
+}
+
+// Other pods have taken half of the room that was planned for the gang, and the first machine has room for one member.
+func TestAConsolidationSplitsNoGangOfOneHost(t *testing.T) {
+	gang := podsOf("gang", 2, 6)
+	gang.Pending = 2
+	gang.Profile.Group = &capacity.Group{Name: "gang", MinCount: 2, TopologyKey: corev1.LabelHostname}
+	f := fleetOf(podsOf("small", 8, 4), cpuOffering("cpu-16", 16, 1, 100)).running("cpu-16", 3, 1, 4).and(gang)
+	c := f.cluster("main")
+	c.Correct = false
+	c.Machines[1].Allotment.Pods["gang"] = 2
+	c.Machines[1].Settled = false
+	for i, running := range []int32{2, 2, 4} {
+		c.Standing[c.Machines[i].ID] = map[string]int32{"small": running}
+	}
+	want(t, "places of the gang", checkedPlan(t, f).Allotments[c.Machines[1].ID].Pods["gang"], 2)
 }
 
 // The invariants hold wherever the scheduler has put the pods, and whichever it has left pending.
