@@ -152,7 +152,9 @@ func (r *release) upgrade(t *testing.T) {
 func (r *release) rollBack(t *testing.T) {
 	rollBack := func() {
 		helm(t, append(documentedHelm(t, "docs/guides/operations.md", "Stop reclaiming nodes"), "--wait", "--timeout=3m")...)
-		helm(t, append(documentedHelm(t, "docs/guides/upgrade.md", "Rollback"), "--wait", "--timeout=3m")...)
+		args := documentedHelm(t, "docs/guides/upgrade.md", "Rollback")
+		args[slices.Index(args, "REVISION")] = "1"
+		helm(t, append(args, "--wait", "--timeout=3m")...)
 	}
 	r.across(t, "release-rollback", rollBack, slices.Collect(maps.Keys(r.released))...)
 }
