@@ -36,8 +36,8 @@ type dearNode struct {
 	excess  float64
 	cheaper []capacity.Template
 	blocked []blocker
-	// fits: it is not blocked, and its pods have room elsewhere, also if all such nodes are drained.
-	fits bool
+	// refusal is the result of draining all dear nodes that are not blocked.
+	refusal noRoom
 }
 
 func (s *survey) dearNodes(search *blockerSearch) (found []dearNode) {
@@ -63,9 +63,9 @@ func (s *survey) dearNodes(search *blockerSearch) (found []dearNode) {
 			movable = append(movable, node)
 		}
 	}
-	noRoom := lackOfRoom(s, movable...)
+	refused := roomCheck{cluster: s, drained: movable, onlyMachines: true}.run()
 	for i := range found {
-		found[i].fits = len(found[i].blocked) == 0 && noRoom[found[i].Name] == ""
+		found[i].refusal = refused[found[i].Name]
 	}
 	return found
 }
@@ -118,7 +118,7 @@ func overridesPods(s stay.Stay) bool {
 func stayText(s stay.Stay) string {
 	text := fmt.Sprintf("the autoscaler gives the reason %s", s.Reason)
 	if s.Reason == stay.Leaving {
-		text = "a drain is about to begin"
+		text = "the autoscaler has decided on a drain, which has not begun"
 	}
 	if s.Message != "" {
 		text += " (" + s.Message + ")"
@@ -148,17 +148,15 @@ func (s *survey) causeOfExcess(node dearNode, pods []*corev1.Pod) blocker {
 	if len(pods) == 0 {
 		return blocker{why: "no workload runs there", remedy: ask}
 	}
-	if node.fits {
-		return blocker{why: "the pods fit on other nodes, but the autoscaler has not found that the saving pays for their eviction",
-			remedy: "Wait, or lower policy.evictionPrice or the pods' eviction weight. " + ask}
-	}
-	for _, rule := range []podRule{spreadsByHost, s.keepsApart} {
-		if found := applyToAll(pods, rule); len(found) > 0 {
-			return found[0]
-		}
+	if node.refusal.rule != nil {
+		return *node.refusal.rule
 	}
 	if found := applyToAll(pods, s.requestsNothing); 2*len(found) > len(pods) {
 		return found[0]
+	}
+	if node.refusal.reason == "" {
+		return blocker{why: "the pods fit on other nodes, but the autoscaler has not found that the saving pays for their eviction",
+			remedy: "Wait, or lower policy.evictionPrice or the pods' eviction weight. " + ask}
 	}
 	if found := applyToAll(pods, s.selectsNoneOf(node.cheaper)); len(found) > 0 {
 		return found[0]
@@ -171,13 +169,6 @@ func applyToAll(pods []*corev1.Pod, rule podRule) (found []blocker) {
 		found = append(found, apply(pod, rule)...)
 	}
 	return found
-}
-
-func (s *survey) keepsApart(pod *corev1.Pod) (why, remedy string) {
-	if p := s.profileOf(pod); len(p.AntiAffinity)+len(p.Avoids)+len(p.Spread) == 0 {
-		return "", ""
-	}
-	return "has a spread, an anti-affinity or a host port, which the bound ignores", "Relax the rule, or offer smaller nodes."
 }
 
 func (s *survey) requestsNothing(pod *corev1.Pod) (why, remedy string) {

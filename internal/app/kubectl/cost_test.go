@@ -44,15 +44,16 @@ func TestStatusSaysWhyTheCostIsFarAboveTheBound(t *testing.T) {
 		objects string
 		want    []string
 	}{
-		"database":           {with("ReplicaSet", "StatefulSet"), []string{"33.0 times the bound", "3.20", "shop/w is the last Ready pod", "second replica"}},
-		"Recreate":           {join(pod, recreate), []string{"Recreate"}},
-		"budget":             {join(pod, yamlBudget("b", "maxUnavailable: 0", 1)), []string{"PodDisruptionBudget b"}},
-		"kube-system":        {yamlSystemPod(""), []string{"is in kube-system"}},
-		"host port":          {with("name: c,", "name: c, ports: [{hostPort: 80, containerPort: 80}],"), []string{"host port"}},
-		"no requests":        {with(`cpu: "1", memory: 1Gi`, ""), []string{"far above the bound", "requests no CPU"}},
-		"selector":           {with("spec: {", "spec: {nodeSelector: {karpenter.sh/nodepool: p}, "), []string{"only on certain nodes"}},
-		"harmless selector":  {with("spec: {", "spec: {nodeSelector: {kubernetes.io/arch: amd64}, "), []string{"no cheaper place"}},
-		"one lacks requests": {join(with(`cpu: "1", memory: 1Gi`, ""), yamlPod("w2", "a", "ReplicaSet", "", "")), []string{"no cheaper place"}},
+		"database":               {with("ReplicaSet", "StatefulSet"), []string{"33.0 times the bound", "3.20", "shop/w is the last Ready pod", "second replica"}},
+		"Recreate":               {join(pod, recreate), []string{"Recreate"}},
+		"budget":                 {join(pod, yamlBudget("b", "maxUnavailable: 0", 1)), []string{"PodDisruptionBudget b"}},
+		"kube-system":            {yamlSystemPod(""), []string{"is in kube-system"}},
+		"harmless host port":     {with("name: c,", "name: c, ports: [{hostPort: 80, containerPort: 80}],"), []string{"no cheaper place"}},
+		"room on a foreign node": {join(pod, yamlNode("b", "")), []string{"no cheaper place"}},
+		"no requests":            {join(with(`cpu: "1", memory: 1Gi`, ""), yamlBigMachine("b")), []string{"far above the bound", "requests no CPU"}},
+		"selector":               {with("spec: {", "spec: {nodeSelector: {karpenter.sh/nodepool: p}, "), []string{"only on certain nodes"}},
+		"harmless selector":      {with("spec: {", "spec: {nodeSelector: {kubernetes.io/arch: amd64}, "), []string{"no cheaper place"}},
+		"one lacks requests":     {join(with(`cpu: "1", memory: 1Gi`, ""), yamlPod("w2", "a", "ReplicaSet", "", "")), []string{"no cheaper place"}},
 		"two blockers": {join(yamlPod("a", "a", "ReplicaSet", `annotations: {karpenter.sh/do-not-disrupt: "true"}`, ""),
 			yamlPod("b", "a", "Job", "", "")), []string{"further reasons"}},
 		"movable":   {pod, []string{"no cheaper place", "why node/a"}},
@@ -95,36 +96,46 @@ func yamlHostSpread(more string) string {
 		"labelSelector: {matchLabels: {app: w}}, " + more + "}]"
 }
 
-// The tainted node has none of the pods. While the spread counts it, no other node may get a second one.
-func TestASpreadIsBlamedOnlyIfItKeepsThePodsApart(t *testing.T) {
+func yamlBigMachine(name string) string {
+	return strings.Replace(yamlNode(name, ""), "labels: {", fmt.Sprintf(`labels: {fleet.lucy.sh/machine: "big-%s", `, name), 1)
+}
+
+// Three nodes have one pod each. While a spread counts the tainted node, which has none, no node may get a second pod.
+func TestARuleIsBlamedOnlyIfItKeepsThePodsApart(t *testing.T) {
+	const (
+		apart = `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+  {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: w}}}]}}`
+		honor = "nodeTaintsPolicy: Honor"
+		relax = "Relax the rule"
+		fit   = "fit on"
+	)
 	tainted := yamlNode("system", "") + "\nspec: {taints: [{key: system, effect: NoSchedule}]}"
-	for policy, want := range map[string]map[string][]string{
-		"Ignore": {
-			"status":     {"has a hard spread by host name", "nodeTaintsPolicy: Honor", "not fit on other nodes"},
-			"why node/a": {"fits on no other node", "nodeTaintsPolicy: Honor"},
-		},
-		"Honor": {
-			"status":     {"the pods fit on other nodes", "policy.evictionPrice", "not spread"},
-			"why node/a": {"would fit on the other nodes", "not nodeTaintsPolicy"},
-		},
+	pod := func(spec string) string { return yamlPod("w{i}", "n{i}", "ReplicaSet", "", spec) }
+	for name, tc := range map[string]struct {
+		pod  string
+		want []string
+	}{
+		"a spread by host name":   {pod(yamlHostSpread("")), []string{honor, "not " + fit}},
+		"one that honours taints": {pod(yamlHostSpread(honor)), []string{fit, "not " + honor, "not Pod shop/w has"}},
+		"an anti-affinity":        {pod(apart), []string{relax, "not " + honor, "not " + fit}},
+		"a host port":             {strings.Replace(pod(""), "name: c,", "name: c, ports: [{hostPort: 80, containerPort: 80}],", 1), []string{relax}},
+		"a spread, and no CPU":    {strings.Replace(pod(yamlHostSpread("")), `cpu: "1"`, `cpu: "8"`, 1), []string{"not " + honor, "not " + relax, "not " + fit}},
 	} {
-		spread := yamlHostSpread("nodeTaintsPolicy: " + policy)
-		c := clusterOf(t, yamlDearMachine(""), tainted, yamlPod("w", "a", "ReplicaSet", "", spread),
-			"copies: 2\n"+yamlNode("n{i}", ""), "copies: 2\n"+yamlPod("w{i}", "n{i}", "ReplicaSet", "", spread))
-		for command, lines := range want {
-			t.Run(policy+" "+command, func(t *testing.T) { wantLines(t, c.run(strings.Fields(command)...), lines...) })
+		first := strings.NewReplacer("w{i}", "w", "n{i}", "a").Replace(tc.pod)
+		c := clusterOf(t, yamlDearMachine(""), tainted, first, "copies: 2\n"+yamlBigMachine("n{i}"), "copies: 2\n"+tc.pod)
+		for _, command := range [][]string{{"status"}, {"why", "node/a"}} {
+			t.Run(name+", "+command[0], func(t *testing.T) { wantLines(t, c.run(command...), tc.want...) })
 		}
 	}
 }
 
 func TestStatusCountsTheRoomOfANodeThatHasToStay(t *testing.T) {
-	second := strings.Replace(yamlNode("b", ""), "labels: {", "labels: {fleet.lucy.sh/machine: big-b, ", 1)
-	c := clusterOf(t, yamlDearMachine(""), second, yamlPod("db", "a", "StatefulSet", "", ""), yamlPod("w", "b", "ReplicaSet", "", ""))
+	c := clusterOf(t, yamlDearMachine(""), yamlBigMachine("b"), yamlPod("db", "a", "StatefulSet", "", ""), yamlPod("w", "b", "ReplicaSet", "", ""))
 	wantLines(t, c.run("status"), "shop/db is the last Ready pod", "the pods fit on other nodes")
 }
 
 func TestWhyExplainsASavingAboveThePrice(t *testing.T) {
-	for saving, want := range map[float64]string{3.3: "not nodeCostPerHour", 3.35: "nodeCostPerHour"} {
+	for saving, want := range map[float64]string{3.30005: "not nodeCostPerHour", 3.35: "nodeCostPerHour"} {
 		node := yamlDearMachine(fmt.Sprintf(`annotations: {fleet.lucy.sh/retiring: '{"savingPerHour": %v}'}`, saving))
 		wantLines(t, clusterOf(t, node, yamlPod("w", "a", "ReplicaSet", "", "")).run("why", "node/a"), "Removing it saves", want)
 	}

@@ -279,7 +279,12 @@ func (g *NodeGroup) requested(name corev1.ResourceName) float64 {
 }
 
 func (g *NodeGroup) isLittleUsed() bool {
-	return excessFactor*max(g.requested(corev1.ResourceCPU), g.requested(corev1.ResourceMemory)) <= 1
+	for name := range g.allocatable {
+		if excessFactor*g.requested(name) > 1 {
+			return false
+		}
+	}
+	return true
 }
 
 // round removes rounding errors of sums.

@@ -89,9 +89,10 @@ func (c *comparison) noteHostSpreads(littleUsed []*corev1.Node) {
 			}
 		}
 	}
-	if len(workloads) == 0 {
+	if len(workloads) < 2 { // a single pod is kept from no other
 		return
 	}
 	slices.Sort(workloads)
-	c.Notes = append(c.Notes, fmt.Sprintf("Little used nodes stay with pods of %s. These have %s. %s", firstOf(slices.Compact(workloads), 3), hostSpread, remedyHostSpread))
+	c.Notes = append(c.Notes, fmt.Sprintf("Little used nodes stay with pods of %s. The reason may be that these have %s. %s",
+		firstOf(slices.Compact(workloads), 3), hostSpread, remedyHostSpread))
 }

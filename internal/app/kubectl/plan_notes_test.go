@@ -17,7 +17,7 @@ func TestPlanNamesWhatItCannotSave(t *testing.T) {
 	}
 	another := strings.NewReplacer("name: large", "name: other", "cost: 1", "cost: 0.5").Replace(large)
 	for name, tc := range map[string]struct{ objects, prices, want string }{
-		"a spread by host name":     {spread(""), large, "Little used nodes stay with pods of shop/w. These have a hard spread by host name"},
+		"a spread by host name":     {spread(""), large, "Little used nodes stay with pods of shop/w. The reason may be that these have a hard spread by host name"},
 		"one that honours taints":   {spread("nodeTaintsPolicy: Honor"), large, "not spread"},
 		"a selector for its node":   {yamlPod("w", "a", "ReplicaSet", "", "nodeSelector: {kubernetes.io/hostname: a}"), large, "only on their present node: shop/w."},
 		"no node has a price":       {pod, strings.Replace(large, "m5.4xlarge", "other", 1), "a start on new nodes, and no saving"},

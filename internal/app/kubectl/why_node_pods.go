@@ -3,13 +3,11 @@ package kubectl
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/duration"
@@ -17,9 +15,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/model/eviction"
-	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // labelAllowEviction is the label of kube-system that the admission policy drover-manager-evictions asks for.
@@ -136,52 +132,6 @@ func (r *podRules) admission(pod *corev1.Pod) (why, remedy string) {
 		return "", ""
 	}
 	return "is in kube-system, where Drover's admission policy forbids evictions", "Run kubectl label namespace kube-system " + labelAllowEviction + "=true."
-}
-
-const (
-	hostSpread       = "a hard spread by host name, which also counts tainted nodes and those that are being drained"
-	remedyHostSpread = "Set nodeTaintsPolicy: Honor in the constraint, or ScheduleAnyway."
-)
-
-func spreadsByHost(pod *corev1.Pod) (why, remedy string) {
-	if !drain.CountsDrainedNodes(pod) {
-		return "", ""
-	}
-	return "has " + hostSpread, remedyHostSpread
-}
-
-// lackOfRoom makes the manager's check before a drain, for some nodes together. It returns the reason for each one whose pods do not fit
-// on the remaining nodes.
-func lackOfRoom(s *survey, drained ...*corev1.Node) map[string]string {
-	podsOn := map[string][]*corev1.Pod{}
-	for _, pod := range all[*corev1.Pod](s.objects) {
-		podsOn[pod.Spec.NodeName] = append(podsOn[pod.Spec.NodeName], s.judge.Devices.WithDevices(pod))
-	}
-	nodes := all[*corev1.Node](s.objects)
-	in := fit.Cluster{Daemons: fit.DaemonsOf(values[appsv1.DaemonSet](s.objects), len(nodes)), Devices: s.devices.free(s.judge.Devices.Claim)}.
-		WithVolumes(values[corev1.PersistentVolume](s.objects), values[storagev1.CSINode](s.objects))
-	var hosts, candidates []*drain.Host
-	for _, n := range nodes {
-		host := drain.HostOf(s.devices.addTo(n), podsOn[n.Name], in, s.now)
-		hosts = append(hosts, host)
-		if slices.Contains(drained, n) {
-			candidates = append(candidates, host)
-		}
-	}
-	for _, host := range candidates {
-		host.AsSaving()
-		// What must not move has its own lines.
-		host.Unmovable = ""
-		for i := range host.Residents {
-			host.Residents[i].Unmovable = ""
-		}
-	}
-	_, kept := drain.Choose(len(candidates), candidates, drain.Cluster{Hosts: func() []*drain.Host { return hosts }})
-	reasons := map[string]string{}
-	for _, k := range kept {
-		reasons[k.Host.Name] = k.Reason
-	}
-	return reasons
 }
 
 // values returns shallow copies of the objects of a kind.

@@ -1,7 +1,6 @@
 package kubectl
 
 import (
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -42,13 +41,11 @@ func (a *nodeAnswer) lastEvent() *corev1.Event {
 
 // explainStay explains a node that is not being drained.
 func (a *nodeAnswer) explainStay() {
-	noRoom := ""
-	if slices.ContainsFunc(a.pods, hasClaims) && a.cluster.devices.unread() {
-		noRoom = "it is unknown whether other nodes have free devices for its pods"
-	} else if len(a.pods) > 0 {
-		noRoom = lackOfRoom(a.cluster, a.node)[a.node.Name]
+	var refusal noRoom
+	if len(a.pods) > 0 {
+		refusal = roomCheck{cluster: a.cluster, drained: []*corev1.Node{a.node}}.run()[a.node.Name]
 	}
-	fits := noRoom == ""
+	fits := refusal.reason == ""
 	figures, retiring := retire.FiguresOf(a.node)
 	if retiring {
 		a.explainRetiring(figures, fits)
@@ -58,9 +55,9 @@ func (a *nodeAnswer) explainStay() {
 	}
 	kept := a.explainKeepers()
 	if !fits {
-		a.add("room", "At the moment, %s.", noRoom)
-		if found := applyToAll(a.pods, spreadsByHost); len(found) > 0 {
-			a.remedy("Pod %s %s. %s", podName(found[0].pod), found[0].why, found[0].remedy)
+		a.add("room", "At the moment, %s.", refusal.reason)
+		if rule := refusal.rule; rule != nil {
+			a.remedy("Pod %s %s. %s", podName(rule.pod), rule.why, rule.remedy)
 		}
 	} else if len(a.pods) > 0 {
 		a.add("room", "Its pods would fit on the other nodes.")
@@ -102,7 +99,9 @@ func (a *nodeAnswer) explainRetiring(f retire.Figures, fits bool) {
 		when = ", once its pods have ended or have room elsewhere"
 	}
 	a.add("retiring", "It gets new pods only if they fit nowhere else. Removing it saves about %s an hour%s.", money.Format(f.SavingPerHour), when)
-	if price, known := catalogueOf(a.cluster.objects).priceOf(a.node.Labels[fleetv1alpha1.LabelMachine], a.node.Labels); known && f.SavingPerHour > price {
+	const rounding = 0.0001 // of the annotation
+	price, known := catalogueOf(a.cluster.objects).priceOf(a.node.Labels[fleetv1alpha1.LabelMachine], a.node.Labels)
+	if known && f.SavingPerHour > price+rounding {
 		a.add("retiring", "That saving includes the overhead of a node, policy.nodeCostPerHour.")
 	}
 	if len(a.pods) == 0 || f.EvictionPrice <= 0 {
