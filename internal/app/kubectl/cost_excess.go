@@ -36,14 +36,14 @@ type dearNode struct {
 	excess  float64
 	cheaper []capacity.Template
 	blocked []blocker
-	// refusal is the result of draining all dear nodes that are not blocked.
-	refusal noRoom
+	// fits and rule are the results of checkRoom. They are unset for a node that it has left out.
+	fits bool
+	rule *blocker
 }
 
-func (s *survey) dearNodes(search *blockerSearch) (found []dearNode) {
+func (s *survey) dearNodes(search *blockerSearch) (found []*dearNode) {
 	offerings := catalogueOf(s.objects)
 	bound := offerings.bound(s.devices)
-	var movable []*corev1.Node
 	for _, node := range all[*corev1.Node](s.objects) {
 		if search.unmanaged[node.Name] != "" {
 			continue
@@ -58,16 +58,29 @@ func (s *survey) dearNodes(search *blockerSearch) (found []dearNode) {
 			continue
 		}
 		blocked := search.ofNode(node, search.pods[node.Name])
-		found = append(found, dearNode{Node: node, excess: price - least, cheaper: offerings.farCheaper(price, needs), blocked: blocked})
-		if len(blocked) == 0 {
-			movable = append(movable, node)
-		}
-	}
-	refused := roomCheck{cluster: s, drained: movable, onlyMachines: true}.run()
-	for i := range found {
-		found[i].refusal = refused[found[i].Name]
+		found = append(found, &dearNode{Node: node, excess: price - least, cheaper: offerings.farCheaper(price, needs), blocked: blocked})
 	}
 	return found
+}
+
+// maxRoomChecks bounds the time for a large cluster, as each pod is compared with all nodes.
+const maxRoomChecks = 50
+
+// checkRoom checks the dearest nodes that are not blocked, as if they were drained together.
+func (s *survey) checkRoom(nodes []*dearNode) {
+	checked := slices.DeleteFunc(slices.Clone(nodes), func(node *dearNode) bool { return len(node.blocked) > 0 })
+	slices.SortStableFunc(checked, func(a, b *dearNode) int { return cmp.Compare(b.excess, a.excess) })
+	checked = checked[:min(len(checked), maxRoomChecks)]
+	check := roomCheck{cluster: s, onlyMachines: true}
+	for _, node := range checked {
+		check.drained = append(check.drained, node.Node)
+	}
+	refusals := check.run()
+	for _, node := range checked {
+		refusal, refused := refusals[node.Name]
+		node.fits = !refused
+		node.rule = refusal.rule
+	}
 }
 
 // excess explains the nodes that cost much more than their pods need. The dearest reason comes first.
@@ -79,7 +92,9 @@ func (s *survey) excess() (found []Excess) {
 		}
 	}
 	search := newBlockerSearch(s.objects, unmanaged, s.now)
-	for _, node := range s.dearNodes(search) {
+	nodes := s.dearNodes(search)
+	s.checkRoom(nodes)
+	for _, node := range nodes {
 		cause := s.causeOfExcess(node, search.pods[node.Name])
 		at := slices.IndexFunc(found, func(e Excess) bool { return e.Reason == cause.why })
 		if at < 0 {
@@ -126,7 +141,7 @@ func stayText(s stay.Stay) string {
 	return text
 }
 
-func (s *survey) causeOfExcess(node dearNode, pods []*corev1.Pod) blocker {
+func (s *survey) causeOfExcess(node *dearNode, pods []*corev1.Pod) blocker {
 	ask := "See kubectl drover why node/" + node.Name + "."
 	if drain.ReclaimOf(node.Node) != "" {
 		return blocker{why: "a drain is in progress", remedy: ask}
@@ -148,13 +163,13 @@ func (s *survey) causeOfExcess(node dearNode, pods []*corev1.Pod) blocker {
 	if len(pods) == 0 {
 		return blocker{why: "no workload runs there", remedy: ask}
 	}
-	if node.refusal.rule != nil {
-		return *node.refusal.rule
+	if node.rule != nil {
+		return *node.rule
 	}
 	if found := applyToAll(pods, s.requestsNothing); 2*len(found) > len(pods) {
 		return found[0]
 	}
-	if node.refusal.reason == "" {
+	if node.fits {
 		return blocker{why: "the pods fit on other nodes, but the autoscaler has not found that the saving pays for their eviction",
 			remedy: "Wait, or lower policy.evictionPrice or the pods' eviction weight. " + ask}
 	}
