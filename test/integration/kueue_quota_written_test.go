@@ -131,7 +131,7 @@ func quotaSurvivesTheManager(n *tenant) {
 	for _, off := range []string{"kueue.enabled", "manager.enabled"} {
 		refusal := off + ": must be true while the quota of ClusterQueue"
 		_, err := chart.Helm(n.t.Context(), "template", "drover", chart.Dir, "--dry-run=server", "--is-upgrade", "--kubeconfig", env.cp.Kubeconfig(),
-			"--api-versions", kueue.SchemeGroupVersion.String(), "--set", "autoscaler.storage=EmptyDir,kueue.enabled=true,"+off+"=false")
+			"--api-versions", kueue.SchemeGroupVersion.String(), "--set", "kueue.enabled=true,"+off+"=false")
 		if !strings.Contains(fmt.Sprint(err), refusal) {
 			n.t.Errorf("the chart without %s: got error %v, want one with %q", off, err, refusal)
 		}
