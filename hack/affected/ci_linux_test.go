@@ -117,6 +117,8 @@ func TestAllRunsEverythingAndAFailureCancelsAPass(t *testing.T) {
 	p := newPipeline(t)
 	const everything = "suite-a suite-b suite-repeated test-next test-rules"
 	p.expect(".ci/run --all", everything)
+	p.expect("! FAILS=test-next .ci/run --all", everything)
+	p.expect("! FAILS=test-rules .ci/run --all", everything)
 	p.expect("! SINCE=HEAD FAILS=suite-b .ci/run --all", everything)
 	p.expect("SINCE=HEAD MINUTES=1 .ci/run", "suite-b")
 }
