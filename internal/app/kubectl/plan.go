@@ -60,6 +60,8 @@ type Plan struct {
 
 	// emptyPerHour is the cost of the nodes that are empty now, and that Drover removes.
 	emptyPerHour float64
+	// hostSpreads are the workloads with a hard spread by host name on little used nodes that stay. They are sorted.
+	hostSpreads []string
 }
 
 // SameTypes is a plan with only the instance types of the cluster's nodes.
@@ -133,7 +135,8 @@ type comparison struct {
 	served map[string]bool
 }
 
-// makePlan plans with all instance types, then with on-demand prices for spot, then without the blockers, and then with the instance types of the cluster's nodes.
+// makePlan plans with all instance types. For comparison, it plans again with on-demand prices for spot, without the blockers, with spreads that
+// honour taints, and with the instance types of the cluster's nodes.
 func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	made := planFrom(o, p, blocked, now)
 	made.SavingPerHour = claimedSaving(made.Now.Total.CostPerHour, made.Drover.Total.CostPerHour, made.emptyPerHour)
@@ -147,6 +150,7 @@ func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	if len(made.Blockers) > 0 {
 		made.WithoutBlockers = &planFrom(o, p, nil, now).Drover
 	}
+	made.noteHostSpreads(o, func(changed *objects) *Plan { return planFrom(changed, p, blocked, now) })
 	if own := p.typesOf(all[*corev1.Node](o)); len(own.types) > 0 {
 		same := planFrom(o, own, blocked, now)
 		made.SameTypes = &SameTypes{same.Drover, same.Waiting}

@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // addNotes explains limitations of the figures.
@@ -77,22 +76,4 @@ func (c *comparison) noteTied(blocked blockers) {
 	if len(pods) > 0 {
 		c.Notes = append(c.Notes, fmt.Sprintf("These pods can run only on their present node: %s. Widen their node selector or affinity.", firstOf(pods, 3)))
 	}
-}
-
-// noteHostSpreads names the workloads whose spread may be the reason why no saving removes some little used nodes.
-func (c *comparison) noteHostSpreads(littleUsed []*corev1.Node) {
-	var workloads []string
-	for _, node := range littleUsed {
-		for _, pod := range c.pods[node.Name] {
-			if drain.CountsDrainedNodes(pod) {
-				workloads = append(workloads, workloadOf(pod))
-			}
-		}
-	}
-	if len(workloads) < 2 { // a single pod is kept from no other
-		return
-	}
-	slices.Sort(workloads)
-	c.Notes = append(c.Notes, fmt.Sprintf("Little used nodes stay with pods of %s. The reason may be that these have %s. %s",
-		firstOf(slices.Compact(workloads), 3), hostSpread, remedyHostSpread))
 }

@@ -9,16 +9,25 @@ func TestPlanNamesWhatItCannotSave(t *testing.T) {
 	const (
 		head  = "apiVersion: config.drover.sh/v1alpha1\nkind: OfferingList\nofferings:\n"
 		large = "- {name: large, instanceType: m5.4xlarge, allocatable: {cpu: '15', memory: 58Gi}, cost: 1, domains: [{name: a, stock: 9}]}\n"
+		apart = "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: " +
+			"[{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: w}}}]}}"
 	)
 	pod := yamlPod("w", "a", "ReplicaSet", "", "")
-	spread := func(more string) string {
+	spread := func(more string, nodes ...string) string {
 		tainted := strings.Replace(yamlNode("system", ""), "m5.4xlarge", "own", 1) + "\nspec: {taints: [{key: system, effect: NoSchedule}]}"
-		return join(tainted, yamlNode("b", ""), yamlPod("w", "a", "ReplicaSet", "", yamlHostSpread(more)), yamlPod("w2", "b", "ReplicaSet", "", yamlHostSpread(more)))
+		objects := []string{tainted, yamlPod("w", "a", "ReplicaSet", "", yamlHostSpread(more))}
+		for _, node := range nodes {
+			objects = append(objects, yamlNode(node, ""), yamlPod("w-"+node, node, "ReplicaSet", "", yamlHostSpread(more)))
+		}
+		return join(objects...)
 	}
+	spreadAndApart := strings.ReplaceAll(spread("", "b", "c"), "topologySpread", apart+", topologySpread")
 	another := strings.NewReplacer("name: large", "name: other", "cost: 1", "cost: 0.5").Replace(large)
 	for name, tc := range map[string]struct{ objects, prices, want string }{
-		"a spread by host name":     {spread(""), large, "Little used nodes stay with pods of shop/w. The reason may be that these have a hard spread by host name"},
-		"one that honours taints":   {spread("nodeTaintsPolicy: Honor"), large, "not spread"},
+		"a spread by host name":     {spread("", "b", "c"), large, "Pods of shop/w have " + hostSpread + ". With nodeTaintsPolicy: Honor in their constraints, the planned cost is 2.00."},
+		"one that honours taints":   {spread("nodeTaintsPolicy: Honor", "b", "c"), large, "not spread"},
+		"one on only two nodes":     {spread("", "b"), large, "not spread"},
+		"one with an anti-affinity": {spreadAndApart, large, "not spread"},
 		"a selector for its node":   {yamlPod("w", "a", "ReplicaSet", "", "nodeSelector: {kubernetes.io/hostname: a}"), large, "only on their present node: shop/w."},
 		"no node has a price":       {pod, strings.Replace(large, "m5.4xlarge", "other", 1), "a start on new nodes, and no saving"},
 		"two prices for a type":     {pod, large + another, "offerings[0] and offerings[1] are both for m5.4xlarge"},

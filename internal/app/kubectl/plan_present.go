@@ -220,7 +220,6 @@ func (p *present) report(s *steps) {
 		p.Drover.add(group)
 	}
 	var launches []plan.Launch
-	var littleUsed []*corev1.Node
 	for _, m := range s.in.Machines {
 		if launch, launched := s.launches[m.ID]; launched {
 			launch.Allotment = m.Allotment
@@ -239,10 +238,9 @@ func (p *present) report(s *steps) {
 		group.free = group.free.Add(requestsOf(s.before[m.ID], s.needs)).Sub(requestsOf(m.Allotment, s.needs))
 		p.Drover.add(group)
 		if group.Kept == keptNoSaving && group.isLittleUsed() {
-			littleUsed = append(littleUsed, node)
+			p.suspectHostSpreads(node)
 		}
 	}
-	p.noteHostSpreads(littleUsed)
 	p.emptyPerHour = s.costOfRemovedEmpty()
 	p.addLaunches(launches, p.offered, s.daemons, s.needs)
 	p.noteCounted(s.answers, launches, s.needs)

@@ -36,16 +36,13 @@ type relaxation struct {
 // relaxations has the smallest change first.
 var relaxations = []relaxation{{spreadsByHost, honorTaints}, {keepsApart, dropRules}}
 
-const (
-	hostSpread       = "a hard spread by host name, which also counts tainted nodes and those that are being drained"
-	remedyHostSpread = "Set nodeTaintsPolicy: Honor in the constraint, or ScheduleAnyway."
-)
+const hostSpread = "a hard spread by host name, which also counts tainted nodes and those that are being drained"
 
 func spreadsByHost(pod *corev1.Pod) (why, remedy string) {
 	if !drain.CountsDrainedNodes(pod) {
 		return "", ""
 	}
-	return "has " + hostSpread, remedyHostSpread
+	return "has " + hostSpread, "Set nodeTaintsPolicy: Honor in the constraint, or ScheduleAnyway."
 }
 
 func honorTaints(spec *corev1.PodSpec) {
