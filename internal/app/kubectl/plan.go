@@ -13,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -60,8 +61,8 @@ type Plan struct {
 
 	// emptyPerHour is the cost of the nodes that are empty now, and that Drover removes.
 	emptyPerHour float64
-	// hostSpreads are the workloads with a hard spread by host name on little used nodes that stay. They are sorted.
-	hostSpreads []string
+	// littleUsed has the names of the little used nodes that no saving removes.
+	littleUsed sets.Set[string]
 }
 
 // SameTypes is a plan with only the instance types of the cluster's nodes.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/capacity"
@@ -219,6 +220,7 @@ func (p *present) report(s *steps) {
 		group.Kept = cmp.Or(group.Kept, keptUnserved)
 		p.Drover.add(group)
 	}
+	p.littleUsed = sets.New[string]()
 	var launches []plan.Launch
 	for _, m := range s.in.Machines {
 		if launch, launched := s.launches[m.ID]; launched {
@@ -238,7 +240,7 @@ func (p *present) report(s *steps) {
 		group.free = group.free.Add(requestsOf(s.before[m.ID], s.needs)).Sub(requestsOf(m.Allotment, s.needs))
 		p.Drover.add(group)
 		if group.Kept == keptNoSaving && group.isLittleUsed() {
-			p.suspectHostSpreads(node)
+			p.littleUsed.Insert(node.Name)
 		}
 	}
 	p.emptyPerHour = s.costOfRemovedEmpty()

@@ -46,8 +46,10 @@ func spreadsByHost(pod *corev1.Pod) (why, remedy string) {
 }
 
 func honorTaints(spec *corev1.PodSpec) {
-	for i := range spec.TopologySpreadConstraints {
-		spec.TopologySpreadConstraints[i].NodeTaintsPolicy = new(corev1.NodeInclusionPolicyHonor)
+	for i, spread := range spec.TopologySpreadConstraints {
+		if spread.TopologyKey == corev1.LabelHostname {
+			spec.TopologySpreadConstraints[i].NodeTaintsPolicy = new(corev1.NodeInclusionPolicyHonor)
+		}
 	}
 }
 
