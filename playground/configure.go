@@ -67,7 +67,6 @@ func (p *Playground) configure() ([]*program, error) {
 	spec := func(name string, args ...string) process.Spec {
 		return process.Spec{Name: name, Path: name, Args: args}
 	}
-	kubeconfig := "--kubeconfig=" + p.Kubeconfig
 
 	manager := &configv1alpha1.ManagerConfiguration{
 		TypeMeta: meta("ManagerConfiguration"), ClusterID: p.cluster,
@@ -91,7 +90,7 @@ func (p *Playground) configure() ([]*program, error) {
 	scheduler := address()
 	_, securePort, _ := net.SplitHostPort(scheduler)
 	programs := []*program{
-		{Spec: spec("drover-manager", kubeconfig), config: manager, ready: "http://" + manager.HealthProbeBindAddress + "/readyz"},
+		{Spec: spec("drover-manager", "--kubeconfig="+p.managerKubeconfig), config: manager, ready: "http://" + manager.HealthProbeBindAddress + "/readyz"},
 		{Spec: spec("drover-scheduler",
 			"--bind-address=127.0.0.1", "--secure-port="+securePort, "--cert-dir="+filepath.Join(p.Dir, "certificates"),
 			"--authentication-kubeconfig="+p.Kubeconfig, "--authorization-kubeconfig="+p.Kubeconfig,

@@ -60,6 +60,7 @@ type Playground struct {
 	autoscaler   *program // nil if this cluster uses the autoscaler of another playground
 	provider     provider
 
+	managerKubeconfig     string
 	coordinatorKubeconfig string
 }
 
@@ -126,10 +127,8 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 	if err := p.provider.start(ctx, p); err != nil {
 		return err
 	}
-	if p.service == nil { // otherwise this cluster has no coordinator
-		if err := p.protectLabels(ctx); err != nil {
-			return err
-		}
+	if err := p.createAccounts(ctx); err != nil {
+		return err
 	}
 	programs, err := p.configure()
 	if err != nil {
@@ -139,19 +138,6 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 		return err
 	}
 	_, err = p.kubectl(ctx, "apply", "-f", "playground/stories/node.yaml")
-	return err
-}
-
-// protectLabels installs the chart's policies for the labels of Virtual Nodes. They recognize the coordinator by its ServiceAccount.
-func (p *Playground) protectLabels(ctx context.Context) (err error) {
-	args := []string{"create", "-f", "playground/stories/coordinator.yaml"}
-	for _, file := range []string{"service_account", "role", "role_bindings", "object_role", "member_role", "policy", "mutating_policy"} {
-		args = append(args, "-f", "manifests/chart/coordinator/"+file+".yaml")
-	}
-	if _, err := p.kubectl(ctx, args...); err != nil {
-		return err
-	}
-	p.coordinatorKubeconfig, err = p.cp.KubeconfigForUser("system:serviceaccount:" + fleetv1alpha1.SystemNamespace + ":drover-coordinator")
 	return err
 }
 
