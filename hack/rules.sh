@@ -25,7 +25,8 @@ without() {
 		shift 3
 	done
 	echo "{\"Replace\": {$overlay}}" > "$work/overlay.json"
-	go test -vet=off -overlay "$work/overlay.json" -run "$test" "$package" > "$work/log" || true
+	# There is no time-out, as .ci/run gives this script only the idle time of the processors.
+	go test -vet=off -timeout 0 -overlay "$work/overlay.json" -run "$test" "$package" > "$work/log" || true
 	if ! grep -m 1 -o "$failure" "$work/log"; then
 		echo "no finding $finding without its enforcement"
 		status=1
