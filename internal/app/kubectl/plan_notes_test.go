@@ -22,21 +22,17 @@ func TestPlanNamesWhatItCannotSave(t *testing.T) {
 		return join(objects...)
 	}
 	spreadAndApart := strings.ReplaceAll(spread("", "b", "c"), "topologySpread", apart+", topologySpread")
-	// The workload shop/v has a spread, too, on nodes that no other pod may use.
-	var tied []string
-	for _, node := range []string{"x", "y"} {
-		rules := yamlHostSpread("") + ", nodeSelector: {team: v}, tolerations: [{key: team, operator: Exists}]"
-		tied = append(tied, strings.Replace(yamlNode(node, ""), "labels: {", "labels: {team: v, ", 1)+"\nspec: {taints: [{key: team, effect: NoSchedule}]}",
-			strings.NewReplacer("w-h", "v-h", "uid: w", "uid: v", "app: w", "app: v").Replace(yamlPod("v-"+node, node, "ReplicaSet", "", rules)))
-	}
-	forTeam := strings.NewReplacer("name: large", "name: team", "cost:", "labels: {team: v}, taints: [{key: team, effect: NoSchedule}], cost:").Replace(large)
+	// The pod shop/v has a spread, too, and keeps its node for another reason.
+	harmless := join(yamlNode("x", ""), strings.ReplaceAll(yamlPod("v", "x", "", "", yamlHostSpread("")), "app: w", "app: v"))
+	small := strings.NewReplacer("name: large", "name: small", "m5.4xlarge", "m5.large", "'15'", "'4'", "cost: 1", "cost: 0.1").Replace(large)
 	another := strings.NewReplacer("name: large", "name: other", "cost: 1", "cost: 0.5").Replace(large)
 	for name, tc := range map[string]struct{ objects, prices, want string }{
 		"a spread by host name":     {spread("", "b", "c"), large, "Pods of shop/w have " + hostSpread + ". With nodeTaintsPolicy: Honor in their constraints, the planned cost is 2.00."},
 		"one that honours taints":   {spread("nodeTaintsPolicy: Honor", "b", "c"), large, "not spread"},
 		"one on only two nodes":     {spread("", "b"), large, "not spread"},
 		"one with an anti-affinity": {spreadAndApart, large, "not spread"},
-		"one beside a harmless one": {join(spread("", "b", "c"), join(tied...)), large + forTeam, "Pods of shop/w have"},
+		"one beside a harmless one": {join(spread("", "b", "c"), harmless), large, "Pods of shop/w, shop/v have"},
+		"one on replaced nodes":     {spread("", "b", "c"), large + small, "Honor in their constraints, the planned cost is 0.20."},
 		"a selector for its node":   {yamlPod("w", "a", "ReplicaSet", "", "nodeSelector: {kubernetes.io/hostname: a}"), large, "only on their present node: shop/w."},
 		"no node has a price":       {pod, strings.Replace(large, "m5.4xlarge", "other", 1), "a start on new nodes, and no saving"},
 		"two prices for a type":     {pod, large + another, "offerings[0] and offerings[1] are both for m5.4xlarge"},

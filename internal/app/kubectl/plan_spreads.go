@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -12,15 +13,14 @@ import (
 // leastDifference is the least difference between two costs that the text output shows.
 const leastDifference = 0.01
 
-// noteHostSpreads plans again as if the spreads on little used nodes honoured taints. If that costs less and serves as many pods, it names the
-// workloads of the nodes that are then removed or filled.
+// noteHostSpreads plans again as if all hard spreads by host name honoured taints, and adds a note if that costs less and serves as many pods.
 func (p *Plan) noteHostSpreads(o *objects, replan func(*objects) *Plan) {
-	suspects := spreadWorkloads(o, p.littleUsed)
-	if len(suspects) == 0 {
+	pods := slices.DeleteFunc(all[*corev1.Pod](o), func(pod *corev1.Pod) bool { return !drain.CountsDrainedNodes(pod) })
+	if len(pods) == 0 {
 		return
 	}
 	honouring := replan(o.withPods(func(pod *corev1.Pod) *corev1.Pod {
-		if suspects.Has(workloadOf(pod)) {
+		if drain.CountsDrainedNodes(pod) {
 			pod = pod.DeepCopy()
 			honorTaints(&pod.Spec)
 		}
@@ -30,19 +30,20 @@ func (p *Plan) noteHostSpreads(o *objects, replan func(*objects) *Plan) {
 	if round(p.Drover.Total.CostPerHour-cost) < leastDifference || honouring.Waiting < p.Waiting {
 		return
 	}
-	if causes := spreadWorkloads(o, p.littleUsed.Difference(honouring.littleUsed)); len(causes) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("Pods of %s have %s. With nodeTaintsPolicy: Honor in their constraints, the planned cost is %.2f.",
-			firstOf(sets.List(causes), 3), hostSpread, cost))
-	}
+	workloads := workloadsOf(pods, p.littleUsed.Difference(honouring.littleUsed))
+	p.Notes = append(p.Notes, fmt.Sprintf("Pods of %s have %s. With nodeTaintsPolicy: Honor in their constraints, the planned cost is %.2f.",
+		firstOf(workloads, 3), hostSpread, cost))
 }
 
-// spreadWorkloads returns the workloads on some nodes that have a hard spread by host name which ignores taints.
-func spreadWorkloads(o *objects, nodes sets.Set[string]) sets.Set[string] {
+// workloadsOf returns the workloads of some pods. Those with a pod on a freed node come first, as they are the likely cause.
+func workloadsOf(pods []*corev1.Pod, freed sets.Set[string]) []string {
 	workloads := sets.New[string]()
-	for _, pod := range all[*corev1.Pod](o) {
-		if nodes.Has(pod.Spec.NodeName) && drain.CountsDrainedNodes(pod) {
-			workloads.Insert(workloadOf(pod))
+	first := sets.New[string]()
+	for _, pod := range pods {
+		workloads.Insert(workloadOf(pod))
+		if freed.Has(pod.Spec.NodeName) {
+			first.Insert(workloadOf(pod))
 		}
 	}
-	return workloads
+	return slices.Concat(sets.List(first), sets.List(workloads.Difference(first)))
 }
