@@ -13,8 +13,11 @@ func (p *Playground) createAccounts(ctx context.Context) (err error) {
 		files = append(files, chartFiles("kueue", "role", "role_bindings", "policy")...)
 	}
 	p.managerKubeconfig, err = p.createAccount(ctx, "drover-manager", files)
-	if err != nil || p.service != nil { // a cluster that uses the autoscaler of another has no coordinator
+	if err != nil {
 		return err
+	}
+	if p.service != nil { // a cluster that uses the autoscaler of another has no coordinator
+		return nil
 	}
 	files = chartFiles("coordinator", "service_account", "role", "role_bindings", "object_role", "member_role", "policy", "mutating_policy")
 	p.coordinatorKubeconfig, err = p.createAccount(ctx, "drover-coordinator", append(files, stories+"coordinator.yaml"))

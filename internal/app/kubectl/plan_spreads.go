@@ -19,13 +19,7 @@ func (p *Plan) noteHostSpreads(o *objects, replan func(*objects) *Plan) {
 	if len(pods) == 0 {
 		return
 	}
-	honouring := replan(o.withPods(func(pod *corev1.Pod) *corev1.Pod {
-		if drain.CountsDrainedNodes(pod) {
-			pod = pod.DeepCopy()
-			honorTaints(&pod.Spec)
-		}
-		return pod
-	}))
+	honouring := replan(o.withPods(honouredTaints.relax))
 	cost := honouring.Drover.Total.CostPerHour
 	if round(p.Drover.Total.CostPerHour-cost) < leastDifference || honouring.Waiting < p.Waiting {
 		return

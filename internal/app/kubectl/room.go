@@ -33,8 +33,10 @@ type relaxation struct {
 	change func(*corev1.PodSpec)
 }
 
+var honouredTaints = relaxation{spreadsByHost, honorTaints}
+
 // relaxations has the smallest change first.
-var relaxations = []relaxation{{spreadsByHost, honorTaints}, {keepsApart, dropRules}}
+var relaxations = []relaxation{honouredTaints, {keepsApart, dropRules}}
 
 const hostSpread = "a hard spread by host name, which also counts tainted nodes and those that are being drained"
 
@@ -119,13 +121,19 @@ func (r relaxation) applyTo(podsOn map[string][]*corev1.Pod) map[string][]*corev
 	changed := map[string][]*corev1.Pod{}
 	for node, pods := range podsOn {
 		for _, pod := range pods {
-			if why, _ := r.rule(pod); why != "" {
-				pod = pod.DeepCopy()
-				r.change(&pod.Spec)
-			}
-			changed[node] = append(changed[node], pod)
+			changed[node] = append(changed[node], r.relax(pod))
 		}
 	}
+	return changed
+}
+
+// relax returns a changed copy of a pod that has the rule, and any other pod itself.
+func (r relaxation) relax(pod *corev1.Pod) *corev1.Pod {
+	if why, _ := r.rule(pod); why == "" {
+		return pod
+	}
+	changed := pod.DeepCopy()
+	r.change(&changed.Spec)
 	return changed
 }
 
