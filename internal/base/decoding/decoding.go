@@ -1,4 +1,3 @@
-// Package decoding decodes files that users write, with errors that name the field and the value.
 package decoding
 
 import (

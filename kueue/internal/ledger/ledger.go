@@ -28,7 +28,7 @@ type Ledger struct {
 	// launches is the stock that each owner has last needed for a launch, and doubts what they have stopped needing.
 	launches map[string]Stock
 	doubts   []doubt
-	// settles is when each upcoming node has been known for counts.Settle; zero if its stock was put in doubt already.
+	// settles is when each upcoming node has been known for inflight.Settle; zero if its stock was put in doubt already.
 	settles map[string]time.Time
 }
 
