@@ -48,7 +48,8 @@ func TestConstantDemandNeedsNoAction(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100), offering("large", 64, 4, map[string]int32{"a": 10, "b": 10}))
 	w.demand("east", cpuNeed(1, 100), cpuNeed(6, 7), cpuNeed(30, 3))
 	w.advance(5 * time.Minute)
-	before, launched := len(w.notes), len(w.cloud.Launched())
+	before := len(w.notes)
+	launched := len(w.cloud.Launched())
 	w.advance(30 * time.Minute)
 	if got := w.notes[before:]; len(got) > 0 || len(w.cloud.Launched()) != launched {
 		t.Errorf("constant demand made the engine act:\n%s", strings.Join(got, "\n"))
@@ -545,7 +546,8 @@ func (p absent) List(ctx context.Context, cluster string) (out []provider.Instan
 }
 
 func TestTheProviderIsUnreachableForAnHour(t *testing.T) {
-	w, away := newWorld(t, testPolicy(), small(20)), false
+	w := newWorld(t, testPolicy(), small(20))
+	away := false
 	w.wrap = func(p provider.Interface) provider.Interface { return absent{p, &away} }
 	w.start()
 	w.active("east", 6)

@@ -25,10 +25,13 @@ func TestKillsUnderChurn(t *testing.T) {
 	const lives, demand = 50, 5
 	bucket := memblob.OpenBucket(nil)
 	defer func() { _ = bucket.Close() }()
-	store, cloud := NewStore(bucket), fake.NewCloud(clock.RealClock{}, small(1000))
+	store := NewStore(bucket)
+	cloud := fake.NewCloud(clock.RealClock{}, small(1000))
 	random := rand.New(rand.NewPCG(1, 2))
 	policy := fastPolicy()
-	policy.ConsolidationDelay, policy.CollapseHold, policy.MaxReclaimsPerMinute = 0, time.Millisecond, 1_000_000
+	policy.ConsolidationDelay = 0
+	policy.CollapseHold = time.Millisecond
+	policy.MaxReclaimsPerMinute = 1_000_000
 	clusters := []string{"a", "b", "c", "d"}
 	sequence := uint64(0)
 	for life := 1; life <= lives; life++ {
@@ -51,7 +54,8 @@ func TestKillsUnderChurn(t *testing.T) {
 		send := func(cluster string, count int32) error {
 			sequence++
 			m := needMessage(count)
-			m.ClusterId, m.Sequence = cluster, sequence
+			m.ClusterId = cluster
+			m.Sequence = sequence
 			_, err := server.UpdateClusterNeeds(ctx, m)
 			return err
 		}

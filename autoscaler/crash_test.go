@@ -104,7 +104,8 @@ func TestAKillAtAnyStepIsHarmless(t *testing.T) {
 		landed, queue bool
 		stride        int
 	}{{false, false, 1}, {true, false, 1}, {false, true, 29}, {true, true, 31}} {
-		landed, total := test.landed, 1
+		landed := test.landed
+		total := 1
 		for at := 1; at <= total; at += test.stride {
 			k := &killer{at: at, landed: landed}
 			w := newWorld(t, testPolicy(), small(100))

@@ -36,11 +36,13 @@ func newDaemonWorld(t *testing.T) *daemonWorld {
 func (w *daemonWorld) run(d time.Duration) {
 	for o := w.operator("east"); d > 0; d -= 10 * time.Second {
 		pending := &capacity.PendingDaemon{Resources: w.takes}
-		o.standing, o.daemons = map[string]map[string]int32{}, []capacity.Daemon{{Resources: w.takes}}
+		o.standing = map[string]map[string]int32{}
+		o.daemons = []capacity.Daemon{{Resources: w.takes}}
 		for _, id := range slices.Sorted(maps.Keys(o.nodes)) {
 			o.standing[id] = map[string]int32{w.need.ID: 1}
 			if w.lacksRoom(id) {
-				pending.Machines, o.daemons = append(pending.Machines, id), []capacity.Daemon{{Expected: true, Pending: pending}}
+				pending.Machines = append(pending.Machines, id)
+				o.daemons = []capacity.Daemon{{Expected: true, Pending: pending}}
 			} else {
 				pending.Running = append(pending.Running, id)
 			}
@@ -61,7 +63,8 @@ func (w *daemonWorld) wantLaunches(want int) {
 }
 
 func TestMachinesWithoutRoomForADaemonSetAreReplacedOneAtATime(t *testing.T) {
-	w, most := newDaemonWorld(t), 0
+	w := newDaemonWorld(t)
+	most := 0
 	w.slowly(&most, 3)
 	w.run(10 * time.Minute)
 	w.wantReplaced(w.before, 3)
@@ -109,7 +112,8 @@ func TestAReplacementIsCancelledWhenTheDaemonSetGetsRoom(t *testing.T) {
 
 func TestARefusedDrainBeginsWhenTheNewMachineRunsTheDaemonSet(t *testing.T) {
 	w := newDaemonWorld(t)
-	o, ready := w.operator("east"), false
+	o := w.operator("east")
+	ready := false
 	o.joins = func(string) bool { return ready }
 	o.refuse = func(string) string {
 		if len(o.nodes) > len(w.before) {
@@ -119,7 +123,8 @@ func TestARefusedDrainBeginsWhenTheNewMachineRunsTheDaemonSet(t *testing.T) {
 	}
 	w.run(40 * time.Second)
 	ready = true
-	if w.run(30 * time.Second); len(o.drainedAt) == 0 {
+	w.run(30 * time.Second)
+	if len(o.drainedAt) == 0 {
 		t.Error("the drain waits for keptBackoff")
 	}
 }
@@ -128,7 +133,7 @@ func TestANewMachineThatOtherPodsHaveFilledIsReplacedToo(t *testing.T) {
 	w := newDaemonWorld(t)
 	w.lacksRoom = func(machine string) bool {
 		launched := w.cloud.Launched()
-		return slices.Contains(w.before, machine) || len(launched) > 3 && machine == launched[3]
+		return slices.Contains(w.before, machine) || (len(launched) > 3 && machine == launched[3])
 	}
 	w.run(30 * time.Minute)
 	w.wantReplaced(w.before, 3)

@@ -14,7 +14,8 @@ import (
 // reportFor sends the cluster's roll-ups with the states of its Nodes for a time, in place of its operator. Only these machines have a Node.
 func reportFor(w *world, d time.Duration, machines []string) {
 	o := w.operator("east")
-	o.silent, o.standing = true, map[string]map[string]int32{}
+	o.silent = true
+	o.standing = map[string]map[string]int32{}
 	for _, id := range machines {
 		o.standing[id] = map[string]int32{o.needs[0].ID: 1}
 	}
@@ -63,7 +64,8 @@ func (p refusesTerminations) Terminate(ctx context.Context, ref provider.Ref) er
 }
 
 func TestADelayedTerminationIsTakenBackIfTheNodeIsReady(t *testing.T) {
-	w, refuses := newWorld(t, testPolicy(), small(1)), true
+	w := newWorld(t, testPolicy(), small(1))
+	refuses := true
 	w.wrap = func(p provider.Interface) provider.Interface { return refusesTerminations{p, &refuses} }
 	w.start()
 	o := w.operator("east")

@@ -32,10 +32,15 @@ func TestPodsOfAdoptedMachinesGetNoLaunch(t *testing.T) {
 	w := newWorld(t, testPolicy())
 	w.demand("east")
 	w.advance(time.Second)
-	o, ids, large, little := w.operator("east"), w.longRunning(2), cpuNeed(4, 2), cpuNeed(3, 4)
-	o.booked, o.joins = true, func(string) bool { return w.clock.Since(epoch) > 5*time.Second }
+	o := w.operator("east")
+	ids := w.longRunning(2)
+	large := cpuNeed(4, 2)
+	little := cpuNeed(3, 4)
+	o.booked = true
+	o.joins = func(string) bool { return w.clock.Since(epoch) > 5*time.Second }
 	w.demand("east", large, little)
-	if w.advance(12 * time.Second); !w.feed("east").Survey {
+	w.advance(12 * time.Second)
+	if !w.feed("east").Survey {
 		t.Error("the cluster is not asked where its pods run")
 	}
 	pods := map[string]int32{large.ID: 1, little.ID: 2}
@@ -49,7 +54,8 @@ func TestAnAdoptedMachineHasNoDeadline(t *testing.T) {
 	policy := testPolicy()
 	policy.RegistrationDeadline = 30 * time.Second
 	w := newWorld(t, policy)
-	o, ids := w.operator("east"), w.longRunning(2)
+	o := w.operator("east")
+	ids := w.longRunning(2)
 	o.joins = func(string) bool { return false }
 	w.demand("east")
 	w.advance(35 * time.Second)
@@ -71,7 +77,8 @@ func TestAReleasedMachineIsForgottenAndCanReturn(t *testing.T) {
 		p.runner.Event(provider.Event{Type: provider.Released, Ref: provider.Ref{ID: id, Cluster: "east"}})
 	}
 	p.run(15 * time.Second) // the roll-up still has its pods
-	if p.want("east", nil); len(p.o.drain) > 0 || len(p.existing()) != 2 {
+	p.want("east", nil)
+	if len(p.o.drain) > 0 || len(p.existing()) != 2 {
 		t.Errorf("%v are drained and %v exist, want none and both", p.o.drain, p.existing())
 	}
 	e.instance = nil
@@ -84,11 +91,14 @@ func TestAReleasedMachineIsForgottenAndCanReturn(t *testing.T) {
 func TestNothingIsDecidedBeforeTheFirstOfferings(t *testing.T) {
 	p, e := filled(t, 2, member(provider.NodeGroup{NeverConsolidate: true}))
 	p.leave(8, 0)
-	e.offeringsErr, e.instance = errors.New("the prices are not read yet"), func(*provider.Instance) bool { return false }
+	e.offeringsErr = errors.New("the prices are not read yet")
+	e.instance = func(*provider.Instance) bool { return false }
 	p.start()
 	p.run(2 * time.Minute)
 	p.want("east", states{Active: 2})
-	e.offeringsErr, e.instance, p.pods["web"] = nil, nil, 24
+	e.offeringsErr = nil
+	e.instance = nil
+	p.pods["web"] = 24
 	p.run(5 * time.Second)
 	p.wantRunning("web")
 	p.wantLaunches(3)
@@ -105,16 +115,22 @@ func TestPendingPodsAreLeftToAnotherAutoscalerThatCanRunThem(t *testing.T) {
 		change func(*provider.Offering)
 		left   bool
 	}{
-		"it can choose the label":  {func(*provider.Offering) {}, true},
-		"its domain has the label": {func(o *provider.Offering) { o.Choices, o.Domains[0].Labels["team"] = nil, "red" }, true},
+		"it can choose the label": {func(*provider.Offering) {}, true},
+		"its domain has the label": {func(o *provider.Offering) {
+			o.Choices = nil
+			o.Domains[0].Labels["team"] = "red"
+		}, true},
 		"another value":            {func(o *provider.Offering) { o.Choices = labelIs("team", "blue") }, false},
 		"no stock":                 {func(o *provider.Offering) { o.Domains[0].Available = 0 }, false},
 		"a taint":                  {func(o *provider.Offering) { o.Taints = []corev1.Taint{{Key: "gpu", Effect: "NoSchedule"}} }, false},
 		"a DaemonSet has the room": {func(o *provider.Offering) { o.Allocatable["cpu"] = 7000 }, false},
 		"for another cluster":      {func(o *provider.Offering) { o.Clusters = []string{"west"} }, false},
 	} {
-		ours, theirs, need := small(9), ofKarpenter(), cpuNeed(7, 2)
-		ours.Labels["team"], theirs.Choices = "red", []capacity.Requirement{{Key: "team", Operator: capacity.OperatorExists}}
+		ours := small(9)
+		theirs := ofKarpenter()
+		need := cpuNeed(7, 2)
+		ours.Labels["team"] = "red"
+		theirs.Choices = []capacity.Requirement{{Key: "team", Operator: capacity.OperatorExists}}
 		c.change(&theirs)
 		need.Profile.Requirements = labelIs("team", "red")
 		need.ID = need.Profile.ID()

@@ -13,7 +13,8 @@ import (
 
 func headroom(cores int64, n int32) capacity.Need {
 	need := cpuNeed(cores, n)
-	need.Profile.Priority, need.Headroom = math.MinInt32, n
+	need.Profile.Priority = math.MinInt32
+	need.Headroom = n
 	need.ID = need.Profile.ID()
 	return need
 }

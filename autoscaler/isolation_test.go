@@ -89,7 +89,8 @@ func TestACorruptStateAffectsOnlyItsCluster(t *testing.T) {
 				w := newWorld(t, testPolicy(), small(7))
 				w.active("east", 3)
 				w.active("west", 1)
-				bucket, key := blobstore.New(w.bucket), w.key(prefix+"east/")
+				bucket := blobstore.New(w.bucket)
+				key := w.key(prefix + "east/")
 				good, exists, err := bucket.Read(t.Context(), key)
 				if err != nil || !exists {
 					t.Fatal(exists, err)
@@ -137,7 +138,8 @@ func TestRollUpsOfAReplacedSessionAreLate(t *testing.T) {
 	send := func(session string, sequence uint64, count int32) {
 		t.Helper()
 		message := needMessage(count)
-		message.Session, message.Sequence = session, sequence
+		message.Session = session
+		message.Sequence = sequence
 		rollUp, err := RollUpFromProto(message)
 		if err != nil {
 			t.Fatal(err)

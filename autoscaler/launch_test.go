@@ -18,9 +18,13 @@ const efa = "vpc.amazonaws.com/efa"
 
 func spot(name string, cores int64, cost float64) provider.Offering {
 	o := offering(name, cores, 9, map[string]int32{"a": 5})
-	o.Spot, o.Interchangeable, o.Domains[0].Cost = true, "spot", cost
-	o.Labels["team"], o.Choices = "any", []capacity.Requirement{{Key: "team", Operator: capacity.OperatorExists}}
-	o.Allocatable[efa], o.OnRequest = 1, []corev1.ResourceName{efa}
+	o.Spot = true
+	o.Interchangeable = "spot"
+	o.Domains[0].Cost = cost
+	o.Labels["team"] = "any"
+	o.Choices = []capacity.Requirement{{Key: "team", Operator: capacity.OperatorExists}}
+	o.Allocatable[efa] = 1
+	o.OnRequest = []corev1.ResourceName{efa}
 	return o
 }
 
@@ -38,7 +42,9 @@ func (w *world) lastInput() *plan.Cluster {
 func TestAMachineTakesOnTheOfferingThatWasLaunched(t *testing.T) {
 	for _, byEvent := range []bool{true, false} {
 		w := newWorld(t, testPolicy(), spot("planned", 8, 1), spot("other", 9, 1.02))
-		e, in, need := w.edit(), w.lastInput(), cpuNeed(8, 1)
+		e := w.edit()
+		in := w.lastInput()
+		need := cpuNeed(8, 1)
 		need.Profile.Requirements = labelIs("team", "red")
 		need.ID = need.Profile.ID()
 		w.operator("east").joins = func(string) bool { return false }
@@ -49,13 +55,15 @@ func TestAMachineTakesOnTheOfferingThatWasLaunched(t *testing.T) {
 		if request.Labels["team"] != "red" || !slices.Equal(request.Alternatives, []string{"other"}) {
 			t.Fatalf("the request is %+v", request)
 		}
-		if e.instance = func(i *provider.Instance) bool { i.Offering = "other"; return true }; byEvent {
+		e.instance = func(i *provider.Instance) bool { i.Offering = "other"; return true }
+		if byEvent {
 			w.runner.Event(provider.Event{Type: provider.Launched, Ref: request.Ref, Offering: "other"})
 		} else {
 			w.inventoryChanged()
 		}
 		w.advance(time.Second)
-		m, stock := in.Machines[0], w.engine().Stock()
+		m := in.Machines[0]
+		stock := w.engine().Stock()
 		got := fmt.Sprintln(m.Offering, m.Labels[corev1.LabelInstanceTypeStable], m.Labels["team"], m.Allocatable, m.Cost,
 			stock[0].Domains[0].Available, stock[1].Domains[0].Available)
 		if want := "other other red map[cpu:9000 pods:110] 1.02 5 4\n"; got != want {
@@ -66,12 +74,14 @@ func TestAMachineTakesOnTheOfferingThatWasLaunched(t *testing.T) {
 
 func TestAResourceOnRequestIsLaunchedOnlyForItsPods(t *testing.T) {
 	for amount := range int64(2) {
-		w, need := newWorld(t, testPolicy(), spot("spot", 8, 1)), cpuNeed(8, 1)
+		w := newWorld(t, testPolicy(), spot("spot", 8, 1))
+		need := cpuNeed(8, 1)
 		need.Profile.Resources[efa] = amount
 		need.Profile = need.Profile.Canonical()
 		need.ID = need.Profile.ID()
 		w.demand("east", need)
-		if w.advance(time.Second); w.cloud.Machines()[0].Allocatable[efa] != amount {
+		w.advance(time.Second)
+		if w.cloud.Machines()[0].Allocatable[efa] != amount {
 			t.Errorf("a pod requests %d, and the request is %+v", amount, w.cloud.Machines()[0])
 		}
 	}
@@ -79,8 +89,11 @@ func TestAResourceOnRequestIsLaunchedOnlyForItsPods(t *testing.T) {
 
 func TestAMachineOnItsWayHasRoomForAResourceThatNeedsNoRequest(t *testing.T) {
 	for launches, alsoUnrequested := range map[int][]corev1.ResourceName{1: {efa}, 2: nil} {
-		o, first, second := spot("spot", 8, 1), cpuNeed(4, 1), cpuNeed(3, 1)
-		o.AlsoUnrequested, second.Profile.Resources[efa] = alsoUnrequested, 1
+		o := spot("spot", 8, 1)
+		first := cpuNeed(4, 1)
+		second := cpuNeed(3, 1)
+		o.AlsoUnrequested = alsoUnrequested
+		second.Profile.Resources[efa] = 1
 		second.ID = second.Profile.ID()
 		w := newWorld(t, testPolicy(), o)
 		w.operator("east").joins = func(string) bool { return false }
@@ -100,8 +113,10 @@ func TestAMachineOnItsWayHasRoomForAResourceThatNeedsNoRequest(t *testing.T) {
 
 func TestOnlySpotMachinesFollowPricesAndAvoidInterruptions(t *testing.T) {
 	for isSpot, want := range map[bool]string{true: "2 map[m:[a]] map[]", false: "1 map[] map[]"} {
-		before, after := spot("m", 16, 1), spot("m", 16, 2)
-		before.Spot, after.Spot = isSpot, isSpot
+		before := spot("m", 16, 1)
+		after := spot("m", 16, 2)
+		before.Spot = isSpot
+		after.Spot = isSpot
 		w := newWorld(t, testPolicy(), before)
 		in := w.lastInput()
 		w.active("east", 1)
@@ -112,7 +127,8 @@ func TestOnlySpotMachinesFollowPricesAndAvoidInterruptions(t *testing.T) {
 		w.advance(time.Second)
 		avoided := in.Avoided
 		w.clock.Step(30 * time.Minute)
-		if w.advance(time.Second); fmt.Sprint(cost, avoided, in.Avoided) != want {
+		w.advance(time.Second)
+		if fmt.Sprint(cost, avoided, in.Avoided) != want {
 			t.Errorf("spot %t: the cost %v, avoided %v and later %v, want %s", isSpot, cost, avoided, in.Avoided, want)
 		}
 	}
@@ -145,7 +161,8 @@ func TestSlowNodesAreNotLaunchedAgainAndAgain(t *testing.T) {
 			}
 			w.demand("east", cpuNeed(10, 1))
 			w.advance(3 * time.Minute)
-			if w.wantLaunches(c.launches); (w.states("east")[Active] == 1) != (c.ready < 999) {
+			w.wantLaunches(c.launches)
+			if (w.states("east")[Active] == 1) != (c.ready < 999) {
 				t.Errorf("the machines are %v", w.states("east"))
 			}
 		})
@@ -155,7 +172,8 @@ func TestSlowNodesAreNotLaunchedAgainAndAgain(t *testing.T) {
 // The provider refuses 20 of 50 machines at once, and reports the others after 30 seconds.
 func TestARefusedLaunchLeavesTheMachinesThatAreStarting(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100))
-	starting, refused := true, 0
+	starting := true
+	refused := 0
 	w.edit().instance = func(i *provider.Instance) bool { i.Launched = i.Launched && !starting; return true }
 	w.cloud.Events = func(e provider.Event) int {
 		if e.Type == provider.Launched {
@@ -173,7 +191,8 @@ func TestARefusedLaunchLeavesTheMachinesThatAreStarting(t *testing.T) {
 	w.demand("east", cpuNeed(10, 50))
 	w.advance(30 * time.Second)
 	starting = false
-	if w.advance(2 * time.Minute); w.states("east")[Active] != 30 || refused > 26 {
+	w.advance(2 * time.Minute)
+	if w.states("east")[Active] != 30 || refused > 26 {
 		t.Errorf("the machines %v after %d refusals, want 30 Active, and one refusal after each pause", w.states("east"), refused)
 	}
 }
@@ -190,7 +209,8 @@ func TestAQuotaIsNotTriedPoolByPool(t *testing.T) {
 		e.Quota = &provider.Quota{Requirements: labelIs("quota", "standard")}
 		w.runner.Event(e)
 	})
-	left, refused := int64(16_000), 0
+	left := int64(16_000)
+	refused := 0
 	w.cloud.Fail = func(r provider.Request) string {
 		if r.Offering == "outside" {
 			return ""
@@ -208,7 +228,8 @@ func TestAQuotaIsNotTriedPoolByPool(t *testing.T) {
 		t.Errorf("%d refusals and the verdict %v, want at most 10, a small machine within the quota and one outside", refused, v)
 	}
 	left = 1_000_000
-	if w.advance(3 * time.Minute); w.feed("east").Verdicts[0].Met != 8 {
+	w.advance(3 * time.Minute)
+	if w.feed("east").Verdicts[0].Met != 8 {
 		t.Errorf("after the quota was raised: %v", w.feed("east").Verdicts)
 	}
 }

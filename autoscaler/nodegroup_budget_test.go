@@ -17,14 +17,18 @@ import (
 // memberOf is member for a group and an offering with this name.
 func memberOf(name string, g provider.NodeGroup) provider.Offering {
 	o := offering(name, 8, 1, map[string]int32{"a": 99})
-	g.Name, g.Requirements = "NodePool "+name, labelIs("pool", name)
-	o.Labels["pool"], o.NodeGroup = name, &g
+	g.Name = "NodePool " + name
+	g.Requirements = labelIs("pool", name)
+	o.Labels["pool"] = name
+	o.NodeGroup = &g
 	return o
 }
 
 // runOn adds running pods that select an offering and fill a machine each. It returns these machines.
 func (w *world) runOn(offering string, pods int32) []string {
-	o, before, need := w.operator("east"), w.existing(), cpuNeed(8, pods)
+	o := w.operator("east")
+	before := w.existing()
+	need := cpuNeed(8, pods)
 	need.Profile.Requirements = labelIs(corev1.LabelInstanceTypeStable, offering)
 	need.ID = need.Profile.ID()
 	w.demand("east", append(o.needs, need)...)
@@ -67,7 +71,9 @@ func TestAMachineWhosePodsHaveNoPlaceStopsNoOtherReplacement(t *testing.T) {
 			policy := testPolicy()
 			policy.MaxReplacements = intstr.Parse(c.maxNodes)
 			w := newWorld(t, policy, c.full, memberOf("roomy", budget("1")))
-			e, stuck, others := w.edit(), w.runOn("full", int32(c.machines)), w.runOn("roomy", 2)
+			e := w.edit()
+			stuck := w.runOn("full", int32(c.machines))
+			others := w.runOn("roomy", 2)
 			e.outdate(w, w.existing()...)
 			w.advance(c.within)
 			w.wantLeft(stuck, c.machines)
@@ -99,10 +105,14 @@ func TestARequestedMachineCountsAsItsLargestAlternative(t *testing.T) {
 		"cost":       {policy: configv1alpha1.Limit{CostPerHour: 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			policy, planned, larger := testPolicy(), spot("planned", 8, 1), spot("larger", 12, 1.1)
+			policy := testPolicy()
+			planned := spot("planned", 8, 1)
+			larger := spot("larger", 12, 1.1)
 			policy.Limits = []configv1alpha1.Limit{c.policy}
 			planned.NodeGroup = &provider.NodeGroup{Name: "spot", Requirements: labelIs("pool", "spot"), Limits: c.group}
-			planned.Labels["pool"], larger.Labels["pool"], larger.NodeGroup = "spot", "spot", planned.NodeGroup
+			planned.Labels["pool"] = "spot"
+			larger.Labels["pool"] = "spot"
+			larger.NodeGroup = planned.NodeGroup
 			w := newWorld(t, policy, planned, larger)
 			w.cloud.Latency = 20 * time.Second
 			for pods := range int32(2) {
@@ -120,8 +130,12 @@ func TestEmptyMachinesGetTheBudgetBeforeOutdatedOnes(t *testing.T) {
 	other := offering("other", 8, 1, map[string]int32{"a": 9})
 	other.Labels["pool"] = "general"
 	w := newWorld(t, testPolicy(), member(budget("1")), other)
-	e, o, outdated, empty := w.edit(), w.operator("east"), w.runOn("cpu-8", 4), w.runOn("other", 1)
-	o.slow, o.standing[empty[0]] = true, map[string]int32{}
+	e := w.edit()
+	o := w.operator("east")
+	outdated := w.runOn("cpu-8", 4)
+	empty := w.runOn("other", 1)
+	o.slow = true
+	o.standing[empty[0]] = map[string]int32{}
 	w.demand("east", o.needs[0])
 	e.outdate(w, outdated...)
 	w.advance(time.Minute)
@@ -143,7 +157,8 @@ func TestAnEmptyOutdatedMachineIsReplacedFirst(t *testing.T) {
 	p.o.slow = true
 	e.outdate(p.world, p.existing()...)
 	p.run(10 * time.Second)
-	if p.want("east", states{Active: 2, Reclaiming: 1}); p.evictions > 0 {
+	p.want("east", states{Active: 2, Reclaiming: 1})
+	if p.evictions > 0 {
 		t.Errorf("%d pods were evicted", p.evictions)
 	}
 }
@@ -154,8 +169,10 @@ func TestAConsolidationLaunchesWithinTheBudgetOfEachGroup(t *testing.T) {
 		moves int
 	}{"a larger budget": {budget("3"), 1 + 3}, "no budget": {provider.NodeGroup{}, 1 + 4}} {
 		t.Run(name, func(t *testing.T) {
-			strict, other := memberOf("a", budget("1")), memberOf("b", c.other)
-			strict.Domains[0].Available, other.Domains[0].Available = 4, 4
+			strict := memberOf("a", budget("1"))
+			other := memberOf("b", c.other)
+			strict.Domains[0].Available = 4
+			other.Domains[0].Available = 4
 			p, _ := filled(t, 8, strict, other)
 			before := p.existing()
 			p.o.slow = true

@@ -19,17 +19,24 @@ func (lingering) Terminate(context.Context, provider.Ref) error { return nil }
 // withGracePeriods returns two outdated machines with a budget of one. Each runs a protected pod and a small unprotected one.
 func withGracePeriods(t *testing.T, granted *bool) *world {
 	large := member(budget("1", capacity.RemovalReplaced))
-	w, e, job, web := newWorld(t, testPolicy(), large), &edited{}, cpuNeed(7, 2), cpuNeed(1, 2)
+	w := newWorld(t, testPolicy(), large)
+	e := &edited{}
+	job := cpuNeed(7, 2)
+	web := cpuNeed(1, 2)
 	w.wrap = func(p provider.Interface) provider.Interface { e.Interface = lingering{p}; return e }
 	w.start()
 	w.demand("east", job, web)
 	w.advance(time.Minute)
-	o, ids, pods := w.operator("east"), w.existing(), map[string]int32{job.ID: 1, web.ID: 1, "": 1}
-	o.booked, o.standing = true, map[string]map[string]int32{ids[0]: pods, ids[1]: pods}
+	o := w.operator("east")
+	ids := w.existing()
+	pods := map[string]int32{job.ID: 1, web.ID: 1, "": 1}
+	o.booked = true
+	o.standing = map[string]map[string]int32{ids[0]: pods, ids[1]: pods}
 	w.cloud.Latency = 2 * time.Minute
 	e.instance = func(i *provider.Instance) bool {
 		if slices.Contains(ids, i.ID) {
-			i.Outdated, i.HasGracePeriod = "its image has changed", *granted
+			i.Outdated = "its image has changed"
+			i.HasGracePeriod = *granted
 		}
 		return true
 	}

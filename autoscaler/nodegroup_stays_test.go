@@ -20,7 +20,8 @@ func TestTheFeedSaysWhyANodeGroupKeepsAMachine(t *testing.T) {
 		{budget("0"), 8, true, "Outdated: its image has changed"},
 	} {
 		p, e := filled(t, 2, member(c.group))
-		if p.leave(8, c.pods); c.outdated {
+		p.leave(8, c.pods)
+		if c.outdated {
 			e.outdate(p.world, p.existing()...)
 		}
 		p.run(time.Minute)

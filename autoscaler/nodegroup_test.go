@@ -76,8 +76,10 @@ func labelIs(key, value string) []capacity.Requirement {
 // member returns an offering of 8 cores in a node group.
 func member(g provider.NodeGroup) provider.Offering {
 	o := offering("cpu-8", 8, 1, map[string]int32{"a": 99})
-	g.Name, g.Requirements = "NodePool general", labelIs("pool", "general")
-	o.Labels["pool"], o.NodeGroup = "general", &g
+	g.Name = "NodePool general"
+	g.Requirements = labelIs("pool", "general")
+	o.Labels["pool"] = "general"
+	o.NodeGroup = &g
 	return o
 }
 
@@ -89,9 +91,13 @@ func budget(nodes string, causes ...capacity.RemovalCause) provider.NodeGroup {
 func filled(t *testing.T, machines int, offerings ...provider.Offering) (*picky, *edited) {
 	p := newPicky(t)
 	p.cloud.SetOfferings(offerings...)
-	p.o.joins, p.policy.MaxReplacements, p.policy.EvictionPrice, p.policy.CollapseHold = nil, intstr.FromString("100%"), new(0.0), 0
+	p.o.joins = nil
+	p.policy.MaxReplacements = intstr.FromString("100%")
+	p.policy.EvictionPrice = new(0.0)
+	p.policy.CollapseHold = 0
 	e := p.edit()
-	p.pods["web"], p.drainsAny = int32(8*machines), true
+	p.pods["web"] = int32(8 * machines)
+	p.drainsAny = true
 	p.run(5 * time.Second)
 	p.want("east", states{Active: machines})
 	return p, e
@@ -113,7 +119,8 @@ func TestANodeGroupsLimitsCountTheCapacity(t *testing.T) {
 		p, _ := filled(t, 2, o)
 		p.pods["web"] = 80
 		p.run(5 * time.Second)
-		if p.wantLaunches(3); !strings.Contains(p.feed("east").Verdicts[0].Reason, text+" of NodePool general") {
+		p.wantLaunches(3)
+		if !strings.Contains(p.feed("east").Verdicts[0].Reason, text+" of NodePool general") {
 			t.Errorf("the verdict does not name the limit %s: %v", text, p.feed("east").Verdicts)
 		}
 	}
@@ -121,7 +128,8 @@ func TestANodeGroupsLimitsCountTheCapacity(t *testing.T) {
 
 func TestANodeGroupSaysWhichMachinesAreRemovedToSaveCost(t *testing.T) {
 	window := budget("0")
-	window.Budgets[0].Schedule, window.Budgets[0].Duration = "0 10 * * *", &metav1.Duration{Duration: 34 * time.Minute}
+	window.Budgets[0].Schedule = "0 10 * * *"
+	window.Budgets[0].Duration = &metav1.Duration{Duration: 34 * time.Minute}
 	for name, c := range map[string]struct {
 		group provider.NodeGroup
 		// The numbers of machines after 3.5 and 7 minutes, if one of two is empty, and if both are half empty.
@@ -184,11 +192,14 @@ func TestOutdatedMachinesAreReplacedWithinTheBudget(t *testing.T) {
 
 func TestAMachineThatIsNoLongerOutdatedStays(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(9))
-	e, o := w.edit(), w.operator("east")
+	e := w.edit()
+	o := w.operator("east")
 	w.active("east", 1)
-	id, need := w.existing()[0], o.needs[0].ID
+	id := w.existing()[0]
+	need := o.needs[0].ID
 	o.refuse = func(string) string { return "its pods fit on no other node" }
-	o.standing, w.cloud.Latency = map[string]map[string]int32{id: {need: 1, "": 1}}, time.Hour
+	o.standing = map[string]map[string]int32{id: {need: 1, "": 1}}
+	w.cloud.Latency = time.Hour
 	e.outdate(w, id)
 	w.advance(15 * time.Second)
 	w.want("east", states{Active: 1}) // its pod is protected
@@ -206,11 +217,13 @@ func TestARefusedDrainIsTriedAgainWhenTheReplacementIsReady(t *testing.T) {
 	policy := testPolicy()
 	policy.KeptBackoff = time.Hour
 	w := newWorld(t, policy, small(9))
-	e, o := w.edit(), w.operator("east")
+	e := w.edit()
+	o := w.operator("east")
 	w.active("east", 1)
 	id := w.existing()[0]
 	o.refuse = func(string) string { return "its pods fit on no other node" }
-	o.standing, w.cloud.Latency = map[string]map[string]int32{id: {o.needs[0].ID: 1}}, 20*time.Second
+	o.standing = map[string]map[string]int32{id: {o.needs[0].ID: 1}}
+	w.cloud.Latency = 20 * time.Second
 	e.outdate(w, id)
 	w.advance(15 * time.Second)
 	w.want("east", states{Active: 1, Requested: 1})
@@ -221,7 +234,10 @@ func TestARefusedDrainIsTriedAgainWhenTheReplacementIsReady(t *testing.T) {
 
 func prepaid(size int32) provider.Offering {
 	o := member(budget("1"))
-	o.Name, o.Prepaid, o.Cost, o.Domains[0].Available = "reserved", true, 1e-7, size
+	o.Name = "reserved"
+	o.Prepaid = true
+	o.Cost = 1e-7
+	o.Domains[0].Available = size
 	return o
 }
 
@@ -238,7 +254,8 @@ func TestAFullReservationIsRenewedOneMachineAtATime(t *testing.T) {
 			o := prepaid(3)
 			o.Prepaid = c.prepaid
 			p, e := filled(t, 3, o)
-			if p.cloud.Latency = 10 * time.Second; !c.returns {
+			p.cloud.Latency = 10 * time.Second
+			if !c.returns {
 				p.cloud.Fail = func(provider.Request) string { return "the reservation is full" }
 			}
 			before := p.existing()
@@ -264,7 +281,8 @@ func TestPodsMoveIntoAReservationThatHasRoomAgain(t *testing.T) {
 		p, _ := filled(t, machines, member(budget("1")), prepaid(0))
 		p.cloud.SetOfferings(member(budget("1")), prepaid(1))
 		p.run(4 * time.Minute)
-		if p.want("east", states{Active: machines}); p.cloud.Machines()[machines-1].Offering != "reserved" {
+		p.want("east", states{Active: machines})
+		if p.cloud.Machines()[machines-1].Offering != "reserved" {
 			t.Errorf("none of %d machines has moved into the reservation", machines)
 		}
 	}

@@ -13,11 +13,13 @@ func eightCores() provider.Offering { return offering("cpu-8", 8, 1, map[string]
 // drainedByProvider interrupts the first machine. Like a manager, the cluster says which pods run there only once it is asked.
 func (w *world) drainedByProvider(pods ...map[string]int32) {
 	w.t.Helper()
-	o, ids := w.operator("east"), w.existing()
+	o := w.operator("east")
+	ids := w.existing()
 	o.booked = true // the pods stay where they are
 	w.cloud.Interrupt(ids[0])
 	w.runner.Event(provider.Event{Type: provider.Interrupted, Ref: provider.Ref{ID: ids[0], Cluster: "east"}, Draining: true})
-	if w.advance(time.Second); w.feed("east").Survey {
+	w.advance(time.Second)
+	if w.feed("east").Survey {
 		o.standing = map[string]map[string]int32{}
 		for i := range pods {
 			o.standing[ids[i]] = pods[i]
@@ -37,12 +39,14 @@ func withDrainingProvider(t *testing.T, needs ...capacity.Need) *world {
 }
 
 func TestAProtectedPodGetsNoMachineBeforeTheProviderEvictsIt(t *testing.T) {
-	job, web := cpuNeed(6, 1), cpuNeed(1, 1)
+	job := cpuNeed(6, 1)
+	web := cpuNeed(1, 1)
 	w := withDrainingProvider(t, job, web)
 	w.cloud.SetOfferings(eightCores(), offering("tiny", 1, 0.01, map[string]int32{"a": 9}))
 	w.drainedByProvider(map[string]int32{job.ID: 1, web.ID: 1, "": 1})
 	for range 3 {
-		if w.wantLaunches(2); w.cloud.Machines()[1].Offering != "tiny" {
+		w.wantLaunches(2)
+		if w.cloud.Machines()[1].Offering != "tiny" {
 			t.Fatalf("got %s, want a machine for the unprotected pod only", w.cloud.Machines()[1].Offering)
 		}
 		w.start()
@@ -59,11 +63,13 @@ func TestAProtectedGangKeepsItsMachinesWhileTheProviderDrainsOne(t *testing.T) {
 	gang := cpuNeed(8, 2)
 	gang.Profile.Group = &capacity.Group{Name: "job", MinCount: 2}
 	gang.ID = gang.Profile.ID()
-	w, pods := withDrainingProvider(t, gang), map[string]int32{gang.ID: 1, "": 1}
+	w := withDrainingProvider(t, gang)
+	pods := map[string]int32{gang.ID: 1, "": 1}
 	w.drainedByProvider(pods, pods)
 	w.advance(5 * time.Minute)
 	w.wantLaunches(2)
-	if w.want("east", states{Active: 2}); w.feed("east").Verdicts[0].Met != 2 {
+	w.want("east", states{Active: 2})
+	if w.feed("east").Verdicts[0].Met != 2 {
 		t.Errorf("got %v, want that both pods are met", w.feed("east").Verdicts)
 	}
 }
@@ -92,7 +98,8 @@ func TestPodsThatAnotherAutoscalerDoesNotServeAreTakenBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			busy := offering("busy", c.cores, 5, map[string]int32{"a": 9})
-			busy.LaunchedBy, busy.Launching = "Karpenter's NodePool busy", c.launching > 0
+			busy.LaunchedBy = "Karpenter's NodePool busy"
+			busy.Launching = c.launching > 0
 			w := newWorld(t, testPolicy(), eightCores(), ofKarpenter(), busy)
 			w.demand("east", cpuNeed(8, 2))
 			w.advance(c.want - time.Second)

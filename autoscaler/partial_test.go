@@ -17,7 +17,8 @@ func cloudWith(t *testing.T, hidden *int) *world {
 	exist := 0
 	w.onTurn = func() { exist = len(w.cloud.Machines()) }
 	w.cloud.Fail = func(provider.Request) string {
-		if exist++; exist > *hidden {
+		exist++
+		if exist > *hidden {
 			return "insufficient capacity"
 		}
 		return ""
@@ -68,7 +69,8 @@ func TestABookedGangLeavesARackThatIsSoldOut(t *testing.T) {
 	w := newWorld(t, testPolicy(), cpu4(byZone{"a/r1": 1000, "a/r2": 1000}))
 	inFirst := 0
 	w.cloud.Fail = func(r provider.Request) string {
-		if inFirst++; r.Domain == "a/r1" && inFirst > 5 {
+		inFirst++
+		if r.Domain == "a/r1" && inFirst > 5 {
 			return "insufficient capacity"
 		}
 		return ""
@@ -121,7 +123,8 @@ func TestAGangThatKeepsAskingDoesNotHoldAPartialLaunch(t *testing.T) {
 	w.advance(15 * time.Minute)
 	held := 0
 	for range 180 {
-		if w.advance(10 * time.Second); len(w.cloud.Machines()) > 0 {
+		w.advance(10 * time.Second)
+		if len(w.cloud.Machines()) > 0 {
 			held++
 		}
 	}

@@ -12,8 +12,12 @@ import (
 func (w *world) second() *world {
 	w.t.Helper()
 	other := newWorld(w.t, w.policy)
-	other.clock, other.cloud, other.ids, other.name = w.clock, w.cloud, 1_000_000, "second"
-	w.name, other.wrap = "first", w.wrap
+	other.clock = w.clock
+	other.cloud = w.cloud
+	other.ids = 1_000_000
+	other.name = "second"
+	w.name = "first"
+	other.wrap = w.wrap
 	other.start()
 	w.cloud.Provider().Connect(func(event provider.Event) {
 		w.runner.Event(event)

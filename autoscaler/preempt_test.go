@@ -15,7 +15,8 @@ import (
 // nodes returns a need for whole nodes of four cores. gang: all of them or none.
 func nodes(priority, count int32, gang bool) capacity.Need {
 	n := cpuNeed(4, count)
-	if n.Profile.Priority = priority; gang {
+	n.Profile.Priority = priority
+	if gang {
 		n.Profile.Group = &capacity.Group{Name: "training", MinCount: count}
 	}
 	n.ID = n.Profile.ID()
@@ -55,7 +56,8 @@ func TestPreemption(t *testing.T) {
 	} {
 		t.Run(test.rule, func(t *testing.T) {
 			policy := testPolicy()
-			policy.Preemption, policy.DisruptionBudgets = !test.off, test.budgets
+			policy.Preemption = !test.off
+			policy.DisruptionBudgets = test.budgets
 			w := newWorld(t, policy, offering("cpu-4", 4, 1, map[string]int32{"a": 8}))
 			w.demand("batch", nodes(0, 12, false))
 			w.advance(2 * time.Minute)
@@ -122,7 +124,8 @@ func preempting(t *testing.T) *world {
 
 // Preemption is disabled while a cluster claims machines of another one.
 func TestDisablingPreemption(t *testing.T) {
-	w, policy := preempting(t), testPolicy()
+	w := preempting(t)
+	policy := testPolicy()
 	w.runner.SetPolicy(policy)
 	w.pass()
 	if asked := w.feed("batch").Reclaims; len(asked) > 0 {

@@ -36,7 +36,8 @@ func TestPrepaidMachinesComeFirstAtAnyPrice(t *testing.T) {
 
 func blockUntil(end time.Duration) provider.Offering {
 	o := offering("block", 8, 30, byZone{"a": 2})
-	o.Prepaid, o.EndsAt = true, epoch.Add(end)
+	o.Prepaid = true
+	o.EndsAt = epoch.Add(end)
 	return o
 }
 

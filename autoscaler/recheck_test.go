@@ -38,7 +38,8 @@ func reportNodes(w *world, change func(*fleetpb.NodeStates)) *operator {
 
 func TestAnUnmatchedNodeProtectsTheMachinesThatCouldBeIt(t *testing.T) {
 	const id = "small-0000000001"
-	before, after := timestamppb.New(epoch.Add(-time.Hour)), timestamppb.New(epoch.Add(time.Minute))
+	before := timestamppb.New(epoch.Add(-time.Hour))
+	after := timestamppb.New(epoch.Add(time.Minute))
 	for name, test := range map[string]struct {
 		node            *fleetpb.UnmatchedNode
 		stays, replaced bool
@@ -93,13 +94,17 @@ func TestADelayedTerminationNeedsANodeThatIsStillDrained(t *testing.T) {
 		change func(*fleetpb.ReadyNodes)
 		stays  bool
 	}{
-		"still drained":           {func(*fleetpb.ReadyNodes) {}, false},
-		"opened":                  {func(r *fleetpb.ReadyNodes) { r.Drained = nil }, true},
-		"a pod despite the taint": {func(r *fleetpb.ReadyNodes) { r.Drained, r.Draining = nil, r.GetDrained() }, true},
+		"still drained": {func(*fleetpb.ReadyNodes) {}, false},
+		"opened":        {func(r *fleetpb.ReadyNodes) { r.Drained = nil }, true},
+		"a pod despite the taint": {func(r *fleetpb.ReadyNodes) {
+			r.Draining = r.GetDrained()
+			r.Drained = nil
+		}, true},
 	} {
 		for _, restarts := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", restart ", restarts), func(t *testing.T) {
-				w, refuses := newWorld(t, testPolicy(), small(1)), true
+				w := newWorld(t, testPolicy(), small(1))
+				refuses := true
 				w.wrap = func(p provider.Interface) provider.Interface { return refusesTerminations{p, &refuses} }
 				w.start()
 				reportNodes(w, func(*fleetpb.NodeStates) {})
@@ -134,7 +139,8 @@ func TestAnOldBackupLaunchesOnlyWhatIsStillNeeded(t *testing.T) {
 			w.advance(takenAfter)
 
 			w.cloud = fake.NewCloud(w.clock, small(20))
-			o.silent, o.joins = true, nil
+			o.silent = true
+			o.joins = nil
 			w.start()
 			w.advance(2 * time.Minute)
 			if got := w.cloud.Launched(); len(got) > 0 {

@@ -67,7 +67,8 @@ func (p *picky) load(machine string) (n int32) {
 func (p *picky) schedule() {
 	var open []provider.Request
 	for _, m := range p.cloud.Machines() {
-		if p.launched[m.ID] = true; p.o.nodes[m.ID] && p.o.drain[m.ID] == "" {
+		p.launched[m.ID] = true
+		if p.o.nodes[m.ID] && p.o.drain[m.ID] == "" {
 			open = append(open, m)
 		}
 	}
@@ -88,7 +89,7 @@ func (p *picky) schedule() {
 			best := ""
 			for _, m := range open {
 				fits := p.load(m.ID) < 8 && (p.most == nil || p.on[m.ID][need] < p.most(m, need))
-				if fits && (best == "" || p.spreads && p.load(m.ID) < p.load(best)) {
+				if fits && (best == "" || (p.spreads && p.load(m.ID) < p.load(best))) {
 					best = m.ID
 				}
 			}
@@ -118,7 +119,8 @@ func (p *picky) run(d time.Duration) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(p.pods)) {
 			n := pickyNeed(name)
-			n.Count, n.Pending = p.pods[name], p.pods[name]-p.running(name)
+			n.Count = p.pods[name]
+			n.Pending = p.pods[name] - p.running(name)
 			needs = append(needs, n)
 			for id, pods := range p.on {
 				if pods[name] > 0 {
@@ -127,7 +129,8 @@ func (p *picky) run(d time.Duration) {
 			}
 		}
 		message := p.o.message()
-		message.Needs, message.Standing = wire.SnapshotToProto(capacity.Snapshot{Needs: needs}).Needs, wire.StandingToProto(standing)
+		message.Needs = wire.SnapshotToProto(capacity.Snapshot{Needs: needs}).Needs
+		message.Standing = wire.StandingToProto(standing)
 		rollUp, err := RollUpFromProto(message)
 		if err != nil {
 			p.t.Fatal(err)
@@ -159,7 +162,8 @@ func TestAStallTeachesNothing(t *testing.T) {
 	for _, stall := range []time.Duration{time.Minute, 2 * time.Minute, 4 * time.Minute, 8 * time.Minute} {
 		for _, spreads := range []bool{false, true} {
 			p := newPicky(t)
-			p.spreads, p.pods["web"] = spreads, 32
+			p.spreads = spreads
+			p.pods["web"] = 32
 			p.most = func(provider.Request, string) int32 { return 3 }
 			for p.running("web") == 0 {
 				p.run(time.Second)
@@ -180,7 +184,8 @@ func TestAStallTeachesNothing(t *testing.T) {
 			before := len(p.launched)
 			p.pods["web"] = 64
 			p.run(70 * time.Second)
-			if p.wantRunning("web"); len(p.launched) != before+4 {
+			p.wantRunning("web")
+			if len(p.launched) != before+4 {
 				t.Errorf("%d launches for 32 more pods after a stall of %s, want 4", len(p.launched)-before, stall)
 			}
 		}
@@ -190,12 +195,14 @@ func TestAStallTeachesNothing(t *testing.T) {
 // The scheduler stalls before the first node is Ready. All pools fail, but one node stays on which it can continue.
 func TestAStallLeavesNoPause(t *testing.T) {
 	p := newPicky(t)
-	p.pods["web"], p.most = 16, func(provider.Request, string) int32 { return 0 }
+	p.pods["web"] = 16
+	p.most = func(provider.Request, string) int32 { return 0 }
 	p.run(8 * time.Minute)
 	p.want("east", map[MachineState]int{Active: 1})
 	p.most = nil
 	p.run(70 * time.Second)
-	if p.wantRunning("web"); len(p.engine().Record("east").Setbacks) > 0 {
+	p.wantRunning("web")
+	if len(p.engine().Record("east").Setbacks) > 0 {
 		t.Errorf("setbacks remain: %+v", p.engine().Record("east").Setbacks)
 	}
 }
@@ -226,7 +233,8 @@ func TestAnOldMachineThatGetsNoPodIsNoSetback(t *testing.T) {
 		}
 		p.want("east", map[MachineState]int{Active: 1, Launched: 1})
 		p.run(time.Minute)
-		if p.wantRunning("web"); len(p.engine().Record("east").Setbacks) > 0 {
+		p.wantRunning("web")
+		if len(p.engine().Record("east").Setbacks) > 0 {
 			t.Errorf("busy %v: setbacks %+v", busy, p.engine().Record("east").Setbacks)
 		}
 	}
@@ -236,7 +244,8 @@ func TestAnOldMachineThatGetsNoPodIsNoSetback(t *testing.T) {
 func TestABrokenNodeDoesNotCloseItsPool(t *testing.T) {
 	p := newPicky(t)
 	broken := ""
-	p.pods["web"], p.most = 1, func(m provider.Request, _ string) int32 {
+	p.pods["web"] = 1
+	p.most = func(m provider.Request, _ string) int32 {
 		if broken == "" || broken == m.ID {
 			broken = m.ID
 			return 0
@@ -269,7 +278,8 @@ func TestARealLimitCausesFewConsolidations(t *testing.T) {
 		p.run(15 * time.Minute)
 		before := p.evictions
 		p.run(15 * time.Minute)
-		if p.wantRunning("web"); p.evictions > before {
+		p.wantRunning("web")
+		if p.evictions > before {
 			t.Errorf("%d pods at a time: %d evictions, and %d more after 15 minutes", step, before, p.evictions-before)
 		}
 	}

@@ -84,7 +84,8 @@ func TestAMachineThatMayHavePodsIsNotCancelled(t *testing.T) {
 		t.Run(test.rule, func(t *testing.T) {
 			w := newWorld(t, testPolicy(), small(100))
 			w.active("east", 2)
-			old, o := w.existing(), w.operator("east")
+			old := w.existing()
+			o := w.operator("east")
 			w.cloud.Latency = time.Hour
 			w.demand("east", cpuNeed(10, 3))
 			w.advance(time.Second)
@@ -109,8 +110,12 @@ func TestAMachineThatMayHavePodsIsNotCancelled(t *testing.T) {
 // If a rule waited for a time without setting the deadline, an autoscaler that plans every second would decide earlier.
 func TestMorePassesDecideNothingEarlier(t *testing.T) {
 	policy := testPolicy()
-	policy.ExpireAfter, policy.MaxReclaimsPerMinute, policy.RegistrationDeadline = 40*time.Minute, 2, 3*time.Minute
-	policy.UnreadyAfter, policy.FailedRetention, policy.SilentAfter = 70*time.Second, 100*time.Second, 130*time.Second
+	policy.ExpireAfter = 40 * time.Minute
+	policy.MaxReclaimsPerMinute = 2
+	policy.RegistrationDeadline = 3 * time.Minute
+	policy.UnreadyAfter = 70 * time.Second
+	policy.FailedRetention = 100 * time.Second
+	policy.SilentAfter = 130 * time.Second
 	policy.Limits = []configv1alpha1.Limit{{LaunchesPerMinute: 4}}
 	policy.DisruptionBudgets = []configv1alpha1.DisruptionBudget{{Nodes: intstr.FromInt32(0), Schedule: "41 10 * * *",
 		Duration: &metav1.Duration{Duration: 3 * time.Minute}}}
@@ -139,7 +144,8 @@ func TestMorePassesDecideNothingEarlier(t *testing.T) {
 		{func(_ *world, o *operator) { o.silent = false }, 10 * time.Minute},
 	}
 	run := func(eager bool) []string {
-		w, policy := newWorld(t, policy, small(100)), policy
+		w := newWorld(t, policy, small(100))
+		policy := policy
 		w.cloud.Latency = 7 * time.Second
 		for _, step := range story {
 			step.do(w, w.operator("east"))
@@ -172,7 +178,8 @@ func TestAConsolidationKeepsItsTargetsWhileItsMachinesAreDrained(t *testing.T) {
 	policy.DisruptionBudgets = []configv1alpha1.DisruptionBudget{{Nodes: intstr.FromInt32(2)}}
 	w := newWorld(t, policy, small(100))
 	w.active("east", 3)
-	ids, o := w.existing(), w.operator("east")
+	ids := w.existing()
+	o := w.operator("east")
 	o.slow = true
 	pods := map[string]int32{o.needs[0].ID: 1}
 	set := plan.ReclaimSet{Offering: "small", Domain: "a", Candidates: ids[:1], Count: 1, Cause: capacity.RemovalConsolidated,
@@ -206,7 +213,8 @@ func TestARefusedForcedDrainIsRepeatedAfterAPause(t *testing.T) {
 	w.cloud.Interrupt(w.existing()[0])
 	w.advance(80 * time.Second)
 	refusals = 0
-	if w.advance(40 * time.Second); refusals < 4 || refusals > 6 {
+	w.advance(40 * time.Second)
+	if refusals < 4 || refusals > 6 {
 		t.Errorf("%d attempts in 40 s, want one every 7.5 s", refusals)
 	}
 }

@@ -27,7 +27,8 @@ func (w *world) existing() (out []string) {
 func (w *world) wantReplaced(before []string, want int) {
 	w.t.Helper()
 	w.want("east", states{Active: len(before)})
-	now, got := w.existing(), 0
+	now := w.existing()
+	got := 0
 	for _, id := range before {
 		if !slices.Contains(now, id) {
 			got++
@@ -44,7 +45,7 @@ func TestAnInterruptedMachineIsReplacedAndDrained(t *testing.T) {
 	before := w.existing()
 	w.cloud.Interrupt(before[0])
 	w.advance(2 * time.Second)
-	if len(w.cloud.Launched()) != 5 || w.operator("east").drain[before[0]] == "" && slices.Contains(w.existing(), before[0]) {
+	if len(w.cloud.Launched()) != 5 || (w.operator("east").drain[before[0]] == "" && slices.Contains(w.existing(), before[0])) {
 		t.Errorf("after 2s %d machines were launched, and %s is not drained", len(w.cloud.Launched()), before[0])
 	}
 	w.advance(time.Minute)
@@ -93,7 +94,8 @@ func TestExpiredMachinesAreReplacedAFewAtATime(t *testing.T) {
 	policy.ExpireAfter = time.Hour
 	w := newWorld(t, policy, small(100))
 	w.active("east", 20)
-	before, most := w.existing(), 0
+	before := w.existing()
+	most := 0
 	w.advance(50 * time.Minute)
 	w.wantReplaced(before, 0)
 	w.slowly(&most, 20)
@@ -126,7 +128,8 @@ func TestMachinesOfAnOldTemplateAreReplaced(t *testing.T) {
 	}
 	made("image-1")
 	w.active("east", 10)
-	before, most := w.existing(), 0
+	before := w.existing()
+	most := 0
 	w.slowly(&most, 10)
 	made("") // it is not known for a while
 	w.advance(10 * time.Minute)
@@ -142,8 +145,10 @@ func TestMachinesOfAnOldTemplateAreReplaced(t *testing.T) {
 // update launches machines, and then changes the template.
 func (w *world) update(count int32, stock int32) {
 	w.t.Helper()
-	old, next := small(stock), small(stock)
-	old.Template, next.Template = "image-1", "image-2"
+	old := small(stock)
+	next := small(stock)
+	old.Template = "image-1"
+	next.Template = "image-2"
 	w.cloud.SetOfferings(old)
 	w.active("east", count)
 	w.cloud.SetOfferings(next)
@@ -255,7 +260,8 @@ func TestATemplateAppliesOnlyToItsCluster(t *testing.T) {
 	w := newWorld(t, testPolicy(), small(100))
 	made := func(templates map[string]string) {
 		o := small(100)
-		o.Template, o.Templates = "image-1", templates
+		o.Template = "image-1"
+		o.Templates = templates
 		w.cloud.SetOfferings(o)
 	}
 	made(nil)
@@ -392,7 +398,8 @@ func TestAStockOutCausesFewCalls(t *testing.T) {
 	w := newWorld(t, testPolicy(), offering("small", 16, 1.3, map[string]int32{"a": 5000}), offering("other", 16, 1.4, map[string]int32{"a": 100}))
 	asked := map[string]int{}
 	w.cloud.Fail = func(r provider.Request) string {
-		if asked[r.Offering]++; r.Offering == "small" {
+		asked[r.Offering]++
+		if r.Offering == "small" {
 			return "insufficient capacity"
 		}
 		return ""
@@ -430,7 +437,8 @@ func TestNoPartOfAGroupIsLaunchedAfterAFailure(t *testing.T) {
 	}
 	w.demand("east", gang(10, 4))
 	w.advance(2 * time.Second)
-	w.cloud.Fail, w.cloud.Events = nil, nil
+	w.cloud.Fail = nil
+	w.cloud.Events = nil
 	w.onTurn = func() {
 		groups := map[string]int{}
 		for _, m := range w.cloud.Machines() {
@@ -451,7 +459,8 @@ func TestAnOldFailureDelaysNoLaunch(t *testing.T) {
 	w.cloud.Fail = func(provider.Request) string { return "insufficient capacity" }
 	w.demand("east", cpuNeed(10, 1))
 	w.advance(time.Second)
-	w.cloud.Fail, w.cloud.Latency = nil, 5*time.Minute
+	w.cloud.Fail = nil
+	w.cloud.Latency = 5 * time.Minute
 	w.demand("east")
 	w.advance(20 * time.Minute)
 	w.demand("east", cpuNeed(10, 20))

@@ -127,7 +127,8 @@ func newShift(t *testing.T, fault string, at int) *shift {
 }
 
 func (s *shift) begin(name string) {
-	s.store, s.replicas = faultyStore{NewStore(s.bucket), s, name}, seat{s.roster, name}
+	s.store = faultyStore{NewStore(s.bucket), s, name}
+	s.replicas = seat{s.roster, name}
 	s.wrap = func(p provider.Interface) provider.Interface { return faultyProvider{p, s, name} }
 	s.start()
 	s.runners[name] = s.runner
@@ -146,7 +147,8 @@ func (s *shift) step(name string, effect func() error) error {
 	if s.gone[name] {
 		return errCrash
 	}
-	if s.steps++; s.steps != s.at {
+	s.steps++
+	if s.steps != s.at {
 		return effect()
 	}
 	if s.fault == "pause" {
@@ -328,11 +330,13 @@ func TestReplicasForwardCallsToTheOwner(t *testing.T) {
 					return err
 				}
 				state, err := stream.Recv()
-				streams, sessions = append(streams, stream), append(sessions, state.GetSession())
+				streams = append(streams, stream)
+				sessions = append(sessions, state.GetSession())
 				return err
 			})
 		}
-		if sessions = slices.Compact(sessions); len(sessions) != 1 {
+		sessions = slices.Compact(sessions)
+		if len(sessions) != 1 {
 			t.Errorf("replicas send feeds of sessions %v, want that of the owner", sessions)
 		}
 		other := map[string]string{"a": "b", "b": "a"}[owner]

@@ -41,7 +41,8 @@ func TestAnOfferingIsOnlyForItsClusters(t *testing.T) {
 }
 
 func TestAnOfferingThatAClusterLosesIsLikeARemovedOne(t *testing.T) {
-	first, dear := cpu4(byZone{"a": 8}), offering("dear", 4, 9, byZone{"a": 2})
+	first := cpu4(byZone{"a": 8})
+	dear := offering("dear", 4, 9, byZone{"a": 2})
 	run := func(later ...provider.Offering) *world {
 		w := fleetOf(t, testPolicy(), first, dear)
 		w.demand("east", nodes(0, 4, false))
@@ -56,8 +57,10 @@ func TestAnOfferingThatAClusterLosesIsLikeARemovedOne(t *testing.T) {
 		return w
 	}
 	changed := restricted(first, "west")
-	changed.Cost, changed.Template = 50, "next"
-	removed, lost := run(dear), run(changed, dear)
+	changed.Cost = 50
+	changed.Template = "next"
+	removed := run(dear)
+	lost := run(changed, dear)
 	if diff := cmp.Diff(removed.notes, lost.notes) + cmp.Diff(removed.feed("east"), lost.feed("east"), protocmp.Transform()); diff != "" {
 		t.Errorf("notes and feed (-removed +lost):\n%s", diff)
 	}

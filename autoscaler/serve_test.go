@@ -53,8 +53,10 @@ func certificates(t *testing.T, dir string, clusters ...string) {
 			signer = key
 		}
 		serial++
-		template.SerialNumber, template.Subject = big.NewInt(serial), pkix.Name{CommonName: name}
-		template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+		template.SerialNumber = big.NewInt(serial)
+		template.Subject = pkix.Name{CommonName: name}
+		template.NotBefore = time.Now().Add(-time.Hour)
+		template.NotAfter = time.Now().Add(time.Hour)
 		der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer)
 		if err != nil {
 			t.Fatal(err)
@@ -131,7 +133,8 @@ func TestServeWithMutualTLS(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	east, west := dial("east"), dial("west")
+	east := dial("east")
+	west := dial("west")
 
 	t.Run("a dispatcher has the right in the configuration", func(t *testing.T) {
 		hub := fleetpb.NewFleetDispatchClient(dial("hub"))

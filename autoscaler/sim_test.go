@@ -235,7 +235,8 @@ func (w *world) bind(o *operator) (changed bool) {
 		return int(b.Profile.Resources[corev1.ResourceCPU] - a.Profile.Resources[corev1.ResourceCPU])
 	})
 	for _, need := range order {
-		size, left := need.Profile.Resources[corev1.ResourceCPU], need.Count
+		size := need.Profile.Resources[corev1.ResourceCPU]
+		left := need.Count
 		room := int64(0)
 		for _, node := range nodes {
 			room += free[node] / size
@@ -251,7 +252,8 @@ func (w *world) bind(o *operator) (changed bool) {
 		}
 		for i := range o.needs {
 			if o.needs[i].ID == need.ID && o.needs[i].Pending != left {
-				o.needs[i].Pending, changed = left, true
+				o.needs[i].Pending = left
+				changed = true
 			}
 		}
 	}
@@ -265,7 +267,9 @@ func (o *operator) message() *fleetpb.ClusterCapacityNeeds {
 	if o.states != nil {
 		m.Nodes = o.states()
 	}
-	m.ClusterId, m.Session, m.Sequence = o.id, "operator-of-"+o.id, o.sequence
+	m.ClusterId = o.id
+	m.Session = "operator-of-" + o.id
+	m.Sequence = o.sequence
 	return m
 }
 
@@ -339,7 +343,8 @@ func (w *world) settle() {
 		w.cloud.Tick()
 		w.decide()
 		for _, o := range w.sortedOperators() {
-			if w.act(o); w.bind(o) && !o.silent {
+			w.act(o)
+			if w.bind(o) && !o.silent {
 				w.send(o.id)
 			}
 		}
@@ -373,7 +378,8 @@ func (w *world) act(o *operator) {
 	exists := map[string]bool{}
 	real := map[string]capacity.Resources{}
 	for _, m := range w.cloud.Machines() {
-		exists[m.ID], real[m.ID] = m.Cluster == o.id, o.allocatable(m)
+		exists[m.ID] = m.Cluster == o.id
+		real[m.ID] = o.allocatable(m)
 	}
 	for id := range o.nodes {
 		if !exists[id] {

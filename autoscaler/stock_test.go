@@ -32,9 +32,11 @@ func TestTheFeedSaysWhatItsCountMeans(t *testing.T) {
 	} {
 		t.Run(test.rule, func(t *testing.T) {
 			o := offering("cpu-4", 4, 1, map[string]int32{"a": 20})
-			o.Availability, o.StockUnknown = test.hint, test.unknown
+			o.Availability = test.hint
+			o.StockUnknown = test.unknown
 			w := newWorld(t, testPolicy(), o)
-			if w.demand("east", nodes(0, test.used, false)); test.shared {
+			w.demand("east", nodes(0, test.used, false))
+			if test.shared {
 				w.demand("west")
 			}
 			w.advance(2 * time.Second)

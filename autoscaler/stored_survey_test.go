@@ -18,7 +18,8 @@ import (
 func restartWithOmittedSurvey(t *testing.T) (w *world, stored *Record) {
 	w = newWorld(t, testPolicy(), small(100))
 	w.active("east", 2)
-	o, machines := w.operator("east"), w.cloud.Machines()
+	o := w.operator("east")
+	machines := w.cloud.Machines()
 	o.standing = map[string]map[string]int32{machines[0].ID: {o.needs[0].ID: 1}, machines[1].ID: {o.needs[0].ID: 1}}
 	run := func(millicores int64, rules []capacity.AntiAffinity, on ...int) {
 		p := capacity.Profile{Resources: capacity.Resources{corev1.ResourceCPU: millicores, corev1.ResourcePods: 1}, AntiAffinity: rules}.Canonical()
@@ -30,7 +31,8 @@ func restartWithOmittedSurvey(t *testing.T) (w *world, stored *Record) {
 	run(2700, nil, 0, 1)
 	run(1800, nil, 0, 1)
 	run(1500, []capacity.AntiAffinity{{TopologyKey: corev1.LabelHostname, Set: "apart"}}, 0, 1)
-	o.booked, o.silent = true, true
+	o.booked = true
+	o.silent = true
 	w.send("east")
 	w.decide()
 	stored = w.engine().Record("east")

@@ -56,7 +56,8 @@ func directoryWith(t *testing.T, dir string) *BlobStore {
 // bucketWith returns a store in a bucket with the files of a directory.
 func bucketWith(t *testing.T, dir string) *BlobStore {
 	t.Helper()
-	bucket, files := memblob.OpenBucket(nil), os.DirFS(dir)
+	bucket := memblob.OpenBucket(nil)
+	files := os.DirFS(dir)
 	t.Cleanup(func() { _ = bucket.Close() })
 	if err := fs.WalkDir(files, ".", func(key string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -77,7 +78,8 @@ func bucketWith(t *testing.T, dir string) *BlobStore {
 func resume(t *testing.T, store *BlobStore, sold provider.Offering) *world {
 	t.Helper()
 	w := newWorld(t, testPolicy(), sold)
-	w.store, w.ids = store, 1000
+	w.store = store
+	w.ids = 1000
 	w.clock.Step(10 * time.Minute)
 	w.start()
 	saved, err := store.Load(t.Context(), nil)
@@ -86,13 +88,15 @@ func resume(t *testing.T, store *BlobStore, sold provider.Offering) *world {
 	}
 	for _, r := range saved.RollUps {
 		o := w.operator(r.Cluster)
-		o.needs, o.sequence = r.Needs, r.Sequence
+		o.needs = r.Needs
+		o.sequence = r.Sequence
 	}
 	for _, id := range w.engine().Clusters() {
 		if err := w.engine().Refuses(id); err != nil {
 			t.Fatal(err)
 		}
-		o, record := w.operator(id), w.engine().Record(id)
+		o := w.operator(id)
+		record := w.engine().Record(id)
 		for _, m := range record.Machines {
 			if m.State != Active && m.State != Reclaiming && m.State != Terminating {
 				continue
@@ -226,7 +230,8 @@ func TestMachinesStayIfTheUpgradedManagerChangesTheIDsOfNeeds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onEveryState(t, "b39c076", func(t *testing.T, w *world) {
-				before, changed := map[string][]string{}, 0
+				before := map[string][]string{}
+				changed := 0
 				for _, cluster := range []string{"steady", "launching 1%", "refused"} {
 					before[cluster] = w.machineIDs(cluster)
 					needs := slices.Clone(w.operator(cluster).needs)
@@ -237,7 +242,8 @@ func TestMachinesStayIfTheUpgradedManagerChangesTheIDsOfNeeds(t *testing.T) {
 						}}}}}
 						change(pod)
 						if p := capacity.ProfileOfPod(pod); p.ID() != n.ID {
-							n.ID, n.Profile = p.ID(), p
+							n.ID = p.ID()
+							n.Profile = p
 							changed++
 						}
 					}
@@ -256,7 +262,8 @@ func TestMachinesStayIfTheUpgradedManagerChangesTheIDsOfNeeds(t *testing.T) {
 				w.advance(2 * time.Minute)
 				for cluster, ids := range before {
 					w.want(cluster, states{Active: len(ids)})
-					planned, want := map[string]int32{}, map[string]int32{}
+					planned := map[string]int32{}
+					want := map[string]int32{}
 					for _, a := range w.allotments(cluster) {
 						for need, pods := range a.Pods {
 							planned[need] += pods
@@ -311,7 +318,8 @@ func TestATightPlanSurvivesNewIDsOfItsNeeds(t *testing.T) {
 // Release b39c076 kept what it had learned about pending pods in the allotments.
 func TestMarksOfFlatAllotmentsAreConverted(t *testing.T) {
 	onEveryState(t, "b39c076", func(t *testing.T, w *world) {
-		tight, stuck := cpuNeed(4, 0).ID, cpuNeed(12, 0).ID
+		tight := cpuNeed(4, 0).ID
+		stuck := cpuNeed(12, 0).ID
 		ids := w.machineIDs("tight")
 		if diff := cmp.Diff(map[string]plan.Allotment{
 			ids[0]: {Pods: map[string]int32{tight: 3}, Full: []string{tight}},

@@ -81,7 +81,8 @@ func TestTranscripts(t *testing.T) {
 			case "restart":
 				w.start()
 			case "policy":
-				w.policy.DryRun, w.policy.DisableReclaim = d.HasArg("dryRun"), d.HasArg("disableReclaim")
+				w.policy.DryRun = d.HasArg("dryRun")
+				w.policy.DisableReclaim = d.HasArg("disableReclaim")
 				w.runner.SetPolicy(w.policy)
 			case "feed":
 				return w.describeFeed(arg(0))

@@ -27,7 +27,8 @@ func TestReplacementsInVainSlowDownBeyondTheBudget(t *testing.T) {
 	for name, test := range map[string]struct{ machines, launches, slowed int }{"within": {4, 4 + 3*4, 0}, "beyond": {40, 40 + 40, 40}} {
 		t.Run(name, func(t *testing.T) {
 			policy := testPolicy()
-			policy.ExpireAfter, policy.MaxReplacements = 20*time.Minute, intstr.FromString("100%")
+			policy.ExpireAfter = 20 * time.Minute
+			policy.MaxReplacements = intstr.FromString("100%")
 			policy.RegistrationDeadline = 2 * time.Minute
 			w := newWorld(t, policy, small(200))
 			w.active("east", int32(test.machines))
@@ -40,7 +41,8 @@ func TestReplacementsInVainSlowDownBeyondTheBudget(t *testing.T) {
 				return ""
 			}
 			w.advance(29 * time.Minute)
-			launches, slowed := len(w.cloud.Launched()), w.engine().Status("east").Slowed
+			launches := len(w.cloud.Launched())
+			slowed := w.engine().Status("east").Slowed
 			if launches != test.launches || slowed != test.slowed {
 				t.Errorf("got %d launches and %d pauses, want %d and %d", launches, slowed, test.launches, test.slowed)
 			}

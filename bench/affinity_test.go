@@ -53,11 +53,13 @@ func BenchmarkAffinity(b *testing.B) {
 		for range rounds {
 			turns := place(b, cp.Config())
 			for i := 2; i+1 < len(turns); i += 2 { // skip the first pair, for which caches are cold
-				without, with := turns[i], turns[i+1]
+				without := turns[i]
+				with := turns[i+1]
 				if without.on {
 					without, with = with, without
 				}
-				off, on = append(off, without.rate()), append(on, with.rate())
+				off = append(off, without.rate())
+				on = append(on, with.rate())
 				slowdown = append(slowdown, 100*(without.rate()/with.rate()-1))
 			}
 		}
@@ -83,7 +85,8 @@ func populateEmpty(b *testing.B, client kubernetes.Interface) {
 	})
 	inParallel(b, pods, func(i int) error {
 		p := pod(fmt.Sprintf("plain-%05d", i), list("100m", "128Mi"), "")
-		p.Spec.SchedulerName, p.Spec.PriorityClassName = profileOff, fmt.Sprint("turn-", i/turn)
+		p.Spec.SchedulerName = profileOff
+		p.Spec.PriorityClassName = fmt.Sprint("turn-", i/turn)
 		if onIn(i / turn) {
 			p.Spec.SchedulerName = profileOn
 		}
@@ -173,9 +176,11 @@ func (p *placements) Reserve(_ context.Context, _ fwk.CycleState, pod *corev1.Po
 	if on != onIn(len(p.turns)) && len(p.turns) < pods/turn {
 		p.b.Errorf("turn %d: pod %s has schedulerName %s: the queue is not sorted by priority", len(p.turns), pod.Name, pod.Spec.SchedulerName)
 	}
-	if p.placed++; p.placed == turn {
+	p.placed++
+	if p.placed == turn {
 		p.turns = append(p.turns, turnResult{on: on, took: time.Since(p.started)})
-		p.placed, p.started = 0, time.Now()
+		p.placed = 0
+		p.started = time.Now()
 		if len(p.turns) == pods/turn {
 			close(p.done)
 		}

@@ -30,7 +30,11 @@ import (
 )
 
 // labelUse separates the nodes of the deleted pods from those of the probes, which are new pods that need a node each.
-const labelUse, useDeleted, useProbes = "example.com/use", "deleted", "probes"
+const (
+	labelUse   = "example.com/use"
+	useDeleted = "deleted"
+	useProbes  = "probes"
+)
 
 // BenchmarkDeletion deletes 10,000 pods with requests at once, on a real control plane with Drover's programs. The pods wait for an
 // offering that is sold out. It gets stock as soon as they are gone, so each of its launches would be for a request that is left over.

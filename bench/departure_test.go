@@ -133,7 +133,10 @@ func (d *departures) depart(remove func(*rigMember, string)) time.Duration {
 		return false
 	})
 	var m *rigMember
-	d.note(func() { m, d.takeovers = d.shardedRig.members[name], nil })
+	d.note(func() {
+		m = d.shardedRig.members[name]
+		d.takeovers = nil
+	})
 	at := recording.Now()
 	remove(m, name)
 	d.until("others have the objects of "+name, func() bool {

@@ -50,7 +50,8 @@ func BenchmarkClaims(b *testing.B) {
 
 // planGPUs returns the CPU time from the needs to the launches. Claims with another label are new. Without a label, the pods have none.
 func planGPUs(b *testing.B, label string) time.Duration {
-	now, ids := time.Unix(1_000_000, 0), 0
+	now := time.Unix(1_000_000, 0)
+	ids := 0
 	policy := configv1alpha1.AutoscalerConfiguration{}
 	policy.Default()
 	engine := autoscaler.NewEngine(autoscaler.PolicyFrom(policy.Policy), plan.Fleet, func() string {
@@ -58,14 +59,16 @@ func planGPUs(b *testing.B, label string) time.Duration {
 		return fmt.Sprintf("%010d", ids)
 	})
 	engine.SetOfferings(now, gpuOfferings(label != ""))
-	needs, templates := gpuNeeds(label), engine.Feed(now, "c").GetDeviceTemplates()
+	needs := gpuNeeds(label)
+	templates := engine.Feed(now, "c").GetDeviceTemplates()
 	class := &resourcev1.DeviceClass{Spec: resourcev1.DeviceClassSpec{ExtendedResourceName: new(string(gpuResource)),
 		Selectors: celSelectors(`device.driver == "gpu.nvidia.com"`)}}
 	class.Name = "gpu.nvidia.com"
 
 	start := cpuTime(b)
 	message := wire.SnapshotToProto(capacity.Snapshot{Needs: needs})
-	message.ClusterId, message.Session = "c", "s"
+	message.ClusterId = "c"
+	message.Session = "s"
 	if label != "" {
 		message.Devices = allocation.Supplies(allocation.NewClasses([]*resourcev1.DeviceClass{class}), needs, templates, allocation.Machines{})
 	}
@@ -111,7 +114,8 @@ func gpuOfferings(described bool) (all []provider.Offering) {
 // gpuNeeds returns pods with 1 to 5 GPUs of each model.
 func gpuNeeds(label string) (needs []capacity.Need) {
 	for kind := range claimKinds {
-		model, gpus := gpuModels[kind%len(gpuModels)], int64(1+kind/len(gpuModels))
+		model := gpuModels[kind%len(gpuModels)]
+		gpus := int64(1 + kind/len(gpuModels))
 		spec := capacity.Profile{Resources: capacity.Resources{corev1.ResourceCPU: 4000 * gpus, corev1.ResourceMemory: gpus * 32 << 30, gpuResource: gpus}}.RequestSpec()
 		if label == "" {
 			spec.Requirements = []fleetv1alpha1.NodeSelectorRequirement{{Key: "model", Operator: corev1.NodeSelectorOpIn, Values: []string{model}}}

@@ -53,7 +53,9 @@ func BenchmarkFallback(b *testing.B) {
 			vain := 0
 			for b.Loop() {
 				m, a, v := r.run(b, c)
-				moved, admitted, vain = max(moved, m), max(admitted, a), vain+v
+				moved = max(moved, m)
+				admitted = max(admitted, a)
+				vain += v
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(moved.Seconds(), "s-until-moved")

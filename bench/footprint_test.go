@@ -31,7 +31,8 @@ func BenchmarkFootprint(b *testing.B) {
 	for b.Loop() {
 		b.ReportMetric(mb(float64(empty.Heap)), "heap-MB/empty")
 		b.ReportMetric(mb(float64(empty.Resident)), "rss-MB/empty")
-		caches, watches := make(map[int]float64), make(map[int]float64)
+		caches := make(map[int]float64)
+		watches := make(map[int]float64)
 		members := len(r.members)
 		for _, n := range []int{1, 3, 9} {
 			for ; members < n; members++ {
@@ -102,7 +103,8 @@ func (r *shardedRig) change(members, parents int) usage {
 	for {
 		now := r.total()
 		now.WatchBytes -= before.WatchBytes
-		if now.WatchEvents -= before.WatchEvents; now.WatchEvents >= int64(2*parents) {
+		now.WatchEvents -= before.WatchEvents
+		if now.WatchEvents >= int64(2*parents) {
 			return now
 		}
 	}

@@ -51,7 +51,8 @@ func startGangRun(b *testing.B, side gangSide, dir string, speed int) *gangRun {
 	var autoscaler configv1alpha1.AutoscalerConfiguration
 	manager.Default()
 	autoscaler.Default()
-	policy, dispatcher := autoscaler.Policy, manager.Kueue.Dispatcher
+	policy := autoscaler.Policy
+	dispatcher := manager.Kueue.Dispatcher
 	r.shorten(policy.ConsolidationDelay, policy.CollapseHold, policy.KeptBackoff, policy.LaunchBackoffBase, policy.LaunchBackoffMax,
 		dispatcher.CollectAfter, dispatcher.StartTimeout)
 	policy.MaxReclaimsPerMinute *= int32(speed)
@@ -121,7 +122,8 @@ func (r *gangRun) now() time.Duration { return time.Since(r.begin) * r.speed }
 func (r *gangRun) play(ctx context.Context, load []gangload.Gang) (gangs.Figures, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r.begin, r.meter = time.Now(), gangs.NewMeter(load)
+	r.begin = time.Now()
+	r.meter = gangs.NewMeter(load)
 	for _, worker := range r.fleet.Workers() {
 		if err := r.watch(ctx, worker); err != nil {
 			return gangs.Figures{}, err
@@ -220,7 +222,8 @@ func (r *gangRun) see(cluster string, object any, exists bool) {
 			r.meter.NodeRemoved(key, now)
 		}
 	case *corev1.Pod:
-		name, key := o.Labels[multikueue.LabelJob], gangs.Object{Cluster: cluster, Name: o.Name}
+		name := o.Labels[multikueue.LabelJob]
+		key := gangs.Object{Cluster: cluster, Name: o.Name}
 		if !exists || o.Status.Phase != corev1.PodRunning {
 			r.meter.PodStops(name, key)
 		} else if g, starts := r.meter.PodRuns(name, key, o.Spec.NodeName, now); starts {

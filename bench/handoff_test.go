@@ -44,7 +44,8 @@ func BenchmarkHandoff(b *testing.B) {
 		for i, r := range rigs {
 			found[i].report(b, r.v)
 		}
-		first, last := &found[0], &found[len(found)-1]
+		first := &found[0]
+		last := &found[len(found)-1]
 		b.ReportMetric(median(ratios(last.p99s, first.p99s)), "gap-ratio")
 		b.ReportMetric(median(ratios(last.wholes, first.wholes)), "whole-ratio")
 	}
@@ -102,7 +103,11 @@ func (r *shardedRig) handoff(round int) []handoff {
 
 // forget deletes the data of the previous measurement.
 func (r *shardedRig) forget() {
-	r.note(func() { r.draining, r.settled = nil, nil; clear(r.leaving) })
+	r.note(func() {
+		r.draining = nil
+		r.settled = nil
+		clear(r.leaving)
+	})
 }
 
 func (r *shardedRig) measure(name string, began time.Duration) handoff {
@@ -124,7 +129,8 @@ func (r *shardedRig) measure(name string, began time.Duration) handoff {
 	var h handoff
 	r.mu.Lock()
 	moved := all(r.draining)
-	stopped, served := make(map[sharding.VirtualNode]time.Duration), make(map[sharding.VirtualNode]time.Duration)
+	stopped := make(map[sharding.VirtualNode]time.Duration)
+	served := make(map[sharding.VirtualNode]time.Duration)
 	for _, d := range r.draining {
 		for vn := range d.vns.All() {
 			stopped[vn] = d.at

@@ -46,7 +46,8 @@ func BenchmarkMembers(b *testing.B) {
 			if n == 1 {
 				one = append(one, made)
 			} else {
-				nine, busy = append(nine, made), append(busy, inUse)
+				nine = append(nine, made)
+				busy = append(busy, inUse)
 				for _, s := range r.slices {
 					peak = max(peak, s.Owned.Len())
 				}
@@ -68,10 +69,12 @@ func (r *shardedRig) work(window time.Duration) (made, busy float64) {
 	r.gate(true)
 	defer r.gate(false)
 	pause(3 * time.Second) // until the burst of the rate limits is used up
-	before, start := r.count(), time.Now()
+	before := r.count()
+	start := time.Now()
 	idle, all := processorTime(r.b)
 	pause(window)
-	after, took := r.count(), time.Since(start)
+	after := r.count()
+	took := time.Since(start)
 	idleThen, allThen := processorTime(r.b)
 	if after+memberBudget >= r.parents {
 		r.b.Fatalf("%d of %d Parents have their Child: the members were idle at the end", after, r.parents)

@@ -62,7 +62,8 @@ func BenchmarkMemory(b *testing.B) {
 				}
 			}
 			b.ReportMetric(0, "ns/op")
-			smaller, fewer = peaks, pods
+			smaller = peaks
+			fewer = pods
 		})
 	}
 }
@@ -191,8 +192,10 @@ status:
 func createLike(client kubernetes.Interface, typical *corev1.Pod, i int, node string) error {
 	p := typical.DeepCopy()
 	app := fmt.Sprint("application-", i%100)
-	p.Name, p.Labels = fmt.Sprintf("%s-%06d", app, i), map[string]string{"app": app, "pod-template-hash": "7c9e1b3d5f"}
-	p.Spec.NodeName, p.Spec.Containers[0].Resources.Requests = node, list("250m", fmt.Sprintf("%dMi", 64+i%100))
+	p.Name = fmt.Sprintf("%s-%06d", app, i)
+	p.Labels = map[string]string{"app": app, "pod-template-hash": "7c9e1b3d5f"}
+	p.Spec.NodeName = node
+	p.Spec.Containers[0].Resources.Requests = list("250m", fmt.Sprintf("%dMi", 64+i%100))
 	pods := client.CoreV1().Pods(p.Namespace)
 	created, err := pods.Create(context.Background(), p, metav1.CreateOptions{})
 	if err == nil && node != "" {

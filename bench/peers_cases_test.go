@@ -59,7 +59,8 @@ var caseColumns = []peerColumn{boundColumn, nodesColumn, priceColumn, laterPrice
 
 // compare runs the case with each side. Drover must be neither slower nor dearer than Karpenter.
 func (c peerCase) compare(b *testing.B, root string, sides []string) {
-	p, results := &peers{root: root}, map[string][]peerResult{}
+	p := &peers{root: root}
+	results := map[string][]peerResult{}
 	p.market, p.marketFile = c.market(b)
 	for n := range b.N * size("DROVER_BENCH_PEERS_ROUNDS", 3) {
 		for _, side := range sides {
@@ -91,7 +92,8 @@ func (c peerCase) market(b *testing.B) (types []comparison.InstanceType, file st
 	}
 	data, err := json.Marshal([]map[string]any{{"name": "m-4x", "architecture": "amd64", "operatingSystems": []string{"linux"},
 		"offerings": offerings, "resources": builders.Resources("cpu", "4020m", "memory", "14565Mi", "pods", "58")}})
-	if file = filepath.Join(b.TempDir(), "instance_types.json"); err == nil {
+	file = filepath.Join(b.TempDir(), "instance_types.json")
+	if err == nil {
 		err = os.WriteFile(file, data, 0o600)
 	}
 	if err == nil {
@@ -109,7 +111,9 @@ func (c peerCase) run(r *peerRound, scheduler string) (result peerResult) {
 	r.watch()
 	prices := r.newPriceLog()
 	defer prices.close()
-	sets, replicas, total := map[string]*appsv1.ReplicaSet{}, map[string]int{}, 0
+	sets := map[string]*appsv1.ReplicaSet{}
+	replicas := map[string]int{}
+	total := 0
 	for _, step := range c.steps {
 		start := time.Now()
 		if set := sets[step.name]; set != nil {
@@ -121,7 +125,8 @@ func (c peerCase) run(r *peerRound, scheduler string) (result peerResult) {
 		replicas[step.name] = step.replicas
 		var seconds float64
 		result.bound, seconds = r.awaitBound(total, start, stepLimit, 0, prices)
-		if result.seconds += seconds; math.IsInf(seconds, 1) {
+		result.seconds += seconds
+		if math.IsInf(seconds, 1) {
 			break
 		}
 	}

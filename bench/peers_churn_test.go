@@ -193,7 +193,8 @@ func playChurn(b *testing.B, sides []*churnSide, load *simulate.Scenario) {
 			due = append(due, s.advance(load, at-time.Duration(i)*churnOffset)...)
 		}
 		inParallel(b, len(due), func(i int) error {
-			side, event := due[i].side, due[i].event
+			side := due[i].side
+			event := due[i].event
 			if err := side.player.play(b.Context(), event); err != nil {
 				return fmt.Errorf("%s, event at %s: %w", side.Side, event.At.Duration, err)
 			}
@@ -254,7 +255,8 @@ func predict(b *testing.B, file []byte, side churn.Side) prediction {
 		p.launches += float64(r.Launches) / seeds
 		p.evictions += float64(r.Evictions) / seeds
 	}
-	p.lowest, p.highest = slices.Min(bills), slices.Max(bills)
+	p.lowest = slices.Min(bills)
+	p.highest = slices.Max(bills)
 	return p
 }
 

@@ -65,7 +65,9 @@ func (p player) patch(ctx context.Context, deployment, patch string) error {
 }
 
 func (p player) create(ctx context.Context, w *simulate.Workload) (err error) {
-	meta, replicas, template := metav1.ObjectMeta{Name: w.Name}, ptr.To(int32(w.Replicas)), *w.Template.DeepCopy()
+	meta := metav1.ObjectMeta{Name: w.Name}
+	replicas := ptr.To(int32(w.Replicas))
+	template := *w.Template.DeepCopy()
 	template.Spec.SchedulerName = p.scheduler
 	metav1.SetMetaDataAnnotation(&template.ObjectMeta, controlplane.StartForAnnotation, p.cluster.Pods.Start.Duration.String())
 	metav1.SetMetaDataAnnotation(&template.ObjectMeta, controlplane.StopForAnnotation, p.cluster.Pods.Stop.Duration.String())

@@ -110,9 +110,11 @@ func checkRatio(b *testing.B, side string, c peerColumn, most float64, results m
 }
 
 func printTable(title string, columns []peerColumn, sides []string, results map[string][]peerResult) {
-	head, rule := "| "+title+" |", "|---|"
+	head := "| " + title + " |"
+	rule := "|---|"
 	for _, c := range columns {
-		head, rule = head+" "+c.title+" |", rule+"---|"
+		head = head + " " + c.title + " |"
+		rule += "---|"
 	}
 	fmt.Printf("\n%s\n%s\n", head, rule)
 	for _, side := range sides {

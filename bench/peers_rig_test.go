@@ -204,7 +204,8 @@ func (r *peerRound) observe(d time.Duration, least float64, prices *priceLog) (l
 		r.alive()
 		last = r.figures()
 		prices.add(last, least)
-		mean, n = mean+last.Price, n+1
+		mean += last.Price
+		n++
 	}
 	return last, mean / n
 }

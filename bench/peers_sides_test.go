@@ -34,7 +34,8 @@ const (
 
 	// The machine exists after the first time, and its node registers after the second. Together they are Karpenter's
 	// nodeRegistrationDelay.
-	peerLaunchLatency, peerRegisterLatency = 4 * time.Second, time.Second
+	peerLaunchLatency   = 4 * time.Second
+	peerRegisterLatency = time.Second
 )
 
 // peerSide is one of the compared configurations.
@@ -136,7 +137,8 @@ func launchedByKarpenter(p *configv1alpha1.ProviderConfig) {
 func (r *peerRound) startKarpenter(objects string) {
 	r.b.Helper()
 	r.create(filepath.Join(r.peers.root, objects))
-	metrics, health := r.port(), r.port()
+	metrics := r.port()
+	health := r.port()
 	r.launch(process.Spec{
 		Name: "karpenter", Path: filepath.Join(r.peers.root, karpenterProgram),
 		Env: append([]string{"KUBECONFIG=" + r.cp.Kubeconfig(), "SYSTEM_NAMESPACE=" + metav1.NamespaceSystem,
@@ -178,8 +180,10 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 
 	var autoscaler configv1alpha1.AutoscalerConfiguration
 	r.installed("manifests/chart/config/autoscaler.yaml", &autoscaler)
-	autoscaler.ListenAddress, autoscaler.TLS = address, configv1alpha1.ServerTLS{Insecure: true}
-	autoscaler.HealthProbeBindAddress, autoscaler.MetricsBindAddress = fmt.Sprint("127.0.0.1:", r.port()), "0"
+	autoscaler.ListenAddress = address
+	autoscaler.TLS = configv1alpha1.ServerTLS{Insecure: true}
+	autoscaler.HealthProbeBindAddress = fmt.Sprint("127.0.0.1:", r.port())
+	autoscaler.MetricsBindAddress = "0"
 	autoscaler.State = "file://" + filepath.Join(r.dir, "state") + "?create_dir=true"
 	provider := autoscaler.Provider.KWOK
 	provider.OfferingsFile = r.write("offerings.yaml", &configv1alpha1.OfferingList{
@@ -195,8 +199,10 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 	var manager configv1alpha1.ManagerConfiguration
 	r.installed("manifests/chart/config/manager.yaml", &manager)
 	manager.ClusterID = provider.Clusters[0].ID
-	manager.Autoscaler.Address, manager.Autoscaler.TLS = address, configv1alpha1.ClientTLS{Insecure: true}
-	manager.HealthProbeBindAddress, manager.MetricsBindAddress = fmt.Sprint("127.0.0.1:", r.port()), "0"
+	manager.Autoscaler.Address = address
+	manager.Autoscaler.TLS = configv1alpha1.ClientTLS{Insecure: true}
+	manager.HealthProbeBindAddress = fmt.Sprint("127.0.0.1:", r.port())
+	manager.MetricsBindAddress = "0"
 	if r.settings.managerMetrics != "" {
 		manager.MetricsBindAddress = r.settings.managerMetrics
 		manager.MetricsInsecure = true

@@ -23,7 +23,11 @@ import (
 // they take over. The result is the time from the change until the last of the 40 Children is up to date, minus the Lease of 6 s:
 // the maximum of all rounds. It should be at most 2,000 ms.
 func BenchmarkPendingAtCrash(b *testing.B) {
-	const parents, pending, members = 3000, 40, 3
+	const (
+		parents = 3000
+		pending = 40
+		members = 3
+	)
 	r := startSharded(b, rigOptions{virtualNodes: 1000, lease: shortLease})
 	r.populate(parents, true)
 	join := func(i int) {

@@ -109,12 +109,14 @@ func burst(b *testing.B, planned bool) burstResult {
 	perNode := int32(burstPods / burstNodes)
 	inParallel(b, burstNodes, func(i int) error {
 		un := &fleetv1alpha1.UpcomingNode{}
-		un.Namespace, un.Name = fleetv1alpha1.SystemNamespace, fmt.Sprint("machine-", i)
+		un.Namespace = fleetv1alpha1.SystemNamespace
+		un.Name = fmt.Sprint("machine-", i)
 		un.Spec.Plan = map[string]int32{capacity.ProfileOfPod(pod("", requestsOf(i%shapes), "")).ID(): perNode}
 		return objects.Create(ctx, un)
 	})
 
-	before, start := failures.Load(), time.Now()
+	before := failures.Load()
+	start := time.Now()
 	ticker := time.NewTicker(burstTime / time.Duration(burstNodes))
 	defer ticker.Stop()
 	for i := range burstNodes {
@@ -127,7 +129,8 @@ func burst(b *testing.B, planned bool) burstResult {
 		addNode(b, clients, fmt.Sprint("machine-", i), room)
 	}
 	r := burstResult{}
-	bound, since := 0, time.Now()
+	bound := 0
+	since := time.Now()
 	waitFor(b, "no pod has been bound for ten seconds", func() (bool, error) {
 		list, err := clients.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
 		if err != nil {
@@ -147,11 +150,14 @@ func burst(b *testing.B, planned bool) burstResult {
 			}
 		}
 		if now > bound {
-			bound, since, r.failures = now, time.Now(), failures.Load()-before
+			bound = now
+			since = time.Now()
+			r.failures = failures.Load() - before
 		}
 		return now == burstPods || time.Since(since) > 10*time.Second, nil
 	})
-	r.bound, r.took = bound, since.Sub(start)
+	r.bound = bound
+	r.took = since.Sub(start)
 	return r
 }
 

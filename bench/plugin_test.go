@@ -93,11 +93,13 @@ func BenchmarkPlugin(b *testing.B) {
 		for range rounds {
 			turns := run(b, cp.Config(), writes)
 			for i := 2; i+1 < len(turns); i += 2 { // skip the first pair, for which caches are cold
-				without, with := turns[i], turns[i+1]
+				without := turns[i]
+				with := turns[i+1]
 				if without.on {
 					without, with = with, without
 				}
-				off, on = append(off, without.rate()), append(on, with.rate())
+				off = append(off, without.rate())
+				on = append(on, with.rate())
 				slowdown = append(slowdown, 100*(without.rate()/with.rate()-1))
 				inLoop = append(inLoop, 100*with.inPlugin.Seconds()/with.took.Seconds())
 				cpu = append(cpu, 100*(with.cpu.Seconds()/without.cpu.Seconds()-1))
@@ -128,7 +130,9 @@ func median(values []float64) float64 {
 func confidence(values []float64) (low, high float64) {
 	slices.Sort(values)
 	n := len(values)
-	tail, term, outside := 0.0, math.Pow(0.5, float64(n)), 0
+	tail := 0.0
+	term := math.Pow(0.5, float64(n))
+	outside := 0
 	for outside < n/2 && tail+term <= 0.025 {
 		tail += term
 		term *= float64(n-outside) / float64(outside+1)
@@ -255,7 +259,11 @@ func newMeter(b *testing.B) *meter {
 	return &meter{b: b, done: make(chan struct{}), on: make(chan struct{})}
 }
 
-func (m *meter) begin() { m.attempts, m.started, m.startedCPU = 0, time.Now(), cpuTime(m.b) }
+func (m *meter) begin() {
+	m.attempts = 0
+	m.started = time.Now()
+	m.startedCPU = cpuTime(m.b)
+}
 
 func (m *meter) switchTo(on bool) {
 	m.mu.Lock()
@@ -289,7 +297,8 @@ func (m *meter) Name() string { return meterName }
 func (m *meter) PostFilter(context.Context, fwk.CycleState, *corev1.Pod, fwk.NodeToStatusReader) (
 	*fwk.PostFilterResult, *fwk.Status,
 ) {
-	if m.attempts++; m.attempts == turn {
+	m.attempts++
+	if m.attempts == turn {
 		m.endTurn()
 	}
 	return nil, fwk.NewStatus(fwk.Unschedulable)
@@ -457,14 +466,16 @@ func answerAtOnce(w http.ResponseWriter, r *http.Request) {
 // plans returns an UpcomingNode for every tenth node.
 func plans() *fleetv1alpha1.UpcomingNodeList {
 	all := &fleetv1alpha1.UpcomingNodeList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
-	all.APIVersion, all.Kind = fleetv1alpha1.GroupVersion.String(), "UpcomingNodeList"
+	all.APIVersion = fleetv1alpha1.GroupVersion.String()
+	all.Kind = "UpcomingNodeList"
 	plan := map[string]int32{}
 	for shape := range shapes {
 		plan[capacity.ProfileOfPod(pod("", requestsOf(shape), "")).ID()] = 10
 	}
 	for i := 0; i < nodes; i += 10 {
 		un := fleetv1alpha1.UpcomingNode{Spec: fleetv1alpha1.UpcomingNodeSpec{Plan: plan}}
-		un.Namespace, un.Name = fleetv1alpha1.SystemNamespace, fmt.Sprint("machine-", i)
+		un.Namespace = fleetv1alpha1.SystemNamespace
+		un.Name = fmt.Sprint("machine-", i)
 		un.Status.NodeRef = &corev1.LocalObjectReference{Name: fmt.Sprintf("node-%05d", i)}
 		all.Items = append(all.Items, un)
 	}
@@ -568,7 +579,8 @@ func inParallel(b *testing.B, n int, do func(i int) error) {
 
 func fast(cfg *rest.Config) *rest.Config {
 	cfg = rest.CopyConfig(cfg)
-	cfg.QPS, cfg.Burst = 5000, 5000
+	cfg.QPS = 5000
+	cfg.Burst = 5000
 	cfg.ContentType = runtime.ContentTypeProtobuf
 	return cfg
 }

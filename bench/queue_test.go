@@ -21,7 +21,8 @@ import (
 func BenchmarkParkedKeys(b *testing.B) {
 	const rounds = 300
 	for b.Loop() {
-		few, many := parked(b, 500), parked(b, 500_000)
+		few := parked(b, 500)
+		many := parked(b, 500_000)
 		var durations [2][]time.Duration
 		for range rounds {
 			for i, pass := range []func() time.Duration{few, many} {

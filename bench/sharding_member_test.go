@@ -198,7 +198,8 @@ func runMember(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
-	config.QPS, config.Burst = c.QPS, max(int(c.QPS), 1)
+	config.QPS = c.QPS
+	config.Burst = max(int(c.QPS), 1)
 	config.Wrap(func(inner http.RoundTripper) http.RoundTripper { return &watchCounter{inner: inner, reporter: b} })
 	scheme := kruntime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
@@ -285,7 +286,8 @@ func (c *countedBody) Read(p []byte) (int, error) {
 		if !bytes.Contains(c.line, []byte("BOOKMARK")) {
 			c.reporter.watchEvents.Add(1)
 		}
-		c.line, rest = c.line[:0], rest[end+1:]
+		c.line = c.line[:0]
+		rest = rest[end+1:]
 	}
 	return n, err
 }

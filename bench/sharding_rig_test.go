@@ -260,7 +260,8 @@ func (r *shardedRig) until(what string, done func() bool) {
 	defer timeout.Stop()
 	for {
 		r.mu.Lock()
-		ok, changed := done(), r.changed
+		ok := done()
+		changed := r.changed
 		r.mu.Unlock()
 		if ok {
 			return
@@ -302,7 +303,8 @@ func (r *shardedRig) watch() {
 			_ = json.Unmarshal([]byte(lease.Annotations[lbv1alpha1.AnnotationHandled]), &handled) // missing at first
 			r.handled[member] = len(handled) == 2
 			if holder := ptr.Deref(lease.Spec.HolderIdentity, ""); holder != holders[member] {
-				holders[member], r.leases[member] = holder, recording.Now()
+				holders[member] = holder
+				r.leases[member] = recording.Now()
 			}
 		}
 	})
@@ -343,7 +345,9 @@ func (r *shardedRig) seeSlice(o *lbv1alpha1.VirtualNodeSlice, deleted bool) {
 // join starts a member and returns its process.
 func (r *shardedRig) join(c memberConfig) *rigMember {
 	r.b.Helper()
-	c.Kubeconfig, c.Group, c.Socket = r.cp.Kubeconfig(), groupName, r.socket
+	c.Kubeconfig = r.cp.Kubeconfig()
+	c.Group = groupName
+	c.Socket = r.socket
 	text, err := json.Marshal(c)
 	if err != nil {
 		r.b.Fatal(err)
@@ -361,7 +365,8 @@ func (r *shardedRig) quiet(members int) {
 }
 
 func (r *shardedRig) isQuiet(members int) bool {
-	owned, working := 0, 0
+	owned := 0
+	working := 0
 	for _, s := range r.slices {
 		if n := s.Owned.Len(); n > 0 {
 			owned += n
@@ -442,7 +447,9 @@ func (r *shardedRig) plainList(vns sharding.Set) time.Duration {
 		{Key: s.Label, Operator: metav1.LabelSelectorOpIn, Values: s.Values},
 	}})
 	config := r.cp.Config()
-	config.QPS, config.APIPath, config.GroupVersion = -1, "/apis", &v1alpha1.GroupVersion
+	config.QPS = -1
+	config.APIPath = "/apis"
+	config.GroupVersion = &v1alpha1.GroupVersion
 	scheme := r.client.Scheme()
 	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
 	rc, err := rest.RESTClientFor(config)

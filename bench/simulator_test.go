@@ -43,7 +43,8 @@ func BenchmarkSimulator(b *testing.B) {
 		few.report(b, webServices)
 		many.report(b, times*webServices)
 		b.ReportMetric(many.seconds/few.seconds, "ratio")
-		engineRatio, priceRatio := many.engine/few.engine, many.perPodDay()/few.perPodDay()
+		engineRatio := many.engine / few.engine
+		priceRatio := many.perPodDay() / few.perPodDay()
 		b.ReportMetric(engineRatio, "engine-ratio")
 		b.ReportMetric(priceRatio, "price-ratio")
 		// A benchmark that fails prints no metrics.
@@ -192,13 +193,17 @@ func webScenario(first, services, hours int) []byte {
 // dailyReplicas returns the replicas of a service in each minute, from noon: around its peak. Like a HorizontalPodAutoscaler, it ignores
 // changes of less than 10%, and scales down only after five minutes.
 func dailyReplicas(random *rand.Rand, minutes int) []int {
-	peak, peakHour := min(80, 3+math.Exp(2.4+0.8*random.NormFloat64())), 14+1.5*random.NormFloat64()
-	wanted, replicas := make([]int, minutes), make([]int, minutes)
-	noise, current := 0.0, 1
+	peak := min(80, 3+math.Exp(2.4+0.8*random.NormFloat64()))
+	peakHour := 14 + 1.5*random.NormFloat64()
+	wanted := make([]int, minutes)
+	replicas := make([]int, minutes)
+	noise := 0.0
+	current := 1
 	for minute := range minutes {
 		noise = 0.95*noise + 0.025*random.NormFloat64()
 		load := peak * (0.65 + 0.35*math.Cos((12+float64(minute)/60-peakHour)*math.Pi/12)) * math.Exp(noise)
-		if wanted[minute] = current; math.Abs(load/float64(current)-1) > 0.1 {
+		wanted[minute] = current
+		if math.Abs(load/float64(current)-1) > 0.1 {
 			wanted[minute] = max(2, int(math.Ceil(load)))
 		}
 		current = max(wanted[minute], min(current, slices.Max(wanted[max(0, minute-4):minute+1])))

@@ -232,7 +232,7 @@ func tiedToNode(pod *corev1.Pod, profile Profile) *Decision {
 }
 
 func namesNodes(r Requirement) bool {
-	return r.Key == fieldNodeName || r.Key == corev1.LabelHostname && r.Operator == OperatorIn
+	return r.Key == fieldNodeName || (r.Key == corev1.LabelHostname && r.Operator == OperatorIn)
 }
 
 // extraRequirements returns the known domains of pods that the pod has required affinity to.

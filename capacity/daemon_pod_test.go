@@ -60,7 +60,8 @@ func TestTheRollupNamesMachinesWithoutRoomForADaemonSet(t *testing.T) {
 				})
 			}
 			for i, change := range changes {
-				before, version := r.Snapshot(), r.Version()
+				before := r.Snapshot()
+				version := r.Version()
 				if err := change(); err != nil {
 					t.Fatal(err)
 				}
@@ -82,7 +83,8 @@ func TestTheRollupNamesMachinesWithoutRoomForADaemonSet(t *testing.T) {
 }
 
 func TestTheEventOfADaemonSetsPodSaysWhetherItsNodeIsReplaced(t *testing.T) {
-	machine, static := builders.Node("n0").Machine("m0").Obj(), builders.Node("n0").Obj()
+	machine := builders.Node("n0").Machine("m0").Obj()
+	static := builders.Node("n0").Obj()
 	for name, tc := range map[string]struct {
 		cpu, message string
 		node         *corev1.Node

@@ -15,7 +15,8 @@ func TestDeprecatedHostPortsAreThoseOfTheProfile(t *testing.T) {
 	pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{
 		{Ports: []corev1.ContainerPort{{ContainerPort: 8080, HostPort: 80}, {ContainerPort: 9090}}},
 	}}}
-	got, want := capacity.HostPortsOf(&pod.Spec), capacity.ProfileOfPod(pod).AntiAffinity
+	got := capacity.HostPortsOf(&pod.Spec)
+	want := capacity.ProfileOfPod(pod).AntiAffinity
 	if len(got) != 1 || !slices.Equal(got, want) {
 		t.Errorf("host ports %v, want the one of the profile, %v", got, want)
 	}

@@ -53,7 +53,7 @@ type FieldError struct {
 func (e *FieldError) Error() string { return e.Field + ": " + e.Problem }
 
 func invalid(field, format string, args ...any) error {
-	return &FieldError{field, fmt.Sprintf(format, args...)}
+	return &FieldError{Field: field, Problem: fmt.Sprintf(format, args...)}
 }
 
 // checkEach checks the length of a list and its elements. The error names the element.
@@ -64,7 +64,7 @@ func checkEach[T any](list string, limit int, elements []T, check func(*T) error
 	for i := range elements {
 		if err := check(&elements[i]); err != nil {
 			if e := (&FieldError{}); errors.As(err, &e) {
-				return &FieldError{fmt.Sprintf("%s[%d].%s", list, i, e.Field), e.Problem}
+				return &FieldError{Field: fmt.Sprintf("%s[%d].%s", list, i, e.Field), Problem: e.Problem}
 			}
 			return err
 		}
@@ -308,7 +308,8 @@ func withinShares(entries []entry, total int) []bool {
 		}
 	}
 	share := min(equalShare(asked, total), total/namespaceShare)
-	keep, used := make([]bool, len(entries)), map[string]int{}
+	keep := make([]bool, len(entries))
+	used := map[string]int{}
 	for i, e := range entries {
 		for _, ns := range e.namespaces {
 			if used[ns]+e.size <= share {
@@ -341,6 +342,6 @@ func equalShare(asked map[string]int, total int) int {
 func (s *Snapshot) exceed(field string, n int, what string, limit int) {
 	if n > 0 {
 		problem := fmt.Sprintf("%d %s: must take at most %d bytes together, and half of that in one namespace", n, what, limit)
-		s.Exceeded = append(s.Exceeded, &FieldError{field, problem})
+		s.Exceeded = append(s.Exceeded, &FieldError{Field: field, Problem: problem})
 	}
 }

@@ -147,7 +147,8 @@ func TestAnInvalidRequestDoesNotAffectOthers(t *testing.T) {
 				t.Errorf("error %v, want a FieldError with %s", err, tc.want)
 			}
 			s := r.Snapshot()
-			if expectVictim(t, s); len(s.Needs) != 1 || r.Counted(types.NamespacedName{Namespace: "attacker", Name: "bad"}) {
+			expectVictim(t, s)
+			if len(s.Needs) != 1 || r.Counted(types.NamespacedName{Namespace: "attacker", Name: "bad"}) {
 				t.Errorf("%d rows: the invalid request counts", len(s.Needs))
 			}
 			if err := r.UpsertRequest(builders.CapacityRequest("attacker", "bad").Requests("cpu", "1").Obj()); err != nil {
@@ -232,7 +233,8 @@ func TestOwnerReferencesToOtherNamespacesAreIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := r.Snapshot()
-	if expectVictim(t, s); len(s.Needs) != 1 {
+	expectVictim(t, s)
+	if len(s.Needs) != 1 {
 		t.Errorf("%d rows, want the one of the pod's own request", len(s.Needs))
 	}
 }

@@ -9,18 +9,18 @@ import (
 // pluginTexts assigns texts of scheduler messages to plugins. It lists only texts that decide against a new node and that
 // cannot be found in the pod, its claims or the templates.
 var pluginTexts = []struct{ text, plugin string }{
-	{"enough sibling pods", pluginCoscheduling},
-	{"gated pods in the same PodGroup", pluginCoscheduling},
-	{"waiting for minCount pods", pluginGangScheduling},
-	{"waiting for pods's pod group", pluginGangScheduling},
-	{"didn't match Pod's required features", pluginNodeDeclaredFeatures},
-	{"resourceclaim in use", pluginDynamicResources},
-	{"resourceclaim not available on the node", pluginDynamicResources},
-	{"in the process of being allocated", pluginDynamicResources},
-	{"device class", pluginDynamicResources},
-	{"node allocatable resource claim", pluginDynamicResources},
-	{"node-allocatable", pluginDynamicResources},
-	{"ElasticQuota", pluginCapacityScheduling},
+	{text: "enough sibling pods", plugin: pluginCoscheduling},
+	{text: "gated pods in the same PodGroup", plugin: pluginCoscheduling},
+	{text: "waiting for minCount pods", plugin: pluginGangScheduling},
+	{text: "waiting for pods's pod group", plugin: pluginGangScheduling},
+	{text: "didn't match Pod's required features", plugin: pluginNodeDeclaredFeatures},
+	{text: "resourceclaim in use", plugin: pluginDynamicResources},
+	{text: "resourceclaim not available on the node", plugin: pluginDynamicResources},
+	{text: "in the process of being allocated", plugin: pluginDynamicResources},
+	{text: "device class", plugin: pluginDynamicResources},
+	{text: "node allocatable resource claim", plugin: pluginDynamicResources},
+	{text: "node-allocatable", plugin: pluginDynamicResources},
+	{text: "ElasticQuota", plugin: pluginCapacityScheduling},
 }
 
 var (

@@ -120,7 +120,8 @@ func daemonRules(ds *appsv1.DaemonSet) *podRules {
 	var r podRules
 	r.addAntiAffinity(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: ds.Namespace, Labels: ds.Spec.Template.Labels},
 		Spec: corev1.PodSpec{Affinity: ds.Spec.Template.Spec.Affinity}})
-	r.apart, r.avoids = nil, r.repels()
+	r.avoids = r.repels()
+	r.apart = nil
 	r.limit()
 	return &r
 }

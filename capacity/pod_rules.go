@@ -34,7 +34,9 @@ func (r *podRules) limit() {
 	if len(r.selectors) == 0 {
 		return
 	}
-	r.apart, r.joins, r.avoids = atMost(maxAntiAffinity, r.apart), atMost(maxTerms, r.joins), atMost(maxTerms, r.avoids)
+	r.apart = atMost(maxAntiAffinity, r.apart)
+	r.joins = atMost(maxTerms, r.joins)
+	r.avoids = atMost(maxTerms, r.avoids)
 	kept := (&Profile{Spread: atMost(maxSpread, canonicalSpread(r.spread)), AntiAffinity: r.apart}).ownSets()
 	for _, t := range slices.Concat(r.joins, r.avoids) {
 		kept = append(kept, t.Set)
@@ -56,7 +58,8 @@ func (r *podRules) addSpread(pod *corev1.Pod) {
 		if c.MinDomains != nil {
 			s.MinDomains = *c.MinDomains
 		}
-		if r.spread = append(r.spread, s); s.hard() {
+		r.spread = append(r.spread, s)
+		if s.hard() {
 			r.selectors = append(r.selectors, selector)
 		}
 	}
@@ -118,7 +121,8 @@ func (r *podRules) addAffinity(pod *corev1.Pod) {
 	for i := range terms {
 		r.joins = append(r.joins, PodTerm{TopologyKey: terms[i].TopologyKey, Set: s.Set})
 	}
-	r.joins, r.selectors = canonicalTerms(r.joins), append(r.selectors, s)
+	r.joins = canonicalTerms(r.joins)
+	r.selectors = append(r.selectors, s)
 }
 
 // repels returns all required anti-affinity.

@@ -76,16 +76,19 @@ func TestAffinityIsAGroupOnlyIfThePodMatchesAllTerms(t *testing.T) {
 		"none, whatever the namespace": {of("db", "p").PodAffinityTerm(byTeam), false, 1},
 	} {
 		p := ProfileOfPod(c.pod.Obj())
-		if (p.Group != nil) != c.group || len(p.Joins) != c.joins || c.joins == 2 && p.Joins[0].Set != p.Joins[1].Set {
+		if (p.Group != nil) != c.group || len(p.Joins) != c.joins || (c.joins == 2 && p.Joins[0].Set != p.Joins[1].Set) {
 			t.Errorf("%s: group %v, joins %v", rule, p.Group, p.Joins)
 		}
 	}
 }
 
 func TestRulesAndExclusionsSurviveARequestAndChangeTheID(t *testing.T) {
-	term, spread := []PodTerm{{TopologyKey: zone, Set: "s"}}, Spread{TopologyKey: zone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}
-	named, ignoring := spread, spread
-	named.Set, ignoring.IgnoreAffinity = "s", true
+	term := []PodTerm{{TopologyKey: zone, Set: "s"}}
+	spread := Spread{TopologyKey: zone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}
+	named := spread
+	ignoring := spread
+	named.Set = "s"
+	ignoring.IgnoreAffinity = true
 	ids := map[string]bool{}
 	for _, p := range []Profile{
 		{}, {Joins: term}, {Avoids: term}, {Spread: []Spread{spread}}, {Spread: []Spread{named}}, {Spread: []Spread{ignoring}},

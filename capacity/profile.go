@@ -191,7 +191,9 @@ func (p Profile) Canonical() Profile {
 	c.Spread = canonicalSpread(p.Spread)
 	c.Tolerations = canonicalTolerations(p.Tolerations)
 	c.AntiAffinity = canonicalAntiAffinity(p.AntiAffinity)
-	c.Joins, c.Avoids, c.Exclusions = canonicalTerms(p.Joins), canonicalTerms(p.Avoids), canonicalExclusions(p.Exclusions)
+	c.Joins = canonicalTerms(p.Joins)
+	c.Avoids = canonicalTerms(p.Avoids)
+	c.Exclusions = canonicalExclusions(p.Exclusions)
 	if g := p.Group; g != nil && (g.Name != "" || g.TopologyKey != "") {
 		group := *g
 		c.Group = &group
@@ -201,7 +203,8 @@ func (p Profile) Canonical() Profile {
 
 // setSets sets Requirements and Alternatives to ORed sets, up to the limit of a request.
 func (p *Profile) setSets(sets [][]Requirement) {
-	p.Requirements, p.Alternatives = nil, nil
+	p.Requirements = nil
+	p.Alternatives = nil
 	if len(sets) > 0 {
 		p.Requirements = sets[0]
 	}

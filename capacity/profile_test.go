@@ -75,7 +75,9 @@ func TestRequirementsOfAPod(t *testing.T) {
 	in := func(key string, values ...string) Requirement {
 		return Requirement{Key: key, Operator: OperatorIn, Values: values}
 	}
-	expr, opIn, opNotIn := builders.NodeExpr, corev1.NodeSelectorOpIn, corev1.NodeSelectorOpNotIn
+	expr := builders.NodeExpr
+	opIn := corev1.NodeSelectorOpIn
+	opNotIn := corev1.NodeSelectorOpNotIn
 	field := func(op corev1.NodeSelectorOperator, node string) corev1.NodeSelectorTerm {
 		return corev1.NodeSelectorTerm{MatchFields: []corev1.NodeSelectorRequirement{expr("metadata.name", op, node)}}
 	}
@@ -145,8 +147,10 @@ func TestRequirementsOfAPod(t *testing.T) {
 }
 
 func TestPreferencesOfAPod(t *testing.T) {
-	expr, in := builders.NodeExpr, corev1.NodeSelectorOpIn
-	a, b := Requirement{zone, OperatorIn, []string{"a"}}, Requirement{zone, OperatorIn, []string{"b"}}
+	expr := builders.NodeExpr
+	in := corev1.NodeSelectorOpIn
+	a := Requirement{zone, OperatorIn, []string{"a"}}
+	b := Requirement{zone, OperatorIn, []string{"b"}}
 	pod := func() *builders.PodBuilder { return builders.Pod("ns", "p") }
 	for name, tc := range map[string]struct {
 		pod  *builders.PodBuilder
@@ -206,7 +210,8 @@ func TestPreferredAntiAffinityIsASoftSpread(t *testing.T) {
 // A profile matches the same nodes as the scheduler, except by node fields.
 func TestProfileMatchesTheNodesThatTheSchedulerMatches(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		pod, labels := genPod(t), genLabels(t)
+		pod := genPod(t)
+		labels := genLabels(t)
 		node := builders.Node("new").Obj()
 		node.Labels = labels
 		want, _ := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node)
@@ -218,7 +223,8 @@ func TestProfileMatchesTheNodesThatTheSchedulerMatches(t *testing.T) {
 
 func TestTolerationsOfAPod(t *testing.T) {
 	seconds := int64(300)
-	exists, noExecute := corev1.TolerationOpExists, corev1.TaintEffectNoExecute
+	exists := corev1.TolerationOpExists
+	noExecute := corev1.TaintEffectNoExecute
 	for name, tc := range map[string]struct {
 		in, want []corev1.Toleration
 	}{
@@ -283,7 +289,8 @@ func TestHostPortsAreAntiAffinityByHostName(t *testing.T) {
 
 	t.Run("by a template, too", func(t *testing.T) {
 		p := builders.Pod("a", "p").HostPort(80).Obj()
-		p.Spec.HostNetwork, p.Spec.Containers[0].Ports[0].HostPort = true, 0
+		p.Spec.HostNetwork = true
+		p.Spec.Containers[0].Ports[0].HostPort = 0
 		if diff := cmp.Diff(one, hostPortsOf(&p.Spec)); diff != "" {
 			t.Errorf("a port in the host's network (-want +got):\n%s", diff)
 		}
@@ -400,7 +407,8 @@ func TestGroupOfAPod(t *testing.T) {
 		group := func(name, app string) Group {
 			return *ProfileOfPod(builders.Pod("ml", name).Label("app", app).PodAffinity(rack, "app", app).Obj()).Group
 		}
-		a, b := group("a-0", "a"), group("b-0", "b")
+		a := group("a-0", "a")
+		b := group("b-0", "b")
 		if a.TopologyKey != rack || a == b || a != group("a-1", "a") {
 			t.Errorf("groups %+v and %+v: wanted rack, one for each selector, the same for its pods", a, b)
 		}
@@ -445,7 +453,8 @@ func TestPodAndItsRequestHaveTheSameProfile(t *testing.T) {
 func TestProfileDoesNotDependOnTheOrderOfListing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pod := genPod(t)
-		a, b := ProfileOfPod(pod), ProfileOfPod(shuffled(t, pod))
+		a := ProfileOfPod(pod)
+		b := ProfileOfPod(shuffled(t, pod))
 		if diff := cmp.Diff(a, b); diff != "" {
 			t.Fatalf("profile (-pod +shuffled pod):\n%s", diff)
 		}

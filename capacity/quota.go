@@ -20,7 +20,7 @@ const (
 func QuotaOf(name string, selector *metav1.LabelSelector, limits corev1.ResourceList) (Quota, error) {
 	q := Quota{Name: name, Limits: Resources{}}
 	if _, err := metav1.LabelSelectorAsSelector(selector); err != nil {
-		return q, &FieldError{"selector", err.Error()}
+		return q, &FieldError{Field: "selector", Problem: err.Error()}
 	}
 	if selector != nil {
 		for key, value := range selector.MatchLabels {
@@ -47,7 +47,8 @@ func (q *Quota) Check() error {
 
 // Count sets Used, and returns the capacity of all nodes that the quota selects.
 func (q *Quota) Count(nodes []corev1.Node) (used corev1.ResourceList) {
-	used, q.Used = corev1.ResourceList{}, Resources{}
+	used = corev1.ResourceList{}
+	q.Used = Resources{}
 	managed := Resources{}
 	for name := range q.Limits {
 		used[name] = resource.Quantity{}
@@ -58,7 +59,8 @@ func (q *Quota) Count(nodes []corev1.Node) (used corev1.ResourceList) {
 			continue
 		}
 		for name := range q.Limits {
-			has, usable := node.Status.Capacity[name], node.Status.Allocatable[name]
+			has := node.Status.Capacity[name]
+			usable := node.Status.Allocatable[name]
 			if name == ResourceNodes {
 				has = *resource.NewQuantity(1, resource.DecimalSI)
 				usable = has

@@ -14,7 +14,8 @@ import (
 func TestAQuotaCountsTheNodesThatItSelects(t *testing.T) {
 	node := func(name, team, machine string, has, usable string) corev1.Node {
 		n := builders.Node(name).Label("team", team).Machine(machine).Obj()
-		n.Status.Capacity, n.Status.Allocatable = builders.Resources("cpu", has), builders.Resources("cpu", usable)
+		n.Status.Capacity = builders.Resources("cpu", has)
+		n.Status.Allocatable = builders.Resources("cpu", usable)
 		return *n
 	}
 	nodes := []corev1.Node{node("own", "a", "", "8", "7"), node("machine", "a", "m-1", "16", "15500m"), node("other", "b", "", "32", "31")}
@@ -45,7 +46,8 @@ func TestAQuotaCountsTheNodesThatItSelects(t *testing.T) {
 				return
 			}
 			used := q.Count(nodes)
-			cpu, count := used["cpu"], used["nodes"]
+			cpu := used["cpu"]
+			count := used["nodes"]
 			if cpu.String() != test.cpu || count.Value() != test.nodes || !maps.Equal(q.Used, test.usedBy) {
 				t.Errorf("%s cores of %d nodes, %v beyond machines; want %s of %d, %v", cpu.String(), count.Value(), q.Used, test.cpu, test.nodes, test.usedBy)
 			}
@@ -65,7 +67,8 @@ func TestAQuotaDoesNotCountANewNodeTwice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if q.Count([]corev1.Node{*builders.Node("new").Provisioned().Obj()}); len(q.Used) > 0 {
+	q.Count([]corev1.Node{*builders.Node("new").Provisioned().Obj()})
+	if len(q.Used) > 0 {
 		t.Errorf("other nodes use %v, want nothing", q.Used)
 	}
 }

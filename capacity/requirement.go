@@ -53,7 +53,7 @@ func compares(label string, op Operator, bound string) bool {
 	if err != nil || boundErr != nil || strings.ContainsAny(bound, "+-") {
 		return false
 	}
-	return op == OperatorGt && l > b || op == OperatorLt && l < b
+	return (op == OperatorGt && l > b) || (op == OperatorLt && l < b)
 }
 
 // String returns for example "zone In [a b]" or "gpu exists".
@@ -199,7 +199,8 @@ func preferencesOf(spec *corev1.PodSpec) [][]Requirement {
 			continue
 		}
 		if terms[i].Weight > highest {
-			sets, highest = nil, terms[i].Weight
+			sets = nil
+			highest = terms[i].Weight
 		}
 		sets = append(sets, set)
 	}

@@ -150,7 +150,8 @@ func (r Resources) Add(o Resources) Resources {
 	sum := make(Resources, len(r)+len(o))
 	for _, operand := range []Resources{r, o} {
 		for name, v := range operand {
-			if sum[name] = addCapped(sum[name], v); sum[name] == 0 {
+			sum[name] = addCapped(sum[name], v)
+			if sum[name] == 0 {
 				delete(sum, name)
 			}
 		}

@@ -105,8 +105,10 @@ func TestResourcesRoundTrip(t *testing.T) {
 
 func TestArithmeticDoesNotChangeItsOperands(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := ResourcesOf(genResources(t)), ResourcesOf(genResources(t))
-		oldA, oldB := a.Clone(), b.Clone()
+		a := ResourcesOf(genResources(t))
+		b := ResourcesOf(genResources(t))
+		oldA := a.Clone()
+		oldB := b.Clone()
 		if diff := cmp.Diff(a, a.Add(b).Sub(b)); diff != "" {
 			t.Fatalf("a + b - b (-want +got):\n%s", diff)
 		}

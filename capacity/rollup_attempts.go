@@ -69,7 +69,8 @@ type attempts struct {
 
 // count replaces the attempt with which a pod is counted.
 func (a *attempts) count(p *pod, counts bool) {
-	last, next := p.countedAttempt, p.attempt
+	last := p.countedAttempt
+	next := p.attempt
 	if !counts {
 		next = nil
 	}

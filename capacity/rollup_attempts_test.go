@@ -47,7 +47,7 @@ func TestUntriedNodesAreThoseThatNoMessageCounts(t *testing.T) {
 				r.UpsertNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
 			}
 			r.DeleteNode("d")
-			if got := r.Snapshot().UntriedNodes; got != test.want || got > 0 && r.Version() == before {
+			if got := r.Snapshot().UntriedNodes; got != test.want || (got > 0 && r.Version() == before) {
 				t.Errorf("%d untried nodes, want %d; the version went from %d to %d", got, test.want, before, r.Version())
 			}
 			for i := range test.messages {

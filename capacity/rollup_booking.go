@@ -64,16 +64,19 @@ type bookings struct {
 // hold sets the booking that holds a request, and returns the pods that have to be counted again.
 func (b bookings) hold(req *request, id bookingID) (changed []*pod) {
 	before := req.heldBy
-	if req.heldBy = id; before == id {
+	req.heldBy = id
+	if before == id {
 		return nil
 	}
 	if before != (bookingID{}) {
-		if b.held.add(before, -1); b.held[before] == 0 {
+		b.held.add(before, -1)
+		if b.held[before] == 0 {
 			changed = b.pods[before].UnsortedList()
 		}
 	}
 	if id != (bookingID{}) {
-		if b.held.add(id, 1); b.held[id] == 1 {
+		b.held.add(id, 1)
+		if b.held[id] == 1 {
 			changed = append(changed, b.pods[id].UnsortedList()...)
 		}
 	}
@@ -113,7 +116,8 @@ func withoutEarlyRows(rows []*row) (_ []*row, changed bool) {
 			continue
 		}
 		g := gangs[w.profile.Group.Name]
-		g.count, g.booked = g.count+w.count, g.booked+w.booked
+		g.count += w.count
+		g.booked += w.booked
 		for n := range w.minCounts {
 			g.minCount = max(g.minCount, n)
 		}
@@ -125,7 +129,8 @@ func withoutEarlyRows(rows []*row) (_ []*row, changed bool) {
 		}
 		g := gangs[w.profile.Group.Name]
 		early := g.booked == g.count && g.count < g.minCount
-		changed, w.early = changed || early != w.early, early
+		changed = changed || early != w.early
+		w.early = early
 		return early
 	})
 	return rows, changed

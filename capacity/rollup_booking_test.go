@@ -44,14 +44,16 @@ func TestAPodOfABookingCountsOnceBeforeItTakesOverItsRequest(t *testing.T) {
 			r.UpsertNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: map[string]string{fleetv1alpha1.LabelProvisioned: "true"}}})
 			request := func(name string, owner metav1.OwnerReference) {
 				cr := builders.CapacityRequest("ns", name).Requests("cpu", "2").Obj()
-				cr.Labels, cr.OwnerReferences = map[string]string{labelBooking: "job-uid"}, []metav1.OwnerReference{owner}
+				cr.Labels = map[string]string{labelBooking: "job-uid"}
+				cr.OwnerReferences = []metav1.OwnerReference{owner}
 				if err := r.UpsertRequest(cr); err != nil {
 					t.Fatal(err)
 				}
 			}
 			pod := func(name string, annotations map[string]string) metav1.OwnerReference {
 				p := builders.Pod("ns", name).Requests("cpu", "1").Obj()
-				p.Annotations, p.Spec.NodeName = annotations, "n"
+				p.Annotations = annotations
+				p.Spec.NodeName = "n"
 				if err := r.UpsertPod(p); err != nil {
 					t.Fatal(err)
 				}

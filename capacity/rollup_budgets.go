@@ -64,7 +64,7 @@ func (x *budgetIndex) of(p *pod) (found *policyv1.PodDisruptionBudget) {
 		x.index = podset.Index[*selectingBudget]{}
 		for key, b := range x.all {
 			s := podset.InNamespace(key.Namespace, b.Spec.Selector)
-			x.index.Add(&selectingBudget{s, b}, s)
+			x.index.Add(&selectingBudget{Selector: s, budget: b}, s)
 		}
 	}
 	for s := range x.index.Candidates(p.key.Namespace, p.labels) {

@@ -48,7 +48,9 @@ func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*da
 	for i, w := range rows {
 		if w.hasRules || len(w.shares) > 0 {
 			in := c.memberships(w)
-			needs, described, all = append(needs, &s.Needs[i]), append(described, w), append(all, in)
+			needs = append(needs, &s.Needs[i])
+			described = append(described, w)
+			all = append(all, in)
 			costs.addRow(w, in)
 		}
 	}
@@ -80,12 +82,16 @@ func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*da
 // describe completes the needs, and returns how many of them lack counts. all has the memberships of their rows, including those that are
 // not sent.
 func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) (shortened int) {
-	counts, barred := make([]entry, len(rows)), make([]entry, len(rows))
+	counts := make([]entry, len(rows))
+	barred := make([]entry, len(rows))
 	// Only a request can name a set without a selector. Such a name can be long, and the planner assumes the membership anyway.
 	assumed := func(m Membership) bool { return c.sets.byID[m.Set] == nil }
 	for i, w := range rows {
 		n := needs[i]
-		n.Sets, n.Elsewhere, n.Others, n.Barred = c.members[w], c.elsewhere(w), c.others(w), c.barred(w, all[i])
+		n.Sets = c.members[w]
+		n.Elsewhere = c.elsewhere(w)
+		n.Others = c.others(w)
+		n.Barred = c.barred(w, all[i])
 		if own := w.origin().Sets(); slices.ContainsFunc(w.profile.Spread, Spread.hard) &&
 			slices.CompareFunc(own, w.profile.Sets(), compareRequirementSets) != 0 {
 			n.NodeAffinity = own
@@ -96,8 +102,8 @@ func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) (short
 			}
 		}
 		namespaces := slices.Collect(maps.Keys(w.namespaces))
-		counts[i] = entry{censusSize(&Need{Elsewhere: n.Elsewhere, Others: n.Others, NodeAffinity: n.NodeAffinity}), namespaces}
-		barred[i] = entry{censusSize(&Need{Barred: n.Barred}), namespaces}
+		counts[i] = entry{size: censusSize(&Need{Elsewhere: n.Elsewhere, Others: n.Others, NodeAffinity: n.NodeAffinity}), namespaces: namespaces}
+		barred[i] = entry{size: censusSize(&Need{Barred: n.Barred}), namespaces: namespaces}
 		for _, m := range n.Sets {
 			if assumed(m) {
 				counts[i].size += perEntry + len(m.Set)
@@ -108,12 +114,15 @@ func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) (short
 	keep := withinShares(slices.Concat(counts, barred), maxCensusSize-maxMembersSize)
 	for i, n := range needs {
 		if !keep[i] {
-			n.Sets, n.Elsewhere, n.Others, n.NodeAffinity = slices.DeleteFunc(n.Sets, assumed), nil, nil, nil
+			n.Sets = slices.DeleteFunc(n.Sets, assumed)
+			n.Elsewhere = nil
+			n.Others = nil
+			n.NodeAffinity = nil
 		}
 		if !keep[len(needs)+i] {
 			n.Barred = nil
 		}
-		if !keep[i] && counts[i].size > 0 || !keep[len(needs)+i] && barred[i].size > 0 {
+		if (!keep[i] && counts[i].size > 0) || (!keep[len(needs)+i] && barred[i].size > 0) {
 			shortened++
 		}
 	}
@@ -159,7 +168,8 @@ func (c *census) memberships(w *row) []Membership {
 			continue
 		}
 		m := entryOf(bySet, share.set.Set, Membership{Set: share.set.Set})
-		if m.Pods += n; share.pending {
+		m.Pods += n
+		if share.pending {
 			m.Pending += n
 		}
 	}
@@ -180,7 +190,8 @@ func (c *census) elsewhere(w *row) (out map[string]map[string]int32) {
 		q := question{PodTerm: PodTerm{TopologyKey: s.TopologyKey, Set: s.Set}, view: c.views.of(origin, &w.profile, s)}
 		if s.Set == "" { // a request of an earlier release, or one whose CRD has no such field
 			if at := slices.IndexFunc(origin.Spread, func(o Spread) bool { return o.hard() && o.TopologyKey == s.TopologyKey }); at >= 0 {
-				q.Set, q.only = origin.Spread[at].Set, w
+				q.Set = origin.Spread[at].Set
+				q.only = w
 			}
 		}
 		put(&out, s.TopologyKey, q.view.list(c.remaining(q), int(max(1, s.MinDomains))))
@@ -221,7 +232,7 @@ func (c *census) remaining(q question) map[string]int32 {
 	}
 	pods := map[string]int32{}
 	for party, nodes := range set.bound {
-		if party.terminating && q.view != nil || c.locates(party, q) {
+		if (party.terminating && q.view != nil) || c.locates(party, q) {
 			continue
 		}
 		for n, count := range nodes {
@@ -259,7 +270,7 @@ func (c *census) member(w *row, set string) (m Membership, sent bool) {
 func (c *census) barred(w *row, memberships []Membership) (out map[string][]string) {
 	for _, m := range memberships {
 		set := c.sets.byID[m.Set]
-		if set == nil || m.Pending < w.pending || w.pending == 0 && m.Pods < w.count {
+		if set == nil || m.Pending < w.pending || (w.pending == 0 && m.Pods < w.count) {
 			continue
 		}
 		for r, nodes := range set.repelling {

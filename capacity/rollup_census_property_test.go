@@ -38,7 +38,8 @@ func (c recount) fill(needs []*Need) {
 	var used []string
 	for _, ds := range c.daemons {
 		for _, s := range daemonRules(ds).selectors {
-			c.selectors[s.Set], used = s, append(used, s.Set)
+			c.selectors[s.Set] = s
+			used = append(used, s.Set)
 		}
 	}
 	for _, n := range needs {
@@ -77,20 +78,24 @@ func (c recount) has(set string, labels map[string]string) bool {
 }
 
 func (c recount) membership(n *Need, set string) Membership {
-	m, podless := Membership{Set: set}, n.Count
+	m := Membership{Set: set}
+	podless := n.Count
 	for pod, need := range c.needOf {
 		if need != n {
 			continue
 		}
-		if podless--; c.has(set, pod.Labels) {
-			if m.Pods++; pod.Spec.NodeName == "" && !ended(pod) {
+		podless--
+		if c.has(set, pod.Labels) {
+			m.Pods++
+			if pod.Spec.NodeName == "" && !ended(pod) {
 				m.Pending++
 			}
 		}
 	}
 	if set != podset.Nothing && slices.Contains(n.Profile.ownSets(), set) {
 		if s, known := c.selectors[set]; !known {
-			m.Pods, m.Pending = n.Count, n.Pending
+			m.Pods = n.Count
+			m.Pending = n.Pending
 		} else if s.Covers("ns", c.namespace) {
 			m.Pods += podless
 		}
@@ -102,7 +107,7 @@ func (c recount) membership(n *Need, set string) Membership {
 func (c recount) domainOf(pod *corev1.Pod, key string) (string, bool) {
 	node := c.nodes[pod.Spec.NodeName]
 	switch {
-	case node == nil || IsTerminal(pod) || IsManaged(node.Labels) && slices.ContainsFunc(node.Spec.Taints, isReclaiming):
+	case node == nil || IsTerminal(pod) || (IsManaged(node.Labels) && slices.ContainsFunc(node.Spec.Taints, isReclaiming)):
 		return "", false
 	case key != host:
 		return node.Labels[key], node.Labels[key] != ""
@@ -184,7 +189,8 @@ func (c recount) hasRequest(pod *corev1.Pod) bool {
 func keepStatic(pods map[string]int32, n int) map[string]int32 {
 	for _, domain := range slices.SortedFunc(maps.Keys(pods), func(a, b string) int { return cmp.Or(cmp.Compare(pods[a], pods[b]), cmp.Compare(a, b)) }) {
 		if strings.HasPrefix(domain, "node/") {
-			if n--; n < 0 {
+			n--
+			if n < 0 {
 				delete(pods, domain)
 			}
 		}
@@ -194,7 +200,8 @@ func keepStatic(pods map[string]int32, n int) map[string]int32 {
 
 func (c recount) fillOthers(n *Need) {
 	for _, t := range slices.Concat(repelling(n.Profile.AntiAffinity, n.Profile.Avoids), n.Profile.Joins) {
-		pods, static := map[string]int32{}, 0
+		pods := map[string]int32{}
+		static := 0
 		for _, pod := range c.pods {
 			if domain, ok := c.domainOf(pod, t.TopologyKey); ok && c.has(t.Set, pod.Labels) && !c.located(pod, t) {
 				pods[domain]++
@@ -211,12 +218,14 @@ func (c recount) fillBarred(n *Need) {
 	for _, pod := range c.pods {
 		rules := rulesOf(pod)
 		for _, t := range rules.repels() {
-			m, own, d := c.membership(n, t.Set), c.needOf[pod], c.daemonOnMachine(pod)
+			m := c.membership(n, t.Set)
+			own := c.needOf[pod]
+			d := c.daemonOnMachine(pod)
 			known := c.managed(pod) && own != nil && slices.Contains(repelling(own.Profile.AntiAffinity, own.Profile.Avoids), t)
 			if d != nil {
 				known = t.TopologyKey == host && slices.Contains(d.Avoids, t)
 			}
-			all := m.Pods == n.Count || n.Pending > 0 && m.Pending == n.Pending
+			all := m.Pods == n.Count || (n.Pending > 0 && m.Pending == n.Pending)
 			if domain, ok := c.domainOf(pod, t.TopologyKey); ok && all && !known && !strings.HasPrefix(domain, "node/") {
 				put(&n.Barred, t.TopologyKey, sortedUnique(append(n.Barred[t.TopologyKey], domain)))
 			}

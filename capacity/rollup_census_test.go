@@ -96,7 +96,8 @@ func TestANeedListsThePodsThatThePlannerCannotLocate(t *testing.T) {
 		"a pod of a need does not": {of("web", "p"), pods{of("db", "1").PodAntiAffinity(zone, "app", "web").Node("b")}, Need{}},
 	} {
 		t.Run(rule, func(t *testing.T) {
-			r, p := neighborhood(t, append(c.others, c.pod)...), ProfileOfPod(c.pod.Obj())
+			r := neighborhood(t, append(c.others, c.pod)...)
+			p := ProfileOfPod(c.pod.Obj())
 			if err := r.UpsertRequest(builders.CapacityRequest("ns", "p").For(c.pod.Obj()).Spec(p.RequestSpec()).Obj()); err != nil {
 				t.Fatal(err)
 			}
@@ -135,7 +136,8 @@ func TestHeadroomIsInItsOwnSetsAndKnowsThoseOfItsTemplate(t *testing.T) {
 	if !cmp.Equal(n.Sets, []Membership{{Set: webSet, Pods: 3}}) || n.Others[n.Profile.Joins[0]]["a"] != 1 {
 		t.Errorf("sets %v, others %v: want 3 pods in its own set, and one to join in zone a", n.Sets, n.Others)
 	}
-	if r.DeleteHeadroom(key("buffer")); len(r.sets.byID) > 0 {
+	r.DeleteHeadroom(key("buffer"))
+	if len(r.sets.byID) > 0 {
 		t.Errorf("%d sets are left", len(r.sets.byID))
 	}
 }
@@ -154,9 +156,11 @@ func TestTheCountsOfOneNamespaceAreBounded(t *testing.T) {
 		}
 	}
 	checkExceeded(t, r.Snapshot(), "needs.elsewhere: ")
-	size, victim := 0, 0
+	size := 0
+	victim := 0
 	for _, need := range r.Snapshot().Needs {
-		if size += censusSize(&need); len(need.Profile.Spread) > 0 {
+		size += censusSize(&need)
+		if len(need.Profile.Spread) > 0 {
 			victim = len(need.Elsewhere[zone])
 		}
 	}

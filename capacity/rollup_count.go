@@ -23,7 +23,7 @@ func (r *Rollup) recount(o *owner) {
 		if lives && minCount == 0 {
 			listed = listing{row: req.row, queue: p.queue(), requested: true}
 		}
-		if r.mode == DemandRequestsOnly && !p.withheld() || i == 0 && lives && (p.node == nil || p.node.managed()) {
+		if (r.mode == DemandRequestsOnly && !p.withheld()) || (i == 0 && lives && (p.node == nil || p.node.managed())) {
 			counted = contribution{row: cmp.Or(running, req.row), namespace: req.key.Namespace, pods: 1, pending: lives && p.node == nil,
 				minCount: cmp.Or(minCount, req.minCount), podless: p == nil || found}
 		}
@@ -68,7 +68,7 @@ func (r *Rollup) ownVolumes(p *pod) int32 {
 // needsRoom reports whether the pod has not ended, or stands for the successor that it gets after its node was lost.
 func (p *pod) needsRoom() bool { return !p.ended && (p.controlled || !p.node.lost()) }
 
-func (p *pod) queue() queue { return queue{p.key.Namespace, p.scheduler} }
+func (p *pod) queue() queue { return queue{namespace: p.key.Namespace, scheduler: p.scheduler} }
 
 // list replaces an object's listing. A listing without a row is empty.
 func (r *Rollup) list(last *listing, next listing) {
@@ -192,7 +192,8 @@ func (r *Rollup) release(w *row) {
 	if w == nil {
 		return
 	}
-	if w.refs--; w.refs == 0 {
+	w.refs--
+	if w.refs == 0 {
 		delete(r.rows, w.id)
 	}
 }

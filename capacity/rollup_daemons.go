@@ -69,7 +69,8 @@ func (s *daemonSet) daemon() (Daemon, bool) {
 	d := s.template
 	d.Expected = pods < provenPods
 	if s.desired > 0 {
-		d.Resources, d.AntiAffinity = most.profile.Resources, most.profile.AntiAffinity
+		d.Resources = most.profile.Resources
+		d.AntiAffinity = most.profile.AntiAffinity
 	}
 	return d, true
 }
@@ -80,7 +81,7 @@ func (d *daemons) set(id objectID) *daemonSet {
 
 func (d *daemons) upsert(ds *appsv1.DaemonSet) error {
 	key := types.NamespacedName{Namespace: ds.Namespace, Name: ds.Name}
-	id := objectID{ds.Namespace, uidOf(ds)}
+	id := objectID{namespace: ds.Namespace, uid: uidOf(ds)}
 	if known := d.byName[key]; known != nil && known.id != id {
 		d.delete(key)
 	}
@@ -88,12 +89,17 @@ func (d *daemons) upsert(ds *appsv1.DaemonSet) error {
 	err := template.Check()
 	s := d.set(id)
 	d.byName[key] = s
-	d.change(s, func() { s.known, s.template, s.desired = err == nil, template, ds.Status.DesiredNumberScheduled })
+	d.change(s, func() {
+		s.known = err == nil
+		s.template = template
+		s.desired = ds.Status.DesiredNumberScheduled
+	})
 	if !maps.Equal(s.labels, ds.Spec.Template.Labels) && len(d.sets.byID) > 0 {
 		d.version++
 	}
 	last := s.named
-	s.labels, s.named = ds.Spec.Template.Labels, d.sets.hold(ds.Namespace, daemonRules(ds).selectors)
+	s.labels = ds.Spec.Template.Labels
+	s.named = d.sets.hold(ds.Namespace, daemonRules(ds).selectors)
 	d.sets.release(ds.Namespace, last)
 	return err
 }
@@ -118,7 +124,8 @@ func (d *daemons) add(pod *corev1.Pod) *daemonSize {
 	if takes.Check() != nil {
 		return nil
 	}
-	id, s := takes.id(), d.set(objectID{pod.Namespace, metav1.GetControllerOfNoCopy(pod).UID})
+	id := takes.id()
+	s := d.set(objectID{namespace: pod.Namespace, uid: metav1.GetControllerOfNoCopy(pod).UID})
 	d.change(s, func() {
 		entryOf(s.sizes, id, daemonSize{set: s, id: id, profile: takes, nodes: counter[string]{}}).pods++
 	})
@@ -133,7 +140,8 @@ func (d *daemons) remove(size *daemonSize, on *node) {
 	}
 	size.nodes.add(on.name, -1)
 	d.change(size.set, func() {
-		if size.pods--; size.pods == 0 {
+		size.pods--
+		if size.pods == 0 {
 			delete(size.set.sizes, size.id)
 		}
 	})
@@ -171,14 +179,16 @@ func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet, o
 	for _, key := range slices.SortedFunc(maps.Keys(d.byName), compareNames) {
 		s := d.byName[key]
 		if row, counts := s.withPending(pending[s.id], nodes); counts {
-			rows, all = append(rows, row), append(all, s)
-			entries = append(entries, entry{row.Size(), []string{key.Namespace}})
+			rows = append(rows, row)
+			all = append(all, s)
+			entries = append(entries, entry{size: row.Size(), namespaces: []string{key.Namespace}})
 		}
 	}
 	limitPending(rows, entries)
 	for i, keep := range withinShares(entries, MaxDaemonsSize) {
 		if keep {
-			out, of = append(out, rows[i]), append(of, all[i])
+			out = append(out, rows[i])
+			of = append(of, all[i])
 		}
 	}
 	return out, of, len(rows) - len(out)

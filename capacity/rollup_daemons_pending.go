@@ -46,8 +46,15 @@ func (p pendingDaemons) upsert(key types.NamespacedName, pod *corev1.Pod) bool {
 	if message := rejectedWith(pod); !lacksRoom(message) && (!known || !strings.Contains(message, "taint")) {
 		return known
 	}
-	if node, takes := nodeOfDaemon(pod), takenBy(pod); node != "" && takes.Check() == nil {
-		p[key] = pendingDaemonPod{objectID{pod.Namespace, metav1.GetControllerOfNoCopy(pod).UID}, node, takes, takes.id()}
+	node := nodeOfDaemon(pod)
+	takes := takenBy(pod)
+	if node != "" && takes.Check() == nil {
+		p[key] = pendingDaemonPod{
+			set:   objectID{namespace: pod.Namespace, uid: metav1.GetControllerOfNoCopy(pod).UID},
+			node:  node,
+			takes: takes,
+			size:  takes.id(),
+		}
 	}
 	return true
 }
@@ -81,7 +88,9 @@ func (s *daemonSet) withPending(pods []pendingDaemonPod, nodes map[string]*node)
 	}
 	if !counts {
 		row = s.template
-		row.Resources, row.AntiAffinity, row.Expected = nil, nil, true
+		row.Resources = nil
+		row.AntiAffinity = nil
+		row.Expected = true
 	}
 	usual := mostFrequentSize(pods)
 	pending := &PendingDaemon{Resources: usual.takes.Resources, AntiAffinity: usual.takes.AntiAffinity}
@@ -102,12 +111,15 @@ func (s *daemonSet) withPending(pods []pendingDaemonPod, nodes map[string]*node)
 
 // mostFrequentSize returns a pod of the size that most of them have.
 func mostFrequentSize(pods []pendingDaemonPod) pendingDaemonPod {
-	counts, most := map[string]int{}, pods[0]
+	counts := map[string]int{}
+	most := pods[0]
 	for _, pod := range pods {
 		counts[pod.size]++
 	}
 	for _, pod := range pods {
-		if n, best := counts[pod.size], counts[most.size]; n > best || n == best && pod.size > most.size {
+		n := counts[pod.size]
+		best := counts[most.size]
+		if n > best || (n == best && pod.size > most.size) {
 			most = pod
 		}
 	}

@@ -40,7 +40,8 @@ func (e *evictions) set(p *pod, next eviction.Pod) {
 	if p.terms.Serves() {
 		e.leave(p)
 	}
-	if p.terms = next; next.Serves() {
+	p.terms = next
+	if next.Serves() {
 		e.join(p)
 	}
 	if p.node != nil && (!same || e.stays(p) != stayed) {
@@ -50,7 +51,8 @@ func (e *evictions) set(p *pod, next eviction.Pod) {
 
 func (e *evictions) join(p *pod) {
 	pods := append(e.serving[p.terms.Workload], p)
-	e.serving[p.terms.Workload], p.servingIndex = pods, len(pods)-1
+	e.serving[p.terms.Workload] = pods
+	p.servingIndex = len(pods) - 1
 	if len(pods) == 2 {
 		e.lastChanged(pods[0])
 	}
@@ -66,7 +68,8 @@ func (e *evictions) leave(p *pod) {
 		delete(e.serving, p.terms.Workload)
 		return
 	}
-	if e.serving[p.terms.Workload] = pods[:last]; last == 1 {
+	e.serving[p.terms.Workload] = pods[:last]
+	if last == 1 {
 		e.lastChanged(pods[0])
 	}
 }

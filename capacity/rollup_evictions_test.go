@@ -85,7 +85,8 @@ func TestTheSurveyFollowsWhatDecidesAnEviction(t *testing.T) {
 			"0 stay, 0 unprotected, map[]"},
 	} {
 		before := r.Version()
-		if step.do(); r.Version() == before {
+		step.do()
+		if r.Version() == before {
 			t.Errorf("no roll-up follows %s", step.event)
 		}
 		s := surveyOf(r)
@@ -111,7 +112,8 @@ func TestOrdinaryEventsCauseNoRollUp(t *testing.T) {
 func TestACachedSurveyEqualsOneFromScratch(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(values ...string) string { return values[random.IntN(len(values))] }
-	r, latest := twoMachines(), map[string]func(*capacity.Rollup){}
+	r := twoMachines()
+	latest := map[string]func(*capacity.Rollup){}
 	for step := range 3000 {
 		name := pick("namespace", "deployment", "claim", "p1", "p2", "p3", "p4", "p5", "p6", "p7")
 		switch {

@@ -42,7 +42,8 @@ func (r *Rollup) upsertHeadroom(key types.NamespacedName, p Profile, selectors [
 	if replicas > MaxHeadroom-others {
 		err = invalid("replicas", "%d: must be at most %d with the other buffers of the namespace, which have %d", replicas, MaxHeadroom, others)
 	} else {
-		p.Priority, p.Group = math.MinInt32, nil
+		p.Priority = math.MinInt32
+		p.Group = nil
 		h.row, err = r.acquire(p)
 	}
 	r.count(&h.counted, contribution{row: h.row, namespace: key.Namespace, pods: replicas, headroom: true, podless: true})

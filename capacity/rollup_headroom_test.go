@@ -25,7 +25,7 @@ func TestTheHeadroomOfANamespaceIsBounded(t *testing.T) {
 		{buffer: types.NamespacedName{Namespace: "a", Name: "second"}, replicas: MaxHeadroom, err: "replicas: 100000: ", want: 7},
 	} {
 		id, err := r.UpsertHeadroom(step.buffer, p, step.replicas)
-		if (err == nil) != (step.err == "") || err != nil && !strings.HasPrefix(err.Error(), step.err) || (id == "") != (err != nil) {
+		if (err == nil) != (step.err == "") || (err != nil && !strings.HasPrefix(err.Error(), step.err)) || (id == "") != (err != nil) {
 			t.Errorf("%v with %d replicas: need %q, error %v, want %q", step.buffer, step.replicas, id, err, step.err)
 		}
 		if needs := r.Snapshot().Needs; len(needs) != 1 || needs[0].Headroom != step.want {

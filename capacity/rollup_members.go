@@ -49,7 +49,7 @@ func (c setCosts) withinShares() (kept sets.Set[string], dropped int) {
 	names := slices.SortedFunc(maps.Keys(c), func(a, b string) int { return cmp.Or(cmp.Compare(c[a].size, c[b].size), cmp.Compare(a, b)) })
 	entries := make([]entry, len(names))
 	for i, set := range names {
-		entries[i] = entry{c[set].size, sortedUnique(c[set].namespaces)}
+		entries[i] = entry{size: c[set].size, namespaces: sortedUnique(c[set].namespaces)}
 	}
 	kept = sets.New[string]()
 	for i, keep := range withinShares(entries, maxMembersSize) {

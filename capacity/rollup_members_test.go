@@ -53,7 +53,8 @@ func TestTheSetsOfAPodAndOfANamespaceAreBounded(t *testing.T) {
 	var wide, local []*corev1.Pod
 	for i := range maxLocalSets + 1 {
 		name := fmt.Sprint("p", i)
-		if local = append(local, of(name, name).PodAntiAffinity(host, "app", name).Node("a").Obj()); i < maxWideSets {
+		local = append(local, of(name, name).PodAntiAffinity(host, "app", name).Node("a").Obj())
+		if i < maxWideSets {
 			wide = append(wide, broad("other", name, 2).Node("a").Obj())
 		}
 	}
@@ -106,7 +107,8 @@ func TestMembersOfASetAreChargedToTheNamespaceThatNamesIt(t *testing.T) {
 	}
 	s := r.Snapshot()
 	checkExceeded(t, s, "needs.sets: ")
-	members, counted := 0, 0
+	members := 0
+	counted := 0
 	for _, d := range s.Daemons {
 		members += len(d.Sets)
 	}

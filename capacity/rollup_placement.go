@@ -124,7 +124,8 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 			continue
 		}
 		weight := p.terms.Weight(r.evictions.cluster)
-		steps, s.weighed = steps+int64(math.Round(weight*weightSteps)), s.weighed || weight != eviction.OrdinaryWeight
+		steps += int64(math.Round(weight * weightSteps))
+		s.weighed = s.weighed || weight != eviction.OrdinaryWeight
 		switch {
 		case len(p.awaitedClaims) > 0:
 			s.pods[""]++
@@ -136,7 +137,7 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		case inFuture(p.protected):
 			s.pods[""]++
 			s.transient++
-		case r.evictions.stays(p) || r.running.shrunk(p) && !n.holdsTemplates || unsteerable.Has(p):
+		case r.evictions.stays(p) || (r.running.shrunk(p) && !n.holdsTemplates) || unsteerable.Has(p):
 			s.pods[""]++
 			s.unprotected++
 			if p.terms.MustComplete(r.evictions.cluster) {

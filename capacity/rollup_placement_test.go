@@ -41,7 +41,8 @@ func TestStanding(t *testing.T) {
 		}
 	}
 	id := r.Snapshot().Needs[0].ID
-	got, want := r.Standing(), map[string]map[string]int32{"m-1": {id: 3, "": 2}, "m-2": {}}
+	got := r.Standing()
+	want := map[string]map[string]int32{"m-1": {id: 3, "": 2}, "m-2": {}}
 	if !maps.EqualFunc(got, want, func(a, b map[string]int32) bool { return maps.Equal(a, b) }) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -66,7 +67,8 @@ func TestProtectedPodsMustNotMove(t *testing.T) {
 		r.UpsertNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "one", Annotations: test.node,
 			Labels: map[string]string{fleetv1alpha1.LabelProvisioned: "m", fleetv1alpha1.LabelMachine: "m"}}})
 		pod := builders.Pod("ns", "a").Requests("cpu", "1").Owner("ReplicaSet", "web").Node("one").Obj()
-		pod.Annotations, pod.Status.StartTime = test.pod, &metav1.Time{Time: start}
+		pod.Annotations = test.pod
+		pod.Status.StartTime = &metav1.Time{Time: start}
 		if err := r.UpsertPod(pod); err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +85,9 @@ func TestPodsWhoseBudgetNeverAllowsEvictionMustNotMove(t *testing.T) {
 	}
 	budget := func(namespace string, selector *metav1.LabelSelector, desired, expected int32) *policyv1.PodDisruptionBudget {
 		b := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "budget"}}
-		b.Spec.Selector, b.Status.DesiredHealthy, b.Status.ExpectedPods = selector, desired, expected
+		b.Spec.Selector = selector
+		b.Status.DesiredHealthy = desired
+		b.Status.ExpectedPods = expected
 		return b
 	}
 	all := &metav1.LabelSelector{}
@@ -160,7 +164,8 @@ func TestSpreadPodsOnStaticNodesAreListedWithoutPendingPods(t *testing.T) {
 		t.Errorf("got %v, want one pod in zone a", got)
 	}
 	before := r.Version()
-	if r.DeletePod(types.NamespacedName{Namespace: "ns", Name: "static"}); r.Version() == before {
+	r.DeletePod(types.NamespacedName{Namespace: "ns", Name: "static"})
+	if r.Version() == before {
 		t.Error("the version is the same without the pod on the static node")
 	}
 }

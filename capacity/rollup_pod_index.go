@@ -20,7 +20,9 @@ type anchorKind struct {
 	allNamespaces bool
 }
 
-func kindOf(a podset.Anchor) anchorKind { return anchorKind{a.Key, a.Namespace == ""} }
+func kindOf(a podset.Anchor) anchorKind {
+	return anchorKind{key: a.Key, allNamespaces: a.Namespace == ""}
+}
 
 // with returns the pods that have the anchor. The first call for a label key reads all pods.
 func (x *podIndex) with(a podset.Anchor) sets.Set[*pod] {

@@ -92,7 +92,8 @@ func (w *world) snapshot() (Snapshot, map[string]bool) {
 			row.Profile = row.Profile.WithMinCount(p.Group.MinCount)
 		}
 	}
-	asked, profiles := map[types.UID]bool{}, map[string]bool{}
+	asked := map[types.UID]bool{}
+	profiles := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(w.requests)) {
 		cr := w.requests[name]
 		uid := podOwner(cr)
@@ -126,7 +127,7 @@ func (w *world) snapshot() (Snapshot, map[string]bool) {
 			p := ProfileOfPod(pod).WithMinCount(0)
 			waits, _ := schedulingState(pod)
 			unplaced := pod.Spec.NodeName == "" && waits && refused[p.ID()+pod.Spec.SchedulerName]
-			if w.managed(pod) || unplaced && profiles[p.ID()+pod.Spec.SchedulerName] && !w.limited() {
+			if w.managed(pod) || (unplaced && profiles[p.ID()+pod.Spec.SchedulerName] && !w.limited()) {
 				add(p, pod, pod.Spec.NodeName == "")
 			}
 		}
@@ -173,7 +174,8 @@ func TestRollupEqualsACountFromScratch(t *testing.T) {
 }
 
 func checkRollup(t *rapid.T, mode DemandMode) {
-	r, w := NewRollup(mode), newWorld(mode)
+	r := NewRollup(mode)
+	w := newWorld(mode)
 	name := func(prefix string, n int) string {
 		return fmt.Sprintf("%s%d", prefix, rapid.IntRange(1, n).Draw(t, prefix))
 	}
@@ -240,7 +242,8 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 			r.UpsertQuota(q)
 		},
 		"upsert headroom": func(t *rapid.T) {
-			n, replicas := name("buffer", 2), rapid.Int32Range(0, 3).Draw(t, "replicas")
+			n := name("buffer", 2)
+			replicas := rapid.Int32Range(0, 3).Draw(t, "replicas")
 			w.headroom[n] = replicas
 			r.UpsertHeadroom(key(n), Profile{Resources: Resources{"cpu": 1000}, Group: &Group{Name: "ns/gang"}}, replicas)
 		},
@@ -296,14 +299,17 @@ func checkRollup(t *rapid.T, mode DemandMode) {
 			t.Fatalf("it needs the survey: %v, want %v", r.NeedsSurvey(), rules)
 		}
 		for machine, pods := range survey {
-			if delete(pods, ""); len(pods) == 0 {
+			delete(pods, "")
+			if len(pods) == 0 {
 				delete(survey, machine)
 			}
 		}
 		if r.Version() == lastVersion && rules && !cmp.Equal(lastSurvey, survey) {
 			t.Fatal("pods have moved and the version did not change")
 		}
-		last, lastSurvey, lastVersion = got, survey, r.Version()
+		last = got
+		lastSurvey = survey
+		lastVersion = r.Version()
 	}
 	for range rapid.IntRange(0, 4).Draw(t, "start") { // so that most steps have pods on nodes
 		actions["upsert a node"](t)

@@ -163,7 +163,7 @@ func (s *running) rowOf(r *Rollup, o *owner) *row {
 	if p.gangMember().MinCount > 0 && !p.ended {
 		return r.gangRow(p)
 	}
-	if p == nil || !p.node.managed() || p.ended || r.mode != DemandTotal || p.granted == nil && len(p.terms.Claims()) == 0 {
+	if p == nil || !p.node.managed() || p.ended || r.mode != DemandTotal || (p.granted == nil && len(p.terms.Claims()) == 0) {
 		return nil
 	}
 	base := p.baseRow()

@@ -82,7 +82,9 @@ func TestAPodThatWaitsForItsVolumeCountsOnTheChosenNode(t *testing.T) {
 		pending      int32
 	}{{"", "", 1}, {"n", "", 0}, {"", "", 1}, {"n", "", 0}, {"n", "pv", 1}} {
 		claim := &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{VolumeName: step.volume}}
-		claim.Namespace, claim.Name, claim.Annotations = "ns", "data", map[string]string{"volume.kubernetes.io/selected-node": step.node}
+		claim.Namespace = "ns"
+		claim.Name = "data"
+		claim.Annotations = map[string]string{"volume.kubernetes.io/selected-node": step.node}
 		r.UpsertVolumeClaim(claim)
 		need := r.Snapshot().Needs[0]
 		if staying := r.Standing()["m"][""]; need.Count != 1 || need.Volumes != 1 || need.Pending != step.pending || staying != 1-step.pending {

@@ -25,7 +25,7 @@ type allowance struct {
 }
 
 func allowanceFor(namespace string, s podset.Selector) allowance {
-	return allowance{namespace, !s.Within(namespace)}
+	return allowance{namespace: namespace, wide: !s.Within(namespace)}
 }
 
 func (a allowance) limit() int {
@@ -120,7 +120,8 @@ func (x *podSets) hold(namespace string, selectors []podset.Selector) (held []*p
 		s := x.byID[selector.Set]
 		if s == nil {
 			s = &podSet{Selector: selector, bound: map[party]counter[*node]{}, repelling: map[repellent]counter[*node]{}}
-			x.byID[s.Set], s.anchors = s, x.selectors.Add(s, selector)
+			x.byID[s.Set] = s
+			s.anchors = x.selectors.Add(s, selector)
 			x.eachPodOf(s, func(p *pod) {
 				p.in = append(p.in, s)
 				p.presence.add(s, 1)
@@ -137,7 +138,7 @@ func (x *podSets) fullNamespaces() (full []*FieldError) {
 	for a, held := range x.held {
 		if len(held) >= a.limit() {
 			problem := fmt.Sprintf("the hard rules of namespace %s have %d selectors of one kind, which is the limit: further ones are ignored", a.namespace, len(held))
-			full = append(full, &FieldError{"selectors", problem})
+			full = append(full, &FieldError{Field: "selectors", Problem: problem})
 		}
 	}
 	slices.SortFunc(full, func(a, b *FieldError) int { return cmp.Compare(a.Problem, b.Problem) })
@@ -147,7 +148,8 @@ func (x *podSets) fullNamespaces() (full []*FieldError) {
 func (x *podSets) release(namespace string, held []*podSet) {
 	for _, s := range held {
 		addTo(x.held, allowanceFor(namespace, s.Selector), s.Set, -1)
-		if s.refs--; s.refs > 0 {
+		s.refs--
+		if s.refs > 0 {
 			continue
 		}
 		x.eachPodOf(s, func(p *pod) {
@@ -237,7 +239,8 @@ func (x *podSets) setNamespace(name string, labels map[string]string) {
 	if maps.Equal(x.namespaces[name], labels) {
 		return
 	}
-	if x.namespaces[name] = labels; labels == nil {
+	x.namespaces[name] = labels
+	if labels == nil {
 		delete(x.namespaces, name)
 	}
 	if len(x.byID) > 0 {
@@ -262,14 +265,14 @@ func (x *podSets) count(p *pod, n int32) {
 	}
 	if at.node != nil {
 		for _, t := range p.repels {
-			addTo(x.byID[t.Set].repelling, repellent{at.party, t.TopologyKey}, at.node, n)
+			addTo(x.byID[t.Set].repelling, repellent{party: at.party, topologyKey: t.TopologyKey}, at.node, n)
 		}
 	}
 }
 
 func (at *presence) add(s *podSet, n int32) {
 	if at.row != nil {
-		at.row.shares.add(rowShare{s, at.rowPart}, n)
+		at.row.shares.add(rowShare{set: s, rowPart: at.rowPart}, n)
 	}
 	if at.node != nil {
 		addTo(s.bound, at.party, at.node, n)
@@ -281,25 +284,30 @@ func addTo[G, K comparable](counters map[G]counter[K], group G, key K, n int32) 
 	if counters[group] == nil {
 		counters[group] = counter[K]{}
 	}
-	if counters[group].add(key, n); len(counters[group]) == 0 {
+	counters[group].add(key, n)
+	if len(counters[group]) == 0 {
 		delete(counters, group)
 	}
 }
 
 // currentPresence derives the presence of a pod from how it is counted.
 func (p *pod) currentPresence() (at presence) {
-	if at.row = p.countedIn(); at.row != nil {
+	at.row = p.countedIn()
+	if at.row != nil {
 		at.pending = p.node == nil && !p.ended
 	} else if p.listed.unrequested {
-		at.row, at.rowPart = p.listed.row, rowPart{pending: true, unrequested: true, queue: p.listed.queue}
+		at.row = p.listed.row
+		at.rowPart = rowPart{pending: true, unrequested: true, queue: p.listed.queue}
 	}
 	if at.row != nil && at.row.hasRules && !at.unrequested {
 		at.own = p.row
 	}
 	if p.node != nil && !p.terminal {
-		at.node, at.party.terminating = p.node, p.terminating
+		at.node = p.node
+		at.party.terminating = p.terminating
 		if p.node.managed() {
-			at.party.row, at.party.daemon = at.row, p.daemonSet
+			at.party.row = at.row
+			at.party.daemon = p.daemonSet
 		}
 	}
 	return at

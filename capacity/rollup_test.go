@@ -43,8 +43,10 @@ func expectTally(t *testing.T, r *Rollup, want map[string]string) {
 func TestCounts(t *testing.T) {
 	deleted := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	type counts map[string]string
-	none, own := counts{}, counts{"1 CPU": "1, 0 pending"}
-	waits, asked := counts{"2 CPU": "1, 1 pending"}, counts{"2 CPU": "1, 0 pending"}
+	none := counts{}
+	own := counts{"1 CPU": "1, 0 pending"}
+	waits := counts{"2 CPU": "1, 1 pending"}
+	asked := counts{"2 CPU": "1, 0 pending"}
 	for name, tc := range map[string]struct {
 		pod     *corev1.Pod
 		request bool
@@ -96,7 +98,9 @@ func TestCounts(t *testing.T) {
 
 func TestNeedOfPod(t *testing.T) {
 	r := NewRollup(DemandTotal)
-	daemon, asked, own := web("d").Daemon("agent").Obj(), web("a").Obj(), web("o").Obj()
+	daemon := web("d").Daemon("agent").Obj()
+	asked := web("a").Obj()
+	own := web("o").Obj()
 	for _, p := range []*corev1.Pod{daemon, asked, own} {
 		if err := r.UpsertPod(p); err != nil {
 			t.Fatal(err)
@@ -111,7 +115,7 @@ func TestNeedOfPod(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, id := range map[string]string{"a": want.ID(), "o": ProfileOfPod(own).ID(), "d": "", "unknown": ""} {
-		if got, profile := r.NeedOf(key(name)); got != id || id != "" && profile.ID() != id {
+		if got, profile := r.NeedOf(key(name)); got != id || (id != "" && profile.ID() != id) {
 			t.Errorf("the need of pod %s is %q (%v), want %q", name, got, profile, id)
 		}
 	}
@@ -306,7 +310,8 @@ func TestGangMembersShareARowWithAndWithoutRequests(t *testing.T) {
 	r := NewRollup(DemandTotal)
 	r.UpsertNode(builders.Node("n").Machine("m").Obj())
 	member := func(name string) *builders.PodBuilder { return web(name).PodGroup("gang") }
-	bound, waiting := member("bound").Node("n").Obj(), member("waiting").Obj()
+	bound := member("bound").Node("n").Obj()
+	waiting := member("waiting").Obj()
 	r.UpsertPod(bound)
 	r.UpsertPod(waiting)
 	spec := ProfileOfPod(waiting).WithMinCount(2).RequestSpec()
@@ -331,7 +336,8 @@ func TestSnapshotIsSortedAndIndependentOfArrival(t *testing.T) {
 	ds := func(name, cpu string) func(*Rollup) {
 		return func(r *Rollup) { r.UpsertDaemonSet(builders.DaemonSet("kube-system", name).Requests("cpu", cpu).Obj()) }
 	}
-	forward, backward := NewRollup(DemandTotal), NewRollup(DemandTotal)
+	forward := NewRollup(DemandTotal)
+	backward := NewRollup(DemandTotal)
 	for i := range requests {
 		forward.UpsertRequest(requests[i])
 		backward.UpsertRequest(requests[len(requests)-1-i])
@@ -355,7 +361,8 @@ func TestSnapshotIsSortedAndIndependentOfArrival(t *testing.T) {
 
 func TestVersionChangesWithTheSnapshotOnly(t *testing.T) {
 	r := NewRollup(DemandTotal)
-	node, ds := builders.Node("n").Machine("m").Obj(), builders.DaemonSet("kube-system", "a").Requests("cpu", "1").Obj()
+	node := builders.Node("n").Machine("m").Obj()
+	ds := builders.DaemonSet("kube-system", "a").Requests("cpu", "1").Obj()
 	for _, step := range []struct {
 		name    string
 		do      func()

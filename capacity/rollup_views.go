@@ -59,7 +59,8 @@ type views struct {
 func (x *views) of(origin, p *Profile, s Spread) *view {
 	v := view{topologyKey: s.TopologyKey, honorTaints: s.HonorTaints}
 	if !s.IgnoreAffinity {
-		v.nodes.Requirements, v.nodes.Alternatives = origin.Requirements, origin.Alternatives
+		v.nodes.Requirements = origin.Requirements
+		v.nodes.Alternatives = origin.Alternatives
 	}
 	if s.HonorTaints {
 		v.nodes.Tolerations = p.Tolerations
@@ -74,7 +75,8 @@ func (x *views) of(origin, p *Profile, s Spread) *view {
 	e.Texts([]string{s.TopologyKey, strconv.FormatBool(s.HonorTaints), v.nodes.id()})
 	known := x.byID[string(e)]
 	if known == nil {
-		known, v.static = &v, x.staticDomains(&v)
+		known = &v
+		v.static = x.staticDomains(&v)
 		x.byID[string(e)] = known
 	}
 	known.used = true

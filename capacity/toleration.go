@@ -64,7 +64,7 @@ func tolerates(tol *corev1.Toleration, taint *corev1.Taint) bool {
 func taintCompares(taint string, op Operator, bound string) bool {
 	t, ok := decimal(taint)
 	b, known := decimal(bound)
-	return ok && known && (op == OperatorGt && t > b || op == OperatorLt && t < b)
+	return ok && known && ((op == OperatorGt && t > b) || (op == OperatorLt && t < b))
 }
 
 func decimal(s string) (int64, bool) {

@@ -32,8 +32,8 @@ func (j *Judge) affinity(pod *corev1.Pod) []capacity.Affinity {
 	}
 	itself := target.namespaces.Has(pod.Namespace) && target.matches(pod.Labels)
 	expected := slices.ContainsFunc(selected, func(other *corev1.Pod) bool {
-		return capacity.IsDaemonPod(other) || !itself && other.Spec.NodeName == "" && other.DeletionTimestamp == nil
-	}) || !itself && j.mayHaveDaemon(target)
+		return capacity.IsDaemonPod(other) || (!itself && other.Spec.NodeName == "" && other.DeletionTimestamp == nil)
+	}) || (!itself && j.mayHaveDaemon(target))
 	bound := slices.DeleteFunc(selected, func(other *corev1.Pod) bool { return other.Spec.NodeName == "" })
 	var nodes []*corev1.Node
 	var static bool
@@ -42,7 +42,8 @@ func (j *Judge) affinity(pod *corev1.Pod) []capacity.Affinity {
 	}
 	out := make([]capacity.Affinity, len(terms))
 	for i := range terms {
-		if out[i] = (capacity.Affinity{Matched: len(bound) > 0, Expected: expected}); static && !expected {
+		out[i] = (capacity.Affinity{Matched: len(bound) > 0, Expected: expected})
+		if static && !expected {
 			out[i].Domains = domains(nodes, terms[i].TopologyKey)
 		}
 	}
@@ -69,7 +70,8 @@ func targetOf(pod *corev1.Pod, terms []corev1.PodAffinityTerm) (t target, known 
 		if i > 0 {
 			own = own.Intersection(t.namespaces)
 		}
-		t.namespaces, t.selectors = own, append(t.selectors, selector)
+		t.namespaces = own
+		t.selectors = append(t.selectors, selector)
 	}
 	return t, true
 }

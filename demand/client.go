@@ -43,7 +43,8 @@ func RESTClientOf(
 	own.ContentType = runtime.ContentTypeJSON
 	own.AcceptContentTypes = runtime.ContentTypeJSON
 	own.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
-	own.QPS, own.Burst = float32(qps), burst
+	own.QPS = float32(qps)
+	own.Burst = burst
 	own.RateLimiter = nil
 	if own.UserAgent == "" {
 		own.UserAgent = rest.DefaultKubernetesUserAgent()
@@ -56,7 +57,7 @@ func RESTClientOf(
 }
 
 // NewRequests returns Requests that use client, which is from RESTClient.
-func NewRequests(client rest.Interface) Requests { return &restRequests{client} }
+func NewRequests(client rest.Interface) Requests { return &restRequests{client: client} }
 
 type restRequests struct{ client rest.Interface }
 

@@ -35,7 +35,9 @@ func (w *Writer) Settled(pod *corev1.Pod) bool { return w.Handled(pod) }
 // Deprecated: Use NewEvents, which builds this client itself.
 func EventsClient(cfg *rest.Config, qps float64, burst int) (eventsclient.EventsGetter, error) {
 	own := rest.CopyConfig(cfg)
-	own.QPS, own.Burst, own.RateLimiter = float32(qps), burst, nil
+	own.QPS = float32(qps)
+	own.Burst = burst
+	own.RateLimiter = nil
 	client, err := eventsclient.NewForConfig(own)
 	if err != nil {
 		return nil, fmt.Errorf("building a client of events: %w", err)

@@ -217,7 +217,8 @@ func (d Devices) request(c *claimed, pod *corev1.Pod, r *resourcev1.DeviceReques
 			c.devices[ResourceOf(class)] += count
 			return
 		}
-		classes, counts = append(classes, class), append(counts, count)
+		classes = append(classes, class)
+		counts = append(counts, count)
 	}
 	if len(classes) == 0 {
 		return
@@ -240,7 +241,7 @@ func (d Devices) exists(class *resourcev1.DeviceClass) bool {
 
 // selective reports whether an alternative has a condition that its class does not have. The class may be nil.
 func selective(class *resourcev1.DeviceClass, a *resourcev1.DeviceSubRequest) bool {
-	if class == nil || a.Capacity != nil && len(a.Capacity.Requests) > 0 {
+	if class == nil || (a.Capacity != nil && len(a.Capacity.Requests) > 0) {
 		return true
 	}
 	return slices.ContainsFunc(a.Selectors, func(s resourcev1.DeviceSelector) bool {

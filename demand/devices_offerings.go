@@ -45,7 +45,8 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 	if !decision.Request {
 		return decision
 	}
-	if facts.Templates = serving; len(serving) > 0 && capacity.Classify(pod, facts).Request {
+	facts.Templates = serving
+	if len(serving) > 0 && capacity.Classify(pod, facts).Request {
 		return decision
 	}
 	if failure != nil {
@@ -65,7 +66,7 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 
 // classesFor returns nil if the pod can have no devices of a class.
 func (d Devices) classesFor(p *capacity.Profile) *allocation.Classes {
-	if d.Classes == nil || p.Devices == nil && deviceRequests(p.Resources) == "" {
+	if d.Classes == nil || (p.Devices == nil && deviceRequests(p.Resources) == "") {
 		return nil
 	}
 	all, _ := d.Classes() // without them, devices are only counted

@@ -205,11 +205,16 @@ func TestOfferingsAreNotModified(t *testing.T) {
 
 func TestRequestIsUpdatedWithTheOfferedDevices(t *testing.T) {
 	claim := deviceClaim(firstOf(alternative("gpu", 8), alternative("fpga", 1)))
-	api, clock := newFakeAPI(), clocktesting.NewFakeClock(time.Unix(1000, 0))
+	api := newFakeAPI()
+	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
 	var offerings []capacity.Resources
 	judge := &Judge{Devices: devicesOf(claim, nil)}
 	judge.Devices.Offerings = func() []capacity.Template { return devicesOf(claim, nil, offerings...).Offerings() }
-	w := newTestWriter(t, api, func(o *Options) { o.Clock, o.RewritePeriod, o.Describe = clock, time.Minute, judge.Profile })
+	w := newTestWriter(t, api, func(o *Options) {
+		o.Clock = clock
+		o.RewritePeriod = time.Minute
+		o.Describe = judge.Profile
+	})
 	for _, step := range []struct {
 		offered, want capacity.Resources
 	}{
@@ -233,7 +238,9 @@ func TestSharedClaimCountsForOnePodAndAllStandOnOneNode(t *testing.T) {
 		p.CreationTimestamp = metav1.NewTime(time.Unix(1000, 0).Add(-age))
 		return p
 	}
-	oldest, second, third := at("b", 3*time.Second), at("a", 2*time.Second), at("c", 2*time.Second)
+	oldest := at("b", 3*time.Second)
+	second := at("a", 2*time.Second)
+	third := at("c", 2*time.Second)
 	ended := at("ended", 9*time.Second)
 	ended.Status.Phase = corev1.PodSucceeded
 	pods := []*corev1.Pod{ended, third, second, oldest, pod("stranger")}

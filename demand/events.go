@@ -37,7 +37,9 @@ type Events interface {
 // delay the scheduler's requests.
 func NewEvents(cfg *rest.Config, qps float64, burst int, source string) (Events, error) {
 	own := rest.CopyConfig(cfg)
-	own.QPS, own.Burst, own.RateLimiter = float32(qps), burst, nil
+	own.QPS = float32(qps)
+	own.Burst = burst
+	own.RateLimiter = nil
 	client, err := eventsclient.NewForConfig(own)
 	if err != nil {
 		return nil, fmt.Errorf("building a client of events: %w", err)

@@ -95,12 +95,13 @@ func (j *Judge) Offerings() []capacity.Template {
 		if at := ac.Status.ObservedTime; at != nil && j.Freshness > 0 && j.Clock.Since(at.Time) > j.Freshness {
 			return nil
 		}
-		version := specVersion{ac.UID, ac.Generation}
+		version := specVersion{uid: ac.UID, generation: ac.Generation}
 		t, known := last[version]
 		if !known || ac.Generation == 0 { // only an API server counts generations
 			t = capacity.TemplateOf(ac)
 		}
-		out, next[version] = append(out, t), t
+		out = append(out, t)
+		next[version] = t
 	}
 	j.converted.Store(next)
 	return out

@@ -189,7 +189,8 @@ func TestJudge(t *testing.T) {
 	}
 	running := func(name, app string, change ...func(*corev1.Pod)) *corev1.Pod {
 		p := pod(name, change...)
-		p.Labels, p.Spec.NodeName = map[string]string{"app": app}, "n"
+		p.Labels = map[string]string{"app": app}
+		p.Spec.NodeName = "n"
 		return p
 	}
 	pending := func(name, app string) *corev1.Pod { return builders.Pod("ns", name).Label("app", app).Obj() }
@@ -305,7 +306,8 @@ func TestAffinityToOtherPodsAddsNoRequirements(t *testing.T) {
 	})
 	on := func(name, node string, labels map[string]string) *corev1.Pod {
 		p := pod(name)
-		p.Labels, p.Spec.NodeName = labels, node
+		p.Labels = labels
+		p.Spec.NodeName = node
 		return p
 	}
 	nodes := table[corev1.Node]{}
@@ -382,7 +384,8 @@ func TestRequirementsFromAffinityToItself(t *testing.T) {
 
 func TestAnOfferingIsReadOnceForEachGeneration(t *testing.T) {
 	ac := builders.AvailableCapacity("a", 1).Label("disk", "hdd").Obj()
-	ac.UID, ac.Generation = "uid", 1
+	ac.UID = "uid"
+	ac.Generation = 1
 	j := &Judge{Templates: func() []*fleetv1alpha1.AvailableCapacity { return []*fleetv1alpha1.AvailableCapacity{ac} }}
 	j.Offerings()
 	ac.Spec.NodeTemplate.Labels["disk"] = "ssd"

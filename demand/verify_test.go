@@ -119,7 +119,9 @@ func TestEventsTakeTheirShareOfTheRateLimit(t *testing.T) {
 	api := newFakeAPI()
 	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
 	w := newTestWriter(t, api, func(o *Options) {
-		o.Clock, o.QPS, o.Burst = clock, 1, 2
+		o.Clock = clock
+		o.QPS = 1
+		o.Burst = 2
 		o.Decide = func(*corev1.Pod, []capacity.Rejection) capacity.Decision {
 			return capacity.Decision{Reason: "Hopeless"}
 		}
@@ -139,7 +141,8 @@ func TestEventsTakeTheirShareOfTheRateLimit(t *testing.T) {
 }
 
 func TestOnlyAWriterWithAnAnswerChangesExclusions(t *testing.T) {
-	api, exclusions := newFakeAPI(), []capacity.Exclusion{{Offerings: []string{"small"}}}
+	api := newFakeAPI()
+	exclusions := []capacity.Exclusion{{Offerings: []string{"small"}}}
 	for i, step := range []struct {
 		answer *Answer // nil: the back-stop
 		want   int

@@ -210,18 +210,24 @@ func RequestFor(pod *corev1.Pod, profile capacity.Profile) *fleetv1alpha1.Capaci
 // reviseSpec updates an existing spec. The scheduler plugin and the back-stop may have different permissions, for example for PodGroups or
 // volumes. Therefore information from other objects is only added, never removed, so that they do not undo each other's changes.
 func reviseSpec(spec *fleetv1alpha1.CapacityRequestSpec, want fleetv1alpha1.CapacityRequestSpec) {
-	h, w := capacity.ProfileOfRequest(spec), capacity.ProfileOfRequest(&want)
+	h := capacity.ProfileOfRequest(spec)
+	w := capacity.ProfileOfRequest(&want)
 	if !maps.Equal(h.Resources, w.Resources) { // a resize
-		spec.Resources, spec.Devices = want.Resources, want.Devices
+		spec.Resources = want.Resources
+		spec.Devices = want.Devices
 	}
 	spec.Devices = cmp.Or(want.Devices, spec.Devices)
 	if len(w.Tolerations) > len(h.Tolerations) { // tolerations can only be added to a pod
 		spec.Tolerations = want.Tolerations
 	}
 	// These depend on the pod's labels, which can change. A request of an older version lacks their sets.
-	spec.TopologySpread, spec.AntiAffinity, spec.Joins, spec.Avoids = want.TopologySpread, want.AntiAffinity, want.Joins, want.Avoids
+	spec.TopologySpread = want.TopologySpread
+	spec.AntiAffinity = want.AntiAffinity
+	spec.Joins = want.Joins
+	spec.Avoids = want.Avoids
 	if placesMoved(h, w) {
-		spec.Requirements, spec.Alternatives = want.Requirements, want.Alternatives
+		spec.Requirements = want.Requirements
+		spec.Alternatives = want.Alternatives
 	}
 	switch {
 	case spec.Group == nil:
@@ -261,5 +267,5 @@ func namespaceGone(err error) bool {
 	}
 	details := status.Status().Details
 	return apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) ||
-		apierrors.IsNotFound(err) && details != nil && details.Kind == "namespaces"
+		(apierrors.IsNotFound(err) && details != nil && details.Kind == "namespaces")
 }

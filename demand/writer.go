@@ -214,7 +214,8 @@ func (o *order) Len() int { return len(o.first) + len(o.others) }
 
 func (o *order) Pop() (uid types.UID) {
 	from := &o.first
-	if o.popped++; len(o.first) == 0 || o.popped%othersTurn == 0 && len(o.others) > 0 {
+	o.popped++
+	if len(o.first) == 0 || (o.popped%othersTurn == 0 && len(o.others) > 0) {
 		from = &o.others
 	}
 	uid = (*from)[0]
@@ -242,7 +243,7 @@ func (w *Writer) handled(s *podState, pod *corev1.Pod) bool {
 	if s.generation != pod.Generation {
 		return false
 	}
-	return s.wanted || !s.written.IsZero() && w.opts.Clock.Since(s.written) < w.opts.RewritePeriod
+	return s.wanted || (!s.written.IsZero() && w.opts.Clock.Since(s.written) < w.opts.RewritePeriod)
 }
 
 // Enqueue queues a pod that failed to schedule, with the scheduler's reasons, if known. It does nothing if the pod is handled. The pod must
@@ -258,7 +259,8 @@ func (w *Writer) Enqueue(pod *corev1.Pod, rejections []capacity.Rejection) {
 		w.pods[pod.UID] = s
 		if c := metav1.GetControllerOfNoCopy(pod); c != nil {
 			s.owner = c.UID
-			if w.owners[s.owner]++; w.owners[s.owner] == 1 {
+			w.owners[s.owner]++
+			if w.owners[s.owner] == 1 {
 				s.first = true
 				w.ahead.Store(pod.UID, nil)
 			}
@@ -267,7 +269,9 @@ func (w *Writer) Enqueue(pod *corev1.Pod, rejections []capacity.Rejection) {
 	if w.handled(s, pod) {
 		return
 	}
-	s.pod, s.rejections, s.generation = pod, rejections, pod.Generation
+	s.pod = pod
+	s.rejections = rejections
+	s.generation = pod.Generation
 	if s.since.IsZero() {
 		s.since = w.opts.Clock.Now()
 	}
@@ -288,10 +292,12 @@ func (w *Writer) Verify(pod *corev1.Pod) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.pods[pod.UID]
-	if s == nil || s.written.IsZero() && !s.wanted {
+	if s == nil || (s.written.IsZero() && !s.wanted) {
 		return
 	}
-	s.pod, s.generation, s.written = pod, pod.Generation, time.Time{}
+	s.pod = pod
+	s.generation = pod.Generation
+	s.written = time.Time{}
 	w.requeue(pod.UID, s)
 }
 
@@ -332,7 +338,8 @@ func (w *Writer) Forget(uid types.UID) {
 		s.span.End(trace.WithTimestamp(w.opts.Clock.Now()))
 	}
 	delete(w.pods, uid)
-	if w.owners[s.owner]--; w.owners[s.owner] <= 0 {
+	w.owners[s.owner]--
+	if w.owners[s.owner] <= 0 {
 		delete(w.owners, s.owner)
 	}
 	w.ahead.Delete(uid)
@@ -461,14 +468,16 @@ func (w *Writer) finish(uid types.UID, s, was *podState, result string) {
 		if s.span != nil { // of an earlier request that was deleted
 			s.span.End(trace.WithTimestamp(now))
 		}
-		if s.span = was.span; w.pods[uid] != s { // the pod was bound or deleted
+		s.span = was.span
+		if w.pods[uid] != s { // the pod was bound or deleted
 			s.span.End(trace.WithTimestamp(now))
 		}
 	}
 	if w.pods[uid] != s || s.revision != was.revision {
 		return
 	}
-	s.wanted, s.since = false, time.Time{}
+	s.wanted = false
+	s.since = time.Time{}
 	switch result {
 	case ResultRefused:
 		return // Recheck needs the pod
@@ -477,7 +486,8 @@ func (w *Writer) finish(uid types.UID, s, was *podState, result string) {
 		s.written = now
 	}
 	// Free the memory: the informer's cache may have a newer object.
-	s.pod, s.rejections = nil, nil
+	s.pod = nil
+	s.rejections = nil
 }
 
 func (w *Writer) retry(uid types.UID, err error) {

@@ -72,7 +72,8 @@ func (f *fakeAPI) Create(ctx context.Context, r *fleetv1alpha1.CapacityRequest) 
 
 func (f *fakeAPI) Get(ctx context.Context, _, name string) (out *fleetv1alpha1.CapacityRequest, err error) {
 	err = f.call(ctx, "get", func() error {
-		if out = f.objects[name]; out == nil {
+		out = f.objects[name]
+		if out == nil {
 			return apierrors.NewNotFound(resourceName, name)
 		}
 		out = out.DeepCopy()
@@ -243,7 +244,10 @@ func TestResizedPodUpdatesItsRequest(t *testing.T) {
 func TestDeletedRequestIsWrittenAgainAfterTheRewritePeriod(t *testing.T) {
 	api := newFakeAPI()
 	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
-	w := newTestWriter(t, api, func(o *Options) { o.Clock, o.RewritePeriod = clock, time.Minute })
+	w := newTestWriter(t, api, func(o *Options) {
+		o.Clock = clock
+		o.RewritePeriod = time.Minute
+	})
 	w.Enqueue(pod("web-0"), nil)
 	work(t, w)
 	clear(api.objects)
@@ -456,7 +460,11 @@ func TestStopWritesQueuedRequests(t *testing.T) {
 func TestRateLimitIsKept(t *testing.T) {
 	api := newFakeAPI()
 	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
-	w := newTestWriter(t, api, func(o *Options) { o.Clock, o.QPS, o.Burst = clock, 1, 2 })
+	w := newTestWriter(t, api, func(o *Options) {
+		o.Clock = clock
+		o.QPS = 1
+		o.Burst = 2
+	})
 	for i := range 3 {
 		w.Enqueue(pod(fmt.Sprint("web-", i)), nil)
 	}
@@ -473,7 +481,10 @@ func TestRateLimitIsKept(t *testing.T) {
 func TestWritesYieldToTheScheduler(t *testing.T) {
 	clock := clocktesting.NewFakeClock(time.Unix(1000, 0))
 	w := newTestWriter(t, newFakeAPI(), func(o *Options) {
-		o.Clock, o.QPS, o.Burst, o.Yield = clock, 40, 8, 100*time.Millisecond
+		o.Clock = clock
+		o.QPS = 40
+		o.Burst = 8
+		o.Yield = 100 * time.Millisecond
 	})
 	delays := func(writes int) (delays []time.Duration) {
 		for range writes {
@@ -513,7 +524,10 @@ func TestQuotaThatIsExceeded(t *testing.T) {
 		}
 		return nil
 	}
-	w := newTestWriter(t, api, func(o *Options) { o.Clock, o.BackoffMax = clock, time.Minute })
+	w := newTestWriter(t, api, func(o *Options) {
+		o.Clock = clock
+		o.BackoffMax = time.Minute
+	})
 	api.objects[Name("has-one", "uid-has-one")] = RequestFor(pod("has-one"), capacity.ProfileOfPod(pod("has-one")))
 	w.Enqueue(pod("has-one"), nil)
 	for i := range pods {

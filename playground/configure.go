@@ -51,7 +51,7 @@ func (p *Playground) configure() ([]*program, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.service = &service{address(), authority}
+		p.service = &service{address: address(), authority: authority}
 	}
 	errs = append(errs, p.writeCertificates())
 	cert := func(secret, file string) string { return filepath.Join(p.Dir, "certificates", secret, file) }

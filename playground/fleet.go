@@ -24,7 +24,9 @@ import (
 func fleet(s *StoryRun) {
 	s.try(func() error { return s.p.autoscaler.process.Stop(stopGrace) }) // replicas replace it
 	s.atEnd = append(s.atEnd, func(ctx context.Context) error { return s.p.run(ctx, s.p.group, s.p.autoscaler) })
-	home, east, west := s.p, s.join("east"), s.join("west")
+	home := s.p
+	east := s.join("east")
+	west := s.join("west")
 	s.Apply(stories + "fleet.yaml")
 	replicas := map[string]*program{}
 	s.try(func() error { return s.startReplicas(replicas, home, east, west) })
@@ -58,7 +60,8 @@ func fleet(s *StoryRun) {
 
 	s.Kubectl("scale", "deployment", "training", "--replicas=4")
 	s.Await("no pod is pending", func(w *Snapshot) bool { return len(w.Pods) == 4 && w.Running() == 4 })
-	launched, owner := s.nodes, s.owner(home)
+	launched := s.nodes
+	owner := s.owner(home)
 	s.try(func() error { return replicas[owner].process.Kill() })
 	s.Step("%s, which served playground, is killed (kill -9)", owner)
 	s.Kubectl("scale", "deployment", "training", "--replicas=6")
@@ -97,7 +100,8 @@ func (s *StoryRun) join(cluster string) *Playground {
 
 // startReplicas starts replicas of the autoscaler, which divide the clusters among them. They are stopped at the end of the story.
 func (s *StoryRun) startReplicas(replicas map[string]*program, clusters ...*Playground) error {
-	own, group := s.p.autoscaler, s.newGroup("replicas")
+	own := s.p.autoscaler
+	group := s.newGroup("replicas")
 	if s.err != nil {
 		return s.err
 	}
@@ -113,8 +117,12 @@ func (s *StoryRun) startReplicas(replicas map[string]*program, clusters ...*Play
 			return err
 		}
 		config := own.config.(*configv1alpha1.AutoscalerConfiguration).DeepCopy()
-		config.ListenAddress, config.HealthProbeBindAddress, config.MetricsBindAddress = address, health, "0"
-		config.State, config.Policy.Preemption, config.Provider.KWOK.Clusters = state, true, nil
+		config.ListenAddress = address
+		config.HealthProbeBindAddress = health
+		config.MetricsBindAddress = "0"
+		config.State = state
+		config.Policy.Preemption = true
+		config.Provider.KWOK.Clusters = nil
 		config.Sharding = configv1alpha1.AutoscalerSharding{Enabled: true, WatchGroup: "autoscalers", Namespace: s.namespace,
 			Kubeconfig: s.p.Kubeconfig, Member: name, Address: address, LeaveTimeout: seconds(1)}
 		for _, c := range clusters {
@@ -139,7 +147,8 @@ func (s *StoryRun) startReplicas(replicas map[string]*program, clusters ...*Play
 func (s *StoryRun) owner(cluster *Playground) (name string) {
 	s.Await("a replica owns "+cluster.cluster, func(*Snapshot) bool {
 		var list lbv1alpha1.VirtualNodeSliceList
-		if s.err = s.p.client.List(s.ctx, &list, client.InNamespace(s.namespace)); s.err != nil {
+		s.err = s.p.client.List(s.ctx, &list, client.InNamespace(s.namespace))
+		if s.err != nil {
 			return false
 		}
 		for i := range list.Items {

@@ -65,7 +65,8 @@ func TestKarpenterBesideDrover(t *testing.T) {
 			return nil, nil, err
 		}
 		poolOf := map[string]string{}
-		pods, pools = map[string][]string{}, map[string]int{}
+		pods = map[string][]string{}
+		pools = map[string]int{}
 		for _, n := range nodeList.Items {
 			poolOf[n.Name] = n.Labels["karpenter.sh/nodepool"]
 			if n.Labels[fleetv1alpha1.LabelProvisioned] != "" {

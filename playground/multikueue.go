@@ -82,10 +82,15 @@ func startMultiKueue(s *StoryRun) *multiKueueRun {
 	s.atEnd = append(s.atEnd, func(context.Context) error { return m.fleet.Stop() })
 	forSteps := func(c *multikueue.Cluster) *Playground {
 		p := newPlayground(Options{Kueue: true, Console: s.p.Console}, c.ID, s.p.root)
-		p.Kubeconfig, p.client, p.metrics = c.ControlPlane.Kubeconfig(), c.Client, c.Metrics
+		p.Kubeconfig = c.ControlPlane.Kubeconfig()
+		p.client = c.Client
+		p.metrics = c.Metrics
 		return p
 	}
-	m.offerings, m.manager, m.east, m.west = list.Offerings, forSteps(m.fleet.Manager), forSteps(m.fleet.East), forSteps(m.fleet.West)
+	m.offerings = list.Offerings
+	m.manager = forSteps(m.fleet.Manager)
+	m.east = forSteps(m.fleet.East)
+	m.west = forSteps(m.fleet.West)
 	return m
 }
 

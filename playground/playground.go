@@ -146,7 +146,8 @@ func (p *Playground) run(ctx context.Context, group *process.Group, programs ...
 	ctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("%s have passed", stepTimeout))
 	defer cancel()
 	for _, program := range programs {
-		spec, path := program.Spec, filepath.Join(p.Dir, program.Name+".yaml")
+		spec := program.Spec
+		path := filepath.Join(p.Dir, program.Name+".yaml")
 		if err := writeYAML(path, program.config); err != nil {
 			return err
 		}

@@ -50,8 +50,11 @@ func (p *Playground) read(ctx context.Context, namespace string, w *Snapshot) er
 		return err
 	}
 	w.Pods = append(w.Pods, slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return capacity.IsDaemonPod(&pod) })...)
-	w.Requests, w.Workloads, w.Nodes = append(w.Requests, requests.Items...), append(w.Workloads, workloads.Items...), append(w.Nodes, nodes.Items...)
-	w.Upcoming, w.Available = append(w.Upcoming, upcoming.Items...), append(w.Available, available.Items...)
+	w.Requests = append(w.Requests, requests.Items...)
+	w.Workloads = append(w.Workloads, workloads.Items...)
+	w.Nodes = append(w.Nodes, nodes.Items...)
+	w.Upcoming = append(w.Upcoming, upcoming.Items...)
+	w.Available = append(w.Available, available.Items...)
 	w.RollUp, err = readRollUp(ctx, p.metrics)
 	return err
 }

@@ -100,7 +100,8 @@ func (s *StoryRun) Step(format string, args ...any) {
 // read returns a snapshot, or nil on error, and counts new objects.
 func (s *StoryRun) read() *Snapshot {
 	w := &Snapshot{}
-	if s.each(func(p *Playground, _ string) error { return p.read(s.ctx, s.namespace, w) }); s.err != nil {
+	s.each(func(p *Playground, _ string) error { return p.read(s.ctx, s.namespace, w) })
+	if s.err != nil {
 		return nil
 	}
 	count := func(uid types.UID, n *int) {
@@ -118,7 +119,7 @@ func (s *StoryRun) read() *Snapshot {
 	for i := range w.Nodes {
 		count(w.Nodes[i].UID, &s.nodes)
 	}
-	s.largest = rollUp{max(s.largest.rows, w.RollUp.rows), max(s.largest.bytes, w.RollUp.bytes)}
+	s.largest = rollUp{rows: max(s.largest.rows, w.RollUp.rows), bytes: max(s.largest.bytes, w.RollUp.bytes)}
 	return w
 }
 

@@ -88,13 +88,18 @@ func (d *Dispatcher) init() {
 		d.GroupConcurrency = cmp.Or(d.GroupConcurrency, 1)
 		d.Timeout = cmp.Or(d.Timeout, 5*time.Minute)
 		d.MaxAttempts = cmp.Or(d.MaxAttempts, 10)
-		d.Backoff, d.MaxBackoff = cmp.Or(d.Backoff, time.Second), cmp.Or(d.MaxBackoff, 5*time.Minute)
-		d.Lease, d.Poll = cmp.Or(d.Lease, 30*time.Second), cmp.Or(d.Poll, 10*time.Second)
+		d.Backoff = cmp.Or(d.Backoff, time.Second)
+		d.MaxBackoff = cmp.Or(d.MaxBackoff, 5*time.Minute)
+		d.Lease = cmp.Or(d.Lease, 30*time.Second)
+		d.Poll = cmp.Or(d.Poll, 10*time.Second)
 		if d.Start == nil {
 			d.Start = d.wait.Go
 		}
-		d.wake, d.freed = make(chan struct{}, 1), make(chan struct{}, 1)
-		d.running, d.groups, d.skipUntil = map[string]*task{}, map[string]*group{}, map[string]time.Time{}
+		d.wake = make(chan struct{}, 1)
+		d.freed = make(chan struct{}, 1)
+		d.running = map[string]*task{}
+		d.groups = map[string]*group{}
+		d.skipUntil = map[string]time.Time{}
 		d.term = d.newTerm()
 	})
 }
@@ -219,7 +224,9 @@ func (d *Dispatcher) Pass(ctx context.Context) (next time.Time, err error) {
 // read fills ready with due entries, by priority and time. While ready has entries, the next read waits at least ten times as long
 // as this read took.
 func (d *Dispatcher) read(ctx context.Context, now time.Time) error {
-	d.ready, d.nextDue, d.more = nil, time.Time{}, false
+	d.ready = nil
+	d.nextDue = time.Time{}
+	d.more = false
 	inGroup := map[string]int{}
 	end := now.Add(d.Poll) // ignore entries that are due later
 	for p := High; p >= Low; p-- {
@@ -241,12 +248,14 @@ func (d *Dispatcher) read(ctx context.Context, now time.Time) error {
 			}
 			// Leave space for other groups.
 			if d.Group != nil {
-				if inGroup[d.Group(e.key)]++; inGroup[d.Group(e.key)] > ahead*d.GroupConcurrency {
+				inGroup[d.Group(e.key)]++
+				if inGroup[d.Group(e.key)] > ahead*d.GroupConcurrency {
 					d.more = true
 					continue
 				}
 			}
-			if d.ready = append(d.ready, e); len(d.ready) >= ahead*d.Concurrency {
+			d.ready = append(d.ready, e)
+			if len(d.ready) >= ahead*d.Concurrency {
 				d.more = true
 				break
 			}
@@ -259,7 +268,7 @@ func (d *Dispatcher) read(ctx context.Context, now time.Time) error {
 
 // earliest returns the earlier time. Zero means none.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a
@@ -307,7 +316,8 @@ func (d *Dispatcher) reserve(now time.Time, e entry) (t *task, again time.Time) 
 	delete(d.skipUntil, e.key)
 	t = &task{entry: e, term: d.term}
 	d.running[e.key] = t
-	if g.running++; d.Group != nil {
+	g.running++
+	if d.Group != nil {
 		d.groups[d.Group(e.key)] = g
 	}
 	return t, time.Time{}
@@ -317,7 +327,8 @@ func (d *Dispatcher) release(key string) {
 	d.mu.Lock()
 	delete(d.running, key)
 	g := d.groupOf(key)
-	if g.running--; g.running == 0 && g.failures == 0 && d.Group != nil {
+	g.running--
+	if g.running == 0 && g.failures == 0 && d.Group != nil {
 		delete(d.groups, d.Group(key))
 	}
 	d.mu.Unlock()
@@ -330,7 +341,8 @@ func (d *Dispatcher) recordResult(key string, failed bool) {
 	defer d.mu.Unlock()
 	g := d.groupOf(key)
 	if !failed {
-		g.failures, g.until = 0, time.Time{}
+		g.failures = 0
+		g.until = time.Time{}
 		return
 	}
 	if now := d.Queue.clock.Now(); !g.until.After(now) { // concurrent failures count once

@@ -44,14 +44,17 @@ func TestALateMarkerIsDeleted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w, requests := newWorld(t, storage), 0
+		w := newWorld(t, storage)
+		requests := 0
 		adder := In(storage, w.clock)
-		name, marker := adder.entryOf(Item{Key: "plain"}).name(), queuedPrefix+"plain"
+		name := adder.entryOf(Item{Key: "plain"}).name()
+		marker := queuedPrefix + "plain"
 		if err := storage.Write(t.Context(), name, nil); err != nil {
 			t.Fatal(err)
 		}
 		p := w.start("d", faulty{storage, func(apply func() error) error {
-			if requests++; requests == at {
+			requests++
+			if requests == at {
 				if err := errors.Join(storage.Create(t.Context(), marker, []byte(name)), adder.deleteStaleMarker(t.Context(), name, marker)); err != nil {
 					t.Error(err)
 				}

@@ -24,7 +24,8 @@ func everyObject(t *testing.T) map[string][]byte {
 	bucket, err := blobstore.Open(t.Context(), "mem://")
 	check(err)
 	defer bucket.Close()
-	w, files := newWorld(t, bucket), map[string][]byte{}
+	w := newWorld(t, bucket)
+	files := map[string][]byte{}
 	p := w.start("first", bucket)
 	add := func(items ...Item) {
 		for _, item := range items {

@@ -80,7 +80,8 @@ func (d *Dispatcher) checkTerm() *term {
 func (d *Dispatcher) renew(ctx context.Context) error {
 	d.renewing.Lock()
 	defer d.renewing.Unlock()
-	now, t := d.Queue.clock.Now(), d.checkTerm()
+	now := d.Queue.clock.Now()
+	t := d.checkTerm()
 	if !t.renewedAt.IsZero() && now.Sub(t.renewedAt) < d.Lease/3 {
 		return nil
 	}

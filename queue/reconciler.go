@@ -38,7 +38,7 @@ type permanentError struct{ error }
 func (e permanentError) Unwrap() error { return e.error }
 
 // Permanent marks an error as permanent: the key is not retried, but becomes a dead letter.
-func Permanent(err error) error { return permanentError{err} }
+func Permanent(err error) error { return permanentError{error: err} }
 
 func isPermanent(err error) bool {
 	var permanent permanentError

@@ -64,7 +64,8 @@ func (r *Resync) Once(ctx context.Context) error {
 	if err := r.check(); err != nil {
 		return err
 	}
-	bucket, name := r.Queue.bucket, resyncPrefix+escape(r.Name)
+	bucket := r.Queue.bucket
+	name := resyncPrefix + escape(r.Name)
 	stored, exists, err := bucket.Read(ctx, name)
 	if err != nil {
 		return err

@@ -25,7 +25,8 @@ var releaseOfVersion = map[int]string{1: "afa68fa"}
 // filesOf returns the objects of a release's queue, by name.
 func filesOf(t *testing.T, release string) map[string][]byte {
 	t.Helper()
-	root, files := os.DirFS(filepath.Join(fixtures, release, "queue")), map[string][]byte{}
+	root := os.DirFS(filepath.Join(fixtures, release, "queue"))
+	files := map[string][]byte{}
 	if err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			files[name], err = fs.ReadFile(root, name)

@@ -180,7 +180,8 @@ func (p *process) work(successor func() *process) *process {
 			p = successor()
 			continue
 		}
-		if left = p.left(); len(left) == 0 {
+		left = p.left()
+		if len(left) == 0 {
 			return p
 		}
 		p.clock.Step(20 * time.Second)
@@ -260,7 +261,8 @@ func faultAt(t *testing.T, storage bucket, kind string, late bool, at int) bool 
 		return errFault
 	}})
 	first.dead = dead.Load
-	p, repeated := first, false
+	p := first
+	repeated := false
 	for _, item := range w.script() {
 		for p.queue.Add(t.Context(), item) != nil {
 			repeated = true
@@ -271,7 +273,7 @@ func faultAt(t *testing.T, storage bucket, kind string, late bool, at int) bool 
 	}
 	p.work(successor)
 	for key, want := range runs {
-		if got := w.done[key]; got < want || got > want && kind == "error" && !repeated {
+		if got := w.done[key]; got < want || (got > want && kind == "error" && !repeated) {
 			t.Errorf("key %q: %d successful calls, want %d", key, got, want)
 		}
 	}
@@ -393,7 +395,11 @@ func TestGroupsWithoutKeysAreForgotten(t *testing.T) {
 // Several dispatchers process the same keys, which are added repeatedly, with random errors of object storage. There is one call per key at
 // a time, and one after each Add.
 func TestDispatchersShareAQueue(t *testing.T) {
-	const keys, adders, rounds = 40, 4, 10
+	const (
+		keys   = 40
+		adders = 4
+		rounds = 10
+	)
 	onEveryBackend(t, func(t *testing.T, storage *blobstore.Bucket, _ int) {
 		var mu sync.Mutex
 		requests := 0
@@ -412,7 +418,8 @@ func TestDispatchersShareAQueue(t *testing.T) {
 			return err
 		}}
 		// open has the keys that still have to be processed.
-		open, running := map[string]bool{}, map[string]bool{}
+		open := map[string]bool{}
+		running := map[string]bool{}
 		progress := make(chan struct{}, 1)
 		reconcile := Func(func(_ context.Context, r Request) (Result, error) {
 			mu.Lock()
@@ -523,7 +530,8 @@ func TestTheQueueIsNotReadWhenItIsEmpty(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = storage.Close() }()
-		reads, worked := 0, false
+		reads := 0
+		worked := false
 		q := In(storage, clock.RealClock{})
 		q.bucket = countingReads{storage, &reads}
 		d := &Dispatcher{Queue: q, Reconciler: Func(func(context.Context, Request) (Result, error) {

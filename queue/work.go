@@ -108,9 +108,10 @@ func (e entry) claimName() string { return inProgressPrefix + escape(e.key) + "/
 
 // claimEntry creates a claim and deletes the entry. It returns false if another dispatcher is processing the key, or has processed it.
 func (d *Dispatcher) claimEntry(ctx context.Context, t *task) (bool, error) {
-	bucket, name := d.Queue.bucket, t.claimName()
+	bucket := d.Queue.bucket
+	name := t.claimName()
 	if !t.taken {
-		data, err := json.Marshal(claim{t.term.lease, t.name()})
+		data, err := json.Marshal(claim{Lease: t.term.lease, Entry: t.name()})
 		if err != nil {
 			return false, err
 		}
@@ -178,11 +179,12 @@ func (d *Dispatcher) outcome(t *task, result Result, failure error) []step {
 
 // failed returns the step that queues the key again with back-off, or writes a dead letter.
 func (d *Dispatcher) failed(e entry, failure error) step {
-	attempts, now := e.attempts+1, d.Queue.clock.Now()
-	if isPermanent(failure) || d.MaxAttempts > 0 && attempts >= d.MaxAttempts {
+	attempts := e.attempts + 1
+	now := d.Queue.clock.Now()
+	if isPermanent(failure) || (d.MaxAttempts > 0 && attempts >= d.MaxAttempts) {
 		d.Log.Error(failure, "Giving up on a key: it is a dead letter now", "key", e.key, "attempts", attempts)
 		return func(ctx context.Context) error {
-			data, err := json.Marshal(DeadLetter{e.key, e.priority, attempts, now, failure.Error()})
+			data, err := json.Marshal(DeadLetter{Key: e.key, Priority: e.priority, Attempts: attempts, Time: now, Error: failure.Error()})
 			if err != nil {
 				return err
 			}

@@ -19,7 +19,8 @@ func (p *pass) advance() {
 	}
 	for i := range p.cells {
 		c := &p.cells[i]
-		h, t := c.holder, c.target
+		h := c.holder
+		t := c.target
 		if t == nobody {
 			// No target yet: drain now, so that the next owner gets the last versions.
 			if h != nobody && !p.seats[h].over && p.seats[h].state.Phase == PhaseLeaving && c.free == nobody {
@@ -115,11 +116,12 @@ func (p *pass) clean(i int, granted Set) {
 
 // drain moves vns from Owned to Draining.
 func (s *seat) drain(vns Set, epoch Epoch) {
-	if vns = vns.Intersect(s.next.Owned); vns.Empty() {
+	vns = vns.Intersect(s.next.Owned)
+	if vns.Empty() {
 		return
 	}
 	s.next.Owned = s.next.Owned.Minus(vns)
-	s.next.Draining = append(s.next.Draining, Order{epoch, vns})
+	s.next.Draining = append(s.next.Draining, Order{Epoch: epoch, VNs: vns})
 	for i := range s.next.Grants {
 		s.next.Grants[i].VNs = s.next.Grants[i].VNs.Minus(vns)
 	}
@@ -131,7 +133,7 @@ func (s *seat) prefetch(vns Set, epoch Epoch) {
 	announced := orders(s.next.Incoming)
 	s.next.Incoming = without(s.next.Incoming, announced.Minus(vns))
 	if gained := vns.Minus(announced); !gained.Empty() {
-		s.next.Incoming = append(s.next.Incoming, Order{epoch, gained})
+		s.next.Incoming = append(s.next.Incoming, Order{Epoch: epoch, VNs: gained})
 	}
 }
 
@@ -160,7 +162,7 @@ func newGrants(p *pass) *grants {
 
 // add gives a cell to its target. Cells are added in ascending order.
 func (g *grants) add(c *cell) {
-	key := grantKey{c.target, c.free, -1}
+	key := grantKey{to: c.target, from: c.free, place: -1}
 	var known *Versions
 	if key.from != nobody {
 		s := g.seats[key.from].old
@@ -168,7 +170,8 @@ func (g *grants) add(c *cell) {
 			if r.VNs.Has(c.First) && slices.ContainsFunc(s.Draining, func(o Order) bool {
 				return o.Epoch == r.Epoch && o.VNs.Has(c.First)
 			}) {
-				key.place, known = i, r.Known
+				key.place = i
+				known = r.Known
 			}
 		}
 	}
@@ -178,7 +181,7 @@ func (g *grants) add(c *cell) {
 		g.at[key] = i
 		g.of[key.to] = append(g.of[key.to], Grant{Epoch: g.epoch, Known: known})
 	}
-	b := setBuilder{g.of[key.to][i].VNs}
+	b := setBuilder{set: g.of[key.to][i].VNs}
 	b.add(c.Range)
 	g.of[key.to][i].VNs = b.set
 }
@@ -209,7 +212,8 @@ func (p *pass) giveAtOnce() {
 			p.vacate(i)
 			had = s.next.Owned
 		}
-		s.next.Incoming, s.next.Draining = nil, nil
+		s.next.Incoming = nil
+		s.next.Draining = nil
 		if !s.state.running() {
 			continue
 		}

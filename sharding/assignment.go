@@ -61,7 +61,7 @@ func (b Balanced) assign(v int, current []run, members []Candidate) []run {
 	t.fill()
 	var next []run
 	for u, owner := range t.owner {
-		r := run{Range: Range{VirtualNode(u * unit), VirtualNode(min((u+1)*unit, v) - 1)}}
+		r := run{Range: Range{First: VirtualNode(u * unit), Last: VirtualNode(min((u+1)*unit, v) - 1)}}
 		if owner != nobody {
 			r.id = t.members[owner].ID
 		}
@@ -88,7 +88,7 @@ func appendRun(runs []run, r run) []run {
 func runsOf(p Placement) []run {
 	var runs []run
 	for vn, id := range p {
-		runs = appendRun(runs, run{Range{VirtualNode(vn), VirtualNode(vn)}, id})
+		runs = appendRun(runs, run{Range: Range{First: VirtualNode(vn), Last: VirtualNode(vn)}, id: id})
 	}
 	return runs
 }
@@ -147,7 +147,8 @@ func newTable(v int, current []run, members []Candidate, unit int) *table {
 func (t *table) setQuotas() {
 	t.quota = slices.Clone(t.load)
 	var sharing []int
-	units, waits := 0, false
+	units := 0
+	waits := false
 	for _, owner := range t.owner {
 		if owner == nobody {
 			units++
@@ -218,7 +219,8 @@ func (h *leastFirst) Swap(i, j int) { h.members[i], h.members[j] = h.members[j],
 func (h *leastFirst) Push(any)      {}
 func (h *leastFirst) Pop() any      { return nil }
 func (h *leastFirst) Less(i, j int) bool {
-	a, b := h.members[i], h.members[j]
+	a := h.members[i]
+	b := h.members[j]
 	return cmp.Or(cmp.Compare(h.quota[a]*h.table.members[b].weight(), h.quota[b]*h.table.members[a].weight()),
 		cmp.Compare(h.load[a], h.load[b]),
 		cmp.Compare(a, b)) < 0
@@ -295,7 +297,7 @@ func (c ConsistentHash) ring(members []Candidate) []point {
 			continue
 		}
 		for i := range replicas * m.weight() {
-			ring = append(ring, point{crc32.ChecksumIEEE([]byte(m.ID + "-" + strconv.Itoa(i))), m.ID})
+			ring = append(ring, point{hash: crc32.ChecksumIEEE([]byte(m.ID + "-" + strconv.Itoa(i))), id: m.ID})
 		}
 	}
 	slices.SortFunc(ring, func(a, b point) int {

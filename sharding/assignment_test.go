@@ -57,9 +57,12 @@ func drawCandidates(t *rapid.T) []Candidate {
 		m := Candidate{ID: fmt.Sprintf("m%03d", i), Weight: rapid.IntRange(0, 4).Draw(t, "weight")}
 		switch rapid.SampledFrom([]string{"serving", "serving", "serving", "joining", "leaving", "away"}).Draw(t, "phase") {
 		case "serving":
-			m.Keeps, m.Receives, m.Pulls = true, true, true
+			m.Keeps = true
+			m.Receives = true
+			m.Pulls = true
 		case "joining":
-			m.Keeps, m.Receives = true, true
+			m.Keeps = true
+			m.Receives = true
 		case "away":
 			m.Keeps = true
 		}
@@ -123,8 +126,10 @@ func TestBalancedIsBalancedAndSticky(t *testing.T) {
 		for range rapid.IntRange(1, 8).Draw(t, "changes") {
 			members := slices.Clone(all[rapid.IntRange(0, 10).Draw(t, "from"):rapid.IntRange(11, 30).Draw(t, "to")])
 			next := Balanced{}.Assign(current, members)
-			had, has := loads(current), loads(next)
-			low, high := v/len(members), (v+len(members)-1)/len(members)
+			had := loads(current)
+			has := loads(next)
+			low := v / len(members)
+			high := (v + len(members) - 1) / len(members)
 			must := v
 			for _, m := range members {
 				if has[m.ID] < low || has[m.ID] > high {
@@ -136,7 +141,8 @@ func TestBalancedIsBalancedAndSticky(t *testing.T) {
 				t.Fatalf("moved %d, want %d: nothing that may stay may move", got, must)
 			}
 			// No other division into shares of low and high moves fewer.
-			ceilings, kept := v-low*len(members), 0
+			ceilings := v - low*len(members)
+			kept := 0
 			var owned []int
 			for _, m := range members {
 				owned = append(owned, had[m.ID])
@@ -189,7 +195,9 @@ func TestNewcomerReplacesLeaver(t *testing.T) {
 	if n := moves(current, Balanced{}.Assign(current, members)); n != 0 {
 		t.Errorf("a newcomer in its grace period moved %d Virtual Nodes", n)
 	}
-	members[1].Keeps, members[1].Receives, members[1].Pulls = false, false, false
+	members[1].Keeps = false
+	members[1].Receives = false
+	members[1].Pulls = false
 	next := Balanced{}.Assign(current, members)
 	want := setsOf(current)
 	want["m003"] = want["m001"]
@@ -216,7 +224,9 @@ func TestRollingUpdateMovesEachVirtualNodeOnce(t *testing.T) {
 		for i := range tc.members {
 			// The new member's name may sort before or after the others'.
 			newcomer := Candidate{ID: fmt.Sprintf("%c-%d", 'a'+rune(25*(i%2)), i), Keeps: true, Receives: true}
-			members[i].Keeps, members[i].Receives, members[i].Pulls = false, false, false
+			members[i].Keeps = false
+			members[i].Receives = false
+			members[i].Pulls = false
 			next := a.Assign(current, append(slices.Clone(members), newcomer))
 			for vn := range next {
 				if next[vn] != current[vn] {

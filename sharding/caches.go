@@ -86,7 +86,8 @@ func (m *Member) Ready(now Instant) Ready {
 		c := m.caches[r]
 		if gone := c.filled.Minus(kept); !gone.Empty() {
 			c.filled = c.filled.Minus(gone)
-			c.parts, c.listed = minus(c.parts, gone), minus(c.listed, gone)
+			c.parts = minus(c.parts, gone)
+			c.listed = minus(c.listed, gone)
 			out.Forget[r] = gone
 		}
 		for _, g := range m.waiting {
@@ -112,13 +113,14 @@ func (m *Member) Ready(now Instant) Ready {
 			served = served.Minus(missing)
 		}
 	}
-	out.Serve, m.served = served.Minus(m.served), served
+	out.Serve = served.Minus(m.served)
+	m.served = served
 	for _, g := range m.grants {
 		if out.Serve.Intersects(g.vns) {
 			out.Waited = max(out.Waited, now-g.at)
 		}
 	}
-	m.ready = m.ready || m.slice.Session != "" && served.Equal(m.slice.Owned)
+	m.ready = m.ready || (m.slice.Session != "" && served.Equal(m.slice.Owned))
 	if draining := m.Held().Minus(m.slice.Owned); !draining.Empty() {
 		for vn, w := range m.work {
 			if w.uncertain && w.until > now && draining.Has(vn) {
@@ -164,20 +166,22 @@ func (m *Member) nextList(r Resource, wanted Set) (List, bool) {
 	}
 	c.parts = minus(c.parts, need) // the running watch could be newer than the list
 	m.lastID++
-	c.lists = append(c.lists, &list{m.lastID, m.slice.Epoch, need})
-	return List{m.lastID, r, need}, true
+	c.lists = append(c.lists, &list{id: m.lastID, epoch: m.slice.Epoch, left: need})
+	return List{ID: m.lastID, Resource: r, VNs: need}, true
 }
 
 // nextWatch returns the watch that has to replace the running one. While Virtual Nodes move, a watch that selects too
 // many is not replaced. Otherwise it would be replaced for each of them.
 func (m *Member) nextWatch(r Resource) (Watch, bool) {
-	c, vns := m.caches[r], m.caches[r].watched()
+	c := m.caches[r]
+	vns := m.caches[r].watched()
 	busy := m.slice.Moving() > 0 || len(c.lists) > 0
-	if !c.reopen && (vns.Equal(c.watch.VNs) || busy && !vns.Empty()) {
+	if !c.reopen && (vns.Equal(c.watch.VNs) || (busy && !vns.Empty())) {
 		return Watch{}, false
 	}
 	m.lastID++
-	c.reopen, c.watch = false, Watch{ID: m.lastID, Resource: r, VNs: vns, From: m.Seen(r)}
+	c.reopen = false
+	c.watch = Watch{ID: m.lastID, Resource: r, VNs: vns, From: m.Seen(r)}
 	return c.watch, true
 }
 
@@ -185,7 +189,8 @@ func (m *Member) nextWatch(r Resource) (Watch, bool) {
 // Virtual Nodes, and ignores the rest of the response. If the version cannot be compared, Listed returns an error and
 // ignores the list.
 func (m *Member) Listed(done List, version Version) (Set, error) {
-	c, l := m.caches[done.Resource], m.ended(done)
+	c := m.caches[done.Resource]
+	l := m.ended(done)
 	if l == nil {
 		return nil, nil
 	}
@@ -197,8 +202,9 @@ func (m *Member) Listed(done List, version Version) (Set, error) {
 		return nil, fmt.Errorf("member %s: list of %s: version %q: %w", m.id, done.Resource, version, err)
 	}
 	c.filled = c.filled.Union(vns)
-	c.parts, c.reopen = append(c.parts, part{vns, version}), true
-	c.listed = append(minus(c.listed, vns), part{vns, version})
+	c.parts = append(c.parts, part{vns: vns, version: version})
+	c.reopen = true
+	c.listed = append(minus(c.listed, vns), part{vns: vns, version: version})
 	m.removeMissing(func(g *grant, r Resource, missing Set) Set {
 		if r != done.Resource || l.epoch < g.epoch {
 			return nil
@@ -248,7 +254,8 @@ func (m *Member) Event(w Watch, vn VirtualNode, version Version) (news bool, err
 			merged = i
 			continue
 		}
-		c.parts[merged].vns, p.vns = c.parts[merged].vns.Union(p.vns), nil
+		c.parts[merged].vns = c.parts[merged].vns.Union(p.vns)
+		p.vns = nil
 	}
 	if len(c.parts) > 1 {
 		c.parts = minus(c.parts, nil)
@@ -266,7 +273,8 @@ func (m *Member) Event(w Watch, vn VirtualNode, version Version) (news bool, err
 // are reconciled from the cache, as in any controller.
 func (m *Member) Lost(w Watch) {
 	if c := m.caches[w.Resource]; c.watch.ID == w.ID {
-		c.watch, c.parts = Watch{}, nil
+		c.watch = Watch{}
+		c.parts = nil
 	}
 }
 
@@ -321,7 +329,8 @@ func (c *cache) listing(epoch Epoch) Set {
 func minus(parts []part, vns Set) []part {
 	kept := parts[:0]
 	for _, p := range parts {
-		if p.vns = p.vns.Minus(vns); !p.vns.Empty() {
+		p.vns = p.vns.Minus(vns)
+		if !p.vns.Empty() {
 			kept = append(kept, p)
 		}
 	}

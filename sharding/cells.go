@@ -44,7 +44,7 @@ func divide(v int, observed []Slice) []cell {
 		if i+1 < len(edges) {
 			last = min(last, edges[i+1]-1)
 		}
-		cells = append(cells, cell{Range: Range{first, last}, holder: nobody, promised: nobody, free: nobody, target: nobody})
+		cells = append(cells, cell{Range: Range{First: first, Last: last}, holder: nobody, promised: nobody, free: nobody, target: nobody})
 	}
 	return cells
 }
@@ -72,7 +72,7 @@ func (p *pass) aim(next []run) {
 				break
 			}
 			part := c
-			part.Range = Range{max(c.First, r.First), min(c.Last, r.Last)}
+			part.Range = Range{First: max(c.First, r.First), Last: min(c.Last, r.Last)}
 			if i, ok := p.index[r.id]; ok {
 				part.target = i
 			}

@@ -36,7 +36,8 @@ func TestDeprecatedWroteBlindlyDelaysTheReleaseUntilQuietAt(t *testing.T) {
 	if !m.Held().Has(3) {
 		t.Error("released while the write may still succeed")
 	}
-	if m.Ready(until); m.Held().Has(3) {
+	m.Ready(until)
+	if m.Held().Has(3) {
 		t.Error("not released after the timeout of the write")
 	}
 }

@@ -42,10 +42,10 @@ func (p LeasePolicy) Validate(prefix string) error {
 		name  string
 		value time.Duration
 	}{
-		{"leaseDuration", p.LeaseDuration},
-		{"renewDeadline", p.RenewDeadline},
-		{"retryPeriod", p.RetryPeriod},
-		{"requestTimeout", p.RequestTimeout},
+		{name: "leaseDuration", value: p.LeaseDuration},
+		{name: "renewDeadline", value: p.RenewDeadline},
+		{name: "retryPeriod", value: p.RetryPeriod},
+		{name: "requestTimeout", value: p.RequestTimeout},
 	} {
 		if f.value <= 0 {
 			errs = append(errs, fmt.Errorf("%s%s: %s is not positive", prefix, f.name, f.value))
@@ -81,7 +81,8 @@ func (f *Fence) Renewed(sentAt, now Instant) {
 	if now-sentAt >= f.policy.RenewDeadline || (f.held && sentAt < f.sentAt) {
 		return
 	}
-	f.sentAt, f.held = sentAt, true
+	f.sentAt = sentAt
+	f.held = true
 }
 
 // Holds reports whether the member may start a reconcile or send a write now.
@@ -130,7 +131,7 @@ func (w *LeaseWatch) Observe(record LeaseRecord, now Instant) {
 	if old, ok := w.seen[record.Member]; ok && old.record == record {
 		return
 	}
-	w.seen[record.Member] = sighting{record, now}
+	w.seen[record.Member] = sighting{record: record, at: now}
 }
 
 // Forget removes a member whose Lease was deleted.
@@ -153,7 +154,8 @@ func (w *LeaseWatch) NextExpiry(now Instant) (Instant, bool) {
 	for _, s := range w.seen {
 		end := s.at + s.record.Duration
 		if s.record.Session != "" && end > now && (!found || end < next) {
-			next, found = end, true
+			next = end
+			found = true
 		}
 	}
 	return next, found

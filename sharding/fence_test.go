@@ -37,7 +37,8 @@ func TestLeasePolicyValidate(t *testing.T) {
 func TestMembersStopBeforeTheCoordinatorTakesOver(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := DefaultLeasePolicy()
-		fence, leases := NewFence(p), &LeaseWatch{}
+		fence := NewFence(p)
+		leases := &LeaseWatch{}
 		skew := time.Duration(rapid.IntRange(-100, 100).Draw(t, "skew")) * time.Hour
 		now := time.Duration(0)
 		for i := range rapid.IntRange(1, 20).Draw(t, "renewals") {

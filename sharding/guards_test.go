@@ -57,7 +57,8 @@ func TestDrainWaitsUntilAnOldReleaseIsRemoved(t *testing.T) {
 func TestAnOldReleaseIsNotUsedAfterACrash(t *testing.T) {
 	crashed := func(id string, owned, released VirtualNode) Slice {
 		return sliceOf(id, func(s *Slice) {
-			s.Owned, s.Draining = SetOf(owned), []Order{{3, SetOf(released)}}
+			s.Owned = SetOf(owned)
+			s.Draining = []Order{{3, SetOf(released)}}
 			s.Status.Released = []Release{{3, SetOf(released), &Versions{"r": "10"}}}
 		})
 	}
@@ -189,7 +190,8 @@ func TestVersionsWithoutAnEventAreListed(t *testing.T) {
 	if len(lists) != 1 {
 		t.Fatalf("after %v: lists %v, want one", behindPatience, lists)
 	}
-	if listed(t, m, lists[0], "12"); !m.Ready(behindPatience).Serve.Has(0) {
+	listed(t, m, lists[0], "12")
+	if !m.Ready(behindPatience).Serve.Has(0) {
 		t.Error("0 is not served after the list")
 	}
 }
@@ -315,7 +317,8 @@ func TestReleasedVirtualNodesAreListedAgain(t *testing.T) {
 	observe(t, m, Slice{Epoch: 2, Owned: SetOf(0), Grants: []Grant{{2, SetOf(0), &Versions{"r": "10"}}}})
 	observe(t, m, Slice{Epoch: 3, Draining: []Order{{3, SetOf(0)}}})
 	observe(t, m, Slice{Epoch: 4, Incoming: []Order{{4, SetOf(0)}}, Draining: []Order{{3, SetOf(0)}}})
-	if observe(t, m, Slice{Epoch: 5, Owned: SetOf(0)}); m.Read("r", 0) != AfterWait {
+	observe(t, m, Slice{Epoch: 5, Owned: SetOf(0)})
+	if m.Read("r", 0) != AfterWait {
 		t.Error("0 is read from the cache")
 	}
 }

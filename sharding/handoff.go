@@ -104,7 +104,7 @@ func (c Coordinator) claims(observed []Slice) []Write {
 		if observed[i].Claim != c.Claim {
 			s := observed[i].clone()
 			s.Claim = c.Claim
-			writes = append(writes, Write{Update, *s})
+			writes = append(writes, Write{Op: Update, Slice: *s})
 		}
 	}
 	slices.SortFunc(writes, func(a, b Write) int { return cmp.Compare(a.Slice.Member, b.Slice.Member) })
@@ -150,7 +150,8 @@ func newPass(c Coordinator, obs Observation) *pass {
 			s = &seat{state: MemberState{ID: old.Member, Phase: PhaseStopped}}
 			byID[old.Member] = s
 		}
-		s.old, s.next = old, old.clone()
+		s.old = old
+		s.next = old.clone()
 		s.over = !s.state.running() || s.state.Session != old.Session
 		p.epoch = max(p.epoch, old.Epoch)
 	}
@@ -231,7 +232,7 @@ func (p *pass) writes() []Write {
 		case s.old == nil:
 			if s.state.running() {
 				// A new slice is empty, so that a late create does no harm.
-				writes = append(writes, Write{Create, Slice{
+				writes = append(writes, Write{Op: Create, Slice: Slice{
 					Member: s.state.ID, Session: s.state.Session, Claim: p.c.Claim, Epoch: p.epoch,
 				}})
 			}
@@ -241,7 +242,7 @@ func (p *pass) writes() []Write {
 			}
 		default:
 			s.next.Epoch = p.epoch
-			writes = append(writes, Write{Update, *s.next})
+			writes = append(writes, Write{Op: Update, Slice: *s.next})
 		}
 	}
 	return writes
@@ -259,15 +260,15 @@ func (p *pass) remove(s *seat) (Write, bool) {
 			continue
 		}
 		// If two stopped members have the same epoch, keep the slice of the first by name.
-		if o.old.Epoch > s.old.Epoch || o.old.Epoch == s.old.Epoch && (o.state.running() || o.old.Member < s.old.Member) {
-			return Write{Delete, *s.old.clone()}, true
+		if o.old.Epoch > s.old.Epoch || (o.old.Epoch == s.old.Epoch && (o.state.running() || o.old.Member < s.old.Member)) {
+			return Write{Op: Delete, Slice: *s.old.clone()}, true
 		}
 	}
 	for _, o := range p.seats {
 		if o.takes() && !o.changed() && !p.touched {
 			p.touched = true
 			o.next.Epoch = p.epoch
-			return Write{Update, *o.next}, true
+			return Write{Op: Update, Slice: *o.next}, true
 		}
 	}
 	return Write{}, false

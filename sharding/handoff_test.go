@@ -136,9 +136,11 @@ func TestGroupsSettle(t *testing.T) {
 			switch phase := rapid.SampledFrom([]Phase{PhaseServing, PhaseStopped, PhaseUnready, PhaseLeaving, PhaseJoining}).
 				Draw(rt, "phase"); {
 			case phase == PhaseStopped:
-				s.Session, s.Phase = "", phase
+				s.Session = ""
+				s.Phase = phase
 			case s.Session == "":
-				s.Session, s.Phase = fmt.Sprintf("%s-%d", s.ID, g.version+2), phase
+				s.Session = fmt.Sprintf("%s-%d", s.ID, g.version+2)
+				s.Phase = phase
 				g.members[s.ID].StartSession(s.Session)
 				g.members[s.ID].Renewed(s.Session, 0, 0)
 			default:
@@ -186,7 +188,8 @@ func TestUnknownWriteDelaysTheRelease(t *testing.T) {
 	a.End(ticket)
 	slice := g.slices[0]
 	slice.Epoch++
-	slice.Owned, slice.Draining = Span(0, 2), []Order{{slice.Epoch, Span(2, 2)}}
+	slice.Owned = Span(0, 2)
+	slice.Draining = []Order{{slice.Epoch, Span(2, 2)}}
 	if err := a.Observe(slice, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -253,12 +256,14 @@ func BenchmarkStep(b *testing.B) {
 func BenchmarkDrain(b *testing.B) {
 	for _, v := range []int{1_000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("v=%d", v), func(b *testing.B) {
-			all, moving := Span(0, v/8), Span(0, v/9)
+			all := Span(0, v/8)
+			moving := Span(0, v/9)
 			for b.Loop() {
 				b.StopTimer()
 				m := memberOf("m", "s", paperResources...)
 				observe := func(s Slice) {
-					s.Member, s.Session = "m", "s"
+					s.Member = "m"
+					s.Session = "s"
 					if err := m.Observe(s, 0); err != nil {
 						b.Fatal(err)
 					}

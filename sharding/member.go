@@ -70,8 +70,15 @@ func NewMember(id, address string, resources []Resource, compare CompareFunc, po
 // to acquire the Lease that failed or had no response. The member owns nothing until the coordinator grants Virtual
 // Nodes to this session. The caller clears the caches, and ends all lists and watches.
 func (m *Member) StartSession(session string) {
-	m.session, m.attempted, m.removed, m.ready = session, false, false, false
-	m.slice, m.releases, m.grants, m.waiting, m.served = Slice{}, nil, nil, nil, nil
+	m.session = session
+	m.attempted = false
+	m.removed = false
+	m.ready = false
+	m.slice = Slice{}
+	m.releases = nil
+	m.grants = nil
+	m.waiting = nil
+	m.served = nil
 	m.caches = make(map[Resource]*cache)
 	for _, r := range m.resources {
 		m.caches[r] = &cache{}
@@ -113,7 +120,7 @@ func (m *Member) Holds(now Instant) bool { return !m.removed && m.fence.Holds(no
 func (m *Member) Deadline() Instant { return m.fence.Deadline() }
 
 // Expired reports whether the session has to end: the member has lost its Lease, or its slice was deleted.
-func (m *Member) Expired(now Instant) bool { return m.removed || m.fence.held && !m.fence.Holds(now) }
+func (m *Member) Expired(now Instant) bool { return m.removed || (m.fence.held && !m.fence.Holds(now)) }
 
 // Removed reports that the member's slice was deleted.
 func (m *Member) Removed() { m.removed = m.slice.Session != "" }
@@ -150,11 +157,12 @@ func (m *Member) Check(now Instant) error {
 func (m *Member) Observe(s Slice, now Instant) error {
 	before := m.slice.Epoch
 	c, err := m.compare(Version(s.Version), Version(m.slice.Version))
-	if s.Member != m.id || s.Session != m.session || c < 0 || err != nil && s.Epoch < before {
+	if s.Member != m.id || s.Session != m.session || c < 0 || (err != nil && s.Epoch < before) {
 		return nil
 	}
 	if s.Epoch <= before && s.sameVirtualNodes(&m.slice) {
-		m.slice.Status, m.slice.Version = s.Status, s.Version
+		m.slice.Status = s.Status
+		m.slice.Version = s.Version
 		return nil
 	}
 	s.Epoch = max(s.Epoch, before+1) // edited by hand: running lists are too old for the changes
@@ -163,7 +171,7 @@ func (m *Member) Observe(s Slice, now Instant) error {
 	for _, r := range m.releases {
 		for _, o := range s.Draining {
 			if part := r.VNs.Intersect(o.VNs); o.Epoch == r.Epoch && !part.Empty() {
-				kept = append(kept, Release{r.Epoch, part, r.Known})
+				kept = append(kept, Release{Epoch: r.Epoch, VNs: part, Known: r.Known})
 			}
 		}
 	}
@@ -186,7 +194,8 @@ func (m *Member) Observe(s Slice, now Instant) error {
 	for _, g := range s.Grants {
 		if g.Epoch > before {
 			// A slice that was edited by hand may grant Virtual Nodes that it does not own, and have a future epoch.
-			g.VNs, g.Epoch = g.VNs.Intersect(s.Owned), min(g.Epoch, s.Epoch)
+			g.VNs = g.VNs.Intersect(s.Owned)
+			g.Epoch = min(g.Epoch, s.Epoch)
 			errs = append(errs, m.grant(g, now))
 			explained = explained.Union(g.VNs)
 		}
@@ -212,7 +221,8 @@ func (m *Member) keep(vns Set) {
 func (m *Member) removeMissing(f func(g *grant, r Resource, missing Set) Set) {
 	m.waiting = slices.DeleteFunc(m.waiting, func(g *grant) bool {
 		for r, missing := range g.missing {
-			if g.missing[r] = missing.Minus(f(g, r, missing)); g.missing[r].Empty() {
+			g.missing[r] = missing.Minus(f(g, r, missing))
+			if g.missing[r].Empty() {
 				delete(g.missing, r)
 			}
 		}
@@ -233,7 +243,8 @@ func (m *Member) granted() Set {
 func (m *Member) grant(from Grant, now Instant) error {
 	m.keep(m.granted().Minus(from.VNs))
 	g := &grant{epoch: from.Epoch, at: now, vns: from.VNs, known: make(Versions), missing: make(map[Resource]Set)}
-	m.grants, m.waiting = append(m.grants, g), append(m.waiting, g)
+	m.grants = append(m.grants, g)
+	m.waiting = append(m.waiting, g)
 	var errs []error
 	if from.Known != nil {
 		for _, r := range slices.Sorted(maps.Keys(*from.Known)) {
@@ -279,7 +290,7 @@ func (m *Member) Shares() []Order {
 		if i := len(shares) - 1; i >= 0 && shares[i].Epoch == g.epoch {
 			shares[i].VNs = shares[i].VNs.Union(vns)
 		} else if !vns.Empty() {
-			shares = append(shares, Order{g.epoch, vns})
+			shares = append(shares, Order{Epoch: g.epoch, VNs: vns})
 		}
 	}
 	return shares

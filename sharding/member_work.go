@@ -48,7 +48,7 @@ func (m *Member) Begin(vn VirtualNode, now Instant) (Ticket, error) {
 		}
 	}
 	m.at(vn).reconciles++
-	return Ticket{vn, m.session}, nil
+	return Ticket{VN: vn, session: m.session}, nil
 }
 
 // Retain keeps the Virtual Node of a ticket from being released until one more call of End. It is for writes that may
@@ -118,7 +118,8 @@ func (m *Member) Saw(vn VirtualNode, r Resource, version Version) {
 func (m *Member) WroteUnknown(t Ticket, until Instant) {
 	if t.session == m.session {
 		w := m.at(t.VN)
-		w.uncertain, w.until = true, max(w.until, until)
+		w.uncertain = true
+		w.until = max(w.until, until)
 	}
 }
 
@@ -128,10 +129,10 @@ func (m *Member) Deleting(t Ticket, r Resource, key string) {
 	if t.session != m.session {
 		return
 	}
-	d := m.deletions[object{r, key}]
+	d := m.deletions[object{resource: r, key: key}]
 	if d == nil {
 		d = &deletion{vn: t.VN}
-		m.deletions[object{r, key}] = d
+		m.deletions[object{resource: r, key: key}] = d
 	}
 	d.after = m.at(t.VN).seen[r]
 	d.sent++
@@ -139,7 +140,7 @@ func (m *Member) Deleting(t Ticket, r Resource, key string) {
 
 // DeletionAnswered reports whether a deletion has succeeded, as far as known.
 func (m *Member) DeletionAnswered(t Ticket, r Resource, key string, succeeded bool, now Instant) {
-	d := m.deletions[object{r, key}]
+	d := m.deletions[object{resource: r, key: key}]
 	if t.session != m.session || d == nil {
 		return // the watch was faster
 	}
@@ -147,14 +148,14 @@ func (m *Member) DeletionAnswered(t Ticket, r Resource, key string, succeeded bo
 	if succeeded {
 		d.until = now + m.fence.policy.RequestTimeout
 	} else if d.sent == 0 && d.until == 0 {
-		delete(m.deletions, object{r, key})
+		delete(m.deletions, object{resource: r, key: key})
 	}
 }
 
 // Deleted reports the version with which the watch has shown that an object was deleted, or is being deleted.
 func (m *Member) Deleted(r Resource, key string, version Version) {
-	if d := m.deletions[object{r, key}]; d != nil {
-		delete(m.deletions, object{r, key})
+	if d := m.deletions[object{resource: r, key: key}]; d != nil {
+		delete(m.deletions, object{resource: r, key: key})
 		m.Saw(d.vn, r, version)
 		if n, err := m.compare(version, d.after); err == nil && n <= 0 {
 			m.at(d.vn).uncertain = true // the event is of an earlier change, or of an earlier object with this key
@@ -234,7 +235,7 @@ func (m *Member) release(now Instant) {
 		}
 		var busy []VirtualNode
 		for vn, w := range m.work {
-			if w.reconciles > 0 || w.uncertain && now < w.until {
+			if w.reconciles > 0 || (w.uncertain && now < w.until) {
 				busy = append(busy, vn)
 			}
 		}
@@ -245,10 +246,10 @@ func (m *Member) release(now Instant) {
 		known := make(Versions)
 		explained := m.explain(known, free)
 		if !explained.Empty() {
-			m.releases = append(m.releases, Release{o.Epoch, explained, &known})
+			m.releases = append(m.releases, Release{Epoch: o.Epoch, VNs: explained, Known: &known})
 		}
 		if rest := free.Minus(explained); !rest.Empty() {
-			m.releases = append(m.releases, Release{o.Epoch, rest, nil})
+			m.releases = append(m.releases, Release{Epoch: o.Epoch, VNs: rest, Known: nil})
 		}
 		m.keep(m.granted().Minus(free))
 	}

@@ -86,9 +86,12 @@ func candidates(members []MemberState) []Candidate {
 		c := Candidate{ID: m.ID, Weight: m.Weight}
 		switch m.Phase {
 		case PhaseServing:
-			c.Keeps, c.Receives, c.Pulls = true, true, true
+			c.Keeps = true
+			c.Receives = true
+			c.Pulls = true
 		case PhaseJoining:
-			c.Keeps, c.Receives = true, true
+			c.Keeps = true
+			c.Receives = true
 		case PhaseAway:
 			c.Keeps = true
 		case PhaseUnready:
@@ -104,7 +107,8 @@ func candidates(members []MemberState) []Candidate {
 		return list
 	}
 	for _, i := range unready {
-		list[i].Keeps, list[i].Receives = true, true
+		list[i].Keeps = true
+		list[i].Receives = true
 	}
 	return list
 }

@@ -52,7 +52,8 @@ func TestPaper_5_5_1_RetainedVirtualNodesNeverBlock(t *testing.T) {
 	g.join("a", "b")
 	g.settle()
 	kept := g.owned()["a"]
-	g.states[1].Session, g.states[1].Phase = "", PhaseStopped
+	g.states[1].Session = ""
+	g.states[1].Phase = PhaseStopped
 	g.step()
 	g.step()
 	a := g.members["a"]
@@ -78,7 +79,10 @@ func TestPaper_5_5_3_EpochsOnlyGrow(t *testing.T) {
 		func() { g.join("a") },
 		func() { g.join("b") },
 		func() { g.states[0].Phase = PhaseUnready },
-		func() { g.states[0].Session, g.states[0].Phase = "", PhaseStopped },
+		func() {
+			g.states[0].Session = ""
+			g.states[0].Phase = PhaseStopped
+		},
 		func() { g.join("c") },
 	} {
 		change()
@@ -201,7 +205,8 @@ func TestVersionsThatCannotBeComparedAreNamed(t *testing.T) {
 	lists := m.Ready(0).Lists
 	_, err = m.Listed(lists[0], "y")
 	expect("list", err, `"y"`)
-	if listed(t, m, m.Ready(0).Lists[0], "9"); m.Read("children", 0) != FromCache {
+	listed(t, m, m.Ready(0).Lists[0], "9")
+	if m.Read("children", 0) != FromCache {
 		t.Error("a list does not end the wait")
 	}
 }

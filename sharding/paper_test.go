@@ -49,7 +49,8 @@ func memberOf(id, session string, resources ...Resource) *Member {
 // observe reports a slice of the member m and returns the resulting Ready.
 func observe(t *testing.T, m *Member, s Slice) Ready {
 	t.Helper()
-	s.Member, s.Session = "m", "s"
+	s.Member = "m"
+	s.Session = "s"
 	if err := m.Observe(s, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -262,10 +263,12 @@ func TestPaper_5_4_1_ChangeDuringAList(t *testing.T) {
 	if len(second) != 1 || !second[0].VNs.Equal(Span(2, 1)) {
 		t.Fatalf("second list: %v, want 2 only: 0-1 is being listed", second)
 	}
-	if listed(t, m, second[0], "12"); m.Read("r", 2) != FromCache || m.Read("r", 0) != AfterWait {
+	listed(t, m, second[0], "12")
+	if m.Read("r", 2) != FromCache || m.Read("r", 0) != AfterWait {
 		t.Error("after the second list 2 should be served and 0 not")
 	}
-	if listed(t, m, first[0], "11"); m.Read("r", 0) != FromCache {
+	listed(t, m, first[0], "11")
+	if m.Read("r", 0) != FromCache {
 		t.Error("after the first list 0 should be served")
 	}
 }

@@ -160,7 +160,8 @@ func TestUIDsSpreadAndSerialNamesDoNot(t *testing.T) {
 	var count [v]int
 	for i := range n {
 		// Random values in the format of a UID.
-		a, b := uint64(i)*0x9e3779b97f4a7c15, uint64(i)*0xc2b2ae3d27d4eb4f+0x165667b19e3779f9
+		a := uint64(i) * 0x9e3779b97f4a7c15
+		b := uint64(i)*0xc2b2ae3d27d4eb4f + 0x165667b19e3779f9
 		uid := fmt.Sprintf("%08x-%04x-4%03x-a%03x-%012x", a>>32, a>>16&0xffff, a&0xfff, b>>48&0xfff, b&0xffffffffffff)
 		count[HashRanges{V: v, Key: ShardByUID}.Of(uid)]++
 	}

@@ -17,7 +17,11 @@ var midnight = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 // With half a million keys, a period of a day, and a tick every quarter of an hour: every key is due once in the
 // period, and each tick and each minute have about the same number of keys.
 func TestResyncVisitsEveryKeyOncePerPeriod(t *testing.T) {
-	const keys, ticks, minutes = 500_000, 96, 1440
+	const (
+		keys    = 500_000
+		ticks   = 96
+		minutes = 1440
+	)
 	r := Resync{Period: 24 * time.Hour}
 	step := 1 // the keys for which Has is called at every tick; the minutes of all keys are counted
 	if os.Getenv("DROVER_LONG") == "" {
@@ -33,7 +37,8 @@ func TestResyncVisitsEveryKeyOncePerPeriod(t *testing.T) {
 		}
 	}
 	visits := make([]int, len(sample))
-	last, from := midnight, int64(0)
+	last := midnight
+	from := int64(0)
 	for tick := 1; tick <= ticks; tick++ {
 		due := r.Tick(last, midnight.Add(time.Duration(tick)*15*time.Minute))
 		last = due.Done(last)
@@ -83,7 +88,8 @@ func TestResyncVisitsEveryKeyOnceWithIrregularTicks(t *testing.T) {
 	byMinute := make([][]int, minutes)
 	for i := range all {
 		k := &all[i]
-		k.name, k.goes = fmt.Sprintf("ns/parent-%d", i), 2*minutes
+		k.name = fmt.Sprintf("ns/parent-%d", i)
+		k.goes = 2 * minutes
 		switch rnd.IntN(20) {
 		case 0:
 			k.come = rnd.Int64N(minutes)
@@ -93,7 +99,8 @@ func TestResyncVisitsEveryKeyOnceWithIrregularTicks(t *testing.T) {
 		k.minute = r.sliceOf(k.name, midnight) - base
 		byMinute[k.minute] = append(byMinute[k.minute], i)
 	}
-	last, sizes := midnight, make(map[string]int)
+	last := midnight
+	sizes := make(map[string]int)
 	for tick := 1; tick <= 97; tick++ {
 		now := midnight.Add(time.Duration(tick) * 15 * time.Minute)
 		kind := "regular"
@@ -104,11 +111,14 @@ func TestResyncVisitsEveryKeyOnceWithIrregularTicks(t *testing.T) {
 			sizes["missed"]++
 			continue
 		case n == 1:
-			kind, now = "late", now.Add(time.Duration(rnd.IntN(14*60))*time.Second)
+			kind = "late"
+			now = now.Add(time.Duration(rnd.IntN(14*60)) * time.Second)
 		case n == 2:
-			kind, now = "early", now.Add(-time.Duration(rnd.IntN(14*60))*time.Second)
+			kind = "early"
+			now = now.Add(-time.Duration(rnd.IntN(14*60)) * time.Second)
 		case n == 3:
-			kind, r = "after a restart", Resync{Period: 24 * time.Hour}
+			kind = "after a restart"
+			r = Resync{Period: 24 * time.Hour}
 		}
 		sizes[kind]++
 		if now.After(midnight.Add(24 * time.Hour)) {
@@ -120,7 +130,9 @@ func TestResyncVisitsEveryKeyOnceWithIrregularTicks(t *testing.T) {
 				t.Fatalf("tick %d (%s) starts at %v, done is all before %v", tick, kind, time.Unix(due.From*60, 0).UTC(), last)
 			}
 			last = due.Done(last)
-			at, n, there := now.Unix()/60-base, 0, 0
+			at := now.Unix()/60 - base
+			n := 0
+			there := 0
 			for m := due.From - base; m < due.To-base; m++ {
 				for _, i := range byMinute[m] {
 					if k := &all[i]; k.come <= at && at < k.goes {
@@ -167,7 +179,8 @@ func TestResyncDealsKeysAnewEachPeriod(t *testing.T) {
 	same := 0
 	for i := range 10_000 {
 		key := fmt.Sprint(i)
-		a, b := r.sliceOf(key, midnight), r.sliceOf(key, midnight.Add(25*time.Hour))
+		a := r.sliceOf(key, midnight)
+		b := r.sliceOf(key, midnight.Add(25*time.Hour))
 		if b-a == 1440 {
 			same++
 		}
@@ -186,7 +199,8 @@ func TestResyncNeitherSkipsNorRepeats(t *testing.T) {
 		start := time.Unix(rapid.Int64Range(-1e6, 1e6).Draw(t, "start")*slice, 0)
 		keys := []string{"a", "b", "c", "d"}
 		visited := make(map[string][]Due)
-		now, last := start, start
+		now := start
+		last := start
 		for range rapid.IntRange(1, 60).Draw(t, "ticks") {
 			now = now.Add(time.Duration(rapid.IntRange(-5, 20).Draw(t, "slices")) * r.Slice).
 				Add(time.Duration(rapid.Int64Range(0, slice-1).Draw(t, "seconds")) * time.Second)

@@ -26,7 +26,7 @@ func SetOf(vns ...VirtualNode) Set {
 	slices.Sort(sorted)
 	var b setBuilder
 	for _, vn := range sorted {
-		b.add(Range{vn, vn})
+		b.add(Range{First: vn, Last: vn})
 	}
 	return b.set
 }
@@ -36,7 +36,7 @@ func Span(first VirtualNode, n int) Set {
 	if n <= 0 {
 		return nil
 	}
-	return Set{{first, first + VirtualNode(n) - 1}}
+	return Set{{First: first, Last: first + VirtualNode(n) - 1}}
 }
 
 // ParseSet parses the result of Set.String: "0-4,7". The empty string is the empty set. Ranges may be in any order.
@@ -65,7 +65,7 @@ func ParseSet(s string) (Set, error) {
 		if to >= MaxVirtualNodes {
 			return nil, fmt.Errorf("set of Virtual Nodes %q: %q goes beyond %d", s, part, MaxVirtualNodes-1)
 		}
-		ranges = append(ranges, Range{VirtualNode(from), VirtualNode(to)})
+		ranges = append(ranges, Range{First: VirtualNode(from), Last: VirtualNode(to)})
 	}
 	return normalize(ranges), nil
 }
@@ -176,9 +176,10 @@ func (s Set) Union(o Set) Set {
 func (s Set) Intersect(o Set) Set {
 	var b setBuilder
 	for i, j := 0, 0; i < len(s) && j < len(o); {
-		first, last := max(s[i].First, o[j].First), min(s[i].Last, o[j].Last)
+		first := max(s[i].First, o[j].First)
+		last := min(s[i].Last, o[j].Last)
 		if first <= last {
-			b.add(Range{first, last})
+			b.add(Range{First: first, Last: last})
 		}
 		if s[i].Last < o[j].Last {
 			i++
@@ -200,12 +201,12 @@ func (s Set) Minus(o Set) Set {
 		first := r.First
 		for k := j; k < len(o) && o[k].First <= r.Last; k++ {
 			if first < o[k].First {
-				b.add(Range{first, o[k].First - 1})
+				b.add(Range{First: first, Last: o[k].First - 1})
 			}
 			first = o[k].Last + 1
 		}
 		if first <= r.Last {
-			b.add(Range{first, r.Last})
+			b.add(Range{First: first, Last: r.Last})
 		}
 	}
 	return b.set

@@ -24,7 +24,8 @@ func (p *process) list(l sharding.List) {
 	}
 	p.request(func() func() {
 		t := p.w.tables[l.Resource]
-		at, version := len(t.log), t.revision
+		at := len(t.log)
+		version := t.revision
 		if p.w.mutation == watchCache {
 			if back := p.w.rng.IntN(12); back > 0 && at > back {
 				at -= back

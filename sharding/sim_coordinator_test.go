@@ -27,7 +27,8 @@ func (l *leader) start() {
 	l.claim = l.w.name(l.name)
 	l.leases = &sharding.LeaseWatch{}
 	l.seen = make(map[string]lease)
-	l.since, l.gone = make(map[string]time.Duration), make(map[string]time.Duration)
+	l.since = make(map[string]time.Duration)
+	l.gone = make(map[string]time.Duration)
 	l.loop()
 }
 
@@ -144,7 +145,9 @@ func (l *leader) act(obs sharding.Observation) {
 	if l.w.mutation == epochEarly {
 		writes = grantEarly(obs.Slices, writes)
 	}
-	life, waiting, unsure := l.life, len(writes), false
+	life := l.life
+	waiting := len(writes)
+	unsure := false
 	answered := func(ok bool) {
 		waiting--
 		unsure = unsure || !ok
@@ -160,7 +163,8 @@ func (l *leader) act(obs sharding.Observation) {
 		arrival := l.w.delay()
 		if l.w.chance(2 * l.w.resets) {
 			// The connection breaks: the coordinator gets an error immediately, but the write may arrive much later.
-			lost, arrival = true, time.Duration(l.w.rng.IntN(2000))*time.Millisecond
+			lost = true
+			arrival = time.Duration(l.w.rng.IntN(2000)) * time.Millisecond
 			l.after(l.w.delay(), func() { answered(false) })
 		} else if lost {
 			l.after(simPolicy.RequestTimeout, func() { answered(false) })
@@ -189,7 +193,8 @@ func grantEarly(slices []sharding.Slice, writes []sharding.Write) []sharding.Wri
 		written[write.Slice.Member] = true
 		for _, o := range write.Slice.Draining {
 			if o.Epoch == write.Slice.Epoch {
-				drained, epoch = drained.Union(o.VNs), o.Epoch
+				drained = drained.Union(o.VNs)
+				epoch = o.Epoch
 			}
 		}
 	}

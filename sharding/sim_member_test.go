@@ -53,7 +53,11 @@ func newProcess(w *world, id string) *process { return &process{w: w, id: id} }
 
 func (p *process) start() {
 	p.life++
-	p.up, p.paused, p.cut, p.unready, p.writing = true, false, false, false, false
+	p.up = true
+	p.paused = false
+	p.cut = false
+	p.unready = false
+	p.writing = false
 	p.deferred = nil
 	policy := simPolicy
 	if p.w.mutation == noFence {
@@ -73,8 +77,10 @@ func (p *process) newSession() {
 	p.m.StartSession(p.w.name(p.id))
 	p.acquired = false
 	p.caches = map[sharding.Resource]map[string]item{parents: {}, children: {}}
-	p.watches, p.again = make(map[sharding.Resource]*watch), 0
-	p.queue, p.busy = make(map[string]bool), make(map[string]bool)
+	p.watches = make(map[sharding.Resource]*watch)
+	p.again = 0
+	p.queue = make(map[string]bool)
+	p.busy = make(map[string]bool)
 	p.slice = sharding.Slice{}
 }
 
@@ -176,7 +182,8 @@ func (p *process) renew() {
 	if p.m.Expired(p.w.now) && p.w.mutation != sameSession {
 		p.newSession()
 	}
-	session, sent := p.m.Session(), p.w.now
+	session := p.m.Session()
+	sent := p.w.now
 	first := !p.acquired
 	if first && !p.m.Acquire(sent) && p.w.mutation != sameAttempt {
 		p.after(simPolicy.RetryPeriod, p.renew)
@@ -279,7 +286,8 @@ func (p *process) pump() {
 }
 
 func (p *process) rec(r history.Record) {
-	r.Member, r.Session = p.id, p.m.Session()
+	r.Member = p.id
+	r.Session = p.m.Session()
 	p.w.record(r)
 }
 
@@ -322,7 +330,7 @@ func (p *process) publish() {
 			status.Released[i].Known = &sharding.Versions{parents: "1", children: "1"} // older than anything
 		}
 	}
-	if !changed && p.w.mutation != releaseEarly && p.w.mutation != forgetVersions || cmp.Equal(status, p.slice.Status) {
+	if (!changed && p.w.mutation != releaseEarly && p.w.mutation != forgetVersions) || cmp.Equal(status, p.slice.Status) {
 		return
 	}
 	p.writing = true

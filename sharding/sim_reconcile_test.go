@@ -64,7 +64,10 @@ type reconcile struct {
 }
 
 func (r *reconcile) record(rec history.Record) {
-	rec.Member, rec.Session, rec.VN, rec.Root = r.id, r.session, r.ticket.VN, r.name
+	rec.Member = r.id
+	rec.Session = r.session
+	rec.VN = r.ticket.VN
+	rec.Root = r.name
 	r.w.record(rec)
 }
 
@@ -104,7 +107,8 @@ func (r *reconcile) read(res sharding.Resource, answer func(it item, found bool)
 
 func (r *reconcile) readParent() {
 	r.read(parents, func(it item, found bool) {
-		r.parent, r.found = it, found
+		r.parent = it
+		r.found = found
 		r.after(r.think(), r.readChild)
 	})
 }

@@ -229,8 +229,13 @@ func (w *world) write(res sharding.Resource, next item, base int64, by history.R
 		t.items[next.name] = next
 	}
 	t.log = append(t.log, next)
-	by.Kind, by.Resource, by.Object, by.VN = history.Wrote, res, next.name, next.vn
-	by.Version, by.Deleted, by.Digest = versionOf(next.version), next.deleted, next.digest()
+	by.Kind = history.Wrote
+	by.Resource = res
+	by.Object = next.name
+	by.VN = next.vn
+	by.Version = versionOf(next.version)
+	by.Deleted = next.deleted
+	by.Digest = next.digest()
 	w.record(by)
 	for _, p := range w.members {
 		p.notify(res)

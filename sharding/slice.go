@@ -116,7 +116,8 @@ func orders(list []Order) Set {
 func without(list []Order, vns Set) []Order {
 	var kept []Order
 	for _, o := range list {
-		if o.VNs = o.VNs.Minus(vns); !o.VNs.Empty() {
+		o.VNs = o.VNs.Minus(vns)
+		if !o.VNs.Empty() {
 			kept = append(kept, o)
 		}
 	}
@@ -151,7 +152,7 @@ func (s *Slice) released() Set {
 	}
 	answers := make([]Order, 0, len(s.Status.Released))
 	for _, r := range s.Status.Released {
-		answers = append(answers, Order{r.Epoch, r.VNs})
+		answers = append(answers, Order{Epoch: r.Epoch, VNs: r.VNs})
 	}
 	return answered(s.Draining, answers)
 }

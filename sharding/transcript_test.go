@@ -121,7 +121,8 @@ func (s *stage) play(t *testing.T, d *datadriven.TestData) string {
 	case "phase":
 		m.state.Phase = sharding.Phase(arg(d, "is"))
 	case "revoke":
-		m.state.Session, m.state.Phase = "", sharding.PhaseStopped
+		m.state.Session = ""
+		m.state.Phase = sharding.PhaseStopped
 	case "renew":
 		m.Renewed(m.Session(), s.now, s.now)
 	case "leave":
@@ -204,7 +205,8 @@ func (s *stage) lease(name, session string) string {
 	}
 	m.state = sharding.MemberState{ID: name, Session: session, Phase: sharding.PhaseServing}
 	m.tickets = make(map[sharding.VirtualNode][]sharding.Ticket)
-	m.lists, m.watches = nil, make(map[sharding.Resource]sharding.Watch)
+	m.lists = nil
+	m.watches = make(map[sharding.Resource]sharding.Watch)
 	m.StartSession(session)
 	m.Renewed(session, s.now, s.now)
 	return ""
@@ -224,7 +226,8 @@ func (s *stage) step(d *datadriven.TestData) string {
 	writes := s.coordinator.Step(obs)
 	if land := arg(d, "land"); land != "" {
 		n, _ := strconv.Atoi(land)
-		writes, s.late = writes[:n], writes[n:]
+		s.late = writes[n:]
+		writes = writes[:n]
 		return s.land(writes) + fmt.Sprintf("(%d more did not land)\n", len(s.late))
 	}
 	return s.land(writes)

@@ -50,7 +50,8 @@ func (c *clients) add(cluster string, conn, raw net.Conn) (*client, net.Conn) {
 		c.clusters[cluster] = of
 	}
 	added := &connection{Conn: conn, raw: raw, forget: func(closed *connection) { c.remove(cluster, closed) }}
-	if of.connections = append(of.connections, added); len(of.connections) > MaxConnections {
+	of.connections = append(of.connections, added)
+	if len(of.connections) > MaxConnections {
 		_ = of.connections[0].raw.Close()
 		of.connections = slices.Delete(of.connections, 0, 1)
 	}

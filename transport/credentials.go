@@ -28,8 +28,8 @@ func ServerCredentials(cfg configv1alpha1.ServerTLS) (credentials.TransportCrede
 	if cfg.Insecure {
 		return insecure.NewCredentials(), nil
 	}
-	creds, err := newReloading([]tlsFile{{"tls.certFile", cfg.CertFile}, {"tls.keyFile", cfg.KeyFile},
-		{"tls.clientCAFile", cfg.ClientCAFile}}, func(files [][]byte) (*tls.Config, error) {
+	creds, err := newReloading([]tlsFile{{field: "tls.certFile", path: cfg.CertFile}, {field: "tls.keyFile", path: cfg.KeyFile},
+		{field: "tls.clientCAFile", path: cfg.ClientCAFile}}, func(files [][]byte) (*tls.Config, error) {
 		if cfg.CertFile == "" || cfg.KeyFile == "" {
 			return nil, fmt.Errorf("tls.certFile %q and tls.keyFile %q: a server needs both", cfg.CertFile, cfg.KeyFile)
 		}
@@ -84,8 +84,8 @@ func ClientCredentials(cfg configv1alpha1.ClientTLS) (credentials.TransportCrede
 	if cfg.Insecure {
 		return insecure.NewCredentials(), nil
 	}
-	return newReloading([]tlsFile{{"tls.certFile", cfg.CertFile}, {"tls.keyFile", cfg.KeyFile},
-		{"tls.caFile", cfg.CAFile}}, func(files [][]byte) (*tls.Config, error) {
+	return newReloading([]tlsFile{{field: "tls.certFile", path: cfg.CertFile}, {field: "tls.keyFile", path: cfg.KeyFile},
+		{field: "tls.caFile", path: cfg.CAFile}}, func(files [][]byte) (*tls.Config, error) {
 		out := &tls.Config{MinVersion: tls.VersionTLS13, ServerName: cfg.ServerName}
 		if cfg.CAFile != "" {
 			roots, err := pool("tls.caFile", cfg.CAFile, files[2])
@@ -192,7 +192,8 @@ func (r *reloading) config() (*tls.Config, error) {
 		cfg, err = r.build(files)
 	}
 	if err == nil {
-		r.state.files, r.state.current = files, cfg
+		r.state.files = files
+		r.state.current = cfg
 		return cfg, nil
 	}
 	if r.state.current == nil {

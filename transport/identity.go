@@ -155,7 +155,7 @@ func StreamServerInterceptor(srv any, stream grpc.ServerStream, _ *grpc.StreamSe
 	if _, _, err := ClusterFromContext(stream.Context()); err != nil {
 		return status.Error(codes.PermissionDenied, err.Error())
 	}
-	return next(srv, authorizedStream{stream})
+	return next(srv, authorizedStream{ServerStream: stream})
 }
 
 type authorizedStream struct{ grpc.ServerStream }

@@ -186,7 +186,8 @@ func wantStatus(t *testing.T, err error, code codes.Code, parts ...string) {
 
 func TestMutualTLS(t *testing.T) {
 	dir := t.TempDir()
-	good, bad := newAuthority(t), newAuthority(t)
+	good := newAuthority(t)
+	bad := newAuthority(t)
 	later := time.Now().Add(time.Hour)
 	caFile := good.write(t, filepath.Join(dir, "ca.crt"))
 	otherCA := bad.write(t, filepath.Join(dir, "other-ca.crt"))
@@ -408,7 +409,8 @@ func TestTheCallsOfAClusterAreBounded(t *testing.T) {
 
 func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	dir := t.TempDir()
-	first, second := newAuthority(t), newAuthority(t)
+	first := newAuthority(t)
+	second := newAuthority(t)
 	later := time.Now().Add(time.Hour)
 	const east = "spiffe://fleet.example/cluster/east"
 	caFile := first.write(t, filepath.Join(dir, "ca.crt"))

@@ -48,7 +48,7 @@ func newElection(lock resourcelock.Interface, s configv1alpha1.AutoscalerStandby
 	e = &election{lock: lock, clock: c, renewDeadline: s.RenewDeadline.Duration, changed: make(chan struct{}), unread: errors.New("it is not read yet")}
 	e.term, e.endTerm = context.WithCancel(context.Background())
 	// ReleaseOnCancel is off: it would not wait for work in progress.
-	e.elector, err = leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{Lock: observedLock{lock, e}, Name: s.Lease,
+	e.elector, err = leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{Lock: observedLock{Interface: lock, election: e}, Name: s.Lease,
 		LeaseDuration: s.LeaseDuration.Duration, RenewDeadline: s.RenewDeadline.Duration, RetryPeriod: s.RetryPeriod.Duration,
 		Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: func(context.Context) {}, OnStoppedLeading: func() {}}})
 	return e, err
@@ -186,7 +186,9 @@ func (e *election) renew(write func() error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	first := e.renewedAt.IsZero()
-	e.holder, e.unread, e.renewedAt = e.lock.Identity(), nil, began
+	e.holder = e.lock.Identity()
+	e.unread = nil
+	e.renewedAt = began
 	if first {
 		e.announce()
 	}

@@ -113,7 +113,7 @@ func joinGroup(s configv1alpha1.AutoscalerSharding, listenAddress string) (autos
 	if n := len(m.Spec.Resources); n > 0 {
 		return nil, fmt.Errorf("sharding.watchGroup: %s has %d resources, and must have none", m.Group(), n)
 	}
-	return member{m}, nil
+	return member{group: m}, nil
 }
 
 // Register implements autoscaler.Replicas.

@@ -35,7 +35,7 @@ func (a *agenda) Now() time.Time { return a.now }
 
 func (a *agenda) after(d time.Duration, do func()) {
 	a.added++
-	a.tasks.ReplaceOrInsert(task{a.now.Add(d), a.added, do})
+	a.tasks.ReplaceOrInsert(task{at: a.now.Add(d), order: a.added, do: do})
 }
 
 // every runs a task now, and then after each period.

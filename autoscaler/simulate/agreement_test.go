@@ -105,7 +105,8 @@ func (m *moves) watch() watch { return watch{evicted: m.evicted, bound: m.bound}
 
 func (m *moves) evicted(p *pod) {
 	if !m.drained[p.node] {
-		m.drained[p.node], m.saving = true, m.saving+m.costs[p.node.offering]
+		m.drained[p.node] = true
+		m.saving += m.costs[p.node.offering]
 	}
 	e := departure{from: p.node, used: map[*node]bool{}}
 	for _, n := range p.workload.c.nodes {
@@ -120,19 +121,22 @@ func (m *moves) bound(p *pod) {
 	open := m.open[p.workload.Name]
 	// A merge launches nodes that are dearer than each of those that they replace. No pod has asked for them.
 	if !m.hadPods[p.node] && !p.requested && len(m.drained)+len(p.workload.c.drains.tainted) > 0 {
-		m.launched[p.node], m.saving = true, m.saving-m.costs[p.node.offering]
+		m.launched[p.node] = true
+		m.saving -= m.costs[p.node.offering]
 	}
 	if len(open) == 0 { // the node is needed for this pod, which no eviction has caused
 		for _, e := range slices.Concat(slices.Collect(maps.Values(m.open))...) {
 			e.used[p.node] = true
 		}
 	}
-	if m.hadPods[p.node] = true; len(open) == 0 {
+	m.hadPods[p.node] = true
+	if len(open) == 0 {
 		return
 	}
 	i := 0
 	if p.node.machine != "" && !open[0].used[p.node] && !m.launched[p.node] {
-		if i = m.firstDearer(open, p.node); i == len(open) {
+		i = m.firstDearer(open, p.node)
+		if i == len(open) {
 			i--
 			m.useless = append(m.useless, finding{moveUseless, fmt.Sprintf("a pod of %s is evicted from %s to %s, which was empty and is no cheaper",
 				p.workload.Name, open[i].from.Name, p.node.Name)})

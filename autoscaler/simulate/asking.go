@@ -78,12 +78,14 @@ func (a *asking) RunFilterPlugins(ctx context.Context, state fwk.CycleState, pod
 
 // poolOf returns the pool of a template node. If its labels are those of no domain, the pool is that of its zone.
 func (a *asking) poolOf(node *corev1.Node) pool {
-	p, matched := pool{node.Annotations[exclusions.AnnotationOffering], node.Labels[corev1.LabelTopologyZone]}, 0
+	p := pool{offering: node.Annotations[exclusions.AnnotationOffering], domain: node.Labels[corev1.LabelTopologyZone]}
+	matched := 0
 	for i := range a.cloud.offerings {
 		if o := &a.cloud.offerings[i]; o.Name == p.offering {
 			for _, d := range o.Domains {
 				if len(d.Labels) > matched && labels.SelectorFromSet(d.Labels).Matches(labels.Set(node.Labels)) {
-					p.domain, matched = d.Name, len(d.Labels)
+					p.domain = d.Name
+					matched = len(d.Labels)
 				}
 			}
 		}
@@ -98,9 +100,12 @@ func offered(feed *fleetpb.FeedState) (all []*fleetv1alpha1.AvailableCapacity) {
 		allocatable, err := capacity.ParseResources(shape.GetResources())
 		must(err)
 		ac := &fleetv1alpha1.AvailableCapacity{}
-		ac.Name, ac.Spec.Resources, ac.Spec.NodeTemplate.Labels = o.GetName(), fleetv1alpha1.ResourceList(allocatable.List()), shape.GetLabels()
+		ac.Name = o.GetName()
+		ac.Spec.Resources = fleetv1alpha1.ResourceList(allocatable.List())
+		ac.Spec.NodeTemplate.Labels = shape.GetLabels()
 		ac.Spec.Requirements = capacity.Profile{Requirements: wire.RequirementsFromProto(o.GetRequirements())}.RequestSpec().Requirements
-		ac.Spec.OptionalLabels, ac.Spec.Summarizes = o.GetOptionalLabels(), o.GetSummarizes()
+		ac.Spec.OptionalLabels = o.GetOptionalLabels()
+		ac.Spec.Summarizes = o.GetSummarizes()
 		ac.Spec.NodeTemplate.Taints, err = wire.TaintsFromProto(shape.GetTaints())
 		must(err)
 		all = append(all, ac)

@@ -69,7 +69,8 @@ type backup struct {
 func backupsOf(t *testing.T, scenario *Scenario) (backups []backup) {
 	last := ""
 	_, err := runWith(t.Context(), scenario, watch{step: func(s *simulation) {
-		record, at := s.runner.records["c"], s.agenda.now.Sub(epoch)
+		record := s.runner.records["c"]
+		at := s.agenda.now.Sub(epoch)
 		if record == nil || at >= restoreAt {
 			return
 		}
@@ -94,7 +95,8 @@ func runAndRestore(t *testing.T, scenario *Scenario, b backup) *Result {
 	result, err := runWith(t.Context(), scenario, watch{step: func(s *simulation) {
 		if !restored && s.agenda.now.Sub(epoch) >= restoreAt {
 			restored = true
-			s.runner.records, s.runner.rollUps = maps.Clone(b.records), maps.Clone(b.rollUps)
+			s.runner.records = maps.Clone(b.records)
+			s.runner.rollUps = maps.Clone(b.rollUps)
 			s.err = s.runner.restart(t.Context())
 		}
 	}})

@@ -8,7 +8,7 @@ type behaviours map[pool]*NodeBehaviour
 func behavioursOf(scenario *Scenario) behaviours {
 	all := behaviours{}
 	for i, b := range scenario.Nodes {
-		all[pool{b.Offering, b.Domain}] = &scenario.Nodes[i]
+		all[pool{offering: b.Offering, domain: b.Domain}] = &scenario.Nodes[i]
 	}
 	return all
 }
@@ -17,7 +17,7 @@ func behavioursOf(scenario *Scenario) behaviours {
 func (all behaviours) of(p pool) *NodeBehaviour {
 	for _, offering := range []string{p.offering, ""} {
 		for _, domain := range []string{p.domain, zoneOf(p.domain), ""} {
-			if b := all[pool{offering, domain}]; b != nil {
+			if b := all[pool{offering: offering, domain: domain}]; b != nil {
 				return b
 			}
 		}

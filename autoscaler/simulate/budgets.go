@@ -37,7 +37,8 @@ type budget struct {
 func (bs *budgets) apply(object *policyv1.PodDisruptionBudget, pods map[types.NamespacedName]*pod) *budget {
 	key := client.ObjectKeyFromObject(object)
 	b := cmp.Or(bs.byName[key], &budget{})
-	b.PodDisruptionBudget, b.owners = object, sets.New[*workload]()
+	b.PodDisruptionBudget = object
+	b.owners = sets.New[*workload]()
 	b.selector, _ = metav1.LabelSelectorAsSelector(object.Spec.Selector) // decode has checked it
 	bs.byName[key] = b
 	bs.version++
@@ -111,7 +112,7 @@ func allowEviction(p *pod) error {
 	b := selecting[0]
 	status := b.status()
 	healthy := status.DesiredHealthy > 0 && status.CurrentHealthy >= status.DesiredHealthy
-	if status.DisruptionsAllowed > 0 || p.phase != ready && (healthy || ptr.Deref(b.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow) {
+	if status.DisruptionsAllowed > 0 || (p.phase != ready && (healthy || ptr.Deref(b.Spec.UnhealthyPodEvictionPolicy, "") == policyv1.AlwaysAllow)) {
 		return nil
 	}
 	err := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)

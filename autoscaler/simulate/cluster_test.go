@@ -148,7 +148,7 @@ func TestABudgetCountsAnEvictedPodUntilItsReplacementIsReady(t *testing.T) {
 		pods := r.in(ready)
 		allowed := func(want bool) {
 			t.Helper()
-			if err := r.evict(pods[1], capacity.RemovalSurplus, true); want != (err == nil) || !want && !apierrors.IsTooManyRequests(err) {
+			if err := r.evict(pods[1], capacity.RemovalSurplus, true); want != (err == nil) || (!want && !apierrors.IsTooManyRequests(err)) {
 				t.Errorf("%s: at %s: got %v, want an eviction: %v", spec, r.now().Sub(epoch), err, want)
 			}
 		}
@@ -268,7 +268,9 @@ func TestOnlyEvictionsThatDroverChoseCountAsHarm(t *testing.T) {
 			r.mustEvict(r.in(ready)[0], cause)
 			r.run(time.Hour)
 			if !chosen {
-				test.outage, test.jobs, test.lostWork = 0, 0, 0
+				test.outage = 0
+				test.jobs = 0
+				test.lostWork = 0
 			}
 			if f := r.figures.result(); f.Evictions != 1 || f.OutageSeconds != test.outage || f.EvictionsOfJobs != test.jobs || f.LostWork != test.lostWork {
 				t.Errorf("%s: got %+v, want %+v", cause, f, test)

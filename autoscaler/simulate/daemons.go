@@ -96,7 +96,8 @@ func (d *daemons) publish(s *daemonSet) {
 func (d *daemons) apply(object *appsv1.DaemonSet) {
 	at := slices.IndexFunc(d.sets, func(s *daemonSet) bool { return s.Namespace == object.Namespace && s.Name == object.Name })
 	if at < 0 {
-		at, d.sets = len(d.sets), append(d.sets, &daemonSet{DaemonSet: &appsv1.DaemonSet{}, pods: map[*node]*pod{}})
+		at = len(d.sets)
+		d.sets = append(d.sets, &daemonSet{DaemonSet: &appsv1.DaemonSet{}, pods: map[*node]*pod{}})
 	}
 	s := d.sets[at]
 	changed := !equality.Semantic.DeepEqual(s.Spec.Template, object.Spec.Template)
@@ -105,7 +106,8 @@ func (d *daemons) apply(object *appsv1.DaemonSet) {
 	if !changed {
 		return
 	}
-	s.revision, s.outdated = newRevision(object, daemonSetKind, &object.Spec.Template, nil), nil
+	s.revision = newRevision(object, daemonSetKind, &object.Spec.Template, nil)
+	s.outdated = nil
 	for _, n := range d.c.sortedNodes() {
 		run, stay := daemon.NodeShouldRunDaemonPod(d.c.scheduler.logger, n.Node, object)
 		switch p := s.pods[n]; {

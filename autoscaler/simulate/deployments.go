@@ -63,7 +63,8 @@ func (d *deployment) sync() {
 		}
 		d.roll()
 	}
-	d.replicas, d.rollouts = d.w.Replicas, d.w.rollouts
+	d.replicas = d.w.Replicas
+	d.rollouts = d.w.rollouts
 	d.sets = slices.DeleteFunc(d.sets, func(s *replicaSet) bool {
 		d.w.scale(s.revision, s.replicas)
 		if s == newest || s.replicas > 0 {
@@ -119,7 +120,8 @@ func (d *deployment) resize() {
 
 // roll takes a step of a rolling update: the newest ReplicaSet grows and the others shrink, as far as the limits allow.
 func (d *deployment) roll() {
-	old, newest := d.sets[:len(d.sets)-1], d.sets[len(d.sets)-1]
+	old := d.sets[:len(d.sets)-1]
+	newest := d.sets[len(d.sets)-1]
 	most, least := d.limits()
 	newest.replicas = min(d.w.Replicas, newest.replicas+max(0, most-d.total()))
 	spare := -least // Ready pods that may be deleted
@@ -135,10 +137,12 @@ func (d *deployment) roll() {
 	allowed := d.total() - least - (newest.replicas - newest.ready)
 	for _, s := range old {
 		n := max(0, min(allowed, s.replicas-s.ready))
-		s.replicas, allowed = s.replicas-n, allowed-n
+		s.replicas -= n
+		allowed -= n
 	}
 	for _, s := range old {
 		n := max(0, min(spare, s.replicas))
-		s.replicas, spare = s.replicas-n, spare-n
+		s.replicas -= n
+		spare -= n
 	}
 }

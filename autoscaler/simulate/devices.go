@@ -24,7 +24,7 @@ type draManager struct {
 }
 
 func (m draManager) ResourceClaims() fwk.ResourceClaimTracker {
-	return claimTracker{m.SharedDRAManager.ResourceClaims(), m.allocated}
+	return claimTracker{ResourceClaimTracker: m.SharedDRAManager.ResourceClaims(), allocated: m.allocated}
 }
 
 type claimTracker struct {
@@ -104,7 +104,8 @@ func makeDeviceClaims(o *objects, p *pod) {
 		}
 		if template, ok := get[*resourcev1.ResourceClaimTemplate](o, p.Namespace, ptr.Deref(ref.ResourceClaimTemplateName, "")); ok {
 			claim := &resourcev1.ResourceClaim{ObjectMeta: *template.Spec.ObjectMeta.DeepCopy(), Spec: *template.Spec.Spec.DeepCopy()}
-			claim.Namespace, claim.Name = p.Namespace, string(p.UID)+"-"+ref.Name
+			claim.Namespace = p.Namespace
+			claim.Name = string(p.UID) + "-" + ref.Name
 			claim.UID = types.UID("resourceclaim/" + claim.Name)
 			claim.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(p, podKind)}
 			o.set(claim)

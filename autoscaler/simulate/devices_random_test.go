@@ -56,7 +56,10 @@ func (r *referee) findsDevices(p *pod) bool {
 	must(r.judge.cache.UpdateSnapshot(r.judge.logger, r.judge.snapshot))
 	successor := &pod{Pod: p.revision.template.DeepCopy()}
 	successor.UID = "successor-of-" + p.UID
-	successor.Labels, successor.Spec.Affinity, successor.Spec.TopologySpreadConstraints, successor.Spec.Volumes = nil, nil, nil, nil
+	successor.Labels = nil
+	successor.Spec.Affinity = nil
+	successor.Spec.TopologySpreadConstraints = nil
+	successor.Spec.Volumes = nil
 	successor.Spec.Containers[0].Ports = nil
 	makeDeviceClaims(r.c.objects, successor)
 	defer releaseDeviceClaims(r.c.objects, successor)

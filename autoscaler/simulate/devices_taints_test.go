@@ -39,7 +39,8 @@ func TestPlansFollowDeviceTaintRules(t *testing.T) {
 		later    = 20 * time.Minute
 	)
 	pods := func(at time.Duration, n int) claimant { return claimant{at: at, replicas: n, requests: anyGPU} }
-	ofNode, ofDriver := taintRule("10m", "FIRST", "NoSchedule"), taintRule("10m", "driver: gpu.nvidia.com", "NoSchedule")
+	ofNode := taintRule("10m", "FIRST", "NoSchedule")
+	ofDriver := taintRule("10m", "driver: gpu.nvidia.com", "NoSchedule")
 	for _, c := range []struct {
 		name, events             string
 		claimants                []claimant

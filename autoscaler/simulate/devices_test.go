@@ -47,9 +47,11 @@ func gpuPool(model string, count int, fields string) string {
 func partitionedGPU() string {
 	var all []string
 	for i := range 9 {
-		profile, slices := "1g.10gb", 1
+		profile := "1g.10gb"
+		slices := 1
 		if i >= 7 {
-			profile, slices = "3g.40gb", 3
+			profile = "3g.40gb"
+			slices = 3
 		}
 		all = append(all, fmt.Sprintf(`{name: p%d, attributes: {type: {string: mig}, profile: {string: %s}}, `+
 			`consumesCounters: [{counterSet: gpu, counters: {slices: {value: "%d"}}}]}`, i, profile, slices))
@@ -173,7 +175,8 @@ func (g gpuCluster) eachWay(t *testing.T, test func(*testing.T, gpuCluster)) {
 func TestClaimsGetTheirNodes(t *testing.T) {
 	const inOneClique = "affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: " +
 		"[{topologyKey: nvidia.com/gpu.clique, labelSelector: {matchLabels: {app: w0}}}]}},"
-	h100s, linked := gpuPool("H100", 8, ""), eightGPUs+", "+classPrefix+`channel: "1"`
+	h100s := gpuPool("H100", 8, "")
+	linked := eightGPUs + ", " + classPrefix + `channel: "1"`
 	for _, c := range []struct {
 		name, listed, pools string
 		claimants           []claimant
@@ -210,7 +213,8 @@ func TestClaimsGetTheirNodes(t *testing.T) {
 			t.Parallel()
 			cluster := gpuCluster{types: []gpuType{{"gpu", 30, c.listed, c.pools}}, claimants: c.claimants, nodes: "labels: {nvidia.com/gpu.clique: c-RACK}"}
 			cluster.eachWay(t, func(t *testing.T, g gpuCluster) {
-				r, launches := g.run(t), c.nodes
+				r := g.run(t)
+				launches := c.nodes
 				if !g.described {
 					launches += c.surplus
 				}
@@ -233,7 +237,8 @@ func TestEachUnknownTypeIsLearnedOnceAndSurvivesARestart(t *testing.T) {
 		claimants: []claimant{{replicas: 20, requests: selectedH100}, {at: 3 * time.Hour, replicas: 20, requests: ofClass("h100")}},
 		events:    "- {at: 1h, cluster: c, delete: {name: w0}}\n- {at: 150m, restart: autoscaler}\n",
 	}.eachWay(t, func(t *testing.T, g gpuCluster) {
-		r, launches := g.run(t), 6
+		r := g.run(t)
+		launches := 6
 		if !g.described {
 			launches += 2
 		}
@@ -252,7 +257,8 @@ func TestClaimsThatNothingServesDelayNoOthersAndCostOneNodeOfEachType(t *testing
 			hopeless := "{name: a, exactly: {deviceClassName: gpu.nvidia.com, selectors: [{cel: {expression: '" + c.selector + "'}}]}}"
 			gpuCluster{types: threeModels, until: 12 * time.Hour, claimants: []claimant{{replicas: 30, requests: hopeless}, {replicas: 9, requests: anyGPU}}}.
 				eachWay(t, func(t *testing.T, g gpuCluster) {
-					r, launches := g.run(t), 2
+					r := g.run(t)
+					launches := 2
 					if !g.described {
 						launches += 2
 					}

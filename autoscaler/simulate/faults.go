@@ -42,13 +42,14 @@ var (
 )
 
 func (v *validator) fault(event *field.Path, e *Event) {
-	f, path := e.Fault, event.Child("fault")
+	f := e.Fault
+	path := event.Child("fault")
 	ofCluster := slices.Concat(clusterFaults, uncooperative, []string{machinesDie})
 	oneOf(v, path.Child("kind"), f.Kind, slices.Concat(fleetFaults, ofCluster)...)
 	v.require(e.Cluster != "" || !slices.Contains(ofCluster, f.Kind), event.Child("cluster"), e.Cluster, "is required for "+f.Kind)
 	v.require(e.Cluster == "" || !slices.Contains(fleetFaults, f.Kind), event.Child("cluster"), e.Cluster, "must be left out: "+f.Kind+" affects all clusters")
 	v.duration(path.Child("for"), f.For)
-	v.require(f.Kind != stateLost && f.Kind != machinesDie || f.For.Duration == 0, path.Child("for"), f.For.Duration.String(), "is not for "+f.Kind)
+	v.require((f.Kind != stateLost && f.Kind != machinesDie) || f.For.Duration == 0, path.Child("for"), f.For.Duration.String(), "is not for "+f.Kind)
 	parameter := func(name string, value any, set, valid bool, rule string, kinds ...string) {
 		if slices.Contains(kinds, f.Kind) {
 			v.require(valid, path.Child(name), value, rule)

@@ -63,9 +63,12 @@ func TestNamesStayTextOnThePage(t *testing.T) {
 	text := pageOf(t, markup("title"), func(s *Scenario) {
 		s.Clusters[0].ID = markup("cluster")
 		s.Events = s.Events[:1]
-		s.Events[0].Cluster, s.Events[0].Create.Name = markup("cluster"), markup("workload")
+		s.Events[0].Cluster = markup("cluster")
+		s.Events[0].Create.Name = markup("workload")
 	}, func(r *Result) *Result {
-		r.Offerings[markup("offering")], r.Zones[markup("zone")], r.PendingReasons[markup("reason")] = 1, 1, 1
+		r.Offerings[markup("offering")] = 1
+		r.Zones[markup("zone")] = 1
+		r.PendingReasons[markup("reason")] = 1
 		return r
 	})
 	if strings.Contains(text, "<em>") {

@@ -71,7 +71,8 @@ func (l *ledger) newFigures(quietFrom time.Time) *figures {
 
 // keepHistory keeps the figures over time, from the start of the run. Call it before the first cluster is added.
 func (l *ledger) keepHistory(length time.Duration) {
-	l.length, l.all.history = length, page.NewHistory(length)
+	l.length = length
+	l.all.history = page.NewHistory(length)
 }
 
 // open adds a cluster.
@@ -93,7 +94,8 @@ func (l *ledger) setPrices(offerings []provider.Offering) {
 	}
 	l.prices = prices{cost: map[string]float64{}}
 	for _, o := range offerings {
-		l.prices.offerings, l.prices.cost[o.Name] = append(l.prices.offerings, o.Offering), o.Cost
+		l.prices.offerings = append(l.prices.offerings, o.Offering)
+		l.prices.cost[o.Name] = o.Cost
 	}
 }
 
@@ -101,7 +103,8 @@ func (l *ledger) result(clusters map[string]*cluster, timeline []Decision) *Resu
 	r := &Result{Clusters: map[string]Figures{}, Timeline: timeline, history: l.all.history, histories: map[string]*page.History{}}
 	for id, c := range clusters {
 		c.record(func(f *figures) { f.countIdle(c) })
-		r.Clusters[id], r.histories[id] = l.each[id].result(), l.each[id].history
+		r.Clusters[id] = l.each[id].result()
+		r.histories[id] = l.each[id].history
 	}
 	r.Figures = l.all.result()
 	r.pendingOwners = l.all.pendingOwners
@@ -126,27 +129,32 @@ func (f *figures) price() {
 	if f.priced {
 		return
 	}
-	f.priced, f.CostPerHour, f.BoundPerHour = true, 0, plan.LowerBound(f.prices.offerings, f.requests)
+	f.priced = true
+	f.CostPerHour = 0
+	f.BoundPerHour = plan.LowerBound(f.prices.offerings, f.requests)
 	for i := range f.prices.offerings {
 		f.CostPerHour += f.prices.offerings[i].Cost * float64(f.Offerings[f.prices.offerings[i].Name])
 	}
 }
 
 func (f *figures) request(more capacity.Resources) {
-	f.requests, f.priced = f.requests.Add(more), false
+	f.requests = f.requests.Add(more)
+	f.priced = false
 }
 
 // countMachine adds n to the nodes of the machine's offering and zone.
 func (f *figures) countMachine(m *machine, n int) {
 	add := func(counts map[string]int, key string) {
-		if counts[key] += n; counts[key] == 0 {
+		counts[key] += n
+		if counts[key] == 0 {
 			delete(counts, key)
 		}
 	}
 	add(f.Offerings, m.Offering)
 	add(f.Zones, m.Labels[corev1.LabelTopologyZone])
 	f.Nodes += n
-	f.PeakNodes, f.priced = max(f.PeakNodes, f.Nodes), false
+	f.PeakNodes = max(f.PeakNodes, f.Nodes)
+	f.priced = false
 }
 
 // act counts a launch, reclaim or eviction.
@@ -202,6 +210,6 @@ func (f *figures) result() Figures {
 		}
 		return fmt.Sprintf("%.0fs", f.bound[int(share*float64(len(f.bound)-1))].Seconds())
 	}
-	f.TimeToBound = Percentiles{at(0.5), at(0.99), at(1)}
+	f.TimeToBound = Percentiles{P50: at(0.5), P99: at(0.99), Max: at(1)}
 	return f.Figures
 }

@@ -29,7 +29,7 @@ func (l *link) down() bool {
 // carry has a message delivered, now or later. It calls lost instead if the message does not arrive.
 func (l *link) carry(deliver, lost func()) {
 	arrive := func() {
-		if f := l.c.faults.find(messagesLost); l.down() || f != nil && l.c.random.IntN(100) < f.Percent {
+		if f := l.c.faults.find(messagesLost); l.down() || (f != nil && l.c.random.IntN(100) < f.Percent) {
 			lost()
 		} else {
 			deliver()
@@ -50,7 +50,8 @@ func (l *link) publish(feed *fleetpb.FeedState) {
 }
 
 func (l *link) sendFeed() {
-	feed, m := l.feed, l.c.manager
+	feed := l.feed
+	m := l.c.manager
 	if feed == nil {
 		return
 	}
@@ -83,7 +84,8 @@ func (l *link) send() error {
 		return nil
 	}
 	if news := m.unsent; len(news) > 0 && !m.reporting {
-		m.reporting, m.unsent = true, nil
+		m.reporting = true
+		m.unsent = nil
 		l.carry(func() {
 			m.reporting = false
 			l.runner.engine.Report(l.c.now(), l.c.ID, news)
@@ -120,7 +122,8 @@ func (l *link) deliver(r *autoscaler.RollUp) (accepted bool) {
 
 // addSender sends roll-ups with the cluster's ID while a fault lasts: those of another manager in this cluster, or those of an empty cluster.
 func (l *link) addSender(f *Fault) {
-	session, sequence := fmt.Sprint(f.Kind, "-", l.c.now().Sub(epoch)), uint64(0)
+	session := fmt.Sprint(f.Kind, "-", l.c.now().Sub(epoch))
+	sequence := uint64(0)
 	var send func()
 	send = func() {
 		if !slices.Contains(l.c.faults, f) {
@@ -131,7 +134,9 @@ func (l *link) addSender(f *Fault) {
 			message = &fleetpb.ClusterCapacityNeeds{ClusterId: l.c.ID, ClusterUid: session, Nodes: nodeStatesOf(l.c, nil, l.feed)}
 		}
 		sequence++
-		message.Session, message.Sequence, message.Period = session, sequence, durationpb.New(l.runner.heartbeat)
+		message.Session = session
+		message.Sequence = sequence
+		message.Period = durationpb.New(l.runner.heartbeat)
 		if rollUp, err := autoscaler.RollUpFromProto(message); err == nil && !l.runner.down() {
 			l.deliver(rollUp)
 		}

@@ -21,9 +21,9 @@ func newMarks(c *cluster) marks {
 	var config configv1alpha1.ManagerConfiguration
 	config.Default()
 	if !ptr.Deref(c.DeletionCosts, true) {
-		return marks{c, retire.New(0)}
+		return marks{c: c, marker: retire.New(0)}
 	}
-	return marks{c, retire.New(*config.Reclaim.DeletionCostQPS)}
+	return marks{c: c, marker: retire.New(*config.Reclaim.DeletionCostQPS)}
 }
 
 // podChanged has the nodes looked at whose marks may depend on a pod that was bound or deleted.

@@ -34,7 +34,8 @@ type plannedMachine struct {
 
 // step writes the nominations that are due.
 func (ns *nominations) step() {
-	c, current := ns.c, &ns.c.scheduler.nominated
+	c := ns.c
+	current := &ns.c.scheduler.nominated
 	if c.scheduler.planned != nil || !ptr.Deref(c.Nominations, true) {
 		return
 	}
@@ -80,7 +81,8 @@ func (ns *nominations) clearingOf(p *pod) *nomination.Clearing {
 func (ns *nominations) nodes() (nodes []*nomination.Node) {
 	c := ns.c
 	for id, un := range c.manager.upcoming {
-		if ns.planned[id] = (&plannedMachine{UpcomingNode: un}); un.Status.Phase == fleetv1alpha1.UpcomingNodeFailed || len(un.Spec.Plan) == 0 {
+		ns.planned[id] = (&plannedMachine{UpcomingNode: un})
+		if un.Status.Phase == fleetv1alpha1.UpcomingNodeFailed || len(un.Spec.Plan) == 0 {
 			delete(ns.planned, id)
 		}
 	}
@@ -114,7 +116,8 @@ func (ns *nominations) rest(un *fleetv1alpha1.UpcomingNode, n *node) *nomination
 	if n == nil {
 		return rest
 	}
-	rest.Plan, rest.TaintsNow = maps.Clone(rest.Plan), len(n.Spec.Taints)
+	rest.Plan = maps.Clone(rest.Plan)
+	rest.TaintsNow = len(n.Spec.Taints)
 	for _, p := range n.pods {
 		need, profile := ns.c.rollup.NeedOf(client.ObjectKeyFromObject(p))
 		if need == "" {
@@ -151,11 +154,13 @@ type nominated struct {
 
 func (n *nominated) add(pod *corev1.Pod, node string) {
 	if n.nodes == nil {
-		n.nodes, n.pods = map[types.UID]string{}, map[string][]fwk.PodInfo{}
+		n.nodes = map[types.UID]string{}
+		n.pods = map[string][]fwk.PodInfo{}
 	}
 	info, err := framework.NewPodInfo(pod)
 	must(err) // Parse has checked the selectors
-	n.nodes[pod.UID], n.pods[node] = node, append(n.pods[node], info)
+	n.nodes[pod.UID] = node
+	n.pods[node] = append(n.pods[node], info)
 }
 
 // remove removes a pod, and returns its node; empty if it was not nominated.
@@ -165,7 +170,8 @@ func (n *nominated) remove(pod *corev1.Pod) string {
 		return ""
 	}
 	delete(n.nodes, pod.UID)
-	if n.pods[node] = slices.DeleteFunc(n.pods[node], func(p fwk.PodInfo) bool { return p.GetPod().UID == pod.UID }); len(n.pods[node]) == 0 {
+	n.pods[node] = slices.DeleteFunc(n.pods[node], func(p fwk.PodInfo) bool { return p.GetPod().UID == pod.UID })
+	if len(n.pods[node]) == 0 {
 		delete(n.pods, node)
 	}
 	return node

@@ -150,7 +150,8 @@ func (o *objects) apply(object client.Object) {
 		object.SetLabels(labels.Merge(object.GetLabels(), labels.Set{corev1.LabelMetadataName: object.GetName()})) // like the API server
 	case *corev1.PersistentVolumeClaim:
 		if before, ok := get[*corev1.PersistentVolumeClaim](o, claim.Namespace, claim.Name); ok && before.Spec.VolumeName != "" {
-			claim.Spec.VolumeName, claim.Status = before.Spec.VolumeName, before.Status
+			claim.Spec.VolumeName = before.Spec.VolumeName
+			claim.Status = before.Status
 			claim.Annotations = labels.Merge(before.Annotations, claim.Annotations)
 		}
 	case *resourcev1.ResourceClaim:
@@ -165,7 +166,8 @@ func (o *objects) apply(object client.Object) {
 func (o *objects) remove(object client.Object) {
 	i := o.kinds[reflect.TypeOf(object)]
 	last, exists, err := i.indexer.Get(object)
-	if must(err); !exists {
+	must(err)
+	if !exists {
 		return
 	}
 	must(i.indexer.Delete(last))

@@ -28,7 +28,8 @@ const rejectedPrefix = "rejected"
 func randomObstinateCluster(seed uint64) string {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 11))} //nolint:gosec // the clusters have to be reproducible
 	for range 1 + g.IntN(3) {
-		kind, second := pick(g.Rand, uncooperative...), g.IntN(65*60)
+		kind := pick(g.Rand, uncooperative...)
+		second := g.IntN(65 * 60)
 		if kind == volumesLate && g.chance(70) { // most volumes are created at the start
 			second = 0
 		}
@@ -67,11 +68,15 @@ type outcomeLog struct {
 
 func (o *observer) checkOutcomes(s *simulation) {
 	l := &o.outcomes
-	if l.manager != o.c.manager || len(l.lost) > 0 && !o.successorsFail() {
-		l.manager, l.lost = o.c.manager, map[*workload]move{}
+	if l.manager != o.c.manager || (len(l.lost) > 0 && !o.successorsFail()) {
+		l.manager = o.c.manager
+		l.lost = map[*workload]move{}
 	}
 	if l.engine != s.runner.engine {
-		l.engine, l.unused, l.trials, l.triedAt = s.runner.engine, 0, sets.New[string](), map[string]time.Time{}
+		l.engine = s.runner.engine
+		l.unused = 0
+		l.trials = sets.New[string]()
+		l.triedAt = map[string]time.Time{}
 	}
 	for _, f := range o.cloud.faults {
 		if f.Kind == zoneDown && !slices.Contains(l.missed, f.Zone) {
@@ -119,13 +124,17 @@ var rejectedTrial = regexp.MustCompile(`a trial with (` + rejectedPrefix + `\d+)
 
 // checkLaunch finds a round of trials that follows another one without a pause, although the budget is used up.
 func (o *observer) checkLaunch(d Decision) {
-	const budget, shortestRound, pause = 32, 30 * time.Second, 10 * time.Minute
+	const (
+		budget        = 32
+		shortestRound = 30 * time.Second
+		pause         = 10 * time.Minute
+	)
 	l := &o.outcomes
 	machine, _, _ := strings.Cut(d.What, ": ")
 	if d.Why == "drained" && l.trials.Has(machine) {
 		l.unused++
 	}
-	if o.since(o.troubledAt) < noticeWithin || l.trials.Has(machine) && strings.HasPrefix(d.Why, "it is replaced") { // a round may end for another cause
+	if o.since(o.troubledAt) < noticeWithin || (l.trials.Has(machine) && strings.HasPrefix(d.Why, "it is replaced")) { // a round may end for another cause
 		clear(l.triedAt)
 	}
 	for _, match := range rejectedTrial.FindAllStringSubmatch(d.Why, -1) {

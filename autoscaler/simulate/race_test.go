@@ -3,7 +3,10 @@
 package simulate
 
 func init() {
-	randomClusters, serviceClusters, faultyClusters, mostRecords = 30, 4, 2, 1
+	randomClusters = 30
+	serviceClusters = 4
+	faultyClusters = 2
+	mostRecords = 1
 	settlingClusters = 1
 	unplannedClusters = 2
 	scaleDownSizes = scaleDownSizes[:1]

@@ -53,9 +53,15 @@ func randomCluster(seed uint64) string {
 	line("events:")
 	for i := range 3 + r.IntN(5) {
 		name := fmt.Sprint("w", i)
-		cores, replicas, devices, rule := pick(r, 4, 6, 8, 12, 16, 24), 1+r.IntN(2), pick(r, 0, 0, 1, 1, 2), ""
+		cores := pick(r, 4, 6, 8, 12, 16, 24)
+		replicas := 1 + r.IntN(2)
+		devices := pick(r, 0, 0, 1, 1, 2)
+		rule := ""
 		if r.IntN(2) == 0 { // a service, not a job
-			cores, replicas, devices, rule = 1+r.IntN(4), 2+r.IntN(9), 0, randomRule(r, name)
+			cores = 1 + r.IntN(4)
+			replicas = 2 + r.IntN(9)
+			devices = 0
+			rule = randomRule(r, name)
 		}
 		line(`- {at: %dm, cluster: c, create: {name: %s, kind: %s, replicas: %d, template: {metadata: {labels: {app: %[2]s}}, spec: {%[5]s`+
 			`containers: [{name: c, resources: {requests: {cpu: "%d", memory: %dGi%s}, limits: {%s}}}]}}}}`,

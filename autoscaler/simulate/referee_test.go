@@ -125,19 +125,28 @@ func (r *referee) pass(now time.Time) {
 	d := now.Sub(r.looked)
 	r.looked = now
 	for _, w := range r.pending {
-		if w.total += d; w.helper == nil {
+		w.total += d
+		if w.helper == nil {
 			w.unbroken = 0
 			continue
 		}
-		if w.helpable, w.unbroken = w.helpable+d, w.unbroken+d; w.unbroken > w.longest {
-			w.longest, w.end, w.lastHelper = w.unbroken, now, w.helper
+		w.helpable += d
+		w.unbroken += d
+		if w.unbroken > w.longest {
+			w.longest = w.unbroken
+			w.end = now
+			w.lastHelper = w.helper
 		}
 	}
 	for _, u := range r.uses {
 		if !u.empty {
 			u.unbroken = 0
-		} else if u.unbroken += d; u.unbroken > u.longest {
-			u.longest, u.end = u.unbroken, now
+		} else {
+			u.unbroken += d
+			if u.unbroken > u.longest {
+				u.longest = u.unbroken
+				u.end = now
+			}
 		}
 	}
 }
@@ -164,7 +173,10 @@ func (r *referee) start(s *simulation) {
 
 // copyCluster brings the judge's cache up to date.
 func (r *referee) copyCluster() {
-	nodes, pods, cache, logger := map[*corev1.Node]bool{}, map[*corev1.Pod]bool{}, r.judge.cache, r.judge.logger
+	nodes := map[*corev1.Node]bool{}
+	pods := map[*corev1.Pod]bool{}
+	cache := r.judge.cache
+	logger := r.judge.logger
 	for _, n := range r.c.nodes {
 		nodes[n.Node] = true
 		for _, p := range n.pods {
@@ -175,7 +187,8 @@ func (r *referee) copyCluster() {
 	missing(r.cachedNodes, nodes, func(n *corev1.Node) { must(cache.RemoveNode(logger, n)) })
 	missing(nodes, r.cachedNodes, func(n *corev1.Node) { cache.AddNode(logger, n) })
 	missing(pods, r.cachedPods, func(p *corev1.Pod) { must(cache.AddPod(logger, p)) })
-	r.cachedNodes, r.cachedPods = nodes, pods
+	r.cachedNodes = nodes
+	r.cachedPods = pods
 }
 
 // missing calls do for the members of one set that the other lacks.
@@ -199,7 +212,7 @@ func (r *referee) findHelpers() {
 	}
 	helpers := map[*revision]*node{}
 	for i, n := range append(order, r.templates...) {
-		if len(open) == 0 || i >= len(order) && slices.Contains(order, n) {
+		if len(open) == 0 || (i >= len(order) && slices.Contains(order, n)) {
 			continue
 		}
 		remove := r.add(n)
@@ -218,7 +231,8 @@ func (r *referee) findHelpers() {
 
 // add adds a new node with the pods of its DaemonSets to the judge's snapshot.
 func (r *referee) add(n *node) (remove func()) {
-	cache, logger := r.judge.cache, r.judge.logger
+	cache := r.judge.cache
+	logger := r.judge.logger
 	cache.AddNode(logger, n.Node)
 	for _, slice := range n.devices {
 		r.c.objects.set(slice)
@@ -227,7 +241,8 @@ func (r *referee) add(n *node) (remove func()) {
 	for _, s := range r.c.daemons.sets {
 		if run, _ := daemon.NodeShouldRunDaemonPod(logger, n.Node, s.DaemonSet); run {
 			p := ptr.To(*s.revision.template)
-			p.UID, p.Spec.NodeName = "new/"+s.UID, n.Name
+			p.UID = "new/" + s.UID
+			p.Spec.NodeName = n.Name
 			must(cache.AddPod(logger, p))
 			pods = append(pods, p)
 		}

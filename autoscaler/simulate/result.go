@@ -106,7 +106,11 @@ func (r *Result) Print(out io.Writer) {
 		title string
 		of    map[string]int
 		parts map[string]map[string]int
-	}{{"Nodes by offering", r.Offerings, nil}, {"Nodes by zone", r.Zones, nil}, {"Pending", r.PendingReasons, r.pendingOwners}} {
+	}{
+		{title: "Nodes by offering", of: r.Offerings, parts: nil},
+		{title: "Nodes by zone", of: r.Zones, parts: nil},
+		{title: "Pending", of: r.PendingReasons, parts: r.pendingOwners},
+	} {
 		for i, name := range slices.Sorted(maps.Keys(counts.of)) {
 			if i == 0 {
 				fmt.Fprintf(out, "\n%s:\n", counts.title)
@@ -124,7 +128,8 @@ func (r *Result) Print(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i := 0; i < len(r.Timeline); {
 		// Equal decisions for several machines at the same time share a line.
-		d, n := r.Timeline[i], 1
+		d := r.Timeline[i]
+		n := 1
 		for i+n < len(r.Timeline) && r.Timeline[i+n].like(d) {
 			n++
 		}

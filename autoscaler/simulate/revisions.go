@@ -34,7 +34,8 @@ func (r *revision) describe(pod *corev1.Pod, in fit.Cluster, now time.Time) drai
 		r.resident = ptr.To(drain.ResidentOf(pod, in, now))
 	}
 	resident := *r.resident
-	resident.Name, resident.Unmovable = pod.Namespace+"/"+pod.Name, drain.UnmovableReason(pod, now)
+	resident.Name = pod.Namespace + "/" + pod.Name
+	resident.Unmovable = drain.UnmovableReason(pod, now)
 	return resident
 }
 
@@ -45,7 +46,9 @@ func newRevision(owner client.Object, kind schema.GroupVersionKind, template *co
 	}
 	template = template.DeepCopy()
 	p := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec, Status: corev1.PodStatus{Phase: corev1.PodPending}}
-	p.Namespace, p.Name, p.Labels = owner.GetNamespace(), owner.GetName(), labels.Merge(p.Labels, extra)
+	p.Namespace = owner.GetNamespace()
+	p.Name = owner.GetName()
+	p.Labels = labels.Merge(p.Labels, extra)
 	p.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(owner, kind)}
 	corev1defaults.SetObjectDefaults_Pod(p)
 	mergeLabelKeys(p)

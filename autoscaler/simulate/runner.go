@@ -143,7 +143,7 @@ type callKey struct {
 func keyOf(call autoscaler.Call) callKey {
 	r := call.Requests[0]
 	if call.Launch {
-		return callKey{cluster: r.Cluster, pool: pool{r.Offering, r.Domain}}
+		return callKey{cluster: r.Cluster, pool: pool{offering: r.Offering, domain: r.Domain}}
 	}
 	return callKey{cluster: r.Cluster, machine: r.ID}
 }

@@ -25,7 +25,7 @@ func withoutMarks(n *node) *corev1.Node {
 		return strings.HasPrefix(t.Key, "fleet.lucy.sh/") && t.Effect != corev1.TaintEffectPreferNoSchedule
 	}
 	cordoned := n.Spec.Unschedulable && n.Annotations["fleet.lucy.sh/cordoned-by-reclaim"] != ""
-	if isDraining(n) || !cordoned && !slices.ContainsFunc(n.Spec.Taints, bars) {
+	if isDraining(n) || (!cordoned && !slices.ContainsFunc(n.Spec.Taints, bars)) {
 		return nil
 	}
 	open := n.DeepCopy()
@@ -46,7 +46,8 @@ func heldOnlyByJobs(n *node) bool {
 
 // checkClosures finds nodes that are closed in vain or beyond the budget, and pods that wait beside them.
 func (o *observer) checkClosures() {
-	log, now := &o.closures, o.c.now()
+	log := &o.closures
+	now := o.c.now()
 	passed := o.since(log.checkedAt)
 	if passed < 10*time.Second {
 		return
@@ -57,7 +58,8 @@ func (o *observer) checkClosures() {
 		log.anyAt = now
 	}
 	if len(closed) == 0 || o.c.faults.has(managerDown) { // docs/reference/safety.md has that limit
-		log.justifiedAt, log.waited = now, nil
+		log.justifiedAt = now
+		log.waited = nil
 		return
 	}
 	inVain := slices.ContainsFunc(closed, func(n *node) bool {

@@ -68,10 +68,12 @@ func (o *observer) step(s *simulation) {
 		o.start(s)
 		o.cloud = s.cloud
 	}
-	now, all := o.c.now(), slices.Concat(o.cloud.faults, o.c.faults)
+	now := o.c.now()
+	all := slices.Concat(o.cloud.faults, o.c.faults)
 	impairs := func(f *Fault) bool { return f.Kind != zoneDown && f.Kind != nodesNotReady && f.Kind != nodesCordoned }
 	if slices.ContainsFunc(all, impairs) || o.engine != s.runner.engine {
-		o.engine, o.impairedAt = s.runner.engine, now
+		o.engine = s.runner.engine
+		o.impairedAt = now
 	}
 	if len(all) > 0 || o.impairedAt.Equal(now) || now.Before(o.c.stalledUntil) {
 		o.troubledAt = now
@@ -105,7 +107,10 @@ func (o *observer) byChoice(n *node) bool {
 }
 
 func (o *observer) checkNodes() {
-	now, used, draining, began := o.c.now(), 0, 0, false
+	now := o.c.now()
+	used := 0
+	draining := 0
+	began := false
 	for _, n := range o.c.nodes {
 		if o.seen[n] == nil {
 			o.seen[n] = &nodeLog{usedAt: now, widths: map[*workload]width{}}
@@ -195,7 +200,7 @@ func (o *observer) finish() {
 	const settledWithin = 35 * time.Minute
 	for id, m := range o.cloud.machines {
 		n := o.c.nodes[id]
-		if n == nil && o.since(m.RequestedAt) > settledWithin || n != nil && o.since(o.seen[n].usedAt) > settledWithin && !o.awaitsPods(n) {
+		if (n == nil && o.since(m.RequestedAt) > settledWithin) || (n != nil && o.since(o.seen[n].usedAt) > settledWithin && !o.awaitsPods(n)) {
 			o.find("6-leaked", "machine %s has no pods", id)
 		}
 	}

@@ -43,7 +43,8 @@ func widthAmong(pods []*pod, p *pod, on *node) (w width) {
 			keys = append(keys, term.PodAffinityTerm.TopologyKey)
 		}
 	}
-	zones, nodes := sets.New(zoneOfNode(on)), sets.New(on)
+	zones := sets.New(zoneOfNode(on))
+	nodes := sets.New(on)
 	for _, other := range pods {
 		if other != p && runs(other) && !other.node.dead() {
 			zones.Insert(zoneOfNode(other.node))
@@ -91,7 +92,8 @@ func (o *observer) evicted(p *pod) {
 		return
 	}
 	o.checkLoss(p)
-	before, places := widthWith(p, p.node), o.placesOf(p)
+	before := widthWith(p, p.node)
+	places := o.placesOf(p)
 	first := cmp.Or(o.seen[p.node].widths[p.workload], before)
 	o.seen[p.node].widths[p.workload] = first
 	before = width{min(before.zones, first.zones), min(before.nodes, first.nodes)}
@@ -140,7 +142,8 @@ func (m move) succeededBy(p *pod) bool {
 
 func (o *observer) bound(p *pod) {
 	o.outcomes.trials.Delete(p.node.machine)
-	w, after := p.workload, widthWith(p, p.node)
+	w := p.workload
+	after := widthWith(p, p.node)
 	if o.firstBoundAt[w].IsZero() {
 		o.firstBoundAt[w] = o.c.now()
 	}

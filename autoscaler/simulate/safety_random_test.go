@@ -66,7 +66,8 @@ func randomWorkload(g *generator, index int) (minutes []int) {
 	name := fmt.Sprint("w", index)
 	selector := fmt.Sprintf("{matchLabels: {app: %s}}", name)
 	kind := pick(g.Rand, kindDeployment, kindDeployment, kindDeployment, kindStatefulSet, kindJob)
-	most, rules := 14, chartRules(g, selector)
+	most := 14
+	rules := chartRules(g, selector)
 	if index > 0 && g.chance(12) {
 		most = 3
 		rules = fmt.Sprintf("affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: %s, labelSelector: {matchLabels: {app: w%d}}}]}}",
@@ -77,7 +78,8 @@ func randomWorkload(g *generator, index int) (minutes []int) {
 	switch kind {
 	case kindJob:
 		protectedPercent = 50
-		rules, more = "", fmt.Sprintf("duration: %dm", 10+g.IntN(80))
+		rules = ""
+		more = fmt.Sprintf("duration: %dm", 10+g.IntN(80))
 	case kindStatefulSet:
 		most = 5
 		more = join("%s", g.maybe(50, "podManagementPolicy: Parallel"), g.maybe(80, "volumeClaimTemplates: [{metadata: {name: data}, spec: %s}]", claimSpec))

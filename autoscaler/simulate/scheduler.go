@@ -88,7 +88,8 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 	if err != nil {
 		return nil, fmt.Errorf("reading the configuration of scheduler %s: %w", name, err)
 	}
-	registry, profile := plugins.NewInTreeRegistry(), &config.Profiles[0]
+	registry := plugins.NewInTreeRegistry()
+	profile := &config.Profiles[0]
 	all := &profile.Plugins.MultiPoint
 	all.Enabled = slices.DeleteFunc(all.Enabled, func(p schedulerconfig.Plugin) bool { return p.Name == defaultpreemption.Name })
 	s := &scheduler{cache: newCache(ctx), snapshot: internalcache.NewEmptySnapshot(), random: random,
@@ -126,7 +127,10 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 		frameworkruntime.WithParallelism(1),
 		frameworkruntime.WithInformerFactory(o.factory),
 		frameworkruntime.WithSnapshotSharedLister(s.snapshot),
-		frameworkruntime.WithSharedDRAManager(draManager{dra, func(c *resourcev1.ResourceClaim) { s.allocated = append(s.allocated, c) }}),
+		frameworkruntime.WithSharedDRAManager(draManager{
+			SharedDRAManager: dra,
+			allocated:        func(c *resourcev1.ResourceClaim) { s.allocated = append(s.allocated, c) },
+		}),
 		frameworkruntime.WithSharedCSIManager(nodevolumelimits.NewCSIManager(o.factory.Storage().V1().CSINodes().Lister())),
 		frameworkruntime.WithLogger(s.logger),
 	)
@@ -141,7 +145,7 @@ func (s *scheduler) Activate(klog.Logger, map[string]*corev1.Pod) { s.activated 
 
 // held reports whether a plugin or a gate keeps the pod out of the queue.
 func (s *scheduler) held(ctx context.Context, pod *corev1.Pod) bool {
-	return len(pod.Spec.SchedulingGates) > 0 || s.planned != nil && !s.planned.PreEnqueue(ctx, pod).IsSuccess()
+	return len(pod.Spec.SchedulingGates) > 0 || (s.planned != nil && !s.planned.PreEnqueue(ctx, pod).IsSuccess())
 }
 
 // place selects a node for the pod like kube-scheduler. If there is none, it returns why each node was rejected, or nil if
@@ -213,18 +217,22 @@ func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev
 	}
 	if name, ok := s.nominated.nodes[pod.UID]; ok {
 		if info, err := s.snapshot.NodeInfos().Get(name); err == nil {
-			if try(info); len(feasible) > 0 {
+			try(info)
+			if len(feasible) > 0 {
 				return feasible, statuses, nil
 			}
 		}
 	}
 	requests := capacity.RequestsOf(&pod.Spec)
-	cpu, memory := requests[corev1.ResourceCPU], requests[corev1.ResourceMemory]
+	cpu := requests[corev1.ResourceCPU]
+	memory := requests[corev1.ResourceMemory]
 	enough := max(100, len(nodes)*cmp.Or(s.percentage, max(5, 50-len(nodes)/125))/100)
 	for seen := 0; seen < len(nodes) && len(feasible) < enough; seen++ {
 		info := nodes[s.next%len(nodes)]
 		s.next = (s.next + 1) % len(nodes)
-		switch all, used := info.GetAllocatable(), info.GetRequested(); {
+		all := info.GetAllocatable()
+		used := info.GetRequested()
+		switch {
 		case !only.AllNodes() && !only.NodeNames.Has(info.Node().Name):
 		case cpu > 0 && cpu > all.GetMilliCPU()-used.GetMilliCPU(), memory > 0 && memory > all.GetMemory()-used.GetMemory():
 			full = append(full, info)
@@ -250,13 +258,17 @@ func (s *scheduler) best(ctx context.Context, state fwk.CycleState, pod *corev1.
 		return "", status.AsError()
 	}
 	scores, status := s.framework.RunScorePlugins(ctx, state, pod, feasible)
-	best, equal := int64(-1), 0
+	best := int64(-1)
+	equal := 0
 	for _, score := range scores {
 		switch {
 		case score.TotalScore > best:
-			node, best, equal = score.Name, score.TotalScore, 1
+			node = score.Name
+			best = score.TotalScore
+			equal = 1
 		case score.TotalScore == best:
-			if equal++; s.random.IntN(equal) == 0 {
+			equal++
+			if s.random.IntN(equal) == 0 {
 				node = score.Name
 			}
 		}

@@ -26,13 +26,15 @@ func (c *cluster) schedule(ctx context.Context) error {
 	if c.scheduler.planned != nil {
 		c.scheduler.planned.Release()
 	}
-	for attempt := 1; c.retry || c.scheduler.activated && attempt <= maxAttempts; attempt++ {
-		c.retry, c.scheduler.activated = false, false
+	for attempt := 1; c.retry || (c.scheduler.activated && attempt <= maxAttempts); attempt++ {
+		c.retry = false
+		c.scheduler.activated = false
 		slices.SortStableFunc(c.waiting, func(a, b *pod) int {
 			return cmp.Compare(corev1helpers.PodPriority(b.Pod), corev1helpers.PodPriority(a.Pod))
 		})
 		// Pods of a revision are equal: if one fails, do not try the others, unless they are nominated.
-		failed, messages := map[*revision]capacity.Decision{}, map[*revision]string{}
+		failed := map[*revision]capacity.Decision{}
+		messages := map[*revision]string{}
 		for _, p := range slices.Concat(c.daemons.pending(), c.waiting) {
 			if p.chosen != nil || c.scheduler.held(ctx, p.Pod) {
 				continue
@@ -43,7 +45,8 @@ func (c *cluster) schedule(ctx context.Context) error {
 				switch {
 				case errors.Is(err, errFilter):
 					c.markWaiting(p, corev1.PodReasonSchedulerError, err.Error())
-					p.why, p.hopeless = err.Error(), true
+					p.why = err.Error()
+					p.hopeless = true
 					continue
 				case err != nil:
 					return fmt.Errorf("scheduling pod %s: %w", p.Name, err)
@@ -62,7 +65,8 @@ func (c *cluster) schedule(ctx context.Context) error {
 					continue
 				}
 				rejections := capacityrequest.RejectionsOf(statuses, c.scheduler.snapshot.NodeInfos())
-				decision, messages[p.revision] = c.decide(p, rejections), unschedulableMessage(len(c.nodes), rejections)
+				decision = c.decide(p, rejections)
+				messages[p.revision] = unschedulableMessage(len(c.nodes), rejections)
 				c.markUnschedulable(p, messages[p.revision])
 				c.nominations.clear(p)
 				if strings.Contains(messages[p.revision], retire.ReasonDeferred) { // this stands for the ticker of the plugin
@@ -77,9 +81,9 @@ func (c *cluster) schedule(ctx context.Context) error {
 			c.request(p, decision)
 		}
 		// A pod that was just bound may meet the affinity of others, or even out their spread.
-		c.retry = c.trimWaiting() && slices.ContainsFunc(c.waiting, func(p *pod) bool {
-			return p.Spec.Affinity != nil && p.Spec.Affinity.PodAffinity != nil || len(p.Spec.TopologySpreadConstraints) > 0
-		}) || c.retry
+		c.retry = (c.trimWaiting() && slices.ContainsFunc(c.waiting, func(p *pod) bool {
+			return (p.Spec.Affinity != nil && p.Spec.Affinity.PodAffinity != nil) || len(p.Spec.TopologySpreadConstraints) > 0
+		})) || c.retry
 	}
 	return nil
 }
@@ -148,7 +152,8 @@ func (c *cluster) markWaiting(p *pod, reason, message string) {
 
 // request creates the CapacityRequest of an unschedulable pod, if a new node could help.
 func (c *cluster) request(p *pod, decision capacity.Decision) {
-	p.why, p.hopeless = decision.Message, !decision.Request
+	p.why = decision.Message
+	p.hopeless = !decision.Request
 	if decision.Request && !p.requested && p.workload != nil {
 		c.writeRequest(p, decision)
 	}
@@ -164,7 +169,8 @@ func (c *cluster) writeRequest(p *pod, decision capacity.Decision) {
 	c.needs[profile.ID()] = p.workload.Name
 	request := demand.RequestFor(p.Pod, profile)
 	if err := c.rollup.UpsertRequest(request); err != nil {
-		p.why, p.hopeless = err.Error(), true
+		p.why = err.Error()
+		p.hopeless = true
 	}
 	if c.scheduler.planned != nil {
 		c.scheduler.planned.Requested(request)

@@ -14,8 +14,10 @@ const (
 	// launchTime is the time from the launch of a machine until its node is usable.
 	launchTime = 50 * time.Second
 
-	hostKey, zoneKey, typeKey = corev1.LabelHostname, corev1.LabelTopologyZone, corev1.LabelInstanceTypeStable
-	capacityKey               = "capacity-type"
+	hostKey     = corev1.LabelHostname
+	zoneKey     = corev1.LabelTopologyZone
+	typeKey     = corev1.LabelInstanceTypeStable
+	capacityKey = "capacity-type"
 )
 
 // generator writes the scenario file of a cluster of services.
@@ -67,7 +69,8 @@ func (g *generator) maybe(percent int, format string, args ...any) string {
 
 // join joins the parts that are not empty, and puts them into the format. Without any it returns nothing.
 func join(format string, parts ...string) string {
-	if parts = slices.DeleteFunc(parts, func(p string) bool { return p == "" }); len(parts) == 0 {
+	parts = slices.DeleteFunc(parts, func(p string) bool { return p == "" })
+	if len(parts) == 0 {
 		return ""
 	}
 	return fmt.Sprintf(format, strings.Join(parts, ", "))
@@ -83,11 +86,15 @@ func (g *generator) offerings() {
 		g.line("- {name: %s, instanceType: %s, cost: %.4f, allocatable: {cpu: %dm, memory: %dMi, pods: '58'}, %s, domains: %s}",
 			name, instanceType, cost, cores*1000-80, gib*900, fields, join("[%s]", domains...))
 	}
-	g.spot, g.dedicated = g.chance(60), g.chance(20)
+	g.spot = g.chance(60)
+	g.dedicated = g.chance(20)
 	g.line("offerings:")
 	for _, i := range g.Perm(6)[:2+g.IntN(3)] {
-		family, cores := []string{"c", "m"}[i%2], 4<<(i/2)
-		name, gib, cost := fmt.Sprint(family, cores), cores*2<<(i%2), float64(cores)*[]float64{0.0425, 0.048}[i%2]
+		family := []string{"c", "m"}[i%2]
+		cores := 4 << (i / 2)
+		name := fmt.Sprint(family, cores)
+		gib := cores * 2 << (i % 2)
+		cost := float64(cores) * []float64{0.0425, 0.048}[i%2]
 		g.types = append(g.types, name)
 		offer(name, name, cores, gib, cost, "labels: {capacity-type: on-demand}")
 		if g.spot && (len(g.types) == 1 || g.chance(50)) {
@@ -149,7 +156,8 @@ func (g *generator) life(s service) {
 	event := func(format string, args ...any) {
 		g.line("- {at: %ds, cluster: c, %s}", at, fmt.Sprintf(format, args...))
 	}
-	most, fields := pick(g.Rand, 3, 6, 6, 12), ""
+	most := pick(g.Rand, 3, 6, 6, 12)
+	fields := ""
 	if s.kind == kindStatefulSet {
 		most = 5
 		fields = g.maybe(40, "podManagementPolicy: Parallel, ") + g.maybe(70, "volumeClaimTemplates: [{metadata: {name: data}, spec: %s}], ", claimSpec)
@@ -160,7 +168,8 @@ func (g *generator) life(s service) {
 	event("create: {name: %s, namespace: %s, kind: %s, replicas: %d, %stemplate: {metadata: {labels: {app: %[1]s, team: %[6]s}}, spec: %s}}",
 		s.name, s.namespace, s.kind, 1+g.IntN(most), fields, s.team, join("{%s}", g.rules(s), g.gpus.claimsOf(s), container))
 	for range g.IntN(4) {
-		if at = pick(g.Rand, at/60*60+60*(2+g.IntN(5)), at+20+g.IntN(400)); at > 15*60 {
+		at = pick(g.Rand, at/60*60+60*(2+g.IntN(5)), at+20+g.IntN(400))
+		if at > 15*60 {
 			return
 		}
 		switch n := g.IntN(10); {
@@ -230,13 +239,15 @@ func (g *generator) spread(s service, key, when, minDomains string) string {
 
 // term returns a term of a service that selects the pods of another one, or its own.
 func (g *generator) term(s, to service, key string) string {
-	selector, more := "app: "+to.name, ""
+	selector := "app: " + to.name
+	more := ""
 	switch {
 	case to.namespace != s.namespace:
 		more = pick(g.Rand, "namespaces: ["+to.namespace+"]", "namespaceSelector: {}",
 			fmt.Sprintf("namespaceSelector: {matchLabels: {%s: %s}}", corev1.LabelMetadataName, to.namespace))
 	case g.chance(10):
-		selector, more = "team: "+to.team, g.maybe(30, "mismatchLabelKeys: [app]")
+		selector = "team: " + to.team
+		more = g.maybe(30, "mismatchLabelKeys: [app]")
 	case to == s:
 		more = g.maybe(20, "matchLabelKeys: [%s]", s.revisionKey())
 	}

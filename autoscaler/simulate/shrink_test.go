@@ -71,7 +71,8 @@ var essential = strings.Fields("seed until nodes id scheduler name cost allocata
 func prune(object map[string]any, shows func() bool) {
 	try := func(key string, value any) bool {
 		before := object[key]
-		if object[key] = value; value == nil {
+		object[key] = value
+		if value == nil {
 			delete(object, key)
 		}
 		if shows() {
@@ -81,7 +82,7 @@ func prune(object map[string]any, shows func() bool) {
 		return false
 	}
 	for _, key := range slices.Sorted(maps.Keys(object)) {
-		if key == "containers" || slices.Contains(essential, key) || key != "create" && key != "template" && try(key, nil) {
+		if key == "containers" || slices.Contains(essential, key) || (key != "create" && key != "template" && try(key, nil)) {
 			continue
 		}
 		switch value := object[key].(type) {

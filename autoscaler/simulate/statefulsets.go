@@ -34,19 +34,23 @@ func newStatefulSet(w *workload) *statefulSet {
 func (s *statefulSet) sync() {
 	s.w.c.rollup.UpsertStatefulSet(s.object) // its replicas may have changed
 	maps.DeleteFunc(s.pods, func(_ int, p *pod) bool { return isGone(p) })
-	ordered, hash, allReady := s.w.PodManagementPolicy != appsv1.ParallelPodManagement, revisionHash(s.w.Name, s.w.rollouts), true
+	ordered := s.w.PodManagementPolicy != appsv1.ParallelPodManagement
+	hash := revisionHash(s.w.Name, s.w.rollouts)
+	allReady := true
 	for i := range s.w.Replicas {
 		if s.pods[i] == nil {
 			s.create(i, hash)
 		}
-		if allReady = allReady && s.pods[i] != nil && s.pods[i].phase == ready; ordered && !allReady {
+		allReady = allReady && s.pods[i] != nil && s.pods[i].phase == ready
+		if ordered && !allReady {
 			return
 		}
 	}
 	for _, i := range slices.Backward(slices.Sorted(maps.Keys(s.pods))) {
 		switch p := s.pods[i]; {
 		case i >= s.w.Replicas:
-			if s.w.c.deletePod(p); ordered {
+			s.w.c.deletePod(p)
+			if ordered {
 				return
 			}
 		case p.Labels[appsv1.ControllerRevisionHashLabelKey] != hash:
@@ -60,13 +64,16 @@ func (s *statefulSet) sync() {
 
 // create creates the pod of an ordinal and its missing claims, unless a pod of an earlier StatefulSet still has its name.
 func (s *statefulSet) create(ordinal int, hash string) {
-	c, name := s.w.c, fmt.Sprintf("%s-%d", s.w.Name, ordinal)
+	c := s.w.c
+	name := fmt.Sprintf("%s-%d", s.w.Name, ordinal)
 	if c.faults.has(podsRefused) || c.pod(types.NamespacedName{Namespace: s.object.Namespace, Name: name}) != nil {
 		return
 	}
 	for _, template := range s.w.VolumeClaimTemplates {
 		claim := template.DeepCopy()
-		claim.Namespace, claim.Name, claim.Status.Phase = s.object.Namespace, template.Name+"-"+name, corev1.ClaimPending
+		claim.Namespace = s.object.Namespace
+		claim.Name = template.Name + "-" + name
+		claim.Status.Phase = corev1.ClaimPending
 		if _, exists := get[*corev1.PersistentVolumeClaim](c.objects, claim.Namespace, claim.Name); !exists {
 			c.objects.set(claim)
 		}

@@ -43,7 +43,7 @@ func judgeSuccession(ctx context.Context, scenario *Scenario) (v verdict, err er
 	lost := sets.New[*workload]()
 	result, err := runWith(ctx, scenario, watch{evicted: func(p *pod) {
 		faults := p.workload.c.faults
-		if p.phase != ready || !faults.has(podsRefused) && !faults.has(podsCrash) {
+		if p.phase != ready || (!faults.has(podsRefused) && !faults.has(podsCrash)) {
 			return
 		}
 		if lost.Has(p.workload) {

@@ -73,7 +73,8 @@ func (r *tracer) step(s *simulation) {
 			continue
 		}
 		r.feeds[id] = l.feeds
-		feed, at := l.feed, s.agenda.now.Sub(epoch)
+		feed := l.feed
+		at := s.agenda.now.Sub(epoch)
 		r.events = append(r.events, func() []string { return r.feedChanges(at, id, fieldLines("", feed)) })
 	}
 }

@@ -51,7 +51,10 @@ func fullNodes(c *cluster) (nodes float64) {
 // Some pods stay pending although there is enough room in total. Nodes are added for them, all pods run in the end, and launches
 // and reclaims stop. Evictions are free, so that no saving waits until it pays.
 func TestAFragmentedClusterSettles(t *testing.T) {
-	const period, quiet = time.Hour, 15 * time.Minute
+	const (
+		period = time.Hour
+		quiet  = 15 * time.Minute
+	)
 	forEachSeed(t, func(t *testing.T, g *generator) {
 		end := time.Duration(1+g.IntN(4)) * period
 		g.line("until: %s", end)

@@ -63,7 +63,8 @@ func (s *Scenario) validate() field.ErrorList {
 		v.cluster(field.NewPath("clusters").Index(i), &s.Clusters[i])
 	}
 	for _, i := range s.order() {
-		path, at := field.NewPath("events").Index(i), s.Events[i].At.Duration
+		path := field.NewPath("events").Index(i)
+		at := s.Events[i].At.Duration
 		v.require(at < until || until <= 0, path.Child("at"), at.String(), "must be before the end, "+until.String())
 		v.event(path, &s.Events[i])
 	}
@@ -232,7 +233,8 @@ func (v *validator) workload(path *field.Path, w *Workload, kinds ...string) {
 		v.require(cmp.Or(w.Kind, kindDeployment) == kindDeployment, at, w.Strategy, "is only for kind Deployment")
 		oneOf(v, at, w.Strategy, appsv1.RollingUpdateDeploymentStrategyType, appsv1.RecreateDeploymentStrategyType)
 	}
-	if at, policy := path.Child("podManagementPolicy"), w.PodManagementPolicy; policy != "" {
+	if policy := w.PodManagementPolicy; policy != "" {
+		at := path.Child("podManagementPolicy")
 		v.require(w.Kind == kindStatefulSet, at, policy, "is only for kind StatefulSet")
 		oneOf(v, at, policy, appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement)
 	}
@@ -295,7 +297,9 @@ func (v *validator) event(path *field.Path, e *Event) {
 		v.found(v.workloads[key(e.Scale.Name)] != nil, path.Child("scale", "name"), e.Scale.Name)
 		v.count(path.Child("scale", "replicas"), e.Scale.Replicas, maxReplicas)
 	case e.Rollout != nil:
-		if at, w := path.Child("rollout", "name"), v.workloads[key(e.Rollout.Name)]; v.found(w != nil, at, e.Rollout.Name) {
+		at := path.Child("rollout", "name")
+		w := v.workloads[key(e.Rollout.Name)]
+		if v.found(w != nil, at, e.Rollout.Name) {
 			v.require(w.Kind != kindJob, at, w.Name, "is a Job, which has no rolling update")
 		}
 	case e.Delete != nil:

@@ -25,7 +25,8 @@ func csiNodeOf(n *node) *storagev1.CSINode {
 }
 
 func attachLimitsOf(o *objects) volumes.Limits {
-	limits, nodes := volumes.NewLimits(), list[*storagev1.CSINode](o)
+	limits := volumes.NewLimits()
+	nodes := list[*storagev1.CSINode](o)
 	if len(nodes) == 0 {
 		return limits
 	}
@@ -47,7 +48,9 @@ func makeVolumeClaims(o *objects, p *pod) {
 		if v := &p.Spec.Volumes[i]; v.Ephemeral != nil {
 			template := v.Ephemeral.VolumeClaimTemplate.DeepCopy()
 			claim := &corev1.PersistentVolumeClaim{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
-			claim.Namespace, claim.Name, claim.Status.Phase = p.Namespace, capacity.ClaimOf(p.Pod, v), corev1.ClaimPending
+			claim.Namespace = p.Namespace
+			claim.Name = capacity.ClaimOf(p.Pod, v)
+			claim.Status.Phase = corev1.ClaimPending
 			claim.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(p, podKind)}
 			o.set(claim)
 		}
@@ -93,7 +96,8 @@ func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
 		volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: volumeNameOf(claim)}}
 		volume.Spec.StorageClassName = ptr.Deref(claim.Spec.StorageClassName, "")
 		volume.Spec.ClaimRef = &corev1.ObjectReference{Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID}
-		volume.Spec.Capacity, volume.Spec.AccessModes = claim.Spec.Resources.Requests, claim.Spec.AccessModes
+		volume.Spec.Capacity = claim.Spec.Resources.Requests
+		volume.Spec.AccessModes = claim.Spec.AccessModes
 		key := corev1.LabelTopologyZone
 		if class, ok := get[*storagev1.StorageClass](o, "", volume.Spec.StorageClassName); ok {
 			volume.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: class.Provisioner, VolumeHandle: volume.Name}
@@ -105,7 +109,8 @@ func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
 					Values: []string{domain}}}}}}}
 		}
 		volume.Status.Phase = corev1.VolumeBound
-		claim.Spec.VolumeName, claim.Status.Phase = volume.Name, corev1.ClaimBound
+		claim.Spec.VolumeName = volume.Name
+		claim.Status.Phase = corev1.ClaimBound
 		metav1.SetMetaDataAnnotation(&claim.ObjectMeta, "pv.kubernetes.io/bind-completed", "yes")
 		o.set(volume)
 		if !metav1.IsControlledBy(claim, p) {

@@ -98,7 +98,8 @@ func (ws *workloads) sync() {
 	slices.SortStableFunc(changed, func(a, b *workload) int { return cmp.Compare(a.Name, b.Name) })
 	budgets := sets.New[*budget]()
 	for _, w := range changed {
-		w.changed, w.pods = false, slices.DeleteFunc(w.pods, isGone)
+		w.changed = false
+		w.pods = slices.DeleteFunc(w.pods, isGone)
 		switch current := ws.byName[w.Name]; {
 		case current == w:
 			w.setDown(w.down && w.Replicas > 0)
@@ -136,7 +137,8 @@ func (w *workload) store(object client.Object) {
 
 func (w *workload) touch() {
 	if !w.changed {
-		w.changed, w.c.workloads.changed = true, append(w.c.workloads.changed, w)
+		w.changed = true
+		w.c.workloads.changed = append(w.c.workloads.changed, w)
 	}
 	w.c.wake()
 }

@@ -32,9 +32,14 @@ func TestARollingUpdateUsesItsLimitsAndKeepsThem(t *testing.T) {
 		r := newRig(t)
 		r.create(fmt.Sprint("replicas: ", test.replicas))
 		r.run(time.Minute)
-		before, most, least := hashes(r.in(ready)), 0, test.replicas
+		before := hashes(r.in(ready))
+		most := 0
+		least := test.replicas
 		r.workloads.rollOut("w")
-		r.run(10*time.Minute, func() { most, least = max(most, len(r.in(unbound, starting, ready))), min(least, len(r.in(ready))) })
+		r.run(10*time.Minute, func() {
+			most = max(most, len(r.in(unbound, starting, ready)))
+			least = min(least, len(r.in(ready)))
+		})
 		r.has(0, 0, test.replicas, 0)
 		if most != test.most || least != test.least {
 			t.Errorf("%d replicas: at most %d pods and at least %d Ready, want %d and %d", test.replicas, most, least, test.most, test.least)
@@ -133,7 +138,8 @@ func TestAStatefulSetChangesItsPodsInOrder(t *testing.T) {
 	} {
 		order = nil
 		step.change()
-		if r.run(5*time.Minute, note); fmt.Sprint(order) != step.want {
+		r.run(5*time.Minute, note)
+		if fmt.Sprint(order) != step.want {
 			t.Errorf("got %v, want %s", order, step.want)
 		}
 		r.has(0, 0, r.workloads.byName["w"].Replicas, 0)
@@ -188,7 +194,8 @@ func TestARevisionDescribesEachPodAsTheManagerDoes(t *testing.T) {
 	r.has(0, 0, 2, 0)
 	protected := 0
 	for _, p := range r.in(ready) {
-		got, want := p.revision.describe(p.Pod, fit.Cluster{}, r.now()), drain.ResidentOf(p.Pod, fit.Cluster{}, r.now())
+		got := p.revision.describe(p.Pod, fit.Cluster{}, r.now())
+		want := drain.ResidentOf(p.Pod, fit.Cluster{}, r.now())
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}

@@ -48,7 +48,8 @@ func ReadInstanceTypes(data []byte, zones ...string) ([]InstanceType, error) {
 				return nil, fmt.Errorf("instance type %s: costs %v in zone %s and %v elsewhere; one price is expected",
 					t.Name, offering.Price, zone, t.Price)
 			}
-			t.Price, t.Zones = offering.Price, append(t.Zones, zone)
+			t.Price = offering.Price
+			t.Zones = append(t.Zones, zone)
 		}
 		if len(t.Zones) == len(zones) {
 			types = append(types, t)

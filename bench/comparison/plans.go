@@ -64,7 +64,7 @@ func Catalogues() []Catalogue {
 		name   string
 		memory int64 // GiB for each core
 		core   float64
-	}{{"compute", 2, 0.0425}, {"general", 4, 0.048}, {"memory", 8, 0.063}} {
+	}{{name: "compute", memory: 2, core: 0.0425}, {name: "general", memory: 4, core: 0.048}, {name: "memory", memory: 8, core: 0.063}} {
 		for j, cores := range []int64{2, 4, 8, 16, 32, 64, 48, 96} {
 			// Prices are nearly linear. The discount for spot depends on the type.
 			price := family.core * float64(cores) * (1 + 0.01*float64((i+2*j)%4))
@@ -76,7 +76,8 @@ func Catalogues() []Catalogue {
 			}
 		}
 		for j, cores := range []int64{4, 16, 32} {
-			price, spot := 0.93*family.core*float64(cores), 0.4+0.03*float64((i+j)%3)
+			price := 0.93 * family.core * float64(cores)
+			spot := 0.4 + 0.03*float64((i+j)%3)
 			large.Types = append(large.Types, instanceType(fmt.Sprintf("%s-old-%d", family.name, cores), cores, family.memory, 0, price, spot))
 		}
 	}
@@ -176,7 +177,8 @@ func (c Catalogue) Offerings() (offerings []capacity.Offering) {
 				o.Domains = append(o.Domains, capacity.Domain{Name: zone, Available: stock, Labels: map[string]string{corev1.LabelTopologyZone: zone}})
 			}
 			if capacityType == "spot" && len(t.SpotPrices) > 0 {
-				o.Spot, o.Interchangeable = true, fmt.Sprint("spot-", len(o.Taints))
+				o.Spot = true
+				o.Interchangeable = fmt.Sprint("spot-", len(o.Taints))
 				for i, d := range o.Domains {
 					o.Domains[i].Cost = t.SpotPrices[d.Name]
 				}
@@ -237,7 +239,8 @@ func (c Catalogue) LowerBound(m Mix, nodeCost float64) float64 {
 		// A node adds room. A pod on it uses room and counts as placed.
 		column := capacity.Offering{Cost: o.Cost + nodeCost, Allocatable: capacity.Resources{}}
 		for name, amount := range room {
-			column.Allocatable[at(name)], need[at(name)] = amount, 0
+			column.Allocatable[at(name)] = amount
+			need[at(name)] = 0
 		}
 		node := column.Allocatable
 		columns = append(columns, column)
@@ -245,7 +248,7 @@ func (c Catalogue) LowerBound(m Mix, nodeCost float64) float64 {
 			one := capacity.ResourcesOf(p.Requests)
 			one[corev1.ResourcePods] = 1
 			need[corev1.ResourceName(p.Name)] = int64(p.Count)
-			if p.OnDemand && o.Labels[CapacityTypeLabel] != "on-demand" || len(o.Taints) > 0 && one[gpu] == 0 || !one.Fits(room) {
+			if (p.OnDemand && o.Labels[CapacityTypeLabel] != "on-demand") || (len(o.Taints) > 0 && one[gpu] == 0) || !one.Fits(room) {
 				continue
 			}
 			column := capacity.Offering{Allocatable: capacity.Resources{corev1.ResourceName(p.Name): 1}}
@@ -255,7 +258,9 @@ func (c Catalogue) LowerBound(m Mix, nodeCost float64) float64 {
 				whole = min(whole, room[name]/amount)
 			}
 			name := at(corev1.ResourceName(p.Name))
-			column.Allocatable[name], node[name], need[name] = -1, whole, 0
+			column.Allocatable[name] = -1
+			node[name] = whole
+			need[name] = 0
 			columns = append(columns, column)
 		}
 	}

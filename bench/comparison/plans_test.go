@@ -30,7 +30,8 @@ func BenchmarkPlans(b *testing.B) {
 			karpenter := planWithKarpenter(b, catalogue, mix)
 			start := time.Now()
 			launches := plan.Make(catalogue.Offerings(), mix.Cluster()).Launches
-			took, price := time.Since(start), catalogue.Price(launches)
+			took := time.Since(start)
+			price := catalogue.Price(launches)
 			fmt.Fprintf(out, "%s\t%s\t$%.2f\t$%.2f\t$%.2f\t%d\t%d\t%d ms\t%.0f ms\n", mix.Name, catalogue.Name, catalogue.LowerBound(mix, 0),
 				price, karpenter.Price, len(launches), karpenter.Nodes, took.Milliseconds(), 1000*karpenter.Seconds)
 			if price > karpenter.Price {
@@ -56,11 +57,13 @@ func BenchmarkPlansInARegion(b *testing.B) {
 			cluster.IgnoresPlans = scheduler == "kube-scheduler"
 			runtime.GC()
 			var result plan.Plan
-			start, used := time.Now(), cpuSeconds(b)
+			start := time.Now()
+			used := cpuSeconds(b)
 			for range plans {
 				result = plan.Make(offerings, cluster)
 			}
-			clock, cpu := time.Since(start).Seconds()/plans, (cpuSeconds(b)-used)/plans
+			clock := time.Since(start).Seconds() / plans
+			cpu := (cpuSeconds(b) - used) / plans
 			price := region.Price(result.Launches)
 			fmt.Fprintf(out, "%s\t%s\t$%.2f\t$%.2f\t%d\t%d\t%.0f ms\t%.0f ms\t%.3f\t%.3f\n", mix.Name, scheduler, price, karpenter.Price,
 				len(result.Launches), karpenter.Nodes, 1000*cpu, 1000*karpenter.CPUSeconds, cpu/karpenter.CPUSeconds, clock/karpenter.Seconds)
@@ -103,7 +106,8 @@ func planWithKarpenter(b *testing.B, catalogue comparison.Catalogue, mix compari
 		b.Fatal(err)
 	}
 	command := exec.Command(program)
-	command.Stdin, command.Stderr = bytes.NewReader(input), os.Stderr
+	command.Stdin = bytes.NewReader(input)
+	command.Stderr = os.Stderr
 	answer, err := command.Output()
 	if err != nil {
 		b.Fatalf("running %s for %s, %s: %v", program, mix.Name, catalogue.Name, err)

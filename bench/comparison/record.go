@@ -54,7 +54,10 @@ func NewRecord(market []InstanceType) *Record {
 
 // BeginPhase resets the counters of Figures.
 func (r *Record) BeginPhase() {
-	r.launched, r.moves, r.maxMoves, r.longestPending = 0, 0, 0, 0
+	r.launched = 0
+	r.moves = 0
+	r.maxMoves = 0
+	r.longestPending = 0
 	for _, p := range r.pods {
 		p.moves = 0
 	}
@@ -70,13 +73,15 @@ func (r *Record) SeePod(pod *corev1.Pod, now time.Duration) {
 			p.owner = owner.UID
 		}
 		if waiting := r.moved[p.owner]; len(waiting) > 0 {
-			p.moves, r.moved[p.owner] = waiting[0], waiting[1:]
+			p.moves = waiting[0]
+			r.moved[p.owner] = waiting[1:]
 			r.maxMoves = max(r.maxMoves, p.moves)
 		}
 		r.pods[pod.UID] = p
 	}
 	if p.node == "" && pod.Spec.NodeName != "" {
-		p.node, p.need = pod.Spec.NodeName, capacity.ProfileOfPod(pod).ID()
+		p.node = pod.Spec.NodeName
+		p.need = capacity.ProfileOfPod(pod).ID()
 		r.longestPending = max(r.longestPending, now-p.created)
 	}
 	// A ReplicaSet replaces a pod as soon as it is marked for deletion.
@@ -161,8 +166,9 @@ func (r *Record) Figures(now time.Duration) Figures {
 		case p.ending:
 		case p.node != "":
 			f.Bound++
-			at := place{p.node, p.need}
-			if placed[at]++; placed[at] <= r.plans[r.machines[p.node]][p.need] {
+			at := place{node: p.node, need: p.need}
+			placed[at]++
+			if placed[at] <= r.plans[r.machines[p.node]][p.need] {
 				f.Planned++
 			}
 		default:

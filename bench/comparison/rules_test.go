@@ -48,7 +48,8 @@ func BenchmarkPlansWithRules(b *testing.B) {
 		bound := catalogue.LowerBound(mixes[0], 0) // it does not depend on rules
 		for _, mix := range mixes {
 			karpenter := planWithKarpenter(b, catalogue, mix)
-			own, stock := launchesFor(b, catalogue, mix, false), launchesFor(b, catalogue, mix, true)
+			own := launchesFor(b, catalogue, mix, false)
+			stock := launchesFor(b, catalogue, mix, true)
 			fmt.Fprintf(out, "%s\t%s\t$%.2f\t$%.2f\t$%.2f\t$%.2f\t%d\t%d\t%d\n", mix.Name, catalogue.Name, bound,
 				catalogue.Price(own), catalogue.Price(stock), karpenter.Price, len(own), len(stock), karpenter.Nodes)
 			if price := max(catalogue.Price(own), catalogue.Price(stock)); price >= karpenter.Price {

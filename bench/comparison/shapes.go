@@ -31,7 +31,8 @@ func shape(name, cpu, memory string, share int) Shape {
 func Counts(pods int) []int {
 	counts := make([]int, len(Shapes))
 	// Rounding the cumulative sum keeps the total exact.
-	sum, given := 0, 0
+	sum := 0
+	given := 0
 	for i, s := range Shapes {
 		sum += s.share
 		counts[i] = sum*pods/500 - given
@@ -42,7 +43,8 @@ func Counts(pods int) []int {
 
 // Requests returns the total requests of the pods.
 func Requests(counts []int) corev1.ResourceList {
-	cpu, memory := resource.Quantity{}, resource.Quantity{}
+	cpu := resource.Quantity{}
+	memory := resource.Quantity{}
 	for i, n := range counts {
 		for range n {
 			cpu.Add(Shapes[i].Requests[corev1.ResourceCPU])

@@ -36,9 +36,9 @@ func (b *bench) change(ctx context.Context) (*table, error) {
 		name   string
 		script *load.Script
 	}{
-		{"no change, for each period", cluster.Script()},
-		{"a pod starts", cluster.Script(slices.Repeat([]load.Change{load.PodStarts}, changes)...)},
-		{"a pod gets a new node", cluster.Script(slices.Repeat([]load.Change{load.PodWaits, load.PodGetsNode}, changes/2)...)},
+		{name: "no change, for each period", script: cluster.Script()},
+		{name: "a pod starts", script: cluster.Script(slices.Repeat([]load.Change{load.PodStarts}, changes)...)},
+		{name: "a pod gets a new node", script: cluster.Script(slices.Repeat([]load.Change{load.PodWaits, load.PodGetsNode}, changes/2)...)},
 	}
 	first := cases[0].script
 	t := newTable(fmt.Sprintf("One cluster of %d nodes and %d pods:", len(first.Machines), first.Pods), "case", "figure", "release", "today", "ratio")
@@ -53,7 +53,8 @@ func (b *bench) change(ctx context.Context) (*table, error) {
 		return t, err
 	}
 	for i, c := range cases {
-		release, today := costs[2*i], costs[2*i+1]
+		release := costs[2*i]
+		today := costs[2*i+1]
 		add := func(figure string, format func(float64) string, release, today float64) {
 			t.add(c.name, figure, format(release), format(today), ratio(release, today))
 		}
@@ -89,7 +90,7 @@ func (b *bench) measureChanges(ctx context.Context, version side, script *load.S
 
 	m.setMode(changing)
 	start := m.nextAfter(first).Add(leadIn*b.period - b.period/20) // just before a roll-up
-	measured := window{start, start.Add(time.Duration(b.periods) * b.period)}
+	measured := window{start: start, end: start.Add(time.Duration(b.periods) * b.period)}
 	sleep(s.ctx, time.Until(start))
 	used, usageErr := s.usageDuring(time.Until(measured.end))
 	heap, heapErr := s.heap()
@@ -104,7 +105,8 @@ func (b *bench) measureChanges(ctx context.Context, version side, script *load.S
 		}
 	})
 	cost.usage = usage{cpu: used.cpu / n, received: used.received / n, sent: used.sent / n, stored: used.stored / n}
-	cost.heap, cost.peak = heap, s.peakMemory()
+	cost.heap = heap
+	cost.peak = s.peakMemory()
 	return cost, nil
 }
 

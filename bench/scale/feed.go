@@ -60,7 +60,8 @@ func (m *manager) observe(state *fleetpb.FeedState, subscribed time.Time) {
 		h.plannedFeedSince = subscribed
 	}
 	if n := consolidations(state); n > 0 && h.consolidated == 0 {
-		h.consolidatedAt, h.consolidated = time.Now(), n
+		h.consolidatedAt = time.Now()
+		h.consolidated = n
 	}
 	for _, machine := range state.Machines {
 		if machine.Phase != string(fleetv1alpha1.UpcomingNodeLaunched) || m.seen[machine.Id] {
@@ -97,7 +98,8 @@ func (m *manager) boot(ctx context.Context) {
 	if len(nodes) == 0 {
 		return
 	}
-	registered, ready := &fleetpb.MachineReport{ClusterId: m.cluster}, &fleetpb.MachineReport{ClusterId: m.cluster}
+	registered := &fleetpb.MachineReport{ClusterId: m.cluster}
+	ready := &fleetpb.MachineReport{ClusterId: m.cluster}
 	for _, n := range nodes {
 		registered.Machines = append(registered.Machines, &fleetpb.MachineObservation{Id: n.machine, NodeName: n.machine, State: autoscaler.ObservedRegistered})
 		ready.Machines = append(ready.Machines, &fleetpb.MachineObservation{Id: n.machine, NodeName: n.machine, State: autoscaler.ObservedReady,

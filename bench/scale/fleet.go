@@ -103,7 +103,8 @@ func (s *bisection) record(n int, keptUp bool, row []string) {
 		s.tooMany = n
 	}
 	if keptUp || s.enough == 0 {
-		s.best, s.bestRow = n, row
+		s.best = n
+		s.bestRow = row
 	}
 }
 

@@ -42,15 +42,17 @@ type outcome struct {
 func (b *bench) large(ctx context.Context) (*table, error) {
 	t := newTable("A pod needs a launch in a large cluster:", "cluster", "version", "first roll-up", "from the pod to its launch",
 		"first reclaims for consolidation", "peak resident memory")
-	crowded, wasteful := load.OfNodes(b.nodes), load.OfNodes(b.nodes)
-	crowded.Replicas, crowded.RequestFactor = 84, 0.6
+	crowded := load.OfNodes(b.nodes)
+	wasteful := load.OfNodes(b.nodes)
+	crowded.Replicas = 84
+	crowded.RequestFactor = 0.6
 	wasteful.Fill = 0.7
 	var errs []error
 	for _, c := range []struct {
 		name         string
 		size         load.Size
 		consolidates bool
-	}{{"full", crowded, false}, {"30% empty", wasteful, true}} {
+	}{{name: "full", size: crowded, consolidates: false}, {name: "30% empty", size: wasteful, consolidates: true}} {
 		later := slices.Repeat([]load.Change{load.PodStarts}, int(largeLimit/b.period))
 		script := load.Running(c.size).Script(slices.Concat([]load.Change{load.PodWaits, load.PodGetsNode}, later)...)
 		name := fmt.Sprintf("%d pods on %d nodes, %s", script.Pods, len(script.Machines), c.name)
@@ -61,7 +63,7 @@ func (b *bench) large(ctx context.Context) (*table, error) {
 		for i, version := range b.sides() {
 			t.add(append([]string{name, version.name}, outcomes[i].cells(c.consolidates)...)...)
 		}
-		if today := outcomes[1]; !today.launched || c.consolidates && today.consolidated == 0 {
+		if today := outcomes[1]; !today.launched || (c.consolidates && today.consolidated == 0) {
 			errs = append(errs, fmt.Errorf("the cluster with %s lacks its launch or its consolidation", name))
 		}
 	}
@@ -104,12 +106,15 @@ func (b *bench) watch(ctx, patience context.Context, version side, script *load.
 	})
 	launches, err := s.launches()
 	m.with(func(h *history) {
-		if took, _ := h.launchTimes(window{start, time.Now()}, launches); len(took) > 0 {
-			o.launched, o.launch = true, took[0]
+		if took, _ := h.launchTimes(window{start: start, end: time.Now()}, launches); len(took) > 0 {
+			o.launched = true
+			o.launch = took[0]
 		}
-		o.consolidated, o.consolidationBegins = h.consolidated, h.consolidatedAt.Sub(start)
+		o.consolidated = h.consolidated
+		o.consolidationBegins = h.consolidatedAt.Sub(start)
 	})
-	o.peak, o.watched = s.peakMemory(), time.Since(start)
+	o.peak = s.peakMemory()
+	o.watched = time.Since(start)
 	return o, errors.Join(err, s.err())
 }
 
@@ -118,7 +123,8 @@ func (o outcome) cells(consolidates bool) []string {
 		return []string{"refused: " + status.Convert(o.refusal).Message(), "", "", ""}
 	}
 	none := "none in " + duration(o.watched)
-	launch, consolidation := none, ""
+	launch := none
+	consolidation := ""
 	if o.launched {
 		launch = duration(o.launch)
 	}

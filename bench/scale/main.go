@@ -50,11 +50,11 @@ type part struct {
 
 // parts are in the order in which they run. The fleet gets the time that the others leave.
 var parts = []part{
-	{"change", (*bench).change},
-	{"size", (*bench).size},
-	{"large", (*bench).large},
-	{"small", (*bench).small},
-	{"fleet", (*bench).fleet},
+	{name: "change", run: (*bench).change},
+	{name: "size", run: (*bench).size},
+	{name: "large", run: (*bench).large},
+	{name: "small", run: (*bench).small},
+	{name: "fleet", run: (*bench).fleet},
 }
 
 func main() {

@@ -139,7 +139,7 @@ func (f *runningFleet) measure(n, periods int) (round, error) {
 	active := f.activate(n)
 	r := round{length: time.Duration(periods) * f.period}
 	start := time.Now()
-	measured := window{start, start.Add(r.length)}
+	measured := window{start: start, end: start.Add(r.length)}
 	used, err := f.usageDuring(r.length)
 	if err != nil {
 		return r, err
@@ -235,7 +235,7 @@ func (f *runningFleet) recover(n int, limit time.Duration) (r recovery, err erro
 	}
 	r.complete = await(f.ctx, limit, func() bool { return !anyIs(active, behind) })
 	r.took = time.Since(killed)
-	firstPeriod := window{killed, killed.Add(f.period)}
+	firstPeriod := window{start: killed, end: killed.Add(f.period)}
 	if r.complete {
 		f.awaitLaunches(active, firstPeriod)
 	}

@@ -28,7 +28,8 @@ type sizeCase struct {
 
 // size measures the engine's passes in virtual time, for a cluster and for a tenth of it. The two versions run at the same time.
 func (b *bench) size(ctx context.Context) (*table, error) {
-	small, large := b.nodes/10, b.nodes
+	small := b.nodes / 10
+	large := b.nodes
 	t := newTable("CPU time of the engine and the planner:", "case", "version", fmt.Sprint(small, " nodes"), fmt.Sprint(large, " nodes"), "ratio",
 		"longest pass", "launches", "searching plans", "found a saving")
 	smallCases, smallErr := sizeCases(load.OfNodes(small))
@@ -46,7 +47,8 @@ func (b *bench) size(ctx context.Context) (*table, error) {
 			return t, err
 		}
 		for j, version := range b.sides() {
-			s, l := ofSmall[j], ofLarge[j]
+			s := ofSmall[j]
+			l := ofLarge[j]
 			details := []string{"", "", "", ""}
 			if !l.GivenUp {
 				details = []string{duration(l.Longest), fmt.Sprint(l.Launches), fmt.Sprint(l.Searches), fmt.Sprint(l.Wasteful)}
@@ -69,7 +71,11 @@ func sizeCases(size load.Size) ([]sizeCase, error) {
 	script := load.Running(size).Script(load.ServicesGrow)
 	growing, growErr := growth(script)
 	searching, searchErr := search(script)
-	return []sizeCase{{"first plan", starting}, {"growth by 20%", growing}, {"search for savings", searching}}, errors.Join(startErr, growErr, searchErr)
+	return []sizeCase{
+		{name: "first plan", scenario: starting},
+		{name: "growth by 20%", scenario: growing},
+		{name: "search for savings", scenario: searching},
+	}, errors.Join(startErr, growErr, searchErr)
 }
 
 // growth measures the plan for the first change of a script.
@@ -115,7 +121,8 @@ func (s side) plan(ctx context.Context, scenario files.Scenario) (plans files.Pl
 	defer cancel()
 	cmd := exec.CommandContext(ctx, s.program, "plan", "/dev/stdin")
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=100", "GOMEMLIMIT=off")
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(in), os.Stderr
+	cmd.Stdin = bytes.NewReader(in)
+	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
 		return plans, fmt.Errorf("planning (%s): %w", s.name, err)

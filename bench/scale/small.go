@@ -12,7 +12,9 @@ import (
 func (b *bench) small(ctx context.Context) (*table, error) {
 	const periods = 2
 	size := load.OfNodes(0)
-	size.Services, size.Replicas, size.HardRules = 15, 10, false
+	size.Services = 15
+	size.Replicas = 10
+	size.HardRules = false
 	changes := append(slices.Repeat([]load.Change{load.None}, cycle-1), load.PodStarts)
 	l := fleetLoad{script: load.Running(size).Script(slices.Repeat(changes, 2)...), clusters: 100 * b.clusters, perConnection: 100, joining: 64}
 	t := newTable(fmt.Sprintf("Clusters of %d nodes and %d pods, each with a roll-up every %s:", len(l.script.Machines), l.script.Pods, b.period),

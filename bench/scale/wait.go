@@ -38,7 +38,8 @@ func timeLeft(ctx context.Context) time.Duration {
 
 // together runs jobs at the same time, and returns their results in their order.
 func together[T any](jobs ...func() (T, error)) ([]T, error) {
-	results, errs := make([]T, len(jobs)), make([]error, len(jobs))
+	results := make([]T, len(jobs))
+	errs := make([]error, len(jobs))
 	var running sync.WaitGroup
 	for i, job := range jobs {
 		running.Go(func() { results[i], errs[i] = job() })

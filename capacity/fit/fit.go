@@ -46,7 +46,7 @@ func DaemonsOf(sets []appsv1.DaemonSet, nodes int) []Daemon {
 		ds := &sets[i]
 		running := int(ds.Status.UpdatedNumberScheduled - ds.Status.NumberUnavailable)
 		if ds.DeletionTimestamp == nil && running > 0 && 2*running >= nodes {
-			out = append(out, Daemon{ds.UID, capacity.DaemonOf(ds)})
+			out = append(out, Daemon{UID: ds.UID, Daemon: capacity.DaemonOf(ds)})
 		}
 	}
 	return out
@@ -63,10 +63,11 @@ type Cluster struct {
 
 // WithVolumes returns the cluster with its volumes and the nodes' limits for them. Without it volumes are ignored.
 func (c Cluster) WithVolumes(volumes []corev1.PersistentVolume, nodes []storagev1.CSINode) Cluster {
-	c.volumes, c.limits = map[string]Volume{}, map[[2]string]int64{}
+	c.volumes = map[string]Volume{}
+	c.limits = map[[2]string]int64{}
 	for i := range volumes {
 		if v := &volumes[i].Spec; v.CSI != nil && v.ClaimRef != nil {
-			c.volumes[v.ClaimRef.Namespace+"/"+v.ClaimRef.Name] = Volume{v.CSI.Driver, v.CSI.VolumeHandle}
+			c.volumes[v.ClaimRef.Namespace+"/"+v.ClaimRef.Name] = Volume{Driver: v.CSI.Driver, Handle: v.CSI.VolumeHandle}
 		}
 	}
 	for i := range nodes {
@@ -81,7 +82,7 @@ func (c Cluster) WithVolumes(volumes []corev1.PersistentVolume, nodes []storagev
 
 // Pod reads a pod. The profile has all of its host ports, even more than a CapacityRequest can have.
 func (c Cluster) Pod(pod *corev1.Pod) Pod {
-	p := Pod{capacity.ProfileOfPod(pod), c.volumesOf(pod), identityOf(pod)}
+	p := Pod{Profile: capacity.ProfileOfPod(pod), Volumes: c.volumesOf(pod), who: identityOf(pod)}
 	p.AntiAffinity = capacity.AntiAffinityOf(pod)
 	return p
 }
@@ -151,7 +152,11 @@ func (c Cluster) Node(node *corev1.Node, pods []*corev1.Pod) Node {
 	for _, pod := range pods {
 		who := identityOf(pod)
 		who.terminating = pod.DeletionTimestamp != nil
-		n.Take(&Pod{capacity.Profile{Resources: capacity.RequestsOf(&pod.Spec), AntiAffinity: capacity.AntiAffinityOf(pod)}, c.volumesOf(pod), who}, 1)
+		n.Take(&Pod{
+			Profile: capacity.Profile{Resources: capacity.RequestsOf(&pod.Spec), AntiAffinity: capacity.AntiAffinityOf(pod)},
+			Volumes: c.volumesOf(pod),
+			who:     who,
+		}, 1)
 	}
 	if c.Devices != nil {
 		n.Devices = c.Devices(node, pods)
@@ -168,7 +173,9 @@ func Together(nodes []Node) []*Node {
 		for key, count := range n.pods {
 			pods[key] += count
 		}
-		n.Free, n.pods, n.attached = n.Free.Clone(), pods, maps.Clone(n.attached)
+		n.Free = n.Free.Clone()
+		n.pods = pods
+		n.attached = maps.Clone(n.attached)
 		out[i] = &n
 	}
 	gather(out)
@@ -224,7 +231,8 @@ func (n *Node) Fits(p *Pod) (pods int32, why string) {
 		}
 	}
 	if n.Devices != nil {
-		if count = int64(n.Devices.Room(&p.Profile, int32(count))); count == 0 {
+		count = int64(n.Devices.Room(&p.Profile, int32(count)))
+		if count == 0 {
 			return 0, "have no free devices for it"
 		}
 	}
@@ -253,7 +261,8 @@ func (n *Node) lacks(requests capacity.Resources) string {
 
 // Take adds pods like p to the node, even if they do not fit.
 func (n *Node) Take(p *Pod, pods int32) {
-	count, taken := int64(pods), capacity.Resources{}
+	count := int64(pods)
+	taken := capacity.Resources{}
 	for name, v := range p.Resources {
 		taken[name] = v * count
 	}
@@ -285,8 +294,9 @@ func (n *Node) note(p *Pod, count int64) {
 		n.Devices = n.Devices.With(&p.Profile, int32(count))
 	}
 	if p.who != nil {
-		if n.guests = append(n.guests, guest{p.who, count}); n.crowd != nil {
-			n.crowd.add(n, guest{p.who, count})
+		n.guests = append(n.guests, guest{identity: p.who, pods: count})
+		if n.crowd != nil {
+			n.crowd.add(n, guest{identity: p.who, pods: count})
 		}
 	}
 	for _, a := range p.AntiAffinity {

@@ -145,8 +145,11 @@ func rows() []row {
 	level := func(op corev1.TolerationOperator, value string) func(*corev1.Pod) {
 		return tolerates(corev1.Toleration{Key: "level", Operator: op, Value: value})
 	}
-	any, one, two := "", "10.0.0.1", "10.0.0.2"
-	tcp, udp := corev1.ProtocolTCP, corev1.ProtocolUDP
+	any := ""
+	one := "10.0.0.1"
+	two := "10.0.0.2"
+	tcp := corev1.ProtocolTCP
+	udp := corev1.ProtocolUDP
 	on := func(pods ...*corev1.Pod) []*corev1.Pod { return pods }
 	agent := func(change ...func(*corev1.Pod)) *appsv1.DaemonSet {
 		ds := builders.DaemonSet("ns", "agent").Obj()
@@ -348,7 +351,8 @@ func schedules(t *testing.T, r row) (fits bool, says string) {
 			bind(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "agent", UID: "agent"}, Spec: r.daemon.Spec.Template.Spec}, r.node.Name)
 		}
 	}
-	nodes, objects := []*corev1.Node{r.node}, []runtime.Object{r.node, r.pod, csiNode}
+	nodes := []*corev1.Node{r.node}
+	objects := []runtime.Object{r.node, r.pod, csiNode}
 	if r.other != nil {
 		bind(r.there, r.other.Name)
 		nodes = append(nodes, r.other)
@@ -356,7 +360,8 @@ func schedules(t *testing.T, r row) (fits bool, says string) {
 	for _, v := range volumes() {
 		claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: v.Name,
 			Annotations: map[string]string{"pv.kubernetes.io/bind-completed": "yes"}}}
-		claim.Spec.VolumeName, claim.Status.Phase = v.Name, corev1.ClaimBound
+		claim.Spec.VolumeName = v.Name
+		claim.Status.Phase = corev1.ClaimBound
 		objects = append(objects, claim, &v)
 	}
 	client := clientsetfake.NewClientset(objects...)
@@ -385,7 +390,7 @@ func schedules(t *testing.T, r row) (fits bool, says string) {
 
 	state := framework.NewCycleState()
 	result, status, _ := f.RunPreFilterPlugins(ctx, state, r.pod)
-	if !status.IsSuccess() || !result.AllNodes() && !result.NodeNames.Has(r.node.Name) {
+	if !status.IsSuccess() || (!result.AllNodes() && !result.NodeNames.Has(r.node.Name)) {
 		return false, status.Message()
 	}
 	info, err := snapshot.NodeInfos().Get(r.node.Name)
@@ -462,7 +467,9 @@ func TestAntiAffinityBetweenWorkloadsFollowsPodsThatMove(t *testing.T) {
 		for _, pods := range [][]*corev1.Pod{{pod("1", db), pod("2", apart(key, "db"))}, {pod("2", apart(key, "db")), pod("1", db)}} {
 			var c Cluster
 			original := []Node{c.Node(worker("a").Obj(), pods[:1]), c.Node(worker("b").Zone("b").Obj(), nil), c.Node(worker("c").Zone("b").Obj(), nil)}
-			nodes, moves, other := Together(original), c.Pod(pods[0]), c.Pod(pods[1])
+			nodes := Together(original)
+			moves := c.Pod(pods[0])
+			other := c.Pod(pods[1])
 			fitting := func(nodes []*Node) (names string) {
 				for _, n := range nodes {
 					if pods, _ := n.Fits(&other); pods > 0 {

@@ -37,13 +37,13 @@ func identityOf(pod *corev1.Pod) *identity {
 	who := &identity{namespace: pod.Namespace, labels: pod.Labels, spreads: pod.Spec.TopologySpreadConstraints}
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for _, t := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-			who.repels = append(who.repels, term{t.TopologyKey, podset.OfTerm(&t, &pod.ObjectMeta), antiAffinityTerm})
+			who.repels = append(who.repels, term{topologyKey: t.TopologyKey, Selector: podset.OfTerm(&t, &pod.ObjectMeta), kind: antiAffinityTerm})
 		}
 	}
 	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil {
 		terms := a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 		for _, t := range terms {
-			who.joins = append(who.joins, term{t.TopologyKey, podset.OfAll(terms, &pod.ObjectMeta), affinityTerm})
+			who.joins = append(who.joins, term{topologyKey: t.TopologyKey, Selector: podset.OfAll(terms, &pod.ObjectMeta), kind: affinityTerm})
 		}
 	}
 	return who
@@ -67,7 +67,7 @@ func (n *Node) MeetsAffinity(p *Pod) bool {
 	for i := range p.who.joins {
 		t := &p.who.joins[i]
 		domain, has := n.domain(t.topologyKey)
-		if !has || !first && n.crowd.selected(t)[domain] == 0 {
+		if !has || (!first && n.crowd.selected(t)[domain] == 0) {
 			return false
 		}
 	}
@@ -98,7 +98,7 @@ func (n *Node) repels(who *identity) bool {
 			conflicts += g.pods
 		}
 	}
-	return conflicts > 0 || n.crowd != nil && n.crowd.repels(n, who)
+	return conflicts > 0 || (n.crowd != nil && n.crowd.repels(n, who))
 }
 
 // keepsOut reports whether a pod on the node has anti-affinity that applies to another one there.
@@ -133,7 +133,8 @@ type tally struct {
 func gather(nodes []*Node) {
 	c := &crowd{nodes: nodes, byTerm: map[termID]*tally{}, index: podset.Index[*tally]{}}
 	for _, n := range nodes {
-		n.crowd, n.guests = c, slices.Clip(n.guests)
+		n.crowd = c
+		n.guests = slices.Clip(n.guests)
 		for _, g := range n.guests {
 			c.addOwners(n, g)
 		}
@@ -142,7 +143,7 @@ func gather(nodes []*Node) {
 
 // tally returns the tally of a term. Its selected pods are counted when they are first asked for.
 func (c *crowd) tally(t *term) *tally {
-	key := termID{t.topologyKey, t.Set, t.kind}
+	key := termID{topologyKey: t.topologyKey, set: t.Set, kind: t.kind}
 	if c.byTerm[key] == nil {
 		c.byTerm[key] = &tally{term: *t, owners: map[string]int64{}}
 		c.index.Add(c.byTerm[key], t.Selector)
@@ -179,7 +180,8 @@ func (t *tally) add(n *Node, g guest) {
 	}
 	if t.selects(g.identity) {
 		if domain, ok := n.domain(t.topologyKey); ok {
-			if t.selected[domain] += g.pods; t.selected[domain] == 0 {
+			t.selected[domain] += g.pods
+			if t.selected[domain] == 0 {
 				delete(t.selected, domain)
 			}
 		}

@@ -24,8 +24,13 @@ func (n *Node) SpreadDomains(p *Pod, s capacity.Spread, gone func(node string) b
 	if at < 0 {
 		return nil
 	}
-	t := &term{corev1.LabelHostname, podset.OfSpread(&p.who.spreads[at], &metav1.ObjectMeta{Namespace: p.who.namespace, Labels: p.who.labels}), spreadTerm}
-	byNode, pods := n.crowd.selected(t), map[string]int64{}
+	t := &term{
+		topologyKey: corev1.LabelHostname,
+		Selector:    podset.OfSpread(&p.who.spreads[at], &metav1.ObjectMeta{Namespace: p.who.namespace, Labels: p.who.labels}),
+		kind:        spreadTerm,
+	}
+	byNode := n.crowd.selected(t)
+	pods := map[string]int64{}
 	for _, other := range n.crowd.nodes {
 		if domain, _ := other.domain(s.TopologyKey); other.countsFor(p, s) && !gone(other.Name) {
 			pods[domain] += byNode[other.Name]

@@ -26,7 +26,8 @@ func TestFleetRespectsBarredOfferingsAndReservedMachines(t *testing.T) {
 			cores := capacity.Resources{"cpu": 4000}
 			offerings := []capacity.Offering{{Name: "cpu-4", Cost: 1, Allocatable: cores, Domains: []capacity.Domain{{Name: "a", Available: test.stock}}}}
 			needs := []capacity.Need{{ID: "n", Profile: capacity.Profile{Resources: cores}, Count: 10, Pending: 10}}
-			test.east.ID, test.east.Needs = "east", needs
+			test.east.ID = "east"
+			test.east.Needs = needs
 			plans := plan.Fleet(offerings, []*plan.Cluster{&test.east, {ID: "west", Needs: needs}})
 			if got := []int{len(plans[0].Launches), len(plans[1].Launches)}; !slices.Equal(got, test.want) {
 				t.Errorf("east and west launch %v machines, want %v", got, test.want)

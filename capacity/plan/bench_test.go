@@ -139,7 +139,8 @@ func BenchmarkPlanConsolidate(b *testing.B) {
 			Profile: capacity.Profile{Resources: capacity.Resources{corev1.ResourceCPU: int64(100 + i)}}})
 	}
 	for i := range machines {
-		id, pods := fmt.Sprint("m-", i), map[string]int32{}
+		id := fmt.Sprint("m-", i)
+		pods := map[string]int32{}
 		for j := range 20 {
 			pods[c.Needs[(i*20+j*997)%needs].ID]++
 		}

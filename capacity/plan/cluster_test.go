@@ -33,7 +33,8 @@ func TestAllocatableMayDifferBetweenClusters(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			east := test.east
-			east.ID, east.Needs = "east", needs
+			east.ID = "east"
+			east.Needs = needs
 			plans := Fleet([]capacity.Offering{offering}, []*Cluster{&east, {ID: "west", Needs: needs}})
 			launches := map[string]int{}
 			for i, cluster := range []string{"east", "west"} {

@@ -58,7 +58,8 @@ func TestConsolidate(t *testing.T) {
 		{rule: "nor do they if the plan has them elsewhere by now", pods: []int32{7, 1, 0}, survey: true,
 			change: func(c *Cluster) {
 				c.Machines[0].Allotment.Pods[c.Needs[0].ID] = 8
-				c.Machines[0].Allotment.Keeps, c.Machines[1].Allotment = 875, Allotment{Keeps: 125}
+				c.Machines[0].Allotment.Keeps = 875
+				c.Machines[1].Allotment = Allotment{Keeps: 125}
 				c.Machines[2].State = MachineReclaiming // the consolidation is under way
 			}},
 		{rule: "they may once many of them are gone", pods: []int32{8, 2}, launches: 1, survey: true, wasteful: true,
@@ -68,7 +69,8 @@ func TestConsolidate(t *testing.T) {
 			surplus: 2, survey: true, wasteful: true},
 		{rule: "pods do not move while the scheduler has refused others like them", pods: []int32{6, 2}, launches: 1, survey: true,
 			change: func(c *Cluster) {
-				c.Needs[0].Pending, c.Correct = 1, true
+				c.Needs[0].Pending = 1
+				c.Correct = true
 				c.Standing["m1"][c.Needs[0].ID] = 1
 			}},
 		{rule: "a machine goes once the pods that were moved there are gone", pods: append(slices.Repeat([]int32{8}, 30), 0),
@@ -124,7 +126,8 @@ func TestMachinesAreGivenBackWhenTheirReplacementIsReady(t *testing.T) {
 func TestPodsBeyondTheRoomStay(t *testing.T) {
 	offerings, c := sparseCluster(8, 8)
 	c.Daemons = []capacity.Daemon{{Resources: capacity.Resources{corev1.ResourceCPU: 1000}}}
-	launches, gone := 0, 0
+	launches := 0
+	gone := 0
 	for range 20 {
 		plan := Make(offerings, c)
 		for i := range c.Machines {
@@ -195,7 +198,8 @@ func TestMachinesThatAConsolidationCouldNotConsiderAreGivenBackLater(t *testing.
 			if later.Machines[0].Allotment.Keeps == 0 {
 				t.Error("the pod that has moved to m0 may move again")
 			}
-			if plan = Make(offerings[:1], later); len(plan.Reclaims) != 1 || !slices.Equal(plan.Reclaims[0].Surplus, []string{"m1", "m2"}) {
+			plan = Make(offerings[:1], later)
+			if len(plan.Reclaims) != 1 || !slices.Equal(plan.Reclaims[0].Surplus, []string{"m1", "m2"}) {
 				t.Errorf("later: reclaims %v, want m1 and m2", plan.Reclaims)
 			}
 		})
@@ -227,7 +231,8 @@ func TestPodsOfSeveralKindsMoveToOneNewMachine(t *testing.T) {
 	other := cpuNeedOf(1, 1)
 	other.Pending = 0
 	c.Needs = append(c.Needs, other)
-	c.Machines[1].Allotment.Pods[other.ID], c.Standing["m1"][other.ID] = 1, 1
+	c.Machines[1].Allotment.Pods[other.ID] = 1
+	c.Standing["m1"][other.ID] = 1
 	if plan := Make(offerings, c); len(plan.Launches) != 1 || len(plan.Launches[0].Allotment.Pods) != 2 {
 		t.Errorf("launches %v, want one machine for both", plan.Launches)
 	}

@@ -28,7 +28,8 @@ func TestCost(t *testing.T) {
 					}
 				}
 				limit := max(1.04, most[name])
-				cost, bound := catalogue.Price(made.Launches)+comparison.NodeCost*float64(len(made.Launches)), catalogue.LowerBound(mix, comparison.NodeCost)
+				cost := catalogue.Price(made.Launches) + comparison.NodeCost*float64(len(made.Launches))
+				bound := catalogue.LowerBound(mix, comparison.NodeCost)
 				if cost > limit*bound {
 					t.Errorf("%d nodes cost %.3f, which is %.3f times %.3f, want at most %.3f times", len(made.Launches), cost, cost/bound, bound, limit)
 				}
@@ -42,7 +43,8 @@ func TestCheapNodesArePlannedLikeOthers(t *testing.T) {
 	for _, catalogue := range comparison.Catalogues() {
 		for _, mix := range comparison.Mixes() {
 			launches := func(unit float64) int {
-				offerings, c := catalogue.Offerings(), mix.Cluster()
+				offerings := catalogue.Offerings()
+				c := mix.Cluster()
 				for i := range offerings {
 					offerings[i].Cost *= unit
 				}

@@ -14,7 +14,8 @@ import (
 // stock, accounts for every pod, and equals the plan for a realistic value.
 func TestPlanWithExtremeNumbers(t *testing.T) {
 	most := func(n capacity.Need) capacity.Need {
-		n.Count, n.Pending = math.MaxInt32, math.MaxInt32
+		n.Count = math.MaxInt32
+		n.Pending = math.MaxInt32
 		return n
 	}
 	gang := func(n capacity.Need, min int32) capacity.Need {
@@ -22,7 +23,8 @@ func TestPlanWithExtremeNumbers(t *testing.T) {
 		return n
 	}
 	one := func(n capacity.Need) capacity.Need {
-		n.Count, n.Pending = 1, 1
+		n.Count = 1
+		n.Pending = 1
 		return n
 	}
 	priced := func(name string, cost float64) capacity.Offering {

@@ -84,7 +84,9 @@ func makePlan(in input) decision {
 		for _, v := range p.Verdicts {
 			d.Verdicts = append(d.Verdicts, verdict{id, v})
 		}
-		d.Reclaims, d.Withheld, d.Cancel = append(d.Reclaims, p.Reclaims...), append(d.Withheld, p.Withheld...), append(d.Cancel, p.Cancel...)
+		d.Reclaims = append(d.Reclaims, p.Reclaims...)
+		d.Withheld = append(d.Withheld, p.Withheld...)
+		d.Cancel = append(d.Cancel, p.Cancel...)
 		maps.Copy(d.Allotments, p.Allotments)
 		d.Setbacks[id] = p.Setbacks
 		if p.NeedsStanding {
@@ -144,7 +146,8 @@ func (f *fleet) apply(p decision) []string {
 	var ids []string
 	for _, l := range p.Launches {
 		f.machines++
-		o, d := f.offering(l.Offering), f.domain(l.Offering, l.Domain)
+		o := f.offering(l.Offering)
+		d := f.domain(l.Offering, l.Domain)
 		d.Available--
 		labels := maps.Clone(o.Labels)
 		if labels == nil {
@@ -182,7 +185,9 @@ func (f *fleet) remove(id string) {
 func (f *fleet) stand() {
 	for i := range f.clusters {
 		c := &f.clusters[i]
-		c.Consolidate, c.Correct, c.Standing = true, true, map[string]map[string]int32{}
+		c.Consolidate = true
+		c.Correct = true
+		c.Standing = map[string]map[string]int32{}
 		refused := map[string]int32{} // pending pods that the plan has on machines that are up
 		for _, m := range c.Machines {
 			c.Standing[m.ID] = map[string]int32{}
@@ -211,7 +216,8 @@ func (f *fleet) settle() {
 	for i := range f.clusters {
 		for j := range f.clusters[i].Machines {
 			if m := &f.clusters[i].Machines[j]; m.State != plan.MachineReclaiming {
-				m.State, m.Settled = plan.MachineActive, true
+				m.State = plan.MachineActive
+				m.Settled = true
 			}
 		}
 	}
@@ -233,7 +239,8 @@ func idle(p decision) bool { return len(p.Launches)+len(p.Reclaims)+len(p.Cancel
 func describe(f *fleet, p decision) string {
 	var b strings.Builder
 	many := len(f.clusters) > 1
-	last, n := "", 0
+	last := ""
+	n := 0
 	flush := func() {
 		if n > 0 {
 			fmt.Fprintf(&b, "launch %d x %s\n", n, last)
@@ -251,7 +258,8 @@ func describe(f *fleet, p decision) string {
 		if text != last {
 			flush()
 		}
-		last, n = text, n+1
+		last = text
+		n++
 	}
 	flush()
 	if len(p.Cancel) > 0 {
@@ -288,7 +296,8 @@ func describe(f *fleet, p decision) string {
 				text += fmt.Sprintf("  nearest offering: %s\n", v.Nearest)
 			}
 		}
-		names, texts = append(names, name), append(texts, text)
+		names = append(names, name)
+		texts = append(texts, text)
 	}
 	writeRuns(&b, names, texts)
 	return b.String()

@@ -20,12 +20,14 @@ func TestAPendingPodGetsAPlaceThatItCanTakeDuringADrain(t *testing.T) {
 		"a cordoned node does not count, if pods say so": {state: MachineReclaiming, honorsTaints: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			web, other := cpuNeedOf(1, 1), cpuNeedOf(2, 1)
+			web := cpuNeedOf(1, 1)
+			other := cpuNeedOf(2, 1)
 			web.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelHostname, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule, HonorTaints: test.honorsTaints}}
 			offerings, c := clusterOf([]int64{2, 8}, running{8, "a", pods(web)}, running{8, "a", pods(web)}, running{2, "a", pods(other)})
 			c.Consolidate = false
 			c.Machines[0].Allotment.Pods[other.ID] = 1
-			c.Machines[2].State, c.Machines[2].Allotment = test.state, Allotment{Leaving: true}
+			c.Machines[2].State = test.state
+			c.Machines[2].Allotment = Allotment{Leaving: true}
 			grow(c, web.ID)
 			if got := Make(offerings, c).Launches; len(got) != test.launches {
 				t.Errorf("launches %v, want %d", got, test.launches)
@@ -44,11 +46,13 @@ func TestADrainEndsOnlyForPodsThatFitBesideThoseThatAreStillThere(t *testing.T) 
 		"it does not fit": {cores: 2, launches: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			web, moving := cpuNeedOf(test.cores, int32(4/test.cores)), cpuNeedOf(3, 1)
+			web := cpuNeedOf(test.cores, int32(4/test.cores))
+			moving := cpuNeedOf(3, 1)
 			offerings, c := clusterOf([]int64{4, 7}, running{7, "a", pods(web)}, running{4, "a", pods(moving)})
 			c.Consolidate = false
 			c.Machines[0].Allotment.Pods[moving.ID] = 1
-			c.Machines[1].State, c.Machines[1].Allotment = MachineReclaiming, Allotment{}
+			c.Machines[1].State = MachineReclaiming
+			c.Machines[1].Allotment = Allotment{}
 			grow(c, web.ID)
 			plan := Make(offerings, c)
 			if returns := len(plan.Allotments["m1"].Pods) > 0; len(plan.Launches) != test.launches || returns != (test.launches == 0) {

@@ -13,17 +13,22 @@ import (
 func headroomOf(cores int64, n int32) capacity.Need {
 	need := cpuNeedOf(cores, n)
 	need.Profile.Priority = math.MinInt32
-	need.ID, need.Pending, need.Headroom = need.Profile.ID(), 0, n
+	need.ID = need.Profile.ID()
+	need.Pending = 0
+	need.Headroom = n
 	return need
 }
 
 func TestHeadroom(t *testing.T) {
-	pods, low, room := cpuNeedOf(8, 0), cpuNeedOf(8, 1), headroomOf(8, 2)
+	pods := cpuNeedOf(8, 0)
+	low := cpuNeedOf(8, 1)
+	room := headroomOf(8, 2)
 	low.Profile.Priority = -1000
 	low.ID = low.Profile.ID()
 	running := func(n int32) capacity.Need {
 		need := pods
-		need.Count, need.Pending = n, 0
+		need.Count = n
+		need.Pending = 0
 		return need
 	}
 	// node is a settled node of 16 cores.
@@ -70,14 +75,16 @@ func TestHeadroom(t *testing.T) {
 			for i := range test.planned {
 				id := string(rune('a' + i))
 				m, standing := node(id, test.planned[i], test.standing[i])
-				c.Machines, c.Standing[id] = append(c.Machines, m), standing
+				c.Machines = append(c.Machines, m)
+				c.Standing[id] = standing
 			}
 			if test.change != nil {
 				test.change(c)
 			}
 			plan := Make([]capacity.Offering{{Name: "node", Cost: 1, Allocatable: capacity.Resources{"cpu": 16000},
 				Domains: []capacity.Domain{{Name: "a", Available: test.stock}}}}, c)
-			surplus, short := 0, int32(0)
+			surplus := 0
+			short := int32(0)
 			for _, r := range plan.Reclaims {
 				surplus += int(r.Count)
 			}
@@ -96,7 +103,8 @@ func TestHeadroom(t *testing.T) {
 
 // Pods that accept every zone run in the headroom of zone a, although the plan has them in the cheaper zone b.
 func TestHeadroomMovesWherePodsLeaveRoom(t *testing.T) {
-	pods, room := cpuNeedOf(16, 1), headroomOf(16, 1)
+	pods := cpuNeedOf(16, 1)
+	room := headroomOf(16, 1)
 	pods.Pending = 0
 	room.Profile.Requirements = []capacity.Requirement{{Key: "zone", Operator: capacity.OperatorIn, Values: []string{"a"}}}
 	room.ID = room.Profile.ID()
@@ -145,7 +153,8 @@ func TestPodsComeBeforeHeadroomWithinALimit(t *testing.T) {
 			add := func(offering string, state MachineState, allotment Allotment) {
 				id := fmt.Sprint("m-", len(c.Standing))
 				m := Machine{ID: id, Offering: offering, Domain: "a", State: state, Settled: true, Cost: 1, Allotment: allotment}
-				c.Machines, c.Standing[id] = append(c.Machines, m), map[string]int32{}
+				c.Machines = append(c.Machines, m)
+				c.Standing[id] = map[string]int32{}
 			}
 			for range 3 {
 				add("cpu", MachineActive, Allotment{Pods: map[string]int32{room.ID: 1}})
@@ -160,7 +169,8 @@ func TestPodsComeBeforeHeadroomWithinALimit(t *testing.T) {
 				}
 				c.Limits = []Limit{test.limit}
 				plan := Make(offerings, c)
-				if rest++; len(plan.Launches)+len(plan.Reclaims)+len(plan.Cancel) > 0 {
+				rest++
+				if len(plan.Launches)+len(plan.Reclaims)+len(plan.Cancel) > 0 {
 					rest = 0
 				}
 				// A drain lasts until the next plan.

@@ -40,7 +40,8 @@ func checkPlan(in input, p decision) error {
 	}
 	for _, l := range p.Launches {
 		at := l.Offering + "/" + l.Domain
-		if stock[at]--; stock[at] < 0 {
+		stock[at]--
+		if stock[at] < 0 {
 			return fmt.Errorf("launches beyond the stock of %s", at)
 		}
 		if len(l.Allotment.Pods) == 0 {
@@ -63,7 +64,8 @@ func checkPlan(in input, p decision) error {
 				continue
 			}
 			as := func(name string) carrier {
-				o, all := offerings[name], maps.Clone(labels[name+"/"+l.Domain])
+				o := offerings[name]
+				all := maps.Clone(labels[name+"/"+l.Domain])
 				maps.Copy(all, l.Labels)
 				return carrier{fmt.Sprintf("launch %d", i), name, plan.MachineInFlight, all, o.Taints, o.Allocatable, l.Allotment.Pods, nil}
 			}
@@ -102,7 +104,8 @@ func needsOf(c plan.Cluster) map[string]capacity.Need {
 func checkRoom(c plan.Cluster, _ decision, carriers []carrier) error {
 	needs := needsOf(c)
 	for _, h := range carriers {
-		used, count := capacity.Resources{}, int64(0)
+		used := capacity.Resources{}
+		count := int64(0)
 		for id, n := range h.allotment {
 			need, ok := needs[id]
 			if !ok || n <= 0 {
@@ -136,7 +139,8 @@ func checkRoom(c plan.Cluster, _ decision, carriers []carrier) error {
 }
 
 func checkCounts(c plan.Cluster, p decision, carriers []carrier) error {
-	met, inFlight := map[string]int32{}, map[string]int32{}
+	met := map[string]int32{}
+	inFlight := map[string]int32{}
 	for _, h := range carriers {
 		for id, n := range h.allotment {
 			if h.state == plan.MachineInFlight {
@@ -159,7 +163,7 @@ func checkCounts(c plan.Cluster, p decision, carriers []carrier) error {
 			return fmt.Errorf("need %s has no verdict", n.ID)
 		case v.Met+v.InFlight+v.Short != n.Count || v.Short < 0:
 			return fmt.Errorf("verdict of %s does not add up to %d: %+v", n.ID, n.Count, v)
-		case v.Met > met[n.ID] || v.Met < met[n.ID] && !strings.HasPrefix(v.Reason, "pending although") || v.InFlight != inFlight[n.ID]:
+		case v.Met > met[n.ID] || (v.Met < met[n.ID] && !strings.HasPrefix(v.Reason, "pending although")) || v.InFlight != inFlight[n.ID]:
 			return fmt.Errorf("verdict of %s says %d met, %d in flight; allotted are %d and %d",
 				n.ID, v.Met, v.InFlight, met[n.ID], inFlight[n.ID])
 		case v.Reason == "", v.Short > 0 && v.State != plan.VerdictShort:
@@ -182,7 +186,8 @@ func checkApart(c plan.Cluster, _ decision, carriers []carrier) error {
 					continue
 				}
 				at := a.TopologyKey + " " + a.Set + " " + value
-				if taken[at] += n; taken[at] > 1 {
+				taken[at] += n
+				if taken[at] > 1 {
 					return fmt.Errorf("anti-affinity of %s: %d pods in %s", id, taken[at], at)
 				}
 			}
@@ -201,8 +206,11 @@ func group(n capacity.Need) string {
 
 func checkTogether(c plan.Cluster, _ decision, carriers []carrier) error {
 	same := map[string]map[string]bool{}
-	minCount, total, placed := map[string]int32{}, map[string]int32{}, map[string]int32{}
-	bound, up := map[string]int32{}, map[string]int32{}
+	minCount := map[string]int32{}
+	total := map[string]int32{}
+	placed := map[string]int32{}
+	bound := map[string]int32{}
+	up := map[string]int32{}
 	for _, n := range c.Needs {
 		g := group(n)
 		if same[g] == nil {
@@ -236,9 +244,10 @@ func checkTogether(c plan.Cluster, _ decision, carriers []carrier) error {
 			for k := range same[g] {
 				value, ok := h.labels[k]
 				if k == corev1.LabelHostname {
-					value, ok = h.name, true
+					value = h.name
+					ok = true
 				}
-				if was, seen := at[g+k]; !ok || seen && was != value {
+				if was, seen := at[g+k]; !ok || (seen && was != value) {
 					return fmt.Errorf("%s has to share one %s and stands in %q and %q", g, k, was, value)
 				}
 				at[g+k] = value
@@ -254,10 +263,12 @@ func checkTogether(c plan.Cluster, _ decision, carriers []carrier) error {
 }
 
 func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
-	launched, forMoves := map[string]bool{}, false
+	launched := map[string]bool{}
+	forMoves := false
 	for _, l := range p.Launches {
 		if l.Cluster == c.ID {
-			launched[l.Offering], forMoves = true, forMoves || l.Allotment.Keeps > 0
+			launched[l.Offering] = true
+			forMoves = forMoves || l.Allotment.Keeps > 0
 		}
 	}
 	for _, r := range p.Reclaims {
@@ -266,7 +277,7 @@ func checkReclaims(c plan.Cluster, p decision, carriers []carrier) error {
 		}
 		// Only a consolidation that needs none of the launches goes on beside them.
 		beside := !forMoves && !slices.ContainsFunc(r.Candidates, func(id string) bool { return !p.Allotments[id].Leaving })
-		if c.Held || launched[r.Offering] && !beside || int(r.Count) != len(r.Surplus) || r.Count == 0 {
+		if c.Held || (launched[r.Offering] && !beside) || int(r.Count) != len(r.Surplus) || r.Count == 0 {
 			return fmt.Errorf("reclaim that ought not to be: %+v", r)
 		}
 		var pool []string
@@ -318,7 +329,8 @@ func checkSpread(in input, p decision, c plan.Cluster, carriers []carrier) error
 				}) {
 				continue
 			}
-			now, grew := map[string]int32{}, map[string]int32{}
+			now := map[string]int32{}
+			grew := map[string]int32{}
 			for _, o := range in.Offerings {
 				for _, d := range o.Domains {
 					l := maps.Clone(o.Labels)

@@ -34,7 +34,8 @@ func TestVisitsAreLimited(t *testing.T) {
 		Domains: []capacity.Domain{{Name: "a", Available: 1}}}}, large)
 	p.Visits = 5000
 	p.serve()
-	first, last := p.reasons[p.ByID[large.Needs[99].ID].Index].why, p.reasons[p.ByID[large.Needs[0].ID].Index].why
+	first := p.reasons[p.ByID[large.Needs[99].ID].Index].why
+	last := p.reasons[p.ByID[large.Needs[0].ID].Index].why
 	if strings.Contains(first, tooManyKinds) || !strings.Contains(last, tooManyKinds) {
 		t.Errorf("the highest priority is short because %q, the lowest because %q", first, last)
 	}
@@ -74,7 +75,8 @@ func TestRepackingLeavesEffortForLaterSteps(t *testing.T) {
 	}
 	p := plannerFor(offerings, &Cluster{Needs: []capacity.Need{cpuNeedOf(4, 8)}})
 	p.Effort = 100
-	if p.serve(); p.Effort <= 0 {
+	p.serve()
+	if p.Effort <= 0 {
 		t.Errorf("the effort that is left is %d, want some", p.Effort)
 	}
 }

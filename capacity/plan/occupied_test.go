@@ -12,12 +12,15 @@ import (
 
 func TestOccupiedNodes(t *testing.T) {
 	spread := cpuNeed("web", 4)
-	spread.Count, spread.Profile.Priority = 8, 10
+	spread.Count = 8
+	spread.Profile.Priority = 10
 	spread.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
 	many := cpuNeed("many", 1)
-	many.Profile.Resources[corev1.ResourceCPU], many.Count = 250, 48
+	many.Profile.Resources[corev1.ResourceCPU] = 250
+	many.Count = 48
 	urgent := cpuNeed("urgent", 4)
-	urgent.Count, urgent.Profile.Priority = 4, 10
+	urgent.Count = 4
+	urgent.Profile.Priority = 10
 	for _, test := range []struct {
 		name     string
 		needs    []capacity.Need
@@ -42,7 +45,9 @@ func TestOccupiedNodes(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c := test.cluster
 			test.occupied.Offering = "cpu"
-			c.ID, c.Needs, c.Occupied = "main", test.needs, []plan.Occupied{test.occupied}
+			c.ID = "main"
+			c.Needs = test.needs
+			c.Occupied = []plan.Occupied{test.occupied}
 			p := plan.Make([]capacity.Offering{cpuOffering("cpu", 4, 1, test.stock...)}, &c)
 			if reason := p.Verdicts[0].Reason; len(p.Launches) != test.launches || len(p.Claims) > 0 || !strings.HasPrefix(reason, test.reason) {
 				t.Errorf("%d launches, %d claims: %s", len(p.Launches), len(p.Claims), reason)

@@ -42,7 +42,8 @@ func spreadBy(key string, n capacity.Need) capacity.Need {
 }
 
 func weighted(o capacity.Offering) capacity.Offering {
-	o.Weight, o.Labels["pool"] = 10, "first"
+	o.Weight = 10
+	o.Labels["pool"] = "first"
 	return o
 }
 
@@ -171,7 +172,8 @@ func TestABurstableTypeDoesNotMakeNodesSeemFree(t *testing.T) {
 }
 
 func TestHigherWeightsComeFirst(t *testing.T) {
-	web, low := podsOf("web", 4, 2), func() capacity.Offering { return cpuOffering("low", 4, 1, 9, 9) }
+	web := podsOf("web", 4, 2)
+	low := func() capacity.Offering { return cpuOffering("low", 4, 1, 9, 9) }
 	high := func(cpu int64, stock ...int32) capacity.Offering {
 		return weighted(cpuOffering("high", cpu, 9, stock...))
 	}
@@ -209,7 +211,8 @@ func TestAHigherWeightComesFirstAtALimitOfNodes(t *testing.T) {
 }
 
 func TestReservationsComeFirstAndArePackedTightly(t *testing.T) {
-	web, billed := podsOf("web", 8, 2), func() capacity.Offering { return cpuOffering("billed", 16, 1, 9) }
+	web := podsOf("web", 8, 2)
+	billed := func() capacity.Offering { return cpuOffering("billed", 16, 1, 9) }
 	reserved := func(cpu int64, stock int32) capacity.Offering {
 		return cpuOffering(fmt.Sprint("r", cpu), cpu, float64(cpu)/16e7, stock)
 	}
@@ -221,7 +224,8 @@ func TestReservationsComeFirstAndArePackedTightly(t *testing.T) {
 		"pods move there":               {fleetOf(web, billed(), reserved(16, 9)).running("billed", 8), "1 billed leaves, 1 r16/a"},
 		"a full one hides no waste":     {fleetOf(podsOf("web", 36, 2), billed(), reserved(64, 1)).running("r64", 32).running("billed", 2, 2), "1 billed leaves"},
 		"evictions keep their price": {fleetOf(web, billed(), reserved(16, 0)).running("billed", 4, 4).with(func(c *plan.Cluster) {
-			c.Machines[0].SavingLasts, c.Machines[1].SavingLasts = time.Minute, time.Minute
+			c.Machines[0].SavingLasts = time.Minute
+			c.Machines[1].SavingLasts = time.Minute
 		}), ""},
 	}.run(t)
 }
@@ -229,7 +233,8 @@ func TestReservationsComeFirstAndArePackedTightly(t *testing.T) {
 func TestPodsChooseLabels(t *testing.T) {
 	choosing := func(stock int32, choices []capacity.Requirement) capacity.Offering {
 		o := cpuOffering("x", 8, 1, stock)
-		o.Choices, o.Labels["team"] = choices, "grey"
+		o.Choices = choices
+		o.Labels["team"] = "grey"
 		return o
 	}
 	team := func(name string) capacity.Need { return selecting(podsOf(name, 2, 3), "team", name) }

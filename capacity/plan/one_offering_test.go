@@ -36,9 +36,11 @@ func mixedOfferings() (offerings []capacity.Offering) {
 // All machines for a scheduler that does not read plans are of one offering, whatever else is pending.
 func TestOneOfferingForSchedulersThatIgnorePlans(t *testing.T) {
 	gpu := cpuOffering("gpu", 32, 30, 10)
-	gpu.Allocatable["gpu"], gpu.Allocatable[corev1.ResourceMemory] = 8, 128<<30
+	gpu.Allocatable["gpu"] = 8
+	gpu.Allocatable[corev1.ResourceMemory] = 128 << 30
 	train := cpuNeed("train", 1)
-	train.Count, train.Profile.Resources["gpu"] = 1, 8
+	train.Count = 1
+	train.Profile.Resources["gpu"] = 8
 	inZone := func(zone string) capacity.Need {
 		n := cpuNeed("zone-"+zone, 1)
 		n.Count = 1
@@ -74,12 +76,13 @@ func TestOneOfferingForSchedulersThatIgnorePlans(t *testing.T) {
 				cluster.Limits = []plan.Limit{{Unit: plan.UnitMachines, Left: test.most}}
 			}
 			plan := plan.Make(test.offerings, cluster)
-			kinds, zones := map[string]int{}, map[string]int{}
+			kinds := map[string]int{}
+			zones := map[string]int{}
 			for _, l := range plan.Launches {
 				kinds[l.Offering]++
 				zones[l.Domain]++
 			}
-			if len(kinds) == 0 || len(kinds) > test.kinds || len(zones) < test.zones || test.machines > 0 && len(plan.Launches) > test.machines {
+			if len(kinds) == 0 || len(kinds) > test.kinds || len(zones) < test.zones || (test.machines > 0 && len(plan.Launches) > test.machines) {
 				t.Errorf("machines are of %v in zones %v", kinds, zones)
 			}
 		})

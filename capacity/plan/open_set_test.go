@@ -73,8 +73,12 @@ func TestAGroupWithoutAMinimumMovesUntilAMemberRuns(t *testing.T) {
 			}
 			for i := range c.Machines {
 				m := &c.Machines[i]
-				m.Offering, m.Domain, m.Labels = "cpu", "small", map[string]string{rackKey: "small"}
-				m.Allocatable, m.Cost, m.Allotment = allocatable, 1, Allotment{Pods: map[string]int32{profile.ID(): 1}}
+				m.Offering = "cpu"
+				m.Domain = "small"
+				m.Labels = map[string]string{rackKey: "small"}
+				m.Allocatable = allocatable
+				m.Cost = 1
+				m.Allotment = Allotment{Pods: map[string]int32{profile.ID(): 1}}
 			}
 			plan := Make(offerings, c)
 			launched := map[string]int{}
@@ -97,9 +101,12 @@ func TestAGroupWithoutAMinimumMovesUntilAMemberRuns(t *testing.T) {
 func TestAReasonNamesTheOfferingOfNodesThatThePlanAddsForOtherPods(t *testing.T) {
 	offerings := []capacity.Offering{{Name: "cpu", Cost: 1, Allocatable: capacity.Resources{"cpu": 8000},
 		Domains: []capacity.Domain{{Name: "a", Available: 1, Labels: map[string]string{"rack": "a"}}}}}
-	first, set := cpuNeedOf(4, 1), cpuNeedOf(1, 9)
-	first.ID, first.Profile.Priority = "first", 1
-	set.ID, set.Profile.Group = "set", &capacity.Group{Name: "set", TopologyKey: "rack"}
+	first := cpuNeedOf(4, 1)
+	set := cpuNeedOf(1, 9)
+	first.ID = "first"
+	first.Profile.Priority = 1
+	set.ID = "set"
+	set.Profile.Group = &capacity.Group{Name: "set", TopologyKey: "rack"}
 	got := Make(offerings, &Cluster{Needs: []capacity.Need{first, set}}).Verdicts[1].Reason
 	if want := "needs room for 9 pods in one rack; the largest has room for 4 (offering cpu, a)"; got != want {
 		t.Errorf("the reason is %q, want %q", got, want)

@@ -13,7 +13,8 @@ import (
 
 // The plan has one pod of ten cores and one of six on each of two nodes of 16 cores.
 func TestThePlanFollowsPodsThatRunElsewhere(t *testing.T) {
-	ten, six := cpuNeedOf(10, 2), cpuNeedOf(6, 2)
+	ten := cpuNeedOf(10, 2)
+	six := cpuNeedOf(6, 2)
 	for _, test := range []struct {
 		rule     string
 		standing []map[string]int32
@@ -64,7 +65,8 @@ func TestThePlanFollowsPodsThatRunElsewhere(t *testing.T) {
 func TestTheLastPodOfASpreadUsesAFreeNode(t *testing.T) {
 	need := cpuNeedOf(10, 10)
 	need.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
-	need.ID, need.Pending = need.Profile.ID(), 0
+	need.ID = need.Profile.ID()
+	need.Pending = 0
 	offering := capacity.Offering{Name: "node", Cost: 1, Allocatable: capacity.Resources{corev1.ResourceCPU: 16000}}
 	for _, zone := range []string{"a", "b", "c"} {
 		offering.Domains = append(offering.Domains, capacity.Domain{Name: zone, Available: 10,
@@ -112,7 +114,8 @@ func TestTheLastPodOfASpreadUsesAFreeNode(t *testing.T) {
 		for _, m := range c.Machines {
 			c.Standing[m.ID] = map[string]int32{need.ID: 1}
 		}
-		c.Standing["b2"], c.Standing["large"] = map[string]int32{}, map[string]int32{large.ID: 1}
+		c.Standing["b2"] = map[string]int32{}
+		c.Standing["large"] = map[string]int32{large.ID: 1}
 		plan = Make([]capacity.Offering{offering, dear}, &c)
 		if len(plan.Launches) > 0 || len(plan.Reclaims) != 1 || plan.Reclaims[0].Domain != "b" || plan.Reclaims[0].Count != 1 {
 			t.Errorf("launches %v, reclaims %+v; expected one of zone b", plan.Launches, plan.Reclaims)

@@ -40,7 +40,8 @@ func TestAPreferenceCostsNoMoreThanItsShare(t *testing.T) {
 				c.Needs[0].Profile.Group = &capacity.Group{Name: "ns/g", TopologyKey: corev1.LabelArchStable}
 			},
 			"a group on one node": func(c *Cluster) {
-				c.Needs[0].Count, c.Needs[0].Pending = 16, 16
+				c.Needs[0].Count = 16
+				c.Needs[0].Pending = 16
 				c.Needs[0].Profile.Group = &capacity.Group{Name: "ns/g", TopologyKey: corev1.LabelHostname}
 			},
 		} {
@@ -62,7 +63,8 @@ func TestAPreferenceCostsNoMoreThanItsShare(t *testing.T) {
 }
 
 func TestConsolidationRespectsPreferences(t *testing.T) {
-	arm64, amd64 := archOffering("arm64", 1), archOffering("amd64", 1)
+	arm64 := archOffering("arm64", 1)
+	amd64 := archOffering("amd64", 1)
 	for _, test := range []struct {
 		rule  string
 		from  string // costs 1.4

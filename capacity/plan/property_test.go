@@ -73,7 +73,9 @@ func drawNodePools(t *rapid.T, f *fleet) {
 		if sometimes("reserved") {
 			o.Cost /= 1e7
 		} else if !sometimes("onDemand") {
-			o.Spot, o.Interchangeable, o.Cost = true, "spot", 1+o.Cost/10
+			o.Spot = true
+			o.Interchangeable = "spot"
+			o.Cost = 1 + o.Cost/10
 			o.MinValues = map[string]int32{"size": rapid.Int32Range(1, 2).Draw(t, "minValues")}
 			for j := range o.Domains {
 				o.Domains[j].Cost = o.Cost * rapid.SampledFrom([]float64{1, 0.9, 0.6}).Draw(t, "discount")

@@ -26,7 +26,8 @@ func linearSizes() (offerings []capacity.Offering) {
 func pendingServices(name string, count int, replicas int32, rules ...func(*capacity.Need)) (needs []capacity.Need) {
 	for i := range count {
 		n := cpuNeed(fmt.Sprint(name, i), 1)
-		n.Count, n.Pending = replicas, replicas
+		n.Count = replicas
+		n.Pending = replicas
 		for _, rule := range rules {
 			rule(&n)
 		}
@@ -80,7 +81,8 @@ func TestASecondZoneCostsAtMostThePreferenceShare(t *testing.T) {
 	for premium, want := range map[float64]int{1: 2, 1.08: 2, 1.3: 1} {
 		offerings := linearSizes()
 		for _, o := range offerings {
-			o.Domains[1].Cost, o.Domains[2].Cost = premium*o.Cost, premium*o.Cost
+			o.Domains[1].Cost = premium * o.Cost
+			o.Domains[2].Cost = premium * o.Cost
 		}
 		needs := pendingServices("s", 8, 2, softlyOverZones)
 		p := plan.Make(offerings, &plan.Cluster{Needs: needs, PreferenceShare: 0.05})
@@ -107,10 +109,12 @@ func TestAPreferenceThatDistinguishesNoNodesChangesNothing(t *testing.T) {
 
 // The gang's spread counts the nodes of its pool. A second zone for the pods beside it would be a domain without members.
 func TestAFailedCheckUndoesOnlyItsOwnBatch(t *testing.T) {
-	large, small := cpuOffering("large", 8, 8, 10), cpuOffering("small", 1, 1, 10, 10)
+	large := cpuOffering("large", 8, 8, 10)
+	small := cpuOffering("small", 1, 1, 10, 10)
 	small.Domains[1].Cost = 1.01
 	for _, o := range []*capacity.Offering{&large, &small} {
-		o.Weight, o.Labels["pool"] = 1, "own"
+		o.Weight = 1
+		o.Labels["pool"] = "own"
 	}
 	offerings := linearSizes()
 	for _, o := range offerings {

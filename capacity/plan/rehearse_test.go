@@ -29,12 +29,15 @@ func clusterOf(sizes []int64, machines ...running) ([]capacity.Offering, *Cluste
 		}
 		offerings = append(offerings, o)
 	}
-	c, needs := &Cluster{ID: "main", Consolidate: true, Standing: map[string]map[string]int32{}}, map[string]capacity.Need{}
+	c := &Cluster{ID: "main", Consolidate: true, Standing: map[string]map[string]int32{}}
+	needs := map[string]capacity.Need{}
 	for i, m := range machines {
-		id, pods := fmt.Sprint("m", i), map[string]int32{}
+		id := fmt.Sprint("m", i)
+		pods := map[string]int32{}
 		for _, n := range m.pods {
 			pods[n.ID] += n.Count
-			n.Count, n.Pending = n.Count+needs[n.ID].Count, 0
+			n.Count += needs[n.ID].Count
+			n.Pending = 0
 			needs[n.ID] = n
 		}
 		c.Standing[id] = maps.Clone(pods)
@@ -67,7 +70,8 @@ func TestPodsMoveOnlyIfTheSchedulerCannotMisplaceThem(t *testing.T) {
 	} {
 		offerings, c := clusterOf([]int64{16}, running{16, "a", pods(cpuNeedOf(6, 1), cpuNeedOf(3, 1))},
 			running{16, "a", pods(cpuNeedOf(1, 16-test.free[0]))}, running{16, "a", pods(cpuNeedOf(1, 16-test.free[1]))})
-		c.Standing["m1"][""], c.Standing["m2"][""] = 1, 1
+		c.Standing["m1"][""] = 1
+		c.Standing["m2"][""] = 1
 		plan := Make(offerings, c)
 		if got := surplusOf(plan); !slices.Equal(got, test.want) || plan.Wasteful != (got != nil) {
 			t.Errorf("%s: reclaims %v, wasteful %v; want %v", rule, got, plan.Wasteful, test.want)
@@ -111,9 +115,12 @@ func TestTheMachineThatIsReallyEmptyIsReclaimed(t *testing.T) {
 		machines := slices.Repeat([]running{{4, "a", pods(cpuNeedOf(4, 1))}}, 30)
 		machines[0].zone = "b"
 		offerings, c := clusterOf([]int64{4}, machines...)
-		c.Needs[0].Count, c.Correct, c.Machines[1].Allotment = 29, idle, Allotment{}
+		c.Needs[0].Count = 29
+		c.Correct = idle
+		c.Machines[1].Allotment = Allotment{}
 		survey := c.Standing
-		survey["m0"], c.Standing = map[string]int32{}, nil
+		survey["m0"] = map[string]int32{}
+		c.Standing = nil
 		if plan := Make(offerings, c); !plan.NeedsStanding || !slices.Equal(surplusOf(plan), []string{"m1"}) {
 			t.Errorf("without a survey: reclaims %v, asks for one: %v; want the guess and a survey", surplusOf(plan), plan.NeedsStanding)
 		}
@@ -137,7 +144,8 @@ func TestAnEmptyMachineGoesBeforePodsCouldMoveThere(t *testing.T) {
 	for cores, want := range map[int64][]string{16: {"m2"}, 8: {"m0", "m2"}} {
 		pod := cpuNeedOf(4, 1)
 		offerings, c := clusterOf([]int64{8, 16}, running{16, "a", pods(pod)}, running{16, "a", pods(pod)}, running{cores, "b", nil})
-		c.Machines[0].Allotment, c.Machines[1].Allotment.Pods[pod.ID] = Allotment{Leaving: true}, 2
+		c.Machines[0].Allotment = Allotment{Leaving: true}
+		c.Machines[1].Allotment.Pods[pod.ID] = 2
 		if got := surplusOf(Make(offerings, c)); !slices.Equal(got, want) {
 			t.Errorf("m2 has %d cores: reclaims %v, want %v", cores, got, want)
 		}
@@ -148,7 +156,8 @@ func TestAnEmptyMachineGoesBeforePodsCouldMoveThere(t *testing.T) {
 func TestATargetThatHasBecomeEmptyIsReclaimedInstead(t *testing.T) {
 	pod := cpuNeedOf(4, 1)
 	offerings, c := clusterOf([]int64{8}, running{8, "a", pods(pod)}, running{8, "b", nil})
-	c.Machines[0].Allotment, c.Machines[1].Allotment = Allotment{Leaving: true}, Allotment{Pods: map[string]int32{pod.ID: 2}, Keeps: 500}
+	c.Machines[0].Allotment = Allotment{Leaving: true}
+	c.Machines[1].Allotment = Allotment{Pods: map[string]int32{pod.ID: 2}, Keeps: 500}
 	if got := surplusOf(Make(offerings, c)); !slices.Equal(got, []string{"m1"}) {
 		t.Errorf("reclaims %v, want m1", got)
 	}
@@ -160,7 +169,8 @@ func TestSpreadPodsThatStayInTheirDomainShareANewNode(t *testing.T) {
 	spread.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule}}
 	spread.ID = spread.Profile.ID()
 	offerings, c := clusterOf([]int64{2, 16}, running{24, "a", pods(spread)}, running{16, "b", pods(spread)})
-	c.NodeCost, c.Daemons = new(float64), []capacity.Daemon{{Resources: capacity.Resources{corev1.ResourceCPU: 1000}}}
+	c.NodeCost = new(float64)
+	c.Daemons = []capacity.Daemon{{Resources: capacity.Resources{corev1.ResourceCPU: 1000}}}
 	c.Standing["m1"][""] = 1
 	plan := Make(offerings, c)
 	if len(plan.Launches) != 1 || plan.Launches[0].at() != (model.PoolName{OfferingName: "cpu-16", Domain: "a"}) {
@@ -172,7 +182,8 @@ func TestSpreadPodsThatStayInTheirDomainShareANewNode(t *testing.T) {
 func TestAnEmptyMachineIsSurplusWhileAConsolidationWaits(t *testing.T) {
 	pod := cpuNeedOf(4, 1)
 	offerings, c := clusterOf([]int64{16}, running{16, "a", pods(pod)}, running{16, "a", pods(pod)}, running{16, "a", nil})
-	c.Machines[0].Allotment, c.Machines[1].Allotment.Pods[pod.ID] = Allotment{Leaving: true}, 2
+	c.Machines[0].Allotment = Allotment{Leaving: true}
+	c.Machines[1].Allotment.Pods[pod.ID] = 2
 	sets := Make(offerings, c).Reclaims
 	if len(sets) != 1 || !slices.Equal(sets[0].Candidates, []string{"m2"}) || sets[0].Cause != capacity.RemovalSurplus {
 		t.Errorf("reclaims %+v, want m2 as surplus", sets)
@@ -197,7 +208,8 @@ func TestARehearsalDoesNotListTheDomainsForEachPod(t *testing.T) {
 			}
 		})
 	}
-	without, with := allocations(), allocations(capacity.Spread{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1})
+	without := allocations()
+	with := allocations(capacity.Spread{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1})
 	if with > 2*without {
 		t.Errorf("%v allocations with a spread constraint and %v without, want at most twice as many", with, without)
 	}

@@ -48,7 +48,8 @@ func TestReplacedNodesReturnToTheStock(t *testing.T) {
 	p := plannerFor(offerings, c)
 	p.serve()
 	zones := map[string]int{}
-	left, added := int32(0), int32(0)
+	left := int32(0)
+	added := int32(0)
 	for _, stock := range p.Stock {
 		left += stock
 	}

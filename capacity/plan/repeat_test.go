@@ -54,7 +54,8 @@ func (h history) addRules(c *plan.Cluster) {
 		n := capacity.Need{ID: fmt.Sprint("plain", i), Count: h.Int31n(40)}
 		n.Profile.Resources = capacity.Resources{corev1.ResourceCPU: 100 * (1 + h.Int63n(30)), corev1.ResourceMemory: 1 + h.Int63n(12)}
 		if h.oneIn(5) {
-			n.Headroom, n.Profile.Priority = 1000, -10
+			n.Headroom = 1000
+			n.Profile.Priority = -10
 		}
 		c.Needs = append(c.Needs, n)
 	}
@@ -67,7 +68,8 @@ func (h history) addRules(c *plan.Cluster) {
 		// Some are equally large, by different resources.
 		d := capacity.Daemon{Expected: true, Resources: capacity.Resources{corev1.ResourceCPU: 1000 * h.Int63n(3), corev1.ResourceMemory: 4 * h.Int63n(3)}}
 		if h.oneIn(4) {
-			d.AntiAffinity, d.Expected = port, !h.oneIn(4)
+			d.AntiAffinity = port
+			d.Expected = !h.oneIn(4)
 		}
 		c.Daemons = append(c.Daemons, d)
 	}
@@ -81,7 +83,9 @@ func (h history) addRules(c *plan.Cluster) {
 			c.Closed = map[string][]string{o.Name: {o.Domains[0].Name}}
 		}
 	}
-	c.MaxMoves, c.Weight, c.Guaranteed = h.Int31n(2)*h.Int31n(4), float64(h.Intn(3)), h.Int31n(3)
+	c.MaxMoves = h.Int31n(2) * h.Int31n(4)
+	c.Weight = float64(h.Intn(3))
+	c.Guaranteed = h.Int31n(3)
 }
 
 func (h history) reclaim(r plan.ReclaimSet) {
@@ -113,18 +117,22 @@ func (h history) changeDemand(c *plan.Cluster) {
 				Requirements: []capacity.Requirement{{Key: corev1.LabelTopologyZone, Operator: capacity.OperatorIn, Values: []string{"a"}}}},
 		}[h.Intn(4)])
 	}
-	c.Held, c.Correct, c.Consolidate = h.oneIn(10), h.oneIn(2), !h.oneIn(4)
+	c.Held = h.oneIn(10)
+	c.Correct = h.oneIn(2)
+	c.Consolidate = !h.oneIn(4)
 }
 
 // schedule starts machines, and runs most pods where they are planned.
 func (h history) schedule(c *plan.Cluster) {
-	quiet, running := !h.oneIn(3), map[string]int32{}
+	quiet := !h.oneIn(3)
+	running := map[string]int32{}
 	c.Standing = map[string]map[string]int32{}
 	c.Machines = slices.DeleteFunc(c.Machines, func(m plan.Machine) bool { return m.State == plan.MachineReclaiming && (quiet || h.oneIn(2)) })
 	for i := range c.Machines {
 		m := &c.Machines[i]
 		if m.State != plan.MachineReclaiming && (quiet || h.oneIn(2)) {
-			m.State, m.Settled = plan.MachineActive, quiet || h.oneIn(2)
+			m.State = plan.MachineActive
+			m.Settled = quiet || h.oneIn(2)
 		}
 		if h.oneIn(100) {
 			m.Domain = h.offering(m.Offering).Domains[0].Name
@@ -141,7 +149,8 @@ func (h history) schedule(c *plan.Cluster) {
 			} else if !quiet && h.oneIn(4) {
 				planned /= 2
 			}
-			if planned = min(planned, n.Count-running[n.ID]); planned > 0 && n.Headroom == 0 && m.State == plan.MachineActive {
+			planned = min(planned, n.Count-running[n.ID])
+			if planned > 0 && n.Headroom == 0 && m.State == plan.MachineActive {
 				pods[n.ID] = planned
 				running[n.ID] += planned
 			}
@@ -171,8 +180,11 @@ func (in input) shuffle(random *rand.Rand) input {
 	}
 	for i := range in.Clusters {
 		c := &in.Clusters[i]
-		c.Needs, c.Machines, c.Daemons = shuffled(random, c.Needs), shuffled(random, c.Machines), shuffled(random, c.Daemons)
-		c.Setbacks, c.Occupied = shuffled(random, c.Setbacks), shuffled(random, c.Occupied)
+		c.Needs = shuffled(random, c.Needs)
+		c.Machines = shuffled(random, c.Machines)
+		c.Daemons = shuffled(random, c.Daemons)
+		c.Setbacks = shuffled(random, c.Setbacks)
+		c.Occupied = shuffled(random, c.Occupied)
 	}
 	return in
 }
@@ -181,7 +193,8 @@ func (in input) shuffle(random *rand.Rand) input {
 // some of the lists from maps.
 func TestTheSameInputGivesTheSamePlan(t *testing.T) {
 	for seed := range 100 {
-		random, number := rand.New(rand.NewSource(int64(seed))), 0
+		random := rand.New(rand.NewSource(int64(seed)))
+		number := 0
 		for in := range inputs(seed, 10) {
 			number++
 			want := makePlan(in)

@@ -15,10 +15,12 @@ import (
 
 // services returns a cluster that has grown in twenty steps, on 80 offerings in three zones. Each service has about ten pods.
 func services(n int) *fleet {
-	f, random := &fleet{}, rand.New(rand.NewSource(1))
+	f := &fleet{}
+	random := rand.New(rand.NewSource(1))
 	for generation := range 4 {
 		for _, o := range catalogue(10_000) {
-			o.Name, o.Cost = fmt.Sprint(o.Name, "-g", generation), o.Cost*(1+0.03*float64(generation))
+			o.Name = fmt.Sprint(o.Name, "-g", generation)
+			o.Cost *= 1 + 0.03*float64(generation)
 			if o.Allocatable[corev1.ResourceCPU] > 8000 {
 				o.Cost *= 1.5 // so that the cluster has many small machines
 			}
@@ -57,12 +59,15 @@ func BenchmarkPlanOnePod(b *testing.B) {
 			f.apply(makePlan(f.input()))
 			f.stand()
 			c := f.clusters[0]
-			c.Needs, c.Consolidate, c.Correct = slices.Clone(c.Needs), false, false
+			c.Needs = slices.Clone(c.Needs)
+			c.Consolidate = false
+			c.Correct = false
 			b.Run(fmt.Sprintf("needs=%d/demand=%d%%", needs, percent), func(b *testing.B) {
 				for i := 0; b.Loop(); i++ {
 					n := &c.Needs[i/2%needs]
 					if i%2 == 0 {
-						n.Count, n.Pending = n.Count+1, 1
+						n.Count++
+						n.Pending = 1
 					} else {
 						n.Count--
 					}
@@ -83,7 +88,8 @@ func BenchmarkPlanInARegion(b *testing.B) {
 		"halved": func(c *plan.Cluster, _ int, n *capacity.Need) {
 			for _, pods := range c.Standing {
 				if ended := pods[n.ID] / 2; ended > 0 {
-					n.Count, pods[n.ID] = n.Count-ended, pods[n.ID]-ended
+					n.Count -= ended
+					pods[n.ID] -= ended
 				}
 			}
 		},
@@ -95,12 +101,14 @@ func BenchmarkPlanInARegion(b *testing.B) {
 			*n = selecting(*n, corev1.LabelInstanceTypeStable, "none")
 		},
 		"limit reached": func(c *plan.Cluster, _ int, n *capacity.Need) {
-			c.Limits, n.Count = []plan.Limit{{Unit: plan.UnitCapacity, Resource: "cpu", Left: 100_000}}, 2*n.Count
+			c.Limits = []plan.Limit{{Unit: plan.UnitCapacity, Resource: "cpu", Left: 100_000}}
+			n.Count = 2 * n.Count
 		},
 		"setback": func(c *plan.Cluster, i int, n *capacity.Need) {
 			if m := c.Machines[0]; i == 1 {
 				c.Setbacks = []plan.Setback{{Need: n.ID}, {Need: n.ID, Offering: m.Offering, Domain: m.Domain, Closed: true}}
-				n.Count, n.Pending = n.Count+20, 20
+				n.Count += 20
+				n.Pending = 20
 			}
 		},
 	}

@@ -10,7 +10,8 @@ import (
 func reviewed(lasts time.Duration, pods ...int32) (Plan, func(func(*Cluster)) Plan) {
 	with := func(change func(*Cluster)) Plan {
 		offerings, c := sparseCluster(pods...)
-		c.Review, c.NodeCost = &Review{EvictionPrice: new(4.0)}, new(0.0)
+		c.Review = &Review{EvictionPrice: new(4.0)}
+		c.NodeCost = new(0.0)
 		for i := range c.Machines {
 			c.Machines[i].SavingLasts = lasts
 		}
@@ -36,7 +37,10 @@ func TestASavingHasToPayForItsEvictions(t *testing.T) {
 
 func TestAMachineWithAJobRetires(t *testing.T) {
 	_, with := reviewed(time.Hour, 6, 2)
-	p := with(func(c *Cluster) { c.Standing["m0"][""], c.Standing["m1"][""] = 1, 1 })
+	p := with(func(c *Cluster) {
+		c.Standing["m0"][""] = 1
+		c.Standing["m1"][""] = 1
+	})
 	if len(p.Reclaims) > 0 || len(p.Retiring) != 1 || p.Retiring[0].Machine != "m1" {
 		t.Errorf("reclaims %v, retiring %v; want m1 to retire", p.Reclaims, p.Retiring)
 	}
@@ -44,7 +48,10 @@ func TestAMachineWithAJobRetires(t *testing.T) {
 
 func TestMachinesKeepRetiringBetweenSearches(t *testing.T) {
 	_, with := reviewed(time.Hour, 6, 2)
-	p := with(func(c *Cluster) { c.Review.Skip, c.Machines[0].Retiring = true, &Retiring{Machine: "m0", Fits: true} })
+	p := with(func(c *Cluster) {
+		c.Review.Skip = true
+		c.Machines[0].Retiring = &Retiring{Machine: "m0", Fits: true}
+	})
 	if p.Reviewed || len(p.Reclaims) > 0 || len(p.Retiring) != 1 || p.Retiring[0].Machine != "m0" {
 		t.Errorf("reviewed %v, reclaims %v, retiring %v; want m0 as before", p.Reviewed, p.Reclaims, p.Retiring)
 	}
@@ -54,7 +61,9 @@ func TestMachinesKeepRetiringBetweenSearches(t *testing.T) {
 func TestAMachineWithPodsIsNoSurplus(t *testing.T) {
 	_, with := reviewed(time.Second, 6, 2)
 	p := with(func(c *Cluster) {
-		c.Review.Skip, c.Machines[0].Allotment.Pods[c.Needs[0].ID], c.Machines[1].Allotment = true, 8, Allotment{}
+		c.Review.Skip = true
+		c.Machines[0].Allotment.Pods[c.Needs[0].ID] = 8
+		c.Machines[1].Allotment = Allotment{}
 	})
 	if len(p.Reclaims) > 0 {
 		t.Errorf("reclaims %+v, want none", p.Reclaims)

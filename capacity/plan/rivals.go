@@ -25,7 +25,8 @@ type Rival struct {
 
 // rivalsOf returns the rivals by pool, without those whose plan in this call says what they want. plans are made with the whole stock.
 func rivalsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Rival {
-	rivals, planned := map[model.PoolName][]Rival{}, map[string]*Plan{}
+	rivals := map[model.PoolName][]Rival{}
+	planned := map[string]*Plan{}
 	if len(clusters) == 0 {
 		return rivals
 	}
@@ -34,7 +35,7 @@ func rivalsOf(clusters []*Cluster, plans []Plan) map[model.PoolName][]Rival {
 	}
 	last := clusters[len(clusters)-1]
 	for _, r := range last.Rivals {
-		if p := planned[r.ID]; p == nil || r.Collects && p.stillWaits(r.Want, last) {
+		if p := planned[r.ID]; p == nil || (r.Collects && p.stillWaits(r.Want, last)) {
 			rivals[r.at()] = append(rivals[r.at()], r)
 		}
 	}

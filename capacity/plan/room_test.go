@@ -16,7 +16,10 @@ func (f *fleet) growing(need string, pods float64) *fleet {
 func oneTooMany(n capacity.Need) *fleet {
 	n.Count = 80
 	f := fleetOf(n, zonal("small", 2, 7), zonal("large", 8, 8)).running("large", slices.Repeat([]int32{8}, 10)...)
-	return f.with(func(c *plan.Cluster) { c.Needs[0].Count, c.Needs[0].Pending = 81, 1 })
+	return f.with(func(c *plan.Cluster) {
+		c.Needs[0].Count = 81
+		c.Needs[0].Pending = 1
+	})
 }
 
 func TestALaunchLeavesRoomForPodsThatCanUseIt(t *testing.T) {

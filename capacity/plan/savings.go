@@ -96,7 +96,8 @@ func (w *walk) toNewNodes() move {
 
 // vacateEach tries a move for the machines in the order of a figure, as far as the allowance lasts.
 func (w *walk) vacateEach(figure func(*model.Host) float64, try move) {
-	m, left := newMover(w.placer), w.movesLeft(w.most)
+	m := newMover(w.placer)
+	left := w.movesLeft(w.most)
 	for _, h := range w.sources(figure) {
 		if w.most == 0 || !left.allows(h.Host) || !try(m, h.Host) {
 			continue

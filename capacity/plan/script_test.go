@@ -60,9 +60,11 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		s.at = arg(d, "id")
 		s.fleet.cluster(s.at)
 	case "hold":
-		c.Held, c.HeldReason = true, arg(d, "reason")
+		c.Held = true
+		c.HeldReason = arg(d, "reason")
 	case "release":
-		c.Held, c.HeldReason = false, ""
+		c.Held = false
+		c.HeldReason = ""
 	case "offering":
 		s.offering(t, d)
 	case "daemon":
@@ -95,7 +97,8 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		s.fleet.remove(arg(d, "id"))
 	case "drain":
 		m := s.fleet.machine(arg(d, "id"))
-		m.State, m.Settled = plan.MachineReclaiming, false
+		m.State = plan.MachineReclaiming
+		m.Settled = false
 	case "shrink":
 		m := s.fleet.machine(arg(d, "id"))
 		m.Allocatable = resources(t, d)

@@ -21,7 +21,8 @@ type stepwise struct {
 
 func newStepwise(maxLoads int, sizes []int64, machines ...running) stepwise {
 	offerings, c := clusterOf(sizes, machines...)
-	c.Review, c.NodeCost = &Review{EvictionPrice: new(1.0), MaxLoads: maxLoads}, new(0.0)
+	c.Review = &Review{EvictionPrice: new(1.0), MaxLoads: maxLoads}
+	c.NodeCost = new(0.0)
 	c.setSavingLasts(24 * time.Hour)
 	return stepwise{c, offerings}
 }
@@ -38,7 +39,8 @@ func (s stepwise) step() Plan {
 	s.Memory = p.Memory
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		m.Allotment, m.Retiring = p.Allotments[m.ID], nil
+		m.Allotment = p.Allotments[m.ID]
+		m.Retiring = nil
 		if at := slices.IndexFunc(p.Retiring, func(r Retiring) bool { return r.Machine == m.ID }); at >= 0 {
 			m.Retiring = &p.Retiring[at]
 		}
@@ -99,7 +101,8 @@ func behindStuckMachines() stepwise {
 	machines = append(machines, running{32, "b", pods(only("b", cpuNeedOf(4, 3)))}, running{32, "b", pods(only("b", cpuNeedOf(4, 4)))})
 	s := newStepwise(10, []int64{2, 32}, machines...)
 	for i := range s.offerings {
-		s.offerings[i].Domains[0].Available, s.offerings[i].Domains[1].Available = 0, 0
+		s.offerings[i].Domains[0].Available = 0
+		s.offerings[i].Domains[1].Available = 0
 	}
 	return s
 }
@@ -143,9 +146,11 @@ func TestASavingStaysInTheSearchUntilItsPodsMayMove(t *testing.T) {
 func TestAMachineThatShrinksIsExaminedAgainAtOnce(t *testing.T) {
 	// No machine has room for a further large pod.
 	s := newStepwise(10, []int64{16}, slices.Repeat([]running{{16, "a", pods(cpuNeedOf(8, 1), cpuNeedOf(1, 1))}}, 40)...)
-	large, small := cpuNeedOf(8, 1).ID, cpuNeedOf(1, 1).ID
+	large := cpuNeedOf(8, 1).ID
+	small := cpuNeedOf(1, 1).ID
 	s.step()
-	s.Standing["m0"], s.Machines[0].Allotment.Pods = map[string]int32{small: 1}, map[string]int32{small: 1}
+	s.Standing["m0"] = map[string]int32{small: 1}
+	s.Machines[0].Allotment.Pods = map[string]int32{small: 1}
 	s.Needs[slices.IndexFunc(s.Needs, func(n capacity.Need) bool { return n.ID == large })].Count--
 	if got := surplusOf(s.step()); !slices.Equal(got, []string{"m0"}) {
 		t.Errorf("reclaims %v, want m0", got)
@@ -164,7 +169,9 @@ func TestTheEffortOfAStepDoesNotGrowWithTheCluster(t *testing.T) {
 		(&walk{consolidation: c, allowance: anyNumber}).vacateSingly()
 		return before - p.Effort
 	}
-	small, large, whole := effort(100, 140), effort(1000, 140), effort(1000, 0)
+	small := effort(100, 140)
+	large := effort(1000, 140)
+	whole := effort(1000, 0)
 	if small == 0 || large > 2*small || whole < 20*large {
 		t.Errorf("a step takes an effort of %d for 100 machines and %d for 1,000, and their whole search %d", small, large, whole)
 	}
@@ -192,7 +199,7 @@ func TestAClusterThatIsThirtyPercentEmptyIsConsolidatedInSteps(t *testing.T) {
 	s := newStepwise(140, []int64{20}, thirtyPercentEmpty(100)...)
 	for step := range 20 {
 		p := s.step()
-		if n := leaving(p); n > 10 || step == 0 && n < 10 || len(p.Launches) > 0 {
+		if n := leaving(p); n > 10 || (step == 0 && n < 10) || len(p.Launches) > 0 {
 			t.Fatalf("step %d vacates %d machines and launches %d; want at most the ten of a step, and no launch", step+1, n, len(p.Launches))
 		}
 		s.drain()

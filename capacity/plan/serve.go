@@ -35,11 +35,13 @@ const (
 // serve places all units, highest priority first, until no more pods can be placed.
 func (p *planner) serve() {
 	// A unit that came short is tried again only if the placement has changed since.
-	version, servedAt := 0, map[*model.Unit]int{}
+	version := 0
+	servedAt := map[*model.Unit]int{}
 	for attempt, most, grew := 0, int64(0), false; attempt < attempts || grew; attempt++ {
-		before, yielded := version, attempt > 0 && !p.NoNewHeadroom
+		before := version
+		yielded := attempt > 0 && !p.NoNewHeadroom
 		for _, u := range p.Units {
-			if at, served := servedAt[u]; p.Placed(u) >= u.Total || served && at == version {
+			if at, served := servedAt[u]; p.Placed(u) >= u.Total || (served && at == version) {
 				continue
 			}
 			if u.IsHeadroom() && !yielded {
@@ -66,7 +68,8 @@ func (p *planner) serve() {
 		for _, u := range p.Units {
 			placed += int64(p.Placed(u))
 		}
-		most, grew = max(most, placed), placed > most
+		grew = placed > most
+		most = max(most, placed)
 	}
 }
 
@@ -74,7 +77,8 @@ func (p *planner) serveUnit(u *model.Unit) {
 	for _, d := range u.Demands {
 		p.reasons[d.Index] = reason{}
 	}
-	switch p.Visits -= len(p.Hosts); {
+	p.Visits -= len(p.Hosts)
+	switch {
 	case p.Visits <= 0:
 		p.explain(u, tooManyKinds)
 	case u.SameHost:

@@ -67,7 +67,7 @@ func findMisses(p *model.Placement) map[*model.Demand][]miss {
 	awaited, skewed := openPlaces(p)
 	misses := map[*model.Demand][]miss{}
 	for _, h := range p.Hosts {
-		if !h.Settled() || len(h.Trial) == 0 && !mayDiffer(h) {
+		if !h.Settled() || (len(h.Trial) == 0 && !mayDiffer(h)) {
 			continue
 		}
 		demands := slices.Clone(h.Trial)
@@ -79,15 +79,16 @@ func findMisses(p *model.Placement) map[*model.Demand][]miss {
 				continue
 			}
 			// Pending pods without any place say nothing about this one, which may be that of a pod that will move.
-			trial, n := slices.Contains(h.Trial, d), min(p.Open(h, d), d.Pending-awaited[d.Index]-max(p.Missing(d), 0))
+			trial := slices.Contains(h.Trial, d)
+			n := min(p.Open(h, d), d.Pending-awaited[d.Index]-max(p.Missing(d), 0))
 			if n > 0 {
 				p.Place(h, d, -n)
 			}
 			// A trial needs no planned pods to show that its pool does not help.
-			if n > 0 || trial && h.PodsOf(d) == 0 && d.Pending > awaited[d.Index] && p.Room(h, d, model.ForRunningPods) > 0 {
+			if n > 0 || (trial && h.PodsOf(d) == 0 && d.Pending > awaited[d.Index] && p.Room(h, d, model.ForRunningPods) > 0) {
 				model.Assign(p, &h.Full, model.Including(h.Full, d))
-				misses[d] = append(misses[d], miss{h, trial})
-			} else if p.Open(h, d) > 0 || h.PodsOf(d) == 0 && awaited[d.Index] > 0 {
+				misses[d] = append(misses[d], miss{Host: h, trial: trial})
+			} else if p.Open(h, d) > 0 || (h.PodsOf(d) == 0 && awaited[d.Index] > 0) {
 				continue // the result is not known yet
 			}
 			model.Assign(p, &h.Trial, slices.DeleteFunc(slices.Clone(h.Trial), func(other *model.Demand) bool { return other == d }))
@@ -100,13 +101,16 @@ func findMisses(p *model.Placement) map[*model.Demand][]miss {
 // may be those of pods that will move. skewed is set if a settled machine has none of its pods with a spread constraint. That
 // keeps them off other machines, too.
 func openPlaces(p *model.Placement) (awaited []int32, skewed []bool) {
-	awaited, skewed = make([]int32, len(p.Demands)), make([]bool, len(p.Demands))
+	awaited = make([]int32, len(p.Demands))
+	skewed = make([]bool, len(p.Demands))
 	for _, h := range p.Hosts {
 		for _, l := range h.Loads {
-			switch d, open := l.Demand, p.Open(h, l.Demand); {
+			d := l.Demand
+			open := p.Open(h, l.Demand)
+			switch {
 			case d.Pending == 0 || open == 0:
 			case h.Settled():
-				skewed[d.Index] = skewed[d.Index] || d.SpreadHard() && open == l.Pods
+				skewed[d.Index] = skewed[d.Index] || (d.SpreadHard() && open == l.Pods)
 			case !h.Active() && d.Unit.Gang(), d.Unit.MinCount > 0 && !p.Runs(d.Unit): // the other members cannot start before these
 				for _, member := range d.Unit.Demands {
 					awaited[member.Index] = member.Pending
@@ -127,7 +131,8 @@ func openPlaces(p *model.Placement) (awaited []int32, skewed []bool) {
 // learn adds setbacks for the pools of the new machines among the misses. An older machine shows nothing about its pool: it
 // may be cordoned, or have pods that the roll-up does not count.
 func learn(p *placer, d *model.Demand, misses []miss) (added []Setback) {
-	s, most := &p.TallyOf(d).Setbacks, map[*model.Pool]int32{}
+	s := &p.TallyOf(d).Setbacks
+	most := map[*model.Pool]int32{}
 	for _, h := range p.Hosts {
 		if h.Settled() {
 			most[h.Pool] = max(most[h.Pool], h.PodsOf(d))
@@ -135,19 +140,26 @@ func learn(p *placer, d *model.Demand, misses []miss) (added []Setback) {
 	}
 	// The last machine that a search waits for is a trial, even if the caller has lost its mark.
 	last := s.Need != nil && !slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Awaits(d) })
-	failed, port, learned := false, false, map[*model.Pool]Setback{}
+	failed := false
+	port := false
+	learned := map[*model.Pool]Setback{}
 	for _, r := range misses {
-		if r.Pool == nil || r.Machine.Reused && !r.trial && !confirmsLimit(p.Placement, d, r.Host) && !unusedTarget(p.Placement, r.Host) {
+		if r.Pool == nil || (r.Machine.Reused && !r.trial && !confirmsLimit(p.Placement, d, r.Host) && !unusedTarget(p.Placement, r.Host)) {
 			continue
 		}
 		b := Setback{Need: d.ID, Offering: r.Pool.OfferingName, Domain: r.Pool.Domain}
 		// Some members of a gang may fit and wait for the others, so their number shows nothing.
 		if n := r.PodsOf(d); n == 0 || d.Unit.Gang() {
 			_, suspected := p.PortTaken(r.Shape, d)
-			b.Closed, failed, port = r.trial || last, true, port || suspected
+			b.Closed = r.trial || last
+			failed = true
+			port = port || suspected
 			model.Assign(p.Placement, &s.First, s.First || !b.Closed)
-		} else if b.Pods = n; n < most[r.Pool] {
-			continue // other nodes of the pool have more, so the cause is this node
+		} else {
+			b.Pods = n
+			if n < most[r.Pool] {
+				continue // other nodes of the pool have more, so the cause is this node
+			}
 		}
 		if other, known := learned[r.Pool]; !known || b.Pods > other.Pods {
 			learned[r.Pool] = b
@@ -155,7 +167,7 @@ func learn(p *placer, d *model.Demand, misses []miss) (added []Setback) {
 	}
 	for _, pl := range p.AllPools {
 		b, known := learned[pl]
-		if old := s.Pools[pl.PoolName]; known && (old == nil || old.Pods != b.Pods || b.Closed && !old.Closed) {
+		if old := s.Pools[pl.PoolName]; known && (old == nil || old.Pods != b.Pods || (b.Closed && !old.Closed)) {
 			added = append(added, p.addSetback(d, b))
 		}
 	}

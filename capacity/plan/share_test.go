@@ -71,7 +71,8 @@ func TestFleetUsesAllOfTheStock(t *testing.T) {
 				Needs:  append(fullNodes(0, rapid.Int32Range(0, 20).Draw(t, "low")), fullNodes(5, rapid.Int32Range(0, 5).Draw(t, "high"))...),
 				Weight: float64(rapid.IntRange(0, 3).Draw(t, "weight")), Guaranteed: rapid.Int32Range(0, 4).Draw(t, "guaranteed")})
 		}
-		launched, short := int32(0), int32(0)
+		launched := int32(0)
+		short := int32(0)
 		for _, p := range Fleet(offerings, clusters) {
 			launched += int32(len(p.Launches))
 			for _, v := range p.Verdicts {
@@ -79,7 +80,7 @@ func TestFleetUsesAllOfTheStock(t *testing.T) {
 			}
 		}
 		stock := offerings[0].Domains[0].Available + offerings[1].Domains[0].Available
-		if launched > stock || short > 0 && launched < stock {
+		if launched > stock || (short > 0 && launched < stock) {
 			t.Fatalf("%d launches of %d, and %d pods are short", launched, stock, short)
 		}
 	})

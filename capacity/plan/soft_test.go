@@ -10,7 +10,8 @@ import (
 )
 
 func spreadOverZones(n capacity.Need, count int32, when corev1.UnsatisfiableConstraintAction) capacity.Need {
-	n.Count, n.Profile.Spread = count, []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: when}}
+	n.Count = count
+	n.Profile.Spread = []capacity.Spread{{TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, WhenUnsatisfiable: when}}
 	return n
 }
 
@@ -55,16 +56,23 @@ web: InFlight, 0 met, 2 in flight, 0 short
 }
 
 func TestASoftSpreadDoesNotMoveThePodThatAGangJoins(t *testing.T) {
-	cache, gang := cpuNeed("cache", 1), cpuNeed("gang", 4)
-	cache.Count, cache.Pending, cache.Sets = 1, 1, []capacity.Membership{{Set: "cache", Pods: 1, Pending: 1}}
-	gang.Count, gang.Pending, gang.Profile.Group = 1, 1, &capacity.Group{Name: "ns/gang", MinCount: 1}
+	cache := cpuNeed("cache", 1)
+	gang := cpuNeed("gang", 4)
+	cache.Count = 1
+	cache.Pending = 1
+	cache.Sets = []capacity.Membership{{Set: "cache", Pods: 1, Pending: 1}}
+	gang.Count = 1
+	gang.Pending = 1
+	gang.Profile.Group = &capacity.Group{Name: "ns/gang", MinCount: 1}
 	gang.Profile.Joins = []capacity.PodTerm{{TopologyKey: corev1.LabelTopologyZone, Set: "cache"}}
 	f := softFleet(cache)
 	f.offerings[0].Domains[0].Available = 3
 	needs := append(f.clusters[0].Needs, gang)
-	needs[0].Count, needs[0].Profile.Resources = 5, cpuNeed("web", 1).Profile.Resources
+	needs[0].Count = 5
+	needs[0].Profile.Resources = cpuNeed("web", 1).Profile.Resources
 	f.clusters[0].Needs = needs
-	p, zoneOf := makePlan(f.input()), map[string]string{}
+	p := makePlan(f.input())
+	zoneOf := map[string]string{}
 	for _, l := range p.Launches {
 		for id := range l.Allotment.Pods {
 			zoneOf[id] = l.Domain

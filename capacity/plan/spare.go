@@ -62,10 +62,13 @@ func tooExpensive(p *placer, pending []*model.Demand) (hosts []*model.Host) {
 		if !mayBeSpared(p, h) {
 			continue
 		}
-		most, all, one := sparedBelow(p.Problem, h)-h.Worth(), 0.0, 0.0
+		most := sparedBelow(p.Problem, h) - h.Worth()
+		all := 0.0
+		one := 0.0
 		for i := 0; i < len(pending) && max(all, one) < most && p.Spend(1); i++ {
 			if d := pending[i]; p.Room(h, d, model.ForNewPods) > 0 {
-				all, one = all+float64(d.Pending)*d.PriceOn(h), max(one, cheapest(d))
+				all += float64(d.Pending) * d.PriceOn(h)
+				one = max(one, cheapest(d))
 			}
 		}
 		if one > 0 && max(all, one) < most && p.Effort > 0 {
@@ -86,5 +89,5 @@ func sparedBelow(p *model.Problem, h *model.Host) float64 {
 // mayBeSpared reports whether the machine is large, and would not get pending pods anyway.
 func mayBeSpared(p *placer, h *model.Host) bool {
 	return p.machineOf(h).Allocatable[corev1.ResourceCPU] >= sparedMilliCPU && !h.Prepaid &&
-		(h.State() == model.StateReclaiming || h.Settled() && !p.IgnoresPlans)
+		(h.State() == model.StateReclaiming || (h.Settled() && !p.IgnoresPlans))
 }

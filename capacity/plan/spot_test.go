@@ -16,7 +16,8 @@ import (
 
 func spot(name string, cpu int64, costs ...float64) capacity.Offering {
 	o := zonal(name, cpu, costs...)
-	o.Spot, o.Interchangeable = true, "spot"
+	o.Spot = true
+	o.Interchangeable = "spot"
 	return o
 }
 
@@ -125,7 +126,7 @@ func TestConsolidationEndsWhicheverAlternativeIsLaunched(t *testing.T) {
 		c := &f.minValues(rapid.Int32Range(1, 4).Draw(t, "minValues")).clusters[0]
 		for round := range 16 {
 			p := makePlan(f.input())
-			if err := checkPlan(f.input(), p); err != nil || round > 12 && !idle(p) {
+			if err := checkPlan(f.input(), p); err != nil || (round > 12 && !idle(p)) {
 				t.Fatalf("round %d: %v\n%s", round, err, describe(f, p))
 			}
 			for i, l := range p.Launches {
@@ -138,7 +139,8 @@ func TestConsolidationEndsWhicheverAlternativeIsLaunched(t *testing.T) {
 			for i := range c.Machines {
 				c.Machines[i].Allotment.Keeps = 0
 			}
-			if f.reviewed(); round == 1 {
+			f.reviewed()
+			if round == 1 {
 				c.Needs[0].Count = rapid.Int32Range(0, 30).Draw(t, "count")
 			}
 		}

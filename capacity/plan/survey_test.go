@@ -119,7 +119,8 @@ func TestAPlanIsValidForAnySurvey(t *testing.T) {
 			}
 			for _, r := range p.Reclaims {
 				m := f.machine(rapid.SampledFrom(r.Candidates).Draw(t, "drained"))
-				m.State, m.Settled = plan.MachineReclaiming, false
+				m.State = plan.MachineReclaiming
+				m.Settled = false
 			}
 		}
 	})

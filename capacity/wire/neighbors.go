@@ -33,7 +33,7 @@ func neighborsToProto(n *capacity.Need, out *pb.CapacityNeed) {
 func neighborsFromProto(in *pb.CapacityNeed, n *capacity.Need) error {
 	for i, m := range in.GetSets() {
 		switch {
-		case m.GetSet() == "" || i > 0 && m.GetSet() <= n.Sets[i-1].Set:
+		case m.GetSet() == "" || (i > 0 && m.GetSet() <= n.Sets[i-1].Set):
 			return fmt.Errorf("sets[%d].set: %.40q: must not be empty, and must sort after the previous set", i, m.GetSet())
 		case m.GetPods() < 0 || m.GetPods() > n.Count:
 			return fmt.Errorf("sets[%d].pods: %d: must be from 0 to count, which is %d", i, m.GetPods(), n.Count)
@@ -84,7 +84,8 @@ func addedUp(in []capacity.Membership) (out []capacity.Membership) {
 	slices.SortFunc(in, func(a, b capacity.Membership) int { return cmp.Compare(a.Set, b.Set) })
 	for _, m := range in {
 		if last := len(out) - 1; last >= 0 && out[last].Set == m.Set {
-			out[last].Pods, out[last].Pending = sum(out[last].Pods, m.Pods), sum(out[last].Pending, m.Pending)
+			out[last].Pods = sum(out[last].Pods, m.Pods)
+			out[last].Pending = sum(out[last].Pending, m.Pending)
 		} else {
 			out = append(out, m)
 		}

@@ -35,14 +35,17 @@ func SurveyFromProto(in []*pb.MachinePods) (s capacity.Survey, err error) {
 		if weight := m.GetEvictionWeight(); math.IsNaN(weight) || weight < 0 || weight > maxMachineWeight {
 			return capacity.Survey{}, fmt.Errorf("standing[%d].eviction_weight: %v: must be from 0 to %v", i, weight, maxMachineWeight)
 		}
-		if n, most := m.GetUnprotected(), m.GetPods()[""]; n < 0 || n > most {
-			return capacity.Survey{}, fmt.Errorf("standing[%d].unprotected: %d: must be from 0 to the %d pods under the empty id", i, n, most)
+		withoutID := m.GetPods()[""]
+		unprotected := m.GetUnprotected()
+		protected := withoutID - unprotected
+		if unprotected < 0 || unprotected > withoutID {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].unprotected: %d: must be from 0 to the %d pods under the empty id", i, unprotected, withoutID)
 		}
-		if n, most := m.GetJobs(), m.GetUnprotected(); n < 0 || n > most {
-			return capacity.Survey{}, fmt.Errorf("standing[%d].jobs: %d: must be from 0 to the %d unprotected pods", i, n, most)
+		if n := m.GetJobs(); n < 0 || n > unprotected {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].jobs: %d: must be from 0 to the %d unprotected pods", i, n, unprotected)
 		}
-		if n, most := m.GetTransient(), m.GetPods()[""]-m.GetUnprotected(); n < 0 || n > most {
-			return capacity.Survey{}, fmt.Errorf("standing[%d].transient: %d: must be from 0 to the %d protected pods", i, n, most)
+		if n := m.GetTransient(); n < 0 || n > protected {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].transient: %d: must be from 0 to the %d protected pods", i, n, protected)
 		}
 		if n := m.GetLocal(); n < 0 {
 			return capacity.Survey{}, fmt.Errorf("standing[%d].local: %d: must not be negative", i, n)

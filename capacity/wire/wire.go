@@ -180,7 +180,8 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
 		if in.GetSession() == "" {
 			need.Profile = need.Profile.WithDeviceTolerations() // the sender uses the first version of the protocol, without tolerations
 		}
-		if size += need.Profile.Size(); size > capacity.MaxNeedsSize {
+		size += need.Profile.Size()
+		if size > capacity.MaxNeedsSize {
 			return capacity.Snapshot{}, tooLarge("needs", len(in.GetNeeds()), capacity.MaxNeedsSize)
 		}
 		first, seen := at[need.ID]
@@ -194,7 +195,8 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
 			return capacity.Snapshot{}, fmt.Errorf("needs[%d].id: %q: row %d has the same id for another profile",
 				i, need.ID, first)
 		}
-		known.Count, known.Pending = sum(known.Count, need.Count), sum(known.Pending, need.Pending)
+		known.Count = sum(known.Count, need.Count)
+		known.Pending = sum(known.Pending, need.Pending)
 		known.Headroom = sum(known.Headroom, need.Headroom)
 		known.Volumes = max(known.Volumes, need.Volumes)
 		known.Sets = append(known.Sets, need.Sets...)
@@ -209,7 +211,8 @@ func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (capacity.Snapshot, error) {
 		if err != nil {
 			return capacity.Snapshot{}, fmt.Errorf("daemons[%d].%w", i, err)
 		}
-		if size += d.Size(); size > capacity.MaxDaemonsSize {
+		size += d.Size()
+		if size > capacity.MaxDaemonsSize {
 			return capacity.Snapshot{}, tooLarge("daemons", len(in.GetDaemons()), capacity.MaxDaemonsSize)
 		}
 		s.Daemons = append(s.Daemons, d)

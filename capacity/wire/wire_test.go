@@ -253,7 +253,8 @@ func TestErrorsNameTheFieldOfARow(t *testing.T) {
 		}, `alternatives[0].requirements[0].values: ["x"]`},
 		"Gt of a word": {func(n *pb.CapacityNeed) { n.Requirements[0].Operator = "Gt" }, `requirements[0].values[0]: "a"`},
 		"Gt of two": {func(n *pb.CapacityNeed) {
-			n.Requirements[0].Operator, n.Requirements[0].Values = "Gt", []string{"1", "2"}
+			n.Requirements[0].Operator = "Gt"
+			n.Requirements[0].Values = []string{"1", "2"}
 		}, `requirements[0].values: ["1" "2"]`},
 		"Same in an alternative": {func(n *pb.CapacityNeed) {
 			n.Alternatives[0].Requirements[0].Operator = "Same"
@@ -394,9 +395,12 @@ func TestTheTopologyKeyOfAGroupDoesNotDependOnTheOrder(t *testing.T) {
 }
 
 func TestSplitRowsAreAddedUp(t *testing.T) {
-	a, b := good(), good()
-	b.Count, b.Pending = 5, 2
-	a.Sets, b.Sets = []*pb.Membership{{Set: "t", Pods: 3, Pending: 1}}, []*pb.Membership{{Set: "s", Pods: 1}, {Set: "t", Pods: 5, Pending: 2}}
+	a := good()
+	b := good()
+	b.Count = 5
+	b.Pending = 2
+	a.Sets = []*pb.Membership{{Set: "t", Pods: 3, Pending: 1}}
+	b.Sets = []*pb.Membership{{Set: "s", Pods: 1}, {Set: "t", Pods: 5, Pending: 2}}
 	s, err := SnapshotFromProto(&pb.ClusterCapacityNeeds{Needs: []*pb.CapacityNeed{a, b}})
 	if err != nil {
 		t.Fatal(err)
@@ -458,7 +462,9 @@ func realisticRollup(t *testing.T) capacity.Snapshot {
 
 func TestTenThousandPodsOfTwentyShapesAreFourKiBOnTheWire(t *testing.T) {
 	msg := SnapshotToProto(realisticRollup(t))
-	msg.ClusterId, msg.Session, msg.Sequence = "us-east-1-prod-0042", "0f8fad5b-d9cb-469f-a165-70867728950e", 1<<40
+	msg.ClusterId = "us-east-1-prod-0042"
+	msg.Session = "0f8fad5b-d9cb-469f-a165-70867728950e"
+	msg.Sequence = 1 << 40
 	if size := proto.Size(msg); size > 4096 {
 		t.Errorf("the message has %d bytes, want at most 4096", size)
 	} else {

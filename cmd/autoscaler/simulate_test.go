@@ -10,7 +10,8 @@ func TestTheProgressLineChangesOnceASecondAndIsErased(t *testing.T) {
 	var out strings.Builder
 	line := &progressLine{out: &out, total: 10 * time.Hour}
 	line.show(line.started.Add(900*time.Millisecond), time.Minute)
-	if line.clear(); out.Len() > 0 {
+	line.clear()
+	if out.Len() > 0 {
 		t.Errorf("a short run shows %q", out.String())
 	}
 	line.show(line.started.Add(1100*time.Millisecond), time.Hour)

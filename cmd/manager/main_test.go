@@ -10,7 +10,8 @@ import (
 // The error has the configuration file, the field and its value.
 func TestErrorNamesAMissingFile(t *testing.T) {
 	dir := t.TempDir()
-	config, kubeconfig := filepath.Join(dir, "manager.yaml"), filepath.Join(dir, "kubeconfig")
+	config := filepath.Join(dir, "manager.yaml")
+	kubeconfig := filepath.Join(dir, "kubeconfig")
 	for path, content := range map[string]string{config: `
 apiVersion: config.drover.sh/v1alpha1
 kind: ManagerConfiguration

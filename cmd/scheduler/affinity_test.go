@@ -135,7 +135,8 @@ func waitForPods(t *testing.T, c client.Client, p *process, ns, scheduler string
 			return nodes
 		}
 		if len(nodes) != have {
-			have, last = len(nodes), time.Now()
+			have = len(nodes)
+			last = time.Now()
 		}
 		if time.Since(last) > timeout {
 			t.Fatalf("%d of %d pods of %s have a node (%v)", have, n, scheduler, err)
@@ -210,7 +211,8 @@ func TestMembersSpreadByVirtualNodes(t *testing.T) {
 
 // optimum returns the smallest possible load of the fullest of n bins.
 func optimum(sizes []int, n int) int {
-	bins, best := make([]int, n), math.MaxInt
+	bins := make([]int, n)
+	best := math.MaxInt
 	var try func(i, most int)
 	try = func(i, most int) {
 		switch {
@@ -232,7 +234,11 @@ func optimum(sizes []int, n int) int {
 // 500 hash keys are placed in 12 racks, then by another profile with the same args in 13. The pods exist before the scheduler starts. In
 // TestCacheLocality of the plugin, pods are created while it runs.
 func TestPodsOfOneKeyShareARack(t *testing.T) {
-	const pods, keys, perRack = 1000, 500, 10
+	const (
+		pods    = 1000
+		keys    = 500
+		perRack = 10
+	)
 	c, ns := newClient(t)
 	rack := func(i int) string { return fmt.Sprintf("rack-%02d", i/perRack) }
 	node := func(i int) string { return fmt.Sprintf("%s-%d", rack(i), i%perRack) }
@@ -246,7 +252,9 @@ func TestPodsOfOneKeyShareARack(t *testing.T) {
 		})
 		p := startScheduler(t, affinityConfig(t, "objects: {mode: Domains, topologyKey: example.com/rack}", scheduler))
 		defer p.stop(t)
-		placed, load, byKey := map[int]string{}, map[string]int{}, map[int]map[string]int{}
+		placed := map[int]string{}
+		load := map[string]int{}
+		byKey := map[int]map[string]int{}
 		for name, node := range waitForPods(t, c, p, ns, scheduler, pods) {
 			var i int
 			fmt.Sscanf(name, scheduler+"-%d", &i)

@@ -105,7 +105,8 @@ func startScheduler(t *testing.T, config string, flags ...string) *process {
 	p := &process{done: make(chan error, 1)}
 	p.cmd = exec.Command(self, append([]string{"--config=" + config, "--secure-port=0", "--v=2"}, flags...)...)
 	p.cmd.Env = append(os.Environ(), asScheduler+"=1")
-	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.out
+	p.cmd.Stdout = &p.out
+	p.cmd.Stderr = &p.out
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func waitForNodes(t *testing.T, p *process, c client.Client, ns string, want map
 			if err := c.Get(ctx, client.ObjectKey{Namespace: ns, Name: name}, &pod); err != nil {
 				return false, err
 			}
-			if pod.Spec.NodeName != node || node == "" && len(pod.Status.Conditions) == 0 {
+			if pod.Spec.NodeName != node || (node == "" && len(pod.Status.Conditions) == 0) {
 				return false, fmt.Errorf("%s is on %q", name, pod.Spec.NodeName)
 			}
 		}

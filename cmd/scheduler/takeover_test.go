@@ -68,7 +68,8 @@ func TestStandbyTakesOver(t *testing.T) {
 			}
 			pods := map[types.UID]int{}
 			for _, request := range requests.Items {
-				if pods[request.OwnerReferences[0].UID]++; pods[request.OwnerReferences[0].UID] > 1 {
+				pods[request.OwnerReferences[0].UID]++
+				if pods[request.OwnerReferences[0].UID] > 1 {
 					t.Errorf("pod %s has two requests", request.OwnerReferences[0].Name)
 				}
 			}

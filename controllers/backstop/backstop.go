@@ -74,7 +74,8 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 	if err := demand.RegisterMetrics(metrics.Registry); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	qps, burst := opts.Config.QPS, int(opts.Config.Burst)
+	qps := opts.Config.QPS
+	burst := int(opts.Config.Burst)
 	rest, err := demand.RESTClient(mgr.GetConfig(), qps, burst)
 	if err != nil {
 		return err
@@ -91,7 +92,8 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 	reader := mgr.GetClient()
 	share := &share{reader: reader, group: opts.Group, single: opts.Demand == configv1alpha1.DemandRequestsOnly}
 	judge := read.Judge(reader, opts.Namespace)
-	judge.Groups, judge.Clock = groups, opts.Clock
+	judge.Groups = groups
+	judge.Clock = opts.Clock
 	options := demand.Options{
 		Source:   source,
 		Requests: demand.NewRequests(rest),
@@ -126,13 +128,13 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 	groups.OnChange(verifierOf(reader, writer))
 	share.forget = writer.Forget
 	for _, run := range []func(context.Context){writer.Run, groups.Run} {
-		if err := mgr.Add(runnable{run, opts.Group == nil}); err != nil {
+		if err := mgr.Add(runnable{run: run, leading: opts.Group == nil}); err != nil {
 			return fmt.Errorf("adding the writer: %w", err)
 		}
 	}
 	b := sharded.ControllerManagedBy(mgr).Named(source).
 		For(&corev1.Pod{}, builder.WithPredicates(r.predicate())).
-		Watches(&fleetv1alpha1.AvailableCapacity{}, observer{func(before, after client.Object) {
+		Watches(&fleetv1alpha1.AvailableCapacity{}, observer{changed: func(before, after client.Object) {
 			if !demand.SameTemplate(before, after) {
 				writer.Recheck()
 			}
@@ -142,7 +144,7 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 		b = b.ByKey(share.keys(r))
 	}
 	if options.Suppressor != nil {
-		b = b.Watches(&fleetv1alpha1.UpcomingNode{}, observer{func(before, after client.Object) {
+		b = b.Watches(&fleetv1alpha1.UpcomingNode{}, observer{changed: func(before, after client.Object) {
 			updateSuppressor(options.Suppressor, before, after)
 		}})
 	}

@@ -220,7 +220,8 @@ func TestDevicesOfAClaimAreRequested(t *testing.T) {
 	})
 	want := capacity.Resources{"cpu": 1000, corev1.ResourceName("deviceclass.resource.kubernetes.io/" + ns): 2}
 	for i := range all {
-		pod, got := all[i].OwnerReferences[0].Name, capacity.ProfileOfRequest(&all[i].Spec)
+		pod := all[i].OwnerReferences[0].Name
+		got := capacity.ProfileOfRequest(&all[i].Spec)
 		if diff := cmp.Diff(want, got.Resources); diff != "" {
 			t.Errorf("pod %s asks for (-want +got):\n%s", pod, diff)
 		}
@@ -338,7 +339,8 @@ func TestReconcile(t *testing.T) {
 			p.Status.Conditions[0].Reason = corev1.PodReasonSchedulerError
 		})},
 		{name: "a pod that a scheduler has bound", pod: failed(func(p *corev1.Pod) {
-			p.Spec.NodeName, p.Status.Conditions[0].Status = "gone", corev1.ConditionTrue
+			p.Spec.NodeName = "gone"
+			p.Status.Conditions[0].Status = corev1.ConditionTrue
 		})},
 		{name: "a pod whose node exists", pod: named("there", now.Add(-time.Minute))},
 		{name: "a pod whose node does not exist", pod: named("gone", now.Add(-time.Minute)), asks: true},

@@ -52,7 +52,8 @@ func (k *leaseKeeper) annotateHandled(lease *coordinationv1.Lease) {
 	var versions sharding.Versions
 	k.DoWork(func(m *sharding.Member) {
 		// Without a slice, as after an outage, the objects of an earlier session may have no new owner yet.
-		if versions = k.caches.Handled(m); versions != nil || m.Slice().Session == "" || m.Moving() {
+		versions = k.caches.Handled(m)
+		if versions != nil || m.Slice().Session == "" || m.Moving() {
 			k.idleSince = Now()
 		}
 	})

@@ -70,7 +70,8 @@ func (k *leaseKeeper) acquire(ctx context.Context) {
 	write := func() error { return k.api.Create(ctx, lease) }
 	if err == nil {
 		write = func() error { return k.api.Update(ctx, lease) }
-		holder, name := ptr.Deref(lease.Spec.HolderIdentity, ""), k.key().Name
+		holder := ptr.Deref(lease.Spec.HolderIdentity, "")
+		name := k.key().Name
 		k.watch.Observe(sharding.LeaseRecord{
 			Member: name, Session: holder, Renewal: lease.ResourceVersion,
 			Duration: time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0)) * time.Second,
@@ -80,7 +81,8 @@ func (k *leaseKeeper) acquire(ctx context.Context) {
 		}
 	}
 	k.mu.Lock()
-	sentAt, session := Now(), k.m.Session()
+	sentAt := Now()
+	session := k.m.Session()
 	may := k.m.Acquire(sentAt)
 	k.mu.Unlock()
 	if !may {
@@ -106,14 +108,16 @@ func (k *leaseKeeper) read(ctx context.Context) (*coordinationv1.Lease, error) {
 
 // fill makes session the holder of the Lease, and describes the member to the coordinator.
 func (k *leaseKeeper) fill(lease *coordinationv1.Lease, session string) {
-	lease.Name, lease.Namespace = k.key().Name, k.key().Namespace
+	lease.Name = k.key().Name
+	lease.Namespace = k.key().Namespace
 	for key, value := range map[string]string{
 		lbv1alpha1.AnnotationPodName:   k.options.Pod.Name,
 		lbv1alpha1.AnnotationPodUID:    k.options.Pod.UID,
 		lbv1alpha1.AnnotationContainer: k.options.Pod.Container,
 		lbv1alpha1.AnnotationWeight:    strconv.Itoa(max(k.options.Weight, 1)),
 	} {
-		if metav1.SetMetaDataAnnotation(&lease.ObjectMeta, key, value); value == "" {
+		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, key, value)
+		if value == "" {
 			delete(lease.Annotations, key)
 		}
 	}
@@ -133,7 +137,8 @@ func (k *leaseKeeper) touch(lease *coordinationv1.Lease) {
 
 // renew renews the Lease, and reports whether to try again at once.
 func (k *leaseKeeper) renew(ctx context.Context) (retry bool) {
-	session, next := ptr.Deref(k.lease.Spec.HolderIdentity, ""), k.lease.DeepCopy()
+	session := ptr.Deref(k.lease.Spec.HolderIdentity, "")
+	next := k.lease.DeepCopy()
 	k.touch(next)
 	sentAt := Now()
 	err := k.api.Update(ctx, next)

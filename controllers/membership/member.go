@@ -91,7 +91,8 @@ func New(o Options, config *rest.Config, httpClient *http.Client, mapper meta.RE
 		return nil, err
 	}
 	config = rest.CopyConfig(config) // Leases and slices do not wait for a rate limiter
-	config.RateLimiter, config.QPS = nil, -1
+	config.RateLimiter = nil
+	config.QPS = -1
 	scheme := runtime.NewScheme()
 	err := errors.Join(lbv1alpha1.AddToScheme(scheme), coordinationv1.AddToScheme(scheme))
 	if httpClient == nil && err == nil {
@@ -110,7 +111,8 @@ func New(o Options, config *rest.Config, httpClient *http.Client, mapper meta.RE
 	}
 	field := fields.OneTermEqualSelector("metadata.name", e.key().Name)
 	if followPeers {
-		e.peers, field = make(map[string]sharding.Slice), fields.OneTermEqualSelector(lbv1alpha1.FieldWatchGroup, e.group.Name)
+		e.peers = make(map[string]sharding.Slice)
+		field = fields.OneTermEqualSelector(lbv1alpha1.FieldWatchGroup, e.group.Name)
 	}
 	e.api, err = client.New(config, client.Options{HTTPClient: httpClient, Scheme: scheme, Mapper: mapper})
 	if err != nil {
@@ -182,7 +184,8 @@ func (e *Member) DoWork(input func(*sharding.Member)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	moving := e.m.Moving() // before input, which may complete the last cache
-	if input(e.m); moving || e.m.Moving() {
+	input(e.m)
+	if moving || e.m.Moving() {
 		e.proceed()
 	}
 }
@@ -235,7 +238,8 @@ func wake(ch chan struct{}) {
 // Record calls Options.Record for something that happens in the present session. It must be called under the lock.
 func (e *Member) Record(r history.Record) {
 	if e.options.Record != nil {
-		r.Member, r.Session = e.options.Member, e.m.Session()
+		r.Member = e.options.Member
+		r.Session = e.m.Session()
 		e.options.Record(r)
 	}
 }
@@ -314,7 +318,9 @@ func (e *Member) relieve() {
 	defer deadline.Stop()
 	for e.Do((*sharding.Member).Leave); ; {
 		e.mu.Lock()
-		done, owned, changed := e.m.Relieved(Now()), e.m.Owned().Len(), e.changed
+		done := e.m.Relieved(Now())
+		owned := e.m.Owned().Len()
+		changed := e.changed
 		e.mu.Unlock()
 		if done {
 			return

@@ -118,7 +118,8 @@ func TestAFencedMemberStops(t *testing.T) {
 		withoutResources(s)
 		members.LeasesFor(4 * time.Second)(s)
 	})
-	a, b := join(g, "a", nil), join(g, "b", nil)
+	a := join(g, "a", nil)
+	b := join(g, "b", nil)
 	g.Shared("a", "b")
 	key := "key"
 	for i := 0; !b.Owns(key); i++ {
@@ -169,7 +170,8 @@ func TestADeletedSliceEndsTheSession(t *testing.T) {
 	g.Shared("a")
 	before := g.Holder("a")
 	slice := &lbv1alpha1.VirtualNodeSlice{}
-	slice.Namespace, slice.Name = g.Namespace, lbv1alpha1.MemberName(members.Name, "a")
+	slice.Namespace = g.Namespace
+	slice.Name = lbv1alpha1.MemberName(members.Name, "a")
 	if err := g.Client.Delete(t.Context(), slice); err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +194,8 @@ func TestAMissingGroupIsNamed(t *testing.T) {
 
 // Errors that a user has to fix are logged as errors: a member without permissions is never ready.
 func TestAMissingRightIsLogged(t *testing.T) {
-	group, kind := lbv1alpha1.GroupVersion.WithResource("virtualnodeslices").GroupResource(), lbv1alpha1.GroupVersion.WithKind("VirtualNodeSlice").GroupKind()
+	group := lbv1alpha1.GroupVersion.WithResource("virtualnodeslices").GroupResource()
+	kind := lbv1alpha1.GroupVersion.WithKind("VirtualNodeSlice").GroupKind()
 	for name, tc := range map[string]struct {
 		err    error
 		logged bool
@@ -271,7 +274,8 @@ func TestAStatusThatIsNotAcceptedIsRepeatedLater(t *testing.T) {
 	g.Stop()
 	g.Write("a", func(s *sharding.Slice) { s.Session = "other" })
 	a.Do((*sharding.Member).Leave) // changes the status
-	statuses, renewals := count.statuses.Load(), count.others.Load()
+	statuses := count.statuses.Load()
+	renewals := count.others.Load()
 	members.Eventually(t, "the Lease is renewed", func() error {
 		if count.others.Load() < renewals+5 {
 			return errors.New("not yet")
@@ -298,7 +302,8 @@ func TestTheLastEventIsFollowedAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, vns := &caches{}, sharding.SetOf(0)
+	c := &caches{}
+	vns := sharding.SetOf(0)
 	m.Use(c)
 	observe := func(s sharding.Slice) {
 		m.Do(func(m *sharding.Member) {

@@ -103,7 +103,9 @@ func (e *Member) writeStatus(ctx context.Context) {
 			continue
 		}
 		obj := &lbv1alpha1.VirtualNodeSlice{Status: wire.SliceStatus(status)} // the API server ignores everything else
-		obj.Name, obj.Namespace, obj.ResourceVersion = e.key().Name, e.key().Namespace, version
+		obj.Name = e.key().Name
+		obj.Namespace = e.key().Namespace
+		obj.ResourceVersion = version
 		request, cancel := context.WithTimeout(ctx, e.Policy.RequestTimeout)
 		err := e.api.Status().Update(request, obj)
 		if apierrors.IsConflict(err) {

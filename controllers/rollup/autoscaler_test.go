@@ -77,7 +77,8 @@ func (s *fakeAutoscaler) start() {
 func (s *fakeAutoscaler) stop() {
 	s.mu.Lock()
 	server := s.server
-	s.server, s.listener = nil, nil
+	s.server = nil
+	s.listener = nil
 	s.mu.Unlock()
 	if server != nil {
 		server.Stop()
@@ -88,7 +89,8 @@ func (s *fakeAutoscaler) stop() {
 func (s *fakeAutoscaler) restart(session string) {
 	s.stop()
 	s.mu.Lock()
-	s.session, s.sequence = session, 0
+	s.session = session
+	s.sequence = 0
 	s.mu.Unlock()
 	s.start()
 }
@@ -106,7 +108,9 @@ func (s *fakeAutoscaler) sendState(state *fleetpb.FeedState) *fleetpb.FeedState 
 	s.mu.Lock()
 	s.sequence++
 	state = proto.Clone(state).(*fleetpb.FeedState)
-	state.ClusterId, state.Session, state.Sequence = testCluster, s.session, s.sequence
+	state.ClusterId = testCluster
+	state.Session = s.session
+	state.Sequence = s.sequence
 	s.state = state
 	s.mu.Unlock()
 	s.send(state)

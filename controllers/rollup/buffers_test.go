@@ -141,7 +141,8 @@ func TestCapacityQuotasAreSentWithTheirUsage(t *testing.T) {
 			b.Machine(machine)
 		}
 		n := b.Obj()
-		n.Status.Capacity, n.Status.Allocatable = builders.Resources("cpu", has), builders.Resources("cpu", usable)
+		n.Status.Capacity = builders.Resources("cpu", has)
+		n.Status.Allocatable = builders.Resources("cpu", usable)
 		return n
 	}
 	quota := func(name string, selector *metav1.LabelSelector) *autoscalingv1beta1.CapacityQuota {

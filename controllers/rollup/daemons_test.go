@@ -19,7 +19,8 @@ func TestADaemonSetCountsOnceItsStatusIsWritten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	agent, later := builders.DaemonSet("default", "agent").Requests("cpu", "1").Obj(), builders.DaemonSet("default", "later").Requests("cpu", "2").Obj()
+	agent := builders.DaemonSet("default", "agent").Requests("cpu", "1").Obj()
+	later := builders.DaemonSet("default", "later").Requests("cpu", "2").Obj()
 	agent.Spec.Template.Spec.NodeSelector = map[string]string{"canary": "true"}
 	create(t, c, agent, later)
 	canary := builders.Pod("default", "agent").Daemon("agent").Requests("cpu", "1").Node("node-00").Obj()

@@ -52,8 +52,10 @@ func (a *authority) issue(name string, template *x509.Certificate) {
 	if a.key == nil {
 		a.key = key
 	}
-	template.SerialNumber, template.Subject = big.NewInt(1), pkix.Name{CommonName: name}
-	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	template.SerialNumber = big.NewInt(1)
+	template.Subject = pkix.Name{CommonName: name}
+	template.NotBefore = time.Now().Add(-time.Hour)
+	template.NotAfter = time.Now().Add(time.Hour)
 	cert, err := x509.CreateCertificate(rand.Reader, template, a.cert, &key.PublicKey, a.key)
 	if err != nil {
 		a.t.Fatal(err)
@@ -72,7 +74,8 @@ func (a *authority) issue(name string, template *x509.Certificate) {
 // Dial uses the cluster's certificate: the autoscaler accepts roll-ups of this cluster only. Dial rejects a server whose certificate is of an
 // unknown authority.
 func TestDialWithMutualTLS(t *testing.T) {
-	ours, theirs := newAuthority(t), newAuthority(t)
+	ours := newAuthority(t)
+	theirs := newAuthority(t)
 	ours.issue("server", &x509.Certificate{DNSNames: []string{"autoscaler.example"}})
 	ours.issue("cluster", &x509.Certificate{URIs: []*url.URL{transport.ClusterURI("fleet.example", testCluster)},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
@@ -102,13 +105,17 @@ func TestDialWithMutualTLS(t *testing.T) {
 	}{
 		{"its own cluster", func(*configv1alpha1.ClientTLS) {}, testCluster, codes.OK, ""},
 		{"another cluster", func(*configv1alpha1.ClientTLS) {}, "cluster-2", codes.PermissionDenied, `"cluster-2"`},
-		{"no certificate", func(c *configv1alpha1.ClientTLS) { c.CertFile, c.KeyFile = "", "" }, testCluster, codes.Unavailable, ""},
+		{"no certificate", func(c *configv1alpha1.ClientTLS) {
+			c.CertFile = ""
+			c.KeyFile = ""
+		}, testCluster, codes.Unavailable, ""},
 		{"another authority", func(c *configv1alpha1.ClientTLS) { c.CAFile = theirs.path("ca.crt") }, testCluster, codes.Unavailable, ""},
 		{"another server", func(c *configv1alpha1.ClientTLS) { c.ServerName = "else.example" }, testCluster, codes.Unavailable, "else.example"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			config := testConfig().Autoscaler
-			config.Address, config.TLS = listener.Addr().String(), mutual
+			config.Address = listener.Addr().String()
+			config.TLS = mutual
 			test.change(&config.TLS)
 			conn, err := Dial(config)
 			if err != nil {
@@ -119,7 +126,7 @@ func TestDialWithMutualTLS(t *testing.T) {
 			defer cancel()
 			_, err = fleetpb.NewInfrastructureAutoscalerClient(conn).UpdateClusterNeeds(ctx,
 				&fleetpb.ClusterCapacityNeeds{ClusterId: test.cluster})
-			if status.Code(err) != test.want || err != nil && !strings.Contains(err.Error(), test.says) {
+			if status.Code(err) != test.want || (err != nil && !strings.Contains(err.Error(), test.says)) {
 				t.Errorf("got %v, want %v that mentions %q", err, test.want, test.says)
 			}
 		})

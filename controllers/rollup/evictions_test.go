@@ -21,7 +21,8 @@ import (
 )
 
 func TestTheSurveyFollowsWeightsAndStrategies(t *testing.T) {
-	c, ns := api(t), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "weights-"}}
+	c := api(t)
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "weights-"}}
 	create(t, c, ns)
 	t.Cleanup(func() { // later tests would count the pods, and get the namespace's event again
 		ns.Annotations = nil

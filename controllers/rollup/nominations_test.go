@@ -30,7 +30,8 @@ func waiting(name, cpu string, priority int32) *corev1.Pod {
 // launchedFor returns a machine that was launched for one pod like each of these.
 func launchedFor(id string, pods ...*corev1.Pod) *fleetpb.UpcomingMachine {
 	m := machineAt(id, "Launched")
-	m.NodeName, m.Plan = id, map[string]int32{}
+	m.NodeName = id
+	m.Plan = map[string]int32{}
 	for _, p := range pods {
 		m.Plan[capacity.ProfileOfPod(p).ID()]++
 	}
@@ -64,7 +65,8 @@ func wantNominated(t *testing.T, c client.Client, want map[string]string) {
 func setNomination(t *testing.T, c client.Client, name, node string) {
 	t.Helper()
 	pod := &corev1.Pod{}
-	pod.Namespace, pod.Name = "default", name
+	pod.Namespace = "default"
+	pod.Name = name
 	patch := fmt.Appendf(nil, `{"status":{"nominatedNodeName":%q}}`, node)
 	if err := c.Status().Patch(t.Context(), pod, client.RawPatch(types.MergePatchType, patch)); err != nil {
 		t.Fatal(err)
@@ -74,7 +76,8 @@ func setNomination(t *testing.T, c client.Client, name, node string) {
 func TestPodsAreNominatedForTheirMachines(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	large, other := waiting("large", "12", 0), waiting("other", "12", 0)
+	large := waiting("large", "12", 0)
+	other := waiting("other", "12", 0)
 	other.Spec.SchedulerName = "drover-scheduler"
 	create(t, c, large, other)
 	create(t, c, builders.CapacityRequest("default", "large").For(large).Spec(capacity.ProfileOfPod(large).RequestSpec()).Obj())
@@ -155,7 +158,8 @@ func TestANominationWhoseResponseWasLostIsRemoved(t *testing.T) {
 func TestANominationIsWrittenAgainWhileNodesStart(t *testing.T) {
 	c := api(t)
 	autoscaler, conn := newFakeAutoscaler(t)
-	large, node := waiting("large", "12", 0), builders.Node("m-1").ProviderID("fake://m-1").Obj()
+	large := waiting("large", "12", 0)
+	node := builders.Node("m-1").ProviderID("fake://m-1").Obj()
 	create(t, c, large, waiting("small", "1", 0), node)
 	startManager(t, conn, testConfig(), func(o *Options) { o.Clock = clocktesting.NewFakeClock(time.Now()) })
 	autoscaler.sendState(&fleetpb.FeedState{Shapes: shapes(), Machines: []*fleetpb.UpcomingMachine{launchedFor("m-1", large)}})

@@ -32,7 +32,8 @@ func wantObject[T any, P interface {
 
 func TestARequestHasAConditionWhileRollUpsAreRefused(t *testing.T) {
 	const why = "another manager is served"
-	c, request := api(t), request20(0)
+	c := api(t)
+	request := request20(0)
 	create(t, c, request)
 	autoscaler, conn := newFakeAutoscaler(t)
 	autoscaler.set(func(a *fakeAutoscaler) {
@@ -52,7 +53,8 @@ func TestARequestHasAConditionWhileRollUpsAreRefused(t *testing.T) {
 }
 
 func TestRollUpsHaveTheStatesOfNodesAndTheClusterUID(t *testing.T) {
-	c, cordoned := api(t), managed(2)
+	c := api(t)
+	cordoned := managed(2)
 	cordoned.Spec.Unschedulable = true
 	create(t, c, managed(0), managed(1), cordoned, builders.Node("static").Obj())
 	setCondition(t, c, "node-01", corev1.ConditionUnknown)
@@ -79,7 +81,8 @@ func TestRollUpsHaveTheStatesOfNodesAndTheClusterUID(t *testing.T) {
 
 // The request, the spec and the status have different sizes, so the roll-up shows whether the cache has kept the status.
 func TestAResizedPodCountsWithWhatItsKubeletGranted(t *testing.T) {
-	c, pod := api(t), replica("resized", "node-00").Obj()
+	c := api(t)
+	pod := replica("resized", "node-00").Obj()
 	create(t, c, managed(0), pod)
 	create(t, c, builders.CapacityRequest("default", "resized").Requests("cpu", "1").For(pod).Obj())
 	autoscaler, conn := newFakeAutoscaler(t)

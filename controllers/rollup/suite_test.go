@@ -202,9 +202,13 @@ func testConfig() *configv1alpha1.ManagerConfiguration {
 	ms := func(n int) *metav1.Duration { return &metav1.Duration{Duration: time.Duration(n) * time.Millisecond} }
 	c := &configv1alpha1.ManagerConfiguration{ClusterID: testCluster}
 	c.Autoscaler.Address = "scripted"
-	c.Autoscaler.BackoffBase, c.Autoscaler.BackoffMax = ms(5), ms(50)
-	c.RollUp.Debounce, c.RollUp.Period = ms(20), ms(500)
-	c.Reclaim.SettleTime, c.Reclaim.EvictionRetry, c.Reclaim.RetryPeriod = ms(0), ms(50), ms(100)
+	c.Autoscaler.BackoffBase = ms(5)
+	c.Autoscaler.BackoffMax = ms(50)
+	c.RollUp.Debounce = ms(20)
+	c.RollUp.Period = ms(500)
+	c.Reclaim.SettleTime = ms(0)
+	c.Reclaim.EvictionRetry = ms(50)
+	c.Reclaim.RetryPeriod = ms(100)
 	c.Default()
 	return c
 }
@@ -300,7 +304,8 @@ func eventually(t *testing.T, holds func() error) {
 	var last error
 	deadline := time.Now().Add(waitLimit)
 	for time.Now().Before(deadline) {
-		if last = holds(); last == nil {
+		last = holds()
+		if last == nil {
 			return
 		}
 		select {

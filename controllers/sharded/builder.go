@@ -61,14 +61,14 @@ func (b *Builder) Owns(obj client.Object, opts ...builder.OwnsOption) *Builder {
 // return only objects that this member owns.
 func (b *Builder) Watches(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
 	b.watched = append(b.watched, obj)
-	b.inner.Watches(obj, localHandler{h, b}, opts...)
+	b.inner.Watches(obj, localHandler{inner: h, builder: b}, opts...)
 	return b
 }
 
 // WatchesMetadata is builder.Builder.WatchesMetadata.
 func (b *Builder) WatchesMetadata(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
 	b.watched = append(b.watched, obj)
-	b.inner.WatchesMetadata(obj, localHandler{h, b}, opts...)
+	b.inner.WatchesMetadata(obj, localHandler{inner: h, builder: b}, opts...)
 	return b
 }
 
@@ -149,7 +149,8 @@ func (b *Builder) Build(r reconcile.Reconciler) (controller.Controller, error) {
 			return nil, err
 		}
 		if guarded != nil {
-			r, b.options.NeedLeaderElection = guarded, ptr.To(false)
+			r = guarded
+			b.options.NeedLeaderElection = ptr.To(false)
 		}
 	}
 	return b.inner.WithOptions(b.options).Build(r)

@@ -76,7 +76,7 @@ func (c *groupCache) GetInformer(ctx context.Context, obj client.Object, opts ..
 	if k == nil {
 		return c.Cache.GetInformer(ctx, obj, opts...)
 	}
-	return informer{k.notifier, k.conversionTo(obj)}, nil
+	return informer{notifier: k.notifier, convert: k.conversionTo(obj)}, nil
 }
 
 // GetInformerForKind implements cache.Informers.
@@ -89,7 +89,7 @@ func (c *groupCache) GetInformerForKind(ctx context.Context, gvk schema.GroupVer
 	case k == nil:
 		return c.Cache.GetInformerForKind(ctx, gvk, opts...)
 	default:
-		return informer{k.notifier, k.conversionTo(nil)}, nil
+		return informer{notifier: k.notifier, convert: k.conversionTo(nil)}, nil
 	}
 }
 

@@ -35,7 +35,8 @@ func newCaches(m *membership.Member, by mapping, kinds []*kind) *caches {
 	slices.SortFunc(kinds, func(a, b *kind) int { return cmp.Compare(a.resource, b.resource) })
 	for _, k := range kinds {
 		c.byKind[k.gvk.GroupKind()] = k
-		k.caches, k.store = c, newStore(c)
+		k.caches = c
+		k.store = newStore(c)
 		k.held = make(holds[string])
 		k.allHeld = make(holds[sharding.VirtualNode])
 		k.notifier = &notifier{kind: k, listeners: make(map[*listener]bool)}

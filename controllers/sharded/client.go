@@ -75,8 +75,9 @@ func (g *guard) do(ctx context.Context, w write) error {
 	if err := g.limiter.Wait(ctx); err != nil {
 		return err
 	}
-	k, j := g.kindOf(obj), jobFrom(ctx)
-	if ctx.Value(unguardedKey{}) != nil || j == nil && k == nil {
+	k := g.kindOf(obj)
+	j := jobFrom(ctx)
+	if ctx.Value(unguardedKey{}) != nil || (j == nil && k == nil) {
 		return w.send(ctx)
 	}
 	err = g.send(ctx, j, k, obj, w)
@@ -99,7 +100,8 @@ func (g *guard) send(ctx context.Context, j *job, k *kind, obj client.Object, w 
 		}
 	}
 	if adopted != inPlace {
-		w.vn, w.placed = j.Ticket.VN, true
+		w.vn = j.Ticket.VN
+		w.placed = true
 	}
 	j, done, err := g.jobFor(j, k, obj, w)
 	if err != nil {
@@ -138,7 +140,7 @@ func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) err
 		return err
 	}
 	response, err := w.object()
-	if err != nil || w.noVersion || finalized(response) && (!wasCached || cached.GetUID() != response.GetUID()) {
+	if err != nil || w.noVersion || (finalized(response) && (!wasCached || cached.GetUID() != response.GetUID())) {
 		report(func(m *sharding.Member) { m.Wrote(j.Ticket, k.resource, "") })
 		return nil
 	}
@@ -174,9 +176,10 @@ func (g *guard) kindOf(obj client.Object) *kind {
 func (g *guard) jobFor(j *job, k *kind, obj client.Object, w write) (*job, func(), error) {
 	vn, err := g.caches.mapping.of(obj)
 	if w.placed {
-		vn, err = w.vn, nil
+		vn = w.vn
+		err = nil
 	}
-	if k == nil || j != nil && (err != nil || vn == j.Ticket.VN) {
+	if k == nil || (j != nil && (err != nil || vn == j.Ticket.VN)) {
 		return j, func() {}, nil
 	}
 	if err != nil {
@@ -261,7 +264,8 @@ func (g *guard) deleteAllOf(ctx context.Context, obj client.Object, opts ...clie
 	w.vn, w.placed = g.caches.mapping.at(client.ObjectKey{Namespace: o.Namespace})
 	if j := jobFrom(ctx); g.kindOf(obj) != nil && ctx.Value(unguardedKey{}) == nil {
 		if _, ok := g.caches.mapping.(byLabel); ok && j.reconciles() {
-			w.vn, w.placed = j.Ticket.VN, true
+			w.vn = j.Ticket.VN
+			w.placed = true
 			own := labels.SelectorFromSet(labels.Set{sharding.LabelVirtualNode: w.vn.LabelValue()})
 			if o.LabelSelector != nil {
 				requirements, _ := own.Requirements()

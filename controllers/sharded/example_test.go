@@ -69,7 +69,8 @@ func ExampleGroup_LeaveOn() {
 func ExampleUnguarded() {
 	var c client.Client // of a manager with a Group
 	defaults := &corev1.ConfigMap{}
-	defaults.Namespace, defaults.Name = "default", "defaults"
+	defaults.Namespace = "default"
+	defaults.Name = "defaults"
 	if err := c.Create(sharded.Unguarded(context.Background()), defaults); client.IgnoreAlreadyExists(err) != nil {
 		os.Exit(1)
 	}

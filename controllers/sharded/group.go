@@ -191,7 +191,7 @@ func (g *Group) LeaveOn(ctx context.Context) context.Context {
 // Owns reports whether this member may work on a key now. It is for work that does not write. In an ordinary manager
 // it is always true.
 func (g *Group) Owns(key string) bool {
-	return g.off() || g.caches != nil && g.caches.Owns(key)
+	return g.off() || (g.caches != nil && g.caches.Owns(key))
 }
 
 // RecordSnapshots passes the content of the caches to Options.Record, for tests: history.Check compares it with what

@@ -49,7 +49,10 @@ func (c *caches) Handled(m *sharding.Member) sharding.Versions {
 		if !p.mayAdvance() || m.Moving() { // while Virtual Nodes move, not all events are queued
 			continue
 		}
-		p.handled, p.passing, p.sent, p.passed = p.passing, p.sent, make(sharding.Versions), false
+		p.handled = p.passing
+		p.passing = p.sent
+		p.sent = make(sharding.Versions)
+		p.passed = false
 		for _, k := range c.kinds {
 			p.sent[k.resource] = cmp.Or(m.Seen(k.resource), p.passing[k.resource])
 		}
@@ -75,19 +78,27 @@ func (c *caches) Handled(m *sharding.Member) sharding.Versions {
 // handled.
 func (c *caches) inherit() {
 	for _, p := range c.progress {
-		p.handled, p.passing, p.sent = nil, nil, nil
+		p.handled = nil
+		p.passing = nil
+		p.sent = nil
 	}
 }
 
 // track starts to track the progress of a controller.
 func (c *caches) track(p *progress, k *kind, q requestQueue) {
 	c.DoWork(func(*sharding.Member) {
-		p.kind, p.queue, p.passed, p.running = k, q, true, make(map[int]int)
+		p.kind = k
+		p.queue = q
+		p.passed = true
+		p.running = make(map[int]int)
 		c.progress = append(c.progress, p)
 	})
 }
 
 // pass reports that the marker was reconciled.
 func (c *caches) pass(p *progress) {
-	c.DoWork(func(*sharding.Member) { p.passed, p.markers = true, p.markers+1 })
+	c.DoWork(func(*sharding.Member) {
+		p.passed = true
+		p.markers++
+	})
 }

@@ -94,7 +94,8 @@ func follow(t *testing.T) *follower {
 // set makes the member the owner of exactly vns, without a grant.
 func (f *follower) set(vns sharding.Set) {
 	f.Write("a", func(s *sharding.Slice) {
-		s.Owned, s.Grants = vns, slices.DeleteFunc(s.Grants, func(g sharding.Grant) bool { return !vns.Contains(g.VNs) })
+		s.Owned = vns
+		s.Grants = slices.DeleteFunc(s.Grants, func(g sharding.Grant) bool { return !vns.Contains(g.VNs) })
 	})
 	f.settled()
 }
@@ -118,7 +119,8 @@ func (f *follower) withdraw(vns sharding.Set) {
 
 func less(orders []sharding.Order, vns sharding.Set) (rest []sharding.Order) {
 	for _, o := range orders {
-		if o.VNs = o.VNs.Minus(vns); !o.VNs.Empty() {
+		o.VNs = o.VNs.Minus(vns)
+		if !o.VNs.Empty() {
 			rest = append(rest, o)
 		}
 	}
@@ -181,7 +183,7 @@ func (f *follower) known(vns sharding.Set) *sharding.Versions {
 	known := sharding.Versions{parents: "1", children: "1"}
 	for r, versions := range f.last {
 		for vn, v := range versions {
-			if len(v) > len(known[r]) || len(v) == len(known[r]) && v > known[r] {
+			if len(v) > len(known[r]) || (len(v) == len(known[r]) && v > known[r]) {
 				if vns.Has(vn) {
 					known[r] = v
 				}
@@ -291,15 +293,19 @@ func TestCachesFollowTheSlice(t *testing.T) {
 				f.gate.EndWatches()
 			case 11:
 				// Lists fail, and watches cannot continue.
-				left, code, reason := 1+rng.IntN(3), http.StatusServiceUnavailable, metav1.StatusReasonServiceUnavailable
+				left := 1 + rng.IntN(3)
+				code := http.StatusServiceUnavailable
+				reason := metav1.StatusReasonServiceUnavailable
 				if rng.IntN(2) == 0 {
-					code, reason = http.StatusGone, metav1.StatusReasonExpired
+					code = http.StatusGone
+					reason = metav1.StatusReasonExpired
 				}
 				var mu sync.Mutex
 				f.gate.Fail(func(r *http.Request) *http.Response {
 					mu.Lock()
 					defer mu.Unlock()
-					if left--; left < 0 {
+					left--
+					if left < 0 {
 						return nil
 					}
 					return members.Status(r, code, string(reason))
@@ -317,7 +323,8 @@ func TestCachesFollowTheSlice(t *testing.T) {
 func TestRetainedVirtualNodesAreNotListedAgain(t *testing.T) {
 	f := follow(t)
 	f.fill(24)
-	kept, moved := sharding.Span(0, 6), sharding.Span(6, 6)
+	kept := sharding.Span(0, 6)
+	moved := sharding.Span(6, 6)
 	f.grant(kept, nil)
 	f.settled()
 	f.prefetch(moved)
@@ -425,7 +432,8 @@ func TestPendingObjectsStayPendingAtTheNextOwner(t *testing.T) {
 		return nil
 	})
 	w.users(n, 1)
-	a, b := w.join("a", nil), w.join("b", func(o *sharded.Options) { o.LeaveTimeout = -1 })
+	a := w.join("a", nil)
+	b := w.join("b", func(o *sharded.Options) { o.LeaveTimeout = -1 })
 	w.shared(a, b)
 	var pending []string
 	for i := range n {
@@ -465,7 +473,8 @@ func testPendingObjects(t *testing.T, settled bool) {
 		}
 		return buildParents(p)
 	}
-	a, b := w.join("a", nil), w.join("b", func(o *sharded.Options) { o.LeaveTimeout = -1 })
+	a := w.join("a", nil)
+	b := w.join("b", func(o *sharded.Options) { o.LeaveTimeout = -1 })
 	w.shared(a, b)
 	w.reconciled(n, 1)
 	var moved []string
@@ -499,7 +508,7 @@ func testPendingObjects(t *testing.T, settled bool) {
 		for _, name := range moved {
 			added := slices.ContainsFunc(h.all()[before:], func(call string) bool {
 				return call == fmt.Sprintf("add initial=%t %s", !slices.Contains(pending, name), name) ||
-					!settled && !slices.Contains(pending, name) // it may be unknown that it was handled
+					(!settled && !slices.Contains(pending, name)) // it may be unknown that it was handled
 			})
 			if !added {
 				return fmt.Errorf("%s was not added as it should: %v", name, h.all()[before:])

@@ -119,7 +119,7 @@ func (i informer) HasSynced() bool { return toolscache.IsDone(i.HasSyncedChecker
 
 // HasSyncedChecker implements cache.Informer.
 func (i informer) HasSyncedChecker() toolscache.DoneChecker {
-	return done{"sharded cache of " + string(i.kind.resource), i.kind.caches.Started()}
+	return done{name: "sharded cache of " + string(i.kind.resource), ch: i.kind.caches.Started()}
 }
 
 // IsStopped implements cache.Informer.
@@ -193,5 +193,5 @@ func (l *listener) HasSynced() bool { return toolscache.IsDone(l.HasSyncedChecke
 
 // HasSyncedChecker implements toolscache.ResourceEventHandlerRegistration.
 func (l *listener) HasSyncedChecker() toolscache.DoneChecker {
-	return done{"event handler of " + string(l.informer.kind.resource), l.synced}
+	return done{name: "event handler of " + string(l.informer.kind.resource), ch: l.synced}
 }

@@ -119,7 +119,8 @@ func (k *keyedReconciler) follow(ctx context.Context, q requestQueue) {
 			}
 			continue
 		}
-		listed, delay = now, 0
+		listed = now
+		delay = 0
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -156,7 +157,8 @@ func newIn(a, b []sharding.Order) (vns sharding.Set, last sharding.Epoch) {
 			}
 		}
 		if !rest.Empty() {
-			vns, last = vns.Union(rest), max(last, share.Epoch)
+			vns = vns.Union(rest)
+			last = max(last, share.Epoch)
 		}
 	}
 	return vns, last

@@ -26,7 +26,8 @@ func kindsOf(config *rest.Config, m *membership.Member, by mapping, opts cache.O
 			"objects of the WatchGroup from its members: set them by kind, for other kinds")
 	}
 	free := rest.CopyConfig(config) // lists and watches do not wait for a rate limiter
-	free.RateLimiter, free.QPS = nil, -1
+	free.RateLimiter = nil
+	free.QPS = -1
 	c, err := client.NewWithWatch(free, client.Options{HTTPClient: opts.HTTPClient, Scheme: opts.Scheme, Mapper: opts.Mapper})
 	if err != nil {
 		return nil, fmt.Errorf("client for lists and watches: %w", err)
@@ -42,7 +43,8 @@ func kindsOf(config *rest.Config, m *membership.Member, by mapping, opts cache.O
 			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q is cluster-scoped: its objects have no namespace, as "+
 				"spec.shardKey %q needs", m.Group(), i, gr, hash.ranges.Key)
 		}
-		k.listWatch, k.newList = &listWatch{kind: k, source: c, endWatch: func() {}}, listOf(opts.Scheme, k.gvk)
+		k.listWatch = &listWatch{kind: k, source: c, endWatch: func() {}}
+		k.newList = listOf(opts.Scheme, k.gvk)
 		kinds = append(kinds, k)
 	}
 	return kinds, nil

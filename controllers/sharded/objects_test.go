@@ -84,7 +84,8 @@ func TestADisconnectedMemberIsReplaced(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), members.LeasesFor(4*time.Second))
 	const n = 40
 	w.users(n, 1)
-	a, b := w.join("a", nil), w.join("b", nil)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
 	w.shared(a, b)
 	w.reconciled(n, 1)
 	stop := w.writing(n, 2)
@@ -149,7 +150,8 @@ func TestControllersAreBuiltAtAnyTime(t *testing.T) {
 	w := newWorld(t)
 	w.build = buildNothing
 	w.users(20, 1)
-	a, b := w.join("a", nil), w.join("b", nil)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
 	w.shared(a, b)
 	for _, p := range []*participant{a, b} {
 		if err := buildParents(p); err != nil {
@@ -166,7 +168,8 @@ func TestListsAreConsistentAndWatchesContinueFromThem(t *testing.T) {
 	a := w.join("a", nil)
 	w.shared(a)
 	w.reconciled(5, 1)
-	lists, watches := 0, 0
+	lists := 0
+	watches := 0
 	for _, q := range a.gate.Queries() {
 		version := q.Get("resourceVersion")
 		if q.Get("watch") == "" {
@@ -208,7 +211,8 @@ func TestWritesCarryTheirTimeout(t *testing.T) {
 func TestDeletedParentsAreReconciled(t *testing.T) {
 	w := newWorld(t)
 	w.users(10, 1)
-	a, b := w.join("a", nil), w.join("b", nil)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
 	w.shared(a, b)
 	w.reconciled(10, 1)
 	gone := func(name string) {
@@ -239,7 +243,8 @@ func TestDeletedParentsAreReconciled(t *testing.T) {
 // An object that is deleted while it is reconciled is reconciled once more.
 func TestADeletionDuringAReconcileIsReconciled(t *testing.T) {
 	w := newWorld(t)
-	deleted, calls := make(chan struct{}), make(chan string, 100)
+	deleted := make(chan struct{})
+	calls := make(chan string, 100)
 	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
 		err := p.mgr.GetClient().Get(ctx, req.NamespacedName, &corev1.ConfigMap{})
 		calls <- fmt.Sprintf("%s found=%t", req.Name, err == nil)
@@ -323,7 +328,7 @@ func TestReadsOutsideOfAReconcileAreComplete(t *testing.T) {
 			obj := &corev1.ConfigMap{}
 			err := p.mgr.GetClient().Get(t.Context(), key, obj)
 			owns := w.Slice(p.name).Owned.Has(w.vnOf(&corev1.ConfigMap{ObjectMeta: w.metaOf(key.Name)}))
-			if refused := errors.Is(err, sharded.ErrNotOwned); refused != (p == b && !owns) || !refused && err != nil {
+			if refused := errors.Is(err, sharded.ErrNotOwned); refused != (p == b && !owns) || (!refused && err != nil) {
 				t.Errorf("%s, owner %t, reads %s: %v", p.name, owns, key.Name, err)
 			}
 		}
@@ -356,7 +361,8 @@ func TestReadsOutsideOfAReconcileAreComplete(t *testing.T) {
 // when its handler was called for all existing objects.
 func TestInformersHaveTheRequestedType(t *testing.T) {
 	kind := corev1.SchemeGroupVersion.WithKind("ConfigMap")
-	content, metadata := &unstructured.Unstructured{}, &metav1.PartialObjectMetadata{}
+	content := &unstructured.Unstructured{}
+	metadata := &metav1.PartialObjectMetadata{}
 	content.SetGroupVersionKind(kind)
 	metadata.SetGroupVersionKind(kind)
 	w := newWorld(t)
@@ -378,7 +384,8 @@ func TestInformersHaveTheRequestedType(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		calls, proceed := make(chan any), make(chan struct{})
+		calls := make(chan any)
+		proceed := make(chan struct{})
 		registration, err := informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: func(obj any) { calls <- obj; <-proceed }})
 		if err != nil {
 			t.Fatal(err)
@@ -411,7 +418,9 @@ func reconciling(f func(context.Context, *participant, reconcile.Request) error)
 // are complete. Reads of other objects do not wait.
 func TestReadsWaitForIncompleteCachesOnly(t *testing.T) {
 	w := newWorld(t)
-	proceed, held, results := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	proceed := make(chan struct{})
+	held := make(chan struct{})
+	results := make(chan error, 1)
 	var once sync.Once
 	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
 		if req.Name != "p0" {
@@ -448,7 +457,10 @@ func TestReadsWaitForIncompleteCachesOnly(t *testing.T) {
 	w.shared(a)
 	w.Stop()
 	kept := sharding.SetOf(w.vnOf(&corev1.ConfigMap{ObjectMeta: w.metaOf("p0")}))
-	w.Write("a", func(s *sharding.Slice) { s.Owned, s.Grants = kept, nil })
+	w.Write("a", func(s *sharding.Slice) {
+		s.Owned = kept
+		s.Grants = nil
+	})
 	eventually(t, "the rest is forgotten", func() error { return a.caches(parents, kept) })
 	all := sharding.Span(0, members.VirtualNodes)
 	a.gate.Fail(func(r *http.Request) *http.Response {
@@ -458,7 +470,8 @@ func TestReadsWaitForIncompleteCachesOnly(t *testing.T) {
 		return nil
 	})
 	w.Write("a", func(s *sharding.Slice) {
-		s.Owned, s.Grants = all, []sharding.Grant{{Epoch: s.Epoch, VNs: all.Minus(kept)}}
+		s.Owned = all
+		s.Grants = []sharding.Grant{{Epoch: s.Epoch, VNs: all.Minus(kept)}}
 	})
 	eventually(t, "reads of the rest wait", func() error {
 		if s := w.Slice("a"); s.Status.Epoch != s.Epoch {
@@ -487,7 +500,8 @@ func TestAChildInAnotherVirtualNodeDoesNotEnqueueItsParent(t *testing.T) {
 				return reconcile.Result{}, nil
 			}))
 	}
-	a, b := w.join("a", nil), w.join("b", nil)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
 	w.shared(a, b)
 	w.create(&corev1.Secret{}, "first", w.firstOf("b"), w.create(&corev1.ConfigMap{}, "of-a", w.firstOf("a"), nil))
 	// A parent that does not exist has no other owner.
@@ -505,7 +519,12 @@ func TestListsFailOnceTheObjectIsLost(t *testing.T) {
 		lose func(*world)
 		want error
 	}{
-		"the object": {func(w *world) { w.Write("a", func(s *sharding.Slice) { s.Owned, s.Grants = nil, nil }) }, sharded.ErrNotOwned},
+		"the object": {func(w *world) {
+			w.Write("a", func(s *sharding.Slice) {
+				s.Owned = nil
+				s.Grants = nil
+			})
+		}, sharded.ErrNotOwned},
 		"everything": {func(w *world) {
 			slice := &lbv1alpha1.VirtualNodeSlice{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: lbv1alpha1.MemberName(members.Name, "a")}}
 			if err := w.Client.Delete(t.Context(), slice); err != nil {
@@ -515,7 +534,9 @@ func TestListsFailOnceTheObjectIsLost(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			began, lost, result := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+			began := make(chan struct{})
+			lost := make(chan struct{})
+			result := make(chan error, 1)
 			w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
 				if req.Name == "p0" {
 					close(began)
@@ -604,7 +625,9 @@ func TestDeleteAllOfIsLimitedToTheVirtualNode(t *testing.T) {
 		if req.Name != "p0" {
 			return nil
 		}
-		c, space, selector := p.mgr.GetClient(), client.InNamespace(w.Namespace), client.MatchingLabels{"mine": "yes"}
+		c := p.mgr.GetClient()
+		space := client.InNamespace(w.Namespace)
+		selector := client.MatchingLabels{"mine": "yes"}
 		var errs []error
 		for _, like := range []*corev1.Secret{{}, foreign} {
 			errs = append(errs, c.DeleteAllOf(ctx, like, space, selector), remain("by a reconcile", "not-selected", "of-another-reconcile"))

@@ -62,7 +62,8 @@ func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, out cli
 	err := r.wait(ctx, func(m *sharding.Member) bool {
 		obj, vn, known := k.locate(key)
 		if !known && j != nil {
-			vn, known = j.Ticket.VN, true // most reads of a reconcile are in its own Virtual Node
+			vn = j.Ticket.VN // most reads of a reconcile are in its own Virtual Node
+			known = true
 		}
 		source := sharding.FromServer
 		if known {
@@ -111,7 +112,8 @@ func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, own
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	j, missing := jobFrom(ctx), err != nil
+	j := jobFrom(ctx)
+	missing := err != nil
 	vn, unlabelled := r.caches.mapping.of(out)
 	switch {
 	case !missing && unlabelled == nil && j.isElsewhere(k, key, vn):
@@ -312,7 +314,8 @@ func assign(k *kind, obj client.Object, out client.Object) error {
 	if err != nil {
 		return err
 	}
-	from, to := reflect.ValueOf(item), reflect.ValueOf(out)
+	from := reflect.ValueOf(item)
+	to := reflect.ValueOf(out)
 	if !from.Type().AssignableTo(to.Type()) {
 		return fmt.Errorf("%s is cached as %s, and was asked for as %s", k.resource, from.Type(), to.Type())
 	}

@@ -114,7 +114,8 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 // isForeignParent reports whether the member knows an object only as the controller of its own objects, and may not work on
 // it. A child is in another Virtual Node than its parent until it is transferred, and its own children arrive before it.
 func (g *guardedReconciler) isForeignParent(ctx context.Context, key client.ObjectKey) (bool, error) {
-	k, c := g.kind, g.kind.caches
+	k := g.kind
+	c := g.kind.caches
 	onlyChildren := false
 	c.Look(func(*sharding.Member) { onlyChildren = k.knownOnlyByChildren(key) })
 	if !onlyChildren || c.transfers == nil {
@@ -129,7 +130,9 @@ func (g *guardedReconciler) isForeignParent(ctx context.Context, key client.Obje
 
 // begin begins the reconcile of an object.
 func (g *guardedReconciler) begin(key client.ObjectKey) (j *job, err error) {
-	k, c, p := g.kind, g.kind.caches, &g.progress
+	k := g.kind
+	c := g.kind.caches
+	p := &g.progress
 	c.DoWork(func(*sharding.Member) {
 		_, vn, ok := k.locate(key)
 		if !ok {
@@ -164,7 +167,8 @@ func (j *job) end() {
 			j.caches.Record(history.Record{Kind: history.Finished, Resource: j.kind.resource, Object: j.key, VN: j.Ticket.VN})
 		}
 		if p := j.progress; p != nil {
-			if p.running[j.markers]--; p.running[j.markers] == 0 {
+			p.running[j.markers]--
+			if p.running[j.markers] == 0 {
 				delete(p.running, j.markers)
 			}
 		}
@@ -181,7 +185,10 @@ func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconci
 	result, err := reconciler(ctx)
 	var again time.Duration
 	var elsewhere bool
-	j.caches.Look(func(*sharding.Member) { again, elsewhere = j.unlabelled, j.elsewhere })
+	j.caches.Look(func(*sharding.Member) {
+		again = j.unlabelled
+		elsewhere = j.elsewhere
+	})
 	if err != nil && (elsewhere || j.Session.Err() != nil) {
 		// Another member owns the object now, and has a request for it.
 		ctrllog.FromContext(ctx).V(1).Info("reconcile ended", "reason", err.Error())

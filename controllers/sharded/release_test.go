@@ -28,7 +28,9 @@ func (p *participant) release(vn sharding.VirtualNode, resume func()) (known *sh
 	p.T.Helper()
 	p.Stop()
 	p.Write(p.name, func(s *sharding.Slice) {
-		s.Owned, s.Grants, s.Draining = nil, nil, []sharding.Order{{Epoch: s.Epoch, VNs: sharding.SetOf(vn)}}
+		s.Owned = nil
+		s.Grants = nil
+		s.Draining = []sharding.Order{{Epoch: s.Epoch, VNs: sharding.SetOf(vn)}}
 	})
 	eventually(p.T, "released", func() error {
 		s := p.Slice(p.name)
@@ -101,7 +103,8 @@ func TestTheNextOwnerListsAfterTwoDeletionsOfOneName(t *testing.T) {
 	a := w.join("a", nil)
 	w.shared(a)
 	resume := a.pauseWatches()
-	c, parent := a.mgr.GetClient(), &corev1.ConfigMap{ObjectMeta: w.metaOf("p0")}
+	c := a.mgr.GetClient()
+	parent := &corev1.ConfigMap{ObjectMeta: w.metaOf("p0")}
 	if err := errors.Join(c.Delete(t.Context(), parent), c.Create(t.Context(), parent), c.Delete(t.Context(), parent)); err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +127,8 @@ func TestAReleaseWaitsForAWriteThatEndsAfterItsReconcile(t *testing.T) {
 	w := newWorld(t)
 	paused, resume := context.WithCancel(t.Context())
 	defer resume()
-	sending, result := make(chan struct{}), make(chan error, 1)
+	sending := make(chan struct{})
+	result := make(chan error, 1)
 	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
 		if req.Namespace != w.Namespace {
 			return nil
@@ -166,7 +170,8 @@ func TestHandledVersionsAreKeptWhileAMemberHasNoSlice(t *testing.T) {
 	w.handled("a", nil, true)
 	w.Stop()
 	lease := &coordinationv1.Lease{}
-	lease.Namespace, lease.Name = w.Namespace, lbv1alpha1.MemberName(members.Name, "a")
+	lease.Namespace = w.Namespace
+	lease.Name = lbv1alpha1.MemberName(members.Name, "a")
 	if err := w.Client.Patch(t.Context(), lease, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"holderIdentity":null}}`))); err != nil {
 		t.Fatal(err)
 	}

@@ -39,9 +39,9 @@ func mappingOf(spec lbv1alpha1.WatchGroupSpec) (mapping, error) {
 		return nil, err
 	}
 	if ok {
-		return byHash{ranges}, nil
+		return byHash{ranges: ranges}, nil
 	}
-	return byLabel{wire.Buckets(spec)}, nil
+	return byLabel{buckets: wire.Buckets(spec)}, nil
 }
 
 // A query is the selector of a list or watch.
@@ -126,7 +126,8 @@ func (lw *listWatch) probe(ctx context.Context) bool {
 	if !ok {
 		return true
 	}
-	list, nothing := lw.kind.newList(), query{}
+	list := lw.kind.newList()
+	nothing := query{}
 	nothing.shard, _ = hash.ranges.Selector(nil)
 	if err := lw.source.List(ctx, list, nothing.options(metav1.ListOptions{Limit: 1})); err != nil {
 		return false

@@ -30,12 +30,14 @@ import (
 )
 
 func byNamespace(s *lbv1alpha1.WatchGroupSpec) {
-	s.Selector, s.ShardKey = lbv1alpha1.SelectorShardRange, lbv1alpha1.ShardKeyNamespace
+	s.Selector = lbv1alpha1.SelectorShardRange
+	s.ShardKey = lbv1alpha1.ShardKeyNamespace
 }
 
 func byUID(s *lbv1alpha1.WatchGroupSpec) {
 	byNamespace(s)
-	s.ShardKey, s.Resources = lbv1alpha1.ShardKeyUID, s.Resources[:1]
+	s.ShardKey = lbv1alpha1.ShardKeyUID
+	s.Resources = s.Resources[:1]
 }
 
 // spread adds namespaces for parents, in many Virtual Nodes.
@@ -71,7 +73,7 @@ func (w *world) unfiltered(want bool, members ...*participant) {
 	w.T.Helper()
 	eventually(w.T, fmt.Sprintf("unfiltered: %t", want), func() error {
 		for _, p := range members {
-			if got := w.Slice(p.name).Status.Unfiltered; want != (len(got) == len(w.Spec.Resources)) || !want && len(got) > 0 {
+			if got := w.Slice(p.name).Status.Unfiltered; want != (len(got) == len(w.Spec.Resources)) || (!want && len(got) > 0) {
 				return fmt.Errorf("%s reports %v", p.name, got)
 			}
 		}
@@ -128,7 +130,8 @@ func TestShardRangeMembersComeAndGo(t *testing.T) {
 			w.unfiltered(false, a)
 
 			stop := w.writing(n, 2)
-			b, crashing := w.join("b", nil), w.join("c", func(o *sharded.Options) { o.LeaveTimeout = -1 })
+			b := w.join("b", nil)
+			crashing := w.join("c", func(o *sharded.Options) { o.LeaveTimeout = -1 })
 			w.shared(a, b, crashing)
 			w.selected(a, b, crashing)
 			crashing.stop()
@@ -212,7 +215,8 @@ func TestAFailedProbeIsRepeatedDuringTheWatch(t *testing.T) {
 	endWatchesUntil("the server seems to filter", func() bool { return len(w.Slice("a").Status.Unfiltered) == 0 })
 
 	var mu sync.Mutex
-	refused, started := map[string]bool{}, map[string]bool{} // by path
+	refused := map[string]bool{}
+	started := map[string]bool{} // by path
 	a.gate.Fail(func(r *http.Request) *http.Response {
 		mu.Lock()
 		defer mu.Unlock()
@@ -246,7 +250,8 @@ func TestAListWithAnotherSelectorIsRefused(t *testing.T) {
 	a.gate.Fail(func(r *http.Request) *http.Response {
 		mu.Lock()
 		defer mu.Unlock()
-		if refused++; refused > 4 {
+		refused++
+		if refused > 4 {
 			return nil
 		}
 		if r.URL.Query().Get("watch") != "" {
@@ -281,7 +286,9 @@ func TestAReconcileDoesNotSeeANewObjectWithTheSameName(t *testing.T) {
 	object := func() *corev1.ConfigMap {
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "p"}}
 	}
-	began, replaced, result := make(chan types.UID), make(chan struct{}), make(chan error, 1)
+	began := make(chan types.UID)
+	replaced := make(chan struct{})
+	result := make(chan error, 1)
 	var once sync.Once
 	seen := make(chan types.UID, 100)
 	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) (err error) {
@@ -389,12 +396,14 @@ func TestWritesDoNotReachAnotherObject(t *testing.T) {
 func TestNamespacesAreEnoughForWrites(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), byNamespace).spread(12)
 	w.build = buildNothing
-	a, b := w.join("a", nil), w.join("b", nil)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
 	w.shared(a, b)
 	for _, space := range w.spaces {
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: space, Name: "x"}}
 		for _, p := range []*participant{a, b} {
-			owns, c := w.Slice(p.name).Owned.Has(w.vnOf(secret)), p.mgr.GetClient()
+			owns := w.Slice(p.name).Owned.Has(w.vnOf(secret))
+			c := p.mgr.GetClient()
 			for verb, err := range map[string]error{
 				"create":        c.Create(t.Context(), secret.DeepCopy()),
 				"delete all of": c.DeleteAllOf(t.Context(), &corev1.Secret{}, client.InNamespace(space)),

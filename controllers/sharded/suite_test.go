@@ -291,7 +291,9 @@ func (w *world) reconciled(n, generation int) {
 		if err := errors.Join(w.Client.List(context.Background(), &all), w.Client.List(context.Background(), &secrets)); err != nil {
 			return err
 		}
-		want, seen, owned := strconv.Itoa(generation), 0, 0
+		want := strconv.Itoa(generation)
+		seen := 0
+		owned := 0
 		for _, p := range all.Items {
 			if slices.Contains(w.spaces, p.Namespace) && p.Annotations[observed] == want {
 				seen++
@@ -305,7 +307,7 @@ func (w *world) reconciled(n, generation int) {
 				}
 			}
 		}
-		if seen != n || len(w.Spec.Resources) > 1 && owned != n {
+		if seen != n || (len(w.Spec.Resources) > 1 && owned != n) {
 			return fmt.Errorf("%d parents at %s and %d children, want %d", seen, want, owned, n)
 		}
 		return nil

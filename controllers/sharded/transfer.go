@@ -111,7 +111,7 @@ func (t *transfers) read(ctx context.Context, k *kind, key client.ObjectKey) (*l
 	if err != nil {
 		return nil, nil
 	}
-	return &located{obj, k, vn}, nil
+	return &located{PartialObjectMetadata: obj, kind: k, vn: vn}, nil
 }
 
 // requestPrefix begins each request of this group. The label policy takes the namespace from it, to check that the writer

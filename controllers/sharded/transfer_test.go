@@ -288,7 +288,9 @@ func TestARequestThatCannotBeCarriedOutIsCancelled(t *testing.T) {
 func TestAnObjectLeavesAfterItsReconcileAndItsChildren(t *testing.T) {
 	w := newWorld(t)
 	w.permit("configmaps", "secrets")
-	running, finish, finished := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	running := make(chan struct{})
+	finish := make(chan struct{})
+	finished := make(chan error, 1)
 	arrived := make(chan error, 1)
 	var reconciles atomic.Int32
 	w.build = func(p *participant) error {
@@ -320,9 +322,11 @@ func TestAnObjectLeavesAfterItsReconcileAndItsChildren(t *testing.T) {
 				return reconcile.Result{}, nil
 			}))
 	}
-	a, b := w.join("a", nil), w.join("b", nil)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
 	w.shared(a, b)
-	from, to := w.firstOf("a"), w.firstOf("b")
+	from := w.firstOf("a")
+	to := w.firstOf("b")
 	slow := w.create(&corev1.ConfigMap{}, "slow", from, nil)
 	child := w.create(&corev1.Secret{}, "child", from, slow)
 	grandchild := w.create(&corev1.ConfigMap{}, "grandchild", from, child)
@@ -367,7 +371,8 @@ func TestTheOldOwnerCannotWriteAnObjectThatHasLeft(t *testing.T) {
 	w := newWorld(t)
 	w.permit("secrets")
 	w.build = buildNothing
-	a, b := w.join("a", nil), w.join("b", nil)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
 	w.shared(a, b)
 	obj := w.create(&corev1.Secret{}, "s", w.firstOf("a"), nil)
 	stale := obj.DeepCopyObject().(client.Object)

@@ -36,7 +36,7 @@ func (t *transfers) consider(k *kind, obj client.Object, vn sharding.VirtualNode
 		return
 	}
 	if k.store.inTransit(keyOf(obj)) || t.mayBeMisplaced(obj, vn) {
-		t.queue.Add(candidate{k, client.ObjectKeyFromObject(obj)})
+		t.queue.Add(candidate{kind: k, key: client.ObjectKeyFromObject(obj)})
 	}
 }
 
@@ -57,7 +57,7 @@ func (t *transfers) considerChildren(k *kind, key string) {
 		return
 	}
 	for childKind, child := range k.cachedChildren(key) {
-		t.queue.Add(candidate{childKind, client.ObjectKeyFromObject(child)})
+		t.queue.Add(candidate{kind: childKind, key: client.ObjectKeyFromObject(child)})
 	}
 }
 
@@ -132,7 +132,8 @@ func (t *transfers) process(ctx context.Context, c candidate) error {
 
 // begin returns a job in the Virtual Node of an object, and the cached object. The job is nil if there is nothing to do now.
 func (t *transfers) begin(c candidate) (j *job, cached client.Object, err error) {
-	k, key := c.kind, nameOf(c.key)
+	k := c.kind
+	key := nameOf(c.key)
 	t.caches.DoWork(func(m *sharding.Member) {
 		var vn sharding.VirtualNode
 		cached, vn, _ = k.locate(c.key)
@@ -260,7 +261,7 @@ func (t *transfers) readChildren(ctx context.Context, o *located) ([]*located, e
 			return nil, fmt.Errorf("list %s: %w", k.resource, err)
 		}
 		for i := range list.Items {
-			child := &located{&list.Items[i], k, o.vn}
+			child := &located{PartialObjectMetadata: &list.Items[i], kind: k, vn: o.vn}
 			if metav1.IsControlledBy(child, o) && !hasHashKey(child) {
 				children = append(children, child)
 			}

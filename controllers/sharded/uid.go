@@ -22,14 +22,14 @@ func (g *guard) sameObject(ctx context.Context, obj client.Object, p client.Patc
 	if !g.guardsUID(ctx, obj) {
 		return p
 	}
-	return uidPatch{p}
+	return uidPatch{Patch: p}
 }
 
 // sameDeletion adds the UID to the preconditions of a deletion of obj, unless there is one.
 func (g *guard) sameDeletion(ctx context.Context, obj client.Object, opts []client.DeleteOption) []client.DeleteOption {
 	var o client.DeleteOptions
 	o.ApplyOptions(opts)
-	if !g.guardsUID(ctx, obj) || o.Preconditions != nil && o.Preconditions.UID != nil {
+	if !g.guardsUID(ctx, obj) || (o.Preconditions != nil && o.Preconditions.UID != nil) {
 		return opts
 	}
 	uid := obj.GetUID()

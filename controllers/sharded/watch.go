@@ -31,7 +31,8 @@ type listWatch struct {
 
 // fill lists some Virtual Nodes into the cache.
 func (lw *listWatch) fill(session context.Context, l sharding.List) {
-	k, c := lw.kind, lw.kind.caches
+	k := lw.kind
+	c := lw.kind.caches
 	var delay time.Duration
 	c.Look(func(*sharding.Member) { delay = lw.listDelay })
 	if !membership.Sleep(session, delay) {
@@ -107,7 +108,8 @@ func (lw *listWatch) list(ctx context.Context, vns sharding.Set) (all []client.O
 			return nil, "", err
 		}
 		all = append(all, items...)
-		if token = list.GetContinue(); token == "" {
+		token = list.GetContinue()
+		if token == "" {
 			return all, sharding.Version(list.GetResourceVersion()), nil
 		}
 	}
@@ -145,7 +147,8 @@ func (lw *listWatch) rewatch(w sharding.Watch) {
 // watch watches the objects of some Virtual Nodes until ctx ends, or until the watch cannot continue. client-go's
 // RetryWatcher would reconnect for us, but does not return bookmarks.
 func (lw *listWatch) watch(ctx context.Context, w sharding.Watch) {
-	k, c := lw.kind, lw.kind.caches
+	k := lw.kind
+	c := lw.kind.caches
 	q, err := c.mapping.query(w.VNs)
 	if err != nil {
 		c.Log.Error(err, "cannot watch", "resource", k.resource)
@@ -174,7 +177,8 @@ func (lw *listWatch) watch(ctx context.Context, w sharding.Watch) {
 		case err != nil:
 			c.LogRetry(err, "watch failed", "resource", k.resource)
 		}
-		if delay = membership.Longer(delay); from != began {
+		delay = membership.Longer(delay)
+		if from != began {
 			delay = 0
 		}
 	}
@@ -212,7 +216,8 @@ func (lw *listWatch) follow(ctx context.Context, w sharding.Watch, q query, from
 }
 
 func (lw *listWatch) event(m *sharding.Member, w sharding.Watch, q query, event watch.EventType, obj client.Object) error {
-	vn, version := sharding.VirtualNode(-1), sharding.Version(obj.GetResourceVersion())
+	vn := sharding.VirtualNode(-1)
+	version := sharding.Version(obj.GetResourceVersion())
 	if event != watch.Bookmark {
 		if found, err := lw.kind.caches.mapping.of(obj); err == nil {
 			vn = found

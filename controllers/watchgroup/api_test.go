@@ -34,7 +34,10 @@ func TestSpecsAreValidatedByTheAPIServer(t *testing.T) {
 			g.Spec.Resources = append(g.Spec.Resources, lbv1alpha1.Resource{Resource: "secrets"})
 			setOptIn(&g.Spec, lbv1alpha1.OptInOwned)
 		}},
-		{"handoff", func(g *lbv1alpha1.WatchGroup) { g.Spec.Resources, g.Spec.Handoff = nil, lbv1alpha1.HandoffEventual }},
+		{"handoff", func(g *lbv1alpha1.WatchGroup) {
+			g.Spec.Resources = nil
+			g.Spec.Handoff = lbv1alpha1.HandoffEventual
+		}},
 		{"spec.resources[0].resource", func(g *lbv1alpha1.WatchGroup) { g.Spec.Resources[0].Resource = "pods/status" }},
 		{"spec.resources[1]", func(g *lbv1alpha1.WatchGroup) { g.Spec.Resources = append(g.Spec.Resources, g.Spec.Resources[0]) }},
 		{"spec.lease", func(g *lbv1alpha1.WatchGroup) { g.Spec.Lease.RenewDeadline = d(10 * time.Second) }},
@@ -109,7 +112,8 @@ func TestSpecsAreValidatedByTheAPIServer(t *testing.T) {
 	if err := c.Create(t.Context(), slice); !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), "metadata.name") {
 		t.Errorf("a slice under another's name: %v", err)
 	}
-	slice.Name, slice.Spec.Owned = "parents.a", "0-4;7"
+	slice.Name = "parents.a"
+	slice.Spec.Owned = "0-4;7"
 	if err := c.Create(t.Context(), slice); !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), "spec.owned") {
 		t.Errorf("a set that is none: %v", err)
 	}

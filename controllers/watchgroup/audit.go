@@ -110,7 +110,8 @@ func (b *Backfill) auditLabels(ctx context.Context, f *feed) (audit, error) {
 			return nil
 		}
 		vn, err := sharding.ParseVirtualNode(carried.virtualNode, a.buckets.V)
-		want, takes := labelsOf(a.buckets, vn), true
+		want := labelsOf(a.buckets, vn)
+		takes := true
 		if err != nil { // otherwise only the bucket is wrong, and the object stays in its Virtual Node
 			want, takes, err = b.want(ctx, all, f, o)
 		}
@@ -130,7 +131,8 @@ func (b *Backfill) auditLabels(ctx context.Context, f *feed) (audit, error) {
 	if more := a.invalid.pending - maxAuditErrors; more > 0 {
 		errs = append(errs, fmt.Errorf("and %d more objects", more))
 	}
-	a.listed, a.finished = err == nil, time.Now()
+	a.listed = err == nil
+	a.finished = time.Now()
 	return a, errors.Join(append(errs, err)...)
 }
 
@@ -148,7 +150,8 @@ func (b *Backfill) pages(ctx context.Context, mapping *meta.RESTMapping, namespa
 				return err
 			}
 		}
-		if options.Continue = list.Continue; options.Continue == "" {
+		options.Continue = list.Continue
+		if options.Continue == "" {
 			return nil
 		}
 	}

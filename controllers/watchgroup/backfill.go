@@ -93,9 +93,11 @@ type feed struct {
 // watchFailed records an error of the watch.
 func (f *feed) watchFailed(err error, now time.Time) {
 	if version := f.informer.LastSyncResourceVersion(); f.watchErr == nil || version != f.failedAt {
-		f.firstFailed, f.failedAt = now, version
+		f.firstFailed = now
+		f.failedAt = version
 	}
-	f.watchErr, f.lastFail = err, now
+	f.watchErr = err
+	f.lastFail = now
 }
 
 // persistentError returns the error of a watch that makes no progress. A single error is not reported: the informer watches again
@@ -166,9 +168,11 @@ func (b *Backfill) readGroups(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := b.feeds
-	b.feeds, b.failed = make(map[schema.GroupResource]*feed), make(map[schema.GroupResource]error)
+	b.feeds = make(map[schema.GroupResource]*feed)
+	b.failed = make(map[schema.GroupResource]error)
 	for gr := range all {
-		f, err := before[gr], error(nil)
+		f := before[gr]
+		err := error(nil)
 		if f == nil {
 			f, err = b.open(ctx, gr)
 		}
@@ -253,7 +257,7 @@ func indexBy(uid func(metav1.Object) types.UID) cache.IndexFunc {
 
 func (b *Backfill) enqueue(f *feed, o any) {
 	if name, err := cache.DeletionHandlingObjectToName(o); err == nil {
-		b.queue.Add(item{f.resource, name})
+		b.queue.Add(item{resource: f.resource, object: name})
 	}
 }
 

@@ -65,13 +65,13 @@ func (b *Backfill) hasUnseenChildren(ctx context.Context, f *feed, siblings map[
 }
 
 func (b *Backfill) listChildren(ctx context.Context, f, children *feed, object *metav1.PartialObjectMetadata) (bool, error) {
-	l, _ := b.childList(f, listKey{children.resource, object.Namespace})
+	l, _ := b.childList(f, listKey{children: children.resource, namespace: object.Namespace})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.delivered != "" && !newer(object.ResourceVersion, l.delivered) && !l.unseen[object.UID] {
 		return false, nil
 	}
-	_, delivered := b.childList(f, listKey{children.resource, object.Namespace})
+	_, delivered := b.childList(f, listKey{children: children.resource, namespace: object.Namespace})
 	unseen := make(map[types.UID]bool)
 	unlabelled := metav1.ListOptions{LabelSelector: "!" + sharding.LabelVirtualNode}
 	if err := b.pages(ctx, children.mapping, object.Namespace, unlabelled, func(o *metav1.PartialObjectMetadata) error {
@@ -83,7 +83,8 @@ func (b *Backfill) listChildren(ctx context.Context, f, children *feed, object *
 	}); err != nil {
 		return false, err
 	}
-	l.delivered, l.unseen = delivered, unseen
+	l.delivered = delivered
+	l.unseen = unseen
 	return unseen[object.UID], nil
 }
 

@@ -71,7 +71,9 @@ func TestObjectsThatOwnEachOtherAreLabelled(t *testing.T) {
 			o.SetOwnerReferences([]metav1.OwnerReference{*metav1.NewControllerRef(owner, owner.GroupVersionKind())})
 		})
 	}
-	a, b, own := e.object(parentKind, "a", nil), e.object(childKind, "b", nil), e.object(parentKind, "its-own", nil)
+	a := e.object(parentKind, "a", nil)
+	b := e.object(childKind, "b", nil)
+	own := e.object(parentKind, "its-own", nil)
 	e.create(a)
 	e.create(b)
 	e.create(own)
@@ -118,7 +120,8 @@ func TestAnOwnerWaitsOnlyForObjectsThatTakePart(t *testing.T) {
 
 // Namespaces come and go, so the number of remembered lists is bounded.
 func TestFewListsAreRemembered(t *testing.T) {
-	b, f := &Backfill{}, &feed{}
+	b := &Backfill{}
+	f := &feed{}
 	for i := range 10 * maxLists {
 		b.childList(f, listKey{parentsResource, fmt.Sprintf("ns-%d", i)})
 	}

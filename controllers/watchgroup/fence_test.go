@@ -109,7 +109,7 @@ func TestTheFenceRejectsWritesToObjectsOfOthers(t *testing.T) {
 			`{"metadata":{"annotations":{` + request + `},"labels":{"more":"1"}}}`: false,
 		} {
 			err := writer[other].Patch(t.Context(), o.DeepCopy(), client.RawPatch("application/merge-patch+json", []byte(patch)), client.DryRunAll)
-			if allowed && err != nil || !allowed && !apierrors.IsForbidden(err) {
+			if (allowed && err != nil) || (!allowed && !apierrors.IsForbidden(err)) {
 				t.Errorf("the patch %s by the other member ended with %v", patch, err)
 			}
 		}

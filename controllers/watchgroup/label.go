@@ -15,13 +15,13 @@ type labels struct {
 }
 
 func labelsOf(b sharding.Buckets, vn sharding.VirtualNode) labels {
-	return labels{vn.LabelValue(), strconv.Itoa(b.Of(vn))}
+	return labels{virtualNode: vn.LabelValue(), bucket: strconv.Itoa(b.Of(vn))}
 }
 
 // read returns the labels of an object.
 func read(o metav1.Object) labels {
 	all := o.GetLabels()
-	return labels{all[sharding.LabelVirtualNode], all[sharding.LabelBucket]}
+	return labels{virtualNode: all[sharding.LabelVirtualNode], bucket: all[sharding.LabelBucket]}
 }
 
 // valid returns the Virtual Node of the labels, and false if members do not find the object by both of them.

@@ -65,13 +65,15 @@ func TestAnEditTakesNoResourceFromAnAcceptedGroup(t *testing.T) {
 	group := func(name string, minute int, v int32) lbv1alpha1.WatchGroup {
 		g := lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, Generation: 1,
 			CreationTimestamp: metav1.NewTime(acquired.Add(time.Duration(minute) * time.Minute))}}
-		g.Spec.VirtualNodes, g.Spec.Resources = v, []lbv1alpha1.Resource{{Resource: "pods"}}
+		g.Spec.VirtualNodes = v
+		g.Spec.Resources = []lbv1alpha1.Resource{{Resource: "pods"}}
 		return g
 	}
 	accepted := func(g *lbv1alpha1.WatchGroup, status metav1.ConditionStatus) {
 		set(g, &g.Status, metav1.Condition{Type: lbv1alpha1.ConditionAccepted, Status: status, Reason: "Any"})
 	}
-	older, younger := group("older", 1, 100), group("younger", 2, 7)
+	older := group("older", 1, 100)
+	younger := group("younger", 2, 7)
 	wants := func(what, first, last string) {
 		t.Helper()
 		all, refused := schemes([]lbv1alpha1.WatchGroup{older, younger})

@@ -168,7 +168,8 @@ func (k *testMembers) check() {
 // renew acquires the Lease, or renews it. It returns the Lease as written, nil if it is not held.
 func (m *member) renew(ctx context.Context, lease *coordinationv1.Lease) *coordinationv1.Lease {
 	m.mu.Lock()
-	session, sent := m.m.Session(), m.now()
+	session := m.m.Session()
+	sent := m.now()
 	acquire := lease == nil
 	may := !acquire || m.m.Acquire(sent)
 	m.mu.Unlock()
@@ -200,7 +201,8 @@ func (m *member) writeLease(ctx context.Context, lease *coordinationv1.Lease, se
 		return next, nil
 	}
 	lease = &coordinationv1.Lease{}
-	lease.Namespace, lease.Name = m.group.Namespace, lbv1alpha1.MemberName(m.group.Name, m.id)
+	lease.Namespace = m.group.Namespace
+	lease.Name = lbv1alpha1.MemberName(m.group.Name, m.id)
 	err := m.c.Get(ctx, client.ObjectKeyFromObject(lease), lease)
 	exists := err == nil
 	if client.IgnoreNotFound(err) != nil {
@@ -298,7 +300,8 @@ func (k *testMembers) share(want map[string]int) {
 func (k *testMembers) shareAlike(members ...string) {
 	k.t.Helper()
 	eventually(k.t, "Virtual Nodes are shared out", func() string {
-		got, all := k.owned(), int(k.group.Spec.VirtualNodes)
+		got := k.owned()
+		all := int(k.group.Spec.VirtualNodes)
 		sum := 0
 		for _, id := range members {
 			n, ok := got[id]

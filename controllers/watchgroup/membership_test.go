@@ -32,7 +32,8 @@ func terminatedAt(at time.Time, reason string) *corev1.ContainerStateTerminated 
 // Only an end that kubelet reports for the session's container counts: after a restart, the status has the end of an
 // earlier one.
 func TestTerminated(t *testing.T) {
-	later, earlier := acquired.Add(3*time.Second), acquired.Add(-3*time.Second)
+	later := acquired.Add(3 * time.Second)
+	earlier := acquired.Add(-3 * time.Second)
 	for name, test := range map[string]struct {
 		statuses []corev1.ContainerStatus
 		phase    corev1.PodPhase
@@ -90,7 +91,8 @@ func TestUnready(t *testing.T) {
 
 func TestPodsAreIdentifiedByUID(t *testing.T) {
 	lease := leaseOf(map[string]string{lbv1alpha1.AnnotationPodName: "a", lbv1alpha1.AnnotationPodUID: "1"})
-	same, other := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "1"}}, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "2"}}
+	same := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "1"}}
+	other := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "2"}}
 	if got := podOf(lease, map[string]*corev1.Pod{"a": same}, nil); got != same {
 		t.Errorf("got %v", got)
 	}

@@ -40,34 +40,34 @@ var gauges = []struct {
 	desc  *prometheus.Desc
 	value func(*lbv1alpha1.WatchGroupStatus, time.Time) float64
 }{
-	{gauge("members", "Members that hold their Lease."), number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Members })},
-	{gauge("epoch", "The last change of any slice."), number(func(s *lbv1alpha1.WatchGroupStatus) int64 { return s.Epoch })},
-	{gauge("owned_virtual_nodes", "Virtual Nodes that have an owner."),
-		number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Owned })},
-	{gauge("moving_virtual_nodes", "Virtual Nodes that are moving to another member."),
-		number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Moving })},
-	{gauge("unowned_virtual_nodes", "Virtual Nodes that have no owner."),
-		number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Unowned })},
-	{gauge("unowned_objects", "Objects whose Virtual Nodes have no owner."),
-		number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.UnownedObjects })},
-	{gauge("unowned_seconds", "For how long some Virtual Node has had no owner; 0 if all have one."),
-		func(s *lbv1alpha1.WatchGroupStatus, now time.Time) float64 {
+	{desc: gauge("members", "Members that hold their Lease."), value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Members })},
+	{desc: gauge("epoch", "The last change of any slice."), value: number(func(s *lbv1alpha1.WatchGroupStatus) int64 { return s.Epoch })},
+	{desc: gauge("owned_virtual_nodes", "Virtual Nodes that have an owner."),
+		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Owned })},
+	{desc: gauge("moving_virtual_nodes", "Virtual Nodes that are moving to another member."),
+		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Moving })},
+	{desc: gauge("unowned_virtual_nodes", "Virtual Nodes that have no owner."),
+		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Unowned })},
+	{desc: gauge("unowned_objects", "Objects whose Virtual Nodes have no owner."),
+		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.UnownedObjects })},
+	{desc: gauge("unowned_seconds", "For how long some Virtual Node has had no owner; 0 if all have one."),
+		value: func(s *lbv1alpha1.WatchGroupStatus, now time.Time) float64 {
 			c := meta.FindStatusCondition(s.Conditions, lbv1alpha1.ConditionUnowned)
 			if c == nil || c.Status != metav1.ConditionTrue {
 				return 0
 			}
 			return now.Sub(c.LastTransitionTime.Time).Seconds()
 		}},
-	{gauge("unlabelled_objects", "Objects that take part and have no label: no member reconciles them."),
-		number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.UnlabelledObjects })},
-	{gauge("oldest_unlabelled_seconds", "Age of the oldest object that takes part and has no label; 0 if there is none."),
-		func(s *lbv1alpha1.WatchGroupStatus, now time.Time) float64 {
+	{desc: gauge("unlabelled_objects", "Objects that take part and have no label: no member reconciles them."),
+		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.UnlabelledObjects })},
+	{desc: gauge("oldest_unlabelled_seconds", "Age of the oldest object that takes part and has no label; 0 if there is none."),
+		value: func(s *lbv1alpha1.WatchGroupStatus, now time.Time) float64 {
 			if s.OldestUnlabelled == nil {
 				return 0
 			}
 			return now.Sub(s.OldestUnlabelled.Time).Seconds()
 		}},
-	{gauge("accepted", "1 if the group is accepted, 0 if its spec is refused."), number(func(s *lbv1alpha1.WatchGroupStatus) int32 {
+	{desc: gauge("accepted", "1 if the group is accepted, 0 if its spec is refused."), value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 {
 		if meta.IsStatusConditionTrue(s.Conditions, lbv1alpha1.ConditionAccepted) {
 			return 1
 		}

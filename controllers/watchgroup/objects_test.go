@@ -35,7 +35,8 @@ func TestObjectsAreLabelledWhenTheyAreCreated(t *testing.T) {
 	}
 	copied := e.object(parentKind, "copied", nil)
 	copied.SetLabels(parent.GetLabels())
-	if e.create(copied); read(copied) != (labels{}) {
+	e.create(copied)
+	if read(copied) != (labels{}) {
 		t.Errorf("it did not opt in, and keeps the labels that it was copied with: %v", read(copied))
 	}
 	wrong := e.object(parentKind, "wrong", optIn)

@@ -41,7 +41,7 @@ type state struct {
 
 func (s *state) add(pending int, oldest time.Time) {
 	s.pending += pending
-	if s.oldest.IsZero() || !oldest.IsZero() && oldest.Before(s.oldest) {
+	if s.oldest.IsZero() || (!oldest.IsZero() && oldest.Before(s.oldest)) {
 		s.oldest = oldest
 	}
 }
@@ -56,7 +56,8 @@ func (b *Backfill) states(now time.Time) map[schema.GroupResource]state {
 	}
 	for gr, f := range b.feeds {
 		s := f.audit.invalid
-		s.labelled, s.unlabelled = f.labelled, f.unlabelled > 0
+		s.labelled = f.labelled
+		s.unlabelled = f.unlabelled > 0
 		if f.audit.listed && f.informer.HasSynced() {
 			s.buckets = f.audit.buckets
 		}
@@ -89,14 +90,17 @@ func (r *reporter) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.Wat
 		meta.RemoveStatusCondition(&s.Conditions, lbv1alpha1.ConditionEmpty)
 	}
 	if group.Spec.OptIn == lbv1alpha1.OptInNone {
-		s.UnlabelledObjects, s.OldestUnlabelled = 0, nil
+		s.UnlabelledObjects = 0
+		s.OldestUnlabelled = nil
 		setProblem(group, s, lbv1alpha1.ConditionUnlabelled, lbv1alpha1.ReasonNoLabels, "")
 		return
 	}
 	if r.backfill == nil || byRange(group) {
 		return
 	}
-	all, buckets, known := r.backfill.states(time.Now()), wire.Buckets(group.Spec), true
+	all := r.backfill.states(time.Now())
+	buckets := wire.Buckets(group.Spec)
+	known := true
 	var sum state
 	for _, res := range resources {
 		one := all[res.GroupResource()]
@@ -109,7 +113,8 @@ func (r *reporter) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.Wat
 	if sum.err == "" && !known {
 		return // keep what the previous coordinator has reported
 	}
-	s.UnlabelledObjects, s.OldestUnlabelled = int32(sum.pending), nil
+	s.UnlabelledObjects = int32(sum.pending)
+	s.OldestUnlabelled = nil
 	if !sum.oldest.IsZero() {
 		s.OldestUnlabelled = &metav1.Time{Time: sum.oldest}
 	}
@@ -118,7 +123,8 @@ func (r *reporter) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.Wat
 			Reason: lbv1alpha1.ReasonBackfillFailed, Message: sum.err})
 		return
 	}
-	reason, message := lbv1alpha1.ReasonAllLabelled, ""
+	reason := lbv1alpha1.ReasonAllLabelled
+	message := ""
 	if sum.pending > 0 {
 		reason = lbv1alpha1.ReasonBackfill
 		message = fmt.Sprintf("%d objects carry no valid label, the oldest since %s", sum.pending, sum.oldest.UTC().Format(time.RFC3339))
@@ -140,7 +146,7 @@ func whyEmpty(resources []lbv1alpha1.Resource, all map[schema.GroupResource]stat
 	for _, res := range resources {
 		gr := res.GroupResource()
 		s := all[gr]
-		if s.labelled || s.pending > 0 || s.unlabelled && res.OptIn == lbv1alpha1.OptInAll {
+		if s.labelled || s.pending > 0 || (s.unlabelled && res.OptIn == lbv1alpha1.OptInAll) {
 			return lbv1alpha1.ReasonObjectsTakePart, ""
 		}
 		if res.OptIn == lbv1alpha1.OptInOwned {

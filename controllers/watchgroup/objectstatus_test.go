@@ -61,7 +61,7 @@ func TestTheAgeOfTheOldestUnlabelledObject(t *testing.T) {
 			meta.IsStatusConditionTrue(status.Conditions, lbv1alpha1.ConditionUnlabelled) != (objects > 0) {
 			t.Errorf("%s: status %+v, want %d objects", what, status, objects)
 		}
-		if got := status.OldestUnlabelled; (got == nil) != (objects == 0) || got != nil && !got.Time.Equal(now.Add(-age)) {
+		if got := status.OldestUnlabelled; (got == nil) != (objects == 0) || (got != nil && !got.Time.Equal(now.Add(-age))) {
 			t.Errorf("%s: the oldest is unlabelled since %v, want %v", what, got, now.Add(-age))
 		}
 		for name, want := range map[string]float64{"unlabelled_objects": float64(objects), "oldest_unlabelled_seconds": age.Seconds()} {
@@ -116,7 +116,8 @@ func newFeed(gr schema.GroupResource) *feed {
 // object must not be reported then.
 func TestAnObjectOfAStoppedFeedIsNotReported(t *testing.T) {
 	b := &Backfill{feeds: make(map[schema.GroupResource]*feed)}
-	before, now := newFeed(parentsResource), newFeed(parentsResource)
+	before := newFeed(parentsResource)
+	now := newFeed(parentsResource)
 	wants := func(what string, f *feed, objects int) {
 		t.Helper()
 		b.setPending(f, cache.NewObjectName("ns", "late"), time.Now().Add(-time.Hour))
@@ -152,7 +153,8 @@ func TestUnownedObjectsAreCountedWhenTheGraceIsOver(t *testing.T) {
 			group.Status.UnownedObjects = 7
 			group.Status.Conditions = []metav1.Condition{{Type: lbv1alpha1.ConditionUnowned, Status: metav1.ConditionTrue,
 				LastTransitionTime: metav1.NewTime(time.Now().Add(-test.unownedFor))}}
-			tr, v := newTracker(), &view{timer: timer{now: now}}
+			tr := newTracker()
+			v := &view{timer: timer{now: now}}
 			tr.counted = test.counted
 			want := int32(7)
 			if test.counts {
@@ -187,7 +189,8 @@ func TestAnAuditReadsAllPages(t *testing.T) {
 		right = append(right, carry(fmt.Sprintf("o%d-right", i), "7"))
 		wrong = append(wrong, carry(fmt.Sprintf("o%d-wrong", i), "100"))
 	}
-	config, asked := rest.CopyConfig(apiServer), 0
+	config := rest.CopyConfig(apiServer)
+	asked := 0
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
 		return roundTripper(func(req *http.Request) (*http.Response, error) {
 			if q := req.URL.Query(); q.Has("limit") {
@@ -244,8 +247,10 @@ func TestAnAuditReadsAllPages(t *testing.T) {
 
 // An audit that fails is repeated with back-off, because it lists all objects. Another number of Virtual Nodes starts one at once.
 func TestAnAuditThatFailsIsNotRepeatedAtOnce(t *testing.T) {
-	now, period := time.Now(), time.Hour
-	of, other := sharding.BucketsFor(100, 10), sharding.BucketsFor(7, 10)
+	now := time.Now()
+	period := time.Hour
+	of := sharding.BucketsFor(100, 10)
+	other := sharding.BucketsFor(7, 10)
 	for _, test := range []struct {
 		failures int
 		ago      time.Duration

@@ -106,10 +106,11 @@ func (o *observer) readSlices(ctx context.Context, v *view) error {
 		object := &list.Items[i]
 		s, err := wire.Slice(object)
 		if err != nil {
-			return &sliceError{err}
+			return &sliceError{error: err}
 		}
 		m := v.member(s.Member)
-		m.object, m.slice = object, &s
+		m.object = object
+		m.slice = &s
 		v.observation.Slices = append(v.observation.Slices, s)
 	}
 	return nil
@@ -138,7 +139,7 @@ func (o *observer) readLeases(ctx context.Context, v *view) error {
 		}
 	}
 	for id, m := range v.members {
-		if m.slice == nil || m.lease != nil && holder(m.lease) == m.slice.Session && !o.tracker.outdated(id, m.lease) {
+		if m.slice == nil || (m.lease != nil && holder(m.lease) == m.slice.Session && !o.tracker.outdated(id, m.lease)) {
 			continue
 		}
 		lease := &coordinationv1.Lease{}
@@ -152,7 +153,8 @@ func (o *observer) readLeases(ctx context.Context, v *view) error {
 			return fmt.Errorf("reading Lease %s: %w", key, err)
 		}
 	}
-	now, duration := o.now(), leaseDuration(o.group)
+	now := o.now()
+	duration := leaseDuration(o.group)
 	for id, m := range v.members {
 		if m.lease != nil {
 			o.tracker.saw(recordOf(id, m.lease, duration), now)
@@ -182,7 +184,8 @@ func (o *observer) readPods(ctx context.Context) (map[string]*corev1.Pod, error)
 }
 
 func (o *observer) memberState(ctx context.Context, v *view, pods map[string]*corev1.Pod, id string) (sharding.MemberState, error) {
-	state, m := sharding.MemberState{ID: id}, v.members[id]
+	state := sharding.MemberState{ID: id}
+	m := v.members[id]
 	facts := sharding.MemberFacts{Session: o.tracker.session(id, v.timer.now)}
 	if m.lease != nil {
 		state.Weight = weightOf(m.lease)
@@ -193,7 +196,8 @@ func (o *observer) memberState(ctx context.Context, v *view, pods map[string]*co
 			if err := o.revoke(ctx, v, id, facts.Terminated); err != nil {
 				return state, err
 			}
-			facts.Session, facts.Terminated = "", false
+			facts.Session = ""
+			facts.Terminated = false
 		}
 	} else if facts.Session == "" && m.mayWork() {
 		if err := o.createEmptyLease(ctx, id, m); err != nil {
@@ -202,13 +206,16 @@ func (o *observer) memberState(ctx context.Context, v *view, pods map[string]*co
 	}
 	facts.LeaveAsked = m.slice != nil && m.slice.Status.Leaving && m.slice.Status.Session == facts.Session
 	o.setGraces(v, id, &facts)
-	state.Session, state.Phase = facts.Session, facts.Phase()
+	state.Session = facts.Session
+	state.Phase = facts.Phase()
 	return state, nil
 }
 
 // setGraces sets whether the group waits for a member to return, and whether the member is new.
 func (o *observer) setGraces(v *view, id string, facts *sharding.MemberFacts) {
-	spec, m, now := o.group.Spec.WithDefaults(), v.members[id], v.timer.now
+	spec := o.group.Spec.WithDefaults()
+	m := v.members[id]
+	now := v.timer.now
 	if facts.Session == "" {
 		if end := first(o.tracker.stopped, id, now) + spec.ReturnGrace.Duration; now < end && m.mayWork() {
 			facts.ReturnGrace = true

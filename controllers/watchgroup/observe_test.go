@@ -113,7 +113,8 @@ func TestACoordinatorBacksOffAfterItsClaimWasReplaced(t *testing.T) {
 	if d := waits(true, 0); d != 0 {
 		t.Errorf("a coordinator that has just come waits for %s", d)
 	}
-	now, before := time.Second, time.Duration(0)
+	now := time.Second
+	before := time.Duration(0)
 	for n := range 4 {
 		if d := waits(false, now); d != 0 {
 			t.Errorf("with its own claims it waits for %s", d)
@@ -128,7 +129,8 @@ func TestACoordinatorBacksOffAfterItsClaimWasReplaced(t *testing.T) {
 		if d := waits(true, now+lost); d != 0 {
 			t.Errorf("after its wait it waits for %s more", d)
 		}
-		now, before = now+lost, lost
+		now += lost
+		before = lost
 	}
 	now += time.Hour
 	waits(false, now)

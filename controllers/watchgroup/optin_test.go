@@ -138,7 +138,8 @@ func TestAGroupWithoutObjectsIsReported(t *testing.T) {
 }
 
 func TestWhyAGroupIsEmpty(t *testing.T) {
-	parents, children := lbv1alpha1.Resource{Group: "example.com", Resource: "parents"}, lbv1alpha1.Resource{Group: "example.com", Resource: "children"}
+	parents := lbv1alpha1.Resource{Group: "example.com", Resource: "parents"}
+	children := lbv1alpha1.Resource{Group: "example.com", Resource: "children"}
 	for _, test := range []struct {
 		what              string
 		parents, children lbv1alpha1.OptInPolicy
@@ -160,7 +161,8 @@ func TestWhyAGroupIsEmpty(t *testing.T) {
 		{"one object is labelled", lbv1alpha1.OptInAnnotated, lbv1alpha1.OptInOwned, state{unlabelled: true, labelled: true}, state{},
 			lbv1alpha1.ReasonObjectsTakePart, nil},
 	} {
-		parents.OptIn, children.OptIn = test.parents, test.children
+		parents.OptIn = test.parents
+		children.OptIn = test.children
 		reason, message := whyEmpty([]lbv1alpha1.Resource{parents, children},
 			map[schema.GroupResource]state{parentsResource: test.ofParents, childrenResource: test.ofChildren})
 		if reason != test.reason || (message == "") != (test.says == nil) ||

@@ -62,7 +62,7 @@ func (w *Owners) climb(ctx context.Context, all map[schema.GroupResource]scheme,
 		return lineage{key: self.Key()}, nil
 	}
 	owner, err := w.Metadata.Resource(mapping.Resource).Namespace(self.Namespace).Get(ctx, self.Name, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) || err == nil && owner.UID != ref.UID { // it has been deleted
+	if apierrors.IsNotFound(err) || (err == nil && owner.UID != ref.UID) { // it has been deleted
 		return lineage{key: self.Key()}, nil
 	}
 	if err != nil {
@@ -78,7 +78,8 @@ func (w *Owners) climb(ctx context.Context, all map[schema.GroupResource]scheme,
 	result := lineage{takesPart: takesPart(all[resource], owner, above)}
 	annotation := owner.Annotations[sharding.AnnotationHashKey]
 	if annotation == "" && above.labelled {
-		result.labelled, result.virtualNode = true, above.virtualNode
+		result.labelled = true
+		result.virtualNode = above.virtualNode
 		return result, nil
 	}
 	result.key = sharding.HashKey(annotation, above.key, self)

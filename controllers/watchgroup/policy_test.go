@@ -101,7 +101,8 @@ func TestLabelsThatACreationBringsAreRemovedWithoutACoordinator(t *testing.T) {
 	e.stop()
 	o := e.object(parentKind, "p", optIn)
 	o.SetLabels(map[string]string{sharding.LabelVirtualNode: "none", sharding.LabelBucket: "1", "mine": "kept"})
-	if e.create(o); read(o) != (labels{}) || o.GetLabels()["mine"] != "kept" {
+	e.create(o)
+	if read(o) != (labels{}) || o.GetLabels()["mine"] != "kept" {
 		t.Errorf("it is created with %v", o.GetLabels())
 	}
 	start(t, asCoordinator(), Options{Coordinate: true, Backfill: true})

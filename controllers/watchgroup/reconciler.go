@@ -90,7 +90,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	out := &sliceWriter{client: r.Client, metrics: r.Metrics, group: group, tracker: t}
 	v, err := step(ctx, in, out)
 	if unreadable := (*sliceError)(nil); errors.As(err, &unreadable) {
-		return ctrl.Result{}, errors.Join(err, status.reportRefusal(ctx, group, &refusal{lbv1alpha1.ReasonInvalid, err.Error()}))
+		return ctrl.Result{}, errors.Join(err, status.reportRefusal(ctx, group, &refusal{reason: lbv1alpha1.ReasonInvalid, message: err.Error()}))
 	}
 	if err != nil {
 		return ctrl.Result{}, err

@@ -84,7 +84,7 @@ func schemes(groups []lbv1alpha1.WatchGroup) (map[schema.GroupResource]scheme, m
 // refuse returns why a group cannot be accepted together with the groups that have these schemes, nil if it can.
 func refuse(g *lbv1alpha1.WatchGroup, accepted map[schema.GroupResource]scheme) *refusal {
 	if _, err := wire.Coordinator("check", g.Spec); err != nil {
-		return &refusal{lbv1alpha1.ReasonInvalid, err.Error()}
+		return &refusal{reason: lbv1alpha1.ReasonInvalid, message: err.Error()}
 	}
 	if !labelsObjects(g) {
 		return nil // its objects have no labels on which groups could disagree
@@ -92,7 +92,7 @@ func refuse(g *lbv1alpha1.WatchGroup, accepted map[schema.GroupResource]scheme) 
 	buckets := wire.Buckets(g.Spec)
 	for i, res := range g.Spec.Resources {
 		if s, ok := accepted[res.GroupResource()]; ok && s.buckets.V != buckets.V {
-			return &refusal{lbv1alpha1.ReasonConflict, fmt.Sprintf(
+			return &refusal{reason: lbv1alpha1.ReasonConflict, message: fmt.Sprintf(
 				"spec.resources[%d]: WatchGroup %s also has %s, with virtualNodes %d instead of %d: an object has one Virtual Node",
 				i, s.group, res.GroupResource(), s.buckets.V, buckets.V)}
 		}

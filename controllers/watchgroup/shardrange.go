@@ -36,7 +36,7 @@ func scopeRefusal(ctx context.Context, mapper meta.RESTMapper, spec lbv1alpha1.W
 			continue
 		}
 		if mapping.Scope.Name() == meta.RESTScopeNameRoot {
-			return &refusal{lbv1alpha1.ReasonInvalid, fmt.Sprintf("spec.resources[%d]: %q is cluster-scoped: its objects have no "+
+			return &refusal{reason: lbv1alpha1.ReasonInvalid, message: fmt.Sprintf("spec.resources[%d]: %q is cluster-scoped: its objects have no "+
 				"namespace, as spec.shardKey %q needs", i, gr, spec.ShardKey)}
 		}
 	}
@@ -57,7 +57,8 @@ func mappingOf(mapper meta.RESTMapper, gr schema.GroupResource) (*meta.RESTMappi
 
 // reportRanges sets the conditions of a group whose objects have no labels.
 func (r *reporter) reportRanges(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, v *view) {
-	s.UnlabelledObjects, s.OldestUnlabelled = 0, nil
+	s.UnlabelledObjects = 0
+	s.OldestUnlabelled = nil
 	setProblem(group, s, lbv1alpha1.ConditionUnlabelled, lbv1alpha1.ReasonNoLabels, "")
 	message := unfiltered(v)
 	if message == "" {

@@ -21,7 +21,8 @@ import (
 )
 
 func byNamespace(s *lbv1alpha1.WatchGroupSpec) {
-	s.Selector, s.ShardKey = lbv1alpha1.SelectorShardRange, lbv1alpha1.ShardKeyNamespace
+	s.Selector = lbv1alpha1.SelectorShardRange
+	s.ShardKey = lbv1alpha1.ShardKeyNamespace
 	setOptIn(s, lbv1alpha1.OptInAll)
 }
 
@@ -145,7 +146,8 @@ func TestTheShardRangeExampleIsAccepted(t *testing.T) {
 func TestGroupsWithRangesCanShareResources(t *testing.T) {
 	group := func(name string, v int32, change func(*lbv1alpha1.WatchGroupSpec)) lbv1alpha1.WatchGroup {
 		g := lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}}
-		g.Spec.VirtualNodes, g.Spec.Resources = v, []lbv1alpha1.Resource{{Resource: "pods"}}
+		g.Spec.VirtualNodes = v
+		g.Spec.Resources = []lbv1alpha1.Resource{{Resource: "pods"}}
 		if change != nil {
 			change(&g.Spec)
 		}

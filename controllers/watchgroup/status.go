@@ -88,9 +88,12 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 	}
 	return r.patchStatus(ctx, group, func(s *lbv1alpha1.WatchGroupStatus) {
 		s.Epoch = int64(sum.epoch)
-		s.Members, s.Owned = int32(sum.members), int32(sum.owned.Len())
-		s.Moving, s.Unowned = int32(sum.moving.Len()), int32(sum.unowned.Len())
-		s.UnownedVirtualNodes, s.UnownedObjects = wire.Set(sum.unowned), unownedObjects
+		s.Members = int32(sum.members)
+		s.Owned = int32(sum.owned.Len())
+		s.Moving = int32(sum.moving.Len())
+		s.Unowned = int32(sum.unowned.Len())
+		s.UnownedVirtualNodes = wire.Set(sum.unowned)
+		s.UnownedObjects = unownedObjects
 		accepted := metav1.Condition{Type: lbv1alpha1.ConditionAccepted, Status: metav1.ConditionTrue, Reason: lbv1alpha1.ReasonAccepted}
 		if group.DeletionTimestamp != nil {
 			accepted.Reason = lbv1alpha1.ReasonDeleting

@@ -110,7 +110,8 @@ func (d *stepper) key(member string) client.ObjectKey {
 // setLease writes a member's Lease with this holder and annotations.
 func (d *stepper) setLease(member, session string, annotations map[string]string) *coordinationv1.Lease {
 	d.t.Helper()
-	key, now := d.key(member), metav1.NowMicro()
+	key := d.key(member)
+	now := metav1.NowMicro()
 	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
 	err := d.c.Get(d.t.Context(), key, lease)
 	if client.IgnoreNotFound(err) != nil {
@@ -285,7 +286,8 @@ func TestTheStatusIsDelayedDuringADrain(t *testing.T) {
 			t.Errorf("%s joins: the status was written at the start of the drain", joins)
 		}
 		d.now += statusDelay
-		if d.mustReconcile(); !reported() {
+		d.mustReconcile()
+		if !reported() {
 			t.Errorf("%s joins: the status was not written after %s", joins, statusDelay)
 		}
 		members = append(members, joins)

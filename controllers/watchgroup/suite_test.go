@@ -206,7 +206,8 @@ func (w *traffic) wrap(next http.RoundTripper) http.RoundTripper {
 		}
 		var lost error
 		if cut := w.cut.Load(); cut != nil {
-			if lost = (*cut)(req); lost != nil && !errors.Is(lost, errAnswerLost) {
+			lost = (*cut)(req)
+			if lost != nil && !errors.Is(lost, errAnswerLost) {
 				return nil, lost
 			}
 		}
@@ -244,7 +245,9 @@ func startCut(t *testing.T, config *rest.Config, o Options, cut func(*http.Reque
 	}
 	o.Metrics = p.metrics
 	if o.QPS == 0 {
-		o.QPS, o.Burst, o.AuditPeriod = 1000, 1000, time.Hour
+		o.QPS = 1000
+		o.Burst = 1000
+		o.AuditPeriod = time.Hour
 	}
 	config = rest.CopyConfig(config)
 	config.QPS = -1

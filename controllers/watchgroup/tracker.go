@@ -117,13 +117,17 @@ func (t *tracker) yield(foreign bool, now sharding.Instant) sharding.Instant {
 		// The claim gives each coordinator a different time.
 		share := float64(crc32.ChecksumIEEE([]byte(t.claim))) / (1 << 32)
 		t.until = now + time.Duration((0.5+share)*float64(min(yieldBase<<t.lost, yieldMax)))
-		t.decided, t.lost = false, min(t.lost+1, 10)
+		t.decided = false
+		t.lost = min(t.lost+1, 10)
 	}
 	return t.until
 }
 
 // renameClaim starts a new claim. Slices with the old one still count as this coordinator's.
-func (t *tracker) renameClaim() { t.claim, t.decided = newClaim(), false }
+func (t *tracker) renameClaim() {
+	t.claim = newClaim()
+	t.decided = false
+}
 
 // older reports whether resourceVersion a is older than b. A version that cannot be parsed is not.
 func older(a, b string) bool {
@@ -216,9 +220,12 @@ func first(seen map[string]sharding.Instant, key string, now sharding.Instant) s
 
 // prune forgets members, sessions and Pods that are not in the view any more.
 func (t *tracker) prune(v *view) {
-	members, sessions, pods := make(map[string]bool), make(map[string]bool), make(map[types.UID]bool)
+	members := make(map[string]bool)
+	sessions := make(map[string]bool)
+	pods := make(map[types.UID]bool)
 	for id, m := range v.members {
-		members[id], sessions[m.state.Session] = true, true
+		members[id] = true
+		sessions[m.state.Session] = true
 		if m.lease != nil {
 			pods[types.UID(m.lease.Annotations[lbv1alpha1.AnnotationPodUID])] = true
 		}

@@ -40,7 +40,8 @@ func TestOnlyAMemberCarriesOutARequestedTransfer(t *testing.T) {
 		Verbs: []string{"update"}})
 	o := e.create(e.object(parentKind, "p", optIn))
 	e.create(e.object(childKind, "before", nil, o))
-	from, to := read(o), another(o)
+	from := read(o)
+	to := another(o)
 	// request is JSON.
 	write := func(c client.Client, request string, l labels, opts ...client.PatchOption) error {
 		patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s},"labels":{%q:%q,%q:%q}}}`, sharding.AnnotationTransferTo, request,

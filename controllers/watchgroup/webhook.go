@@ -66,7 +66,8 @@ func (l *Labeler) decide(ctx context.Context, req admission.Request) (outcome st
 		return outcomeError, nil, err
 	}
 	if !takesPart(s, object, owner) {
-		if patch = removeLabels(object); len(patch) > 0 {
+		patch = removeLabels(object)
+		if len(patch) > 0 {
 			return outcomeStripped, patch, nil
 		}
 		return outcomeNone, nil, nil

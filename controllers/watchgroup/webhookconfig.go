@@ -96,7 +96,8 @@ func (w webhookCheck) report(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGr
 	}
 	reason := lbv1alpha1.ReasonWebhook
 	if why != "" {
-		reason, why = lbv1alpha1.ReasonNoWebhook, why+": objects are labelled a moment after their creation; to change that: "+webhookCommand
+		reason = lbv1alpha1.ReasonNoWebhook
+		why = why + ": objects are labelled a moment after their creation; to change that: " + webhookCommand
 	}
 	setProblem(group, s, lbv1alpha1.ConditionLabelledLate, reason, why)
 }

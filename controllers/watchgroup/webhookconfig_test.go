@@ -20,8 +20,8 @@ func TestTheWebhookIsCalledForTheGroupsResources(t *testing.T) {
 		return lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name},
 			Spec: lbv1alpha1.WatchGroupSpec{Resources: resources}}
 	}
-	parents, children := lbv1alpha1.Resource{Group: "example.com", Resource: "parents"},
-		lbv1alpha1.Resource{Group: "example.com", Resource: "children"}
+	parents := lbv1alpha1.Resource{Group: "example.com", Resource: "parents"}
+	children := lbv1alpha1.Resource{Group: "example.com", Resource: "children"}
 	broken := group("broken", lbv1alpha1.Resource{Resource: "secrets"})
 	broken.Spec.VirtualNodes = 100_001
 	config, err := WebhookConfiguration([]lbv1alpha1.WatchGroup{

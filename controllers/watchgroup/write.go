@@ -59,7 +59,8 @@ type sliceWriter struct {
 
 // apply makes the writes of one step in parallel: their order does not matter, and any of them may fail. It returns all errors.
 func (sw *sliceWriter) apply(ctx context.Context, v *view, writes []sharding.Write) error {
-	versions, errs := make([]string, len(writes)), make([]error, len(writes))
+	versions := make([]string, len(writes))
+	errs := make([]error, len(writes))
 	limit := make(chan struct{}, maxWrites)
 	var wait sync.WaitGroup
 	for i, w := range writes {

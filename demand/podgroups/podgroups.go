@@ -71,8 +71,11 @@ var _ demand.Groups = &Cache{}
 // New returns a Cache with a client of its own, which uses JSON.
 func New(cfg *rest.Config) (*Cache, error) {
 	own := rest.CopyConfig(cfg)
-	own.ContentType, own.AcceptContentTypes = runtime.ContentTypeJSON, runtime.ContentTypeJSON
-	own.QPS, own.Burst, own.RateLimiter = 5, 10, nil
+	own.ContentType = runtime.ContentTypeJSON
+	own.AcceptContentTypes = runtime.ContentTypeJSON
+	own.QPS = 5
+	own.Burst = 10
+	own.RateLimiter = nil
 	client, err := dynamic.NewForConfig(own)
 	if err != nil {
 		return nil, fmt.Errorf("building a client of PodGroups: %w", err)

@@ -63,7 +63,8 @@ func (c *common) options() (*rest.Config, ctrl.Options, error) {
 	if err != nil {
 		return nil, ctrl.Options{}, fmt.Errorf("flag --kubeconfig: %q: %w", c.kubeconfig, err)
 	}
-	config.QPS, config.Burst = c.qps, max(int(c.qps), 1)
+	config.QPS = c.qps
+	config.Burst = max(int(c.qps), 1)
 	scheme := runtime.NewScheme()
 	return config, ctrl.Options{
 		Scheme: scheme, Logger: log,
@@ -138,8 +139,9 @@ func controllerCommand() *cobra.Command {
 func runController(ctx context.Context, config *rest.Config, options ctrl.Options, o sharded.Options,
 	r *controller.Reconciler, workers int,
 ) error {
-	group := sharded.New(o)                                               // sharded
-	options.NewCache, options.NewClient = group.NewCache, group.NewClient // sharded
+	group := sharded.New(o)             // sharded
+	options.NewCache = group.NewCache   // sharded
+	options.NewClient = group.NewClient // sharded
 	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return err

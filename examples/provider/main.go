@@ -122,7 +122,8 @@ func (p *pool) Launch(_ context.Context, requests ...provider.Request) error {
 		}
 	}
 	for _, group := range groups {
-		state, why := provider.EventType(""), p.refusal(group)
+		state := provider.EventType("")
+		why := p.refusal(group)
 		if why != "" {
 			state = provider.LaunchFailed
 		}
@@ -180,7 +181,7 @@ func (p *pool) Run(ctx context.Context, sink func(provider.Event)) error {
 		p.mu.Lock()
 		var changed []*machine
 		for id, m := range p.machines {
-			if !m.busy && (m.State == "" || m.Ending && m.exists()) {
+			if !m.busy && (m.State == "" || (m.Ending && m.exists())) {
 				m.busy = true
 				go p.work(m, m.Ending)
 			}
@@ -213,6 +214,8 @@ func (p *pool) work(m *machine, terminate bool) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	m.State, m.Since = result, time.Now()
-	m.Announce, m.busy = true, false
+	m.State = result
+	m.Since = time.Now()
+	m.Announce = true
+	m.busy = false
 }

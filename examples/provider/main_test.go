@@ -93,7 +93,8 @@ func (e *example) certify(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		files[name+".crt"], files[name+".key"] = secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey]
+		files[name+".crt"] = secret.Data[corev1.TLSCertKey]
+		files[name+".key"] = secret.Data[corev1.TLSPrivateKeyKey]
 	}
 	for name, content := range files {
 		if err := os.WriteFile(e.path(name), content, 0o600); err != nil {
@@ -210,7 +211,8 @@ func TestNoMachineIsLostWhenKilled(t *testing.T) {
 		for i := 0; !enough.Load(); i++ {
 			r := provider.Request{Ref: provider.Ref{ID: fmt.Sprintf("m-%05d", i), Cluster: "east"}, Offering: offering.Name, Domain: offering.Domains[0].Name}
 			until(t, func() bool { return p.Launch(t.Context(), r) == nil })
-			if want = append(want, r.ID); len(want) > 4 {
+			want = append(want, r.ID)
+			if len(want) > 4 {
 				until(t, func() bool { return p.Terminate(t.Context(), provider.Ref{ID: want[0], Cluster: "east"}) == nil })
 				until(t, func() bool { return !slices.Contains(e.existing(t), want[0]) })
 				want = want[1:]

@@ -22,7 +22,7 @@ type inputs struct {
 }
 
 func (in inputs) with(more inputs) inputs {
-	return inputs{slices.Concat(in.packages, more.packages), slices.Concat(in.paths, more.paths)}
+	return inputs{packages: slices.Concat(in.packages, more.packages), paths: slices.Concat(in.paths, more.paths)}
 }
 
 // reasons says for each affected package how a change reaches it, as in "cmd/autoscaler <- capacity/plan <- capacity/plan/merge.go".

@@ -14,8 +14,8 @@ import (
 type repository struct{ root string }
 
 func findRepository(dir string) (repository, error) {
-	root, err := repository{dir}.git("rev-parse", "--show-toplevel")
-	return repository{strings.TrimSpace(root)}, err
+	root, err := repository{root: dir}.git("rev-parse", "--show-toplevel")
+	return repository{root: strings.TrimSpace(root)}, err
 }
 
 func (r repository) has(commit string) bool {

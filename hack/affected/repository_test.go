@@ -48,7 +48,8 @@ func (s scratch) write(file, text string) {
 
 func TestEachKindOfChangeSinceTheCommitCounts(t *testing.T) {
 	repo := newScratch(t)
-	git, write := repo.mustGit, repo.write
+	git := repo.mustGit
+	write := repo.write
 	for _, dir := range []string{"committed", "deleted", "edited", "from", "same", "to"} {
 		write(dir+"/a.go", "package p")
 		write(dir+"/b.go", "package p // "+dir)

@@ -132,9 +132,11 @@ func (r report) writeTimes(pairs []pair) {
 // firstDifference shows both traces from the first line in which they differ. The later differences mostly follow from that one.
 func firstDifference(before, after []string) string {
 	first := commonPrefix(before, after)
-	before, after = before[first:], after[first:]
+	before = before[first:]
+	after = after[first:]
 	for len(before) > 0 && len(after) > 0 && before[len(before)-1] == after[len(after)-1] {
-		before, after = before[:len(before)-1], after[:len(after)-1]
+		before = before[:len(before)-1]
+		after = after[:len(after)-1]
 	}
 	column := 0
 	if len(before) > 0 && len(after) > 0 {

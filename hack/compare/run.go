@@ -112,7 +112,8 @@ func (s *simulator) start(ctx context.Context) error {
 	if err := process.Start(); err != nil {
 		return err
 	}
-	s.process, s.stdout = process, bufio.NewReader(stdout)
+	s.process = process
+	s.stdout = bufio.NewReader(stdout)
 	return nil
 }
 

@@ -22,9 +22,9 @@ const (
 )
 
 var (
-	autoscalerTracer = &tracer{simulatePackage, []string{"trace_test.go"}}
-	kueueTracer      = &tracer{"kueue/internal/simulation", []string{"*.go"}}
-	dispatcherTracer = &tracer{"kueue/internal/dispatch", []string{"trace_test.go", "simulation_test.go", "helpers_test.go"}}
+	autoscalerTracer = &tracer{folder: simulatePackage, files: []string{"trace_test.go"}}
+	kueueTracer      = &tracer{folder: "kueue/internal/simulation", files: []string{"*.go"}}
+	dispatcherTracer = &tracer{folder: "kueue/internal/dispatch", files: []string{"trace_test.go", "simulation_test.go", "helpers_test.go"}}
 
 	tracers = []*tracer{autoscalerTracer, kueueTracer, dispatcherTracer}
 )

@@ -71,7 +71,8 @@ func expand(root, s schema, value any, depth int) (_ schema, err error) {
 				return nil, err
 			}
 		}
-		if out["properties"] = properties; value != nil {
+		out["properties"] = properties
+		if value != nil {
 			out["default"] = map[string]any{} // the fields have the defaults
 		}
 	}

@@ -24,12 +24,14 @@ func build(t *tree) (map[string]command, error) {
 		return nil, err
 	}
 	programs := map[string]command{}
-	batches, seen := map[string][]string{}, map[string]int{} // programs with the same name go into different directories
+	batches := map[string][]string{}
+	seen := map[string]int{} // programs with the same name go into different directories
 	for _, dir := range slices.Sorted(maps.Keys(all)) {
 		if name := path.Base(dir); all[dir].Name == "main" && !isInternal(dir) && !forDevelopers(dir) {
 			out := filepath.Join(t.dir, binDir, strconv.Itoa(seen[name]))
 			seen[name]++
-			batches[out], programs[dir] = append(batches[out], "./"+dir), command{filepath.Join(out, name)}
+			batches[out] = append(batches[out], "./"+dir)
+			programs[dir] = command{filepath.Join(out, name)}
 		}
 	}
 	for out, dirs := range batches {

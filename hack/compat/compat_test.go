@@ -222,7 +222,8 @@ func TestOnlyANewReleaseAcceptsACommittedBreak(t *testing.T) {
 }
 
 func TestReviewAcceptsOnlyWhatTheGateCannotDecide(t *testing.T) {
-	pattern, patternChange := edit{groups, "^.+$", "^.*$"}, `groups.test/v1 .host: pattern changed from "^.+$" to "^.*$"`
+	pattern := edit{groups, "^.+$", "^.*$"}
+	patternChange := `groups.test/v1 .host: pattern changed from "^.+$" to "^.*$"`
 	for name, c := range map[string]struct {
 		edit                       edit
 		release, change, why, want string

@@ -76,14 +76,16 @@ func compareCRD(name string, before, now crd) (changes []change) {
 	for _, was := range before.Spec.Versions {
 		name := name + "/" + was.Name
 		i := slices.IndexFunc(now.Spec.Versions, func(v crdVersion) bool { return v.Name == was.Name })
-		if i < 0 || was.Served && !now.Spec.Versions[i].Served {
+		if i < 0 || (was.Served && !now.Spec.Versions[i].Served) {
 			changes = append(changes, change{name: name, what: "version no longer served"})
 			continue
 		}
 		is := now.Spec.Versions[i]
 		// A new status subresource is a break, too: updates of the object no longer write the status.
 		for _, key := range []string{"status", "scale"} {
-			if a, b := was.Subresources[key], is.Subresources[key]; !reflect.DeepEqual(a, b) && (a != nil || key == "status") {
+			a := was.Subresources[key]
+			b := is.Subresources[key]
+			if !reflect.DeepEqual(a, b) && (a != nil || key == "status") {
 				changes = append(changes, change{name: name, what: "subresource " + key + " " + changed(a, b)})
 			}
 		}

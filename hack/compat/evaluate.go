@@ -57,13 +57,15 @@ func (e *evaluation) fail(x ast.Expr) {
 
 func (e *evaluation) need(object types.Object, choices []ast.Expr) {
 	if e.complete() {
-		e.unbound, e.choices = object, choices
+		e.unbound = object
+		e.choices = choices
 	}
 }
 
 // resolve follows variables, parameters, fields and simple functions to the expression that computes the value.
 func (e *evaluation) resolve(x ast.Expr) ast.Expr {
-	if e.steps++; e.steps > maxSteps {
+	e.steps++
+	if e.steps > maxSteps {
 		e.fail(x)
 	}
 	if x == nil || !e.complete() || e.info.Types[x].IsNil() {
@@ -164,7 +166,8 @@ func (e *evaluation) elements(x ast.Expr) []ast.Expr {
 			e.fail(x)
 			return nil
 		}
-		first, rest := e.elements(x.Args[0]), x.Args[1:]
+		first := e.elements(x.Args[0])
+		rest := x.Args[1:]
 		if x.Ellipsis.IsValid() {
 			rest = e.elements(x.Args[1])
 		}

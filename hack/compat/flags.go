@@ -75,7 +75,7 @@ func releasedHelp(released, current *tree) (map[string]help, error) {
 func compareCommand(name string, was help, now command, parentHelp string) ([]change, error) {
 	text, err := now.ask("--help")
 	// For an unknown subcommand, cobra prints an error or the help of the parent.
-	if err == nil && text == parentHelp || err != nil && strings.Contains(text, "unknown command") {
+	if (err == nil && text == parentHelp) || (err != nil && strings.Contains(text, "unknown command")) {
 		return []change{{name: name, what: "subcommand removed"}}, nil
 	}
 	if err != nil {

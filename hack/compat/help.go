@@ -36,18 +36,23 @@ var (
 
 func parseHelp(text string) help {
 	h := help{Flags: map[string]option{}, Subcommands: map[string]help{}}
-	pattern, section, flag := cobraFlag, "", ""
+	pattern := cobraFlag
+	section := ""
+	flag := ""
 	if strings.HasPrefix(text, "Usage of ") {
-		pattern, section = standardFlag, "flags:"
+		pattern = standardFlag
+		section = "flags:"
 	} else if _, after, ok := strings.Cut("\n"+text, "\nUsage:\n"); ok {
-		text, section = after, "usage:" // the description before it is free text
+		text = after // the description before it is free text
+		section = "usage:"
 	}
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, " \n")
 		switch {
 		case line == "":
 		case heading.MatchString(line) && pattern == cobraFlag:
-			section, flag = strings.ToLower(line), ""
+			section = strings.ToLower(line)
+			flag = ""
 		case strings.HasSuffix(section, "flags:"):
 			if m := pattern.FindStringSubmatch(line); m != nil {
 				flag = "--" + m[2]

@@ -81,10 +81,11 @@ func readForms(t *tree, printed bool) (forms, error) {
 			if !ok || !hasJSONTags(object.Type()) {
 				continue
 			}
-			if isFile := fileTypes.MatchString(name); isFile || printed && outputTypes.MatchString(name) {
+			if isFile := fileTypes.MatchString(name); isFile || (printed && outputTypes.MatchString(name)) {
 				s := d.describe(object.Type(), nil) // also marks the parts of a file, which are no output
 				if isFile != printed || name == printedFile {
-					f.schemas[name], found[name] = s, types.Unalias(object.Type())
+					f.schemas[name] = s
+					found[name] = types.Unalias(object.Type())
 				}
 			}
 		}
@@ -173,11 +174,14 @@ func (d describer) basic(t *types.Basic) schema {
 }
 
 func (d describer) fields(s *types.Struct, outer []types.Type) map[string]any {
-	own, promoted := map[string]any{}, map[string]any{}
+	own := map[string]any{}
+	promoted := map[string]any{}
 	for i := range s.NumFields() {
-		field, tag := s.Field(i), reflect.StructTag(s.Tag(i)).Get("json")
+		field := s.Field(i)
+		tag := reflect.StructTag(s.Tag(i)).Get("json")
 		options := strings.Split(tag, ",")
-		name, options := options[0], options[1:]
+		name := options[0]
+		options = options[1:]
 		_, isStruct := pointee(field.Type()).Underlying().(*types.Struct)
 		switch {
 		case tag == "-":

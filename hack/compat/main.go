@@ -73,7 +73,8 @@ func run(root string, checks []check, out io.Writer) error {
 	if err := extract(root, commit, dir); err != nil {
 		return err
 	}
-	released, current := newTree(dir, commit), newTree(root, "")
+	released := newTree(dir, commit)
+	current := newTree(root, "")
 
 	var errs []error
 	broken := 0

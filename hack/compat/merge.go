@@ -142,7 +142,8 @@ func (m *merger) structure(t *types.Struct) *types.Struct {
 		if named, ok := pointee(fieldType).(*types.Named); !f.Embedded() || !ok || named.TypeArgs().Len() == 0 {
 			fieldType = m.copy(fieldType)
 		}
-		fields, tags = append(fields, types.NewField(token.NoPos, m.owner(f), f.Name(), fieldType, f.Embedded())), append(tags, t.Tag(i))
+		fields = append(fields, types.NewField(token.NoPos, m.owner(f), f.Name(), fieldType, f.Embedded()))
+		tags = append(tags, t.Tag(i))
 	}
 	return types.NewStruct(fields, tags)
 }

@@ -35,7 +35,8 @@ var tokens = regexp.MustCompile(`'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\|\||[][(){
 
 // alternatives splits a rule at each || that is its outermost operator.
 func alternatives(rule string) (parts []string) {
-	depth, start := 0, 0
+	depth := 0
+	start := 0
 	for _, at := range tokens.FindAllStringIndex(rule, -1) {
 		switch token := rule[at[0]:at[1]]; {
 		case strings.Contains("([{", token):
@@ -45,7 +46,8 @@ func alternatives(rule string) (parts []string) {
 		case token == "?" && depth == 0:
 			return []string{rule}
 		case token == "||" && depth == 0:
-			parts, start = append(parts, strings.TrimSpace(rule[start:at[0]])), at[1]
+			parts = append(parts, strings.TrimSpace(rule[start:at[0]]))
+			start = at[1]
 		}
 	}
 	return append(parts, strings.TrimSpace(rule[start:]))
@@ -60,7 +62,8 @@ func isNewFieldUnset(expression string, before, now schema) bool {
 		return false
 	}
 	for field := range strings.SplitSeq(match[1], ".") {
-		before, now = object(object(before["properties"])[field]), object(object(now["properties"])[field])
+		before = object(object(before["properties"])[field])
+		now = object(object(now["properties"])[field])
 	}
 	return before == nil && now["default"] == nil
 }

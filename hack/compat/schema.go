@@ -32,8 +32,10 @@ func compareSchemas(name string, before, now schema) []change {
 }
 
 func compareKeyword(name, keyword string, before, now schema) []change {
-	was, is := before[keyword], now[keyword]
-	broken, reviewable := false, false
+	was := before[keyword]
+	is := now[keyword]
+	broken := false
+	reviewable := false
 	switch keyword {
 	case "type", "description", "title", "example", "examples", "externalDocs", "deprecated", "$schema", "$comment", "$defs":
 	case "properties":
@@ -46,7 +48,8 @@ func compareKeyword(name, keyword string, before, now schema) []change {
 		return compareSchemas(name+"[]", object(was), object(is))
 	case "additionalProperties":
 		// Without the keyword, a map has become an object with fixed fields.
-		if broken = is == false || is == nil && object(was) != nil; !broken && was != false {
+		broken = is == false || (is == nil && object(was) != nil)
+		if !broken && was != false {
 			return compareSchemas(name+".*", object(was), object(is))
 		}
 	case "enum":
@@ -64,9 +67,11 @@ func compareKeyword(name, keyword string, before, now schema) []change {
 	case "x-kubernetes-list-map-keys", "x-kubernetes-map-type", "x-kubernetes-embedded-resource":
 		broken = true
 	case "default":
-		broken, reviewable = true, true
+		broken = true
+		reviewable = true
 	default: // pattern, anyOf and all others can only refuse values
-		broken, reviewable = is != nil, true
+		broken = is != nil
+		reviewable = true
 	}
 	if !broken {
 		return nil
@@ -83,7 +88,8 @@ func acceptsTypes(before, now schema) bool {
 }
 
 func compareProperties(name string, before, now schema) (changes []change) {
-	was, is := object(before["properties"]), object(now["properties"])
+	was := object(before["properties"])
+	is := object(now["properties"])
 	for field := range was {
 		if _, ok := is[field]; ok {
 			changes = append(changes, compareSchemas(name+"."+field, object(was[field]), object(is[field]))...)
@@ -92,7 +98,7 @@ func compareProperties(name string, before, now schema) (changes []change) {
 		}
 	}
 	// Where any field was allowed, users may have one with the name of a new field.
-	if others := before["additionalProperties"]; others != nil && others != false || before["x-kubernetes-preserve-unknown-fields"] == true {
+	if others := before["additionalProperties"]; (others != nil && others != false) || before["x-kubernetes-preserve-unknown-fields"] == true {
 		for field := range is {
 			if _, ok := was[field]; !ok {
 				for _, c := range compareSchemas(name+"."+field, object(others), object(is[field])) {

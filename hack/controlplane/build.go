@@ -52,7 +52,8 @@ func (b *builder) build(ctx context.Context, p program, n, of int) error {
 	if err != nil {
 		return err
 	}
-	next, final := filepath.Join(dir, "."+p.name+".new"), filepath.Join(dir, p.name)
+	next := filepath.Join(dir, "."+p.name+".new")
+	final := filepath.Join(dir, p.name)
 	if p.incremental {
 		next = final
 	} else {
@@ -139,7 +140,8 @@ func readBuildLog(r io.Reader) *buildLog {
 		lines := bufio.NewReader(r)
 		for {
 			line, err := lines.ReadString('\n')
-			if line = strings.TrimRight(line, "\n"); line != "" {
+			line = strings.TrimRight(line, "\n")
+			if line != "" {
 				l.add(line)
 			}
 			if err != nil {

@@ -182,12 +182,17 @@ func TestAWorkloadCollectsOnlyWhatItLacks(t *testing.T) {
 		wl.Spec.PodSets[0].Template.Spec.Containers[0].Resources.Requests = corev1.ResourceList{"cpu": resource.MustParse("90")}
 		wl.Status.Admission.PodSetAssignments[0].Flavors = map[corev1.ResourceName]kueue.ResourceFlavorReference{"cpu": "cpu"}
 	}
-	job, workers, cpus := reservedFor("job", 1, 0), reservedFor("job", 2, 0), theHint(2)
+	job := reservedFor("job", 1, 0)
+	workers := reservedFor("job", 2, 0)
+	cpus := theHint(2)
 	onCPUs(job)
-	job.Spec.PodSets[0].Name, job.Status.Admission.PodSetAssignments[0].Name = "launcher", "launcher"
+	job.Spec.PodSets[0].Name = "launcher"
+	job.Status.Admission.PodSetAssignments[0].Name = "launcher"
 	job.Spec.PodSets = append(job.Spec.PodSets, workers.Spec.PodSets...)
 	job.Status.Admission.PodSetAssignments = append(job.Status.Admission.PodSetAssignments, workers.Status.Admission.PodSetAssignments...)
-	cpus.Name, cpus.UID, cpus.Spec.Requirements[0].Values = "cpu", "cpu", []string{"cpu"}
+	cpus.Name = "cpu"
+	cpus.UID = "cpu"
+	cpus.Spec.Requirements[0].Values = []string{"cpu"}
 	l := newTimeline(t, defaultSpec, exact, 0, job, cpus,
 		&kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: "cpu"}, Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"type": "cpu"}}})
 	l.busy(2, "8", corev1.RestartPolicyNever)

@@ -96,7 +96,8 @@ func (s plainStatus) Patch(_ context.Context, o client.Object, _ client.Patch, _
 // waiting ones are gangs, and a quarter may collect. The nodes are half full. With launches, every waiting workload has CapacityRequests.
 func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	c := &plainCache{objects: map[string]map[client.ObjectKey]client.Object{}}
-	objects, flavors := theCheck(defaultSpec, 0)[:2], []string{"h100", "a100", "l4"}
+	objects := theCheck(defaultSpec, 0)[:2]
+	flavors := []string{"h100", "a100", "l4"}
 	group := kueue.ResourceGroup{CoveredResources: []corev1.ResourceName{"nvidia.com/gpu"}}
 	promised := make([]int32, len(flavors))
 	for i := range waiting / 2 {
@@ -108,7 +109,8 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	}
 	for i, name := range flavors {
 		hint := theHint(promised[i])
-		hint.Name, hint.Spec.Requirements[0].Values = name, []string{name}
+		hint.Name = name
+		hint.Spec.Requirements[0].Values = []string{name}
 		objects = append(objects, hint,
 			&kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"type": name}}})
 		group.Flavors = append(group.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name),
@@ -146,7 +148,9 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	}
 	if launches {
 		for _, o := range c.objects["AvailableCapacity"] {
-			o.(*fleetv1alpha1.AvailableCapacity).Spec.Stock, o.(*fleetv1alpha1.AvailableCapacity).Spec.AvailableCount = unknown, 1e6
+			spec := &o.(*fleetv1alpha1.AvailableCapacity).Spec
+			spec.Stock = unknown
+			spec.AvailableCount = 1e6
 		}
 	}
 	timePass(b, p)
@@ -188,7 +192,8 @@ func BenchmarkPass(b *testing.B) {
 		{"all launch", [2]int{300, 300}, true},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			few, many := crowdedPass(b, 100, c.nodes[0], c.launches), crowdedPass(b, 1000, c.nodes[1], c.launches)
+			few := crowdedPass(b, 100, c.nodes[0], c.launches)
+			many := crowdedPass(b, 1000, c.nodes[1], c.launches)
 			var ofFew, ofMany time.Duration
 			for b.Loop() {
 				for range 10 { // as long as the large pass, so that both have their part of the garbage collections

@@ -179,7 +179,10 @@ func TestDevicesRejectAWorkloadOnlyIfTheOfferingListsTooFew(t *testing.T) {
 		"nothing suggests GPUs": {workload: claims(anH100), reason: reasonNoDevices,
 			hint: func(ac *fleetv1alpha1.AvailableCapacity) { delete(ac.Spec.Resources, "nvidia.com/gpu") }},
 		"a summary with another model": {workload: claims(anH100), pools: dratest.GPUs("A100"), reason: ReasonProvisioning, requests: 1,
-			hint: func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Summarizes, ac.Spec.Stock = 2, unknown }},
+			hint: func(ac *fleetv1alpha1.AvailableCapacity) {
+				ac.Spec.Summarizes = 2
+				ac.Spec.Stock = unknown
+			}},
 		"a missing class":                  {workload: claims(dratest.One("missing")), reason: reasonClassMissing},
 		"a container asks for a class":     {workload: requests("deviceclass.resource.kubernetes.io/h100", "1"), reason: reasonNoDevices},
 		"the template has that class":      {workload: requests("deviceclass.resource.kubernetes.io/h100", "1"), pools: dratest.GPUs("H100"), reason: ReasonCapacityPromised},

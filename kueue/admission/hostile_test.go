@@ -143,7 +143,8 @@ func TestNoRejectionWithIncompleteHints(t *testing.T) {
 	small := theHint(5)
 	objs := theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0)
 	objs[3] = small
-	small.Name, small.CreationTimestamp = "gpu-small", metav1.Time{Time: now.Add(-time.Second)}
+	small.Name = "gpu-small"
+	small.CreationTimestamp = metav1.Time{Time: now.Add(-time.Second)}
 	small.Spec.Resources["nvidia.com/gpu"] = *ptrQ("1")
 	d := newMemoryPass(t, append(objs, reservedFor("w", 1, time.Second))...)
 	d.pass()

@@ -56,7 +56,9 @@ func (l *fleetOverTime) hint(change func(*fleetv1alpha1.AvailableCapacity)) {
 // count sets the count of the hint as the autoscaler does.
 func (l *fleetOverTime) count(n int32) {
 	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) {
-		if ac.Spec.AvailableCount, ac.Spec.Availability = n, fleetv1alpha1.AvailabilityMedium; n == 0 {
+		ac.Spec.AvailableCount = n
+		ac.Spec.Availability = fleetv1alpha1.AvailabilityMedium
+		if n == 0 {
 			ac.Spec.Availability = fleetv1alpha1.AvailabilityNone
 		}
 	})
@@ -125,7 +127,8 @@ func (l *fleetOverTime) remove(o client.Object) {
 // is checks the reason of a workload's condition, the number of its requests, and whether it is active.
 func (l *fleetOverTime) is(name, reason string, requests int, active bool) {
 	l.t.Helper()
-	wl, have := l.workload(name), 0
+	wl := l.workload(name)
+	have := 0
 	for _, cr := range l.requests() {
 		if cr.Namespace == name {
 			have++
@@ -164,8 +167,11 @@ func atomicInRacks(racks ...string) func(*fleetv1alpha1.AvailableCapacity) {
 var defaultSpec = fleetv1alpha1.CapacityCheckConfigSpec{}
 
 const (
-	exact, rounded, unknown = fleetv1alpha1.StockExact, fleetv1alpha1.StockRounded, fleetv1alpha1.StockUnknown
-	keepsQuota, losesQuota  = true, false
+	exact      = fleetv1alpha1.StockExact
+	rounded    = fleetv1alpha1.StockRounded
+	unknown    = fleetv1alpha1.StockUnknown
+	keepsQuota = true
+	losesQuota = false
 )
 
 func TestAWorkloadLaunchesFirstIfItsNodesAreNotCertain(t *testing.T) {
@@ -428,7 +434,8 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 	l.acknowledge()
 	l.ready(1, "rack", "b")
 	l.pass()
-	if l.is("w", ReasonNodesReady, 1, keepsQuota); selector(l) != "b" {
+	l.is("w", ReasonNodesReady, 1, keepsQuota)
+	if selector(l) != "b" {
 		t.Errorf("the pods select rack %q", selector(l))
 	}
 
@@ -436,7 +443,8 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 	withTopology.Status.Admission.PodSetAssignments[0].TopologyAssignment = &kueue.TopologyAssignment{Levels: []string{"rack"}}
 	for name, wl := range map[string]*kueue.Workload{"another flavor": dispatched("other"), "nodes": withTopology} {
 		l = start(wl)
-		if l.is("w", ReasonNodesReady, 0, keepsQuota); selector(l) != "" {
+		l.is("w", ReasonNodesReady, 0, keepsQuota)
+		if selector(l) != "" {
 			t.Errorf("Kueue has assigned %s, and the pods select rack %q", name, selector(l))
 		}
 	}

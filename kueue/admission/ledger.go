@@ -25,7 +25,7 @@ type Promise struct {
 type Ledger struct{ book ledger.Ledger }
 
 // NewLedger returns an empty ledger.
-func NewLedger() *Ledger { return &Ledger{*ledger.New()} }
+func NewLedger() *Ledger { return &Ledger{book: *ledger.New()} }
 
 // Promise records p, and replaces the last promise with the same key.
 func (l *Ledger) Promise(p Promise) { l.book.Promise(ledger.Promise(p)) }

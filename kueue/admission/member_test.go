@@ -180,7 +180,8 @@ func (m *aMember) takesOver(t *testing.T, turn sharding.Epoch) {
 // the API server's state prevents a second promise of the same nodes.
 func TestTakeoverWaitsForPromisesOfTheLastOwner(t *testing.T) {
 	f, members := newFleetOf(t, 10)
-	a, b := members[0], members[1]
+	a := members[0]
+	b := members[1]
 	first := f.create(10, 0)
 	f.create(8, 0) // waits: all is promised
 	a.takesOver(t, 1)
@@ -207,7 +208,8 @@ func TestMembersPromiseOnce(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			f, members := newFleetOf(t, 10)
-			owner, turn := 0, sharding.Epoch(1)
+			owner := 0
+			turn := sharding.Epoch(1)
 			for step := range 60 {
 				var what string
 				switch n := random.IntN(10); {
@@ -225,7 +227,8 @@ func TestMembersPromiseOnce(t *testing.T) {
 				case n < 6:
 					what = "another takes over"
 					members[owner].keys.Lost(t.Context(), turn, always)
-					owner, turn = 1-owner, turn+1
+					owner = 1 - owner
+					turn++
 				default:
 					what = "the owner looks"
 					members[owner].pass(t, turn)

@@ -25,7 +25,8 @@ func part(name kueue.PodSetReference, pods int32, requests ...string) kueue.PodS
 func withParts(name string, sets ...kueue.PodSet) *kueue.Workload {
 	wl := reservedFor(name, 1, 0)
 	flavors := wl.Status.Admission.PodSetAssignments[0].Flavors
-	wl.Spec.PodSets, wl.Status.Admission.PodSetAssignments = sets, nil
+	wl.Spec.PodSets = sets
+	wl.Status.Admission.PodSetAssignments = nil
 	for _, set := range sets {
 		wl.Status.Admission.PodSetAssignments = append(wl.Status.Admission.PodSetAssignments, kueue.PodSetAssignment{Name: set.Name, Flavors: flavors})
 	}
@@ -41,7 +42,8 @@ func cpuOffering(count int32, memory string) *fleetv1alpha1.AvailableCapacity {
 }
 
 func TestNoPodSetTakesTheOnlyMachinesOfAnother(t *testing.T) {
-	head, workers := part("head", 1, "cpu", "8"), part("workers", 4, "cpu", "90", "nvidia.com/gpu", "8")
+	head := part("head", 1, "cpu", "8")
+	workers := part("workers", 4, "cpu", "90", "nvidia.com/gpu", "8")
 	for name, c := range map[string]struct {
 		sets []kueue.PodSet
 		want string
@@ -61,7 +63,9 @@ func TestNoPodSetTakesTheOnlyMachinesOfAnother(t *testing.T) {
 
 func TestAHeadIsKeptOffTheNodesOfItsWorkers(t *testing.T) {
 	for _, c := range [][3]string{{"90", "cpu", "kind=cpu"}, {"90", "static", "kind=static"}, {"80", "cpu", ""}} {
-		cpus, kind, want := c[0], c[1], c[2]
+		cpus := c[0]
+		kind := c[1]
+		want := c[2]
 		cloud := cpuOffering(1000, "64Gi")
 		cloud.Spec.Stock = unknown
 		l := newTimeline(t, provisionMode, exact, 4, cloud)
@@ -103,7 +107,8 @@ func (l *fleetOverTime) submitStages(sets ...kueue.PodSet) {
 }
 
 func TestStagesAreNotAddedUp(t *testing.T) {
-	train, small := part("train", 4, "cpu", "8", "nvidia.com/gpu", "8"), part("small", 1, "nvidia.com/gpu", "8")
+	train := part("train", 4, "cpu", "8", "nvidia.com/gpu", "8")
+	small := part("small", 1, "nvidia.com/gpu", "8")
 	for name, c := range map[string]struct {
 		sets     []kueue.PodSet
 		promised int32

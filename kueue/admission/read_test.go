@@ -48,7 +48,8 @@ func TestOnlyReservedWorkloadsAreWrittenTo(t *testing.T) {
 }
 
 func TestActive(t *testing.T) {
-	fresh, old := gpuHint("a", 1), gpuHint("b", 1, stale)
+	fresh := gpuHint("a", 1)
+	old := gpuHint("b", 1, stale)
 	open := fleetv1alpha1.CapacityCheckConfigSpec{OnStale: fleetv1alpha1.StaleFailOpen}
 	for name, c := range map[string]struct {
 		config  fleetv1alpha1.CapacityCheckConfigSpec

@@ -42,7 +42,10 @@ type siteJob struct {
 }
 
 // grace is the default grace period of a pod. A launch takes 80 s, so at most 100 s, and 30 s are allowed for the rest.
-const grace, launchAndMargin = 30 * time.Second, 130 * time.Second
+const (
+	grace           = 30 * time.Second
+	launchAndMargin = 130 * time.Second
+)
 
 func newSite(t *testing.T, machines int32, strategy kueue.QueueingStrategy) *site {
 	config := fleetv1alpha1.CapacityCheckConfigSpec{Timeout: &metav1.Duration{Duration: 1000 * time.Hour}}
@@ -72,10 +75,15 @@ func (s *site) after(d time.Duration) {
 	for started := true; started; {
 		hint := theHint(0)
 		s.update(hint, func() {
-			hint.Spec.AvailableCount, hint.Spec.Stock, hint.Status.ObservedTime.Time = -1, s.stock, s.clock.Now().Add(time.Hour)
+			hint.Spec.AvailableCount = -1
+			hint.Spec.Stock = s.stock
+			hint.Status.ObservedTime.Time = s.clock.Now().Add(time.Hour)
 			hint.Spec.EstimatedProvisioningTime = &metav1.Duration{Duration: 80 * time.Second}
 		})
-		s.update(hint, func() { hint.Spec.AvailableCount, hint.Status.ObservedTime.Time = s.left, s.clock.Now() })
+		s.update(hint, func() {
+			hint.Spec.AvailableCount = s.left
+			hint.Status.ObservedTime.Time = s.clock.Now()
+		})
 		s.pass()
 		started = false
 		// The scheduler would not fill the room that a large pod needs with a small one that was admitted for other room.
@@ -90,7 +98,8 @@ func (s *site) after(d time.Duration) {
 }
 
 func (s *site) start(name string) {
-	j, wl := s.jobs[name], s.workload(name)
+	j := s.jobs[name]
+	wl := s.workload(name)
 	j.started = s.clock.Now()
 	apimeta.SetStatusCondition(&wl.Status.Conditions, metav1.Condition{
 		Type: kueue.WorkloadAdmitted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(j.started)})
@@ -109,7 +118,8 @@ func (s *site) start(name string) {
 func (s *site) nodeFor(gpus int64) string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(s.free)), func(name string) bool { return s.free[name] < gpus })
 	if len(names) == 0 {
-		if s.left--; s.left < 0 {
+		s.left--
+		if s.left < 0 {
 			s.t.Fatal("a workload was admitted without machines")
 		}
 		s.launched++
@@ -268,7 +278,8 @@ func TestAVictimOfAnotherQueueDoesNotGetItsMachinesBack(t *testing.T) {
 		"the other is of its own queue": {"true", "q", "victim"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			victim, other := reservedFor("victim", 2, 0), reservedFor("other", 2, time.Second)
+			victim := reservedFor("victim", 2, 0)
+			other := reservedFor("other", 2, time.Second)
 			victim.Spec.Priority = new(int32(10))
 			victim.Status.Conditions = append(victim.Status.Conditions, metav1.Condition{Type: kueue.WorkloadPreempted, Status: metav1.ConditionFalse})
 			other.Status.Admission.ClusterQueue = kueue.ClusterQueueReference(test.otherQueue)
@@ -339,10 +350,12 @@ func TestBackfillDelaysNoGangBeyondTheTimeShownToIt(t *testing.T) {
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0))
 		s := newSite(t, 6, kueue.BestEffortFIFO)
-		runs, shown := map[string]time.Duration{}, map[string]time.Time{}
+		runs := map[string]time.Duration{}
+		shown := map[string]time.Time{}
 		for n := 0; n < 16 || len(s.jobs) > 0; {
 			if n < 16 && random.IntN(2) == 0 {
-				name, limit := fmt.Sprintf("job-%02d", n), []time.Duration{3, 3, 10, 30}[random.IntN(4)]*time.Minute
+				name := fmt.Sprintf("job-%02d", n)
+				limit := []time.Duration{3, 3, 10, 30}[random.IntN(4)] * time.Minute
 				runs[name] = []time.Duration{limit / 2, limit + grace}[random.IntN(2)]
 				if random.IntN(16) == 0 {
 					limit = 0
@@ -383,7 +396,8 @@ func TestBackfillDelaysNoGangBeyondTheTimeShownToIt(t *testing.T) {
 		}
 		promised += len(shown)
 	}
-	if t.Logf("%d workloads were shown a start, and %d jobs were backfilled", promised, backfilled); promised == 0 || backfilled == 0 {
+	t.Logf("%d workloads were shown a start, and %d jobs were backfilled", promised, backfilled)
+	if promised == 0 || backfilled == 0 {
 		t.Error("the cases do not test backfill")
 	}
 }

@@ -12,11 +12,16 @@ import (
 // withTopology returns a workload with a pod set of each count, all with the request.
 func withTopology(request *kueue.PodSetTopologyRequest, counts ...int32) *kueue.Workload {
 	wl := reservedFor("w", 0, 0)
-	set, assignment := wl.Spec.PodSets[0], wl.Status.Admission.PodSetAssignments[0]
-	wl.Spec.PodSets, wl.Status.Admission.PodSetAssignments = nil, nil
+	set := wl.Spec.PodSets[0]
+	assignment := wl.Status.Admission.PodSetAssignments[0]
+	wl.Spec.PodSets = nil
+	wl.Status.Admission.PodSetAssignments = nil
 	for i, count := range counts {
-		set.Name, set.Count, set.TopologyRequest = kueue.PodSetReference(fmt.Sprint("set-", i)), count, request
-		assignment.Name, assignment.Count = set.Name, &count
+		set.Name = kueue.PodSetReference(fmt.Sprint("set-", i))
+		set.Count = count
+		set.TopologyRequest = request
+		assignment.Name = set.Name
+		assignment.Count = &count
 		wl.Spec.PodSets = append(wl.Spec.PodSets, set)
 		wl.Status.Admission.PodSetAssignments = append(wl.Status.Admission.PodSetAssignments, assignment)
 	}
@@ -28,7 +33,8 @@ func (d *memoryPass) addRack(rack string, from, to int) {
 	d.t.Helper()
 	for i := from; i < to; i++ {
 		n := h100(fmt.Sprint(rack, "-", i))
-		n.Labels["zone"], n.Labels["rack"] = "a", rack
+		n.Labels["zone"] = "a"
+		n.Labels["rack"] = rack
 		d.create(n)
 	}
 }
@@ -65,7 +71,8 @@ func TestSlicesInAZoneWithUnsuitableRacksAreRequestedSingly(t *testing.T) {
 		d.pass()
 		names := map[string]bool{}
 		for _, cr := range d.requests() {
-			if names[cr.Spec.Group.Name] = true; cr.Spec.Group.TopologyKey != key {
+			names[cr.Spec.Group.Name] = true
+			if cr.Spec.Group.TopologyKey != key {
 				t.Errorf("request %s has the group %+v, expected the key %s", cr.Name, cr.Spec.Group, key)
 			}
 		}

@@ -202,7 +202,8 @@ func TestLaunchesThatTimeOutNeitherPreventNorProlongATurn(t *testing.T) {
 		small := fmt.Sprint("small", i)
 		r.submit(small, 1, onlyInB)
 		r.pass()
-		got, over := r.workload(small).Status.AdmissionChecks[0], r.clock.Since(now) >= firstTurn+collectAfter
+		got := r.workload(small).Status.AdmissionChecks[0]
+		over := r.clock.Since(now) >= firstTurn+collectAfter
 		if (got.State == kueue.CheckStateReady) != over {
 			t.Fatalf("after %s, a small job in flavor b is %s: %s", r.clock.Since(now), got.State, got.Message)
 		}

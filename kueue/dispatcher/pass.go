@@ -53,7 +53,8 @@ func (p *pass) run(ctx context.Context) (computed time.Duration, err error) {
 		return p.clock.Since(now), nil
 	}
 	views := p.describe(ctx, inactive)
-	p.asked, now = now, p.clock.Now()
+	p.asked = now
+	now = p.clock.Now()
 	releases, decisions := p.decider.Decide(now, jobs, views)
 	computed = p.clock.Since(now)
 
@@ -73,7 +74,8 @@ func (p *pass) run(ctx context.Context) (computed time.Duration, err error) {
 		} else if err != nil {
 			errs = append(errs, fmt.Errorf("reserving stock in cluster %s: %w", d.Cluster, err))
 			d.Start = ""
-			d.Reason, d.Lines = dispatch.ReasonWorkersAway, []string{fmt.Sprintf("cluster %s: the stock cannot be reserved: %s", d.Cluster, status.Convert(err).Message())}
+			d.Reason = dispatch.ReasonWorkersAway
+			d.Lines = []string{fmt.Sprintf("cluster %s: the stock cannot be reserved: %s", d.Cluster, status.Convert(err).Message())}
 		}
 		errs = append(errs, p.writer.write(ctx, d, now))
 	}
@@ -105,7 +107,8 @@ func (p *pass) read(ctx context.Context, now time.Time) (jobs []*dispatch.Job, i
 	if err := booking.List(ctx, p.client, []client.ObjectList{&workloads, &checks, &configs, &clusters, &queues}); err != nil {
 		return nil, nil, err
 	}
-	ofCheck, inactive := map[string][]string{}, map[string]string{}
+	ofCheck := map[string][]string{}
+	inactive = map[string]string{}
 	for i := range checks.Items {
 		spec := &checks.Items[i].Spec
 		j := slices.IndexFunc(configs.Items, func(c kueue.MultiKueueConfig) bool { return spec.Parameters != nil && c.Name == spec.Parameters.Name })
@@ -146,7 +149,8 @@ func (p *pass) describe(ctx context.Context, inactive map[string]string) map[str
 	for i, name := range names {
 		calls.Go(func() {
 			view, err := p.autoscaler.Describe(ctx, &fleetpb.DescribeRequest{ClusterId: name})
-			if answers[i] = (dispatch.View{ClusterView: view, Inactive: inactive[name]}); err != nil {
+			answers[i] = (dispatch.View{ClusterView: view, Inactive: inactive[name]})
+			if err != nil {
 				answers[i].Err = fmt.Errorf("%s: %s", status.Code(err), status.Convert(err).Message())
 			}
 		})
@@ -155,7 +159,8 @@ func (p *pass) describe(ctx context.Context, inactive map[string]string) map[str
 	views := map[string]dispatch.View{}
 	p.reserved = false
 	for i, name := range names {
-		views[name], p.reserved = answers[i], p.reserved || len(answers[i].GetReservations()) > 0
+		views[name] = answers[i]
+		p.reserved = p.reserved || len(answers[i].GetReservations()) > 0
 	}
 	return views
 }

@@ -288,7 +288,9 @@ func TestPriorityComesFromTheClass(t *testing.T) {
 	pt.Template.Spec.PriorityClassName = class.Name
 	w.create(pt)
 	pr := request("train", 1)
-	pr.Namespace, pr.UID, pr.Spec.Parameters = w.ns, "", map[string]autoscalingv1.Parameter{}
+	pr.Namespace = w.ns
+	pr.UID = ""
+	pr.Spec.Parameters = map[string]autoscalingv1.Parameter{}
 	pr.Spec.PodSets[0].PodTemplateRef.Name = "train"
 	w.create(pr)
 	w.heldBy(map[string]int{"ProvisioningRequest": 1})
@@ -310,7 +312,9 @@ func TestInvalidRequestsFailWithFieldAndValue(t *testing.T) {
 		t.Errorf("message %q, want %q", c.Message, want)
 	}
 	pr := request("template", 1)
-	pr.Namespace, pr.UID, pr.Spec.Parameters = w.ns, "", map[string]autoscalingv1.Parameter{}
+	pr.Namespace = w.ns
+	pr.UID = ""
+	pr.Spec.Parameters = map[string]autoscalingv1.Parameter{}
 	pr.Spec.PodSets[0].PodTemplateRef.Name = "nothing"
 	w.create(pr)
 	w.stepUntil(clock, time.Minute, "template", autoscalingv1.Failed, ReasonInvalid)
@@ -324,7 +328,9 @@ func TestInvalidRequestsFailWithFieldAndValue(t *testing.T) {
 func TestClassNameIsValid(t *testing.T) {
 	w := newWorld(t, Options{})
 	pr := request("slash", 1)
-	pr.Namespace, pr.UID, pr.Spec.Parameters = w.ns, "", map[string]autoscalingv1.Parameter{}
+	pr.Namespace = w.ns
+	pr.UID = ""
+	pr.Spec.Parameters = map[string]autoscalingv1.Parameter{}
 	pr.Spec.ProvisioningClassName = "fleet.lucy.sh/capacity"
 	if err := w.Create(t.Context(), pr); !apierrors.IsInvalid(err) {
 		t.Errorf("got %v, want the class name refused", err)

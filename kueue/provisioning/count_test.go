@@ -51,7 +51,7 @@ func TestParametersOverrideTheDefaults(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%v: got %+v, want %+v", c.parameters, got, c.want)
 		}
-		if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
+		if (err == nil) != (c.err == "") || (err != nil && !strings.Contains(err.Error(), c.err)) {
 			t.Errorf("%v: error %v, want %q", c.parameters, err, c.err)
 		}
 	}

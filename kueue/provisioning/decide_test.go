@@ -44,14 +44,20 @@ func TestDecide(t *testing.T) {
 		again                        time.Duration
 	}{
 		{
-			name:       "a new request is accepted and its CapacityRequests are written",
-			in:         waiting(func(o *Observation) { o.Held, o.Acknowledged = 0, 0 }),
+			name: "a new request is accepted and its CapacityRequests are written",
+			in: waiting(func(o *Observation) {
+				o.Held = 0
+				o.Acknowledged = 0
+			}),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},
 			write:      true, active: true, again: 14 * time.Minute,
 		},
 		{
 			name: "without quota nothing is requested, and nothing fails",
-			in:   waiting(func(o *Observation) { o.NoQuota, o.Now = true, epoch.Add(time.Hour) }),
+			in: waiting(func(o *Observation) {
+				o.NoQuota = true
+				o.Now = epoch.Add(time.Hour)
+			}),
 			conditions: []condition{{"Provisioned", "False", ReasonNoQuota,
 				"the workload has no quota; capacity is requested once it has"}},
 			release: true, active: true,
@@ -75,20 +81,29 @@ func TestDecide(t *testing.T) {
 			active:     true,
 		},
 		{
-			name:       "the provision timeout starts again after a wait behind others",
-			in:         waiting(func(o *Observation) { o.turn.Since, o.Now = epoch.Add(50*time.Minute), epoch.Add(time.Hour) }),
+			name: "the provision timeout starts again after a wait behind others",
+			in: waiting(func(o *Observation) {
+				o.turn.Since = epoch.Add(50 * time.Minute)
+				o.Now = epoch.Add(time.Hour)
+			}),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},
 			active:     true, again: 5 * time.Minute,
 		},
 		{
-			name:       "the provision timeout starts with the quota",
-			in:         waiting(func(o *Observation) { o.Quota, o.Now = epoch.Add(50*time.Minute), epoch.Add(time.Hour) }),
+			name: "the provision timeout starts with the quota",
+			in: waiting(func(o *Observation) {
+				o.Quota = epoch.Add(50 * time.Minute)
+				o.Now = epoch.Add(time.Hour)
+			}),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},
 			active:     true, again: 5 * time.Minute,
 		},
 		{
 			name: "a waiting request reports the available capacity",
-			in:   waiting(func(o *Observation) { o.Placement.Placed, o.Upcoming = 1, 3 }),
+			in: waiting(func(o *Observation) {
+				o.Placement.Placed = 1
+				o.Upcoming = 3
+			}),
 			conditions: []condition{accepted,
 				{"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 1 of 4 pods; 3 nodes on the way"}},
 			active: true, again: 14 * time.Minute,
@@ -96,7 +111,8 @@ func TestDecide(t *testing.T) {
 		{
 			name: "not provisioned before the autoscaler acknowledges it, as it may reclaim the nodes",
 			in: waiting(func(o *Observation) {
-				o.Acknowledged, o.Placement = 3, Placement{Wanted: 4, Placed: 4, Nodes: []string{"a"}}
+				o.Acknowledged = 3
+				o.Placement = Placement{Wanted: 4, Placed: 4, Nodes: []string{"a"}}
 			}),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting,
 				"Ready nodes have room for 4 of 4 pods, and the autoscaler has not acknowledged the booking yet"}},
@@ -112,7 +128,8 @@ func TestDecide(t *testing.T) {
 		{
 			name: "also at the provision timeout",
 			in: waiting(func(o *Observation) {
-				o.Now, o.Placement = epoch.Add(time.Hour), Placement{Wanted: 4, Placed: 4, Nodes: []string{"a"}}
+				o.Now = epoch.Add(time.Hour)
+				o.Placement = Placement{Wanted: 4, Placed: 4, Nodes: []string{"a"}}
 			}),
 			conditions: []condition{accepted,
 				{"Provisioned", "True", ReasonProvisioned, "room for 4 pods is held on 1 Ready node for 10m0s"}},
@@ -120,7 +137,10 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "fails at the provision timeout; the requests are released later",
-			in:   waiting(func(o *Observation) { o.Now, o.Placement.Placed = epoch.Add(15*time.Minute), 1 }),
+			in: waiting(func(o *Observation) {
+				o.Now = epoch.Add(15 * time.Minute)
+				o.Placement.Placed = 1
+			}),
 			conditions: []condition{{"Failed", "True", ReasonTimedOut,
 				"after 15m0s Ready nodes have room for 1 of 4 pods; the demand is withdrawn"}},
 			active: true,
@@ -133,13 +153,18 @@ func TestDecide(t *testing.T) {
 		{
 			name: "referenced objects may be created a little later",
 			in: waiting(func(o *Observation) {
-				o.Held, o.Missing, o.Now = 0, "no template", epoch.Add(10*time.Second)
+				o.Held = 0
+				o.Missing = "no template"
+				o.Now = epoch.Add(10 * time.Second)
 			}),
 			active: true, again: 20 * time.Second,
 		},
 		{
-			name:       "referenced objects are missing for too long",
-			in:         waiting(func(o *Observation) { o.Held, o.Missing = 0, "no template" }),
+			name: "referenced objects are missing for too long",
+			in: waiting(func(o *Observation) {
+				o.Held = 0
+				o.Missing = "no template"
+			}),
 			conditions: []condition{{"Failed", "True", ReasonInvalid, "no template"}}, active: true,
 		},
 		{
@@ -150,7 +175,8 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a released request needs nothing more",
 			in: waiting(func(o *Observation) {
-				o.Held, o.Conditions = 0, []metav1.Condition{{Type: "Failed", Status: "True"}}
+				o.Held = 0
+				o.Conditions = []metav1.Condition{{Type: "Failed", Status: "True"}}
 			}),
 		},
 		{
@@ -159,14 +185,21 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "the room is released when the booking expires",
-			in:   provisioned(func(o *Observation) { o.Now, o.Held, o.HandedOver = epoch.Add(10*time.Minute), 3, 1 }),
+			in: provisioned(func(o *Observation) {
+				o.Now = epoch.Add(10 * time.Minute)
+				o.Held = 3
+				o.HandedOver = 1
+			}),
 			conditions: []condition{{"BookingExpired", "True", ReasonExpired,
 				"3 of 4 pods were not created within 10m0s; their room is released"}},
 			active: true,
 		},
 		{
 			name: "a booking consumed by all pods ends",
-			in:   provisioned(func(o *Observation) { o.Held, o.HandedOver = 0, 3 }),
+			in: provisioned(func(o *Observation) {
+				o.Held = 0
+				o.HandedOver = 3
+			}),
 			conditions: []condition{{"BookingExpired", "True", ReasonConsumed,
 				"all 4 pods were created and count as demand themselves"}},
 			active: true,
@@ -174,7 +207,8 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a deleted node revokes the booking",
 			in: provisioned(func(o *Observation) {
-				o.Vanished, o.Placement = []string{"b"}, Placement{Wanted: 4, Placed: 2}
+				o.Vanished = []string{"b"}
+				o.Placement = Placement{Wanted: 4, Placed: 2}
 			}),
 			conditions: []condition{{"CapacityRevoked", "True", ReasonNodesVanished,
 				"1 node deleted (b) before the pods were created; room for 2 of 4 pods is left"}},
@@ -188,7 +222,10 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a deleted node, but some pods run, which a revocation would end",
 			in: provisioned(func(o *Observation) {
-				o.Held, o.HandedOver, o.Vanished, o.Placement = 3, 1, []string{"b"}, Placement{Wanted: 3, Placed: 1}
+				o.Held = 3
+				o.HandedOver = 1
+				o.Vanished = []string{"b"}
+				o.Placement = Placement{Wanted: 3, Placed: 1}
 			}),
 			active: true, again: 9 * time.Minute,
 		},

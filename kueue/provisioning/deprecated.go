@@ -77,7 +77,8 @@ func BookingOf(pr *autoscalingv1.ProvisioningRequest, templates []PodTemplate) B
 	for i := range pods {
 		t := templates[i]
 		pods[i] = &corev1.Pod{ObjectMeta: t.Template.ObjectMeta, Spec: t.Template.Spec}
-		pods[i].Namespace, pods[i].Name = pr.Namespace, pr.Name
+		pods[i].Namespace = pr.Namespace
+		pods[i].Name = pr.Name
 		if t.Template.Spec.Priority == nil {
 			pods[i].Spec.Priority = &t.Priority
 		}

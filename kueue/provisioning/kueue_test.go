@@ -202,7 +202,8 @@ func (w *kueueWorld) schedule(job string, pods int) map[string]int {
 		if err := w.List(ctx, &nodes); err != nil {
 			return "", err
 		}
-		taken, bound := map[string]bool{}, 0
+		taken := map[string]bool{}
+		bound := 0
 		clear(racks)
 		for i := range list.Items {
 			if at := list.Items[i].Spec.NodeName; at != "" {
@@ -255,7 +256,8 @@ func TestKueueAdmitsAJobWhenItsNodesAreReady(t *testing.T) {
 	}
 	w.schedule("train", 3)
 	// A bound pod needs no request any more and then counts itself: there are still three pods.
-	needs, pods := w.rollup().Snapshot().Needs, int32(0)
+	needs := w.rollup().Snapshot().Needs
+	pods := int32(0)
 	for _, n := range needs {
 		pods += n.Count
 	}

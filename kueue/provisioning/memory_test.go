@@ -196,7 +196,8 @@ func TestErrorsDoNotDelayDeadlines(t *testing.T) {
 
 // A booking whose CapacityRequests a quota rejects takes no room from the next one.
 func TestARejectedBookingTakesNoRoom(t *testing.T) {
-	first, second := created(request("first", 1)), request("second", 1)
+	first := created(request("first", 1))
+	second := request("second", 1)
 	second.CreationTimestamp = metav1.Time{Time: epoch.Add(time.Second)}
 	node := builders.Node("n1").Machine("n1").Allocatable("cpu", "64", "nvidia.com/gpu", "8").Ready().Obj()
 	r := inMemory(t, first, second, podTemplate(gpus("8").Obj().Spec), node)
@@ -287,7 +288,9 @@ func TestDevicesOfClaimTemplatesAreBooked(t *testing.T) {
 // Without known offerings, alternatives are selected by the devices of existing nodes.
 func TestAlternativesFollowTheNodesThatExist(t *testing.T) {
 	none := gpuClass()
-	none.Name, none.Spec.ExtendedResourceName, none.Spec.Selectors[0].CEL.Expression = "none", nil, "false"
+	none.Name = "none"
+	none.Spec.ExtendedResourceName = nil
+	none.Spec.Selectors[0].CEL.Expression = "false"
 	template := claimTemplate(1)
 	template.Spec.Spec.Devices.Requests = []resourcev1.DeviceRequest{{Name: "any", FirstAvailable: []resourcev1.DeviceSubRequest{
 		{Name: "none", DeviceClassName: "none", Count: 1}, {Name: "gpu", DeviceClassName: "gpu", Count: 2},

@@ -21,7 +21,8 @@ func TestAGangOfEveryReleaseStaysOneGroup(t *testing.T) {
 				pod := gpus("8").Annotation(capacity.AnnotationRequiredTopology, rackKey).Annotation("kueue.x-k8s.io/podset-group-name", together)
 				stored := podTemplate(pod.Obj().Spec)
 				stored.Template = template(pod)
-				r, b := inMemory(t, pr, stored), BookingOf(pr, []PodTemplate{{Template: stored.Template}, {Template: stored.Template}})
+				r := inMemory(t, pr, stored)
+				b := BookingOf(pr, []PodTemplate{{Template: stored.Template}, {Template: stored.Template}})
 				stem := strings.Split(b.PodSets[0].Profile.Group.Name, "/")[2]
 				group := "ns/provisioning/" + stem + "/" + part
 				for n := range 2 {

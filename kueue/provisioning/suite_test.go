@@ -233,7 +233,8 @@ func (w *world) provision(name string, count int32, pod *builders.PodBuilder, pa
 	w.t.Helper()
 	w.create(w.template(name, pod))
 	pr := request(name, count)
-	pr.Namespace, pr.UID = w.ns, ""
+	pr.Namespace = w.ns
+	pr.UID = ""
 	pr.Spec.PodSets[0].PodTemplateRef.Name = name
 	pr.Spec.Parameters = map[string]autoscalingv1.Parameter{}
 	for i := 0; i < len(parameters); i += 2 {

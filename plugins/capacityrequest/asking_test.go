@@ -56,7 +56,9 @@ func TestRequestsHaveTheExclusionsOfTheFilters(t *testing.T) {
 			warnings: []string{"p: NewNodesRejected", "q: NewNodesRejected"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			nodes, pods, api := []*corev1.Node{node("full").Obj()}, []*corev1.Pod{pendingPod("p").Obj(), pendingPod("q").Obj()}, newMemory()
+			nodes := []*corev1.Node{node("full").Obj()}
+			pods := []*corev1.Pod{pendingPod("p").Obj(), pendingPod("q").Obj()}
+			api := newMemory()
 			for _, pod := range pods {
 				if profile := capacity.ProfileOfPod(pod); c.exists {
 					profile.Exclusions = c.had

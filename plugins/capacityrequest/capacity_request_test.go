@@ -260,7 +260,8 @@ func TestPostFilter(t *testing.T) {
 	bound := pendingPod("bound").Obj()
 	bound.Spec.NodeName = "a"
 	terminating := pendingPod("terminating").Obj()
-	terminating.DeletionTimestamp, terminating.Finalizers = &metav1.Time{Time: time.Unix(1, 0)}, []string{"x/y"}
+	terminating.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)}
+	terminating.Finalizers = []string{"x/y"}
 
 	for _, c := range []struct {
 		name      string
@@ -419,7 +420,8 @@ func TestPodThatWaitsForPreemptedPodsGetsNoRequest(t *testing.T) {
 				if c.asks {
 					pod.Spec.PreemptionPolicy = &never // so that preemption does not help in either order
 				}
-				o.nodes, o.pods = []*corev1.Node{node("a").Obj(), node("b").Obj()}, []*corev1.Pod{pod, c.victim}
+				o.nodes = []*corev1.Node{node("a").Obj(), node("b").Obj()}
+				o.pods = []*corev1.Pod{pod, c.victim}
 				r := newRig(t, o)
 				statuses := on(o.nodes, full(fwk.UnschedulableAndUnresolvable))
 				statuses.Set("a", c.status)
@@ -434,7 +436,8 @@ func TestPodThatWaitsForPreemptedPodsGetsNoRequest(t *testing.T) {
 }
 
 func TestRepeatedAttemptsMakeOneWrite(t *testing.T) {
-	pod, nodes := pendingPod("p").Obj(), []*corev1.Node{node("a").Obj()}
+	pod := pendingPod("p").Obj()
+	nodes := []*corev1.Node{node("a").Obj()}
 	r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes})
 	for range 1000 {
 		r.fail(t, pod, on(nodes, noCPU()))
@@ -452,7 +455,9 @@ func TestRepeatedAttemptsMakeOneWrite(t *testing.T) {
 }
 
 func TestLeaderChangeMakesNoSecondRequest(t *testing.T) {
-	pod, nodes, api := pendingPod("p").Obj(), []*corev1.Node{node("a").Obj()}, newMemory()
+	pod := pendingPod("p").Obj()
+	nodes := []*corev1.Node{node("a").Obj()}
+	api := newMemory()
 	for range 2 {
 		r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes, api: api})
 		r.fail(t, pod, on(nodes, noCPU()))
@@ -506,7 +511,8 @@ func TestHangingAPIServerDoesNotDelayPostFilter(t *testing.T) {
 }
 
 func TestBoundPodIsForgotten(t *testing.T) {
-	pod, nodes := pendingPod("p").Obj(), []*corev1.Node{node("a").Obj()}
+	pod := pendingPod("p").Obj()
+	nodes := []*corev1.Node{node("a").Obj()}
 	r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes})
 	r.fail(t, pod, on(nodes, noCPU()))
 	if !r.plugin.writer.Handled(pod) {

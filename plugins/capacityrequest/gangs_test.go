@@ -42,7 +42,8 @@ func member(name string) *st.PodWrapper {
 
 // inTreeMember adds the pod to an in-tree PodGroup.
 func inTreeMember(name string, claims ...string) *corev1.Pod {
-	group, p := "train", pendingPod(name)
+	group := "train"
+	p := pendingPod(name)
 	for _, claim := range claims {
 		p.PVC(claim)
 	}

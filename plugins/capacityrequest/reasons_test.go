@@ -100,7 +100,8 @@ func TestReasonsOfTheSchedulerAreClassified(t *testing.T) {
 
 // The messages of the default plugins lead to the right decisions.
 func TestRejectionsOfTheDefaultPlugins(t *testing.T) {
-	waits, immediate := storagev1.VolumeBindingWaitForFirstConsumer, storagev1.VolumeBindingImmediate
+	waits := storagev1.VolumeBindingWaitForFirstConsumer
+	immediate := storagev1.VolumeBindingImmediate
 	class := func(name string, mode storagev1.VolumeBindingMode) *storagev1.StorageClass {
 		return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: "x", VolumeBindingMode: &mode}
 	}
@@ -113,7 +114,8 @@ func TestRejectionsOfTheDefaultPlugins(t *testing.T) {
 		return c
 	}
 	bound := func(c *corev1.PersistentVolumeClaim) {
-		c.Spec.VolumeName, c.Status.Phase = "v", corev1.ClaimBound
+		c.Spec.VolumeName = "v"
+		c.Status.Phase = corev1.ClaimBound
 		c.Annotations = map[string]string{"pv.kubernetes.io/bind-completed": "yes"}
 	}
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "v", Labels: map[string]string{
@@ -233,7 +235,8 @@ func sayings(t *testing.T, pod *corev1.Pod, node *corev1.Node, objects []runtime
 	factory.WaitForCacheSync(ctx.Done())
 	t.Cleanup(func() { cancel(); factory.Shutdown() })
 
-	state, statuses := framework.NewCycleState(), framework.NewDefaultNodeToStatus()
+	state := framework.NewCycleState()
+	statuses := framework.NewDefaultNodeToStatus()
 	result, status, _ := f.RunPreFilterPlugins(ctx, state, pod)
 	switch {
 	case !status.IsSuccess():

@@ -11,7 +11,8 @@ import (
 func TestPodFollowsThePlanOfItsNewRequest(t *testing.T) {
 	for name, attempts := range map[string]int{"between the attempts on its own node and on all": 1, "after both attempts": 2} {
 		t.Run(name, func(t *testing.T) {
-			w, pod := newWorld(), cpuPod("p", "1")
+			w := newWorld()
+			pod := cpuPod("p", "1")
 			w.refuses.Insert("p/first")
 			w.announce("first", pod, 1)
 			w.node("first", "1")

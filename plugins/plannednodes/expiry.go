@@ -40,12 +40,13 @@ func (c *plans) await(m *machine, now time.Time) {
 	if m.expired || !now.Before(m.waitsUntil) {
 		return
 	}
-	open, pending := 0, false
+	open := 0
+	pending := false
 	for id, p := range m.places {
 		open += max(0, p.open())
-		pending = pending || p.open() > 0 && c.hasPending(id)
+		pending = pending || (p.open() > 0 && c.hasPending(id))
 	}
-	if open != m.open || open > 0 && !pending {
+	if open != m.open || (open > 0 && !pending) {
 		m.expires = now.Add(c.reservation)
 	}
 	m.open = open

@@ -45,8 +45,10 @@ func sameLists[K, V comparable](got, want lists[K, V]) bool {
 
 // There are few names, so that machines share Nodes, change them, and come back after their end.
 func TestTheIndexEqualsOneBuiltFromScratch(t *testing.T) {
-	machines, nodes := rapid.SampledFrom([]string{"m1", "m2", "m3"}), rapid.SampledFrom([]string{"n1", "n2", "n3"})
-	labels, providerIDs := rapid.OneOf(machines, rapid.Just("")), rapid.SampledFrom([]string{"", "p1", "p2"})
+	machines := rapid.SampledFrom([]string{"m1", "m2", "m3"})
+	nodes := rapid.SampledFrom([]string{"n1", "n2", "n3"})
+	labels := rapid.OneOf(machines, rapid.Just(""))
+	providerIDs := rapid.SampledFrom([]string{"", "p1", "p2"})
 	phases := rapid.SampledFrom([]fleetv1alpha1.UpcomingNodePhase{
 		fleetv1alpha1.UpcomingNodeProvisioning, fleetv1alpha1.UpcomingNodeReady, fleetv1alpha1.UpcomingNodeFailed})
 	plans := rapid.MapOf(rapid.SampledFrom([]string{"a", "b", "c"}), rapid.Int32Range(0, 2))
@@ -54,7 +56,8 @@ func TestTheIndexEqualsOneBuiltFromScratch(t *testing.T) {
 		w := newWorld()
 		t.Repeat(map[string]func(*rapid.T){
 			"": func(t *rapid.T) {
-				got, want := w.plugin.plans.index, indexFromScratch(w.plugin.plans.machines)
+				got := w.plugin.plans.index
+				want := indexFromScratch(w.plugin.plans.machines)
 				if !sameLists(got.byIdentity, want.byIdentity) || !sameLists(got.byNode, want.byNode) || !sameLists(got.byNeed, want.byNeed) {
 					t.Fatalf("the index is\n%v, want\n%v", got, want)
 				}
@@ -94,7 +97,8 @@ func TestAMachineFindsItsNodeByEachIdentity(t *testing.T) {
 		"the provider's label": func(_ *fleetv1alpha1.UpcomingNode, n *corev1.Node) { n.Labels[fleetv1alpha1.LabelProvisioned] = "m" },
 		"the machine's label":  func(_ *fleetv1alpha1.UpcomingNode, n *corev1.Node) { n.Labels[fleetv1alpha1.LabelMachine] = "m" },
 		"the provider ID": func(un *fleetv1alpha1.UpcomingNode, n *corev1.Node) {
-			un.Status.ProviderID, n.Spec.ProviderID = "p", "p"
+			un.Status.ProviderID = "p"
+			n.Spec.ProviderID = "p"
 		},
 		"the reference": func(un *fleetv1alpha1.UpcomingNode, _ *corev1.Node) {
 			un.Status.NodeRef = &corev1.LocalObjectReference{Name: "n"}
@@ -103,7 +107,8 @@ func TestAMachineFindsItsNodeByEachIdentity(t *testing.T) {
 		for _, nodeFirst := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, the Node first: %t", name, nodeFirst), func(t *testing.T) {
 				w := newWorld()
-				un, node := upcoming("m", cpuPod("", "1"), 1), builders.Node("n").Label("team", "a").Obj()
+				un := upcoming("m", cpuPod("", "1"), 1)
+				node := builders.Node("n").Label("team", "a").Obj()
 				link(un, node)
 				w.setNode(builders.Node("m").ProviderID("other").Obj()) // its name does not make it the machine's Node
 				if nodeFirst {
@@ -124,7 +129,12 @@ func TestAMachineFindsItsNodeByEachIdentity(t *testing.T) {
 // BenchmarkUpcomingMachines handles the events of 1,500 machines in a cluster of 5,000 nodes. Each plan has 50 of 3,000 needs. The
 // machines are announced, their Nodes register, and the Nodes are deleted.
 func BenchmarkUpcomingMachines(b *testing.B) {
-	const nodes, machines, needs, needsOfPlan = 5000, 1500, 3000, 50
+	const (
+		nodes       = 5000
+		machines    = 1500
+		needs       = 3000
+		needsOfPlan = 50
+	)
 	w := newWorld()
 	for i := range nodes {
 		w.node(fmt.Sprint("old", i), "16")

@@ -39,7 +39,8 @@ func (k *kinds) setNode(node *corev1.Node) {
 	if k.largeRetiring == nil {
 		k.largeRetiring = sets.New[string]()
 	}
-	if k.largeRetiring.Delete(node.Name); isLargeRetiring(node) {
+	k.largeRetiring.Delete(node.Name)
+	if isLargeRetiring(node) {
 		k.largeRetiring.Insert(node.Name)
 	}
 	for name, amount := range node.Status.Allocatable {

@@ -135,7 +135,8 @@ const sliceIndex = "drover.sh/slices-of-node"
 
 // watchDevices adds the devices of ResourceSlices to the nodes.
 func (p *PlannedNodes) watchDevices(resources resourceinformers.Interface) error {
-	informer, classes := resources.ResourceSlices().Informer(), resources.DeviceClasses().Lister()
+	informer := resources.ResourceSlices().Informer()
+	classes := resources.DeviceClasses().Lister()
 	indexer := informer.GetIndexer()
 	if indexer.GetIndexers()[sliceIndex] == nil { // the plugin of another profile may have added it
 		if err := informer.AddIndexers(cache.Indexers{sliceIndex: func(obj any) ([]string, error) {
@@ -369,9 +370,9 @@ func (p *PlannedNodes) PreFilter(
 	if len(own) == 0 {
 		return nil, nil // do not write the state, as preemption copies it for each node
 	}
-	state.Write(ownNodesKey, ownNodes{own})
+	state.Write(ownNodesKey, ownNodes{Set: own})
 	// If this attempt fails, the plugin CapacityRequest must not write a request: the other nodes were not tried.
-	state.Write(capacity.NodesLeftKey, ownNodes{own})
+	state.Write(capacity.NodesLeftKey, ownNodes{Set: own})
 	return &fwk.PreFilterResult{NodeNames: own}, nil
 }
 
@@ -387,7 +388,7 @@ func (p *PlannedNodes) Filter(_ context.Context, state fwk.CycleState, pod *core
 		return fwk.NewStatus(fwk.Unschedulable, "node(s) were not launched for the pod, but others were")
 	}
 	if d := deferralOf(state); d != nil {
-		if d.preempting && d.happened.Load() || !d.preempting && d.wastes(info, p.evictions) && p.plans.postpone(pod.UID, p.clock.Now()) {
+		if (d.preempting && d.happened.Load()) || (!d.preempting && d.wastes(info, p.evictions) && p.plans.postpone(pod.UID, p.clock.Now())) {
 			d.happened.Store(true)
 			return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, retire.ReasonDeferred)
 		}

@@ -141,7 +141,8 @@ func (c *plans) attempt(
 ) (own sets.Set[string], planned bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p, planned := c.pods[uid], len(c.index.byNode) > 0
+	p := c.pods[uid]
+	planned = len(c.index.byNode) > 0
 	if p == nil {
 		return nil, planned
 	}
@@ -161,7 +162,7 @@ func (c *plans) attempt(
 			continue
 		}
 		node, fits := lookUp(m.node, p.need.requests)
-		if node == nil || !m.visible && !takesPods(c.withDevices(node), m.upcoming) {
+		if node == nil || (!m.visible && !takesPods(c.withDevices(node), m.upcoming)) {
 			continue // the snapshot is not up to date
 		}
 		if !m.visible {
@@ -182,7 +183,9 @@ func (c *plans) attempt(
 	return own, planned
 }
 
-func (c *plans) refuse(p *pod) { c.setNeed(p, needID{p.need.profile, true}, p.need.grouped) }
+func (c *plans) refuse(p *pod) {
+	c.setNeed(p, needID{profile: p.need.profile, refused: true}, p.need.grouped)
+}
 
 // kept returns the pod's requests, and the resources and number of places that are reserved on the node for pending pods of the same or a
 // higher priority.
@@ -195,7 +198,8 @@ func (c *plans) kept(node string, pod *corev1.Pod) (requests, room capacity.Reso
 	}
 	own := ""
 	if p := c.pods[pod.UID]; p != nil {
-		own, requests = p.need.profile, p.need.requests
+		own = p.need.profile
+		requests = p.need.requests
 	} else {
 		requests = capacity.RequestsOf(&pod.Spec)
 	}
@@ -222,11 +226,13 @@ func (c *plans) kept(node string, pod *corev1.Pod) (requests, room capacity.Reso
 
 // awaiting returns a need with the profile, and the number of pods that may still take its places. The need is nil if there are none.
 func (c *plans) awaiting(profile string) (n *need, pods int) {
-	if n = c.needs[needID{profile: profile}]; n != nil {
+	n = c.needs[needID{profile: profile}]
+	if n != nil {
 		pods = len(n.pods)
 	}
 	if refused := c.needs[needID{profile: profile, refused: true}]; refused != nil && refused.followsOthers {
-		n, pods = refused, pods+len(refused.pods)
+		n = refused
+		pods += len(refused.pods)
 	}
 	return n, pods
 }
@@ -257,7 +263,8 @@ func (c *plans) postpone(uid types.UID, now time.Time) bool {
 		return false
 	}
 	if !p.need.deferred {
-		p.need.deferred, p.need.deferredAt = true, now
+		p.need.deferred = true
+		p.need.deferredAt = now
 	}
 	p.wait(rejected)
 	return true
@@ -300,7 +307,8 @@ func (c *plans) freePlace(p *pod) {
 	if p.on != nil {
 		p.on.placed--
 	}
-	p.assumed, p.on = false, nil
+	p.assumed = false
+	p.on = nil
 }
 
 // unassume reverts assume.
@@ -324,11 +332,13 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 	defer c.mu.Unlock()
 	c.expire(now)
 	if c.probeTried {
-		c.probed, c.probeTried = now, false
+		c.probed = now
+		c.probeTried = false
 	}
 	roomChanged := c.probes > 0 && now.Sub(c.probed) >= probePeriod
 	if roomChanged {
-		c.probes, c.probed = c.probes-1, now
+		c.probes--
+		c.probed = now
 	}
 	var out []*corev1.Pod
 	for _, n := range c.needs {
@@ -337,7 +347,8 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 			open = c.groupActivations(n)
 		}
 		if n.deferred && !n.lapsed && !coming && now.Sub(n.deferredAt) >= patience {
-			n.lapsed, n.foundRoom = true, true
+			n.lapsed = true
+			n.foundRoom = true
 		}
 		pods := slices.Collect(maps.Values(n.waiting))
 		if open > 0 {
@@ -372,7 +383,8 @@ func (c *plans) release(now time.Time) []*corev1.Pod {
 				continue
 			case roomChanged && p.pod.Status.NominatedNodeName != "":
 			case probe:
-				probe, p.isProbe = false, roomChanged
+				probe = false
+				p.isProbe = roomChanged
 			default:
 				continue
 			}

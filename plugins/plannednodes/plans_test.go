@@ -23,7 +23,9 @@ func expect(t *testing.T, w *world, pairs ...string) {
 
 // Machines have the names of their nodes. Pods "elsewhere" have another scheduler and stay pending.
 func TestPods(t *testing.T) {
-	small, large, elsewhere := cpuPod("small", "1"), cpuPod("large", "8"), cpuPod("elsewhere", "7")
+	small := cpuPod("small", "1")
+	large := cpuPod("large", "8")
+	elsewhere := cpuPod("elsewhere", "7")
 	for _, c := range []struct {
 		name string
 		play func(t *testing.T, w *world)
@@ -107,7 +109,8 @@ func TestPods(t *testing.T) {
 		{"of a PodGroup keep their places, but are not retried for them until the group fits", func(t *testing.T, w *world) {
 			plans := w.plugin.plans
 			plans.groupCycles = true
-			first, second := cpuPod("first", "8").SchedulingGroup("g"), cpuPod("second", "8").SchedulingGroup("g")
+			first := cpuPod("first", "8").SchedulingGroup("g")
+			second := cpuPod("second", "8").SchedulingGroup("g")
 			w.ignore(first)
 			w.ignore(second)
 			w.announce("a", first, 1)

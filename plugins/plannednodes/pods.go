@@ -102,7 +102,8 @@ func (c *plans) setPod(p *corev1.Pod) {
 			known = &pod{}
 			c.pods[p.UID] = known
 		}
-		known.pod, known.requested = p, false
+		known.pod = p
+		known.requested = false
 		profile := capacity.ProfileOfPod(p)
 		c.setNeed(known, needID{profile: profile.ID()}, profile.Group != nil)
 	}
@@ -160,7 +161,9 @@ func (c *plans) addPending(p *pod) {
 
 // wait records why the pod is not being tried.
 func (p *pod) wait(why reason) {
-	p.waits, p.released, p.isProbe = why, time.Time{}, false
+	p.waits = why
+	p.released = time.Time{}
+	p.isProbe = false
 	if !p.assumed {
 		p.list()
 	}
@@ -183,7 +186,8 @@ func (c *plans) setNeed(p *pod, id needID, grouped bool) {
 		return
 	}
 	c.removePending(p)
-	if p.need = c.needs[id]; p.need == nil {
+	p.need = c.needs[id]
+	if p.need == nil {
 		p.need = &need{
 			needID: id, priority: corev1helpers.PodPriority(p.pod), requests: capacity.RequestsOf(&p.pod.Spec), followsOthers: followsOthers(p.pod),
 			grouped: grouped, pods: map[types.UID]*pod{}, waiting: map[types.UID]*pod{}, failed: map[types.UID]*pod{},
@@ -198,7 +202,7 @@ func (c *plans) setNeed(p *pod, id needID, grouped bool) {
 // followsOthers reports whether the pod has a hard spread constraint, or a required affinity to pods.
 func followsOthers(pod *corev1.Pod) bool {
 	a := pod.Spec.Affinity
-	return a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 ||
+	return (a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0) ||
 		slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
 			return c.WhenUnsatisfiable == corev1.DoNotSchedule
 		})

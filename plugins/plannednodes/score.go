@@ -24,14 +24,15 @@ const preferredKey = Name + "/preferred"
 func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo) *fwk.Status {
 	if preferred := p.evenPlaces(pod, nodes); preferred != nil {
 		p.dropSteered(pod, preferred)
-		state.Write(preferredKey, ownNodes{preferred})
+		state.Write(preferredKey, ownNodes{Set: preferred})
 		return nil
 	}
-	stays, accelerators := unmovable(pod, p.evictions), p.kinds.knownAccelerators()
+	stays := unmovable(pod, p.evictions)
+	accelerators := p.kinds.knownAccelerators()
 	if !stays && len(accelerators) == 0 {
 		return fwk.NewStatus(fwk.Skip)
 	}
-	state.Write(suitabilityKey, &suitability{capacity.RequestsOf(&pod.Spec), stays, accelerators})
+	state.Write(suitabilityKey, &suitability{requests: capacity.RequestsOf(&pod.Spec), unmovable: stays, accelerators: accelerators})
 	return nil
 }
 
@@ -48,8 +49,11 @@ func (p *PlannedNodes) evenPlaces(pod *corev1.Pod, nodes []fwk.NodeInfo) sets.Se
 	if len(keys) < 2 {
 		return nil
 	}
-	byNode, open, most := p.plans.openPlaces(pod.UID), map[string]int{}, 0
-	domains, values := make([]string, len(nodes)), make([]string, len(keys))
+	byNode := p.plans.openPlaces(pod.UID)
+	open := map[string]int{}
+	most := 0
+	domains := make([]string, len(nodes))
+	values := make([]string, len(keys))
 	for i, info := range nodes {
 		for j, key := range keys {
 			values[j] = info.Node().Labels[key]

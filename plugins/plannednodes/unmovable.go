@@ -55,7 +55,9 @@ type deferral struct {
 }
 
 // Clone implements StateData.
-func (d *deferral) Clone() fwk.StateData { return &deferral{d.requests, d.happened, d.preempting} }
+func (d *deferral) Clone() fwk.StateData {
+	return &deferral{requests: d.requests, happened: d.happened, preempting: d.preempting}
+}
 
 // deferralOf returns nil if the cycle has none.
 func deferralOf(state fwk.CycleState) *deferral {
@@ -73,7 +75,7 @@ func (d *deferral) wastes(info fwk.NodeInfo, cluster eviction.Cluster) bool {
 		return false
 	}
 	used := max(usedWith(info, corev1.ResourceCPU, d.requests[corev1.ResourceCPU]), usedWith(info, corev1.ResourceMemory, d.requests[corev1.ResourceMemory]))
-	return used < 1.0/6 || used < 0.5 && !hasUnmovable(info, cluster)
+	return used < 1.0/6 || (used < 0.5 && !hasUnmovable(info, cluster))
 }
 
 // preemptionWatch tells Filter that preemption calls it. A pod that fits on a retiring node must not evict other pods instead.

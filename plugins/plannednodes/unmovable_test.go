@@ -78,7 +78,9 @@ func TestTheWaitForABetterNodeEnds(t *testing.T) {
 
 func TestAPodThatFitsOnARetiringNodePreemptsNothing(t *testing.T) {
 	for _, fits := range []bool{true, false} {
-		w, pod, state := newWorld(), jobPod("job", "1").Obj(), framework.NewCycleState()
+		w := newWorld()
+		pod := jobPod("job", "1").Obj()
+		state := framework.NewCycleState()
 		w.retiringNode("old", "64")
 		w.node("busy", "4")
 		w.plugin.setPod(nil, pod)
@@ -120,7 +122,9 @@ func TestPodsPreferNodesThatSuitThem(t *testing.T) {
 		"free GPUs keep their cores":   {servicePod("p", "1"), node("8", "1", withGPU("a")), node("8", "2", withGPU("b"))},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, pod, state := newWorld().plugin, c.pod.Obj(), framework.NewCycleState()
+			p := newWorld().plugin
+			pod := c.pod.Obj()
+			state := framework.NewCycleState()
 			p.setNode(nil, c.worse.Node())
 			if status := p.PreScore(t.Context(), state, pod, []fwk.NodeInfo{c.better, c.worse}); !status.IsSuccess() {
 				t.Fatal(status)

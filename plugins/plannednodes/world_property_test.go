@@ -26,7 +26,8 @@ func TestNoPodWaitsForAnExpiredPlan(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
 		var machines []string
-		pods, coming := 0, map[string]int{} // upcoming machines, with their CPUs
+		pods := 0
+		coming := map[string]int{} // upcoming machines, with their CPUs
 		plan := func() (plan []any, cpus int) {
 			for _, shape := range shapes {
 				if n := rapid.IntRange(0, 3).Draw(t, "places"); n > 0 {
@@ -118,7 +119,9 @@ func TestNoPodWaitsForAnExpiredPlan(t *testing.T) {
 func TestPodsAreScheduledAsPlanned(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
-		pods, plans, cpus := 0, map[string]map[int]int{}, map[string]int{}
+		pods := 0
+		plans := map[string]map[int]int{}
+		cpus := map[string]int{}
 		for i := range rapid.IntRange(1, 6).Draw(t, "machines") {
 			name := fmt.Sprint("m", i)
 			plans[name] = map[int]int{}

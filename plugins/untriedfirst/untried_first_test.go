@@ -20,7 +20,8 @@ func TestOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		queued := &framework.QueuedPodInfo{PodInfo: info}
-		queued.Timestamp, queued.Attempts = time.Unix(0, 0).Add(-age), attempts
+		queued.Timestamp = time.Unix(0, 0).Add(-age)
+		queued.Attempts = attempts
 		return queued
 	}
 	want := []*framework.QueuedPodInfo{

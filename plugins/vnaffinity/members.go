@@ -51,7 +51,7 @@ func newMembers(
 		handle: handle, groups: groups, pods: informer.GetIndexer(), keys: args.TopologyKeys, logger: logger,
 	}
 	for _, key := range slices.Sorted(maps.Keys(args.MaxShareLostPerDomain)) {
-		m.limits = append(m.limits, limit{key, args.MaxShareLostPerDomain[key]})
+		m.limits = append(m.limits, limit{key: key, share: args.MaxShareLostPerDomain[key]})
 	}
 	if len(m.limits) > 0 {
 		groups.onChange(m.retry)
@@ -191,7 +191,7 @@ func (m *members) readSpread(ctx context.Context, pod *corev1.Pod, group types.N
 			}
 			mem, stays := m.memberOf(group, other)
 			mu.Lock()
-			there = append(there, placed{mem, nodes[i].Node(), stays})
+			there = append(there, placed{member: mem, on: nodes[i].Node(), stays: stays})
 			mu.Unlock()
 		}
 	}, Name)
@@ -229,7 +229,7 @@ const membersKey = "Members" + Name
 type membersState struct{ *spread }
 
 // Clone implements fwk.StateData.
-func (s membersState) Clone() fwk.StateData { return membersState{s.clone()} }
+func (s membersState) Clone() fwk.StateData { return membersState{spread: s.clone()} }
 
 // spreadOf returns the cycle's spread; may be nil.
 func spreadOf(state fwk.CycleState) *spread {
@@ -253,7 +253,7 @@ func (m *members) prepare(ctx context.Context, state fwk.CycleState, pod *corev1
 	if err != nil {
 		return fwk.AsStatus(err)
 	}
-	state.Write(membersKey, membersState{s})
+	state.Write(membersKey, membersState{spread: s})
 	return nil
 }
 

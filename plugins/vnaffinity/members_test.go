@@ -74,7 +74,8 @@ func TestIncomingVirtualNodesCount(t *testing.T) {
 	if scores, _ := r.cycle(memberPod("next").Obj()); !slices.Equal(best(scores), []string{"b-0"}) {
 		t.Errorf("before the handoff: %v", scores)
 	}
-	giving, taking := sliceOf("ns", "g", "m0", "0-399"), sliceOf("ns", "g", "m1", "800-999")
+	giving := sliceOf("ns", "g", "m0", "0-399")
+	taking := sliceOf("ns", "g", "m1", "800-999")
 	giving.Spec.Draining = []lbv1alpha1.Order{{Epoch: 2, VirtualNodes: "400-799"}}
 	taking.Spec.Incoming = []lbv1alpha1.Order{{Epoch: 2, VirtualNodes: "400-799"}}
 	r.groups.setSlice(giving)
@@ -145,7 +146,8 @@ func TestMembersOfOtherGroupsAndOtherPodsDoNotCount(t *testing.T) {
 	if len(best(scores)) != 2 || len(refused) != 0 {
 		t.Errorf("scores %v, refused %v", scores, refused)
 	}
-	if scores, _ = r.cycle(builders.Pod("ns", "plain2").Obj()); scores["a-0"] != 0 || scores["b-0"] != 0 {
+	scores, _ = r.cycle(builders.Pod("ns", "plain2").Obj())
+	if scores["a-0"] != 0 || scores["b-0"] != 0 {
 		t.Errorf("a pod of no group has scores: %v", scores)
 	}
 }
@@ -178,7 +180,8 @@ func TestLimitRejectsDomains(t *testing.T) {
 // Preemption simulates the removal of members, and nominated pods.
 func TestLimitUnderPreemption(t *testing.T) {
 	r := newRig(t, limited, nodesIn(1, 1))
-	victim, pod := memberPod("victim").Obj(), memberPod("next").Obj()
+	victim := memberPod("victim").Obj()
+	pod := memberPod("next").Obj()
 	r.put(victim, "a-0")
 	r.sees(victim, pod)
 	if err := r.cache.UpdateSnapshot(r.logger, r.snapshot); err != nil {
@@ -232,8 +235,10 @@ func TestQueueingHints(t *testing.T) {
 	r := newRig(t, limited, nodesIn(1))
 	m := r.plugin.members
 	pod := memberPod("waits").Obj()
-	labelled, other := memberPod("m").Obj(), builders.Pod("ns", "plain").Obj()
-	node, moved := builders.Node("n").Label(corev1.LabelTopologyZone, "a").Obj(), builders.Node("n").Label(corev1.LabelTopologyZone, "b").Obj()
+	labelled := memberPod("m").Obj()
+	other := builders.Pod("ns", "plain").Obj()
+	node := builders.Node("n").Label(corev1.LabelTopologyZone, "a").Obj()
+	moved := builders.Node("n").Label(corev1.LabelTopologyZone, "b").Obj()
 	for _, c := range []struct {
 		name          string
 		hint          fwk.QueueingHintFn

@@ -22,7 +22,7 @@ func order(vn sharding.VirtualNode, domains []string) []string {
 	}
 	list := make([]weighted, len(domains))
 	for i, d := range domains {
-		list[i] = weighted{d, xxhash.Sum64String(d + "\x00" + vn.LabelValue())}
+		list[i] = weighted{domain: d, weight: xxhash.Sum64String(d + "\x00" + vn.LabelValue())}
 	}
 	slices.SortFunc(list, func(a, b weighted) int {
 		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.domain, b.domain))
@@ -75,7 +75,8 @@ func allot(
 	}
 	got := map[string]int{}
 	for _, other := range vns {
-		n, list := pods[other], choices(other)
+		n := pods[other]
+		list := choices(other)
 		if i := slices.IndexFunc(list, func(d string) bool { return left(d) >= n }); i >= 0 {
 			list = list[i:]
 		}
@@ -131,10 +132,12 @@ func standings(choices []string, planned, hasRoom func(domain string) bool) map[
 // nearness returns a score for each standing: 100 for the best one that is not full, from 1 to 50 for the others that are not full, and 0
 // for full ones.
 func nearness(standings []int64) []int64 {
-	best, worst := int64(full), int64(-1)
+	best := int64(full)
+	worst := int64(-1)
 	for _, s := range standings {
 		if s < full {
-			best, worst = min(best, s), max(worst, s)
+			best = min(best, s)
+			worst = max(worst, s)
 		}
 	}
 	scores := make([]int64, len(standings))

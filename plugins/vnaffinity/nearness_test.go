@@ -132,16 +132,19 @@ func TestAllot(t *testing.T) {
 		byRank(vns)
 		again := slices.Clone(vns)
 		slices.Reverse(again)
-		if byRank(again); !slices.Equal(vns, again) {
+		byRank(again)
+		if !slices.Equal(vns, again) {
 			t.Errorf("the rank is %v or %v", vns, again)
 		}
 		held := map[string]int{}
 		for _, vn := range vns {
-			sum, before := 0, maps.Clone(held)
+			sum := 0
+			before := maps.Clone(held)
 			got := allot(vn, vns, pods, choices, func(string) int { return capacity })
 			for d, n := range got {
 				sum += n
-				if held[d] += n; held[d] > capacity {
+				held[d] += n
+				if held[d] > capacity {
 					t.Errorf("%s is to hold %d, and may hold %d", d, held[d], capacity)
 				}
 			}
@@ -169,18 +172,22 @@ func TestStandings(t *testing.T) {
 // arrive schedules pods with keys to n domains like the role Objects, in this order. If trickle is set, each pod is created after the
 // previous one was scheduled.
 func arrive(pods, keys, n int, arrivals []int, trickle bool) []string {
-	domains, b := make([]string, n), bound{factor: 1.25, least: 10}
+	domains := make([]string, n)
+	b := bound{factor: 1.25, least: 10}
 	for i := range domains {
 		domains[i] = fmt.Sprintf("rack-%02d", i)
 	}
-	vnOf, orders := make([]sharding.VirtualNode, keys), map[sharding.VirtualNode][]string{}
+	vnOf := make([]sharding.VirtualNode, keys)
+	orders := map[sharding.VirtualNode][]string{}
 	for i := range vnOf {
 		vnOf[i] = sharding.VirtualNodeOf(fmt.Sprintf("key-%03d", i), 1000)
 		orders[vnOf[i]] = order(vnOf[i], domains)
 	}
 	ranked := slices.Collect(maps.Keys(orders))
 	byRank(ranked)
-	known, load, of := map[sharding.VirtualNode]int{}, map[string]int{}, map[sharding.VirtualNode]map[string]int{}
+	known := map[sharding.VirtualNode]int{}
+	load := map[string]int{}
+	of := map[sharding.VirtualNode]map[string]int{}
 	if !trickle {
 		for i := range pods {
 			known[vnOf[i%keys]]++
@@ -188,7 +195,8 @@ func arrive(pods, keys, n int, arrivals []int, trickle bool) []string {
 	}
 	placed := make([]string, pods)
 	for m, i := range arrivals {
-		vn, total := vnOf[i%keys], pods
+		vn := vnOf[i%keys]
+		total := pods
 		if trickle {
 			known[vn]++
 			total = m + 1

@@ -138,7 +138,7 @@ func (o *objects) preScore(ctx context.Context, state fwk.CycleState, pod *corev
 	choices := o.choices(parts)
 	allotted := allot(vn, o.byRank(pods), pods, choices, capacity)
 	loads, sameVN := o.loads(ctx, nodes, pod, parts, vn, v)
-	state.Write(objectsKey, objectsState{standings(choices(vn),
+	state.Write(objectsKey, objectsState{standings: standings(choices(vn),
 		func(domain string) bool { return sameVN[domain] < allotted[domain] },
 		func(domain string) bool { return loads[domain] < capacity(domain) },
 	)})
@@ -183,7 +183,8 @@ func (o *objects) choices(parts map[string]int64) func(sharding.VirtualNode) []s
 	domains := slices.Sorted(maps.Keys(parts))
 	o.mu.Lock()
 	if !slices.Equal(o.domains, domains) {
-		o.domains, o.orders = domains, map[sharding.VirtualNode][]string{}
+		o.domains = domains
+		o.orders = map[sharding.VirtualNode][]string{}
 	}
 	orders := o.orders
 	o.mu.Unlock()
@@ -281,9 +282,11 @@ func (o *objects) loads(
 			}
 		}
 	}, Name)
-	all, sameVN = make(map[string]int, len(counters)), make(map[string]int, len(counters))
+	all = make(map[string]int, len(counters))
+	sameVN = make(map[string]int, len(counters))
 	for domain, c := range counters {
-		all[domain], sameVN[domain] = int(c.all.Load()), int(c.sameVN.Load())
+		all[domain] = int(c.all.Load())
+		sameVN[domain] = int(c.sameVN.Load())
 	}
 	return all, sameVN
 }

@@ -35,7 +35,9 @@ func withKey(name, key string) *corev1.Pod {
 func ownersRig(t *testing.T) *rig {
 	r := newRig(t, nearOwners, nodesIn(2, 2, 2))
 	group := &lbv1alpha1.WatchGroup{}
-	group.Namespace, group.Name, group.Spec.VirtualNodes = "ns", "g", 900
+	group.Namespace = "ns"
+	group.Name = "g"
+	group.Spec.VirtualNodes = 900
 	r.groups.setGroup(group, true)
 	for i, node := range []string{"a-0", "b-0", "c-0"} {
 		pod := memberPod(fmt.Sprint("m", i)).Obj()
@@ -147,7 +149,8 @@ type locality struct{ together, worst float64 }
 
 // localityOf evaluates the domains of pods, by key.
 func localityOf(domains []string, keys, n int) locality {
-	load, byKey := map[string]int{}, map[int]map[string]int{}
+	load := map[string]int{}
+	byKey := map[int]map[string]int{}
 	for i, domain := range domains {
 		load[domain]++
 		if byKey[i%keys] == nil {
@@ -229,7 +232,8 @@ func TestCacheLocality(t *testing.T) {
 	}
 	for name, trickle := range map[string]bool{"all pods are there before": false, "pods trickle in": true} {
 		t.Run(name, func(t *testing.T) {
-			before, after := placeKeys(t, 500, 12, trickle), placeKeys(t, 500, 13, trickle)
+			before := placeKeys(t, 500, 12, trickle)
+			after := placeKeys(t, 500, 13, trickle)
 			differ(t, before, after, localityOf(before, 500, 12), localityOf(after, 500, 13), 0.12)
 		})
 	}

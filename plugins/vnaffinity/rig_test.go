@@ -109,8 +109,11 @@ func (r *rig) owns(namespace, group, member, owned string) {
 
 func sliceOf(namespace, group, member, owned string) *lbv1alpha1.VirtualNodeSlice {
 	o := &lbv1alpha1.VirtualNodeSlice{}
-	o.Namespace, o.Name = namespace, lbv1alpha1.MemberName(group, member)
-	o.Spec.WatchGroup, o.Spec.Member, o.Spec.Owned = group, member, lbv1alpha1.VirtualNodeSet(owned)
+	o.Namespace = namespace
+	o.Name = lbv1alpha1.MemberName(group, member)
+	o.Spec.WatchGroup = group
+	o.Spec.Member = member
+	o.Spec.Owned = lbv1alpha1.VirtualNodeSet(owned)
 	return o
 }
 
@@ -165,7 +168,7 @@ func (r *rig) schedule(pod *corev1.Pod) string {
 	scores, _ := r.cycle(pod)
 	best := ""
 	for name, score := range scores {
-		if best == "" || score > scores[best] || score == scores[best] && name < best {
+		if best == "" || score > scores[best] || (score == scores[best] && name < best) {
 			best = name
 		}
 	}
@@ -192,7 +195,8 @@ func best(scores map[string]int64) []string {
 	for name, score := range scores {
 		switch {
 		case len(names) == 0 || score > top:
-			top, names = score, []string{name}
+			top = score
+			names = []string{name}
 		case score == top:
 			names = append(names, name)
 		}

@@ -17,7 +17,8 @@ func TestSignatures(t *testing.T) {
 	if fragments, status := r.plugin.SignPod(t.Context(), plain); len(fragments) != 0 || !status.IsSuccess() {
 		t.Errorf("an ordinary pod: %v, %v", fragments, status)
 	}
-	got, want := r.framework.SignPod(t.Context(), plain), without.framework.SignPod(t.Context(), plain)
+	got := r.framework.SignPod(t.Context(), plain)
+	want := without.framework.SignPod(t.Context(), plain)
 	if len(want) == 0 || !bytes.Equal(got, want) {
 		t.Errorf("the signature is %q, without roles %q", got, want)
 	}

@@ -90,7 +90,8 @@ func (w world) placeAll(members []member, draw func(n int) int) []string {
 
 // worst returns the largest load of a domain.
 func worst(members []member, domainOf func(i int) string) int64 {
-	loads, most := map[string]int64{}, int64(0)
+	loads := map[string]int64{}
+	most := int64(0)
 	weights, _ := weigh(members)
 	for i, m := range members {
 		loads[domainOf(i)] += weights[m.id]
@@ -210,7 +211,10 @@ func TestOldRevisionsMatterLess(t *testing.T) {
 		return member{id: types.UID(id), family: "ReplicaSet/web", revision: revision, weight: 1}
 	}
 	next := pod("next", "new")
-	old1, old2, new1, other := pod("old-1", "old"), pod("old-2", "old"), pod("new-1", "new"), member{id: "other", weight: 1}
+	old1 := pod("old-1", "old")
+	old2 := pod("old-2", "old")
+	new1 := pod("new-1", "new")
+	other := member{id: "other", weight: 1}
 	for _, c := range []struct {
 		name        string
 		a, b        []member
@@ -230,7 +234,8 @@ func TestOldRevisionsMatterLess(t *testing.T) {
 			for _, m := range c.b {
 				s.count("zone", "b", m, 1)
 			}
-			a, b := s.cost("zone", "a"), s.cost("zone", "b")
+			a := s.cost("zone", "a")
+			b := s.cost("zone", "b")
 			if (a < b) != c.prefersA || (a == b) != c.indifferent {
 				t.Errorf("a costs %d, b costs %d", a, b)
 			}

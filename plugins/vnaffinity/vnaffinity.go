@@ -200,7 +200,7 @@ func (p *VNAffinity) PreScore(
 ) *fwk.Status {
 	for _, role := range p.scorers {
 		if status := role.preScore(ctx, state, pod, nodes); !status.IsSkip() {
-			state.Write(scorerKey, chosenScorer{role})
+			state.Write(scorerKey, chosenScorer{scorer: role})
 			return status
 		}
 	}

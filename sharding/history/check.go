@@ -149,7 +149,7 @@ type checker struct {
 }
 
 func (c *checker) violated(i Invariant, format string, args ...any) {
-	c.found = append(c.found, Violation{i, c.index, fmt.Sprintf(format, args...)})
+	c.found = append(c.found, Violation{Invariant: i, Index: c.index, Message: fmt.Sprintf(format, args...)})
 }
 
 func (c *checker) check(r *Record) {
@@ -166,7 +166,7 @@ func (c *checker) check(r *Record) {
 	case Started:
 		c.started(r)
 	case Finished:
-		if o := (object{r.Resource, r.Object}); c.running[o].session == r.Session {
+		if o := (object{resource: r.Resource, name: r.Object}); c.running[o].session == r.Session {
 			delete(c.running, o)
 		}
 	case Read:
@@ -181,7 +181,7 @@ func (c *checker) check(r *Record) {
 	case Filled:
 		s := c.sessionOf(r.Session)
 		for vn := range r.VNs.All() {
-			s.filledTo[place{r.Resource, vn}] = s.listedAt[place{r.Resource, vn}]
+			s.filledTo[place{resource: r.Resource, vn: vn}] = s.listedAt[place{resource: r.Resource, vn: vn}]
 		}
 	case Lost:
 		s := c.sessionOf(r.Session)
@@ -206,7 +206,7 @@ func (c *checker) granted(r *Record) {
 		if o, ok := c.owners[vn]; ok && o.session != r.Session {
 			c.violated(I1, "Virtual Node %d is given to %s while %s has it", vn, r.Session, o.session)
 		}
-		c.owners[vn] = ownership{r.Session, r.At}
+		c.owners[vn] = ownership{session: r.Session, since: r.At}
 		for o := range c.inVN[vn] {
 			if c.roots[o.resource] && c.objects[o].exists {
 				c.due[o] = r.At
@@ -260,13 +260,13 @@ func (c *checker) sessionEnded(r *Record) {
 }
 
 func (c *checker) started(r *Record) {
-	o := object{r.Resource, r.Object}
+	o := object{resource: r.Resource, name: r.Object}
 	if run, ok := c.running[o]; ok && run.session != r.Session {
 		c.violated(I1, "%s starts to reconcile %s, which %s has been reconciling since %v", r.Session, o, run.session,
 			run.start)
 	}
 	c.mustOwn(r, "starts to reconcile "+o.String())
-	c.running[o] = reconcile{r.Session, r.At}
+	c.running[o] = reconcile{session: r.Session, start: r.At}
 	if due, ok := c.due[o]; ok {
 		c.overdueOne(o, due, r.At)
 		delete(c.due, o)
@@ -285,7 +285,7 @@ func (c *checker) mustOwn(r *Record, what string) {
 }
 
 func (c *checker) read(r *Record) {
-	o := object{r.Resource, r.Object}
+	o := object{resource: r.Resource, name: r.Object}
 	s := c.objects[o]
 	if s == nil || c.ended[r.Session] {
 		return // reads of an ended session do not matter; I1 checks its reconciles and writes
@@ -309,7 +309,7 @@ func (c *checker) read(r *Record) {
 	}
 	last := s.seen[r.Session].version
 	if r.Version != "" && c.owners[s.vn].session == r.Session && (last == "" || c.less(last, r.Version)) {
-		s.seen[r.Session] = seen{r.Version, false}
+		s.seen[r.Session] = seen{version: r.Version, deleted: false}
 	}
 	if r.Version != "" || !s.exists {
 		return
@@ -330,7 +330,7 @@ func (c *checker) read(r *Record) {
 // arrive by the watch, which may lag as in any controller. The cache of a member that has not listed must have all
 // objects.
 func (c *checker) knownSince(r *Record, vn sharding.VirtualNode, granted time.Duration) time.Duration {
-	if at, ok := c.sessionOf(r.Session).filledTo[place{r.Resource, vn}]; ok {
+	if at, ok := c.sessionOf(r.Session).filledTo[place{resource: r.Resource, vn: vn}]; ok {
 		return at
 	}
 	return granted
@@ -339,7 +339,7 @@ func (c *checker) knownSince(r *Record, vn sharding.VirtualNode, granted time.Du
 // startOf returns the start of the reconcile that the read belongs to.
 func (c *checker) startOf(r *Record) time.Duration {
 	for _, root := range c.opts.Roots {
-		if run, ok := c.running[object{root, r.Root}]; ok && run.session == r.Session {
+		if run, ok := c.running[object{resource: root, name: r.Root}]; ok && run.session == r.Session {
 			return run.start
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func (c *checker) wrote(r *Record) {
-	o := object{r.Resource, r.Object}
+	o := object{resource: r.Resource, name: r.Object}
 	s := c.objects[o]
 	if s == nil {
 		s = &state{vn: r.VN, seen: make(map[string]seen)}
@@ -31,17 +31,20 @@ func (c *checker) wrote(r *Record) {
 		if s.exists && !r.Deleted && r.Digest != "" && r.Digest == s.digest {
 			c.violated(I5, "%s writes %s and changes nothing", r.Session, o)
 		}
-		s.seen[r.Session] = seen{r.Version, r.Deleted}
+		s.seen[r.Session] = seen{version: r.Version, deleted: r.Deleted}
 	default:
 		c.violated(I5, "%s writes %s", r.Actor, o)
 	}
 	if r.Deleted {
 		delete(c.due, o)
 	} else if !s.exists {
-		s.created, s.first = r.At, r.Version
+		s.created = r.At
+		s.first = r.Version
 	}
 	c.place(o, s, r.VN)
-	s.exists, s.version, s.digest = !r.Deleted, r.Version, r.Digest
+	s.exists = !r.Deleted
+	s.version = r.Version
+	s.digest = r.Digest
 	s.inTransit = r.InTransit
 }
 
@@ -68,7 +71,8 @@ func (c *checker) transferred(r *Record, o object, s *state) {
 	before := *r
 	before.VN = s.vn
 	c.mustOwn(&before, "transfers "+o.String())
-	s.transferredBy, s.transferredAt = r.Session, r.Version
+	s.transferredBy = r.Session
+	s.transferredAt = r.Version
 	if r.VN == s.vn {
 		return
 	}
@@ -125,7 +129,7 @@ func (c *checker) listed(r *Record) {
 	c.forget(r.Session, r.Resource, r.VNs)
 	s.excused[r.Resource] = s.excused[r.Resource].Minus(r.VNs)
 	for vn := range r.VNs.All() {
-		s.listedAt[place{r.Resource, vn}] = r.At
+		s.listedAt[place{resource: r.Resource, vn: vn}] = r.At
 	}
 }
 
@@ -142,12 +146,12 @@ func (c *checker) delivered(r *Record) {
 	if c.ended[r.Session] {
 		return
 	}
-	o := object{r.Resource, r.Object}
+	o := object{resource: r.Resource, name: r.Object}
 	s := c.sessionOf(r.Session)
 	if d, ok := s.delivered[o]; ok && !c.less(d.version, r.Version) {
 		c.violated(I6, "%s is told of %s at version %s after version %s", r.Session, o, r.Version, d.version)
 	}
-	s.delivered[o] = delivery{r.VN, r.Version}
+	s.delivered[o] = delivery{vn: r.VN, version: r.Version}
 }
 
 func (c *checker) snapshot(r *Record) {

@@ -94,7 +94,10 @@ func TestCheck(t *testing.T) {
 		}, nil},
 		{"the owner transfers an object on request", []Record{user("1"), grant("a"), requested("b"), transferred("a")}, nil},
 		{"the owner cancels a transfer", []Record{
-			user("1"), grant("a"), requested("b"), with(transferred("a"), func(r *Record) { r.VN, r.InTransit = 1, false }),
+			user("1"), grant("a"), requested("b"), with(transferred("a"), func(r *Record) {
+				r.VN = 1
+				r.InTransit = false
+			}),
 		}, nil},
 		{"another member takes an object", []Record{user("1"), grant("a"), requested("b"), transferred("b")}, []Invariant{I1}},
 		{"an object is transferred during its reconcile", []Record{user("1"), grant("a"), start("a"), requested("b"), transferred("a")},
@@ -113,7 +116,10 @@ func TestCheck(t *testing.T) {
 			with(user("1"), func(r *Record) { r.Digest = "" }), grant("a"), with(requested("b"), func(r *Record) { r.Digest = "" }),
 		}, []Invariant{I1}},
 		{"another member ends a transfer", []Record{
-			user("1"), grant("a"), requested("b"), with(transferred("b"), func(r *Record) { r.VN, r.InTransit = 1, false }),
+			user("1"), grant("a"), requested("b"), with(transferred("b"), func(r *Record) {
+				r.VN = 1
+				r.InTransit = false
+			}),
 		}, []Invariant{I1}},
 		{"a request of a session that has ended", []Record{user("1"), grant("a"), end("b"), requested("b")}, []Invariant{I1}},
 		{"reconciles overlap", []Record{user("1"), grant("a"), start("a"), release("a"), grant("b"), start("b")},

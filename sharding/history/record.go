@@ -90,9 +90,15 @@ type Record struct {
 func (r Record) String() string {
 	s := fmt.Sprintf("%v %s", r.At, r.Kind)
 	for _, f := range []struct{ name, value string }{
-		{"member", r.Member}, {"session", r.Session}, {"vns", r.VNs.String()},
-		{"object", objectOf(r)}, {"root", r.Root}, {"version", string(r.Version)}, {"actor", string(r.Actor)}, {"what",
-			r.What},
+		{name: "member", value: r.Member},
+		{name: "session", value: r.Session},
+		{name: "vns", value: r.VNs.String()},
+		{name: "object", value: objectOf(r)},
+		{name: "root", value: r.Root},
+		{name: "version", value: string(r.Version)},
+		{name: "actor", value: string(r.Actor)},
+		{name: "what",
+			value: r.What},
 	} {
 		if f.value != "" {
 			s += " " + f.name + "=" + f.value

@@ -136,7 +136,9 @@ func goCommand(t *testing.T, args ...string) []byte {
 func output(ctx context.Context, in io.Reader, program string, args ...string) ([]byte, error) {
 	var out, complaint bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, &out, &complaint
+	cmd.Stdin = in
+	cmd.Stdout = &out
+	cmd.Stderr = &complaint
 	if err := cmd.Run(); err != nil {
 		return nil, fmt.Errorf("%s: %w\n%s", cmd, err, complaint.String())
 	}

@@ -69,7 +69,8 @@ func (c *cluster) settle(namespace string, outcomes [][]string) state {
 	c.eventually("nothing is written to "+namespace, func(context.Context) error {
 		now := c.state(namespace)
 		diff := cmp.Diff(last, now)
-		if last = now; diff != "" {
+		last = now
+		if diff != "" {
 			return errors.New(diff)
 		}
 		return nil

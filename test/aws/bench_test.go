@@ -43,7 +43,9 @@ const (
 	systemNode      = "system"
 	droverNamespace = "fleet-system"
 
-	zoneA, zoneB, zoneC = "us-west-2a", "us-west-2b", "us-west-2c"
+	zoneA = "us-west-2a"
+	zoneB = "us-west-2b"
+	zoneC = "us-west-2c"
 )
 
 func init() { log.SetLogger(logr.Discard()) }
@@ -167,7 +169,9 @@ func (b *bench) command(stdin string, args ...string) (string, error) {
 	var stderr strings.Builder
 	cmd := exec.Command("env", append([]string{"PATH=" + path, "KUBECONFIG=" + b.plane.Kubeconfig(), "KUBECACHEDIR=" + filepath.Join(b.plane.Dir(), "cache"),
 		noMetadata}, args...)...)
-	cmd.Dir, cmd.Stdin, cmd.Stderr = b.root, strings.NewReader(stdin), &stderr
+	cmd.Dir = b.root
+	cmd.Stdin = strings.NewReader(stdin)
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		err = fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, &stderr)

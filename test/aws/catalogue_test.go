@@ -80,7 +80,8 @@ func compareCatalogues(t *testing.T, fields string, settings ec2.Settings, flags
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, got := launchableByKarpenter(theirs), launchableByDrover(ours)
+	want := launchableByKarpenter(theirs)
+	got := launchableByDrover(ours)
 	if len(want) == 0 {
 		t.Fatal("Karpenter can launch nothing")
 	}
@@ -107,7 +108,8 @@ func launchableByKarpenter(c *machines.Catalogue) map[string]launchable {
 				l.Labels[alias] = l.Labels[key]
 			}
 			for key, values := range l.Labels {
-				if slices.Sort(values); len(values) == 0 {
+				slices.Sort(values)
+				if len(values) == 0 {
 					delete(l.Labels, key)
 				}
 			}

@@ -55,8 +55,10 @@ func (k *kubelet) prepare(ctx context.Context, pod *corev1.Pod) (spec process.Sp
 
 // overrides returns the flags and the fields of the configuration that a program needs outside a pod.
 func (k *kubelet) overrides(pod *corev1.Pod, kubeconfig string) (flags []string, fields map[string]any) {
-	program, flags := programOf(pod), []string{"--kubeconfig=" + kubeconfig}
-	grpc, probes := k.address("drover-autoscaler", "grpc"), k.address(program, "probes")
+	program := programOf(pod)
+	flags = []string{"--kubeconfig=" + kubeconfig}
+	grpc := k.address("drover-autoscaler", "grpc")
+	probes := k.address(program, "probes")
 	fields = map[string]any{"healthProbeBindAddress": probes, "metricsBindAddress": k.address(program, "metrics")}
 	const leaderElect = "leaderElection.leaderElect" // the only replica would lose its Lease on a busy machine
 	switch program {
@@ -66,10 +68,13 @@ func (k *kubelet) overrides(pod *corev1.Pod, kubeconfig string) (flags []string,
 		flags = append(flags, "--health-probe-bind-address="+probes)
 	case "drover-manager":
 		fields[leaderElect] = false
-		fields["autoscaler.address"], fields["autoscaler.tls.serverName"] = grpc, "drover-autoscaler."+pod.Namespace+".svc"
+		fields["autoscaler.address"] = grpc
+		fields["autoscaler.tls.serverName"] = "drover-autoscaler." + pod.Namespace + ".svc"
 	case "drover-autoscaler":
-		fields["listenAddress"], fields["provider.karpenter.kubeconfig"] = grpc, kubeconfig
-		fields["standby.kubeconfig"], fields["standby.address"] = kubeconfig, grpc
+		fields["listenAddress"] = grpc
+		fields["provider.karpenter.kubeconfig"] = kubeconfig
+		fields["standby.kubeconfig"] = kubeconfig
+		fields["standby.address"] = grpc
 		if !isJob(pod) {
 			flags = nil
 		}

@@ -28,7 +28,8 @@ type fleet struct {
 // the kubeconfig of east by mistake.
 func newFleet(t *testing.T, both, inWest string) *fleet {
 	f := &fleet{west: newBench(t), east: newBench(t)}
-	west, east := f.west, f.east
+	west := f.west
+	east := f.east
 	f.toEast = newFront(east)
 	east.kubelet.addresses.Store("drover-autoscaler/grpc", west.kubelet.address("drover-autoscaler", "grpc"))
 	certs := t.TempDir()
@@ -75,14 +76,15 @@ spec:
 func (f *fleet) wantLaunches(west, east int) {
 	t := f.west.t
 	t.Helper()
-	inWest, inEast := f.west.launches(), f.east.launches()
+	inWest := f.west.launches()
+	inEast := f.east.launches()
 	if len(inWest) != west || len(inEast) != east {
 		t.Fatalf("west has the launches %v and east %v, want %d and %d", inWest, inEast, west, east)
 	}
 	all := slices.Concat(inWest, inEast)
 	for _, l := range all {
 		running := slices.DeleteFunc(slices.Clone(all), func(other machines.Launch) bool {
-			return other.From.After(l.From) || other.Terminated && other.Until.Before(l.From)
+			return other.From.After(l.From) || (other.Terminated && other.Until.Before(l.From))
 		})
 		if l.Error != "" || len(running) > fleetStock {
 			t.Fatalf("at the launch %s, the fleet had %v", l, running)
@@ -106,7 +108,8 @@ func TestAFleetSharesAnOfferingsFile(t *testing.T) {
 		values = append(values, "autoscaler.offerings[0]."+field)
 	}
 	f := newFleet(t, "karpenter.enabled=true", strings.Join(values, ","))
-	west, east := f.west, f.east
+	west := f.west
+	east := f.east
 	east.job("low", 3, "drover-scheduler", "")
 	east.awaitRunning("low", 3)
 
@@ -132,7 +135,8 @@ func TestAFleetSharesAnOfferingsFile(t *testing.T) {
 func TestAFleetSharesAReservation(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, nodePoolValues+","+soon, fmt.Sprint("karpenter.reservations.cr-1=", fleetStock))
-	west, east := f.west, f.east
+	west := f.west
+	east := f.east
 	selectReservation(west, east, "batch")
 	selectReservation(east, west, "training")
 

@@ -44,7 +44,8 @@ func newFront(b *bench) *front {
 			return
 		}
 		answer := httptest.NewRecorder()
-		if proxy.ServeHTTP(answer, r); answer.Code != http.StatusNotFound {
+		proxy.ServeHTTP(answer, r)
+		if answer.Code != http.StatusNotFound {
 			http.Error(w, answer.Body.String(), answer.Code)
 			return
 		}

@@ -137,7 +137,8 @@ func pricesOfNewLeader(b *bench, pool string) {
 			b.t.Fatalf("%s has prices: %t, and the leader is %s", replica, has, leader)
 		}
 	}
-	before, running := len(b.launches()), len(b.instances())
+	before := len(b.launches())
+	running := len(b.instances())
 	b.check(b.karpenter.Kill(leader))
 	const price = 0.111
 	b.changeEC2(func(e *machines.EC2) { e.Prices["m5.xlarge"] = price })

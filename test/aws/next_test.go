@@ -68,7 +68,8 @@ func TestNextKarpenterErasesDeletionCostsOnce(t *testing.T) {
 
 func TestNextKarpenterAndItsNewFields(t *testing.T) {
 	b := newNextBench(t, "NodeRepair=true")
-	instanceTypes, onDemand := in(corev1.LabelInstanceTypeStable, "m5.large", "m5.xlarge"), in(capacityTypeLabel, "on-demand")
+	instanceTypes := in(corev1.LabelInstanceTypeStable, "m5.large", "m5.xlarge")
+	onDemand := in(capacityTypeLabel, "on-demand")
 	b.apply(nodeClass("enclaves", "enclaveOptions: {enabled: false}"), nodePool("enclaves", "enclaves", instanceTypes, onDemand),
 		nodePool("repaired", "default", instanceTypes, onDemand))
 	b.setDisruption("repaired", `{"budgets": [{"nodes": "0", "reasons": ["Unhealthy"]}]}`)

@@ -50,7 +50,8 @@ func (b *bench) startLeader() *process.Process {
 	var set appsv1.StatefulSet
 	b.check(b.client.Get(b.t.Context(), client.ObjectKey{Namespace: droverNamespace, Name: "drover-autoscaler"}, &set))
 	pod := &corev1.Pod{Spec: set.Spec.Template.Spec}
-	pod.Namespace, pod.Name = droverNamespace, name
+	pod.Namespace = droverNamespace
+	pod.Name = name
 	var spec process.Spec
 	b.eventually("its certificate exists", func() (err error) {
 		spec, err = (&kubelet{bench: b, dir: b.kubelet.dir}).prepare(b.t.Context(), pod) // another kubelet has other addresses

@@ -81,7 +81,8 @@ func TestRefusalsAndMaintenance(t *testing.T) {
 // Karpenter keeps a NodePool in one zone, and the pods fit both NodePools.
 func TestAPartialTakeover(t *testing.T) {
 	t.Parallel()
-	b, instanceType := newBench(t), in(corev1.LabelInstanceTypeStable, "m5.large")
+	b := newBench(t)
+	instanceType := in(corev1.LabelInstanceTypeStable, "m5.large")
 	b.apply(nodePool("taken", "default", instanceType), nodePool("kept", "default", instanceType, in(corev1.LabelTopologyZone, zoneA)))
 	b.install()
 	b.takeOver("taken")

@@ -60,7 +60,8 @@ func TestATeamSwitchesAndKeepsItsNodePools(t *testing.T) {
 	// kube-scheduler may bind a pod to a node that was launched for another one, and leave its own node empty.
 	t.Run("at once", func(t *testing.T) { switchWith(newBench(t), false, slices.Concat(ordinaryWorkloads()...)) })
 	t.Run("at once with drover-scheduler", func(t *testing.T) {
-		b, all := newBench(t), slices.Concat(ordinaryWorkloads()...)
+		b := newBench(t)
+		all := slices.Concat(ordinaryWorkloads()...)
 		if b.onlyKubeScheduler {
 			t.Skip("the cluster is too old for it")
 		}

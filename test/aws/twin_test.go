@@ -113,7 +113,8 @@ func (w twin) nodesUpToTwo() int {
 
 // consolidate adds a node and waits until it is removed again, so that the autoscaler has had the time for its savings.
 func (w twin) consolidate(cpu string) {
-	name, before := w.pool+"-brief", len(w.claims(w.pool))
+	name := w.pool + "-brief"
+	before := len(w.claims(w.pool))
 	w.deploy(1, app(name, "cpu", cpu).NodeSelector(poolLabel, w.pool))
 	w.awaitRunning(name, 1)
 	w.kubectl("delete", "deployment", name)
@@ -193,7 +194,8 @@ func driftSpares(w twin, old []machines.Launch) bool {
 // The faults of these cases affect the whole cluster.
 func TestTwinPoolsWithFaults(t *testing.T) {
 	b := newSlowBench(t)
-	small, onDemand := in(corev1.LabelInstanceTypeStable, "m5.large"), in(capacityTypeLabel, "on-demand")
+	small := in(corev1.LabelInstanceTypeStable, "m5.large")
+	onDemand := in(capacityTypeLabel, "on-demand")
 	pools := []string{"kept", "taken"}
 	b.apply(nodePool("kept", "default", small, onDemand), nodePool("taken", "default", small, onDemand))
 	b.takeOver("taken")

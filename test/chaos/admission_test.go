@@ -38,7 +38,8 @@ func (c *cluster) admit(root string, coordinators int) {
 	}
 	c.t.Cleanup(func() { _ = serving.Cleanup() })
 	a := &c.admission
-	a.certDir, a.ca = serving.LocalServingCertDir, serving.LocalServingCAData
+	a.certDir = serving.LocalServingCertDir
+	a.ca = serving.LocalServingCAData
 	var targets []string
 	for range coordinators {
 		port, err := process.FreePort()

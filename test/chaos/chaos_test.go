@@ -80,7 +80,8 @@ func (c *cluster) report(records []history.Record, violations []history.Violatio
 	c.t.Helper()
 	count := make(map[history.Invariant]int)
 	for _, v := range violations {
-		if count[v.Invariant]++; count[v.Invariant] <= 3 {
+		count[v.Invariant]++
+		if count[v.Invariant] <= 3 {
 			c.t.Errorf("%s\n%s", v, around(records, v))
 		}
 	}
@@ -119,7 +120,8 @@ func TestChaosEventualOverlaps(t *testing.T) {
 // injectFaults changes objects and injects faults, and waits until the cluster has recovered.
 func (c *cluster) injectFaults(s settings) {
 	c.t.Helper()
-	u, f := newUsers(c, s.seed), newFaults(c, s.seed)
+	u := newUsers(c, s.seed)
+	f := newFaults(c, s.seed)
 	u.create(s.parents)
 	c.eventually("the Virtual Nodes are evenly assigned", func(ctx context.Context) error { return c.settled(ctx, len(c.members)) })
 	c.eventually("every Parent has its Child", c.complete)

@@ -80,7 +80,8 @@ func afterLists(records []history.Record) (n int) {
 		index   int
 		session string
 	}
-	filled, wrote := make(map[place]int), make(map[sharding.VirtualNode]write)
+	filled := make(map[place]int)
+	wrote := make(map[sharding.VirtualNode]write)
 	for i, r := range records {
 		switch {
 		case r.Kind == history.Filled && r.Resource == children:

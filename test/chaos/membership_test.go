@@ -26,7 +26,8 @@ import (
 // writes in etcd and lists in the audit log.
 func TestMembershipChangesWriteNoObjectsAndListOnlyMovedVirtualNodes(t *testing.T) {
 	dir := t.TempDir()
-	policy, log := filepath.Join(dir, "policy.yaml"), filepath.Join(dir, "audit.log")
+	policy := filepath.Join(dir, "policy.yaml")
+	log := filepath.Join(dir, "audit.log")
 	if err := os.WriteFile(policy, []byte(`apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
@@ -65,7 +66,8 @@ rules:
 		if err != nil {
 			t.Fatal(err)
 		}
-		revision, listed := c.store.revision(), len(listsOf(t, log))
+		revision := c.store.revision()
+		listed := len(listsOf(t, log))
 		change.do()
 		c.eventually(change.what, func(ctx context.Context) error { return c.settled(ctx, change.members) })
 		after, err := c.slices(t.Context())
@@ -79,7 +81,8 @@ rules:
 		if n := c.store.writesSince(revision); n != 0 {
 			t.Errorf("%s: %d writes of Parents and Children, want none", change.what, n)
 		}
-		count, distinct := map[string]int{}, map[string]sets.Set[string]{}
+		count := map[string]int{}
+		distinct := map[string]sets.Set[string]{}
 		for _, l := range listsOf(t, log)[listed:] {
 			if l.virtualNodes == nil {
 				t.Errorf("%s: a member has listed all %s", change.what, l.resource)

@@ -138,7 +138,8 @@ func (c *cluster) newMember(i int) *member {
 		c.t.Fatal(err)
 	}
 	for _, cluster := range config.Clusters {
-		cluster.Server, cluster.CertificateAuthorityData = "https://"+m.link.Address(), c.admission.ca
+		cluster.Server = "https://" + m.link.Address()
+		cluster.CertificateAuthorityData = c.admission.ca
 	}
 	kubeconfig := c.path(name + ".kubeconfig")
 	if err := clientcmd.WriteToFile(*config, kubeconfig); err != nil {

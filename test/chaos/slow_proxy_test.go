@@ -96,7 +96,8 @@ func (l *slowProxy) delayWatch(r *http.Response) error {
 // useOldVersion changes a list from the watch cache so that it returns data from before the last Lease. It then misses the last
 // writes of a member that has crashed since.
 func (l *slowProxy) useOldVersion(r *http.Request) {
-	q, lag := r.URL.Query(), l.currentDelay()
+	q := r.URL.Query()
+	lag := l.currentDelay()
 	if lag == 0 || q.Get("resourceVersion") != "0" || watches(r) || !ofGroup(r) {
 		return
 	}
@@ -166,7 +167,8 @@ func (b *delayedBody) Read(p []byte) (int, error) {
 				wait.Stop()
 				return 0, errClosed
 			}
-			b.rest, b.err = c.bytes, c.err
+			b.rest = c.bytes
+			b.err = c.err
 		case <-b.closed:
 			return 0, errClosed
 		}

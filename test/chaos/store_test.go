@@ -141,25 +141,31 @@ func (s *store) writesSince(revision int64) (n int) {
 func changeOf(e *clientv3.Event) (l merge.Change, ok bool, err error) {
 	key := strings.TrimPrefix(string(e.Kv.Key), "/registry/")
 	value := e.Kv.Value
-	l.Revision, l.Created, l.Deleted = e.Kv.ModRevision, e.IsCreate(), e.Type == mvccpb.DELETE
+	l.Revision = e.Kv.ModRevision
+	l.Created = e.IsCreate()
+	l.Deleted = e.Type == mvccpb.DELETE
 	if l.Deleted && e.PrevKv != nil {
 		value = e.PrevKv.Value
 	}
 	switch prefix, name, _ := strings.Cut(key, "/"); {
 	case prefix == "leases":
-		l.Resource, l.Name = "leases.coordination.k8s.io", name
+		l.Resource = "leases.coordination.k8s.io"
+		l.Name = name
 		if !strings.HasPrefix(name, namespace+"/"+groupName+".") {
 			return l, true, nil
 		}
 		l.Lease, err = leaseOf(value)
 	case prefix == "configmaps":
-		l.Resource, l.Name = "configmaps", name
+		l.Resource = "configmaps"
+		l.Name = name
 	case strings.HasPrefix(key, lbv1alpha1.GroupName+"/virtualnodeslices/"):
-		l.Resource, l.Name = "virtualnodeslices.loadbalance.k8s.io", strings.TrimPrefix(name, "virtualnodeslices/")
+		l.Resource = "virtualnodeslices.loadbalance.k8s.io"
+		l.Name = strings.TrimPrefix(name, "virtualnodeslices/")
 		l.Slice, err = sliceOf(value, e.Kv.ModRevision)
 	case prefix == v1alpha1.GroupVersion.Group:
 		plural, object, _ := strings.Cut(name, "/")
-		l.Resource, l.Name = sharding.Resource(plural+"."+prefix), object
+		l.Resource = sharding.Resource(plural + "." + prefix)
+		l.Name = object
 		if l.Resource == parents || l.Resource == children {
 			l.Object, err = objectOf(value)
 		}
@@ -205,7 +211,8 @@ func objectOf(value []byte) (*merge.Object, error) {
 	}
 	var uid string
 	if owner := metav1.GetControllerOf(&o); owner != nil {
-		root.Name, uid = owner.Name, string(owner.UID)
+		root.Name = owner.Name
+		uid = string(owner.UID)
 	}
 	sum := sha256.Sum256([]byte(uid + string(o.Spec)))
 	found := &merge.Object{
@@ -217,7 +224,8 @@ func objectOf(value []byte) (*merge.Object, error) {
 		if err != nil {
 			return nil, err
 		}
-		found.VN, found.Labelled = vn, true
+		found.VN = vn
+		found.Labelled = true
 	}
 	return found, nil
 }

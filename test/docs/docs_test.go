@@ -204,7 +204,7 @@ func check(t *testing.T, root, makefile, built string, args []string) error {
 // filesExist checks the argument of -f, and arguments that begin like a directory of the repository.
 func filesExist(root string, args []string) error {
 	for i, arg := range args[1:] {
-		file := args[i] == "-f" && arg != "-" || strings.HasPrefix(arg, "./") || strings.HasPrefix(arg, "manifests/") || strings.HasPrefix(arg, "examples/")
+		file := (args[i] == "-f" && arg != "-") || strings.HasPrefix(arg, "./") || strings.HasPrefix(arg, "manifests/") || strings.HasPrefix(arg, "examples/")
 		if !file || placeholder.MatchString(arg) {
 			continue
 		}
@@ -218,7 +218,7 @@ func filesExist(root string, args []string) error {
 func checkMake(makefile string, args []string) error {
 	for _, arg := range args {
 		name, _, variable := strings.Cut(arg, "=")
-		if variable && !strings.Contains(makefile, "$("+name+")") || !variable && !strings.Contains(makefile, "\n"+name+":") {
+		if (variable && !strings.Contains(makefile, "$("+name+")")) || (!variable && !strings.Contains(makefile, "\n"+name+":")) {
 			return fmt.Errorf("%s is not in the Makefile", arg)
 		}
 	}
@@ -232,7 +232,7 @@ func checkHelm(t *testing.T, args []string) error {
 	}
 	var values []string
 	for i, arg := range args {
-		if i+1 < len(args) && (arg == "--set" || arg == "-f" && !placeholder.MatchString(args[i+1])) {
+		if i+1 < len(args) && (arg == "--set" || (arg == "-f" && !placeholder.MatchString(args[i+1]))) {
 			values = append(values, arg, args[i+1])
 		}
 	}

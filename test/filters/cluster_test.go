@@ -58,7 +58,8 @@ func (c *cluster) replica(number int) *corev1.Pod {
 
 // withReplicaOn returns the cluster with one more running pod, which is like the pending one.
 func (c *cluster) withReplicaOn(node string) *cluster {
-	p, next := c.replica(len(c.running)), *c
+	p := c.replica(len(c.running))
+	next := *c
 	p.Spec.NodeName = node
 	next.running = append(slices.Clip(c.running), p)
 	return &next
@@ -91,7 +92,8 @@ func (c *cluster) withDaemon(p *corev1.Pod) *cluster {
 		return c
 	}
 	next := c.clone()
-	next.daemons, next.pending = append(next.daemons, set), p
+	next.daemons = append(next.daemons, set)
+	next.pending = p
 	for _, node := range nodes {
 		next = next.withReplicaOn(node)
 	}
@@ -116,7 +118,7 @@ func (c *cluster) daemonSets() (sets []appsv1.DaemonSet) {
 
 // runsDaemons reports whether its DaemonSet is proven, and runs wherever it should.
 func (c *cluster) runsDaemons() bool {
-	return len(c.daemons) == 0 || c.daemonPods() >= provenPods && c.daemonPods() == len(c.nodesOf(c.daemons[0]))
+	return len(c.daemons) == 0 || (c.daemonPods() >= provenPods && c.daemonPods() == len(c.nodesOf(c.daemons[0])))
 }
 
 // shorter removes from JSON what says nothing about a case.
@@ -164,7 +166,8 @@ func smallerThan(c *cluster) (smaller []*cluster) {
 	text := c.String()
 	add := func(change func(*cluster)) {
 		next := c.clone()
-		if change(next); next.String() != text && next.runsDaemons() {
+		change(next)
+		if next.String() != text && next.runsDaemons() {
 			smaller = append(smaller, next)
 		}
 	}
@@ -175,12 +178,18 @@ func smallerThan(c *cluster) (smaller []*cluster) {
 		})
 		add(func(c *cluster) { c.nodes[i].Spec = corev1.NodeSpec{} })
 	}
-	add(func(c *cluster) { c.daemons, c.running = nil, slices.DeleteFunc(c.running, isDaemon) })
+	add(func(c *cluster) {
+		c.daemons = nil
+		c.running = slices.DeleteFunc(c.running, isDaemon)
+	})
 	add(func(c *cluster) { c.replicas = max(1, c.replicas-1) })
 	for i, p := range c.running {
 		if !isDaemon(p) {
 			add(func(c *cluster) { c.running = slices.Delete(c.running, i, i+1) })
-			add(func(c *cluster) { c.running[i].Spec.Affinity, c.running[i].Spec.TopologySpreadConstraints = nil, nil })
+			add(func(c *cluster) {
+				c.running[i].Spec.Affinity = nil
+				c.running[i].Spec.TopologySpreadConstraints = nil
+			})
 		}
 	}
 	for _, r := range rules {

@@ -90,7 +90,8 @@ var differences = []difference{
 		name: "a host port on one address does not conflict with that port on all addresses", places: more,
 		applies: func(c *cluster, n *corev1.Node) bool {
 			return slices.ContainsFunc(c.podsOn(n.Name), func(p *corev1.Pod) bool {
-				own, other := c.pending.Spec.Containers[0].Ports, p.Spec.Containers[0].Ports
+				own := c.pending.Spec.Containers[0].Ports
+				other := p.Spec.Containers[0].Ports
 				return len(own) > 0 && len(other) > 0 && own[0].HostPort == other[0].HostPort && own[0].Protocol == other[0].Protocol &&
 					hasOneAddress(own[0]) != hasOneAddress(other[0])
 			})
@@ -127,14 +128,16 @@ var differences = []difference{
 		},
 		example: example(pod("web").Toleration(everyTaint).SpreadConstraint(spreadOf("web")), machine("n0"), machine("n1")).changed(func(c *cluster) {
 			cordon(c.nodes[1])
-			c.replicas, c.pending.Spec.TopologySpreadConstraints[0].NodeTaintsPolicy = 2, new(corev1.NodeInclusionPolicyHonor)
+			c.replicas = 2
+			c.pending.Spec.TopologySpreadConstraints[0].NodeTaintsPolicy = new(corev1.NodeInclusionPolicyHonor)
 		}),
 	},
 }
 
 // TestKnownDifferencesStillExist fails if the planner has learned a case. Delete the case then, so that the random tests check it.
 func TestKnownDifferencesStillExist(t *testing.T) {
-	f, all := newFilters(t), differences
+	f := newFilters(t)
+	all := differences
 	defer func() { differences = all }()
 	fault := func(c *cluster, known ...difference) string {
 		differences = known

@@ -15,7 +15,8 @@ import (
 
 // TestFitAgreesWithTheFilters demands the same answer for each node, also after pods have come and gone.
 func TestFitAgreesWithTheFilters(t *testing.T) {
-	f, covered := newFilters(t), newCoverage()
+	f := newFilters(t)
+	covered := newCoverage()
 	failed := failures{t: t, fault: f.faultOfFit}
 	for _, seed := range seeds(t) {
 		c := randomCluster(f, seed).clone()
@@ -94,7 +95,8 @@ func (f *filters) faultOfFit(c *cluster) string {
 		}
 		node := nodes[i%len(nodes)]
 		m.nodes[node].Take(&m.pending, 1)
-		c, history = c.withReplicaOn(node), history+" Take on "+node
+		c = c.withReplicaOn(node)
+		history = history + " Take on " + node
 		if fault := m.compare(f, c); fault != "" {
 			return history + ": " + fault
 		}
@@ -106,10 +108,12 @@ func (f *filters) faultOfFit(c *cluster) string {
 		if i < 0 {
 			break
 		}
-		leaving, next := c.running[i], *c
+		leaving := c.running[i]
+		next := *c
 		m.nodes[leaving.Spec.NodeName].Release(new(m.cluster.Pod(leaving)), 1)
 		next.running = slices.Delete(slices.Clone(c.running), i, i+1)
-		c, history = &next, history+" Release of "+leaving.Name
+		c = &next
+		history = history + " Release of " + leaving.Name
 		if fault := m.compare(f, c); fault != "" {
 			return history + ": " + fault
 		}
@@ -166,7 +170,8 @@ func (m *fitModel) compare(f *filters, c *cluster) string {
 // compareCounts checks the number that Fits returns. That leaves out spread and affinity.
 func (m *fitModel) compareCounts(f *filters, c *cluster) string {
 	c = c.clone()
-	c.pending.Spec.TopologySpreadConstraints, *affinityTerms(c.pending) = nil, nil
+	c.pending.Spec.TopologySpreadConstraints = nil
+	*affinityTerms(c.pending) = nil
 	for _, n := range c.nodes {
 		got, _ := m.nodes[n.Name].Fits(&m.pending)
 		if want := f.admitted(c, n.Name); min(got, c.replicas) != want {

@@ -23,8 +23,10 @@ import (
 // TestThePlannerAgreesWithTheFilters gives one machine after the other the only free room. The planner has to place as many of the
 // pending pods there as the filters admit.
 func TestThePlannerAgreesWithTheFilters(t *testing.T) {
-	f, covered := newFilters(t), newCoverage()
-	machines, exactMachines := 0, 0
+	f := newFilters(t)
+	covered := newCoverage()
+	machines := 0
+	exactMachines := 0
 	failed := failures{t: t, fault: f.faultOnSingleMachines}
 	for _, seed := range seeds(t) {
 		c := randomCluster(f, seed)
@@ -36,7 +38,8 @@ func TestThePlannerAgreesWithTheFilters(t *testing.T) {
 			}
 		}
 		covered.add(f, c, exact)
-		machines, exactMachines = machines+len(c.machines()), exactMachines+len(exact)
+		machines += len(c.machines())
+		exactMachines += len(exact)
 	}
 	failed.summarize()
 	covered.check(t)
@@ -64,11 +67,13 @@ func (f *filters) faultOnSingleMachines(c *cluster) string {
 		if err != nil {
 			return err.Error()
 		}
-		got, want := places[n.Name], f.admitted(single, n.Name)
+		got := places[n.Name]
+		want := f.admitted(single, n.Name)
 		if got != want && !c.mayPlace(directionOf(got, want), n) {
 			return fmt.Sprintf("on %s, the planner places %d pods, and the filters admit %d (%s)", n.Name, got, want, f.refusals(single)[n.Name])
 		}
-		if delete(places, n.Name); len(places) > 0 {
+		delete(places, n.Name)
+		if len(places) > 0 {
 			return fmt.Sprintf("only %s has room, but the planner places %v", n.Name, places)
 		}
 	}
@@ -146,7 +151,8 @@ func placesOf(c *cluster) (map[string]int32, error) {
 	if err != nil {
 		return nil, err
 	}
-	made, places := plan.Make(nil, in), map[string]int32{}
+	made := plan.Make(nil, in)
+	places := map[string]int32{}
 	for i := range in.Machines {
 		in.Machines[i].Allotment = made.Allotments[in.Machines[i].ID]
 	}
@@ -155,7 +161,8 @@ func placesOf(c *cluster) (map[string]int32, error) {
 		return nil, fmt.Errorf("the plan has %v, and the next one %v", made.Allotments, next.Allotments)
 	}
 	for _, n := range c.machines() {
-		planned, running := made.Allotments[machineOf(n)].Pods, in.Standing[machineOf(n)]
+		planned := made.Allotments[machineOf(n)].Pods
+		running := in.Standing[machineOf(n)]
 		for _, other := range in.Needs {
 			switch more := planned[other.ID] - running[other.ID]; {
 			case more < 0, more > 0 && other.ID != need:

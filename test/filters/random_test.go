@@ -124,7 +124,8 @@ func (g generator) cluster(f *filters) *cluster {
 			cordon(n)
 		}
 	}
-	c.pending, c.replicas = pick(g, services...)(), pick[int32](g, 1, 2, 3, 5)
+	c.pending = pick(g, services...)()
+	c.replicas = pick[int32](g, 1, 2, 3, 5)
 	c.pending.Name += "-new"
 	return c
 }

@@ -86,7 +86,7 @@ func antiAffinityTerms(p *corev1.Pod) *[]corev1.PodAffinityTerm {
 func withoutTerms(termsOf func(*corev1.Pod) *[]corev1.PodAffinityTerm, key string, own bool) func(*cluster) {
 	return func(c *cluster) {
 		for _, p := range append(slices.Clone(c.running), c.pending) {
-			if terms := termsOf(p); p == c.pending || own && p.Labels["app"] == c.pending.Labels["app"] {
+			if terms := termsOf(p); p == c.pending || (own && p.Labels["app"] == c.pending.Labels["app"]) {
 				*terms = slices.DeleteFunc(*terms, func(t corev1.PodAffinityTerm) bool {
 					return t.TopologyKey == key && capacity.SelectsItself(&t, p) == own
 				})
@@ -141,10 +141,12 @@ func (v *coverage) add(f *filters, c *cluster, nodes []string) {
 			continue
 		}
 		without := c.clone()
-		if r.remove(without); reflect.DeepEqual(c, without) {
+		r.remove(without)
+		if reflect.DeepEqual(c, without) {
 			continue
 		}
-		with, other := f.refusals(c), f.refusals(without)
+		with := f.refusals(c)
+		other := f.refusals(without)
 		for _, node := range nodes {
 			if with[node] == "" {
 				v.accepted[r.name]++
@@ -188,7 +190,8 @@ func (x *failures) check(seed uint64, c *cluster) {
 	if x.fault(c) == "" {
 		return
 	}
-	if x.seeds = append(x.seeds, seed); len(x.seeds) <= shownFailures {
+	x.seeds = append(x.seeds, seed)
+	if len(x.seeds) <= shownFailures {
 		c = shrink(c, func(c *cluster) bool { return x.fault(c) != "" })
 		x.t.Errorf("DROVER_SEEDS=%d: %s\n%s", seed, x.fault(c), c)
 	}

@@ -158,7 +158,8 @@ func TestBadInputIdentity(t *testing.T) {
 	f := startFleet(t, fleetOptions{without: []string{"manager", "scheduler"}})
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	own, intruder := f.dial(t, ownCluster), f.dial(t, otherCluster)
+	own := f.dial(t, ownCluster)
+	intruder := f.dial(t, otherCluster)
 	needs := &rpc.ClusterCapacityNeeds{ClusterId: ownCluster}
 
 	calls := map[string]func(*grpc.ClientConn) error{

@@ -8,7 +8,11 @@ import (
 
 // The API server rejects invalid objects with the path of the field and the reason.
 func TestBadInputObjects(t *testing.T) {
-	const request, capacity, upcoming = "CapacityRequest", "AvailableCapacity", "UpcomingNode"
+	const (
+		request  = "CapacityRequest"
+		capacity = "AvailableCapacity"
+		upcoming = "UpcomingNode"
+	)
 	const fine = "resources: {cpu: '1'}, availableCount: 1, availability: High"
 	for _, c := range []struct {
 		name, kind, spec string

@@ -200,11 +200,14 @@ func (f *fleet) configureAutoscaler(change func(*configv1alpha1.AutoscalerConfig
 	c := &configv1alpha1.AutoscalerConfiguration{}
 	shippedConfig(f.t, f.chart, "autoscaler.yaml", c)
 	f.grpcPort = f.port()
-	health, metrics := f.port(), f.port()
+	health := f.port()
+	metrics := f.port()
 	c.ListenAddress = address(f.grpcPort)
-	c.HealthProbeBindAddress, c.MetricsBindAddress = address(health), address(metrics)
+	c.HealthProbeBindAddress = address(health)
+	c.MetricsBindAddress = address(metrics)
 	certs := certDirOf("autoscaler")
-	c.TLS.CertFile, c.TLS.KeyFile = filepath.Join(certs, "tls.crt"), filepath.Join(certs, "tls.key")
+	c.TLS.CertFile = filepath.Join(certs, "tls.crt")
+	c.TLS.KeyFile = filepath.Join(certs, "tls.key")
 	c.TLS.ClientCAFile = filepath.Join(certs, "ca.crt")
 	c.State = "file://" + filepath.Join(f.dir, "state")
 	if err := os.MkdirAll(filepath.Join(f.dir, "state"), 0o755); err != nil {
@@ -233,12 +236,15 @@ func (f *fleet) configureManager(name string, change func(*configv1alpha1.Manage
 	f.t.Helper()
 	c := &configv1alpha1.ManagerConfiguration{}
 	shippedConfig(f.t, f.chart, "manager.yaml", c)
-	health, metrics := f.port(), f.port()
-	c.HealthProbeBindAddress, c.MetricsBindAddress = address(health), address(metrics)
+	health := f.port()
+	metrics := f.port()
+	c.HealthProbeBindAddress = address(health)
+	c.MetricsBindAddress = address(metrics)
 	certs := certDirOf("manager-" + ownCluster)
 	c.Autoscaler.Address = address(f.grpcPort)
 	c.Autoscaler.TLS.CAFile = filepath.Join(certs, "ca.crt")
-	c.Autoscaler.TLS.CertFile, c.Autoscaler.TLS.KeyFile = filepath.Join(certs, "tls.crt"), filepath.Join(certs, "tls.key")
+	c.Autoscaler.TLS.CertFile = filepath.Join(certs, "tls.crt")
+	c.Autoscaler.TLS.KeyFile = filepath.Join(certs, "tls.key")
 	c.Autoscaler.BackoffMax = &metav1.Duration{Duration: time.Second}
 	c.RollUp.Period = &metav1.Duration{Duration: 2 * time.Second}
 	c.Backstop.Delay = &metav1.Duration{Duration: time.Second}
@@ -270,7 +276,9 @@ func (f *fleet) configureScheduler() {
 	kubeconfig := f.kubeconfig("scheduler")
 	c["clientConnection"] = map[string]any{"kubeconfig": kubeconfig, "qps": 500, "burst": 1000}
 	election := c["leaderElection"].(map[string]any)
-	election["leaseDuration"], election["renewDeadline"], election["retryPeriod"] = "15s", "10s", "500ms"
+	election["leaseDuration"] = "15s"
+	election["renewDeadline"] = "10s"
+	election["retryPeriod"] = "500ms"
 	port := f.port()
 	f.args["scheduler"] = []string{
 		"--config=" + f.writeYAML("scheduler.yaml", c),

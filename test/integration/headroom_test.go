@@ -62,7 +62,8 @@ func headroomStory(t *testing.T, _ *fleet) {
 
 	// A buffer for a workload without pods.
 	labels := map[string]string{"app": "none"}
-	selector, template := &metav1.LabelSelector{MatchLabels: labels}, corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec(whole)}
+	selector := &metav1.LabelSelector{MatchLabels: labels}
+	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec(whole)}
 	object := metav1.ObjectMeta{Namespace: ns, Name: "none"}
 	create(t, &appsv1.Deployment{ObjectMeta: object, Spec: appsv1.DeploymentSpec{Replicas: ptr.To[int32](0), Selector: selector, Template: template}})
 	create(t, &appsv1.StatefulSet{ObjectMeta: object, Spec: appsv1.StatefulSetSpec{Replicas: ptr.To[int32](0), Selector: selector, Template: template}})

@@ -22,7 +22,8 @@ func TestKueueBackfill(t *testing.T) {
 			offering := gpuOffering("gpu", 30, stocks{"a": 4})
 			if soldOut {
 				offering.StockUnknown = true
-				offering.Domains[0].Stock, offering.Domains[0].HiddenStock = 0, new(int32(4))
+				offering.Domains[0].Stock = 0
+				offering.Domains[0].HiddenStock = new(int32(4))
 			}
 			n.offer(offering)
 			n.addQueue("queue", n.newCheck(fleetv1alpha1.CapacityCheckConfigSpec{CollectAfter: of(time.Second)}))

@@ -248,7 +248,8 @@ func (k *kueueCluster) untilJob(job, what string, wanted func(*kueue.Workload) b
 	k.t.Helper()
 	eventually(k.t, job+" "+what, func(ctx context.Context) (bool, string) {
 		wls, err := k.workloads(ctx)
-		if wl = wls[job]; err != nil || wl == nil {
+		wl = wls[job]
+		if err != nil || wl == nil {
 			return false, fmt.Sprint("no workload: ", err)
 		}
 		return wanted(wl), fmt.Sprintf("%s\n%s\n%v", summary(wls), consideredBy(wl), wl.Annotations)

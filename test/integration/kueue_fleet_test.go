@@ -89,15 +89,19 @@ func TestKueueOnTheFleet(t *testing.T) {
 
 	// The autoscaler wants the report of a worker only when it has accepted a call of the dispatcher about it.
 	t.Run("with the chart's value, the dispatcher asks for a worker's report", func(t *testing.T) {
-		k, f := all.in(t, "kueue-dispatcher"), all.fleet
+		k := all.in(t, "kueue-dispatcher")
+		f := all.fleet
 		var err error
 		if f.chart, err = chart.Render(t.Context(), "kueue.dispatcher=true"); err != nil {
 			t.Fatal(err)
 		}
 		f.configureAutoscaler(nil)
 		f.configureManager("manager", func(c *configv1alpha1.ManagerConfiguration) {
-			tls, certs := &c.Kueue.Dispatcher.TLS, certDirOf("dispatcher-"+ownCluster)
-			tls.CAFile, tls.CertFile, tls.KeyFile = filepath.Join(certs, "ca.crt"), filepath.Join(certs, "tls.crt"), filepath.Join(certs, "tls.key")
+			tls := &c.Kueue.Dispatcher.TLS
+			certs := certDirOf("dispatcher-" + ownCluster)
+			tls.CAFile = filepath.Join(certs, "ca.crt")
+			tls.CertFile = filepath.Join(certs, "tls.crt")
+			tls.KeyFile = filepath.Join(certs, "tls.key")
 		})
 		f.kill("autoscaler")
 		f.kill("manager")
@@ -133,10 +137,12 @@ func (k *kueueCluster) untilPodsRun(n int) {
 		if err := k.client.List(ctx, &jobs); err != nil {
 			return false, err.Error()
 		}
-		active, ready := 0, 0
+		active := 0
+		ready := 0
 		for _, j := range jobs.Items {
 			if j.Namespace == k.ns && j.Status.Ready != nil {
-				active, ready = active+int(j.Status.Active), ready+int(*j.Status.Ready)
+				active += int(j.Status.Active)
+				ready += int(*j.Status.Ready)
 			}
 		}
 		return ready == n, fmt.Sprintf("%d of %d pods are ready%s", ready, active, summary(wls))

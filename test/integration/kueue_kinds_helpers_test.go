@@ -71,7 +71,8 @@ func (k *kueueCluster) submit(c kindCase) {
 	}
 	k.job("elastic", c.pods, "8", func(j *batchv1.Job) {
 		j.Annotations = map[string]string{"kueue.x-k8s.io/elastic-job": "true"}
-		j.Spec.Completions, j.Spec.Template.Spec.SchedulerName = new(int32(100)), "drover-scheduler"
+		j.Spec.Completions = new(int32(100))
+		j.Spec.Template.Spec.SchedulerName = "drover-scheduler"
 	})
 }
 

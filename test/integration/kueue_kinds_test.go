@@ -113,7 +113,8 @@ func placedIn(want map[string]int) func(k *kueueCluster) {
 		k.until("each Job is in one rack", func(s kindState) bool {
 			rackOfJob := map[string]string{}
 			for _, pod := range s.pods {
-				rack, job := s.racks[pod.Spec.NodeName], pod.Labels[batchv1.JobNameLabel]
+				rack := s.racks[pod.Spec.NodeName]
+				job := pod.Labels[batchv1.JobNameLabel]
 				if other, is := rackOfJob[job]; is && other != rack {
 					return false
 				}
@@ -238,7 +239,10 @@ func rayGrows(k *kueueCluster) {
 	k.until("it is admitted", func(s kindState) bool { return is(s.current(), kueue.WorkloadAdmitted) })
 	scale(5)
 	k.untilCheckSays("needs 3 × 8 nvidia.com/gpu in flavor ray-hint; no node has room for a pod, and machines can be launched for only 2 pods")
-	k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.Timeout, c.CheckPeriod = of(0), of(time.Second) })
+	k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) {
+		c.Timeout = of(0)
+		c.CheckPeriod = of(time.Second)
+	})
 	k.untilCheckSays("it keeps its quota and waits")
 	scale(4)
 	k.untilCheckSays("nodes are available: 2 × ray-hint")

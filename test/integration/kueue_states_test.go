@@ -40,7 +40,8 @@ func TestKueueStates(t *testing.T) {
 		k.untilRequests("Workload", 0)
 
 		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) {
-			ac.Spec.SupportsAtomicProvisioning, ac.Spec.AvailableCount = true, 1
+			ac.Spec.SupportsAtomicProvisioning = true
+			ac.Spec.AvailableCount = 1
 		})
 		k.job("waits", 2, "8", gang)
 		k.untilMessage("waits", "for only 1 pod")
@@ -49,7 +50,8 @@ func TestKueueStates(t *testing.T) {
 		k.promises("gpu", 2)
 
 		k.changeHint("gpu", func(ac *fleetv1alpha1.AvailableCapacity) {
-			ac.Spec.SupportsAtomicProvisioning, ac.Spec.AvailableCount = false, 9
+			ac.Spec.SupportsAtomicProvisioning = false
+			ac.Spec.AvailableCount = 9
 		})
 		k.job("refused", 2, "8", gang)
 		k.untilMessage("refused", "no matching offering supports atomic provisioning")
@@ -420,7 +422,9 @@ func (k *kueueCluster) answer(job, check string, state kueue.CheckState, requeue
 		before := wl.DeepCopy()
 		for i := range wl.Status.AdmissionChecks {
 			if s := &wl.Status.AdmissionChecks[i]; string(s.Name) == check {
-				s.State, s.RequeueAfterSeconds, s.LastTransitionTime = state, requeueAfter, metav1.Now()
+				s.State = state
+				s.RequeueAfterSeconds = requeueAfter
+				s.LastTransitionTime = metav1.Now()
 				s.Message = "answered by the test"
 				err = k.client.Status().Patch(ctx, wl, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 				return err == nil, fmt.Sprint(err)

@@ -109,7 +109,8 @@ func (n *tenant) addService(name string) {
 	j := n.newJob(name, 1, "1", urgentWorkload)
 	pod := &corev1.Pod{ObjectMeta: j.ObjectMeta, Spec: j.Spec.Template.Spec}
 	pod.Labels[batchv1.JobNameLabel] = name
-	pod.Spec.RestartPolicy, pod.Spec.SchedulerName = corev1.RestartPolicyAlways, "drover-scheduler"
+	pod.Spec.RestartPolicy = corev1.RestartPolicyAlways
+	pod.Spec.SchedulerName = "drover-scheduler"
 	n.create(pod)
 	n.t.Cleanup(func() {
 		ctx, cancel := cleanupContext()
@@ -126,7 +127,8 @@ func (n *tenant) addJobWithHead(name string, pods, gpus int32, options ...jobOpt
 	workers := n.newJob(name, pods, "0", options...)
 	workers.Spec.Template.Spec.Containers[0].Resources.Limits[corev1.ResourceCPU] = *resource.NewQuantity(7*int64(gpus), resource.DecimalSI)
 	part := func(name string, spec batchv1.JobSpec) any {
-		spec.Suspend, spec.Template.Spec.SchedulerName = nil, "drover-scheduler"
+		spec.Suspend = nil
+		spec.Template.Spec.SchedulerName = "drover-scheduler"
 		return map[string]any{"name": name, "template": map[string]any{"spec": spec}}
 	}
 	n.create(&unstructured.Unstructured{Object: map[string]any{

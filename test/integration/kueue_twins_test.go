@@ -151,7 +151,8 @@ func (w *twins) playBurst(earlier, burst []twinJob, fits func(twinJob) bool) {
 	for _, j := range burst {
 		w.submit(j)
 	}
-	all, possible := sets.New[string](), sets.New[string]()
+	all := sets.New[string]()
+	possible := sets.New[string]()
 	for _, j := range slices.Concat(earlier, burst) {
 		all.Insert(j.name)
 		if fits(j) {

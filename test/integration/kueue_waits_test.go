@@ -268,7 +268,8 @@ func clientWatch(t *testing.T, k *kueueCluster) (watch.Interface, error) {
 func countUntil(t *testing.T, w watch.Interface, rounds int) (states []string, writes int) {
 	t.Helper()
 	deadline := time.After(waitTimeout)
-	active, pauses := true, []int{}
+	active := true
+	pauses := []int{}
 	for len(pauses) < rounds {
 		select {
 		case e, open := <-w.ResultChan():
@@ -366,8 +367,10 @@ func (k *kueueCluster) node(name, instanceType string, change ...func(*corev1.No
 	allocatable := n.Status.Allocatable
 	k.create(n)
 	before := n.DeepCopy()
-	before.Status.Allocatable, before.Status.Capacity = nil, nil
-	n.Status.Allocatable, n.Status.Capacity = allocatable, allocatable
+	before.Status.Allocatable = nil
+	before.Status.Capacity = nil
+	n.Status.Allocatable = allocatable
+	n.Status.Capacity = allocatable
 	if err := k.client.Status().Patch(k.t.Context(), n, client.MergeFrom(before)); err != nil {
 		k.t.Fatal(err)
 	}

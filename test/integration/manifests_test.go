@@ -114,7 +114,8 @@ func TestManifestsPodsAreRestricted(t *testing.T) {
 	dryRun := client.NewDryRunClient(env.client)
 	pod := func(template corev1.PodTemplateSpec, mutate func(*corev1.Pod)) error {
 		p := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: *template.Spec.DeepCopy()}
-		p.Namespace, p.GenerateName = system, "restricted-"
+		p.Namespace = system
+		p.GenerateName = "restricted-"
 		p.Spec.ServiceAccountName = "default" // some ServiceAccounts do not exist
 		mutate(p)
 		return dryRun.Create(t.Context(), p)
@@ -213,7 +214,8 @@ func TestManifestsIdentity(t *testing.T) {
 	for _, name := range []string{"default", "cert-manager", "kueue", "sharded-manager", "sharded-autoscaler"} {
 		t.Run(name, func(t *testing.T) {
 			objects := build(t, name)
-			manager, autoscaler := &configv1alpha1.ManagerConfiguration{}, &configv1alpha1.AutoscalerConfiguration{}
+			manager := &configv1alpha1.ManagerConfiguration{}
+			autoscaler := &configv1alpha1.AutoscalerConfiguration{}
 			shippedConfig(t, objects, "manager.yaml", manager)
 			shippedConfig(t, objects, "autoscaler.yaml", autoscaler)
 			if manager.ClusterID != ownCluster {

@@ -103,7 +103,8 @@ func expectBackOff(t *testing.T, f *fleet) {
 }
 
 func gangInOneRack(t *testing.T) {
-	ns, seen := namespace(t, "gang-rack"), record(t)
+	ns := namespace(t, "gang-rack")
+	seen := record(t)
 	twoOldRacks(t)
 	job(t, ns, "train", 4, requests("cpu", "6"), nativeGang(t, ns, "train", 4, oneRack))
 	pods := waitRunning(t, ns, "train", 4)
@@ -115,7 +116,8 @@ func gangInOneRack(t *testing.T) {
 }
 
 func gangOfTwoShapes(t *testing.T) {
-	ns, seen := namespace(t, "gang-shapes"), record(t)
+	ns := namespace(t, "gang-shapes")
+	seen := record(t)
 	member := nativeGang(t, ns, "train", 4, oneRack)
 	job(t, ns, "leader", 1, requests("cpu", "5"), member)
 	job(t, ns, "worker", 3, requests("cpu", "6"), member)
@@ -125,7 +127,8 @@ func gangOfTwoShapes(t *testing.T) {
 
 // The stock of eight is enough only with the two static nodes.
 func gangOnOldAndNewNodes(t *testing.T) {
-	ns, seen := namespace(t, "gang-mixed"), record(t)
+	ns := namespace(t, "gang-mixed")
+	seen := record(t)
 	twoOldRacks(t)
 	job(t, ns, "train", 9, requests("cpu", "1"), apart("train"), nativeGang(t, ns, "train", 9))
 	waitRunning(t, ns, "train", 9)
@@ -134,7 +137,8 @@ func gangOnOldAndNewNodes(t *testing.T) {
 
 // A later pod finds the static nodes free, and the next one gets the only launch.
 func gangBeyondTheStock(t *testing.T) {
-	ns, seen := namespace(t, "gang-stock"), record(t)
+	ns := namespace(t, "gang-stock")
+	seen := record(t)
 	twoOldRacks(t)
 	job(t, ns, "train", 6, requests("cpu", "6"), nativeGang(t, ns, "train", 6, oneRack))
 	eventually(t, "all members have requests", func(ctx context.Context) (bool, string) {

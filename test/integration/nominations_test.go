@@ -20,7 +20,8 @@ import (
 func TestKubeSchedulerFollowsThePlan(t *testing.T) {
 	const scheduler = "kube-scheduler" // so that it ignores the default scheduler's pods of other tests
 	f := startFleet(t, fleetOptions{without: []string{"scheduler"}, manager: func(c *configv1alpha1.ManagerConfiguration) {
-		c.Backstop.SchedulerNames, c.Nominations.SchedulerNames = []string{scheduler}, []string{scheduler}
+		c.Backstop.SchedulerNames = []string{scheduler}
+		c.Nominations.SchedulerNames = []string{scheduler}
 	}, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Policy.SettleTime = nil // the default, as the scheduler is started again
 	}})
@@ -89,7 +90,8 @@ func waitRequests(t *testing.T, ns string, n int) {
 // startKubeScheduler starts drover-scheduler with the default configuration, which makes it a kube-scheduler.
 func (f *fleet) startKubeScheduler(name string) {
 	f.t.Helper()
-	kubeconfig, port := f.kubeconfig("scheduler"), f.port()
+	kubeconfig := f.kubeconfig("scheduler")
+	port := f.port()
 	f.args["scheduler-stock"] = []string{
 		"--config=" + f.writeYAML("scheduler-stock.yaml", map[string]any{
 			"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",

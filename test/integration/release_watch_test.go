@@ -81,7 +81,9 @@ func (w *fleetWatch) see(object any, deleted bool) {
 // launched, only the deleted pods have ended, and only their nodes were drained and deleted.
 func (w *fleetWatch) expect(t *testing.T, running, removed []corev1.Pod) {
 	t.Helper()
-	nodes, reclaimed, ended := sets.KeySet(hostsOf(slices.Concat(running, removed))), sets.KeySet(hostsOf(removed)), sets.New[string]()
+	nodes := sets.KeySet(hostsOf(slices.Concat(running, removed)))
+	reclaimed := sets.KeySet(hostsOf(removed))
+	ended := sets.New[string]()
 	for _, p := range removed {
 		ended.Insert(p.Name)
 	}

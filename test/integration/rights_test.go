@@ -121,7 +121,8 @@ func faultsOf(role string, used, granted []right) (faults []string) {
 func TestUnusedPermissionsAreFound(t *testing.T) {
 	allow := func(verb, namespace string) right { return right{verb: verb, resource: "pods", namespace: namespace} }
 	named := func(name string) right { return right{verb: "get", resource: "pods", namespace: system, name: name} }
-	nodes, other := right{verb: "get", resource: "nodes"}, right{verb: "get", group: "a", resource: "pods"}
+	nodes := right{verb: "get", resource: "nodes"}
+	other := right{verb: "get", group: "a", resource: "pods"}
 	pods := allow("get", "")
 	for name, test := range map[string]struct {
 		used, granted []right
@@ -142,7 +143,7 @@ func TestUnusedPermissionsAreFound(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			faults := faultsOf("role", test.used, test.granted)
-			if test.want == "" && len(faults) == 0 || test.want != "" && len(faults) == 1 && strings.Contains(faults[0], test.want) {
+			if (test.want == "" && len(faults) == 0) || (test.want != "" && len(faults) == 1 && strings.Contains(faults[0], test.want)) {
 				return
 			}
 			t.Errorf("faults %q, want one with %q", faults, test.want)
@@ -430,7 +431,8 @@ func waitForClaims(t *testing.T, ns string) {
 		"late":  {StorageClassName: ptr.To("late")},
 		"bound": {StorageClassName: ptr.To(""), VolumeName: "far-away"},
 	} {
-		spec.AccessModes, spec.Resources.Requests = modes, oneGig
+		spec.AccessModes = modes
+		spec.Resources.Requests = oneGig
 		create(t, &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name}, Spec: spec})
 	}
 	eventually(t, "the claim is bound", func(ctx context.Context) (bool, string) {

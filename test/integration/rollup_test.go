@@ -36,7 +36,8 @@ func (s *documentsServer) UpdateClusterNeeds(
 ) (*rpc.Acknowledgement, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last, s.most = needs, max(s.most, proto.Size(needs))
+	s.last = needs
+	s.most = max(s.most, proto.Size(needs))
 	return &rpc.Acknowledgement{Acknowledged: true}, nil
 }
 

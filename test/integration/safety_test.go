@@ -28,7 +28,10 @@ import (
 // The manager is killed while machines boot, and nobody reports their Nodes until the registration deadline has passed. Then the manager
 // returns, or the autoscaler starts with overdue machines in its state.
 func TestAnOutageTerminatesNoReadyNode(t *testing.T) {
-	const size, deadline = 3, 5 * time.Second
+	const (
+		size     = 3
+		deadline = 5 * time.Second
+	)
 	for _, last := range []string{"manager", "autoscaler"} {
 		t.Run(last, func(t *testing.T) {
 			f := startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
@@ -81,7 +84,8 @@ func TestASavingIsAsCarefulAsARollout(t *testing.T) {
 	ready := func(app string) *census {
 		return startCensus(t, &corev1.Pod{}, func(p *corev1.Pod) bool { return p.Namespace == ns && p.Labels["app"] == app && eviction.IsReady(p) })
 	}
-	readyWeb, readyQuorum := ready("web"), ready("quorum")
+	readyWeb := ready("web")
+	readyQuorum := ready("quorum")
 	// A node gets the label when its last pod is evicted. A watch of pods could show that later than the next node's taint.
 	draining := startCensus(t, &corev1.Node{}, func(n *corev1.Node) bool {
 		return hosts[n.Name] > 0 && drain.ReclaimOf(n) != "" && !metav1.HasLabel(n.ObjectMeta, corev1.LabelNodeExcludeBalancers)
@@ -195,8 +199,10 @@ func (c *census) rangeUntil(t *testing.T, n int) (least, most int) {
 		if c.members.Len() != n {
 			return false, fmt.Sprint(c.members.Len())
 		}
-		least, most = c.least, c.most
-		c.least, c.most = n, n
+		least = c.least
+		most = c.most
+		c.least = n
+		c.most = n
 		return true, ""
 	})
 	return least, most

@@ -128,7 +128,8 @@ func TestSecurityTenantWithoutQuotaGetsNoNodes(t *testing.T) {
 // DaemonSets whose pods are rejected by a quota do not change the planned nodes.
 func TestSecurityDaemonSetAboveTheQuota(t *testing.T) {
 	startFleet(t, fleetOptions{})
-	ns, attackers := namespace(t, "with-pods"), namespace(t, "with-daemons")
+	ns := namespace(t, "with-pods")
+	attackers := namespace(t, "with-daemons")
 	seen := record(t)
 	first := replicas(t, ns, "first", 1, requests("cpu", "1"))
 	waitRunning(t, ns, "first", 1)
@@ -189,8 +190,13 @@ func TestSecurityBuyerCannotAffectOthers(t *testing.T) {
 	apart.Spec.AntiAffinity = []fleetv1alpha1.AntiAffinity{{TopologyKey: corev1.LabelTopologyZone, Set: "set-of-others"}}
 	refused(t, "taking a zone", policy, buyer.Update(t.Context(), apart))
 	others := []fleetv1alpha1.PodTerm{{TopologyKey: corev1.LabelTopologyZone, Set: "set-of-others"}}
-	avoids, joins, booked := r.DeepCopy(), r.DeepCopy(), gpuRequest(ns, "booked")
-	avoids.Spec.Avoids, joins.Spec.Joins, booked.Spec.Avoids, booked.Spec.Joins = others, others, others, others
+	avoids := r.DeepCopy()
+	joins := r.DeepCopy()
+	booked := gpuRequest(ns, "booked")
+	avoids.Spec.Avoids = others
+	joins.Spec.Joins = others
+	booked.Spec.Avoids = others
+	booked.Spec.Joins = others
 	refused(t, "keeping others from a zone", policy, buyer.Update(t.Context(), avoids))
 	refused(t, "joining others", policy, buyer.Update(t.Context(), joins))
 	if err := as(t, system, "drover-manager").Create(t.Context(), booked); err != nil {
@@ -202,7 +208,9 @@ func TestSecurityBuyerCannotAffectOthers(t *testing.T) {
 	}
 	r.Spec.Priority = math.MaxInt32
 	refused(t, "raising the priority of a request", policy, buyer.Update(t.Context(), r.DeepCopy()))
-	r.Name, r.ResourceVersion, r.UID = "first", "", ""
+	r.Name = "first"
+	r.ResourceVersion = ""
+	r.UID = ""
 	refused(t, "creating a request with a priority", policy, buyer.Create(t.Context(), r.DeepCopy()))
 	if err := as(t, system, "drover-manager").Create(t.Context(), r.DeepCopy()); err != nil {
 		t.Errorf("the manager, for a pod with a priority: %v", err)
@@ -544,7 +552,7 @@ func TestSecurityPoliciesFitTheManifests(t *testing.T) {
 	}
 	for _, p := range policies {
 		// A policy without a condition would apply to all users.
-		if c := p.Spec.MatchConditions; len(c) > 1 || len(c) == 1 && slices.ContainsFunc(strings.Split(c[0].Expression, " || "), unknown) {
+		if c := p.Spec.MatchConditions; len(c) > 1 || (len(c) == 1 && slices.ContainsFunc(strings.Split(c[0].Expression, " || "), unknown)) {
 			t.Errorf("%s has the conditions %v, which name no ServiceAccount of the manifests", p.Name, p.Spec.MatchConditions)
 		}
 		if ptr.Deref(p.Spec.FailurePolicy, "") != admissionregistrationv1.Fail {

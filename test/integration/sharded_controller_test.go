@@ -204,7 +204,8 @@ func (s *sampleCluster) createParents(name string, n int) {
 
 func (s *sampleCluster) configureCoordinator() {
 	f := s.fleet
-	health, metrics := f.port(), f.port()
+	health := f.port()
+	metrics := f.port()
 	cert := certDirOf("autoscaler") // it is valid for 127.0.0.1
 	c := &configv1alpha1.CoordinatorConfiguration{
 		TypeMeta: metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "CoordinatorConfiguration"},

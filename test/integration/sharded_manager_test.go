@@ -98,7 +98,8 @@ func (s *shardedFleet) promisesOnce(t *testing.T) {
 		by, state := s.metric(ctx, `drover_kueue_promised_nodes{offering="gpu-h100"}`)
 		return len(by) == 1 && sum(by) == 40, state
 	})
-	if _, wls = k.admitted(10, 10); t.Failed() {
+	_, wls = k.admitted(10, 10)
+	if t.Failed() {
 		return
 	}
 	for _, wl := range wls {
@@ -199,8 +200,8 @@ func (s *shardedFleet) usesItsRights(t *testing.T) {
 			ObjectMeta: metav1.ObjectMeta{Name: role, Namespace: system}, Rules: r.Rules,
 		}})
 		expectUsed(t, role, used["drover-manager"], slices.DeleteFunc(granted, func(g right) bool {
-			return g.verb == "get" && g.resource == "virtualnodeslices" || // only after a conflict
-				g.verb == "list" && g.resource == "leases" // only for the resources of a group, and this one has none
+			return (g.verb == "get" && g.resource == "virtualnodeslices") || // only after a conflict
+				(g.verb == "list" && g.resource == "leases") // only for the resources of a group, and this one has none
 		}))
 	}
 	for _, binding := range kindOf[rbacv1.RoleBinding](t, build(t, "default"), "RoleBinding") {
@@ -325,14 +326,16 @@ func (s *shardedFleet) configureCoordinator() {
 	}}
 	c.Webhook.Enabled = ptr.To(false) // the WatchGroup has no resources
 	health := f.port()
-	c.HealthProbeBindAddress, c.MetricsBindAddress = address(health), "0"
+	c.HealthProbeBindAddress = address(health)
+	c.MetricsBindAddress = "0"
 	f.args["coordinator"] = []string{"--config=" + f.writeYAML("coordinator.yaml", c), "--kubeconfig=" + f.kubeconfig("coordinator")}
 	f.ready["coordinator"] = "http://" + address(health) + "/readyz"
 }
 
 func (s *shardedFleet) configure(member string) {
 	s.fleet.configureManager(member, func(c *configv1alpha1.ManagerConfiguration) {
-		c.Kueue.Enabled, c.Sharding.Enabled = true, true
+		c.Kueue.Enabled = true
+		c.Sharding.Enabled = true
 		c.Backstop.SchedulerNames = []string{corev1.DefaultSchedulerName}
 		c.Sharding.LeaveTimeout = of(5 * time.Second)
 	})
@@ -449,7 +452,9 @@ func (s *shardedFleet) stopLeader(t *testing.T) {
 		}
 		before := lease.DeepCopy()
 		now := metav1.NowMicro()
-		lease.Spec.HolderIdentity, lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = ptr.To("somebody"), &now, ptr.To[int32](4)
+		lease.Spec.HolderIdentity = ptr.To("somebody")
+		lease.Spec.RenewTime = &now
+		lease.Spec.LeaseDurationSeconds = ptr.To[int32](4)
 		if err := s.client.Patch(ctx, lease, client.MergeFrom(before)); err != nil {
 			return false, err.Error()
 		}

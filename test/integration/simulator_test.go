@@ -54,7 +54,8 @@ func TestSimulatorAgreesWithControlPlane(t *testing.T) {
 
 	seen.expectNodes(t, simulated.Launches)
 	readAudit(t)
-	evicted, refused := audited.evicted[r.ns], audited.delayed[r.ns]
+	evicted := audited.evicted[r.ns]
+	refused := audited.delayed[r.ns]
 	t.Logf("nodes: %v; evictions: %d in the simulator, %d on the control plane, where the budget refused %d attempts",
 		simulated.Offerings, simulated.Evictions, evicted, refused)
 	if math.Abs(float64(simulated.Evictions-evicted)) > 0.2*float64(evicted) {
@@ -83,7 +84,8 @@ func simulateEvents(t *testing.T, scenario *simulate.Scenario, n int) *simulate.
 	t.Helper()
 	first := *scenario
 	if n < len(scenario.Events) {
-		first.Events, first.Until = scenario.Events[:n], scenario.Events[n].At
+		first.Events = scenario.Events[:n]
+		first.Until = scenario.Events[n].At
 	}
 	result, err := simulate.Run(t.Context(), &first)
 	if err != nil {
@@ -110,7 +112,8 @@ func startReplay(t *testing.T, scenario *simulate.Scenario) *replay {
 	}
 	r.fleet = startFleet(t, fleetOptions{offerings: r.offeringsFile(t), autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Policy = scenario.Policy
-		c.Provider.KWOK.LaunchLatency, c.Provider.KWOK.RegisterLatency = &scenario.Nodes[0].Launch, &scenario.Nodes[0].Register
+		c.Provider.KWOK.LaunchLatency = &scenario.Nodes[0].Launch
+		c.Provider.KWOK.RegisterLatency = &scenario.Nodes[0].Register
 		r.cloud = startCloud(t, c.Provider.KWOK)
 		c.Provider = configv1alpha1.ProviderConfig{
 			GRPC: &configv1alpha1.GRPCProvider{Address: r.cloud.address, TLS: configv1alpha1.ClientTLS{Insecure: true}},
@@ -189,7 +192,8 @@ func (r *replay) waitAtRest(t *testing.T, event int, want map[string]int) {
 		var pods corev1.PodList
 		var upcoming fleetv1alpha1.UpcomingNodeList
 		failure += list(ctx, &pods, client.InNamespace(r.ns)) + list(ctx, &upcoming)
-		missing, unsettled := maps.Clone(r.pods), len(upcoming.Items)
+		missing := maps.Clone(r.pods)
+		unsettled := len(upcoming.Items)
 		for _, p := range pods.Items {
 			missing[p.Labels["app"]]--
 			if p.Status.Phase != corev1.PodRunning || p.DeletionTimestamp != nil {
@@ -227,7 +231,8 @@ func startCloud(t *testing.T, config *configv1alpha1.KWOKProvider) *cloud {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, server := &cloud{Interface: simulated, address: listener.Addr().String()}, grpc.NewServer()
+	c := &cloud{Interface: simulated, address: listener.Addr().String()}
+	server := grpc.NewServer()
 	c.send = providergrpc.Register(server, c)
 	var running sync.WaitGroup
 	running.Go(func() { _ = server.Serve(listener) })

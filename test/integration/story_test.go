@@ -335,11 +335,13 @@ func waitAvailable(t *testing.T, instanceType string, n int32) {
 	eventually(t, fmt.Sprintf("%d nodes of %s are available", n, instanceType), func(ctx context.Context) (bool, string) {
 		var all fleetv1alpha1.AvailableCapacityList
 		failure := list(ctx, &all)
-		found, sum := false, int32(0)
+		found := false
+		sum := int32(0)
 		for _, a := range all.Items {
 			for _, r := range a.Spec.Requirements {
 				if r.Key == corev1.LabelInstanceTypeStable && slices.Contains(r.Values, instanceType) {
-					found, sum = true, sum+a.Spec.AvailableCount
+					found = true
+					sum += a.Spec.AvailableCount
 				}
 			}
 		}

@@ -42,7 +42,8 @@ func TestConsolidationCausesNoOutage(t *testing.T) {
 	startFleet(t, fleetOptions{offerings: offerings, manager: func(c *configv1alpha1.ManagerConfiguration) {
 		c.Reclaim.EvictionRetry = &metav1.Duration{Duration: 500 * time.Millisecond} // only to save time
 	}})
-	ns, limited := namespace(t, "no-outage"), namespace(t, "no-outage-quota")
+	ns := namespace(t, "no-outage")
+	limited := namespace(t, "no-outage-quota")
 	in := func(pool string) podOption {
 		return func(s *corev1.PodSpec) { s.NodeSelector = map[string]string{"pool": pool} }
 	}
@@ -71,7 +72,8 @@ func TestConsolidationCausesNoOutage(t *testing.T) {
 	for app, n := range services {
 		waitRunning(t, ns, app, n)
 	}
-	migration, only := waitRunning(t, ns, "migration", 1)[0], &waitRunning(t, limited, "limited", 1)[0]
+	migration := waitRunning(t, ns, "migration", 1)[0]
+	only := &waitRunning(t, limited, "limited", 1)[0]
 	set := metav1.GetControllerOf(only)
 	for _, filler := range fillers {
 		remove(t, filler)
@@ -130,7 +132,8 @@ func slowDeployment(t *testing.T, ns, name string, n int32, options ...podOption
 // watchOutages follows each change of the pods with these values of the label app. The result returns those that have lost their last Ready pod.
 func watchOutages(t *testing.T, apps ...string) func() []string {
 	var mu sync.Mutex
-	ready, down := map[string]sets.Set[types.UID]{}, sets.New[string]()
+	ready := map[string]sets.Set[types.UID]{}
+	down := sets.New[string]()
 	for _, app := range apps {
 		ready[app] = sets.New[types.UID]()
 	}
@@ -160,9 +163,11 @@ func watchOutages(t *testing.T, apps ...string) func() []string {
 // The manager's ServiceAccount can release a pod from its ReplicaSet and restore it, but cannot change its owners in another way.
 func TestSecurityManagerOnlyReleasesPods(t *testing.T) {
 	const policy = "drover-manager-pods"
-	manager, ns := as(t, system, "drover-manager"), namespace(t, "released")
+	manager := as(t, system, "drover-manager")
+	ns := namespace(t, "released")
 	nobody := func(s *corev1.PodSpec) { s.SchedulerName = "nobody" }
-	set, alone := replicas(t, ns, "web", 1, nobody), pod(t, ns, "alone", nobody)
+	set := replicas(t, ns, "web", 1, nobody)
+	alone := pod(t, ns, "alone", nobody)
 	var pods corev1.PodList
 	eventually(t, "the ReplicaSet has its pod", func(ctx context.Context) (bool, string) {
 		failure := list(ctx, &pods, client.InNamespace(ns), client.MatchingLabels{"app": "web"})
@@ -175,7 +180,9 @@ func TestSecurityManagerOnlyReleasesPods(t *testing.T) {
 	owner := func(kind string, uid types.UID, controller bool) string {
 		return fmt.Sprintf(`{"apiVersion":"apps/v1","kind":%q,"name":"web","uid":%q,"controller":%t}`, kind, uid, controller)
 	}
-	p, former, holder := &pods.Items[0], owner("ReplicaSet", set.UID, false), owner("Deployment", "1", true)
+	p := &pods.Items[0]
+	former := owner("ReplicaSet", set.UID, false)
+	holder := owner("Deployment", "1", true)
 	if err := patch(p, `"web"`, former, holder); err != nil {
 		t.Errorf("releasing a pod: %v", err)
 	}

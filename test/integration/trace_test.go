@@ -64,7 +64,8 @@ func TestAPodIsTracedFromItsFailureToItsNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, server := &collector{}, grpc.NewServer()
+	c := &collector{}
+	server := grpc.NewServer()
 	collectorpb.RegisterTraceServiceServer(server, c)
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)

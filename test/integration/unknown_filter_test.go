@@ -56,7 +56,8 @@ func TestPodsRunAlthoughAnUnknownFilterRefusesAZone(t *testing.T) {
 	f := startFleet(t, fleetOptions{without: []string{"scheduler"}, offerings: offeringsWithAClosedZone,
 		autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 			// The autoscaler must not find the zone by its own trials, and launches only for pending pods.
-			c.Policy.SettleTime.Duration, c.Policy.ConsolidationDelay.Duration = 2*waitTimeout, time.Hour
+			c.Policy.SettleTime.Duration = 2 * waitTimeout
+			c.Policy.ConsolidationDelay.Duration = time.Hour
 		},
 		manager: func(c *configv1alpha1.ManagerConfiguration) { c.Backstop.Delay.Duration = waitTimeout }})
 	ns := namespace(t, "unknown-filter")

@@ -98,7 +98,8 @@ func (r *release) upgrade(t *testing.T) {
 	// check also counts a Ready node whose pod is not bound yet.
 	replicas(t, ns, "running", 2, wholeNode)
 	pod(t, ns, "ends", wholeNode)
-	staying, ending := waitRunning(t, ns, "running", 2), waitRunning(t, ns, "ends", 1)
+	staying := waitRunning(t, ns, "running", 2)
+	ending := waitRunning(t, ns, "ends", 1)
 	allowNodes := refuseNodes(t)
 	pod(t, ns, "in-flight", wholeNode)
 	launch := waitLaunchInFlight(t)
@@ -259,7 +260,8 @@ func waitImages(t *testing.T, tag func(program string) string) map[string]string
 		ids = map[string]string{}
 		for name, p := range droverPods(t) {
 			program := p.Labels["app.kubernetes.io/name"]
-			image, status := p.Spec.Containers[0].Image, p.Status.ContainerStatuses
+			image := p.Spec.Containers[0].Image
+			status := p.Status.ContainerStatuses
 			if image != program+":"+tag(program) || len(status) == 0 || !status[0].Ready {
 				return false, fmt.Sprintf("%s has image %s and status %v", name, image, status)
 			}

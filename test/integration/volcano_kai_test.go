@@ -34,7 +34,8 @@ func TestGangsOfVolcanoAndKAI(t *testing.T) {
 	t.Run("a gang gets all nodes or none, also if its kind is new", func(t *testing.T) {
 		f := startBatchFleet(t, 5)
 		installBatchCRDs(t, crds)
-		ns, seen := namespace(t, "volcano"), record(t)
+		ns := namespace(t, "volcano")
+		seen := record(t)
 		volcano.apply(t, "PodGroup", ns, "train", "spec: {minMember: 8}")
 		pods := volcano.members(t, ns, "train", 8)
 		markPending(t, "Schedulable", pods[:3])
@@ -50,7 +51,8 @@ func TestGangsOfVolcanoAndKAI(t *testing.T) {
 	t.Run("a gang gets no nodes while it is refused", func(t *testing.T) {
 		installBatchCRDs(t, crds)
 		startBatchFleet(t, 20)
-		ns, seen := namespace(t, "refused"), record(t)
+		ns := namespace(t, "refused")
+		seen := record(t)
 		const overLimit = "spec: {minMember: 3}, status: {schedulingConditions: [{reasons: [{reason: OverLimit}]}]}"
 		kai.apply(t, "PodGroup", ns, "kai", overLimit)
 		volcano.apply(t, "Queue", "", "team", "spec: {capability: {nvidia.com/gpu: 8}}")
@@ -73,7 +75,8 @@ func TestGangsOfVolcanoAndKAI(t *testing.T) {
 	t.Run("pods are served without their PodGroup, and keep their nodes when it appears", func(t *testing.T) {
 		installBatchCRDs(t, crds)
 		startBatchFleet(t, 20)
-		ns, seen := namespace(t, "late-group"), record(t)
+		ns := namespace(t, "late-group")
+		seen := record(t)
 		pods := kai.members(t, ns, "late", 2)
 		markPending(t, corev1.PodReasonUnschedulable, pods)
 		awaitPodEvent(t, ns, "late-0", "PodGroupUnreadable", "it does not exist")
@@ -105,7 +108,8 @@ func TestRealVolcano(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := startBatchFleet(t, 5)
 			f.startVolcano(dir)
-			ns, seen := namespace(t, name), record(t)
+			ns := namespace(t, name)
+			seen := record(t)
 			staticNode(t, "two-members", "cpu", "96", "memory", "900Gi", "nvidia.com/gpu", "16")
 			volcano.apply(t, "Queue", "", name, "spec: {capability: {nvidia.com/gpu: 56}}")
 			if out, err := kubectl(t.Context(), "patch", "queues.scheduling.volcano.sh", name, "--subresource=status", "--type=merge",

@@ -79,7 +79,8 @@ func saving(t *testing.T, p provider) {
 func expiry(t *testing.T, p provider, after time.Duration) {
 	say("An expiry: the node is replaced when it is %s old.", after)
 	const upgrade = "helm upgrade drover manifests/chart --reuse-values --wait --set autoscaler.config.policy.replacement.expireAfter="
-	old, launches := waitOnly(t, p, ""), len(p.launches())
+	old := waitOnly(t, p, "")
+	launches := len(p.launches())
 	do(t, upgrade+after.String())
 	eventually(t, "the node has expired", func() bool { return !slices.Contains(p.existing(), old) })
 	p.expectLaunches(t, launches+1)
@@ -96,7 +97,8 @@ func crash(t *testing.T, p provider) {
 	say("A machine dies. Drover replaces it, and deletes its Node, so that the StatefulSet can create its pod again.")
 	do(t, "kubectl apply -f "+testdata+"db.yaml")
 	await(t, "jsonpath={.status.readyReplicas}=1", "statefulset/db")
-	old, launches := waitOnly(t, p, ""), len(p.launches())
+	old := waitOnly(t, p, "")
+	launches := len(p.launches())
 	do(t, engine()+" kill "+old)
 	await(t, "delete", "node/"+old)
 	say("The Node is gone. Kubernetes deletes its pods within a minute.")
@@ -132,12 +134,14 @@ func expectNoFailedRequest(t *testing.T) {
 // requests returns the client's last counts, by service.
 func requests(t *testing.T) (answered, failed map[string]int) {
 	t.Helper()
-	answered, failed = map[string]int{}, map[string]int{}
+	answered = map[string]int{}
+	failed = map[string]int{}
 	for line := range strings.Lines(read(t, "kubectl logs client")) {
 		var service string
 		var good, bad int
 		if _, err := fmt.Sscanf(line, "%s answered %d failed %d", &service, &good, &bad); err == nil {
-			answered[service], failed[service] = good, bad
+			answered[service] = good
+			failed[service] = bad
 		} else {
 			t.Log(line)
 		}

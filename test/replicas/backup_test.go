@@ -69,7 +69,9 @@ func TestABackupIsRestoredWhileTheAutoscalerRuns(t *testing.T) {
 			grow(f, managers, 1)
 			awaitMachines(f, managers)
 
-			healthy, restored, removed := managers[0], managers[1], managers[2]
+			healthy := managers[0]
+			restored := managers[1]
+			removed := managers[2]
 			damageRecord(t, f, state, restored)
 			damageRecord(t, f, state, removed)
 			succeeds(maintenance.Restore(t.Context(), &backup, healthy.cluster, restored.cluster))

@@ -73,9 +73,12 @@ func (m *manager) longestGap(p *pulse) (from, to time.Time) {
 	defer m.mu.Unlock()
 	longest := time.Duration(-1)
 	for i := 1; i < len(m.answers); i++ {
-		a, b := m.answers[i-1], m.answers[i]
+		a := m.answers[i-1]
+		b := m.answers[i]
 		if gap := b.Sub(a) - p.stalled(a, b); gap > longest {
-			longest, from, to = gap, a, b
+			longest = gap
+			from = a
+			to = b
 		}
 	}
 	return from, to

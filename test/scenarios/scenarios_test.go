@@ -194,8 +194,9 @@ func valueOf(figures map[string]float64, name string) (sum float64, err error) {
 	err = fmt.Errorf("the result has no figure %s", name)
 	prefix, several := strings.CutSuffix(name, "*")
 	for path, value := range figures {
-		if path == name || several && strings.HasPrefix(path, prefix) {
-			sum, err = sum+value, nil
+		if path == name || (several && strings.HasPrefix(path, prefix)) {
+			sum += value
+			err = nil
 		}
 	}
 	return sum, err

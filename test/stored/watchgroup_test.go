@@ -159,7 +159,8 @@ func (c *cluster) editsKeepThePolicy(t *testing.T) {
 			return c.Patch(t.Context(), o, client.RawPatch(kind, data), append(opts, client.DryRunAll)...)
 		}
 	}
-	apply, serverSide := patch(types.MergePatchType), patch(types.ApplyPatchType, client.FieldOwner("kubectl"))
+	apply := patch(types.MergePatchType)
+	serverSide := patch(types.ApplyPatchType, client.FieldOwner("kubectl"))
 	replace := func(o *unstructured.Unstructured) error {
 		current := o.DeepCopy()
 		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(o), current))

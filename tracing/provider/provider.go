@@ -20,7 +20,7 @@ type Provider struct{ tracing.TracerProvider }
 func New(ctx context.Context, program string, config *configv1alpha1.TracingConfig) (Provider, error) {
 	p, err := tracing.NewProvider(ctx, (*tracingv1.TracingConfiguration)(config), nil,
 		[]resource.Option{resource.WithAttributes(semconv.ServiceName(program))})
-	return Provider{p}, err
+	return Provider{TracerProvider: p}, err
 }
 
 // Close sends the remaining spans, for at most a second.

@@ -54,7 +54,9 @@ func (w *Watches) CurrentAt() time.Time {
 	return at
 }
 
-func (w *Watches) wrap(next http.RoundTripper) http.RoundTripper { return &transport{w, next} }
+func (w *Watches) wrap(next http.RoundTripper) http.RoundTripper {
+	return &transport{watches: w, next: next}
+}
 
 type transport struct {
 	watches *Watches
@@ -71,7 +73,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Query().Get("watch") != "true" {
 		return t.next.RoundTrip(r)
 	}
-	w, ctx := t.watches, r.Context()
+	w := t.watches
+	ctx := r.Context()
 	w.requested(r.URL.Path)
 	for verbosity := 0; ; verbosity = 2 {
 		response, err := t.next.RoundTrip(r)

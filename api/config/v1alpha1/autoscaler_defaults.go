@@ -126,7 +126,7 @@ func validateDispatchers(path *field.Path, rights []DispatcherRight) (errs field
 func (c *AutoscalerConfiguration) validateState(path *field.Path) field.ErrorList {
 	u, errs := parseState(path, c.State)
 	switch {
-	case len(errs) > 0 || u.Scheme != "file" && u.Scheme != "mem":
+	case len(errs) > 0 || (u.Scheme != "file" && u.Scheme != "mem"):
 		return errs
 	case c.Sharding.Enabled:
 		return field.ErrorList{field.Invalid(path, c.State,
@@ -158,7 +158,7 @@ func parseState(path *field.Path, state string) (*url.URL, field.ErrorList) {
 	switch {
 	case err != nil:
 		return nil, field.ErrorList{field.Invalid(path, state, "must be a gocloud.dev/blob URL: "+err.Error())}
-	case u.Scheme == "" || u.Scheme == "file" && !filepath.IsAbs(u.Path):
+	case u.Scheme == "" || (u.Scheme == "file" && !filepath.IsAbs(u.Path)):
 		return nil, field.ErrorList{field.Invalid(path, state, "must be a gocloud.dev/blob URL such as file:///var/lib/drover")}
 	}
 	return u, nil
@@ -203,16 +203,20 @@ func replicaAddress(path *field.Path, address string) field.ErrorList {
 func (p *ProviderConfig) validate(path *field.Path) (errs field.ErrorList) {
 	var set []string
 	if p.KWOK != nil {
-		set, errs = append(set, "kwok"), append(errs, p.KWOK.validate(path.Child("kwok"))...)
+		set = append(set, "kwok")
+		errs = append(errs, p.KWOK.validate(path.Child("kwok"))...)
 	}
 	if p.Karpenter != nil {
-		set, errs = append(set, "karpenter"), append(errs, p.Karpenter.validate(path.Child("karpenter"))...)
+		set = append(set, "karpenter")
+		errs = append(errs, p.Karpenter.validate(path.Child("karpenter"))...)
 	}
 	if p.ClusterAPI != nil {
-		set, errs = append(set, "clusterapi"), append(errs, p.ClusterAPI.validate(path.Child("clusterapi"))...)
+		set = append(set, "clusterapi")
+		errs = append(errs, p.ClusterAPI.validate(path.Child("clusterapi"))...)
 	}
 	if p.GRPC != nil {
-		set, errs = append(set, "grpc"), append(errs, p.GRPC.validate(path.Child("grpc"))...)
+		set = append(set, "grpc")
+		errs = append(errs, p.GRPC.validate(path.Child("grpc"))...)
 	}
 	if len(set) != 1 {
 		errs = append(errs, field.Invalid(path, strings.Join(set, ", "), "exactly one has to be set: provider.kwok, provider.karpenter, provider.clusterapi or provider.grpc"))
@@ -280,9 +284,9 @@ func (p *PolicyConfig) Validate(path *field.Path) (errs field.ErrorList) {
 		name  string
 		value *metav1.Duration
 	}{
-		{"consolidationDelay", p.ConsolidationDelay}, {"collapseHold", p.CollapseHold}, {"settleTime", p.SettleTime},
-		{"passDebounce", p.PassDebounce}, {"failedRetention", p.FailedRetention}, {"keptBackoff", p.KeptBackoff},
-		{"replacement.expireAfter", p.Replacement.ExpireAfter},
+		{name: "consolidationDelay", value: p.ConsolidationDelay}, {name: "collapseHold", value: p.CollapseHold}, {name: "settleTime", value: p.SettleTime},
+		{name: "passDebounce", value: p.PassDebounce}, {name: "failedRetention", value: p.FailedRetention}, {name: "keptBackoff", value: p.KeptBackoff},
+		{name: "replacement.expireAfter", value: p.Replacement.ExpireAfter},
 	} {
 		errs = append(errs, atLeast(path.Child(d.name), d.value, 0)...)
 	}
@@ -290,9 +294,12 @@ func (p *PolicyConfig) Validate(path *field.Path) (errs field.ErrorList) {
 		name  string
 		value *metav1.Duration
 	}{
-		{"registrationDeadline", p.RegistrationDeadline}, {"silentAfter", p.SilentAfter}, {"surveyPeriod", p.SurveyPeriod},
-		{"launchBackoffBase", p.LaunchBackoffBase}, {"launchBackoffMax", p.LaunchBackoffMax},
-		{"replacement.unreadyAfter", p.Replacement.UnreadyAfter},
+		{name: "registrationDeadline", value: p.RegistrationDeadline},
+		{name: "silentAfter", value: p.SilentAfter},
+		{name: "surveyPeriod", value: p.SurveyPeriod},
+		{name: "launchBackoffBase", value: p.LaunchBackoffBase},
+		{name: "launchBackoffMax", value: p.LaunchBackoffMax},
+		{name: "replacement.unreadyAfter", value: p.Replacement.UnreadyAfter},
 	} {
 		errs = append(errs, positive(path.Child(d.name), d.value)...)
 	}

@@ -155,7 +155,8 @@ func convertDomain(path *field.Path, domain object, from origins) (errs field.Er
 			errs = append(errs, field.Invalid(path.Child("count"), count, "must be a number of nodes"))
 		}
 	}
-	name, rack := part("zone"), part("rack")
+	name := part("zone")
+	rack := part("rack")
 	if domain["zone"] == nil || domain["zone"] == "" {
 		errs = append(errs, field.Required(path.Child("zone"), "the name of a zone"))
 	}
@@ -186,14 +187,15 @@ func formsOf(path *field.Path, offering object) (earlier, today []setField) {
 	find := func(path *field.Path, o object, names ...string) (found []setField) {
 		for _, name := range names {
 			if value, set := o[name]; set {
-				found = append(found, setField{path.Child(name), value})
+				found = append(found, setField{path: path.Child(name), value: value})
 			}
 		}
 		return found
 	}
-	earlier, today = find(path, offering, "resources"), find(path, offering, "allocatable")
+	earlier = find(path, offering, "resources")
+	today = find(path, offering, "allocatable")
 	for i, taint := range listOf(offering["taints"]) {
-		switch at := (setField{path.Child("taints").Index(i), taint}); taint.(type) {
+		switch at := (setField{path: path.Child("taints").Index(i), value: taint}); taint.(type) {
 		case string:
 			earlier = append(earlier, at)
 		case object:

@@ -22,7 +22,8 @@ func TestEachOfferingHasItsOwnForm(t *testing.T) {
 		t.Fatal(err)
 	}
 	earlier := list.Offerings[0]
-	earlier.Name, earlier.InstanceType = "b", "b"
+	earlier.Name = "b"
+	earlier.InstanceType = "b"
 	if diff := cmp.Diff(list.Offerings[1], earlier); diff != "" {
 		t.Errorf("(-today's form +earlier form):\n%s", diff)
 	}

@@ -9,7 +9,9 @@ import (
 )
 
 func TestDeprecatedConstantsAreTheDefaults(t *testing.T) {
-	a, c, m := &CapacityRequestArgs{}, &CoordinatorConfiguration{}, &ManagerConfiguration{}
+	a := &CapacityRequestArgs{}
+	c := &CoordinatorConfiguration{}
+	m := &ManagerConfiguration{}
 	v := &VNAffinityArgs{Objects: &VNAffinityObjects{Mode: ObjectsInDomains}}
 	for _, config := range []interface{ Default() }{a, c, m, v} {
 		config.Default()

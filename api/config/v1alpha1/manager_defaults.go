@@ -100,7 +100,7 @@ func (c *ReclaimConfig) validate(path *field.Path) field.ErrorList {
 
 // writesPerSecondOrNone is writesPerSecond for writes that 0 turns off.
 func writesPerSecondOrNone(path *field.Path, qps *float64) field.ErrorList {
-	if qps == nil || *qps >= 0 && *qps <= 10_000 {
+	if qps == nil || (*qps >= 0 && *qps <= 10_000) {
 		return nil
 	}
 	return field.ErrorList{field.Invalid(path, *qps, "must be between 0 and 10000")}
@@ -126,7 +126,8 @@ func (c *BackstopConfig) validate(path *field.Path) field.ErrorList {
 }
 
 func (c *KueueConfig) validate(path *field.Path) field.ErrorList {
-	d, dispatcher := &c.Dispatcher, path.Child("dispatcher")
+	d := &c.Dispatcher
+	dispatcher := path.Child("dispatcher")
 	errs := slices.Concat(
 		atLeast(path.Child("provisionTimeout"), c.ProvisionTimeout, time.Second),
 		atLeast(path.Child("bookingTTL"), c.BookingTTL, time.Second),

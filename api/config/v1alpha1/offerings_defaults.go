@@ -78,7 +78,8 @@ func (o *Offering) Validate(path *field.Path) field.ErrorList {
 		errs = append(errs, field.Required(path.Child("allocatable"), "the resources of one node"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Allocatable)) {
-		key, text := path.Child("allocatable").Key(name), o.Allocatable[name]
+		key := path.Child("allocatable").Key(name)
+		text := o.Allocatable[name]
 		if quantity, err := resource.ParseQuantity(text); err != nil {
 			errs = append(errs, field.Invalid(key, text, "must be a quantity: "+err.Error()))
 		} else if quantity.Sign() <= 0 {

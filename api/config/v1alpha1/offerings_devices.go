@@ -46,7 +46,8 @@ func (p *DevicePool) validate(path *field.Path) field.ErrorList {
 	}
 	names := sets.New[string]()
 	for i := range p.Devices {
-		device, at := &p.Devices[i], path.Child("devices").Index(i)
+		device := &p.Devices[i]
+		at := path.Child("devices").Index(i)
 		if names.Has(device.Name) {
 			errs = append(errs, field.Duplicate(at.Child("name"), device.Name))
 		}

@@ -105,7 +105,10 @@ func (t *ClientTLS) validate(path *field.Path) (errs field.ErrorList) {
 func (t *ServerTLS) validate(path *field.Path) (errs field.ErrorList) {
 	if t.Insecure {
 		for _, f := range []struct{ name, value string }{
-			{"certFile", t.CertFile}, {"keyFile", t.KeyFile}, {"clientCAFile", t.ClientCAFile}, {"trustDomain", t.TrustDomain},
+			{name: "certFile", value: t.CertFile},
+			{name: "keyFile", value: t.KeyFile},
+			{name: "clientCAFile", value: t.ClientCAFile},
+			{name: "trustDomain", value: t.TrustDomain},
 		} {
 			if f.value != "" {
 				errs = append(errs, field.Invalid(path.Child(f.name), f.value, "must be empty with insecure: true"))

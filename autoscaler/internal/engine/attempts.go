@@ -36,12 +36,14 @@ func (a *attempts) follow(now time.Time, p *plan.Plan) {
 		if now.Before(a.retryAt) {
 			a.Wake(now)
 		}
-		a.failures, a.retryAt = 0, time.Time{}
+		a.failures = 0
+		a.retryAt = time.Time{}
 	case a.claiming && len(p.Claims) == 0:
 		a.failures = min(a.failures+1, maxClaimFailures)
 		a.retryAt = a.After(now, a.Policy.KeptBackoff<<a.failures)
 	}
-	a.claiming, a.short = len(p.Claims) > 0, short
+	a.claiming = len(p.Claims) > 0
+	a.short = short
 }
 
 // paused reports whether the cluster may claim no machines now.

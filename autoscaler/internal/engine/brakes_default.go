@@ -17,8 +17,8 @@ var defaultBudget = intstr.FromString("10%")
 // hasDefaultBudget reports whether the default budget applies to the removal of a machine. Another replacement.maxNodes than its default
 // is the user's budget for replacements.
 func (b *brakes) hasDefaultBudget(m *machine.Machine, r removal.Removal) bool {
-	configured := len(b.Policy.DisruptionBudgets) > 0 || m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0 ||
-		r.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
+	configured := len(b.Policy.DisruptionBudgets) > 0 || (m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0) ||
+		(r.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget)
 	return !configured && b.demand.HasPods(m)
 }
 
@@ -41,12 +41,13 @@ func (b *brakes) noteStopping(now time.Time) {
 // defaultBudget returns how many more machines with pods it allows to drain. The drain of a dead node disrupts nothing, and may never end.
 // Nor does one count whose pods have only been stopping for long.
 func (b *brakes) defaultBudget(now time.Time) int32 {
-	withPods, draining := 0, 0
+	withPods := 0
+	draining := 0
 	for _, m := range b.machines.Sorted() {
 		if m.Up() && b.demand.HasPods(m) {
 			withPods++
 		}
-		drains := m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained || m.AwaitsReplacement() && b.demand.HasPods(m)
+		drains := (m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained) || (m.AwaitsReplacement() && b.demand.HasPods(m))
 		lingers := drains && !m.StoppingSince.IsZero() && !b.Before(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
 		if drains && !lingers && !m.Unready(now) {
 			draining++

@@ -25,9 +25,13 @@ func cloudCatalogue(groups ...string) (out []provider.Offering) {
 	for _, name := range groups {
 		group := &provider.NodeGroup{Name: name}
 		for i := range 1800 {
-			family, cores := i/18, int64(1)<<(i/2%9)
+			family := i / 18
+			cores := int64(1) << (i / 2 % 9)
 			o := provider.Offering{InstanceType: fmt.Sprintf("f%d.%dxlarge", family, cores), StockUnknown: true, NodeGroup: group}
-			o.Name, o.Spot, o.Cost, o.Domains = fmt.Sprint(name, "-", i), i%2 == 0, float64(cores), zones
+			o.Name = fmt.Sprint(name, "-", i)
+			o.Spot = i%2 == 0
+			o.Cost = float64(cores)
+			o.Domains = zones
 			o.Allocatable = capacity.Resources{"cpu": cores * 1000, "memory": cores << (31 + family%3), "pods": 110}
 			o.Labels = map[string]string{corev1.LabelInstanceTypeStable: o.InstanceType, "pool": name, "family": fmt.Sprint(family), "team": "a"}
 			o.Choices = []capacity.Requirement{oneOf("team", "a", "b")}
@@ -35,7 +39,8 @@ func cloudCatalogue(groups ...string) (out []provider.Offering) {
 				o.Labels[fmt.Sprint("karpenter.k8s.aws/instance-trait-", k)] = fmt.Sprint(i / 2 % (k + 1))
 			}
 			if family < 10 {
-				o.Labels["gpu-name"], o.Allocatable["nvidia.com/gpu"] = fmt.Sprint("model", family), min(cores, 8)
+				o.Labels["gpu-name"] = fmt.Sprint("model", family)
+				o.Allocatable["nvidia.com/gpu"] = min(cores, 8)
 			}
 			out = append(out, o)
 		}
@@ -51,7 +56,8 @@ func oneOf(key string, values ...string) capacity.Requirement {
 func templatesIn(t *testing.T, feed *fleetpb.FeedState) (out []capacity.Template) {
 	t.Helper()
 	for _, row := range feed.Offerings {
-		shape, p := feed.Shapes[row.Shape], capacity.Profile{Requirements: wire.RequirementsFromProto(row.Requirements)}
+		shape := feed.Shapes[row.Shape]
+		p := capacity.Profile{Requirements: wire.RequirementsFromProto(row.Requirements)}
 		if err := p.Check(); err != nil {
 			t.Fatalf("%s: %v", row.Name, err)
 		}
@@ -69,12 +75,14 @@ func anyTakes(templates []capacity.Template, p capacity.Profile) bool {
 }
 
 func TestTheFeedOfALargeCatalogueIsBounded(t *testing.T) {
-	e, offerings := newEngine(testPolicy()), cloudCatalogue("one", "two", "three")
+	e := newEngine(testPolicy())
+	offerings := cloudCatalogue("one", "two", "three")
 	offerings[5000].StockUnknown = false
 	e.SetOfferings(epoch, offerings)
 	names := func() (out []string) {
 		feed := e.Feed(epoch, "east")
-		if t.Logf("%d rows in %d bytes", len(feed.Offerings), proto.Size(feed)); len(feed.Offerings) > 256 || proto.Size(feed) > 1<<20 {
+		t.Logf("%d rows in %d bytes", len(feed.Offerings), proto.Size(feed))
+		if len(feed.Offerings) > 256 || proto.Size(feed) > 1<<20 {
 			t.Error("want at most 256 rows in 1 MiB")
 		}
 		for _, row := range feed.Offerings {
@@ -93,7 +101,8 @@ func TestTheFeedOfALargeCatalogueIsBounded(t *testing.T) {
 	for i := range offerings {
 		offerings[i].Cost = float64(i % 7)
 	}
-	if e.SetOfferings(epoch, offerings); !slices.Contains(before, "one-0") || !slices.Equal(names(), before) {
+	e.SetOfferings(epoch, offerings)
+	if !slices.Contains(before, "one-0") || !slices.Equal(names(), before) {
 		t.Error("an offering in use has no row, or new prices have changed the rows")
 	}
 }
@@ -102,11 +111,13 @@ func TestSummariesExcludeNoPodThatAnOfferingTakes(t *testing.T) {
 	for name, change := range map[string]func(int, *provider.Offering){
 		"a cloud": func(int, *provider.Offering) {},
 		"more taints and labels than rows": func(i int, o *provider.Offering) {
-			o.Taints, o.Labels[fmt.Sprint("own-", i%199)] = []corev1.Taint{{Key: o.Name, Effect: corev1.TaintEffectNoSchedule}}, "yes"
+			o.Taints = []corev1.Taint{{Key: o.Name, Effect: corev1.TaintEffectNoSchedule}}
+			o.Labels[fmt.Sprint("own-", i%199)] = "yes"
 			o.Allocatable["memory"] = o.Allocatable["cpu"]
 		},
 	} {
-		e, offerings := newEngine(testPolicy()), cloudCatalogue("one")
+		e := newEngine(testPolicy())
+		offerings := cloudCatalogue("one")
 		for i := range offerings {
 			change(i, &offerings[i])
 		}
@@ -148,7 +159,8 @@ func TestRowsTellWhatIsOffered(t *testing.T) {
 }
 
 func TestASummaryShowsThatAGPUModelIsSoldOut(t *testing.T) {
-	e, offerings := newEngine(testPolicy()), cloudCatalogue("one")
+	e := newEngine(testPolicy())
+	offerings := cloudCatalogue("one")
 	for i := range 18 {
 		offerings[i].Domains = []capacity.Domain{{Name: "a"}}
 	}

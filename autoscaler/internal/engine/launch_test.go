@@ -15,7 +15,8 @@ func TestEveryFieldOfAnAllotmentIsCompared(t *testing.T) {
 	}
 	for i, field := range reflect.VisibleFields(reflect.TypeOf(all)) {
 		without := all
-		if reflect.ValueOf(&without).Elem().Field(i).SetZero(); sameAllotment(all, without) {
+		reflect.ValueOf(&without).Elem().Field(i).SetZero()
+		if sameAllotment(all, without) {
 			t.Errorf("%s is not compared, or the test does not set it", field.Name)
 		}
 	}

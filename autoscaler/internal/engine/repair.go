@@ -89,7 +89,8 @@ func (s *repairs) start(now time.Time, m *machine.Machine) {
 		waited = now.Sub(m.Downtime.Get().OutageSince).Round(time.Second)
 	}
 	s.lastAt = now
-	m.Cause, m.Renewed = repair.Cause, false
+	m.Cause = repair.Cause
+	m.Renewed = false
 	m.Replaced = machine.ReplacementReason{Kind: machine.ReplacedUnready, Detail: fmt.Sprintf("its Node has not been Ready for %s", waited)}
 	s.machines.Terminate(now, m, m.ReplacedText())
 }

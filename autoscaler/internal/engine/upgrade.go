@@ -74,9 +74,12 @@ func earlierIDs(p capacity.Profile) []string {
 	p.Devices = nil
 	counted := p.ID()
 	// Release afa68fa ignored selectors of spread constraints, nodeAffinityPolicy, and terms against other pods.
-	p.Joins, p.Avoids, p.Spread = nil, nil, slices.Clone(p.Spread)
+	p.Joins = nil
+	p.Avoids = nil
+	p.Spread = slices.Clone(p.Spread)
 	for i := range p.Spread {
-		p.Spread[i].Set, p.Spread[i].IgnoreAffinity = "", false
+		p.Spread[i].Set = ""
+		p.Spread[i].IgnoreAffinity = false
 	}
 	ids := idsWithFewerSpreads(p)
 	// Release b39c076 also ignored preferences, host ports and nodeTaintsPolicy.
@@ -102,7 +105,8 @@ func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
 	for _, s := range p.Spread {
 		optional := s.WhenUnsatisfiable == corev1.ScheduleAnyway && s.MaxSkew == 1 && len(spreads) < 1<<4
 		for i, without := range spreads {
-			if spreads[i] = append(slices.Clone(without), s); optional {
+			spreads[i] = append(slices.Clone(without), s)
+			if optional {
 				spreads = append(spreads, without)
 			}
 		}
@@ -121,7 +125,8 @@ func movePlaces(s *lifecycle.Machines, from, to string, want int32) (moved int32
 		for _, m := range machines[:min(len(machines), int(want-moved))] {
 			pods := maps.Clone(m.Allotment.Pods) // a record that is being saved may share the map
 			pods[to]++
-			if pods[from]--; pods[from] == 0 {
+			pods[from]--
+			if pods[from] == 0 {
 				delete(pods, from)
 			}
 			m.Allotment.Pods = pods

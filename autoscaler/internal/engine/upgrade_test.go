@@ -11,7 +11,10 @@ import (
 )
 
 func TestEarlierIDsIncludeThoseOfEachRelease(t *testing.T) {
-	const zone, host = corev1.LabelTopologyZone, corev1.LabelHostname
+	const (
+		zone = corev1.LabelTopologyZone
+		host = corev1.LabelHostname
+	)
 	pod := builders.Pod("ns", "p").Label("app", "web").HostPort(80).Spread(zone, 1, corev1.DoNotSchedule).PrefersApart(host, "app", "web").
 		PodAffinity(zone, "app", "cache").PodAntiAffinity(host, "app", "db").Obj()
 	p := capacity.ProfileOfPod(pod)

@@ -94,7 +94,8 @@ func (c *Calls) reconcile(ctx context.Context, request queue.Request) (_ queue.R
 		} else if held := e.Refuses(cluster); held != nil {
 			err = held // the key is needed once the state can be read
 		} else if launch {
-			call, verb = e.Launch(cluster, offering, domain), "launch"
+			call = e.Launch(cluster, offering, domain)
+			verb = "launch"
 		} else {
 			call = e.Terminate(cluster, rest)
 		}
@@ -159,7 +160,8 @@ func (c *Calls) listKeys(context.Context) iter.Seq2[string, error] {
 func (c *Calls) List(ctx context.Context, cluster string) error {
 	var known, halted bool
 	c.Read(func(_ time.Time, e engine.Control) {
-		known, halted = e.Knows(cluster) && !e.Summarized(cluster) && !c.starting(), e.Refuses(cluster) != nil
+		known = e.Knows(cluster) && !e.Summarized(cluster) && !c.starting()
+		halted = e.Refuses(cluster) != nil
 	})
 	if !known {
 		return nil

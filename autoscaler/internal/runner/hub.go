@@ -61,10 +61,12 @@ func (h *Hub) Subscribe(cluster string) *Subscriber {
 		h.topics[cluster] = t
 	}
 	s := &Subscriber{cluster: cluster, Changed: make(chan struct{}, 1)}
-	if s.Context, s.end = context.WithCancelCause(h.open); t.latest != nil {
+	s.Context, s.end = context.WithCancelCause(h.open)
+	if t.latest != nil {
 		signal(s.Changed)
 	}
-	if t.subscribers = append(t.subscribers, s); len(t.subscribers) > MaxSubscribers {
+	t.subscribers = append(t.subscribers, s)
+	if len(t.subscribers) > MaxSubscribers {
 		t.subscribers[0].end(ErrTooManySubscribers)
 		t.subscribers = slices.Delete(t.subscribers, 0, 1)
 	}
@@ -77,7 +79,8 @@ func (h *Hub) Unsubscribe(s *Subscriber) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t := h.topics[s.cluster]; t != nil {
-		if t.subscribers = slices.DeleteFunc(t.subscribers, func(o *Subscriber) bool { return o == s }); len(t.subscribers) == 0 {
+		t.subscribers = slices.DeleteFunc(t.subscribers, func(o *Subscriber) bool { return o == s })
+		if len(t.subscribers) == 0 {
 			delete(h.topics, s.cluster)
 		}
 	}

@@ -93,7 +93,8 @@ func (r *Runner) finish(started time.Time, b engine.Batch, plans []plan.Plan) {
 			if !e.Awaits(c) {
 				continue
 			}
-			wanted.Clusters, theirs = append(wanted.Clusters, c), append(theirs, plans[i])
+			wanted.Clusters = append(wanted.Clusters, c)
+			theirs = append(theirs, plans[i])
 			if n := len(plans[i].Launches); n > 0 {
 				tracing.Record(r.Tracer, e.Span(c.ID), "Plan", started, time.Now(), trace.WithAttributes(attribute.Int("drover.launches", n)))
 			}

@@ -62,7 +62,8 @@ func newProvider(config *configv1alpha1.ClusterAPIProvider, sweepClock clock.Clo
 	k := &kind{clusters: map[string]configv1alpha1.ClusterAPICluster{}, sweepClock: sweepClock, log: log}
 	namespaces := map[string]string{}
 	for _, c := range config.Clusters {
-		k.clusters[c.ID], namespaces[c.ID] = c, c.Namespace
+		k.clusters[c.ID] = c
+		namespaces[c.ID] = c.Namespace
 	}
 	var err error
 	if k.client, k.mapper, err = objects.Connect(config.Kubeconfig); err != nil {

@@ -120,7 +120,8 @@ func TestAnOfferingNeedsAMachineDeploymentInEachCluster(t *testing.T) {
 }
 
 func TestEachClusterGetsItsOwnMachines(t *testing.T) {
-	s, ctx := env.Subject(t, providertest.Faults{}), t.Context()
+	s := env.Subject(t, providertest.Faults{})
+	ctx := t.Context()
 	workload, err := controlplane.Start(ctx, controlplane.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

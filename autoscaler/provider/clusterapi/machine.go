@@ -30,8 +30,8 @@ var references = []struct {
 	field      []string
 	annotation string
 }{
-	{[]string{"spec", "bootstrap", "configRef"}, "fleet.lucy.sh/bootstrap-template"},
-	{[]string{"spec", "infrastructureRef"}, "fleet.lucy.sh/infrastructure-template"},
+	{field: []string{"spec", "bootstrap", "configRef"}, annotation: "fleet.lucy.sh/bootstrap-template"},
+	{field: []string{"spec", "infrastructureRef"}, annotation: "fleet.lucy.sh/infrastructure-template"},
 }
 
 // template is the template of a part of a machine.
@@ -140,7 +140,8 @@ func (t *template) clone(object, machine *unstructured.Unstructured) *unstructur
 func statusOf(machine *unstructured.Unstructured) (out objects.Status) {
 	out.ProviderID, _, _ = unstructured.NestedString(machine.Object, "spec", "providerID")
 	out.NodeName, _, _ = unstructured.NestedString(machine.Object, "status", "nodeRef", "name")
-	if out.Launched = out.ProviderID != ""; out.Launched {
+	out.Launched = out.ProviderID != ""
+	if out.Launched {
 		return out
 	}
 	deprecated := []string{"status", "deprecated", "v1beta1"}

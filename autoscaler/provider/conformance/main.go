@@ -54,7 +54,8 @@ func main() {
 	var p provider.Interface // on the newest connection
 	s.New = func(t *testing.T) provider.Interface {
 		command := exec.Command("sh", "-c", *restart)
-		command.Stdout, command.Stderr = os.Stdout, os.Stderr
+		command.Stdout = os.Stdout
+		command.Stderr = os.Stderr
 		if err := command.Run(); err != nil {
 			t.Fatalf("-restart %q: %v", *restart, err)
 		}
@@ -114,7 +115,10 @@ func choose(t *testing.T, s *providertest.Subject, most int) provider.Request {
 	for _, o := range offerings {
 		for _, d := range o.Domains {
 			if d.Available >= 2 && int(d.Available) <= most && (s.Offering == "" || s.Offering == o.Name) && (s.Domain == "" || s.Domain == d.Name) {
-				s.Offering, s.Domain, s.Stock, s.Allocatable = o.Name, d.Name, int(d.Available), o.Allocatable
+				s.Offering = o.Name
+				s.Domain = d.Name
+				s.Stock = int(d.Available)
+				s.Allocatable = o.Allocatable
 				s.Labels = labels.Merge(o.Labels, d.Labels)
 				return provider.Request{Ref: provider.Ref{Cluster: s.Cluster}, Offering: o.Name, Domain: d.Name, Labels: s.Labels, Taints: o.Taints,
 					Allocatable: o.Allocatable, Template: o.TemplateFor(s.Cluster)}

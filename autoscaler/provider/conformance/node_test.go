@@ -30,7 +30,7 @@ func TestWhatIsWrongWithANode(t *testing.T) {
 		node.Spec.Taints = r.Taints
 		change(node)
 		got := strings.Join(nodeFaults(r, provider.Event{NodeName: "host", ProviderID: "command://host"}, []corev1.Node{*node}), "; ")
-		if !strings.Contains(got, want) || want == "" && got != "" {
+		if !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

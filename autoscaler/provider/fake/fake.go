@@ -97,7 +97,8 @@ func (c *Cloud) Tick() {
 			c.complete(m)
 		}
 	}
-	sink, pending := c.sink, c.pending
+	sink := c.sink
+	pending := c.pending
 	if sink != nil {
 		c.pending = nil
 	}
@@ -256,7 +257,8 @@ func (p *Provider) List(_ context.Context, cluster string) ([]provider.Instance,
 			instance := provider.Instance{Request: m.Request, Launched: m.launched, Interrupted: m.interrupted}
 			if m.launched {
 				event := launchedEvent(m)
-				instance.ProviderID, instance.NodeName = event.ProviderID, event.NodeName
+				instance.ProviderID = event.ProviderID
+				instance.NodeName = event.NodeName
 			}
 			out = append(out, instance)
 		}

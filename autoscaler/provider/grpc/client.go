@@ -194,7 +194,8 @@ func split(requests []provider.Request, limit int) (calls []*pb.LaunchRequest) {
 		r.Labels = labels.Merge(labels.Set{fleetv1alpha1.LabelProvisioned: r.ID}, r.Labels)
 		machine := machineTo(r)
 		if size >= limit && (i == 0 || r.Group == "" || r.Group != requests[i-1].Group) {
-			calls, size = append(calls, &pb.LaunchRequest{}), 0
+			calls = append(calls, &pb.LaunchRequest{})
+			size = 0
 		}
 		size += proto.Size(machine)
 		last := calls[len(calls)-1]
@@ -226,7 +227,7 @@ func (p *Provider) List(ctx context.Context, cluster string) ([]provider.Instanc
 // failed converts the error of a call to one of package provider.
 func failed(err error) error {
 	if status.Code(err) == codes.FailedPrecondition {
-		return unknownCluster{err}
+		return unknownCluster{error: err}
 	}
 	return err
 }

@@ -266,13 +266,16 @@ func TestALaunchIsSplitBetweenGroups(t *testing.T) {
 	for i := range 30 {
 		requests = append(requests, provider.Request{Ref: provider.Ref{ID: fmt.Sprint("m", i)}, Group: []string{"", "a", "b"}[i%3]})
 	}
-	calls, in, seen := split(requests, 30), map[string]int{}, map[string]bool{}
+	calls := split(requests, 30)
+	in := map[string]int{}
+	seen := map[string]bool{}
 	for i, call := range calls {
 		for _, m := range call.GetMachines() {
 			if other, known := in[m.GetGroup()]; known && other != i && m.GetGroup() != "" {
 				t.Errorf("group %s is in the calls %d and %d", m.GetGroup(), other, i)
 			}
-			in[m.GetGroup()], seen[m.GetId()] = i, true
+			in[m.GetGroup()] = i
+			seen[m.GetId()] = true
 		}
 	}
 	if len(seen) != len(requests) || len(calls) < 5 {

@@ -157,7 +157,8 @@ func offeringsFrom(in []*pb.Offering) (out []provider.Offering, errs error) {
 			errs = errors.Join(errs, fmt.Errorf("offerings[%d].allocatable: %w", i, err))
 			continue
 		}
-		o.Templates, o.Devices = in[i].GetTemplates(), pools
+		o.Templates = in[i].GetTemplates()
+		o.Devices = pools
 		out = append(out, o)
 	}
 	return out, errs

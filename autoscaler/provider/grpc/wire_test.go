@@ -23,7 +23,9 @@ func TestAnUnknownStockKeepsItsLimits(t *testing.T) {
 		{[]int32{0, 0}, "false [d0=0 d1=0] [east west]"},
 	} {
 		o := small
-		o.StockUnknown, o.Clusters, o.Domains = true, []string{"east", "west"}, nil
+		o.StockUnknown = true
+		o.Clusters = []string{"east", "west"}
+		o.Domains = nil
 		for i, n := range test.limits {
 			o.Domains = append(o.Domains, capacity.Domain{Name: fmt.Sprint("d", i), Available: n})
 		}
@@ -43,7 +45,8 @@ func TestAnUnknownStockKeepsItsLimits(t *testing.T) {
 
 func TestAnUnknownStockNeedsNoLimit(t *testing.T) {
 	in := offeringTo(small)
-	in.StockUnknown, in.Domains[0].Stock = true, 0
+	in.StockUnknown = true
+	in.Domains[0].Stock = 0
 	read, err := offeringsFrom([]*pb.Offering{in})
 	if err != nil || read[0].Domains[0].Available < 100_000 {
 		t.Errorf("got %v, %v, want an offering without a limit", read, err)
@@ -87,7 +90,8 @@ func TestInvalidDevicesLoseOnlyTheirOffering(t *testing.T) {
 		withMemory("1e999999999"):        `devices: value: "1e999999999"`,
 	} {
 		bad := offeringTo(small)
-		bad.Name, bad.Devices = "bad", text
+		bad.Name = "bad"
+		bad.Devices = text
 		read, err := offeringsFrom([]*pb.Offering{bad, offeringTo(small)})
 		if len(read) != 1 || read[0].Name != small.Name || !strings.Contains(fmt.Sprint(err), "offerings[0]: "+want) {
 			t.Errorf("%s: got %d offerings and the error %v, want the other one and %s", text, len(read), err, want)
@@ -97,7 +101,8 @@ func TestInvalidDevicesLoseOnlyTheirOffering(t *testing.T) {
 
 func TestPrepaidMachinesAndTheirEndAreSent(t *testing.T) {
 	block := small
-	block.Prepaid, block.EndsAt = true, time.Date(2027, 3, 1, 11, 0, 0, 0, time.UTC)
+	block.Prepaid = true
+	block.EndsAt = time.Date(2027, 3, 1, 11, 0, 0, 0, time.UTC)
 	plain := offeringTo(small)
 	plain.EndsAt = &timestamppb.Timestamp{}
 	read, err := offeringsFrom([]*pb.Offering{offeringTo(block), plain})

@@ -98,7 +98,8 @@ func (k *claims) create(ctx context.Context, request provider.Request, class con
 			requests[name] = amount
 		}
 	}
-	spec["requirements"], spec["resources"] = wanted, map[string]any{"requests": requests}
+	spec["requirements"] = wanted
+	spec["resources"] = map[string]any{"requests": requests}
 	spec["nodeClassRef"] = map[string]any{"group": class.Group, "kind": class.Kind, "name": class.Name}
 
 	// On AWS, labels are part of the launch template. If they included the machine's ID, there would be a launch template for each machine.

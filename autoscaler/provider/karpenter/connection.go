@@ -32,7 +32,7 @@ func (k *claims) connect(ctx context.Context, further bool) (_ *connection, err 
 		return nil, fmt.Errorf("kubeconfig: %q: %w", k.config.Kubeconfig, err)
 	}
 	p, err := newSingle(k)
-	return &connection{p, k.probe}, err
+	return &connection{provider: p, probe: k.probe}, err
 }
 
 func (k *claims) probe(ctx context.Context) error {
@@ -51,7 +51,8 @@ var accessReviews = schema.GroupVersionResource{Group: "authorization.k8s.io", V
 func (k *claims) checkCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	group, id := fleetv1alpha1.GroupVersion.Group, k.config.Cluster
+	group := fleetv1alpha1.GroupVersion.Group
+	id := k.config.Cluster
 	right := map[string]any{"group": group, "resource": "clusters", "name": id, "verb": "serve"}
 	review := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"resourceAttributes": right}}}
 	review.SetGroupVersionKind(accessReviews.GroupVersion().WithKind("SelfSubjectAccessReview"))

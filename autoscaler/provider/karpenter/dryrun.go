@@ -27,7 +27,7 @@ type dryRun struct {
 
 // tryClaim repeats the dry run of a NodePool if that is due. It uses the cheapest offering.
 func (k *pooled) tryClaim(ctx context.Context, s *poolState, now time.Time) {
-	if !s.wanted || len(s.offerings) == 0 || s.dryRun.generation == s.object.GetGeneration() && now.Before(s.dryRun.dueAt) {
+	if !s.wanted || len(s.offerings) == 0 || (s.dryRun.generation == s.object.GetGeneration() && now.Before(s.dryRun.dueAt)) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

@@ -51,7 +51,9 @@ func newFleet(config *configv1alpha1.KarpenterProvider, log logr.Logger) (provid
 
 // configOf returns the configuration of a provider that has only this cluster.
 func configOf(config configv1alpha1.KarpenterProvider, c configv1alpha1.KarpenterCluster) *configv1alpha1.KarpenterProvider {
-	config.Cluster, config.Kubeconfig, config.Clusters = c.ID, c.Kubeconfig, nil
+	config.Cluster = c.ID
+	config.Kubeconfig = c.Kubeconfig
+	config.Clusters = nil
 	config.NodePools = cmp.Or(c.NodePools, config.NodePools)
 	if c.NodeClass != nil {
 		config.NodeClass = *c.NodeClass

@@ -23,7 +23,8 @@ import (
 
 func TestALinkStartsANewProviderAfterAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		answers, events := make(chan error), make(chan provider.Event, 10)
+		answers := make(chan error)
+		events := make(chan provider.Event, 10)
 		probe := func(ctx context.Context) error {
 			select {
 			case err := <-answers:
@@ -37,7 +38,8 @@ func TestALinkStartsANewProviderAfterAnOutage(t *testing.T) {
 			return &connection{fake.NewCloud(clock.RealClock{}).Provider(), probe}, probe(ctx)
 		}
 		go l.run(t.Context(), func(e provider.Event) { events <- e })
-		down, providers := errors.New("down"), map[provider.Interface]bool{nil: true}
+		down := errors.New("down")
+		providers := map[provider.Interface]bool{nil: true}
 		for i, step := range []struct {
 			answer            error
 			unreachable       bool

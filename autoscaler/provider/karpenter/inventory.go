@@ -27,7 +27,12 @@ type inventory struct {
 type launch struct{ family, instanceType, capacityType, reservation string }
 
 func launchOf(family string, labels map[string]string) launch {
-	return launch{family, labels[corev1.LabelInstanceTypeStable], cmp.Or(labels[labelCapacityType], "on-demand"), labels[labelReservation]}
+	return launch{
+		family:       family,
+		instanceType: labels[corev1.LabelInstanceTypeStable],
+		capacityType: cmp.Or(labels[labelCapacityType], "on-demand"),
+		reservation:  labels[labelReservation],
+	}
 }
 
 func newInventory(offerings []provider.Offering, family func(*provider.Offering) string) *inventory {
@@ -83,6 +88,8 @@ func (v *inventory) takeOn(family string, claim *unstructured.Unstructured, inst
 			delete(allocatable, name)
 		}
 	}
-	instance.Offering, instance.Allocatable, instance.Labels = o.Name, allocatable, labelsIn(o, instance.Domain)
+	instance.Offering = o.Name
+	instance.Allocatable = allocatable
+	instance.Labels = labelsIn(o, instance.Domain)
 	maps.Copy(instance.Labels, labels)
 }

@@ -45,7 +45,8 @@ func (l *link) get() (provider.Interface, error) {
 func (l *link) set(current provider.Interface, failure error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.current, l.failure = current, failure
+	l.current = current
+	l.failure = failure
 }
 
 func (l *link) run(ctx context.Context, sink func(provider.Event)) {
@@ -71,7 +72,8 @@ func (l *link) serve(ctx context.Context, c *connection, sink func(provider.Even
 	var announced bool
 	for failures := 0; l.pause(ctx); {
 		if err := c.probe(ctx); err != nil {
-			if failures++; failures == failedProbes {
+			failures++
+			if failures == failedProbes {
 				l.lose(ctx, err, sink)
 				return
 			}

@@ -66,7 +66,9 @@ const (
 func (m *members) step(ctx context.Context, moves map[string]move, allClaims, allNodes byName) (done bool, err error) {
 	var writes errgroup.Group
 	writes.SetLimit(16)
-	done, now, leaving := true, m.clock.Now(), map[string]time.Time{}
+	done = true
+	now := m.clock.Now()
+	leaving := map[string]time.Time{}
 	write := func(resource schema.GroupVersionResource, object *unstructured.Unstructured, change func(*unstructured.Unstructured) error) {
 		done = false
 		writes.Go(func() error { return patch(ctx, m.client, resource, object, change) })
@@ -89,7 +91,8 @@ func (m *members) step(ctx context.Context, moves map[string]move, allClaims, al
 		case node != nil && marked(node):
 			write(nodes, node, unmarkNode)
 		case marked(claim):
-			if leaving[name] = m.leaving[name]; leaving[name].IsZero() {
+			leaving[name] = m.leaving[name]
+			if leaving[name].IsZero() {
 				leaving[name] = now
 			}
 			if now.Sub(leaving[name]) >= handover {
@@ -146,7 +149,7 @@ func countClaims(all byName, now time.Time) map[string]census {
 		pool := poolOf(claim)
 		c := out[pool]
 		if claim.GetDeletionTimestamp() == nil {
-			c.starting = c.starting || !initialized(claim) && now.Sub(claim.GetCreationTimestamp().Time) < stuckAfter
+			c.starting = c.starting || (!initialized(claim) && now.Sub(claim.GetCreationTimestamp().Time) < stuckAfter)
 			c.unadopted = c.unadopted || !marked(claim)
 			c.strategy = max(c.strategy, strategyOf(claim))
 			if node := text(claim.Object, "status", "nodeName"); node != "" && drifted(claim) {

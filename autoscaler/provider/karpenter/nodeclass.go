@@ -46,7 +46,8 @@ func settled(class *unstructured.Unstructured) bool {
 
 // driftOnAWS returns how a NodeClaim without a NodePool differs from its EC2NodeClass. Karpenter checks that only for those of NodePools.
 func driftOnAWS(claim, class *unstructured.Unstructured) string {
-	has, wants := claim.GetAnnotations(), class.GetAnnotations()
+	has := claim.GetAnnotations()
+	wants := class.GetAnnotations()
 	image := text(claim.Object, "status", "imageID")
 	switch groups := has[annotationSecurityGroups]; {
 	case has[annotationClassHashVersion] == wants[annotationClassHashVersion] && has[annotationClassHash] != wants[annotationClassHash]:

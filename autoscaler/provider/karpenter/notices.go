@@ -41,7 +41,8 @@ type notices struct {
 func (n *notices) post(ctx context.Context, current []notice) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	now, posted := n.clock.Now(), map[notice]time.Time{}
+	now := n.clock.Now()
+	posted := map[notice]time.Time{}
 	for _, e := range current {
 		key := e.identity()
 		posted[key] = n.posted[key]

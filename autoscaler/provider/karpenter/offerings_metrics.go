@@ -39,7 +39,7 @@ func FromMetrics(metrics io.Reader, selection Selection) (out []configv1alpha1.O
 	for _, o := range all {
 		// The file lasts longer than a shortage, so it keeps the zones that are unavailable at the moment.
 		o.Domains = slices.DeleteFunc(o.Domains, func(d capacity.Domain) bool {
-			return d.Cost == 0 || d.Available == 0 && !o.Prepaid && !market.Sells(o.InstanceType, d.Name) ||
+			return d.Cost == 0 || (d.Available == 0 && !o.Prepaid && !market.Sells(o.InstanceType, d.Name)) ||
 				!selection.has(o.InstanceType, o.Labels[labelCapacityType], d.Name)
 		})
 		if len(o.Domains) > 0 && available[o.InstanceType] {

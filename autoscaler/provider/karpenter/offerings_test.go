@@ -80,7 +80,7 @@ func TestOfferingsFromMetrics(t *testing.T) {
 			if diff := cmp.Diff(test.want, got, testedInEC2); diff != "" {
 				t.Errorf("offerings (-want +got):\n%s", diff)
 			}
-			if test.err == "" && err != nil || test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err)) {
+			if (test.err == "" && err != nil) || (test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err))) {
 				t.Errorf("the error is %v, want %q", err, test.err)
 			}
 		})

@@ -82,7 +82,7 @@ func (o *outcomes) follow(now time.Time, event provider.Event) {
 	tried, known := stored.(attempt)
 	pool := tried.pool
 	switch {
-	case !known || event.Type != provider.Launched && event.Type != provider.LaunchFailed:
+	case !known || (event.Type != provider.Launched && event.Type != provider.LaunchFailed):
 	case tried.reserved && unclear.MatchString(event.Message):
 		// From version 1.15, Karpenter's metrics show a full reservation as available. It refuses these launches as long as it is full.
 	case unclear.MatchString(event.Message):

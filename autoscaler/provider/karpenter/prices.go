@@ -180,7 +180,8 @@ func hasGate(pods []unstructured.Unstructured, setting string) bool {
 
 // metricsAddress is empty for a pod that serves no metrics. One that has ended keeps its IP address, which another pod may have now.
 func metricsAddress(pod *unstructured.Unstructured) string {
-	ip, phase := text(pod.Object, "status", "podIP"), text(pod.Object, "status", "phase")
+	ip := text(pod.Object, "status", "podIP")
+	phase := text(pod.Object, "status", "phase")
 	for _, container := range items(pod.Object, "spec", "containers") {
 		for _, port := range items(container, "ports") {
 			if port["name"] == metricsPort && ip != "" && phase != "Failed" && phase != "Succeeded" {

@@ -18,7 +18,8 @@ var sharedQuotas = [][]string{{"a", "c", "d", "h", "i", "im", "is", "m", "r", "t
 
 // Quota implements an optional method of objects.Kind. Spot and on-demand have separate quotas.
 func (k *claims) Quota(request provider.Request, failure string) *provider.Quota {
-	category, capacityType := request.Labels[labelCategory], request.Labels[labelCapacityType]
+	category := request.Labels[labelCategory]
+	capacityType := request.Labels[labelCapacityType]
 	if category == "" || capacityType == "" || !overQuota.MatchString(failure) {
 		return nil
 	}

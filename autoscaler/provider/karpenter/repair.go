@@ -70,7 +70,8 @@ func followRepairBudgets(pools map[string]*poolState, now time.Time) map[string]
 // does not begin before that.
 func overdueRepairs(allNodes byName, forbiddenAt map[string]time.Time, now time.Time) map[string]string {
 	out := map[string]string{}
-	total, unhealthy := map[string]float64{}, map[string]float64{}
+	total := map[string]float64{}
+	unhealthy := map[string]float64{}
 	for name, node := range allNodes {
 		pool := label(node, labelNodePool)
 		faults := items(node.Object, "status", "conditions") // the watch keeps no others

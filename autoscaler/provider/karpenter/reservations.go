@@ -76,14 +76,15 @@ func (r *reservations) count(now time.Time, cluster string, all byName) map[stri
 	r.forgetFreed(now)
 	for id, last := range r.byCluster[cluster] { // free is not called for the machines of Karpenter
 		for range min(last.all-own[id].all, last.karpenters-own[id].karpenters) {
-			r.freed = append(r.freed, freedMachine{access: access{cluster, id}, at: now})
+			r.freed = append(r.freed, freedMachine{access: access{cluster: cluster, reservation: id}, at: now})
 		}
 	}
 	r.byCluster[cluster] = own
-	sums, stocks := map[string]use{}, map[string]int32{}
+	sums := map[string]use{}
+	stocks := map[string]int32{}
 	for _, uses := range r.byCluster {
 		for id, u := range uses {
-			sums[id] = use{sums[id].all + u.all, sums[id].karpenters + u.karpenters}
+			sums[id] = use{all: sums[id].all + u.all, karpenters: sums[id].karpenters + u.karpenters}
 			stocks[id] = ec2.NoLimit
 		}
 	}
@@ -153,7 +154,11 @@ func (r *reservations) free(now time.Time, ref provider.Ref, labels map[string]s
 	defer r.mu.Unlock()
 	r.forgetFreed(now)
 	r.waiting.Delete(ref)
-	r.freed = append(r.freed, freedMachine{access: access{ref.Cluster, labels[labelReservation]}, instanceType: labels[corev1.LabelInstanceTypeStable], at: now})
+	r.freed = append(r.freed, freedMachine{
+		access:       access{cluster: ref.Cluster, reservation: labels[labelReservation]},
+		instanceType: labels[corev1.LabelInstanceTypeStable],
+		at:           now,
+	})
 }
 
 func (r *reservations) forgetFreed(now time.Time) {
@@ -178,7 +183,7 @@ func (r *reservations) refuse(now time.Time, request provider.Request) (doubtful
 	}
 	id := request.Labels[labelReservation]
 	if r.waiting.Has(request.Ref) && r.byCluster[request.Cluster][id].all == 0 {
-		r.failedAt[access{request.Cluster, id}] = now
+		r.failedAt[access{cluster: request.Cluster, reservation: id}] = now
 	} else if id != "" {
 		r.learned[id] = learnedSize{refusedAt: now}
 	}

@@ -80,7 +80,8 @@ var classDigest = regexp.MustCompile(` ?\S+-[0-9a-f]{10}$`)
 
 // Describe implements an optional method of objects.Kind.
 func (k *standalone) Describe(claim *unstructured.Unstructured, instance *provider.Instance) {
-	current, class := k.current.Load(), k.class.Load()
+	current := k.current.Load()
+	class := k.class.Load()
 	if planned := current.byName[instance.Offering]; planned != nil && planned.Interchangeable != "" {
 		current.takeOn(planned.Interchangeable, claim, instance)
 	}
@@ -90,7 +91,8 @@ func (k *standalone) Describe(claim *unstructured.Unstructured, instance *provid
 	instance.Outdated = driftOnAWS(claim, class)
 	has, known := claim.GetAnnotations()[annotationTemplate]
 	if instance.Template != "" { // the release afa68fa has launched it
-		has, known = classDigest.ReplaceAllString(instance.Template, ""), true
+		has = classDigest.ReplaceAllString(instance.Template, "")
+		known = true
 	}
 	if wants, offered := current.templates[instance.Offering]; known && offered && has != wants {
 		instance.Outdated = fmt.Sprintf("it was created from the template %q, and the offering now has %q", has, wants)
@@ -100,7 +102,8 @@ func (k *standalone) Describe(claim *unstructured.Unstructured, instance *provid
 // refresh makes the inventory from the file and the node class. It leaves out invalid offerings, and returns an error for them.
 func (k *standalone) refresh() (err error) {
 	var offerings []provider.Offering
-	templates, ofClass := map[string]string{}, ""
+	templates := map[string]string{}
+	ofClass := ""
 	if class := k.class.Load(); class != nil && !k.onAWS() { // on AWS, Describe compares each machine
 		ofClass = digest(class)
 	}
@@ -119,13 +122,15 @@ func (k *standalone) refresh() (err error) {
 		if o.Spot {
 			o.Interchangeable = fmt.Sprint(k.ownLabels(o.Labels), taints(o.Taints), o.Template)
 		}
-		if o.Template = strings.TrimPrefix(o.Template+" "+ofClass, " "); ofClass == "" {
+		o.Template = strings.TrimPrefix(o.Template+" "+ofClass, " ")
+		if ofClass == "" {
 			o.Template = "" // unknown: an incomplete one would differ, and machines would be replaced
 		}
 		offerings = append(offerings, o)
 	}
 	next := newInventory(offerings, func(o *provider.Offering) string { return o.Interchangeable })
-	next.templates, next.unready = templates, map[string]string{k.config.NodeClass.Name: k.unready}
+	next.templates = templates
+	next.unready = map[string]string{k.config.NodeClass.Name: k.unready}
 	k.current.Store(next)
 	return err
 }
@@ -170,9 +175,11 @@ func (k *standalone) removePoolLabels(ctx context.Context, w *watches) error {
 
 // setClass stores the node class, and reports whether it has changed in a way that matters.
 func (k *standalone) setClass(class *unstructured.Unstructured) (changed bool) {
-	changed, k.unready = k.unready != whyUnready(class), whyUnready(class)
+	changed = k.unready != whyUnready(class)
+	k.unready = whyUnready(class)
 	if ends := ec2.Ends(class); !maps.Equal(ends, k.ends) {
-		k.ends, changed = ends, true
+		k.ends = ends
+		changed = true
 	}
 	if !settled(class) {
 		return changed

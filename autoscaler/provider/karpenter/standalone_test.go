@@ -37,7 +37,8 @@ func object(t *testing.T, format string, args ...any) *unstructured.Unstructured
 // onAWS returns the provider's kind with the default configuration and these offerings, and the error about them.
 func onAWS(t *testing.T, offerings ...string) (*standalone, error) {
 	t.Helper()
-	path, content := filepath.Join(t.TempDir(), "offerings.yaml"), "apiVersion: config.drover.sh/v1alpha1\nkind: OfferingList\nofferings:\n"
+	path := filepath.Join(t.TempDir(), "offerings.yaml")
+	content := "apiVersion: config.drover.sh/v1alpha1\nkind: OfferingList\nofferings:\n"
 	for _, fields := range offerings {
 		content += `- {cost: 1, allocatable: {cpu: "2", vpc.amazonaws.com/efa: "1"}, domains: [{name: a, stock: 9}], ` + fields + "}\n"
 	}
@@ -65,7 +66,8 @@ func TestASpotClaimHasItsAlternativesAndEFAButNoGracePeriod(t *testing.T) {
 		t.Errorf("the spec is %s", spec)
 	}
 	claim.SetLabels(k.current.Load().byName["two"].Labels)
-	if k.Describe(claim, &instance); instance.Offering != "two" {
+	k.Describe(claim, &instance)
+	if instance.Offering != "two" {
 		t.Errorf("m6.large was launched, but the offering is %s", instance.Offering)
 	}
 }
@@ -95,7 +97,7 @@ func TestOnAWSAMachineIsComparedWithItsOwnPartOfTheNodeClass(t *testing.T) {
 		must(t, k.refresh())
 		instance := provider.Instance{Request: provider.Request{Offering: "one", Template: c.template}}
 		k.Describe(claim, &instance)
-		if got := instance.Outdated + k.current.Load().offerings[0].Template; !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := instance.Outdated + k.current.Load().offerings[0].Template; !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s: it is outdated by %q, want %q", c.name, got, c.want)
 		}
 	}

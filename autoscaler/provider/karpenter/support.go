@@ -52,7 +52,8 @@ func strategyOf(claim *unstructured.Unstructured) strategy {
 // checkOfferings follows a change of the NodePool's offerings, or of the overlays.
 func (s *poolState) checkOfferings(overlays byName) {
 	overlaid, notes := s.parsed.Overlaid(overlays, s.offerings)
-	s.support.overlays, s.support.notes = overlays, notes
+	s.support.overlays = overlays
+	s.support.notes = notes
 	s.support.lacking = cmp.Or(s.types.unsupported, overlaid, s.parsed.AllowsUnknown(s.types.unknown))
 }
 
@@ -63,7 +64,8 @@ func (s *poolState) checkPlacement(shown strategy) {
 	}
 	selector, _, _ := unstructured.NestedStringMap(s.types.class.Object, "spec", "placementGroupSelector")
 	if group := cmp.Or(selector["id"], selector["name"]); group != s.support.group {
-		s.support.group, s.support.strategy = group, unknownStrategy
+		s.support.group = group
+		s.support.strategy = unknownStrategy
 	}
 	s.support.strategy = cmp.Or(shown, s.support.strategy)
 }
@@ -91,7 +93,8 @@ type overlays struct {
 func (o *overlays) list(ctx context.Context, now time.Time) byName {
 	if !o.served && now.Sub(o.lookedAt) >= discoveryPeriod {
 		_, err := o.watches.mapper.KindFor(nodeOverlays)
-		o.served, o.lookedAt = err == nil, now
+		o.served = err == nil
+		o.lookedAt = now
 	}
 	if !o.served {
 		return nil

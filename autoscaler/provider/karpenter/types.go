@@ -40,7 +40,8 @@ type classTypes struct {
 
 // of returns the instance types of a node class. It fails only if something is not listed yet.
 func (t *instanceTypes) of(ctx context.Context, ref configv1alpha1.NodeClassReference) (*classTypes, error) {
-	next, last := &classTypes{}, cmp.Or(t.last[ref], &classTypes{})
+	next := &classTypes{}
+	last := cmp.Or(t.last[ref], &classTypes{})
 	switch {
 	case ref.Group == groupAWS:
 		class, err := t.class(ctx, ref)

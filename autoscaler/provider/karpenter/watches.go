@@ -33,7 +33,7 @@ type watches struct {
 }
 
 func newWatches(k *claims, running *sync.WaitGroup) *watches {
-	return &watches{k, running, map[schema.GroupVersionResource]cache.SharedIndexInformer{}, make(chan struct{}, 1)}
+	return &watches{claims: k, running: running, informers: map[schema.GroupVersionResource]cache.SharedIndexInformer{}, changes: make(chan struct{}, 1)}
 }
 
 // wake asks for another pass. Any goroutine may call it.
@@ -89,7 +89,8 @@ func (w *watches) list(ctx context.Context, resource schema.GroupVersionResource
 
 func shrink(obj any) (any, error) {
 	if object, is := obj.(*unstructured.Unstructured); is {
-		if object.SetManagedFields(nil); object.GetKind() == "Node" {
+		object.SetManagedFields(nil)
+		if object.GetKind() == "Node" {
 			object.Object["status"] = map[string]any{"conditions": faultsOf(object)}
 		}
 	}

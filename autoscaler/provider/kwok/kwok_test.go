@@ -55,7 +55,8 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, "starting the API server:", err)
 			return 1
 		}
-		server.QPS, server.Burst = 300, 600
+		server.QPS = 300
+		server.Burst = 600
 		defer func() { _ = environment.Stop() }()
 		return m.Run()
 	}()
@@ -135,7 +136,8 @@ func options(t *testing.T, stock int) Options {
 
 func TestConformance(t *testing.T) {
 	providertest.Run(t, func(t *testing.T, faults providertest.Faults) providertest.Subject {
-		o, outage := options(t, 8), &outage{}
+		o := options(t, 8)
+		outage := &outage{}
 		direct := o.Clusters["east"]
 		o.Clusters["east"] = clientThrough(t, outage.wrap)
 		if faults.Slow {
@@ -240,7 +242,8 @@ func TestEventsAreDroppedAndRepeatedAsConfigured(t *testing.T) {
 	if sent := events.Events(); len(sent) != 0 {
 		t.Errorf("events %+v were not dropped", sent)
 	}
-	o.Faults.DropEvent, o.Faults.DuplicateEvent = 0, 1
+	o.Faults.DropEvent = 0
+	o.Faults.DuplicateEvent = 1
 	p, events = run(t, o)
 	r := request(p, "doubled")
 	if err := p.Launch(t.Context(), r); err != nil {
@@ -287,7 +290,7 @@ func TestTheNodeMatchesTheRequest(t *testing.T) {
 	}
 	found := false
 	for _, taint := range n.Spec.Taints {
-		found = found || taint.Key == "dedicated" && taint.Value == "x"
+		found = found || (taint.Key == "dedicated" && taint.Value == "x")
 	}
 	if !found {
 		t.Errorf("the taint is missing in %v", n.Spec.Taints)
@@ -376,8 +379,11 @@ func TestOfferingsHaveSystemLabels(t *testing.T) {
 }
 
 func TestChanceIsReproducible(t *testing.T) {
-	a, b, other := chance{1}, chance{1}, chance{2}
-	differs, lost := 0, 0
+	a := chance{1}
+	b := chance{1}
+	other := chance{2}
+	differs := 0
+	lost := 0
 	for i := range 1000 {
 		id := fmt.Sprintf("machine-%d", i)
 		if a.of(id, "lose") != b.of(id, "lose") {

@@ -154,8 +154,10 @@ func TestListFailsUntilAllNodesAreHandled(t *testing.T) {
 
 // An API server that does not respond does not delay other clusters.
 func TestEachClusterHasItsOwnWorkers(t *testing.T) {
-	released, made := make(chan struct{}), make(chan struct{})
-	east, west := fake.NewClientset(), fake.NewClientset()
+	released := make(chan struct{})
+	made := make(chan struct{})
+	east := fake.NewClientset()
+	west := fake.NewClientset()
 	east.PrependReactor("create", "nodes", func(clienttesting.Action) (bool, runtime.Object, error) {
 		<-released
 		return false, nil, nil
@@ -203,7 +205,8 @@ func TestCallsHaveATimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := options(t, 8)
-	o.Clusters, o.CallTimeout = map[string]kubernetes.Interface{"east": c}, 10*time.Millisecond
+	o.Clusters = map[string]kubernetes.Interface{"east": c}
+	o.CallTimeout = 10 * time.Millisecond
 	p, err := New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -222,7 +225,8 @@ func TestCallsHaveATimeout(t *testing.T) {
 func TestARejectedNodeIsRetried(t *testing.T) {
 	c := fake.NewClientset()
 	refusal := apierrors.NewForbidden(corev1.Resource("nodes"), "small-refused", errors.New("denied by a policy"))
-	refusals, accepted := 2, make(chan struct{})
+	refusals := 2
+	accepted := make(chan struct{})
 	c.PrependReactor("create", "nodes", func(clienttesting.Action) (bool, runtime.Object, error) {
 		if refusals == 0 {
 			close(accepted)

@@ -136,7 +136,7 @@ func New(options Options) (*Provider, error) {
 	if options.Seed == 0 {
 		options.Seed = rand.Int64()
 	}
-	p := &Provider{options: options, chance: chance{options.Seed}, clusters: map[string]*cluster{}, sink: func(provider.Event) {},
+	p := &Provider{options: options, chance: chance{seed: options.Seed}, clusters: map[string]*cluster{}, sink: func(provider.Event) {},
 		machines: map[provider.Ref]*machine{}, tombstones: map[provider.Ref]time.Time{}}
 	var err error
 	if p.catalogue, err = provider.ReadCatalogue(options.OfferingsFile, options.Clock, options.Log); err != nil {
@@ -210,7 +210,8 @@ func (p *Provider) Launch(_ context.Context, requests ...provider.Request) error
 			m = p.newMachine(request)
 			_, m.terminating = p.tombstones[request.Ref]
 		}
-		m.Group, m.announce = request.Group, true
+		m.Group = request.Group
+		m.announce = true
 		defer c.queue.Add(request.Ref) // once the whole group is known
 	}
 	return nil
@@ -218,7 +219,8 @@ func (p *Provider) Launch(_ context.Context, requests ...provider.Request) error
 
 // newMachine adds a machine. The caller holds the lock.
 func (p *Provider) newMachine(request provider.Request) *machine {
-	o, id := &p.options, cmp.Or(request.Group, request.ID)
+	o := &p.options
+	id := cmp.Or(request.Group, request.ID)
 	m := &machine{Request: request, lost: p.chance.happens(o.Faults.LoseMachine, id, "lose")}
 	m.launchAt = request.RequestedAt.Add(p.chance.latency(o.LaunchLatency, o.LatencyJitter, id, "launch"))
 	m.registerAt = m.launchAt.Add(p.chance.latency(o.RegisterLatency, o.LatencyJitter, id, "register"))
@@ -263,12 +265,13 @@ func (p *Provider) List(_ context.Context, clusterID string) ([]provider.Instanc
 	defer p.mu.Unlock()
 	var out []provider.Instance
 	for _, m := range p.machines {
-		if m.Cluster != clusterID || m.failed != "" || m.terminating && !m.launched {
+		if m.Cluster != clusterID || m.failed != "" || (m.terminating && !m.launched) {
 			continue
 		}
 		instance := provider.Instance{Request: m.Request, Launched: m.launched}
 		if instance.Launched {
-			instance.ProviderID, instance.NodeName = ProviderID(m.Ref), nodeName(m.Ref)
+			instance.ProviderID = ProviderID(m.Ref)
+			instance.NodeName = nodeName(m.Ref)
 		}
 		out = append(out, instance)
 	}

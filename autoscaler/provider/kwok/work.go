@@ -34,11 +34,13 @@ func (p *Provider) reconcile(ctx context.Context, ref provider.Ref) error {
 	if !m.launched && m.failed == "" && !now.Before(m.launchAt) {
 		p.launch(c, m)
 	}
-	event, state := m.event(), *m // a copy, to read it without the lock
-	m.sent, m.announce = event.Type, false
+	event := m.event()
+	state := *m // a copy, to read it without the lock
+	m.sent = event.Type
+	m.announce = false
 	p.mu.Unlock()
 
-	if state.sent != event.Type || state.announce && event.Type != provider.Named {
+	if state.sent != event.Type || (state.announce && event.Type != provider.Named) {
 		p.emit(ctx, event)
 	}
 	switch {
@@ -70,7 +72,8 @@ func (m *machine) event() provider.Event {
 
 // launch decides whether a machine and its group are launched. The caller holds the lock.
 func (p *Provider) launch(c *cluster, m *machine) {
-	group, begun := []*machine{m}, false
+	group := []*machine{m}
+	begun := false
 	for _, other := range p.machines {
 		if m.Group != "" && other != m && other.Group == m.Group && other.Cluster == m.Cluster && !other.terminating {
 			begun = begun || other.launched
@@ -84,7 +87,8 @@ func (p *Provider) launch(c *cluster, m *machine) {
 		why = p.refusal(m, int32(len(group)))
 	}
 	for _, member := range group {
-		member.failed, member.launched = why, why == ""
+		member.failed = why
+		member.launched = why == ""
 		c.queue.Add(member.Ref)
 	}
 }
@@ -125,7 +129,8 @@ func (p *Provider) register(ctx context.Context, c *cluster, m *machine, request
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	m.registered, m.uid = true, made.UID
+	m.registered = true
+	m.uid = made.UID
 	return nil
 }
 
@@ -194,7 +199,10 @@ func (p *Provider) nodeSeen(c *cluster, n *corev1.Node) {
 		}
 		m = p.newMachine(request)
 	}
-	m.launched, m.registered, m.failed, m.uid = true, true, "", n.UID
+	m.launched = true
+	m.registered = true
+	m.failed = ""
+	m.uid = n.UID
 	if m.Offering == "" {
 		m.Request = request
 	}
@@ -218,7 +226,8 @@ func (p *Provider) nodeGone(c *cluster, n *corev1.Node) {
 
 // emit delivers an event, subject to the configured faults.
 func (p *Provider) emit(ctx context.Context, event provider.Event) {
-	faults, question := p.options.Faults, string(event.Type)
+	faults := p.options.Faults
+	question := string(event.Type)
 	switch {
 	case p.chance.happens(faults.DropEvent, event.ID, "drop"+question):
 		p.options.Log.V(1).Info("Dropped an event as configured", "machine", event.ID, "event", event.Type)

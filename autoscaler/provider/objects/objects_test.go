@@ -178,7 +178,8 @@ func TestADeletionConflictsWithANewFinalizer(t *testing.T) {
 	client := fake.NewSimpleDynamicClient(runtime.NewScheme(), object)
 	deletions := 0
 	client.PrependReactor("delete", things.Resource, func(action clienttesting.Action) (bool, runtime.Object, error) {
-		if deletions++; deletions > 1 {
+		deletions++
+		if deletions > 1 {
 			return false, nil, nil
 		}
 		if p := action.(clienttesting.DeleteAction).GetDeleteOptions().Preconditions; p == nil || p.ResourceVersion == nil {

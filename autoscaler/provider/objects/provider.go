@@ -188,7 +188,8 @@ func (p *Provider) Launch(_ context.Context, requests ...provider.Request) error
 			m = &machine{}
 			p.machines[r.Ref] = m
 		}
-		m.Request, m.announce = r, true
+		m.Request = r
+		m.announce = true
 		defer p.queue.Add(r.Ref) // once the whole group is known
 	}
 	return nil
@@ -231,7 +232,7 @@ func (p *Provider) List(_ context.Context, cluster string) (out []provider.Insta
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for ref, m := range p.machines {
-		if ref.Cluster != cluster || m.failed != "" || m.object == nil && m.terminating {
+		if ref.Cluster != cluster || m.failed != "" || (m.object == nil && m.terminating) {
 			continue
 		}
 		out = append(out, p.instance(m))
@@ -244,8 +245,11 @@ func (p *Provider) instance(m *machine) provider.Instance {
 	instance := provider.Instance{Request: m.Request}
 	if m.object != nil {
 		status := p.Status(m.object)
-		instance.Launched, instance.ProviderID, instance.NodeName = status.Launched, status.ProviderID, status.NodeName
-		instance.Interrupted, instance.Draining = m.interrupted(), m.interrupted()
+		instance.Launched = status.Launched
+		instance.ProviderID = status.ProviderID
+		instance.NodeName = status.NodeName
+		instance.Interrupted = m.interrupted()
+		instance.Draining = m.interrupted()
 		if d, is := p.Kind.(describer); is && status.Launched {
 			d.Describe(m.object, &instance)
 		}
@@ -282,6 +286,7 @@ func (p *Provider) seen(obj any, deleted bool) {
 	case deleted && m.object != nil && m.object.GetUID() != object.GetUID():
 		return
 	}
-	m.object, m.deleted = object, deleted
+	m.object = object
+	m.deleted = deleted
 	p.queue.Add(request.Ref)
 }

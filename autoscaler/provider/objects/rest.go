@@ -20,7 +20,8 @@ func RESTConfig(kubeconfig string) (*rest.Config, error) {
 		return nil, err
 	}
 	config = rest.AddUserAgent(config, "drover-autoscaler")
-	config.QPS, config.Burst = 300, 600
+	config.QPS = 300
+	config.Burst = 600
 	watches.Retry(config)
 	return config, nil
 }

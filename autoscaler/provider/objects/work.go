@@ -99,7 +99,8 @@ func (p *Provider) launched(m *machine) {
 	p.send(m, event)
 	if m.found || m.outdated != instance.Outdated {
 		p.mu.Lock()
-		p.machines[m.Ref].found, p.machines[m.Ref].outdated = false, instance.Outdated
+		p.machines[m.Ref].found = false
+		p.machines[m.Ref].outdated = instance.Outdated
 		p.mu.Unlock()
 		p.sink(provider.Event{Type: provider.InventoryChanged, Ref: provider.Ref{Cluster: m.Cluster}})
 	}
@@ -142,7 +143,8 @@ func (p *Provider) objects(ref provider.Ref) dynamic.ResourceInterface {
 // deleteObject deletes an object, which may be stale. If the object has no finalizer, the deletion requires its resource version. Without
 // this precondition, the API server could ignore a finalizer that is added concurrently, and the instance would leak.
 func deleteObject(ctx context.Context, client dynamic.ResourceInterface, object *unstructured.Unstructured) error {
-	name, uid := object.GetName(), object.GetUID()
+	name := object.GetName()
+	uid := object.GetUID()
 	for {
 		preconditions := &metav1.Preconditions{UID: &uid}
 		if len(object.GetFinalizers()) == 0 {
@@ -210,7 +212,7 @@ func (p *Provider) create(ctx context.Context, m *machine) error {
 func (p *Provider) group(m *machine) []*machine {
 	var out []*machine
 	for _, other := range p.machines {
-		if other.Ref == m.Ref || m.Group != "" && other.Group == m.Group && other.Cluster == m.Cluster && !other.terminating {
+		if other.Ref == m.Ref || (m.Group != "" && other.Group == m.Group && other.Cluster == m.Cluster && !other.terminating) {
 			out = append(out, other)
 		}
 	}
@@ -258,7 +260,8 @@ func (p *Provider) repeat(m *machine) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if current := p.machines[m.Ref]; current.deleted {
-		current.object, current.deleted = nil, false
+		current.object = nil
+		current.deleted = false
 	}
 	p.queue.AddAfter(m.Ref, repeatPause)
 }
@@ -266,7 +269,7 @@ func (p *Provider) repeat(m *machine) {
 func (p *Provider) remove(ref provider.Ref, event provider.Event) {
 	p.mu.Lock()
 	delete(p.machines, ref)
-	p.ended[ref] = end{p.Clock.Now(), event}
+	p.ended[ref] = end{at: p.Clock.Now(), event: event}
 	p.mu.Unlock()
 	p.sink(event)
 }
@@ -277,7 +280,8 @@ func (p *Provider) send(m *machine, event provider.Event) {
 	current := p.machines[m.Ref]
 	again := current != nil && (current.announce || current.sent != event.Type)
 	if again {
-		current.announce, current.sent = false, event.Type
+		current.announce = false
+		current.sent = event.Type
 	}
 	p.mu.Unlock()
 	if again {

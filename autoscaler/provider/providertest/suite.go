@@ -113,7 +113,8 @@ func (p *Process) Next(kind provider.EventType, id string) (event provider.Event
 		defer p.mu.Unlock()
 		i := slices.IndexFunc(p.events, func(e provider.Event) bool { return e.Type == kind && e.ID == id })
 		if i >= 0 {
-			event, p.events = p.events[i], p.events[i+1:]
+			event = p.events[i]
+			p.events = p.events[i+1:]
 		}
 		return i >= 0
 	})
@@ -201,7 +202,8 @@ func (s Subject) requests(n int) (requests []provider.Request) {
 // launched returns a running provider and a machine that it has launched.
 func (s Subject) launched(t *testing.T) (*Process, provider.Request) {
 	t.Helper()
-	p, r := Start(t, s.New(t)), s.request()
+	p := Start(t, s.New(t))
+	r := s.request()
 	p.launch(r)
 	p.waitLaunched(r)
 	p.eventually("it exists", func() bool { return s.count(t, r) == 1 })
@@ -239,33 +241,35 @@ func Run(t *testing.T, newSubject func(t *testing.T, faults Faults) Subject) {
 		faults Faults
 		run    func(t *testing.T, s Subject)
 	}{
-		{"a launched machine is announced and listed", Faults{}, launches},
-		{"a repeated launch makes one machine", Faults{}, repeats},
-		{"a machine can be terminated repeatedly", Faults{}, terminates},
-		{"terminating an unknown machine sends Terminated", Faults{}, terminatesUnknown},
-		{"a terminated machine is not launched again", Faults{}, notRelaunched},
-		{"a machine can be terminated while it is launched", Faults{Slow: true}, terminatesEarly},
-		{"the launch of an unknown offering fails with a reason", Faults{}, refuses},
-		{"a failed launch has a reason and leaves no machine", Faults{LaunchFailure: "quota exceeded"}, fails},
-		{"stock is not oversold", Faults{}, sellsOut},
-		{"a restart finds its machines again", Faults{}, restarts},
-		{"a launch survives a restart", Faults{Slow: true}, restartsEarly},
-		{"a termination survives a restart", Faults{}, restartsEnding},
-		{"calls may be concurrent", Faults{}, concurrent},
-		{"a group is launched completely or not at all", Faults{}, groups},
-		{"a machine that others delete sends Terminated", Faults{}, deleted},
-		{"an interruption is announced", Faults{}, interrupted},
-		{"calls are carried out after an outage of the infrastructure", Faults{}, away},
-		{"restarts at any step lose and leave no machine", Faults{}, killed},
+		{name: "a launched machine is announced and listed", faults: Faults{}, run: launches},
+		{name: "a repeated launch makes one machine", faults: Faults{}, run: repeats},
+		{name: "a machine can be terminated repeatedly", faults: Faults{}, run: terminates},
+		{name: "terminating an unknown machine sends Terminated", faults: Faults{}, run: terminatesUnknown},
+		{name: "a terminated machine is not launched again", faults: Faults{}, run: notRelaunched},
+		{name: "a machine can be terminated while it is launched", faults: Faults{Slow: true}, run: terminatesEarly},
+		{name: "the launch of an unknown offering fails with a reason", faults: Faults{}, run: refuses},
+		{name: "a failed launch has a reason and leaves no machine", faults: Faults{LaunchFailure: "quota exceeded"}, run: fails},
+		{name: "stock is not oversold", faults: Faults{}, run: sellsOut},
+		{name: "a restart finds its machines again", faults: Faults{}, run: restarts},
+		{name: "a launch survives a restart", faults: Faults{Slow: true}, run: restartsEarly},
+		{name: "a termination survives a restart", faults: Faults{}, run: restartsEnding},
+		{name: "calls may be concurrent", faults: Faults{}, run: concurrent},
+		{name: "a group is launched completely or not at all", faults: Faults{}, run: groups},
+		{name: "a machine that others delete sends Terminated", faults: Faults{}, run: deleted},
+		{name: "an interruption is announced", faults: Faults{}, run: interrupted},
+		{name: "calls are carried out after an outage of the infrastructure", faults: Faults{}, run: away},
+		{name: "restarts at any step lose and leave no machine", faults: Faults{}, run: killed},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, newSubject(t, test.faults)) })
 	}
 }
 
 func launches(t *testing.T, s Subject) {
-	p, r := Start(t, s.New(t)), s.request()
+	p := Start(t, s.New(t))
+	r := s.request()
 	p.launch(r)
-	event, instance := p.Next(provider.Launched, r.ID), p.waitLaunched(r)
+	event := p.Next(provider.Launched, r.ID)
+	instance := p.waitLaunched(r)
 	if event.Cluster != s.Cluster || event.ProviderID == "" {
 		t.Errorf("the event %+v lacks the cluster or the provider's id", event)
 	}
@@ -280,7 +284,8 @@ func launches(t *testing.T, s Subject) {
 }
 
 func repeats(t *testing.T, s Subject) {
-	p, r := Start(t, s.New(t)), s.request()
+	p := Start(t, s.New(t))
+	r := s.request()
 	var calls sync.WaitGroup
 	for range 5 {
 		calls.Go(func() { _ = p.Launch(t.Context(), r) })
@@ -304,7 +309,8 @@ func terminates(t *testing.T, s Subject) {
 }
 
 func terminatesUnknown(t *testing.T, s Subject) {
-	p, r := Start(t, s.New(t)), s.request()
+	p := Start(t, s.New(t))
+	r := s.request()
 	p.terminate(r.Ref)
 	p.Next(provider.Terminated, r.ID)
 	p.waitGone(r.Ref)
@@ -326,7 +332,9 @@ func notRelaunched(t *testing.T, s Subject) {
 }
 
 func terminatesEarly(t *testing.T, s Subject) {
-	p, r, other := Start(t, s.New(t)), s.request(), s.request()
+	p := Start(t, s.New(t))
+	r := s.request()
+	other := s.request()
 	p.launch(r)
 	p.terminate(r.Ref)
 	p.launch(other)
@@ -342,7 +350,8 @@ func refuses(t *testing.T, s Subject) {
 }
 
 func fails(t *testing.T, s Subject) {
-	p, r := Start(t, s.New(t)), s.request()
+	p := Start(t, s.New(t))
+	r := s.request()
 	p.launch(r)
 	if event := p.Next(provider.LaunchFailed, r.ID); event.Message == "" {
 		t.Error("the event does not say why")
@@ -359,9 +368,11 @@ func sellsOut(t *testing.T, s Subject) {
 	for _, r := range requests {
 		p.launch(r)
 	}
-	launched, failed := 0, 0
+	launched := 0
+	failed := 0
 	p.eventually("each launch has an end", func() bool {
-		launched, failed = 0, 0
+		launched = 0
+		failed = 0
 		for _, r := range requests {
 			if p.has(provider.Launched, r.ID) {
 				launched++
@@ -392,7 +403,8 @@ func restarts(t *testing.T, s Subject) {
 }
 
 func restartsEarly(t *testing.T, s Subject) {
-	p, r := Start(t, s.New(t)), s.request()
+	p := Start(t, s.New(t))
+	r := s.request()
 	p.launch(r)
 	p.Stop()
 	p = Start(t, s.New(t))
@@ -413,7 +425,8 @@ func restartsEnding(t *testing.T, s Subject) {
 }
 
 func concurrent(t *testing.T, s Subject) {
-	p, requests := Start(t, s.New(t)), s.requests(s.Stock)
+	p := Start(t, s.New(t))
+	requests := s.requests(s.Stock)
 	var calls sync.WaitGroup
 	for _, r := range slices.Concat(requests, requests) {
 		calls.Go(func() {
@@ -514,7 +527,8 @@ func killed(t *testing.T, s Subject) {
 	p := Start(t, s.New(t))
 	// after restarts them after n changes. It returns false if there were fewer changes.
 	after := func(n int, r provider.Request, call func(), done func() bool) bool {
-		changes, seen := s.Changes(t, r.ID), 0
+		changes := s.Changes(t, r.ID)
+		seen := 0
 		call()
 		p.eventually(fmt.Sprintf("%d changes of %s, or none are left", n, r.ID), func() bool {
 			for ; seen < n; seen++ {

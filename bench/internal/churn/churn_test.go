@@ -57,9 +57,12 @@ func TestTheLoadRisesAndFalls(t *testing.T) {
 	for _, e := range load.Events {
 		switch {
 		case e.Create != nil && e.Create.Kind == "":
-			replicas[e.Create.Name], first, last = e.Create.Replicas, first+e.Create.Replicas, last+e.Create.Replicas
+			replicas[e.Create.Name] = e.Create.Replicas
+			first += e.Create.Replicas
+			last += e.Create.Replicas
 		case e.Scale != nil:
-			replicas[e.Scale.Name], last = e.Scale.Replicas, last+e.Scale.Replicas-replicas[e.Scale.Name]
+			last += e.Scale.Replicas - replicas[e.Scale.Name]
+			replicas[e.Scale.Name] = e.Scale.Replicas
 		}
 		peak = max(peak, last)
 	}

@@ -20,12 +20,16 @@ import (
 
 const (
 	// The numbers of Deployments that follow the load, that always have two or three replicas, and that have one.
-	scalingServices, fixedServices, singleServices = 24, 6, 6
-	longJobs                                       = 6
+	scalingServices = 24
+	fixedServices   = 6
+	singleServices  = 6
+	longJobs        = 6
 	// scalePeriod is that of a HorizontalPodAutoscaler. Its delay before a scale-down is shorter here, as the load changes faster.
-	scalePeriod, scaleDownDelay = 15 * time.Second, time.Minute
+	scalePeriod    = 15 * time.Second
+	scaleDownDelay = time.Minute
 	// podStart is the time until a bound pod is Ready, and podStop the time until a deleted one is gone.
-	podStart, podStop = 5 * time.Second, 5 * time.Second
+	podStart = 5 * time.Second
+	podStop  = 5 * time.Second
 
 	clusterID = "churn"
 )

@@ -121,9 +121,12 @@ func (m *Meter) observe(pod *corev1.Pod, deleted bool, now time.Duration) {
 	}
 	m.settle(now)
 	if !p.bound && pod.Spec.NodeName != "" {
-		p.bound, m.waits = true, append(m.waits, now-p.created)
+		p.bound = true
+		m.waits = append(m.waits, now-p.created)
 	}
-	workload, wasReady, succeeded := pod.Labels[workloads.AppLabel], p.ready, pod.Status.Phase == corev1.PodSucceeded
+	workload := pod.Labels[workloads.AppLabel]
+	wasReady := p.ready
+	succeeded := pod.Status.Phase == corev1.PodSucceeded
 	p.ended = deleted || succeeded
 	if p.ended && !p.bound {
 		// Otherwise a scale-down would hide a pod that never found a node for its rules.
@@ -164,19 +167,24 @@ func disrupted(pod *corev1.Pod) bool {
 // Figures returns the figures at a time.
 func (m *Meter) Figures(now time.Duration) Figures {
 	m.settle(now)
-	f, waits := m.sums, slices.Clone(m.waits)
+	f := m.sums
+	waits := slices.Clone(m.waits)
 	for _, price := range m.nodes {
-		f.Nodes, f.PricePerHour = f.Nodes+1, f.PricePerHour+price
+		f.Nodes++
+		f.PricePerHour += price
 	}
 	for _, p := range m.pods {
 		if p.ready {
 			f.Ready++
 		} else if !p.bound && !p.ended {
-			f.Pending, waits = f.Pending+1, append(waits, now-p.created)
+			f.Pending++
+			waits = append(waits, now-p.created)
 		}
 	}
-	if slices.Sort(waits); len(waits) > 0 {
-		f.WaitP99, f.WaitMax = waits[(len(waits)-1)*99/100], waits[len(waits)-1]
+	slices.Sort(waits)
+	if len(waits) > 0 {
+		f.WaitP99 = waits[(len(waits)-1)*99/100]
+		f.WaitMax = waits[len(waits)-1]
 	}
 	return f
 }

@@ -21,7 +21,9 @@ import (
 const (
 	length = 24 * time.Hour
 	// Times of day.
-	start, officeOpens, officeCloses = 3 * time.Hour, 9 * time.Hour, 18 * time.Hour
+	start        = 3 * time.Hour
+	officeOpens  = 9 * time.Hour
+	officeCloses = 18 * time.Hour
 
 	// The numbers of Deployments that follow the load, and that always have two or three replicas. The others have one.
 	scalingServices, fixedServices = 30, 20
@@ -37,12 +39,12 @@ type serviceKind struct {
 
 // serviceKinds has an entry for each of the 60 services.
 var serviceKinds = slices.Concat(
-	slices.Repeat([]serviceKind{{services.NoRule, 50}}, 21),
-	slices.Repeat([]serviceKind{{services.SoftAntiAffinity, 50}}, 15),
-	slices.Repeat([]serviceKind{{services.SoftSpread, 50}}, 9),
-	slices.Repeat([]serviceKind{{services.ZoneSpread, 50}}, 6),
-	slices.Repeat([]serviceKind{{services.AntiAffinity, 10}}, 6),
-	slices.Repeat([]serviceKind{{services.ZoneAndHostSpread, 10}}, 3),
+	slices.Repeat([]serviceKind{{rule: services.NoRule, maxPeak: 50}}, 21),
+	slices.Repeat([]serviceKind{{rule: services.SoftAntiAffinity, maxPeak: 50}}, 15),
+	slices.Repeat([]serviceKind{{rule: services.SoftSpread, maxPeak: 50}}, 9),
+	slices.Repeat([]serviceKind{{rule: services.ZoneSpread, maxPeak: 50}}, 6),
+	slices.Repeat([]serviceKind{{rule: services.AntiAffinity, maxPeak: 10}}, 6),
+	slices.Repeat([]serviceKind{{rule: services.ZoneAndHostSpread, maxPeak: 10}}, 3),
 )
 
 var cronJobs = []struct {

@@ -10,10 +10,19 @@ var families = []struct {
 	name         string
 	gibPerCore   int
 	pricePerCore float64
-}{{"c", 2, 0.03825}, {"m", 4, 0.0432}, {"r", 8, 0.0567}}
+}{
+	{name: "c", gibPerCore: 2, pricePerCore: 0.03825},
+	{name: "m", gibPerCore: 4, pricePerCore: 0.0432},
+	{name: "r", gibPerCore: 8, pricePerCore: 0.0567},
+}
 
 var sizes = []struct{ cores, allocatableMilliCores, pods int }{
-	{2, 1930, 29}, {4, 3920, 58}, {8, 7910, 58}, {16, 15890, 234}, {32, 31850, 234}, {64, 63770, 737},
+	{cores: 2, allocatableMilliCores: 1930, pods: 29},
+	{cores: 4, allocatableMilliCores: 3920, pods: 58},
+	{cores: 8, allocatableMilliCores: 7910, pods: 58},
+	{cores: 16, allocatableMilliCores: 15890, pods: 234},
+	{cores: 32, allocatableMilliCores: 31850, pods: 234},
+	{cores: 64, allocatableMilliCores: 63770, pods: 737},
 }
 
 func offerings() []configv1alpha1.Offering {

@@ -60,12 +60,13 @@ func (m *Meter) NodeAdded(key Object, at time.Duration) { m.node(key, at) }
 // NodeRemoved records the end of a node.
 func (m *Meter) NodeRemoved(key Object, at time.Duration) {
 	n := m.node(key, at)
-	n.gone, n.removed = true, at
+	n.gone = true
+	n.removed = at
 }
 
 // PodRuns records that a pod of a gang runs. It returns the gang if this is the first time that all its pods run in one cluster.
 func (m *Meter) PodRuns(name string, pod Object, nodeName string, at time.Duration) (_ gangload.Gang, starts bool) {
-	m.node(Object{pod.Cluster, nodeName}, at).used = true
+	m.node(Object{Cluster: pod.Cluster, Name: nodeName}, at).used = true
 	g := m.gangs[name]
 	g.running[pod] = nodeName
 	var together int32
@@ -77,7 +78,8 @@ func (m *Meter) PodRuns(name string, pod Object, nodeName string, at time.Durati
 	if g.started || together < g.Pods {
 		return gangload.Gang{}, false
 	}
-	g.started, g.wait = true, at-g.Arrival
+	g.started = true
+	g.wait = at - g.Arrival
 	return g.Gang, true
 }
 
@@ -104,11 +106,12 @@ func (m *Meter) Collects(name string, collects bool) { m.gangs[name].collects = 
 
 // Sample counts the time since the last call for the reserved machines and the empty nodes, if a gang collects.
 func (m *Meter) Sample(reserved int32, now time.Duration) {
-	busy, collecting := map[Object]bool{}, false
+	busy := map[Object]bool{}
+	collecting := false
 	for _, g := range m.gangs {
 		collecting = collecting || g.collects
 		for pod, nodeName := range g.running {
-			busy[Object{pod.Cluster, nodeName}] = true
+			busy[Object{Cluster: pod.Cluster, Name: nodeName}] = true
 		}
 	}
 	idle := reserved
@@ -185,9 +188,9 @@ func (f Figures) Beats(other Figures) error {
 		what       string
 		got, limit time.Duration
 	}{
-		{"the mean wait", f.MeanWait, other.MeanWait},
-		{"the wait of the largest gangs", f.LargestWait, other.LargestWait},
-		{"the time of nodes that never ran a pod", f.Wasted, min(f.NodeTime, other.Wasted) / 10},
+		{what: "the mean wait", got: f.MeanWait, limit: other.MeanWait},
+		{what: "the wait of the largest gangs", got: f.LargestWait, limit: other.LargestWait},
+		{what: "the time of nodes that never ran a pod", got: f.Wasted, limit: min(f.NodeTime, other.Wasted) / 10},
 	} {
 		if c.got > c.limit {
 			errs = append(errs, fmt.Errorf("%s is %s; the limit is %s", c.what, c.got.Round(time.Second), c.limit.Round(time.Second)))

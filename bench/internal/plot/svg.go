@@ -12,9 +12,14 @@ import (
 
 // Sizes in pixels. The edges are those of the grid within a panel.
 const (
-	panelWidth, legendWidth, height = 330, 170, 300
-	left, right, top, bottom        = 72, 310, 40, 244
-	lineHeight                      = 22
+	panelWidth  = 330
+	legendWidth = 170
+	height      = 300
+	left        = 72
+	right       = 310
+	top         = 40
+	bottom      = 244
+	lineHeight  = 22
 )
 
 const style = `<style>

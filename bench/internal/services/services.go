@@ -28,21 +28,21 @@ func (r Rule) Constrain(pod *corev1.PodSpec, service string) {
 
 // The rules that a service can have.
 var (
-	NoRule       = Rule{"no rule", func(*comparison.Pods) {}}
-	PreferLinux  = Rule{"a preference that all nodes meet", preferLinux}
-	AntiAffinity = Rule{"anti-affinity by host", func(p *comparison.Pods) {
+	NoRule       = Rule{Name: "no rule", apply: func(*comparison.Pods) {}}
+	PreferLinux  = Rule{Name: "a preference that all nodes meet", apply: preferLinux}
+	AntiAffinity = Rule{Name: "anti-affinity by host", apply: func(p *comparison.Pods) {
 		p.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 			RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{byHost(p)},
 		}}
 	}}
-	SoftAntiAffinity = Rule{"preferred anti-affinity by host", func(p *comparison.Pods) {
+	SoftAntiAffinity = Rule{Name: "preferred anti-affinity by host", apply: func(p *comparison.Pods) {
 		p.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 			PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 1, PodAffinityTerm: byHost(p)}},
 		}}
 	}}
-	ZoneSpread        = Rule{"spread by zone", spread(corev1.DoNotSchedule, corev1.LabelTopologyZone)}
-	ZoneAndHostSpread = Rule{"spread by zone and host", spread(corev1.DoNotSchedule, corev1.LabelTopologyZone, corev1.LabelHostname)}
-	SoftSpread        = Rule{"soft spread by zone and host", spread(corev1.ScheduleAnyway, corev1.LabelTopologyZone, corev1.LabelHostname)}
+	ZoneSpread        = Rule{Name: "spread by zone", apply: spread(corev1.DoNotSchedule, corev1.LabelTopologyZone)}
+	ZoneAndHostSpread = Rule{Name: "spread by zone and host", apply: spread(corev1.DoNotSchedule, corev1.LabelTopologyZone, corev1.LabelHostname)}
+	SoftSpread        = Rule{Name: "soft spread by zone and host", apply: spread(corev1.ScheduleAnyway, corev1.LabelTopologyZone, corev1.LabelHostname)}
 )
 
 // Rules are all of them.

@@ -13,7 +13,7 @@ import (
 type Random struct{ *rand.Rand }
 
 // NewRandom returns a Random whose values depend only on the seed.
-func NewRandom(seed uint64) Random { return Random{rand.New(rand.NewPCG(seed, 0))} }
+func NewRandom(seed uint64) Random { return Random{Rand: rand.New(rand.NewPCG(seed, 0))} }
 
 // OneOf returns one of the values.
 func (r Random) OneOf(values ...int) int { return values[r.IntN(len(values))] }

@@ -15,7 +15,7 @@ type Anchor struct{ Namespace, Key, Value string }
 func AnchorsOf(namespace string, podLabels map[string]string) iter.Seq[Anchor] {
 	return func(yield func(Anchor) bool) {
 		both := func(key, value string) bool {
-			return yield(Anchor{"", key, value}) && (namespace == "" || yield(Anchor{namespace, key, value}))
+			return yield(Anchor{Namespace: "", Key: key, Value: value}) && (namespace == "" || yield(Anchor{Namespace: namespace, Key: key, Value: value}))
 		}
 		if !both("", "") {
 			return
@@ -53,11 +53,13 @@ func (x Index[T]) Add(item T, s Selector) []Anchor {
 			var anchors []Anchor
 			others := 0
 			for _, value := range sortedUnique(r.ValuesUnsorted()) {
-				a := Anchor{namespace, r.Key(), value}
-				anchors, others = append(anchors, a), others+len(x[a])
+				a := Anchor{Namespace: namespace, Key: r.Key(), Value: value}
+				anchors = append(anchors, a)
+				others += len(x[a])
 			}
 			if best == nil || others < fewest {
-				best, fewest = anchors, others
+				best = anchors
+				fewest = others
 			}
 		}
 	}
@@ -73,7 +75,8 @@ func (x Index[T]) Add(item T, s Selector) []Anchor {
 // Remove undoes Add.
 func (x Index[T]) Remove(item T, anchors []Anchor) {
 	for _, a := range anchors {
-		if x[a] = slices.DeleteFunc(x[a], func(other T) bool { return other == item }); len(x[a]) == 0 {
+		x[a] = slices.DeleteFunc(x[a], func(other T) bool { return other == item })
+		if len(x[a]) == 0 {
 			delete(x, a)
 		}
 	}

@@ -35,7 +35,7 @@ type clause struct {
 func OfTerm(term *corev1.PodAffinityTerm, pod *metav1.ObjectMeta) Selector {
 	c := clause{pods: parseSelector(withLabelKeys(term, pod.Labels)), namespaces: sortedUnique(term.Namespaces)}
 	if _, selectable := c.pods.Requirements(); !selectable {
-		return Selector{Nothing, []clause{c}}
+		return Selector{Set: Nothing, clauses: []clause{c}}
 	}
 	var e digest.Encoder
 	encode(&e, c.pods)
@@ -49,7 +49,7 @@ func OfTerm(term *corev1.PodAffinityTerm, pod *metav1.ObjectMeta) Selector {
 	for _, n := range c.namespaces {
 		e.Text(n)
 	}
-	return Selector{e.Sum(), []clause{c}}
+	return Selector{Set: e.Sum(), clauses: []clause{c}}
 }
 
 // OfSpread returns the selector of a spread constraint. The scheduler counts no pods for an empty one.
@@ -68,7 +68,8 @@ func OfAll(terms []corev1.PodAffinityTerm, pod *metav1.ObjectMeta) Selector {
 		each = append(each, OfTerm(&terms[i], pod))
 	}
 	slices.SortFunc(each, func(a, b Selector) int { return cmp.Compare(a.Set, b.Set) })
-	if each = slices.CompactFunc(each, func(a, b Selector) bool { return a.Set == b.Set }); len(each) == 1 {
+	each = slices.CompactFunc(each, func(a, b Selector) bool { return a.Set == b.Set })
+	if len(each) == 1 {
 		return each[0]
 	}
 	var all Selector
@@ -166,7 +167,7 @@ func (c clause) covers(namespace string, namespaceLabels map[string]string) bool
 func (s Selector) MaySelect(namespace string, podLabels map[string]string) bool {
 	for i, c := range s.clauses {
 		if !c.pods.Matches(labels.Set(podLabels)) ||
-			!c.needsNamespaceLabels() && !(Selector{clauses: s.clauses[i : i+1]}).Selects(namespace, nil, podLabels) {
+			(!c.needsNamespaceLabels() && !(Selector{clauses: s.clauses[i : i+1]}).Selects(namespace, nil, podLabels)) {
 			return false
 		}
 	}

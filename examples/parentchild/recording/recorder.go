@@ -78,7 +78,8 @@ func (r *Recorder) sent(q Request) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.last++
-	q.ID, q.At = r.last, Now()
+	q.ID = r.last
+	q.At = Now()
 	r.append(Line{Sent: &q})
 	return q.ID
 }

@@ -29,7 +29,7 @@ type Identity struct {
 func (r *Recorder) Configure(config *rest.Config, who Identity) {
 	config.ContentType = "application/json"
 	config.AcceptContentTypes = "application/json"
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &transport{r, who, next} })
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &transport{recorder: r, who: who, next: next} })
 }
 
 type transport struct {
@@ -49,7 +49,9 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if !ok {
 		return t.next.RoundTrip(req)
 	}
-	q.Verb, q.Actor, q.Member = req.Method, t.who.Actor, t.who.Member
+	q.Verb = req.Method
+	q.Actor = t.who.Actor
+	q.Member = t.who.Member
 	if t.who.Session != nil {
 		q.Session = t.who.Session(req.Context())
 	}
@@ -109,13 +111,15 @@ func parse(path string) (Request, bool) {
 	case len(parts) >= 3 && parts[0] == "api":
 		parts = parts[2:]
 	case len(parts) >= 4 && parts[0] == "apis":
-		group, parts = parts[1], parts[3:]
+		group = parts[1]
+		parts = parts[3:]
 	default:
 		return Request{}, false
 	}
 	var q Request
 	if len(parts) >= 3 && parts[0] == "namespaces" {
-		q.Object, parts = parts[1]+"/", parts[2:]
+		q.Object = parts[1] + "/"
+		parts = parts[2:]
 	}
 	q.Resource = sharding.Resource(parts[0])
 	if group != "" {

@@ -84,7 +84,9 @@ func parse(address string, text io.Reader) Member {
 		return metrics[0].GetGauge().GetValue()
 	}
 	m.Epoch = int64(gauge("epoch"))
-	m.Owned, m.Served, m.Moving = int(gauge("owned_virtual_nodes")), int(gauge("served_virtual_nodes")), int(gauge("moving_virtual_nodes"))
+	m.Owned = int(gauge("owned_virtual_nodes"))
+	m.Served = int(gauge("served_virtual_nodes"))
+	m.Moving = int(gauge("moving_virtual_nodes"))
 	m.Leased = gauge("lease_held") == 1
 	m.Reconciles = sum(families["controller_runtime_reconcile_total"])
 	return m

@@ -166,7 +166,10 @@ func (c *cloud) update(change func(*launch), instances ...string) error {
 }
 
 func (c *cloud) TerminateInstances(ctx context.Context, in *ec2.TerminateInstancesInput, _ ...func(*ec2.Options)) (*ec2.TerminateInstancesOutput, error) {
-	if err := c.update(func(l *launch) { l.Terminated, l.Until = true, time.Now() }, in.InstanceIds...); err != nil {
+	if err := c.update(func(l *launch) {
+		l.Terminated = true
+		l.Until = time.Now()
+	}, in.InstanceIds...); err != nil {
 		return nil, err
 	}
 	return c.EC2API.TerminateInstances(ctx, in)

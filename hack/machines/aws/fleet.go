@@ -37,7 +37,9 @@ func (c *cloud) CreateFleet(ctx context.Context, in *ec2.CreateFleetInput, _ ...
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, all, out := c.settings(), c.candidates(in), &ec2.CreateFleetOutput{}
+	s := c.settings()
+	all := c.candidates(in)
+	out := &ec2.CreateFleetOutput{}
 	overrides := lo.Map(all, func(o candidate, _ int) pool { return o.pool })
 	if s.Throttled {
 		refusal := &smithy.GenericAPIError{Code: "RequestLimitExceeded", Message: "too many requests"}
@@ -69,10 +71,12 @@ func (c *cloud) candidates(in *ec2.CreateFleetInput) (out []candidate) {
 		next := candidate{template: c.templates[*config.LaunchTemplateSpecification.LaunchTemplateName]}
 		next.CapacityType = string(in.TargetCapacitySpecification.DefaultTargetCapacityType)
 		if target := lo.FromPtr(next.template.CapacityReservationSpecification).CapacityReservationTarget; target != nil {
-			next.CapacityType, next.reservation = v1.CapacityTypeReserved, *target.CapacityReservationId
+			next.CapacityType = v1.CapacityTypeReserved
+			next.reservation = *target.CapacityReservationId
 		}
 		for _, o := range config.Overrides {
-			next.Type, next.Zone = string(o.InstanceType), *o.AvailabilityZone
+			next.Type = string(o.InstanceType)
+			next.Zone = *o.AvailabilityZone
 			next.override = &ec2types.LaunchTemplateAndOverridesResponse{Overrides: &ec2types.FleetLaunchTemplateOverrides{
 				InstanceType: o.InstanceType, AvailabilityZone: o.AvailabilityZone, SubnetId: o.SubnetId, ImageId: o.ImageId}}
 			out = append(out, next)
@@ -132,7 +136,9 @@ func (c *cloud) choose(s settings, open []candidate) candidate {
 
 // start creates the instance of a launch.
 func (c *cloud) start(ctx context.Context, s settings, l *launch, o candidate, tags []ec2types.Tag) (err error) {
-	l.pool, l.Reservation, l.From = o.pool, o.reservation, time.Now()
+	l.pool = o.pool
+	l.Reservation = o.reservation
+	l.From = time.Now()
 	l.Instance = fmt.Sprintf("i-%017x", len(c.state.Launches)+1)
 	l.Node = l.Instance + "." + region + ".compute.internal"
 	if l.Booting, err = newNode(ctx, s, l, c.types[l.Type], o.template); err != nil {

@@ -38,7 +38,8 @@ func printInstanceTypes(ctx context.Context, c *cloud) error {
 		return fmt.Errorf("EC2NodeClass on standard input: %w", err)
 	}
 	var nodePool v1.NodePool
-	nodePool.Name, nodePool.Spec.Template.Spec.NodeClassRef = class.Name, &v1.NodeClassReference{Name: class.Name}
+	nodePool.Name = class.Name
+	nodePool.Spec.Template.Spec.NodeClassRef = &v1.NodeClassReference{Name: class.Name}
 	if err := kube.Create(ctx, class.DeepCopy()); err != nil {
 		return err
 	}

@@ -30,7 +30,8 @@ func main() {
 func run() error {
 	command := serve
 	if len(os.Args) > 1 && os.Args[1] == "instance-types" {
-		command, os.Args = printInstanceTypes, slices.Delete(os.Args, 1, 2)
+		command = printInstanceTypes
+		os.Args = slices.Delete(os.Args, 1, 2)
 	}
 	// With the name of a queue, the provider would create a client of SQS.
 	os.Args = append(os.Args, "--cluster-name="+clusterName, "--eks-control-plane=true", "--interruption-queue=")

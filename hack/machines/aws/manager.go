@@ -25,7 +25,8 @@ import (
 
 // newManager replaces Karpenter's operator, which listens on all interfaces and has a fixed lease duration. The replica is named $POD_NAME.
 func newManager(ctx context.Context) (manager.Manager, error) {
-	o, file := options.FromContext(ctx), os.Getenv("KUBECONFIG")
+	o := options.FromContext(ctx)
+	file := os.Getenv("KUBECONFIG")
 	if file == "" {
 		return nil, errors.New("KUBECONFIG is empty")
 	}
@@ -33,7 +34,9 @@ func newManager(ctx context.Context) (manager.Manager, error) {
 	if err != nil {
 		return nil, fmt.Errorf("KUBECONFIG %s: %w", file, err)
 	}
-	config.QPS, config.Burst, config.UserAgent = float32(o.KubeClientQPS), o.KubeClientBurst, "karpenter"
+	config.QPS = float32(o.KubeClientQPS)
+	config.Burst = o.KubeClientBurst
+	config.UserAgent = "karpenter"
 	// The Lease is long, so that a busy machine causes no election. A test that kills the leader shortens it.
 	const renewDeadline = 2 * time.Minute
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, metav1.NamespaceSystem, o.LeaderElectionName,

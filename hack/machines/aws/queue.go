@@ -20,10 +20,12 @@ func (n notice) event() ([]byte, error) {
 	event := object{"version": "0", "region": region, "time": time.Now()}
 	switch n.Kind {
 	case "interruption":
-		event["source"], event["detail-type"] = "aws.ec2", "EC2 Spot Instance Interruption Warning"
+		event["source"] = "aws.ec2"
+		event["detail-type"] = "EC2 Spot Instance Interruption Warning"
 		event["detail"] = object{"instance-id": n.Instance, "instance-action": "terminate"}
 	case "maintenance":
-		event["source"], event["detail-type"] = "aws.health", "AWS Health Event"
+		event["source"] = "aws.health"
+		event["detail-type"] = "AWS Health Event"
 		event["detail"] = object{"service": "EC2", "eventTypeCategory": "scheduledChange", "affectedEntities": []object{{"entityValue": n.Instance}}}
 	default:
 		return nil, fmt.Errorf("notice for %s: kind %q: must be interruption or maintenance", n.Instance, n.Kind)
@@ -42,7 +44,9 @@ func (q *queue) ReceiveMessage(ctx context.Context, _ *sqs.ReceiveMessageInput, 
 	err := wait.PollUntilContextCancel(ctx, pollPeriod, true, func(context.Context) (done bool, err error) {
 		q.cloud.mu.Lock()
 		defer q.cloud.mu.Unlock()
-		if notices, next := q.cloud.settings().Notices, q.cloud.state.Delivered; next < len(notices) {
+		notices := q.cloud.settings().Notices
+		next := q.cloud.state.Delivered
+		if next < len(notices) {
 			body, err = notices[next].event()
 		}
 		return body != nil, err

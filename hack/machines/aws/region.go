@@ -64,7 +64,8 @@ func (s settings) price(p pool) float64 {
 }
 
 func (c *cloud) GetProducts(context.Context, *pricingapi.GetProductsInput, ...func(*pricingapi.Options)) (*pricingapi.GetProductsOutput, error) {
-	s, out := c.settings(), &pricingapi.GetProductsOutput{}
+	s := c.settings()
+	out := &pricingapi.GetProductsOutput{}
 	for name := range c.types {
 		out.PriceList = append(out.PriceList, fake.NewOnDemandPrice(name, s.price(pool{Type: name})))
 	}
@@ -72,7 +73,8 @@ func (c *cloud) GetProducts(context.Context, *pricingapi.GetProductsInput, ...fu
 }
 
 func (c *cloud) DescribeSpotPriceHistory(context.Context, *ec2.DescribeSpotPriceHistoryInput, ...func(*ec2.Options)) (*ec2.DescribeSpotPriceHistoryOutput, error) {
-	s, out := c.settings(), &ec2.DescribeSpotPriceHistoryOutput{}
+	s := c.settings()
+	out := &ec2.DescribeSpotPriceHistoryOutput{}
 	for _, o := range c.DescribeInstanceTypeOfferingsOutput.Clone().InstanceTypeOfferings {
 		price := s.price(pool{string(o.InstanceType), *o.Location, v1.CapacityTypeSpot})
 		out.SpotPriceHistory = append(out.SpotPriceHistory,
@@ -100,9 +102,11 @@ const armImages = "ami-a"
 
 // GetParameter returns the id of an image. Unlike that of the provider's fake, it is the same in all replicas.
 func (c *cloud) GetParameter(_ context.Context, in *ssm.GetParameterInput, _ ...func(*ssm.Options)) (*ssm.GetParameterOutput, error) {
-	prefix, arch := "ami-0", v1.ArchitectureAmd64
+	prefix := "ami-0"
+	arch := v1.ArchitectureAmd64
 	if strings.Contains(*in.Name, v1.ArchitectureArm64) {
-		prefix, arch = armImages, v1.ArchitectureArm64
+		prefix = armImages
+		arch = v1.ArchitectureArm64
 	}
 	id := fmt.Sprintf("%s%08x%08x", prefix, crc32.ChecksumIEEE([]byte(*in.Name)), c.settings().Images[arch])
 	return &ssm.GetParameterOutput{Parameter: &ssmtypes.Parameter{Name: in.Name, Value: &id}}, nil

@@ -51,7 +51,8 @@ func lead(ctx context.Context, m manager.Manager, c *cloud, p *providers, record
 	if err != nil {
 		return err
 	}
-	kube, plain := m.GetClient(), claimLogger{p.cloudProvider, c}
+	kube := m.GetClient()
+	plain := claimLogger{p.cloudProvider, c}
 	provider := overlay.Decorate(plain, kube, p.store)
 	for _, controller := range p.newControllers(ctx, m, c, recorder, provider, plain, notices) {
 		if err := controller.Register(ctx, m); err != nil {
@@ -61,7 +62,8 @@ func lead(ctx context.Context, m manager.Manager, c *cloud, p *providers, record
 	go repeat(ctx, pollPeriod, "syncing Nodes", func() error { return c.syncNodes(ctx, kube) })
 
 	// Karpenter refreshes metrics and node classes once a minute, which is too slow for tests.
-	gauges, seen := metrics.NewController(kube, provider), ""
+	gauges := metrics.NewController(kube, provider)
+	seen := ""
 	repeat(ctx, time.Second, "refreshing prices", func() error {
 		s := c.settings()
 		if now := fmt.Sprint(s.Prices, s.Reservations, s.Images); now != seen {

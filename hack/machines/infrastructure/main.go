@@ -164,7 +164,8 @@ func (m *machines) launch(ctx context.Context, simulated, owner *unstructured.Un
 	if node.Labels == nil {
 		node.Labels = map[string]string{}
 	}
-	node.Labels[corev1.LabelHostname], node.Labels[corev1.LabelInstanceTypeStable] = node.Name, desired.InstanceType
+	node.Labels[corev1.LabelHostname] = node.Name
+	node.Labels[corev1.LabelInstanceTypeStable] = desired.InstanceType
 	if zone != "" {
 		node.Labels[corev1.LabelTopologyZone] = zone
 	}

@@ -113,7 +113,8 @@ func (m *machines) take(ctx context.Context, claim *v1.NodeClaim, stock map[stri
 		}
 		places[i.Labels[corev1.LabelHostname]] = i.Labels[corev1.LabelInstanceTypeStable] + "/" + i.Labels[corev1.LabelTopologyZone]
 	}
-	at, used := requirement(claim, corev1.LabelInstanceTypeStable)+"/"+requirement(claim, corev1.LabelTopologyZone), 0
+	at := requirement(claim, corev1.LabelInstanceTypeStable) + "/" + requirement(claim, corev1.LabelTopologyZone)
+	used := 0
 	for _, other := range places {
 		if other == at {
 			used++

@@ -117,8 +117,10 @@ func plan(in *input) (out output, err error) {
 		daemons = append(daemons, daemon)
 	}
 
-	start, used := time.Now(), cpuSeconds()
-	client, clock := fake.NewClientBuilder().Build(), clock.RealClock{}
+	start := time.Now()
+	used := cpuSeconds()
+	client := fake.NewClientBuilder().Build()
+	clock := clock.RealClock{}
 	cluster := state.NewCluster(clock, client, nil)
 	topology, err := scheduling.NewTopology(ctx, client, cluster, nil, pools, instanceTypes, pods)
 	if err != nil {
@@ -130,7 +132,8 @@ func plan(in *input) (out output, err error) {
 	if err != nil {
 		return out, fmt.Errorf("running Karpenter's scheduler: %w", err)
 	}
-	out.Seconds, out.CPUSeconds = time.Since(start).Seconds(), cpuSeconds()-used
+	out.Seconds = time.Since(start).Seconds()
+	out.CPUSeconds = cpuSeconds() - used
 	for pod, err := range results.PodErrors {
 		return out, fmt.Errorf("Karpenter has no node for %d pods, one of them %s: %w", len(results.PodErrors), pod.Name, err)
 	}

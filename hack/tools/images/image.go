@@ -75,7 +75,8 @@ func imageOf(arch string, paths ...string) (v1.Image, error) {
 		return nil, err
 	}
 	config = config.DeepCopy()
-	config.OS, config.Architecture = "linux", arch
+	config.OS = "linux"
+	config.Architecture = arch
 	config.Config = v1.Config{User: "65532:65532", Entrypoint: []string{"/" + files[0].name}, WorkingDir: "/"}
 	return mutate.ConfigFile(mutate.ConfigMediaType(image, types.OCIConfigJSON), config)
 }

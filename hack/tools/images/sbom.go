@@ -21,7 +21,8 @@ func sbomOf(program string, binary []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	created, revision := "1970-01-01T00:00:00Z", ""
+	created := "1970-01-01T00:00:00Z"
+	revision := ""
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "vcs.time":

@@ -34,7 +34,8 @@ func WriteFiles(f Files, now time.Time) ([]string, error) {
 			return nil, err
 		}
 		file := "manager-" + id + ".yaml"
-		requests[file], order = r, append(order, file)
+		requests[file] = r
+		order = append(order, file)
 	}
 	for _, name := range f.Dispatchers {
 		r, err := ForDispatcher(name)
@@ -42,7 +43,8 @@ func WriteFiles(f Files, now time.Time) ([]string, error) {
 			return nil, err
 		}
 		file := "dispatcher-" + name + ".yaml"
-		requests[file], order = r, append(order, file)
+		requests[file] = r
+		order = append(order, file)
 	}
 	ca, err := authorityIn(f.Dir, now)
 	if err != nil {
@@ -69,7 +71,8 @@ func WriteFiles(f Files, now time.Time) ([]string, error) {
 
 // authorityIn reads the authority in a directory, or creates it.
 func authorityIn(dir string, now time.Time) (*Authority, error) {
-	certFile, keyFile := filepath.Join(dir, "ca.crt"), filepath.Join(dir, "ca.key")
+	certFile := filepath.Join(dir, "ca.crt")
+	keyFile := filepath.Join(dir, "ca.key")
 	certPEM, err := os.ReadFile(certFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		ca, err := NewAuthority(now)

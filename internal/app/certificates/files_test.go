@@ -57,7 +57,8 @@ func verify(cert *x509.Certificate, ca []byte, host string, usage x509.ExtKeyUsa
 
 func TestCertificatesAreValidForTheirPurposeOnly(t *testing.T) {
 	secrets := issue(t, t.TempDir(), "cluster-1")
-	server, client := secrets["autoscaler.yaml"], secrets["manager-cluster-1.yaml"]
+	server := secrets["autoscaler.yaml"]
+	client := secrets["manager-cluster-1.yaml"]
 
 	for _, host := range []string{"drover-autoscaler.fleet-system.svc", "autoscaler.fleet.example", "127.0.0.1"} {
 		if err := verify(leaf(t, server), client.Data["ca.crt"], host, x509.ExtKeyUsageServerAuth); err != nil {
@@ -108,7 +109,8 @@ func TestSecondCallUsesTheSameAuthority(t *testing.T) {
 			t.Errorf("%s was signed by a new authority", name)
 		}
 	}
-	old, renewed := leaf(t, first["manager-cluster-1.yaml"]), leaf(t, second["manager-cluster-1.yaml"])
+	old := leaf(t, first["manager-cluster-1.yaml"])
+	renewed := leaf(t, second["manager-cluster-1.yaml"])
 	if old.SerialNumber.Cmp(renewed.SerialNumber) == 0 {
 		t.Error("the second run did not renew the certificate of cluster-1")
 	}

@@ -62,7 +62,8 @@ func TestSyncWritesMissingAndExpiringCertificates(t *testing.T) {
 		{"the authority is deleted", time.Minute, remove("drover-ca"), all},
 		{"two thirds of the authority's time are over", 2500 * day, nil, all},
 	} {
-		if at = at.Add(step.after); step.change != nil {
+		at = at.Add(step.after)
+		if step.change != nil {
 			step.change()
 		}
 		written, err := issuer.Sync(t.Context(), at)

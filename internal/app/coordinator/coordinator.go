@@ -97,7 +97,7 @@ func build(restConfig *rest.Config, config *configv1alpha1.CoordinatorConfigurat
 // checkFiles returns an error that names the field of a missing file. The webhook server would fail later, and without the field.
 func checkFiles(c configv1alpha1.LabelWebhookConfig) error {
 	for _, file := range []struct{ field, path string }{
-		{"certFile", c.CertFile}, {"keyFile", c.KeyFile},
+		{field: "certFile", path: c.CertFile}, {field: "keyFile", path: c.KeyFile},
 	} {
 		if _, err := os.Stat(file.path); err != nil {
 			return fmt.Errorf("webhook.%s: %w", file.field, err)

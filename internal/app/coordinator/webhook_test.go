@@ -86,7 +86,9 @@ func TestKubectlAppliesTheWebhook(t *testing.T) {
 		t.Helper()
 		var out, stderr bytes.Buffer
 		cmd := exec.CommandContext(t.Context(), path, append([]string{"--kubeconfig", plane.Kubeconfig()}, args...)...)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = in, &out, &stderr
+		cmd.Stdin = in
+		cmd.Stdout = &out
+		cmd.Stderr = &stderr
 		if err := cmd.Run(); err != nil {
 			t.Fatalf("kubectl %s: %v\n%s", strings.Join(args, " "), err, stderr.String())
 		}

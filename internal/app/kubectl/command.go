@@ -110,7 +110,8 @@ func (c *command) why() *cobra.Command {
 			kinds := append(droverKinds(), &kueue.WorkloadList{})
 			explain := func(s *survey) (*Why, error) { return s.explain(namespace, parseTarget(args[0], mapper)) }
 			if name, isNode := nodeNamed(args[0]); isNode {
-				kinds, explain = nodeKinds(), func(s *survey) (*Why, error) { return explainNode(s, name) }
+				kinds = nodeKinds()
+				explain = func(s *survey) (*Why, error) { return explainNode(s, name) }
 			}
 			o, err := readObjects(cmd.Context(), reader, kinds)
 			if err != nil {

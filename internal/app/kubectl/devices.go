@@ -82,7 +82,7 @@ func (d *clusterDevices) unread() bool {
 func (d *clusterDevices) lacksClaim(pod *corev1.Pod) bool {
 	for i := range pod.Spec.ResourceClaims {
 		name, _, err := resourceclaim.Name(pod, &pod.Spec.ResourceClaims[i])
-		if err != nil || name != nil && find[*resourcev1.ResourceClaim](d.objects, pod.Namespace, *name) == nil {
+		if err != nil || (name != nil && find[*resourcev1.ResourceClaim](d.objects, pod.Namespace, *name) == nil) {
 			return true
 		}
 	}

@@ -66,7 +66,7 @@ func (s *survey) explainGang(w *Why, pod *corev1.Pod) bool {
 
 // gangStops reports whether a pod's PodGroup explains why it has no request. Schedulers do not try a pod whose PodGroup or queue is missing.
 func (s *survey) gangStops(pod *corev1.Pod, tried bool) bool {
-	return s.gangResult.Held[pod].Cause == gangs.Refused || !tried && s.gangResult.Warnings[pod] != ""
+	return s.gangResult.Held[pod].Cause == gangs.Refused || (!tried && s.gangResult.Warnings[pod] != "")
 }
 
 // countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.

@@ -154,7 +154,8 @@ var (
 func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object) {
 	t.Helper()
 	decoder := serializer.NewCodecFactory(scheme(t)).UniversalDeserializer()
-	names, needs := map[string]string{}, map[string]string{}
+	names := map[string]string{}
+	needs := map[string]string{}
 	for _, document := range strings.Split(text, "\n---\n") {
 		n := 1
 		if m := copies.FindStringSubmatch(document); m != nil {
@@ -181,7 +182,8 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 					pod := o.OwnerReferences[0]
 					o.Name = demand.Name(pod.Name, pod.UID)
 					profile, _ := capacity.ProfileOf(o)
-					names[pod.Name], needs[pod.Name] = o.Name, profile.ID()
+					names[pod.Name] = o.Name
+					needs[pod.Name] = profile.ID()
 				}
 			case *fleetv1alpha1.UpcomingNode:
 				plan := map[string]int32{}

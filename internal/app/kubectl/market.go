@@ -37,7 +37,8 @@ func readMarket(ctx context.Context, cluster cluster, flags *planFlags, o *objec
 	pods := slices.DeleteFunc(all[*corev1.Pod](o), func(pod *corev1.Pod) bool {
 		return pod.Labels["app.kubernetes.io/name"] != "karpenter" || pod.Status.Phase != corev1.PodRunning
 	})
-	m, zones := &market{settings: settingsOf(pods)}, zonesOf(o, k)
+	m := &market{settings: settingsOf(pods)}
+	zones := zonesOf(o, k)
 	m.ec2, m.title = ec2.ListPrices(zones)
 	listPrices := m.ec2
 	switch {
@@ -50,7 +51,9 @@ func readMarket(ctx context.Context, cluster cluster, flags *planFlags, o *objec
 		if err != nil {
 			return nil, err
 		}
-		m.title, m.listed, m.ec2 = list.title, list.offerings, ec2.OwnPrices(list.offerings, zones)
+		m.title = list.title
+		m.listed = list.offerings
+		m.ec2 = ec2.OwnPrices(list.offerings, zones)
 	case flags.prices == "" && len(k.classes) > 0:
 		if err := m.scrapeLeader(ctx, cluster, pods); err != nil {
 			k.note("Karpenter's prices were not read: %v. The plan has list prices, at which spot costs as much as on-demand, and may have "+
@@ -79,7 +82,8 @@ func (m *market) scrapeLeader(ctx context.Context, cluster cluster, pods []*core
 	for _, pod := range pods {
 		read, err := scrape(ctx, cluster, pod)
 		if err == nil {
-			m.ec2, m.title = read, fmt.Sprintf("Karpenter's metrics, from the pod %s/%s", pod.Namespace, pod.Name)
+			m.ec2 = read
+			m.title = fmt.Sprintf("Karpenter's metrics, from the pod %s/%s", pod.Namespace, pod.Name)
 			return nil
 		}
 		if failure == nil || errors.Is(failure, ec2.ErrNoPrices) { // a standby's answer explains the least

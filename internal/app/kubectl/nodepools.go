@@ -111,7 +111,9 @@ func (k *karpenterObjects) readFile(path string, in io.Reader) error {
 }
 
 func (k *karpenterObjects) add(object *unstructured.Unstructured) error {
-	switch name, kind := object.GetName(), object.GroupVersionKind(); {
+	name := object.GetName()
+	kind := object.GroupVersionKind()
+	switch {
 	case name == "":
 		return fmt.Errorf("%s: metadata.name: Required value", kind.Kind)
 	case kind == nodePoolKind:
@@ -125,7 +127,8 @@ func (k *karpenterObjects) add(object *unstructured.Unstructured) error {
 		if old := k.classes[name]; old != nil && object.Object["status"] == nil {
 			object.Object["status"] = old.Object["status"]
 		}
-		k.classes[name], k.classesFromFiles = object, append(k.classesFromFiles, name)
+		k.classes[name] = object
+		k.classesFromFiles = append(k.classesFromFiles, name)
 		return nil
 	default:
 		return fmt.Errorf("%s %s: apiVersion: %q: must be version v1 of Karpenter's API", kind.Kind, name, object.GetAPIVersion())
@@ -143,7 +146,8 @@ func decodeObjects(in io.Reader) (objects []*unstructured.Unstructured, _ error)
 		if err == nil {
 			err = yaml.Unmarshal(document, &object.Object)
 		}
-		if objects = append(objects, object); err == nil && object.IsList() {
+		objects = append(objects, object)
+		if err == nil && object.IsList() {
 			err = object.EachListItem(func(item runtime.Object) error {
 				objects = append(objects, item.(*unstructured.Unstructured))
 				return nil

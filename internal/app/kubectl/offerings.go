@@ -58,13 +58,14 @@ func (c *comparison) offerings(demand *capacity.Snapshot) []capacity.Offering {
 			examples[node.Labels[corev1.LabelInstanceTypeStable]] = node
 		}
 	}
-	pools, zones := poolsOf(nodes, keysOf(demand), c.devices), domainsOf(nodes)
+	pools := poolsOf(nodes, keysOf(demand), c.devices)
+	zones := domainsOf(nodes)
 	devices := c.prices.devices()
 	var out []capacity.Offering
 	for i := range c.prices.types {
 		t := &c.prices.types[i]
 		for _, p := range pools {
-			if t.priced || !architectures[t.Labels[corev1.LabelArchStable]] && len(architectures) > 0 || !p.accepts(t, devices, pools) {
+			if t.priced || (!architectures[t.Labels[corev1.LabelArchStable]] && len(architectures) > 0) || !p.accepts(t, devices, pools) {
 				continue
 			}
 			o := t.Offering
@@ -124,7 +125,8 @@ func poolsOf(nodes []*corev1.Node, keys map[string]bool, published *clusterDevic
 		has := capacity.ResourcesOf(node.Status.Allocatable)
 		key := p.suffix(0)
 		if byKey[key] == nil {
-			p.every, p.some = has.Clone(), capacity.Resources{}
+			p.every = has.Clone()
+			p.some = capacity.Resources{}
 			byKey[key] = p
 		}
 		p = byKey[key]
@@ -163,13 +165,14 @@ func (p *pool) suffix(pools int) string {
 // domainsOf returns the zones of the nodes.
 func domainsOf(nodes []*corev1.Node) (domains []capacity.Domain) {
 	for _, node := range nodes {
-		zone, region := node.Labels[corev1.LabelTopologyZone], node.Labels[corev1.LabelTopologyRegion]
+		zone := node.Labels[corev1.LabelTopologyZone]
+		region := node.Labels[corev1.LabelTopologyRegion]
 		if zone == "" || slices.ContainsFunc(domains, func(d capacity.Domain) bool { return d.Name == zone }) {
 			continue
 		}
 		// Volume drivers have their own labels for the same zone.
 		labels := maps.Clone(node.Labels)
-		maps.DeleteFunc(labels, func(_, value string) bool { return value == "" || value != zone && value != region })
+		maps.DeleteFunc(labels, func(_, value string) bool { return value == "" || (value != zone && value != region) })
 		domains = append(domains, capacity.Domain{Name: zone, Labels: labels})
 	}
 	return domains
@@ -191,8 +194,8 @@ func (p *prices) devices() (names []corev1.ResourceName) {
 // a device is used only in pools with this device, if there are any.
 func (p *pool) accepts(t *instanceType, devices []corev1.ResourceName, pools []*pool) bool {
 	for _, name := range devices {
-		if t.Allocatable[name] == 0 && p.every[name] > 0 ||
-			t.Allocatable[name] > 0 && p.some[name] == 0 && slices.ContainsFunc(pools, func(other *pool) bool { return other.some[name] > 0 }) {
+		if (t.Allocatable[name] == 0 && p.every[name] > 0) ||
+			(t.Allocatable[name] > 0 && p.some[name] == 0 && slices.ContainsFunc(pools, func(other *pool) bool { return other.some[name] > 0 })) {
 			return false
 		}
 	}
@@ -201,7 +204,8 @@ func (p *pool) accepts(t *instanceType, devices []corev1.ResourceName, pools []*
 
 // complete returns labels and resources of a type, from the price list and from the cluster's nodes. The example is a node of the type, or nil.
 func (p *pool) complete(t *instanceType, example *corev1.Node, list *prices) (map[string]string, capacity.Resources) {
-	labels, allocatable := map[string]string{}, t.Allocatable.Clone()
+	labels := map[string]string{}
+	allocatable := t.Allocatable.Clone()
 	maps.Copy(labels, p.labels)
 	maps.Copy(labels, t.Labels)
 	for _, stable := range []string{corev1.LabelArchStable, corev1.LabelOSStable, corev1.LabelInstanceTypeStable} {

@@ -59,7 +59,8 @@ func (c *comparison) limits(running []*corev1.Node) (limits []plan.Limit) {
 // correct gives an offering the resources and the labels of hardware that all its running nodes have. An installation learns them, too,
 // from two nodes on.
 func correct(o *capacity.Offering, nodes []*corev1.Node) {
-	labels, least := maps.Clone(nodes[0].Labels), capacity.ResourcesOf(nodes[0].Status.Allocatable)
+	labels := maps.Clone(nodes[0].Labels)
+	least := capacity.ResourcesOf(nodes[0].Status.Allocatable)
 	for _, node := range nodes {
 		maps.DeleteFunc(labels, func(key, value string) bool { return node.Labels[key] != value || !hasPrefix(hardwareLabels)(key) })
 		has := capacity.ResourcesOf(node.Status.Allocatable)
@@ -68,7 +69,8 @@ func correct(o *capacity.Offering, nodes []*corev1.Node) {
 		}
 	}
 	maps.Copy(labels, o.Labels)
-	o.Labels, o.Allocatable = labels, o.Allocatable.Clone()
+	o.Labels = labels
+	o.Allocatable = o.Allocatable.Clone()
 	for name, amount := range least {
 		if amount > 0 {
 			o.Allocatable[name] = amount
@@ -95,7 +97,8 @@ func (c *comparison) reservationLimit(o *capacity.Offering, running []*corev1.No
 }
 
 func (c *comparison) nodePoolLimits(name string, running []*corev1.Node) (limits []plan.Limit) {
-	group, used := c.prices.nodePools[name], capacity.Resources{}
+	group := c.prices.nodePools[name]
+	used := capacity.Resources{}
 	for _, node := range running {
 		if node.Labels[nodepool.LabelNodePool] == name {
 			used = used.Add(countedInLimits(node))
@@ -106,7 +109,8 @@ func (c *comparison) nodePoolLimits(name string, running []*corev1.Node) (limits
 		limit := plan.Limit{Text: fmt.Sprintf("%s %s of %s", resource, &amount, group.Name), Requirements: group.Requirements,
 			Unit: plan.UnitCapacity, Resource: resource, Left: float64(max(group.Limits[resource]-used[resource], 0))}
 		if resource == capacity.ResourceNodes {
-			limit.Unit, limit.Resource = plan.UnitMachines, ""
+			limit.Unit = plan.UnitMachines
+			limit.Resource = ""
 		}
 		limits = append(limits, limit)
 	}
@@ -120,7 +124,8 @@ func countedInLimits(node *corev1.Node) capacity.Resources {
 
 // keptByNodePool returns why an installation would not replace a node, or "" if it may.
 func (c *comparison) keptByNodePool(node *corev1.Node) string {
-	group, cause := c.prices.nodePools[node.Labels[nodepool.LabelNodePool]], capacity.RemovalSurplus
+	group := c.prices.nodePools[node.Labels[nodepool.LabelNodePool]]
+	cause := capacity.RemovalSurplus
 	if slices.ContainsFunc(c.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) }) {
 		cause = capacity.RemovalConsolidated
 	}

@@ -154,7 +154,7 @@ func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	made.noteHostSpreads(o, func(changed *objects) *Plan { return planFrom(changed, p, blocked, now) })
 	if own := p.typesOf(all[*corev1.Node](o)); len(own.types) > 0 {
 		same := planFrom(o, own, blocked, now)
-		made.SameTypes = &SameTypes{same.Drover, same.Waiting}
+		made.SameTypes = &SameTypes{Fleet: same.Drover, Waiting: same.Waiting}
 	}
 	return made
 }
@@ -166,7 +166,8 @@ func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 		objects: o, prices: p, judge: read.Judge(o, metav1.NamespaceAll),
 		pods: map[string][]*corev1.Pod{}, members: map[string]int32{}, kept: map[string]string{}, extra: map[*corev1.Pod][]capacity.Requirement{},
 	}
-	c.judge.Clock, c.judge.Groups = clock.RealClock{}, o.groups
+	c.judge.Clock = clock.RealClock{}
+	c.judge.Groups = o.groups
 	for _, node := range all[*corev1.Node](o) {
 		// Pods with affinity to each other can move together if all nodes are the autoscaler's.
 		node = asMachine(node, node.Name)
@@ -245,7 +246,8 @@ func (c *comparison) groupOf(node *corev1.Node) NodeGroup {
 	group := NodeGroup{InstanceType: instanceTypeOf(node.Labels), Nodes: 1, Kept: c.kept[node.Name], CostPerHour: c.priceOf(node),
 		allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, c.pods[node.Name]).Free}
 	if c.prices.nodePools != nil {
-		group.NodePool, group.CapacityType = node.Labels[nodepool.LabelNodePool], capacityTypeOf(node)
+		group.NodePool = node.Labels[nodepool.LabelNodePool]
+		group.CapacityType = capacityTypeOf(node)
 	}
 	return group
 }
@@ -271,8 +273,10 @@ func (f *Fleet) add(g NodeGroup) {
 	for _, sum := range []*NodeGroup{&f.Nodes[at], &f.Total} {
 		sum.Nodes += g.Nodes
 		sum.CostPerHour = round(sum.CostPerHour + g.CostPerHour)
-		sum.allocatable, sum.free = sum.allocatable.Add(g.allocatable), sum.free.Add(g.free)
-		sum.CPU, sum.Memory = sum.requested(corev1.ResourceCPU), sum.requested(corev1.ResourceMemory)
+		sum.allocatable = sum.allocatable.Add(g.allocatable)
+		sum.free = sum.free.Add(g.free)
+		sum.CPU = sum.requested(corev1.ResourceCPU)
+		sum.Memory = sum.requested(corev1.ResourceMemory)
 	}
 }
 
@@ -359,7 +363,9 @@ func (c *comparison) addPod(pod *corev1.Pod, node *corev1.Node) error {
 		template := c.objects.forEvictions().RolloutOf(eviction.WorkloadOf(pod)).Template
 		profile.Resources = eviction.Resize(profile.Resources, profile.Resources, capacity.RequestsOf(cmp.Or(template, &pod.Spec)))
 	}
-	if g, members := profile.Group, c.members[podgroups.KeyOf(pod)]; pod.Spec.NodeName == "" && g != nil && members < g.MinCount {
+	g := profile.Group
+	members := c.members[podgroups.KeyOf(pod)]
+	if pod.Spec.NodeName == "" && g != nil && members < g.MinCount {
 		c.addUnplaced(1, []string{workloadOf(pod)}, fmt.Sprintf("the gang %s starts with %d pods, and has %d", g.Name, g.MinCount, members))
 		return nil
 	}
@@ -522,7 +528,8 @@ func (c *comparison) addLaunches(launches []plan.Launch, offered []capacity.Offe
 		}
 		group := NodeGroup{InstanceType: instanceTypeOf(labels), Nodes: 1, CostPerHour: domain.Cost, allocatable: o.Allocatable, free: node.Free}
 		if c.prices.nodePools != nil {
-			group.NodePool, group.CapacityType = labels[nodepool.LabelNodePool], labels[nodepool.LabelCapacityType]
+			group.NodePool = labels[nodepool.LabelNodePool]
+			group.CapacityType = labels[nodepool.LabelCapacityType]
 		}
 		c.Drover.add(group)
 	}

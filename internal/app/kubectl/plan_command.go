@@ -79,7 +79,8 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	if list == nil {
 		name := flags.prices
 		if name == "" {
-			if name = cloudOf(all[*corev1.Node](o)); name == "" {
+			name = cloudOf(all[*corev1.Node](o))
+			if name == "" {
 				name = "aws"
 				notes = append(notes, "No node's providerID names a cloud that has a price list here. The plan takes instance types of AWS; --prices takes others.")
 			}

@@ -19,7 +19,8 @@ func nodesOf(f Fleet) map[string]int {
 }
 
 func TestThePlanHasTheNodesThatTheAllocatorNeeds(t *testing.T) {
-	h100s, a100s := gpus("H100", 8, ""), gpus("A100", 8, "")
+	h100s := gpus("H100", 8, "")
+	a100s := gpus("A100", 8, "")
 	described := []string{gpuType("h", 30, h100s), gpuType("a", 10, a100s)}
 	unknown := []string{gpuType("h", 30, ""), gpuType("a", 10, "")}
 	direct := func(name string) string {

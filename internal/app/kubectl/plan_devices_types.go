@@ -28,7 +28,7 @@ type deviceSet struct {
 }
 
 func newDeviceSet(labels map[string]string, pools []devices.Pool) deviceSet {
-	return deviceSet{labels, pools, sync.OnceValue(func() *fleetpb.DeviceTemplate {
+	return deviceSet{labels: labels, pools: pools, template: sync.OnceValue(func() *fleetpb.DeviceTemplate {
 		t, err := devices.Pack(pools)
 		if err != nil {
 			return nil

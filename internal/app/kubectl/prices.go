@@ -108,7 +108,8 @@ func cloudOf(nodes []*corev1.Node) string { return pricelist.CloudOf(nodes) }
 
 // typesOf returns the list with only the instance types of the nodes, which can all be used for new nodes.
 func (p *prices) typesOf(nodes []*corev1.Node) *prices {
-	own, running := *p, map[string]bool{}
+	own := *p
+	running := map[string]bool{}
 	own.types = nil
 	for _, node := range nodes {
 		running[node.Labels[corev1.LabelInstanceTypeStable]] = true
@@ -125,7 +126,8 @@ func (p *prices) typesOf(nodes []*corev1.Node) *prices {
 // find returns the entry for a node, or nil. If there are several for its instance type, such as spot and on-demand, it prefers one with the node's
 // labels, and then one with its capacity type.
 func (p *prices) find(node *corev1.Node) (found *instanceType) {
-	name, sold := node.Labels[corev1.LabelInstanceTypeStable], capacityTypeOf(node)
+	name := node.Labels[corev1.LabelInstanceTypeStable]
+	sold := capacityTypeOf(node)
 	for i := range p.types {
 		t := &p.types[i]
 		if t.name != name {

@@ -37,9 +37,9 @@ func TestPriceListsOfTheClouds(t *testing.T) {
 			names = append(names, o.name)
 			// Prices for Windows or per month are outside of the limits.
 			perCore := o.Cost * 1000 / float64(o.Allocatable[corev1.ResourceCPU])
-			if perCore < leastPerCore || perCore > mostPerCore && !slices.ContainsFunc(p.devices(), func(d corev1.ResourceName) bool {
+			if perCore < leastPerCore || (perCore > mostPerCore && !slices.ContainsFunc(p.devices(), func(d corev1.ResourceName) bool {
 				return o.Allocatable[d] > 0
-			}) {
+			})) {
 				t.Errorf("%s: a core of %s costs %.3f an hour, want %.3f to %.3f", cloud, o.name, perCore, leastPerCore, mostPerCore)
 			}
 		}

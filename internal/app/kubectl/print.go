@@ -177,7 +177,8 @@ func (b *Blocker) text() string {
 func (f *Fleet) rows() []string {
 	rows := []string{"NODES\tINSTANCE TYPE\tCPU\tMEMORY\tCOST/H"}
 	row := func(name string, g *NodeGroup) {
-		cost, kept := "-", ""
+		cost := "-"
+		kept := ""
 		if g.CostPerHour > 0 {
 			cost = fmt.Sprintf("%.2f", g.CostPerHour)
 		}
@@ -202,7 +203,8 @@ func (f *Fleet) rows() []string {
 const hoursPerMonth = 730
 
 func (p *Plan) summary() string {
-	now, then := p.Now.Total, p.Drover.Total
+	now := p.Now.Total
+	then := p.Drover.Total
 	text := fmt.Sprintf("Drover would run %s instead of %d", count(then.Nodes, "node", "nodes"), now.Nodes)
 	expected := then.CostPerHour
 	if p.SavingPerHour > 0 {

@@ -33,10 +33,10 @@ type relaxation struct {
 	change func(*corev1.PodSpec)
 }
 
-var honouredTaints = relaxation{spreadsByHost, honorTaints}
+var honouredTaints = relaxation{rule: spreadsByHost, change: honorTaints}
 
 // relaxations has the smallest change first.
-var relaxations = []relaxation{honouredTaints, {keepsApart, dropRules}}
+var relaxations = []relaxation{honouredTaints, {rule: keepsApart, change: dropRules}}
 
 const hostSpread = "a hard spread by host name, which also counts tainted nodes and those that are being drained"
 
@@ -145,7 +145,7 @@ func (c roomCheck) refused(podsOn map[string][]*corev1.Pod) map[string]noRoom {
 	var hosts, candidates []*drain.Host
 	for _, node := range nodes {
 		host := drain.HostOf(s.devices.addTo(node), podsOn[node.Name], in, s.now)
-		host.Closed = host.Closed || c.onlyMachines && !capacity.IsManaged(node.Labels)
+		host.Closed = host.Closed || (c.onlyMachines && !capacity.IsManaged(node.Labels))
 		hosts = append(hosts, host)
 		if slices.Contains(c.drained, node) {
 			candidates = append(candidates, host)

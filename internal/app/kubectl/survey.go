@@ -144,7 +144,7 @@ func (s *survey) addWorkload(need, workload string) {
 func (s *survey) readVerdicts() {
 	last := map[string]*corev1.Event{}
 	for _, event := range all[*corev1.Event](s.objects) {
-		if event.InvolvedObject.Kind != "CapacityRequest" || event.Reason != "CapacityShort" && event.Reason != "CapacityFound" {
+		if event.InvolvedObject.Kind != "CapacityRequest" || (event.Reason != "CapacityShort" && event.Reason != "CapacityFound") {
 			continue
 		}
 		need := s.rollup.NeedOfRequest(types.NamespacedName{Namespace: event.InvolvedObject.Namespace, Name: event.InvolvedObject.Name})

@@ -26,7 +26,10 @@ func ownersOfWorkload(workload *kueue.Workload) (owners []reference) {
 		owners = append(owners, referenceTo(&workload.OwnerReferences[i]))
 	}
 	if apiVersion, kind, found := strings.Cut(workload.Annotations[annotationOwnerKind], ", Kind="); found {
-		owners = append(owners, reference{schema.FromAPIVersionAndKind(apiVersion, kind).GroupKind(), workload.Annotations[annotationOwnerName]})
+		owners = append(owners, reference{
+			kind: schema.FromAPIVersionAndKind(apiVersion, kind).GroupKind(),
+			name: workload.Annotations[annotationOwnerName],
+		})
 	}
 	return owners
 }

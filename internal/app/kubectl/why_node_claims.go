@@ -30,7 +30,7 @@ func namedClaims(pod *corev1.Pod) (claims []sharedClaim) {
 		if ref.ResourceClaimName == nil {
 			continue
 		}
-		if claim := (sharedClaim{pod.Spec.NodeName, pod.Namespace, *ref.ResourceClaimName}); !slices.Contains(claims, claim) {
+		if claim := (sharedClaim{node: pod.Spec.NodeName, namespace: pod.Namespace, name: *ref.ResourceClaimName}); !slices.Contains(claims, claim) {
 			claims = append(claims, claim)
 		}
 	}

@@ -75,10 +75,12 @@ func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
 		return "", "" // see protection
 	}
 	p.Protection = "" // otherwise it would hide the other reasons
-	if why = p.HeldByVolume(r.cluster); why != "" {
+	why = p.HeldByVolume(r.cluster)
+	if why != "" {
 		return why, "Give the workload a ReadWriteMany volume, or " + allowDowntime
 	}
-	if why = p.Stays(r.cluster, false); why != "" {
+	why = p.Stays(r.cluster, false)
+	if why != "" {
 		return why, "Wait for the end of the Job or gang. If it may be restarted, annotate its pods or their namespace with " +
 			fleetv1alpha1.AnnotationEvictionWeight + "=1."
 	}

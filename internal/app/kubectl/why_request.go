@@ -44,7 +44,7 @@ func (s *survey) explainUnacknowledged(w *Why, request *fleetv1alpha1.CapacityRe
 // explainRoom explains a request for which no node is being launched. No object says on which node the autoscaler keeps its room, so this
 // looks for the nodes that have some.
 func (s *survey) explainRoom(w *Why, need *capacity.Need) {
-	if s.unread[reflect.TypeFor[*corev1.Node]()] != nil || need.Profile.Devices != nil && s.devices.unread() {
+	if s.unread[reflect.TypeFor[*corev1.Node]()] != nil || (need.Profile.Devices != nil && s.devices.unread()) {
 		w.add("verdict", "You may not see whether a ready node has room for it.")
 		return
 	}

@@ -28,7 +28,7 @@ type reference struct {
 }
 
 func referenceTo(owner *metav1.OwnerReference) reference {
-	return reference{schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupKind(), owner.Name}
+	return reference{kind: schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupKind(), name: owner.Name}
 }
 
 // target is the argument of why: NAME or TYPE/NAME.
@@ -44,7 +44,7 @@ func parseTarget(arg string, mapper apimeta.RESTMapper) target {
 	if !typed {
 		return target{reference: reference{name: arg}}
 	}
-	return target{reference{kindFor(resource, mapper), name}, resource}
+	return target{reference: reference{kind: kindFor(resource, mapper), name: name}, resource: resource}
 }
 
 // kindFor resolves a type as kubectl does. The result is empty if that fails.
@@ -61,7 +61,7 @@ func kindFor(resource string, mapper apimeta.RESTMapper) schema.GroupKind {
 
 // exactly returns the target that matches only this object.
 func exactly(object reference) target {
-	return target{object, object.kind.Kind + "." + object.kind.Group}
+	return target{reference: object, resource: object.kind.Kind + "." + object.kind.Group}
 }
 
 func (t target) String() string {
@@ -107,13 +107,13 @@ func namesOf(kind string) []string {
 // ownersOfPod returns the controller of a pod, after the owners of that controller that the pod's labels name.
 func ownersOfPod(pod *corev1.Pod) (owners []reference) {
 	if name := pod.Labels["leaderworkerset.sigs.k8s.io/name"]; name != "" {
-		owners = append(owners, reference{schema.GroupKind{Group: "leaderworkerset.x-k8s.io", Kind: "LeaderWorkerSet"}, name})
+		owners = append(owners, reference{kind: schema.GroupKind{Group: "leaderworkerset.x-k8s.io", Kind: "LeaderWorkerSet"}, name: name})
 	}
 	if name := pod.Labels["jobset.sigs.k8s.io/jobset-name"]; name != "" {
-		owners = append(owners, reference{schema.GroupKind{Group: "jobset.x-k8s.io", Kind: "JobSet"}, name})
+		owners = append(owners, reference{kind: schema.GroupKind{Group: "jobset.x-k8s.io", Kind: "JobSet"}, name: name})
 	}
 	if kind, name := ownerOf(pod); kind == "Deployment" {
-		owners = append(owners, reference{schema.GroupKind{Group: appsv1.GroupName, Kind: kind}, name})
+		owners = append(owners, reference{kind: schema.GroupKind{Group: appsv1.GroupName, Kind: kind}, name: name})
 	}
 	if controller := metav1.GetControllerOfNoCopy(pod); controller != nil && controller.Kind != podKind.Kind {
 		owners = append(owners, referenceTo(controller))

@@ -57,7 +57,8 @@ func TestManagerLeadsAndStops(t *testing.T) {
 		}
 	}
 	config := &configv1alpha1.ManagerConfiguration{ClusterID: "cluster-1"}
-	config.MetricsBindAddress, config.HealthProbeBindAddress = "127.0.0.1:0", "0"
+	config.MetricsBindAddress = "127.0.0.1:0"
+	config.HealthProbeBindAddress = "0"
 	config.Autoscaler.Address = "127.0.0.1:1" // unreachable
 	config.Autoscaler.TLS.Insecure = true
 	config.Default()

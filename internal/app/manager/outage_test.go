@@ -114,7 +114,8 @@ func TestAPIServerOutage(t *testing.T) {
 	}
 	var stale float64
 	eventually(t, "the metric does not change while roll-ups are sent", func() bool {
-		before, sent := demandTimestamp(), autoscaler.sent()
+		before := demandTimestamp()
+		sent := autoscaler.sent()
 		eventually(t, "the manager sends more roll-ups", func() bool { return autoscaler.sent() >= sent+3 })
 		stale = demandTimestamp()
 		return stale == before
@@ -141,7 +142,8 @@ func managerCommand(t *testing.T, kubeconfig, autoscaler string, change func(*co
 			LeaderElection: configv1alpha1.LeaderElectionConfig{LeaderElect: ptr.To(false)},
 		},
 	}
-	config.Autoscaler.Address, config.Autoscaler.TLS.Insecure = autoscaler, true
+	config.Autoscaler.Address = autoscaler
+	config.Autoscaler.TLS.Insecure = true
 	config.RollUp.Period = &metav1.Duration{Duration: 100 * time.Millisecond}
 	change(config)
 	data, err := yaml.Marshal(config)
@@ -171,7 +173,8 @@ func startManager(t *testing.T, kubeconfig, autoscaler string) (demandTimestamp 
 	metrics := fmt.Sprintf("127.0.0.1:%d", port)
 	manager := managerCommand(t, kubeconfig, autoscaler, func(c *configv1alpha1.ManagerConfiguration) { c.MetricsBindAddress = metrics })
 	var log bytes.Buffer
-	manager.Stdout, manager.Stderr = &log, &log
+	manager.Stdout = &log
+	manager.Stderr = &log
 	if err := manager.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,8 @@ func newTraces(ctx context.Context, config *configv1alpha1.TracingConfig) (t tra
 	if config == nil {
 		return t, nil
 	}
-	all, everything := *config, int32(1_000_000)
+	all := *config
+	everything := int32(1_000_000)
 	all.SamplingRatePerMillion = &everything
 	for _, c := range []*configv1alpha1.TracingConfig{config, &all} {
 		p, err := provider.New(ctx, LeaseName, c)
@@ -39,7 +40,8 @@ func newTraces(ctx context.Context, config *configv1alpha1.TracingConfig) (t tra
 		}
 		t.providers = append(t.providers, p)
 	}
-	t.pods, t.rollUps = t.providers[0].Tracer(LeaseName), t.providers[1].Tracer(LeaseName)
+	t.pods = t.providers[0].Tracer(LeaseName)
+	t.rollUps = t.providers[1].Tracer(LeaseName)
 	t.dial = []grpc.DialOption{grpc.WithStatsHandler(otelgrpc.NewClientHandler(
 		otelgrpc.WithTracerProvider(noop.NewTracerProvider()), otelgrpc.WithPropagators(propagation.TraceContext{})))}
 	return t, nil

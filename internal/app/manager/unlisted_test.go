@@ -54,7 +54,8 @@ func runsWithoutForbiddenKinds(t *testing.T, cp *controlplane.ControlPlane, c cl
 	autoscaler, address := startAutoscaler(t)
 	manager := managerCommand(t, kubeconfig, address, func(c *configv1alpha1.ManagerConfiguration) { c.Kueue.Enabled = true })
 	var log bytes.Buffer
-	manager.Stdout, manager.Stderr = &log, &log
+	manager.Stdout = &log
+	manager.Stderr = &log
 	if err := manager.Start(); err != nil {
 		t.Fatal(err)
 	}

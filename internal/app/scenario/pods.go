@@ -19,7 +19,7 @@ func ownerOf(o metav1.Object) (owner key, owned bool) {
 	if ref == nil {
 		return key{}, false
 	}
-	return key{qualified(ref.APIVersion, ref.Kind), o.GetNamespace(), ref.Name}, true
+	return key{kind: qualified(ref.APIVersion, ref.Kind), namespace: o.GetNamespace(), name: ref.Name}, true
 }
 
 // rootOf returns the controller in the input that stands for a Pod or ReplicaSet, or else the object itself.

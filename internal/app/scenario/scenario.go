@@ -108,7 +108,7 @@ func (c *converter) clusterAndEvents(workloads []*workload, origins map[string]s
 	var events, objects []fields
 	for _, w := range workloads {
 		if w.Kind == kindDaemonSet {
-			c.keep("apps/v1", key{kindDaemonSet, w.Namespace, w.Name}, fields{"spec": fields{"template": w.Template}})
+			c.keep("apps/v1", key{kind: kindDaemonSet, namespace: w.Namespace, name: w.Name}, fields{"spec": fields{"template": w.Template}})
 			continue
 		}
 		origins[fmt.Sprintf("events[%d].create", len(events))] = c.origin(w.source)

@@ -34,7 +34,8 @@ var systemPriorities = map[string]int32{"system-cluster-critical": 2_000_000_000
 
 // templateOf returns the fields that matter for scheduling, with what the API server's admission would add.
 func (c *converter) templateOf(w *workload) corev1.PodTemplateSpec {
-	owner, template := w.owner, &w.Template
+	owner := w.owner
+	template := &w.Template
 	in := template.Spec.DeepCopy()
 	spec := corev1.PodSpec{
 		Containers:                c.containersOf(w, in.Containers),

@@ -54,7 +54,7 @@ func (c *converter) provideVolumes(w *workload) {
 }
 
 func (c *converter) provideClaim(w *workload, name string) {
-	k := key{"PersistentVolumeClaim", w.Namespace, name}
+	k := key{kind: "PersistentVolumeClaim", namespace: w.Namespace, name: name}
 	claim := find[*corev1.PersistentVolumeClaim](c.Objects, w.Namespace, name)
 	if claim == nil {
 		c.remarks.add("Missing PersistentVolumeClaims are assumed to exist", w.Namespace+"/"+name)

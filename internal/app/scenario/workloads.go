@@ -172,7 +172,7 @@ func (c *converter) withoutRunningCronJobs(workloads []*workload) []*workload {
 func (c *converter) autoscale(workloads []*workload) {
 	for _, hpa := range all[*autoscalingv2.HorizontalPodAutoscaler](c.Objects) {
 		ref := hpa.Spec.ScaleTargetRef
-		target := key{qualified(ref.APIVersion, ref.Kind), hpa.Namespace, ref.Name}
+		target := key{kind: qualified(ref.APIVersion, ref.Kind), namespace: hpa.Namespace, name: ref.Name}
 		for _, w := range workloads {
 			if w.source == target && w.Replicas > 0 {
 				w.Replicas = max(min(w.Replicas, hpa.Spec.MaxReplicas), ptr.Deref(hpa.Spec.MinReplicas, 1))

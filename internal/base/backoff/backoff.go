@@ -8,7 +8,8 @@ import "time"
 
 // Doubled returns base, doubled so many times, but at most limit. It does not overflow. A negative count means none.
 func Doubled(base time.Duration, times int, limit time.Duration) time.Duration {
-	if times = max(times, 0); base > limit>>times {
+	times = max(times, 0)
+	if base > limit>>times {
 		return limit
 	}
 	return base << times

@@ -258,7 +258,7 @@ func (b *Bucket) ListBefore(ctx context.Context, prefix, end string, first int) 
 			keys = b.directory.list(b.prefix, prefix, b.prefix+prefix+end)
 		}
 		for key, err := range keys {
-			if err == nil && key >= prefix+end || !yield(key, err) {
+			if (err == nil && key >= prefix+end) || !yield(key, err) {
 				return
 			}
 		}

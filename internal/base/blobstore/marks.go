@@ -67,5 +67,5 @@ func (b *Bucket) readMarks(ctx context.Context) (marks, error) {
 		return marks{}, err
 	}
 	to, moved, err := b.Read(ctx, movedKey)
-	return marks{movingFrom: mark{moving, string(from)}, movedTo: mark{moved, string(to)}}, err
+	return marks{movingFrom: mark{exists: moving, address: string(from)}, movedTo: mark{exists: moved, address: string(to)}}, err
 }

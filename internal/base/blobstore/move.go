@@ -84,7 +84,8 @@ func (m move) checkDone() error {
 
 // copy makes the target equal to the source, and then marks the source as moved. The source may have been used since an earlier attempt.
 func (m move) copy(ctx context.Context) error {
-	from, to := m.source.bucket, m.target.bucket
+	from := m.source.bucket
+	to := m.target.bucket
 	if err := to.Write(ctx, movingKey, []byte(from.address)); err != nil {
 		return err
 	}

@@ -72,12 +72,14 @@ func TestMove(t *testing.T) {
 		"refuses the target of another move":        {source: objects{"a/1": "1"}, target: objects{"a/1": "2", moving: "X"}, wantErr: MovingError{From: "X"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			source, target := directoryWith(t, "S", c.source), directoryWith(t, "T", c.target)
+			source := directoryWith(t, "S", c.source)
+			target := directoryWith(t, "T", c.target)
 			if _, err := Move(t.Context(), source, target, testLayout); !errors.Is(err, c.wantErr) {
 				t.Errorf("got the error %v, want %v", err, c.wantErr)
 			}
 			if c.wantSource == nil && c.wantTarget == nil {
-				c.wantSource, c.wantTarget = c.source, c.target
+				c.wantSource = c.source
+				c.wantTarget = c.target
 			}
 			wantObjects(t, "source", source, c.wantSource)
 			wantObjects(t, "target", target, c.wantTarget)
@@ -89,7 +91,8 @@ func TestAfterAFailedMoveNoPartCountsAsTheWhole(t *testing.T) {
 	all := objects{"a/1": "1", "a/2": "2", "b/1": "3"}
 	full := errors.New("no space left")
 	for failAt := int32(1); ; failAt++ {
-		source, target := directoryWith(t, "S", all), directoryWith(t, "T", objects{"a/3": "gone", movedKey: "S"})
+		source := directoryWith(t, "S", all)
+		target := directoryWith(t, "T", objects{"a/3": "gone", movedKey: "S"})
 		var syncs atomic.Int32
 		target.directory.sync = func(*os.File) error {
 			if syncs.Add(1) == failAt {
@@ -119,7 +122,8 @@ func TestAfterAFailedMoveNoPartCountsAsTheWhole(t *testing.T) {
 }
 
 func TestAMoveThatGoesOnWritesNoCopyAgain(t *testing.T) {
-	source, target := directoryWith(t, "S", objects{"a/1": "1", "a/2": "2"}), directoryWith(t, "T", objects{"a/1": "1", movingKey: "S"})
+	source := directoryWith(t, "S", objects{"a/1": "1", "a/2": "2"})
+	target := directoryWith(t, "T", objects{"a/1": "1", movingKey: "S"})
 	target.directory.sync = func(f *os.File) error {
 		if strings.HasPrefix(f.Name(), target.directory.path("a/1")) {
 			t.Error("a/1 is written again")

@@ -17,7 +17,8 @@ func TestAMapIsNotReadToCompareItWithItself(t *testing.T) {
 }
 
 func TestCommonKeys(t *testing.T) {
-	few, many := map[int]bool{1: true, 2: false, 9: true}, map[int]string{1: "", 2: "", 3: "", 4: ""}
+	few := map[int]bool{1: true, 2: false, 9: true}
+	many := map[int]string{1: "", 2: "", 3: "", 4: ""}
 	for _, got := range [][]int{slices.Sorted(CommonKeys(few, many)), slices.Sorted(CommonKeys(many, few))} {
 		if !slices.Equal(got, []int{1, 2}) {
 			t.Errorf("got %v, want 1 and 2", got)

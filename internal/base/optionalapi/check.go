@@ -35,7 +35,7 @@ func Check(ctx context.Context, live client.Reader, kind schema.GroupVersionKind
 // Await makes every replica of a manager repeat Check until it passes, and then call listable. An error of listable ends the manager. failed
 // gets the error of each check, and returns the pause before the next one.
 func Await(mgr manager.Manager, clk clock.Clock, kind schema.GroupVersionKind, failed func(error) time.Duration, listable func() error) error {
-	return mgr.Add(everyReplica{func(ctx context.Context) error {
+	return mgr.Add(everyReplica{RunnableFunc: func(ctx context.Context) error {
 		for {
 			err := Check(ctx, mgr.GetAPIReader(), kind)
 			if err == nil {

@@ -5,7 +5,7 @@ import "time"
 
 // Earliest returns the earlier time, and ignores zero.
 func Earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

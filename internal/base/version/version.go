@@ -38,7 +38,8 @@ type Info struct {
 func Get() Info {
 	build, _ := debug.ReadBuildInfo()
 	info := infoOf(cmp.Or(build, &debug.BuildInfo{}))
-	info.Version, info.Commit = cmp.Or(linkedVersion, info.Version), cmp.Or(linkedCommit, info.Commit)
+	info.Version = cmp.Or(linkedVersion, info.Version)
+	info.Commit = cmp.Or(linkedCommit, info.Commit)
 	return info
 }
 

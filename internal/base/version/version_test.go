@@ -44,8 +44,12 @@ func TestInfoIsWhatTheGoCommandHasRecorded(t *testing.T) {
 }
 
 func TestTheMetricHasWhatTheLinkerHasSet(t *testing.T) {
-	linkedVersion, linkedCommit = "v2", "abc"
-	defer func() { linkedVersion, linkedCommit = "", "" }()
+	linkedVersion = "v2"
+	linkedCommit = "abc"
+	defer func() {
+		linkedVersion = ""
+		linkedCommit = ""
+	}()
 	want := `# HELP drover_build_info Always 1. The labels are what --version prints.
 # TYPE drover_build_info gauge
 drover_build_info{commit="abc",kubernetes_version="` + Get().Kubernetes + `",version="v2"} 1

@@ -93,13 +93,13 @@ const (
 )
 
 var families = map[string]family{
-	"al2":         {"/dev/xvda", 20 * gi, ""},
-	al2023:        {"/dev/xvda", 20 * gi, ""},
-	bottlerocket:  {"/dev/xvdb", 20 * gi, ""},
-	custom:        {"", 20 * gi, ""},
-	"windows2019": {"/dev/sda1", 50 * gi, "10.0.17763"},
-	"windows2022": {"/dev/sda1", 50 * gi, "10.0.20348"},
-	"windows2025": {"/dev/sda1", 50 * gi, "10.0.26100"},
+	"al2":         {device: "/dev/xvda", volumeSize: 20 * gi, windowsBuild: ""},
+	al2023:        {device: "/dev/xvda", volumeSize: 20 * gi, windowsBuild: ""},
+	bottlerocket:  {device: "/dev/xvdb", volumeSize: 20 * gi, windowsBuild: ""},
+	custom:        {device: "", volumeSize: 20 * gi, windowsBuild: ""},
+	"windows2019": {device: "/dev/sda1", volumeSize: 50 * gi, windowsBuild: "10.0.17763"},
+	"windows2022": {device: "/dev/sda1", volumeSize: 50 * gi, windowsBuild: "10.0.20348"},
+	"windows2025": {device: "/dev/sda1", volumeSize: 50 * gi, windowsBuild: "10.0.26100"},
 }
 
 func parseClass(object *unstructured.Unstructured) (*nodeClass, error) {
@@ -111,7 +111,8 @@ func parseClass(object *unstructured.Unstructured) (*nodeClass, error) {
 	if err != nil {
 		return nil, err
 	}
-	field, name := "spec.amiFamily", c.Spec.AMIFamily
+	field := "spec.amiFamily"
+	name := c.Spec.AMIFamily
 	for i, term := range c.Spec.AMISelectorTerms {
 		if name == "" {
 			field = fmt.Sprintf("spec.amiSelectorTerms[%d].alias", i)
@@ -170,17 +171,22 @@ var regionOfZone = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-\d+`)
 // labels returns the labels of the class's nodes of a type, except those of the zone and the capacity type.
 func (c *nodeClass) labels(t *instanceType, region string) map[string]string {
 	labels := t.labels()
-	labels[corev1.LabelOSStable], labels[labelTenancy] = string(corev1.Linux), "default"
+	labels[corev1.LabelOSStable] = string(corev1.Linux)
+	labels[labelTenancy] = "default"
 	if c.windows() {
-		labels[corev1.LabelOSStable], labels[corev1.LabelWindowsBuild] = string(corev1.Windows), families[c.family].windowsBuild
+		labels[corev1.LabelOSStable] = string(corev1.Windows)
+		labels[corev1.LabelWindowsBuild] = families[c.family].windowsBuild
 	}
 	if region != "" {
-		labels[corev1.LabelTopologyRegion], labels[corev1.LabelFailureDomainBetaRegion] = region, region
+		labels[corev1.LabelTopologyRegion] = region
+		labels[corev1.LabelFailureDomainBetaRegion] = region
 	}
 	if group := c.Spec.PlacementGroupSelector; group != nil && group.ID != "" {
 		labels[prefix+"placement-group-id"] = group.ID
 	}
-	labels["beta.kubernetes.io/os"], labels["beta.kubernetes.io/arch"], labels[corev1.LabelInstanceType] = labels[corev1.LabelOSStable], t.arch, t.name
+	labels["beta.kubernetes.io/os"] = labels[corev1.LabelOSStable]
+	labels["beta.kubernetes.io/arch"] = t.arch
+	labels[corev1.LabelInstanceType] = t.name
 	return labels
 }
 

@@ -85,7 +85,11 @@ func (m *Market) read(metrics io.Reader) error {
 			for _, l := range series.GetLabel() {
 				labels[l.GetName()] = l.GetValue()
 			}
-			if err := m.set(name, pool{labels["instance_type"], labels["capacity_type"], labels["zone"]}, series.GetUntyped().GetValue()); err != nil {
+			if err := m.set(name, pool{
+				instanceType: labels["instance_type"],
+				capacityType: labels["capacity_type"],
+				zone:         labels["zone"],
+			}, series.GetUntyped().GetValue()); err != nil {
 				return fmt.Errorf("%s%s: %w", metricPrefix, name, err)
 			}
 		}
@@ -145,7 +149,7 @@ func (m *Market) Zones() []string {
 // Sells reports whether EC2 may have an instance type in a zone, although it is unavailable now. Only a spot price of 0 shows that it does not:
 // the price on demand is that of the region.
 func (m *Market) Sells(instanceType, zone string) bool {
-	price, reported := m.prices[pool{instanceType, spot, zone}]
+	price, reported := m.prices[pool{instanceType: instanceType, capacityType: spot, zone: zone}]
 	return price > 0 || !reported
 }
 
@@ -155,8 +159,9 @@ func OwnPrices(list []provider.Offering, zones []string) *Market {
 	for _, o := range list {
 		m.sizes[o.InstanceType] = table()[o.InstanceType].size
 		for _, zone := range zones {
-			p := pool{o.InstanceType, cmp.Or(o.Labels[labelCapacityType], onDemand), zone}
-			m.prices[p], m.available[p] = o.Cost, o.Availability != "None"
+			p := pool{instanceType: o.InstanceType, capacityType: cmp.Or(o.Labels[labelCapacityType], onDemand), zone: zone}
+			m.prices[p] = o.Cost
+			m.available[p] = o.Availability != "None"
 		}
 	}
 	return m
@@ -172,8 +177,9 @@ func ListPrices(zones []string) (m *Market, source string) {
 		}
 		m.sizes[name] = t.size
 		for _, zone := range zones {
-			for _, p := range []pool{{name, onDemand, zone}, {name, spot, zone}} {
-				m.prices[p], m.available[p] = t.listPrice, true
+			for _, p := range []pool{{instanceType: name, capacityType: onDemand, zone: zone}, {instanceType: name, capacityType: spot, zone: zone}} {
+				m.prices[p] = t.listPrice
+				m.available[p] = true
 			}
 		}
 	}

@@ -201,7 +201,7 @@ func TestTheRulesForNewNamesAgreeWithTheTable(t *testing.T) {
 	names := map[string]bool{}
 	for name, known := range table() {
 		has := known.hardware[prefix+"instance-gpu-name"]+known.hardware[prefix+"instance-accelerator-name"] != ""
-		if guess := estimate(name, known.cpus); guess.accelerated() != has || guess.arch != known.arch && !strings.HasPrefix(name, "a1.") {
+		if guess := estimate(name, known.cpus); guess.accelerated() != has || (guess.arch != known.arch && !strings.HasPrefix(name, "a1.")) {
 			t.Errorf("%s: the name gives %s and accelerators %t, want %s and %t", name, guess.arch, guess.accelerated(), known.arch, has)
 		}
 		for _, as := range []string{spot, strings.Repeat("x", 63), strings.Repeat("x", 64)} {

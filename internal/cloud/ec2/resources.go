@@ -62,7 +62,8 @@ type sizer struct {
 }
 
 func newSizer(c *nodeClass, settings Settings) (*sizer, error) {
-	s, k := &sizer{class: c, settings: settings}, c.Spec.Kubelet
+	s := &sizer{class: c, settings: settings}
+	k := c.Spec.Kubelet
 	if k.MaxPods != nil && k.MaxPods.Type == intstr.String {
 		return nil, fmt.Errorf("spec.kubelet.maxPods: %q: Drover does not evaluate expressions", k.MaxPods.StrVal)
 	}
@@ -122,7 +123,8 @@ func (s *sizer) total(t *instanceType) capacity.Resources {
 }
 
 func (s *sizer) pods(t *instanceType) int64 {
-	k, pods := s.class.Spec.Kubelet, s.podsWithAddress(t, int64(s.settings.ReservedENIs))
+	k := s.class.Spec.Kubelet
+	pods := s.podsWithAddress(t, int64(s.settings.ReservedENIs))
 	if k.MaxPods != nil {
 		pods = int64(k.MaxPods.IntVal)
 	} else if s.class.windows() {
@@ -158,7 +160,8 @@ func (s *sizer) forKubelet(t *instanceType) capacity.Resources {
 
 // parseVolumeSize returns the size of the volume that is marked as the root, else that of the family's device, else the family's default.
 func parseVolumeSize(c *nodeClass) (int64, error) {
-	devices, f := c.Spec.BlockDeviceMappings, families[c.family]
+	devices := c.Spec.BlockDeviceMappings
+	f := families[c.family]
 	root := slices.IndexFunc(devices, func(d blockDevice) bool { return d.RootVolume })
 	usual := slices.IndexFunc(devices, func(d blockDevice) bool { return d.DeviceName == f.device })
 	if c.family == custom {

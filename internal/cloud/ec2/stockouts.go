@@ -23,7 +23,8 @@ type StockOuts struct {
 // Retry returns the market with its old stock-outs as available. A zone in which nothing is available stays so, as in a zonal shift.
 func (s *StockOuts) Retry(m *Market, now time.Time) *Market {
 	if s.suitable == nil {
-		s.suitable, s.seen = sets.New[string](), sets.New[pool]()
+		s.suitable = sets.New[string]()
+		s.seen = sets.New[pool]()
 	}
 	for p, available := range m.available {
 		if available {
@@ -33,9 +34,10 @@ func (s *StockOuts) Retry(m *Market, now time.Time) *Market {
 	}
 	out := *m
 	out.available = maps.Clone(m.available)
-	zones, since := sets.New(m.Zones()...), map[pool]time.Time{}
+	zones := sets.New(m.Zones()...)
+	since := map[pool]time.Time{}
 	for p, available := range m.available {
-		exists := s.seen.Has(p) || s.suitable.Has(p.instanceType) && m.Sells(p.instanceType, p.zone)
+		exists := s.seen.Has(p) || (s.suitable.Has(p.instanceType) && m.Sells(p.instanceType, p.zone))
 		if available || p.capacityType == reserved || !zones.Has(p.zone) || !exists {
 			continue
 		}

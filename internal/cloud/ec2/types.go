@@ -65,8 +65,10 @@ var table = sync.OnceValue(func() map[string]instanceType {
 
 func parseRow(columns, values []string) instanceType {
 	// Bare metal has the label of the hypervisor, with an empty value.
-	hardware, devices := map[string]string{labelHypervisor: ""}, capacity.Resources{}
-	text, number := map[string]string{}, map[string]int64{}
+	hardware := map[string]string{labelHypervisor: ""}
+	devices := capacity.Resources{}
+	text := map[string]string{}
+	number := map[string]int64{}
 	for i, value := range values {
 		column := columns[i]
 		text[column] = value
@@ -80,7 +82,7 @@ func parseRow(columns, values []string) instanceType {
 		}
 	}
 	price, _ := strconv.ParseFloat(text["price"], 64)
-	return instanceType{name: text["name"], arch: text["arch"], size: size{number["cpu"], number["memory"]}, listPrice: price,
+	return instanceType{name: text["name"], arch: text["arch"], size: size{cpus: number["cpu"], memoryMi: number["memory"]}, listPrice: price,
 		cards: number["cards"], interfaces: number["interfaces"], otherInterfaces: number["other-interfaces"], addresses: number["addresses"],
 		nvmeGB: number["instance-local-nvme"], hardware: hardware, devices: devices}
 }
@@ -94,10 +96,11 @@ var (
 
 // lookUp returns the facts of a type with the size that Karpenter reports. Those of a type that the table lacks are estimated.
 func lookUp(name string, reported size) (t instanceType, inTable bool) {
-	if t, inTable = table()[name]; !inTable {
+	t, inTable = table()[name]
+	if !inTable {
 		t = estimate(name, reported.cpus)
 	}
-	t.size = size{cmp.Or(reported.cpus, t.cpus), cmp.Or(reported.memoryMi, t.memoryMi)}
+	t.size = size{cpus: cmp.Or(reported.cpus, t.cpus), memoryMi: cmp.Or(reported.memoryMi, t.memoryMi)}
 	return t, inTable
 }
 
@@ -105,14 +108,22 @@ func lookUp(name string, reported size) (t instanceType, inTable bool) {
 func estimate(name string, cpus int64) instanceType {
 	t := instanceType{name: name, arch: "amd64", hardware: map[string]string{labelHypervisor: "nitro"}}
 	if gravitonName.MatchString(name) {
-		t.arch, t.hardware[prefix+"instance-cpu-manufacturer"] = "arm64", "aws"
+		t.arch = "arm64"
+		t.hardware[prefix+"instance-cpu-manufacturer"] = "aws"
 	}
 	if t.metal() {
 		t.hardware[labelHypervisor] = ""
 	}
-	for _, step := range []struct{ cpus, interfaces, addresses int64 }{{1, 2, 4}, {2, 3, 10}, {4, 4, 15}, {16, 8, 30}, {64, 15, 50}} {
+	for _, step := range []struct{ cpus, interfaces, addresses int64 }{
+		{cpus: 1, interfaces: 2, addresses: 4},
+		{cpus: 2, interfaces: 3, addresses: 10},
+		{cpus: 4, interfaces: 4, addresses: 15},
+		{cpus: 16, interfaces: 8, addresses: 30},
+		{cpus: 64, interfaces: 15, addresses: 50},
+	} {
 		if cpus >= step.cpus {
-			t.interfaces, t.addresses = step.interfaces, step.addresses
+			t.interfaces = step.interfaces
+			t.addresses = step.addresses
 		}
 	}
 	return t
@@ -132,10 +143,12 @@ func (t *instanceType) labels() map[string]string {
 		prefix + "instance-capability-flex": strconv.FormatBool(strings.Contains(family, "-flex")),
 	}
 	if hasSize {
-		labels[prefix+"instance-family"], labels[prefix+"instance-size"] = family, sizeName
+		labels[prefix+"instance-family"] = family
+		labels[prefix+"instance-size"] = sizeName
 	}
 	if parts := categoryAndGeneration.FindStringSubmatch(family); parts != nil {
-		labels[prefix+"instance-category"], labels[prefix+"instance-generation"] = parts[1], parts[2]
+		labels[prefix+"instance-category"] = parts[1]
+		labels[prefix+"instance-generation"] = parts[2]
 	}
 	maps.Copy(labels, t.hardware)
 	return labels

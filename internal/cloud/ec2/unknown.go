@@ -54,18 +54,21 @@ var hardwareValues = sync.OnceValue(func() map[string]sets.Set[string] {
 
 // openHardware lets the labels that an estimated type lacks have any value. Its accelerator is assumed to be a new model.
 func openHardware(o *provider.Offering) {
-	has, lacks := prefix+"instance-gpu-", prefix+"instance-accelerator-"
+	has := prefix + "instance-gpu-"
+	lacks := prefix + "instance-accelerator-"
 	if strings.HasPrefix(o.InstanceType, "inf") || strings.HasPrefix(o.InstanceType, "trn") {
 		has, lacks = lacks, has
 	}
-	o.Labels, o.Choices = maps.Clone(o.Labels), slices.Clone(o.Choices)
+	o.Labels = maps.Clone(o.Labels)
+	o.Choices = slices.Clone(o.Choices)
 	for key, values := range hardwareValues() {
 		if _, known := o.Labels[key]; known || strings.HasPrefix(key, lacks) {
 			continue
 		}
 		choice := capacity.Requirement{Key: key, Operator: capacity.OperatorExists}
 		if key == has+"name" {
-			choice.Operator, choice.Values = capacity.OperatorNotIn, sets.List(values)
+			choice.Operator = capacity.OperatorNotIn
+			choice.Values = sets.List(values)
 		}
 		if strings.HasPrefix(key, has) {
 			o.Labels[key] = "unknown"

@@ -102,12 +102,17 @@ func (p *Pool) read(object *unstructured.Unstructured) error {
 	} else if err != nil {
 		return fmt.Errorf("spec: %w", err)
 	}
-	s, template := &in.Spec, &in.Spec.Template.Spec
-	p.Class, p.labels, p.taints, p.weight = template.NodeClassRef, s.Template.Metadata.Labels, template.Taints, s.Weight
+	s := &in.Spec
+	template := &in.Spec.Template.Spec
+	p.Class = template.NodeClassRef
+	p.labels = s.Template.Metadata.Labels
+	p.taints = template.Taints
+	p.weight = s.Weight
 	if p.Class.Group == "" || p.Class.Kind == "" || p.Class.Name == "" {
 		return fmt.Errorf("spec.template.spec.nodeClassRef: %+v: group, kind and name are required", p.Class)
 	}
-	if p.Static = s.Replicas != nil; p.Static {
+	p.Static = s.Replicas != nil
+	if p.Static {
 		p.note(staticNote)
 	}
 	p.group = provider.NodeGroup{Name: "NodePool " + p.Name, Requirements: []capacity.Requirement{equals(LabelNodePool, p.Name)},
@@ -142,7 +147,8 @@ func (p *Pool) readDisruption(d disruption) (err error) {
 		p.group.OnlyEmpty = true
 		p.note("spec.disruption.consolidationPolicy: %q is unknown: Drover removes only empty nodes", d.ConsolidationPolicy)
 	}
-	if p.group.NeverConsolidate = d.ConsolidateAfter == "Never"; !p.group.NeverConsolidate {
+	p.group.NeverConsolidate = d.ConsolidateAfter == "Never"
+	if !p.group.NeverConsolidate {
 		if p.group.ConsolidateAfter, err = time.ParseDuration(cmp.Or(d.ConsolidateAfter, "0s")); err != nil {
 			return fmt.Errorf("spec.disruption.consolidateAfter: %w", err)
 		}

@@ -62,7 +62,8 @@ func TestRequirementsSelectTypesAndZones(t *testing.T) {
 		`{key: topology.kubernetes.io/zone, operator: In, values: [c]}`:              "",
 		`{key: tier, operator: In, values: [batch]}`:                                 "",
 	} {
-		p, in := mustParse(t, "requirements: ["+requirement+"]", ""), types()
+		p := mustParse(t, "requirements: ["+requirement+"]", "")
+		in := types()
 		var got []string
 		for _, o := range p.Offerings(in) {
 			for _, d := range o.Domains {

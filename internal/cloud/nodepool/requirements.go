@@ -90,11 +90,14 @@ func (in requirement) convert() (capacity.Requirement, error) {
 	case err != nil:
 		return r, fmt.Errorf("values: %q: must be one whole number that is not negative", r.Values)
 	case r.Operator == "Gte" && bound == 0:
-		r.Operator, r.Values = capacity.OperatorExists, nil
+		r.Operator = capacity.OperatorExists
+		r.Values = nil
 	case r.Operator == "Gte":
-		r.Operator, r.Values = capacity.OperatorGt, []string{strconv.FormatUint(bound-1, 10)}
+		r.Operator = capacity.OperatorGt
+		r.Values = []string{strconv.FormatUint(bound-1, 10)}
 	case r.Operator == "Lte":
-		r.Operator, r.Values = capacity.OperatorLt, []string{strconv.FormatUint(bound+1, 10)}
+		r.Operator = capacity.OperatorLt
+		r.Values = []string{strconv.FormatUint(bound+1, 10)}
 	}
 	return r, nil
 }

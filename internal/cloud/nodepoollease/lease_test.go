@@ -32,10 +32,13 @@ type moment struct{ away, obstacle, refused, starting bool }
 
 // history follows a NodePool in steps of ten seconds, and returns the changes of its limit.
 func history(t *testing.T, seconds int, at func(second int) moment) string {
-	lease, pool, blocked := NewLease(newLeases(), noon), Pool{}, true
+	lease := NewLease(newLeases(), noon)
+	pool := Pool{}
+	blocked := true
 	var changes []string
 	for second := 0; second < seconds; second += 10 {
-		now, m := noon.Add(time.Duration(second)*time.Second), at(second)
+		now := noon.Add(time.Duration(second) * time.Second)
+		m := at(second)
 		must(t, lease.Read(t.Context(), now))
 		if !m.away {
 			must(t, lease.Renew(t.Context(), now, time.Minute))
@@ -102,7 +105,8 @@ func TestOnlyTheReplicaThatServesTheClusterBlocks(t *testing.T) {
 func TestClocksMayDiffer(t *testing.T) {
 	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
 		client := newLeases()
-		writer, reader := NewLease(client, noon), NewLease(client, noon.Add(skew))
+		writer := NewLease(client, noon)
+		reader := NewLease(client, noon.Add(skew))
 		for _, now := range []time.Time{noon, noon.Add(time.Second)} {
 			must(t, writer.Renew(t.Context(), now, time.Minute))
 			must(t, reader.Read(t.Context(), now.Add(skew)))
@@ -115,7 +119,8 @@ func TestClocksMayDiffer(t *testing.T) {
 
 func TestAnUninstallationDoesNotBindTheNextInstallation(t *testing.T) {
 	client := newLeases()
-	running, next := NewLease(client, noon), NewLease(client, noon)
+	running := NewLease(client, noon)
+	next := NewLease(client, noon)
 	must(t, running.Read(t.Context(), noon))
 	must(t, NewLease(client, noon).GiveBack(t.Context(), noon))
 	must(t, running.Read(t.Context(), noon))
@@ -171,7 +176,8 @@ func TestTheMetricShowsAFallback(t *testing.T) {
 }
 
 func TestTheWatchdogLiftsLimitsWhileTheLeaseIsExpired(t *testing.T) {
-	pool, leases := blockedPool(), newLeases()
+	pool := blockedPool()
+	leases := newLeases()
 	w, clock := newWatchdog(leases)
 	expect := func(when string, after time.Duration, blocked bool) {
 		_, err := w.Client.Resource(NodePools).Update(t.Context(), pool, metav1.UpdateOptions{})

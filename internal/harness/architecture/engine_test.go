@@ -59,7 +59,11 @@ func engineOrderFaults(comment string, packages []goPackage) (faults []string) {
 }
 
 func TestTheEnginesOrderIsReadFromItsComment(t *testing.T) {
-	const a, b, c = engine + "/a", engine + "/b", engine + "/c"
+	const (
+		a = engine + "/a"
+		b = engine + "/b"
+		c = engine + "/c"
+	)
 	for _, test := range []struct {
 		packages []goPackage
 		want     string

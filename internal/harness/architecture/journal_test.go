@@ -196,7 +196,8 @@ func journaledPart(steps []step) (part string, found bool) {
 		case name+s.suffix == "Placement.Budget", isPointer && slices.Contains(notJournaled, name):
 			return "", false
 		case slices.Contains(journaled, name):
-			part, found = name+s.suffix, true
+			part = name + s.suffix
+			found = true
 		}
 	}
 	return part, found

@@ -49,9 +49,10 @@ func startCloud(ctx context.Context) (*Cloud, error) {
 	if err != nil {
 		return nil, err
 	}
-	server, p := grpc.NewServer(), cloud.Provider()
+	server := grpc.NewServer()
+	p := cloud.Provider()
 	out := &Cloud{Cloud: cloud, address: listener.Addr().String()}
-	sink := providergrpc.Register(server, refusingProvider{p, out})
+	sink := providergrpc.Register(server, refusingProvider{Interface: p, cloud: out})
 	go func() { _ = server.Serve(listener) }()
 	go func() {
 		_ = p.Run(ctx, sink)

@@ -36,7 +36,8 @@ func TestCombinationsInstallTheirObjects(t *testing.T) {
 		lines = append(lines, object+": "+strings.Join(names, " ")+"\n")
 	}
 	slices.Sort(lines)
-	got, file := strings.Join(lines, ""), filepath.Join("testdata", "objects.txt")
+	got := strings.Join(lines, "")
+	file := filepath.Join("testdata", "objects.txt")
 	if *rewrite {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)

@@ -75,7 +75,8 @@ func ModuleDir(dir, module string) (string, error) {
 		}
 	}
 	list := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module)
-	list.Dir, list.Stderr = dir, os.Stderr
+	list.Dir = dir
+	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
 		return "", fmt.Errorf("looking for module %s: %w", module, err)

@@ -197,14 +197,18 @@ func (cp *ControlPlane) startAPIServer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	etcd.Path, etcd.Out, etcd.Err = path, log, log
+	etcd.Path = path
+	etcd.Out = log
+	etcd.Err = log
 	env.ControlPlane.Etcd = etcd
 
 	server := env.ControlPlane.GetAPIServer()
 	if path, log, err = cp.wrapped("kube-apiserver"); err != nil {
 		return err
 	}
-	server.Path, server.Out, server.Err = path, log, log
+	server.Path = path
+	server.Out = log
+	server.Err = log
 	server.CertDir = cp.certDir()
 	// Components that delegate authentication to the API server require this authority. There is no front proxy, so the key is not used.
 	authority, err := certificates.NewAuthority(time.Now())

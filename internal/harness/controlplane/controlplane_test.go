@@ -132,7 +132,7 @@ func TestSimulatedNodesAndControllers(t *testing.T) {
 		}
 		ready := false
 		for _, c := range node.Status.Conditions {
-			ready = ready || c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+			ready = ready || (c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue)
 		}
 		return ready && len(node.Spec.Taints) == 0, node.String()
 	})
@@ -243,7 +243,8 @@ func eventuallyNoPods(t *testing.T, clients kubernetes.Interface) {
 }
 
 func TestTwoControlPlanesAtOnce(t *testing.T) {
-	a, b := start(t, controlplane.Options{}), start(t, controlplane.Options{})
+	a := start(t, controlplane.Options{})
+	b := start(t, controlplane.Options{})
 	if a.Config().Host == b.Config().Host {
 		t.Errorf("both listen on %s", a.Config().Host)
 	}

@@ -77,7 +77,8 @@ func NewAWS(ctx context.Context, root string, group *process.Group, cp *controlp
 		if err != nil {
 			return nil, err
 		}
-		health, metrics := ports[0], ports[1]
+		health := ports[0]
+		metrics := ports[1]
 		a.replicas.add(root, "aws", health, awsEnv("KUBECONFIG="+cp.Kubeconfig(), "POD_NAME="+name, "EC2_STATE="+a.state),
 			fmt.Sprint("--health-probe-port=", health), fmt.Sprint("--metrics-port=", metrics), gates)
 		a.replicas.parts[i].Name = name
@@ -102,7 +103,7 @@ func (a *AWS) Start(ctx context.Context) error { return a.replicas.Start(ctx) }
 func (a *AWS) Kill(replicas ...string) error {
 	ctx := context.Background()
 	leader, err := a.Leader(ctx)
-	if err = errors.Join(err, a.replicas.Kill(replicas...)); err != nil || len(replicas) > 0 && !slices.Contains(replicas, leader) {
+	if err = errors.Join(err, a.replicas.Kill(replicas...)); err != nil || (len(replicas) > 0 && !slices.Contains(replicas, leader)) {
 		return err
 	}
 	_, err = a.clients.CoordinationV1().Leases(metav1.NamespaceSystem).Patch(ctx, leaseName, types.MergePatchType,

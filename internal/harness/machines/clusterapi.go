@@ -90,7 +90,11 @@ func AddCluster(ctx context.Context, management, workload, namespace, name strin
 	if err != nil {
 		return err
 	}
-	const core, infrastructure, bootstrap = "cluster.x-k8s.io", "infrastructure.cluster.x-k8s.io", "bootstrap.cluster.x-k8s.io"
+	const (
+		core           = "cluster.x-k8s.io"
+		infrastructure = "infrastructure.cluster.x-k8s.io"
+		bootstrap      = "bootstrap.cluster.x-k8s.io"
+	)
 	ref := func(group, kind, name string) map[string]any {
 		return map[string]any{"apiGroup": group, "kind": kind, "name": name}
 	}
@@ -105,7 +109,8 @@ func AddCluster(ctx context.Context, management, workload, namespace, name strin
 			failed = fmt.Errorf("creating %s %s: %w", kind, name, err)
 		}
 	}
-	v1, v1beta2 := func(group string) schema.GroupVersion { return schema.GroupVersion{Group: group, Version: "v1"} }, schema.GroupVersion{Group: core, Version: "v1beta2"}
+	v1 := func(group string) schema.GroupVersion { return schema.GroupVersion{Group: group, Version: "v1"} }
+	v1beta2 := schema.GroupVersion{Group: core, Version: "v1beta2"}
 	create(v1(""), "secrets", "Secret", name+"-kubeconfig", map[string]string{core + "/cluster-name": name},
 		map[string]any{"type": core + "/secret", "stringData": map[string]any{"value": string(kubeconfig)}})
 	create(v1(infrastructure), "simulatedclusters", "SimulatedCluster", name, nil, nil)
@@ -119,7 +124,7 @@ func AddCluster(ctx context.Context, management, workload, namespace, name strin
 			Labels       map[string]string `json:"labels,omitempty"`
 			Allocatable  map[string]string `json:"allocatable,omitempty"`
 			Taints       []corev1.Taint    `json:"taints,omitempty"`
-		}{o.InstanceType, o.Labels, o.Allocatable, o.Taints})
+		}{InstanceType: o.InstanceType, Labels: o.Labels, Allocatable: o.Allocatable, Taints: o.Taints})
 		if err != nil {
 			return err
 		}

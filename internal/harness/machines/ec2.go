@@ -120,7 +120,9 @@ func ReadCatalogue(ctx context.Context, root, dir, nodeClass string, s EC2, flag
 	}
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, awsProgram(root), append([]string{"instance-types"}, flags...)...)
-	cmd.Env, cmd.Stdin, cmd.Stderr = awsEnv("MACHINES_FILE="+settings), strings.NewReader(nodeClass), &stderr
+	cmd.Env = awsEnv("MACHINES_FILE=" + settings)
+	cmd.Stdin = strings.NewReader(nodeClass)
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w\n%s", cmd, err, &stderr)

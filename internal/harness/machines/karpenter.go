@@ -54,7 +54,8 @@ func WriteInstanceTypes(path string, offerings []configv1alpha1.Offering) error 
 			amount.Add(resources[corev1.ResourceName(name)])
 			resources[corev1.ResourceName(name)] = amount
 		}
-		sold, zones := []object{}, map[string]bool{}
+		sold := []object{}
+		zones := map[string]bool{}
 		for _, d := range o.Domains {
 			zone := d.Labels[corev1.LabelTopologyZone]
 			if !zones[zone] {

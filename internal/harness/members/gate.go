@@ -31,7 +31,9 @@ var groupPath = regexp.MustCompile(`/(configmaps|secrets)(/|$)`)
 func (g *Gate) Wrap(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(r *http.Request) (*http.Response, error) {
 		g.mu.Lock()
-		cut, fault, ends := g.cut, g.fault, g.ends
+		cut := g.cut
+		fault := g.fault
+		ends := g.ends
 		q := r.URL.Query()
 		sharded := strings.Contains(q.Get("labelSelector"), sharding.LabelVirtualNode) || q.Get("shardSelector") != ""
 		if sharded {
@@ -55,7 +57,7 @@ func (g *Gate) Wrap(next http.RoundTripper) http.RoundTripper {
 		}
 		answer, err := next.RoundTrip(r)
 		if err == nil && sharded && q.Get("watch") != "" {
-			body := &body{answer.Body, g}
+			body := &body{ReadCloser: answer.Body, gate: g}
 			answer.Body = body
 			g.mu.Lock()
 			if g.bodies == nil {

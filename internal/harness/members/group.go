@@ -122,7 +122,7 @@ func start(t testing.TB, ctx context.Context, dir string, args map[string][]stri
 	}
 	config := cp.Config()
 	config.QPS = -1
-	return &Server{cp, config}
+	return &Server{ControlPlane: cp, Config: config}
 }
 
 // Scheme has the built-in kinds and those of WatchGroups.
@@ -213,7 +213,9 @@ func (g *Group) Write(member string, change func(*sharding.Slice)) sharding.Slic
 		old := g.slices(context.Background())
 		next = old[member]
 		next.Epoch++
-		next.Grants, next.Incoming, next.Draining = slices.Clone(next.Grants), slices.Clone(next.Incoming), slices.Clone(next.Draining)
+		next.Grants = slices.Clone(next.Grants)
+		next.Incoming = slices.Clone(next.Incoming)
+		next.Draining = slices.Clone(next.Draining)
 		change(&next)
 		return g.write(context.Background(), sharding.Write{Op: sharding.Update, Slice: next}, slices.Collect(maps.Values(old)))
 	})
@@ -237,7 +239,8 @@ func (g *Group) step(ctx context.Context) error {
 	}
 	for i := range leases.Items {
 		l := &leases.Items[i]
-		member, holder := strings.TrimPrefix(l.Name, Name+"."), ptr.Deref(l.Spec.HolderIdentity, "")
+		member := strings.TrimPrefix(l.Name, Name+".")
+		holder := ptr.Deref(l.Spec.HolderIdentity, "")
 		if old := g.holds[member]; old != "" && old != holder {
 			g.Ended(member, old)
 		}
@@ -267,7 +270,8 @@ func (g *Group) step(ctx context.Context) error {
 
 func (g *Group) write(ctx context.Context, w sharding.Write, observed []sharding.Slice) error {
 	obj := &lbv1alpha1.VirtualNodeSlice{Spec: wire.SliceSpec(Name, w.Slice)}
-	obj.Namespace, obj.Name = g.Namespace, lbv1alpha1.MemberName(Name, w.Slice.Member)
+	obj.Namespace = g.Namespace
+	obj.Name = lbv1alpha1.MemberName(Name, w.Slice.Member)
 	switch w.Op {
 	case sharding.Create:
 		return g.Client.Create(ctx, obj)
@@ -351,7 +355,8 @@ func (g *Group) Holder(member string) string {
 func (g *Group) Shared(members ...string) {
 	g.T.Helper()
 	Eventually(g.T, "shares", func() error {
-		total, all := 0, g.slices(context.Background())
+		total := 0
+		all := g.slices(context.Background())
 		for _, name := range members {
 			s := all[name]
 			n := s.Owned.Len()

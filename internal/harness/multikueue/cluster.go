@@ -39,7 +39,9 @@ type Cluster struct {
 
 // start starts the control plane and Kueue. On error the caller must call stop.
 func (c *Cluster) start(ctx context.Context, o controlplane.Options) (err error) {
-	o.Dir, o.CRDPaths, o.ControllerManager = filepath.Join(c.dir, "control-plane"), []string{filepath.Join(c.root, "manifests/chart/crd")}, true
+	o.Dir = filepath.Join(c.dir, "control-plane")
+	o.CRDPaths = []string{filepath.Join(c.root, "manifests/chart/crd")}
+	o.ControllerManager = true
 	if c.ControlPlane, err = controlplane.Start(ctx, o); err != nil {
 		return err
 	}

@@ -68,7 +68,9 @@ func Start(ctx context.Context, o Options) (*Fleet, error) {
 	cluster := func(id string) *Cluster {
 		return &Cluster{ID: id, root: root, dir: filepath.Join(o.Dir, id), namespace: o.Namespace}
 	}
-	f.Manager, f.East, f.West = cluster("manager"), cluster("east"), cluster("west")
+	f.Manager = cluster("manager")
+	f.East = cluster("east")
+	f.West = cluster("west")
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("%s have passed", startTimeout))
 	defer cancel()
 	if err := f.start(ctx); err != nil {
@@ -129,7 +131,10 @@ func (f *Fleet) Job(name string, pods int32) (*batchv1.Job, error) {
 	if err := yaml.UnmarshalStrict(data, job); err != nil {
 		return nil, fmt.Errorf("%sjob.yaml: %w", Manifests, err)
 	}
-	job.Namespace, job.Name, job.Spec.Parallelism, job.Spec.Completions = f.options.Namespace, name, &pods, &pods
+	job.Namespace = f.options.Namespace
+	job.Name = name
+	job.Spec.Parallelism = &pods
+	job.Spec.Completions = &pods
 	labels := map[string]string{LabelJob: name}
 	job.Spec.Template.Labels = labels
 	job.Spec.Template.Spec.Affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].LabelSelector.MatchLabels = labels

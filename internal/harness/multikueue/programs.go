@@ -80,7 +80,8 @@ func (s *setup) dispatcher() object {
 		return object{}
 	}
 	tls, err := s.access.dispatcher()
-	config.TLS, s.err = tls, errors.Join(s.err, err)
+	config.TLS = tls
+	s.err = errors.Join(s.err, err)
 	return object{"enabled": true, "dispatcher": config}
 }
 
@@ -91,7 +92,8 @@ func (s *setup) manager(c *Cluster, path string, kueue object) *Program {
 	}
 	tls, err := s.access.manager(c.ID)
 	s.err = errors.Join(s.err, err)
-	health, metrics := s.address(), s.address()
+	health := s.address()
+	metrics := s.address()
 	c.Metrics = "http://" + metrics + "/metrics"
 	return s.program(process.Spec{Name: c.ID + "-drover-manager", Path: path, Args: []string{"--kubeconfig=" + c.ControlPlane.Kubeconfig()}}, "http://"+health, object{
 		"apiVersion": configv1alpha1.GroupVersion.String(), "kind": "ManagerConfiguration", "clusterID": c.ID,
@@ -108,7 +110,8 @@ func (s *setup) scheduler(c *Cluster) *Program {
 	config := object{}
 	data, err := os.ReadFile(filepath.Join(s.root, "manifests/chart/config/scheduler.yaml"))
 	s.err = errors.Join(s.err, err, yaml.Unmarshal(data, &config))
-	kubeconfig, address := c.ControlPlane.Kubeconfig(), s.address()
+	kubeconfig := c.ControlPlane.Kubeconfig()
+	address := s.address()
 	config["clientConnection"] = object{"kubeconfig": kubeconfig, "qps": 500, "burst": 1000}
 	config["leaderElection"] = object{"leaderElect": false}
 	host, port, _ := net.SplitHostPort(address)

@@ -26,7 +26,8 @@ func Blocks(path string) ([]Block, error) {
 	}
 	var blocks []Block
 	var section, indent string
-	fenced, open := false, false // open: in a fenced or indented block
+	fenced := false
+	open := false // open: in a fenced or indented block
 	for i, line := range strings.Split(string(data), "\n") {
 		trimmed := strings.TrimLeft(line, " ")
 		spaces := line[:len(line)-len(trimmed)]
@@ -46,7 +47,8 @@ func Blocks(path string) ([]Block, error) {
 			}
 		case len(spaces) >= 4:
 			if !open {
-				open, indent = true, spaces
+				open = true
+				indent = spaces
 				blocks = append(blocks, Block{Page: path, Line: i + 1, Section: section})
 			}
 			blocks[len(blocks)-1].Text += strings.TrimPrefix(line, indent) + "\n"
@@ -83,9 +85,11 @@ func Commands(path, section string, programs ...string) ([]Command, error) {
 		for _, words := range split(b.Text) {
 			c := Command{Block: b}
 			for len(words) > 0 && isVariable(words[0]) {
-				c.Env, words = append(c.Env, words[0]), words[1:]
+				c.Env = append(c.Env, words[0])
+				words = words[1:]
 			}
-			if c.Args = words; len(words) > 0 && wanted(words[0], programs) {
+			c.Args = words
+			if len(words) > 0 && wanted(words[0], programs) {
 				commands = append(commands, c)
 			}
 		}
@@ -95,7 +99,7 @@ func Commands(path, section string, programs ...string) ([]Command, error) {
 
 func wanted(word string, programs []string) bool {
 	for _, p := range programs {
-		if word == p || strings.HasSuffix(p, "/") && strings.HasPrefix(word, p) {
+		if word == p || (strings.HasSuffix(p, "/") && strings.HasPrefix(word, p)) {
 			return true
 		}
 	}
@@ -111,7 +115,8 @@ func isVariable(word string) bool {
 func split(text string) (commands [][]string) {
 	var words []string
 	var word strings.Builder
-	quote, started := rune(0), false
+	quote := rune(0)
+	started := false
 	endWord := func() {
 		if started {
 			words = append(words, word.String())
@@ -137,7 +142,8 @@ func split(text string) (commands [][]string) {
 		case quote != 0:
 			word.WriteRune(r)
 		case r == '\'' || r == '"':
-			quote, started = r, true
+			quote = r
+			started = true
 		case r == '#' && !started:
 			for i+1 < len(runes) && runes[i+1] != '\n' {
 				i++

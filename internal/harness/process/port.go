@@ -36,7 +36,8 @@ func FreePort() (int, error) {
 		if err != nil {
 			return 0, fmt.Errorf("looking for a free port: %w", err)
 		}
-		ports.locks, ports.taken = file, map[int]bool{}
+		ports.locks = file
+		ports.taken = map[int]bool{}
 	}
 	start := rand.IntN(portCount)
 	for i := range portCount {

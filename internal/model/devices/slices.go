@@ -31,7 +31,8 @@ func Slices(pools []Pool, node string) (out []*resourcev1.ResourceSlice) {
 			for j, spec := range specs {
 				slice := &resourcev1.ResourceSlice{Spec: spec}
 				slice.Name = fmt.Sprintf("%s-%03d", name, j)
-				slice.Spec.Driver, slice.Spec.NodeName = pools[i].Driver, &node
+				slice.Spec.Driver = pools[i].Driver
+				slice.Spec.NodeName = &node
 				slice.Spec.Pool = resourcev1.ResourcePool{Name: name, Generation: 1, ResourceSliceCount: int64(len(specs))}
 				out = append(out, slice)
 			}
@@ -43,18 +44,20 @@ func Slices(pools []Pool, node string) (out []*resourcev1.ResourceSlice) {
 // Current returns those of a node's slices that the allocator uses, sorted: all slices of a pool's newest generation, once they are complete.
 func Current(all []*resourcev1.ResourceSlice) []*resourcev1.ResourceSlice {
 	type pool struct{ driver, name string }
-	newest, published := map[pool]int64{}, map[pool]int64{}
+	newest := map[pool]int64{}
+	published := map[pool]int64{}
 	for _, s := range all {
-		p := pool{s.Spec.Driver, s.Spec.Pool.Name}
+		p := pool{driver: s.Spec.Driver, name: s.Spec.Pool.Name}
 		if s.Spec.Pool.Generation > newest[p] {
-			newest[p], published[p] = s.Spec.Pool.Generation, 0
+			newest[p] = s.Spec.Pool.Generation
+			published[p] = 0
 		}
 		if s.Spec.Pool.Generation == newest[p] {
 			published[p]++
 		}
 	}
 	current := slices.DeleteFunc(slices.Clone(all), func(s *resourcev1.ResourceSlice) bool {
-		p := pool{s.Spec.Driver, s.Spec.Pool.Name}
+		p := pool{driver: s.Spec.Driver, name: s.Spec.Pool.Name}
 		return s.Spec.Pool.Generation < newest[p] || published[p] < s.Spec.Pool.ResourceSliceCount
 	})
 	slices.SortFunc(current, func(a, b *resourcev1.ResourceSlice) int {

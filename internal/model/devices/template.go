@@ -23,7 +23,10 @@ type Pool = configv1alpha1.DevicePool
 const LearnPrefix = "learn-"
 
 // MaxPacked bounds Template.Packed, and maxUnpacked the JSON in it.
-const MaxPacked, maxUnpacked = 64 << 10, 8 << 20
+const (
+	MaxPacked   = 64 << 10
+	maxUnpacked = 8 << 20
+)
 
 // Template is the packed form of a node's pools. The fields are those of the protocol's DeviceTemplate. They are stored.
 type Template struct {

@@ -40,7 +40,11 @@ type Store struct {
 
 // NewStore returns an empty Store.
 func NewStore() *Store {
-	return &Store{map[string]*corev1.Namespace{}, map[types.NamespacedName]*appsv1.Deployment{}, map[types.NamespacedName]*corev1.PersistentVolumeClaim{}}
+	return &Store{
+		namespaces:  map[string]*corev1.Namespace{},
+		deployments: map[types.NamespacedName]*appsv1.Deployment{},
+		claims:      map[types.NamespacedName]*corev1.PersistentVolumeClaim{},
+	}
 }
 
 // Cluster returns a Cluster that follows the changes of the store.
@@ -58,7 +62,8 @@ func (s *Store) Cluster() Cluster {
 
 // SetNamespace records a namespace.
 func (s *Store) SetNamespace(name string, ns *corev1.Namespace) (changed bool) {
-	before, after := weightText(s.namespaces[name]), weightText(ns)
+	before := weightText(s.namespaces[name])
+	after := weightText(ns)
 	delete(s.namespaces, name)
 	if after != "" {
 		s.namespaces[name] = &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{fleetv1alpha1.AnnotationEvictionWeight: after}}}
@@ -88,7 +93,8 @@ var sharedClaim = &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeCla
 
 // SetClaim records a PersistentVolumeClaim.
 func (s *Store) SetClaim(key types.NamespacedName, claim *corev1.PersistentVolumeClaim) (changed bool) {
-	before, after := s.claims[key] != nil, shared(claim)
+	before := s.claims[key] != nil
+	after := shared(claim)
 	delete(s.claims, key)
 	if after {
 		s.claims[key] = sharedClaim

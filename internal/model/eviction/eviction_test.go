@@ -63,7 +63,11 @@ func cluster() eviction.Cluster {
 }
 
 func TestWhichPodsStay(t *testing.T) {
-	const finite, gang, volume = "runs to completion", "gang", "only one node can use its volume"
+	const (
+		finite = "runs to completion"
+		gang   = "gang"
+		volume = "only one node can use its volume"
+	)
 	restart := func(policy corev1.RestartPolicy) func(*corev1.PodSpec) {
 		return func(s *corev1.PodSpec) { s.RestartPolicy = policy }
 	}

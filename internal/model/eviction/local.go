@@ -13,7 +13,7 @@ import (
 
 // NamesNode reports whether a requirement of a volume ties it to its node. Drivers such as TopoLVM have their own label with the node's name.
 func NamesNode(key string, values []string, node string) bool {
-	return key == corev1.LabelHostname || key == metav1.ObjectNameField || len(values) == 1 && values[0] == node
+	return key == corev1.LabelHostname || key == metav1.ObjectNameField || (len(values) == 1 && values[0] == node)
 }
 
 // IsLocal reports whether a volume that is used on a node can be used on no other.
@@ -40,7 +40,7 @@ type AwaitedClaims struct {
 
 // AwaitedClaims reads all volumes.
 func (c Cluster) AwaitedClaims() AwaitedClaims {
-	a := AwaitedClaims{c, map[string][]*corev1.ObjectReference{}}
+	a := AwaitedClaims{cluster: c, byValue: map[string][]*corev1.ObjectReference{}}
 	if c.Volumes == nil || c.StatefulSet == nil {
 		return a
 	}

@@ -177,5 +177,5 @@ func IsReady(pod *corev1.Pod) bool {
 func inGang(pod *corev1.Pod) bool {
 	group := pod.Spec.SchedulingGroup
 	return pod.Labels[LabelPodGroup] != "" || pod.Labels[LabelKueuePodGroup] != "" || pod.Labels[labelLeaderWorkerGroup] != "" ||
-		pod.Annotations[AnnotationRequiredTopology] != "" || group != nil && group.PodGroupName != nil && *group.PodGroupName != ""
+		pod.Annotations[AnnotationRequiredTopology] != "" || (group != nil && group.PodGroupName != nil && *group.PodGroupName != "")
 }

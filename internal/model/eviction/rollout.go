@@ -103,7 +103,7 @@ func (c Cluster) BudgetsAllow(pods []*corev1.Pod) bool {
 // eviction at all while the controller of one of its pods has no scale subresource.
 func (c Cluster) BudgetNeedsScale(pod *corev1.Pod) bool {
 	b := c.BudgetOf(pod)
-	return b != nil && (b.Spec.MaxUnavailable != nil || b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String)
+	return b != nil && (b.Spec.MaxUnavailable != nil || (b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String))
 }
 
 // BudgetOf returns the first budget that selects the pod. The API server evicts no pod that has several.

@@ -37,10 +37,10 @@ func WorkloadOf(pod *corev1.Pod) Workload {
 	// A Deployment names its ReplicaSets after itself and this label. So no ReplicaSet has to be read.
 	if hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; hash != "" && owner.Kind == kindReplicaSet {
 		if name, hashed := strings.CutSuffix(owner.Name, hash); hashed && strings.HasSuffix(name, "-") {
-			return Workload{pod.Namespace, kindDeployment, name[:len(name)-1]}
+			return Workload{Namespace: pod.Namespace, Kind: kindDeployment, Name: name[:len(name)-1]}
 		}
 	}
-	return Workload{pod.Namespace, owner.Kind, owner.Name}
+	return Workload{Namespace: pod.Namespace, Kind: owner.Kind, Name: owner.Name}
 }
 
 // NoSuccessor returns why no successor of the pod can be Ready on another node while the pod runs. It is empty if one can.

@@ -28,7 +28,7 @@ func NewPrices(offerings []capacity.Offering) (p Prices) {
 
 func outdoes(a, b *capacity.Offering) bool {
 	for name, amount := range b.Allocatable {
-		if float64(a.Allocatable[name])*b.Cost < float64(amount)*a.Cost || amount > 0 && a.Allocatable[name] == 0 {
+		if float64(a.Allocatable[name])*b.Cost < float64(amount)*a.Cost || (amount > 0 && a.Allocatable[name] == 0) {
 			return false
 		}
 	}

@@ -36,7 +36,8 @@ func TestPerHour(t *testing.T) {
 }
 
 func TestTheOfferingsThatAreLeftOutChangeNoBound(t *testing.T) {
-	random, left := rand.New(rand.NewPCG(1, 2)), 0
+	random := rand.New(rand.NewPCG(1, 2))
+	left := 0
 	for range 500 {
 		offerings := make([]capacity.Offering, 1+random.IntN(12))
 		for i := range offerings {
@@ -46,7 +47,8 @@ func TestTheOfferingsThatAreLeftOutChangeNoBound(t *testing.T) {
 		requests := capacity.Resources{"cpu": random.Int64N(50), "memory": random.Int64N(50), "gpu": random.Int64N(5)}
 		prices := NewPrices(offerings)
 		left += len(offerings) - len(prices.offerings)
-		got, want := prices.PerHour([]capacity.Need{{Count: 1, Profile: capacity.Profile{Resources: requests}}}), plan.LowerBound(offerings, requests)
+		got := prices.PerHour([]capacity.Need{{Count: 1, Profile: capacity.Profile{Resources: requests}}})
+		want := plan.LowerBound(offerings, requests)
 		if math.Abs(got-want) > 1e-3 { // the planner gives a free offering a tiny price
 			t.Fatalf("the bound of %v is %v, want %v; the offerings are %v", requests, got, want, offerings)
 		}
@@ -60,7 +62,9 @@ func TestTheOfferingsThatAreLeftOutChangeNoBound(t *testing.T) {
 func BenchmarkPerHour(b *testing.B) {
 	var offerings []capacity.Offering
 	for i := range 600 {
-		cores, perCore, gpus := int64(2<<(i%6)), int64(2<<(i/6%3)), int64(i%50/48)
+		cores := int64(2 << (i % 6))
+		perCore := int64(2 << (i / 6 % 3))
+		gpus := int64(i % 50 / 48)
 		offerings = append(offerings, capacity.Offering{Name: fmt.Sprint(i), Cost: float64(cores*(6+perCore))*(0.004+float64(i)/1e6) + float64(gpus),
 			Allocatable: capacity.Resources{"cpu": cores * 1000, "memory": cores * perCore << 30, "pods": 110, "nvidia.com/gpu": gpus}})
 	}

@@ -58,7 +58,8 @@ func Valid(layers []Slice) []Slice {
 func Index(labels map[string]string) (job, pod int32, known bool) {
 	job, _ = number(labels[labelJobIndex])
 	for _, label := range indexLabels {
-		if pod, known = number(labels[label]); known {
+		pod, known = number(labels[label])
+		if known {
 			break
 		}
 	}

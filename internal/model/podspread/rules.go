@@ -81,7 +81,7 @@ type Width struct{ Zones, Nodes int }
 
 // Narrows reports whether a change of the width is against the wish.
 func (w Wish) Narrows(before, after Width) bool {
-	return w.Zones && after.Zones < before.Zones || w.Nodes && after.Nodes < min(before.Nodes, 2)
+	return (w.Zones && after.Zones < before.Zones) || (w.Nodes && after.Nodes < min(before.Nodes, 2))
 }
 
 // Prefers reports whether the scheduler chooses a place that gives one width over a place that gives another.

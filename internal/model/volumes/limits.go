@@ -25,7 +25,12 @@ type Limits struct {
 
 // NewLimits returns the limits of an empty cluster.
 func NewLimits() Limits {
-	return Limits{map[types.NamespacedName]string{}, map[string]int{}, map[string]string{}, map[string][]storagev1.CSINodeDriver{}}
+	return Limits{
+		classOf:  map[types.NamespacedName]string{},
+		claims:   map[string]int{},
+		driverOf: map[string]string{},
+		nodes:    map[string][]storagev1.CSINodeDriver{},
+	}
 }
 
 // SeeVolume learns the driver of a volume's class.

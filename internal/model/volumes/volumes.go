@@ -36,10 +36,10 @@ const volumeZoneSeparator = "__"
 // zoneLabels are the labels of a volume that the scheduler's plugin VolumeZone compares with node labels. New nodes have the topology
 // labels only, which the plugin also compares with the beta labels of volumes.
 var zoneLabels = []struct{ volume, node string }{
-	{corev1.LabelTopologyZone, corev1.LabelTopologyZone},
-	{corev1.LabelTopologyRegion, corev1.LabelTopologyRegion},
-	{corev1.LabelFailureDomainBetaZone, corev1.LabelTopologyZone},
-	{corev1.LabelFailureDomainBetaRegion, corev1.LabelTopologyRegion},
+	{volume: corev1.LabelTopologyZone, node: corev1.LabelTopologyZone},
+	{volume: corev1.LabelTopologyRegion, node: corev1.LabelTopologyRegion},
+	{volume: corev1.LabelFailureDomainBetaZone, node: corev1.LabelTopologyZone},
+	{volume: corev1.LabelFailureDomainBetaRegion, node: corev1.LabelTopologyRegion},
 }
 
 func zonesOf(v *corev1.PersistentVolume) []capacity.Requirement {

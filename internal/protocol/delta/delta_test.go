@@ -99,7 +99,8 @@ func TestACompleteRollUpWithoutAnAnswerIsTheNextBase(t *testing.T) {
 func TestEachFieldOfAMachineIsAChange(t *testing.T) {
 	fields := (&fleetpb.MachinePods{}).ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
-		field, next := fields.Get(i), rollUp(2, "a")
+		field := fields.Get(i)
+		next := rollUp(2, "a")
 		entry := next.Standing[0].ProtoReflect()
 		switch field.Kind() {
 		case protoreflect.StringKind:
@@ -134,7 +135,8 @@ func TestOnlyARollUpWithTheSameContentIsARepetition(t *testing.T) {
 		"no survey":         {func(m *needs) { m.Standing = nil }, false},
 		"quota":             {func(m *needs) { m.Quotas = []*fleetpb.CapacityQuota{{Name: "q"}} }, false},
 	} {
-		last, m := received(t, rollUp(1, "a")), rollUp(2, "a")
+		last := received(t, rollUp(1, "a"))
+		m := rollUp(2, "a")
 		test.edit(m)
 		next, err := last.Replace(m)
 		if err != nil || next.Repeats(last) != test.repeats {
@@ -195,8 +197,10 @@ func TestChangesCannotAddUpToMoreThanTheLimits(t *testing.T) {
 // A program may call the server directly, and use its message again.
 func TestAReceivedRollUpSharesNothingWithTheCompleteMessage(t *testing.T) {
 	m := rollUp(1, "a")
-	m.Nodes, m.Standing[0].EvictionWeight = &fleetpb.NodeStates{}, new(2.0)
-	want, got := proto.CloneOf(m), received(t, m)
+	m.Nodes = &fleetpb.NodeStates{}
+	m.Standing[0].EvictionWeight = new(2.0)
+	want := proto.CloneOf(m)
+	got := received(t, m)
 	m.Needs[0].Count++
 	m.Nodes.Managed++
 	m.Standing[0].Pods["web"]++

@@ -63,7 +63,8 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 func startingFromProto(msg *fleetpb.FeedState) (starting []drain.Starting) {
 	shapes := map[int32]drain.Starting{}
 	for _, m := range msg.GetMachines() {
-		phase, index := fleetv1alpha1.UpcomingNodePhase(m.GetPhase()), m.GetShape()
+		phase := fleetv1alpha1.UpcomingNodePhase(m.GetPhase())
+		index := m.GetShape()
 		if phase == fleetv1alpha1.UpcomingNodeFailed || index < 0 || int(index) >= len(msg.GetShapes()) {
 			continue
 		}

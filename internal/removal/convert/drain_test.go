@@ -15,7 +15,8 @@ import (
 )
 
 func TestEachInstructionGetsAKnownRemoval(t *testing.T) {
-	low, highest := ptr.To[int32](5), ptr.To[int32](math.MaxInt32)
+	low := ptr.To[int32](5)
+	highest := ptr.To[int32](math.MaxInt32)
 	for _, c := range []struct {
 		name           string
 		sent           *fleetpb.Reclaim

@@ -457,9 +457,11 @@ func flat(hosts []*Host) (out []Host) {
 // The number of running drains is bounded. A host whose pods fit nowhere stays cordoned until the others are empty, so that no pods are
 // evicted twice.
 func TestBegin(t *testing.T) {
-	small, large := hosting(worker("small"), web("s")), hosting(worker("large"), web("l").Requests("cpu", "4"))
+	small := hosting(worker("small"), web("s"))
+	large := hosting(worker("large"), web("l").Requests("cpu", "4"))
 	for _, h := range []*Host{small, large} {
-		h.Closed, h.Reclaiming = true, true
+		h.Closed = true
+		h.Reclaiming = true
 	}
 	room := hosting(worker("room").Allocatable("cpu", "2", "pods", "10"))
 	cluster := Cluster{Hosts: func() []*Host { return []*Host{small, large, room} }}
@@ -485,7 +487,8 @@ func TestBegin(t *testing.T) {
 // A node is needed if an evicted pod fits on no other.
 func TestNeeded(t *testing.T) {
 	leaving := hosting(worker("leaving"))
-	leaving.Closed, leaving.Reclaiming = true, true
+	leaving.Closed = true
+	leaving.Reclaiming = true
 	drained := hosting(worker("drained"))
 	drained.Closed = true
 	room := hosting(worker("room").Allocatable("cpu", "1", "pods", "10"))
@@ -533,7 +536,8 @@ func BenchmarkNeeded(b *testing.B) {
 
 // A consolidation moves a large pod and a smaller one with a GPU. The first node with room for the large pod has the only GPU.
 func TestPodsAreCheckedOnTheirTargetsFirst(t *testing.T) {
-	large, gpu := web("large").Requests("cpu", "4"), web("gpu").Requests("cpu", "2", "nvidia.com/gpu", "1")
+	large := web("large").Requests("cpu", "4")
+	gpu := web("gpu").Requests("cpu", "2", "nvidia.com/gpu", "1")
 	plan := func(pod *builders.PodBuilder) map[string]int32 {
 		return map[string]int32{ResidentOf(pod.Obj(), fit.Cluster{}, noon).ProfileID: 1}
 	}
@@ -548,8 +552,11 @@ func TestPodsAreCheckedOnTheirTargetsFirst(t *testing.T) {
 		{rule: "a target is checked, not believed", a: plan(gpu), b: plan(large), closed: true},
 	} {
 		from := hosting(worker("from").Allocatable("cpu", "8", "nvidia.com/gpu", "1", "pods", "10"), large, gpu)
-		a, b := hosting(worker("a").Allocatable("cpu", "4", "nvidia.com/gpu", "1", "pods", "10")), hosting(worker("b"))
-		a.target, b.target, b.Closed = c.a, c.b, c.closed
+		a := hosting(worker("a").Allocatable("cpu", "4", "nvidia.com/gpu", "1", "pods", "10"))
+		b := hosting(worker("b"))
+		a.target = c.a
+		b.target = c.b
+		b.Closed = c.closed
 		if chosen, kept := Choose(1, []*Host{from}, Cluster{Hosts: func() []*Host { return []*Host{from, a, b} }}); names(chosen) != c.want {
 			t.Errorf("%s: chosen are %q, want %q; kept: %v", c.rule, names(chosen), c.want, kept)
 		}
@@ -569,12 +576,16 @@ func TestAnEmptyNodeGetsPodsOnlyForAReason(t *testing.T) {
 		{rule: "not for a consolidation that has no pods for it", cause: capacity.RemovalConsolidated},
 		{rule: "it is a target", cause: capacity.RemovalConsolidated, moves: true, change: func(to *Host) { to.target = target }},
 		{rule: "also in another domain of a spread", cause: capacity.RemovalConsolidated, moves: true,
-			change: func(to *Host) { to.target, to.Labels[corev1.LabelTopologyZone] = target, "z2" }},
+			change: func(to *Host) {
+				to.target = target
+				to.Labels[corev1.LabelTopologyZone] = "z2"
+			}},
 		{rule: "it is a static node", cause: capacity.RemovalSurplus, moves: true, change: func(to *Host) { to.Machine = "" }},
 		{rule: "the pod's node is replaced", cause: capacity.RemovalReplaced, moves: true},
 		{rule: "an older autoscaler sends no targets", cause: capacity.RemovalSurplus, guessed: true, moves: true},
 	} {
-		from, to := hosting(worker("from").Zone("z1"), pod), hosting(worker("to").Zone("z1"))
+		from := hosting(worker("from").Zone("z1"), pod)
+		to := hosting(worker("to").Zone("z1"))
 		from.instruction = &Instruction{Removal: removal.Removal{Cause: c.cause}, Stated: !c.guessed}
 		if c.change != nil {
 			c.change(to)

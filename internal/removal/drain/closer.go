@@ -49,7 +49,8 @@ func (c *closer) run(s *step) {
 // check closes or opens each of the nodes that the feed lists.
 func (c *closer) check(s *step, nodes []*corev1.Node) {
 	maps.DeleteFunc(c.openUntil, func(_ string, until time.Time) bool { return !s.now.Before(until) })
-	needed, daemons := neededNodes(s, nodes), daemonsKeptOut(s.workloads.cluster)
+	needed := neededNodes(s, nodes)
+	daemons := daemonsKeptOut(s.workloads.cluster)
 	for _, node := range nodes {
 		if needed[node.Name] != "" {
 			c.openUntil[node.Name] = s.now.Add(reopenedFor)

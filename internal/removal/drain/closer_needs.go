@@ -32,7 +32,8 @@ func neededNodes(s *step, nodes []*corev1.Node) map[string]string {
 		return nil
 	}
 	p := newPass(s)
-	room, needed := newRoomForPending(p, nodes), map[string]string{}
+	room := newRoomForPending(p, nodes)
+	needed := map[string]string{}
 	for _, pod := range waiting {
 		if h := room.closedFor(p.describe(pod, p.fit(), s.now), waitOf(pod, s.now)); h != nil {
 			needed[h.Name] = cmp.Or(needed[h.Name], fmt.Sprintf("pod %s is pending and gets no other node", nameOf(pod)))

@@ -71,7 +71,8 @@ func TestAClosedNodeOpensForAPodThatGetsNoOther(t *testing.T) {
 func TestAClosedNodeOpensWhileADaemonSetLacksItsPod(t *testing.T) {
 	check(t, []rule{{"as in a rolling update", func(w *world) {
 		listed(w)
-		set, pod := builders.DaemonSet("ns", "logs").Obj(), builders.Pod("ns", "logs").Daemon("logs").Node("a")
+		set := builders.DaemonSet("ns", "logs").Obj()
+		pod := builders.Pod("ns", "logs").Daemon("logs").Node("a")
 		set.UID = pod.Obj().OwnerReferences[0].UID
 		w.cluster.DaemonSets = func() []*appsv1.DaemonSet { return []*appsv1.DaemonSet{set} }
 		w.add(pod)

@@ -18,7 +18,8 @@ import (
 // gpuHosts returns nodes with two GPUs, which the classes a and b both select. Each of their pods is named CLASS-CLAIM, and holds one.
 func gpuHosts(podsOn map[string][]string) map[string]*Host {
 	classes := []*resourcev1.DeviceClass{{}, {}}
-	classes[0].Name, classes[1].Name = "a", "b"
+	classes[0].Name = "a"
+	classes[1].Name = "b"
 	claims := map[string]*resourcev1.ResourceClaim{}
 	in := fit.Cluster{Devices: allocation.OfNodes(allocation.NewClasses(classes),
 		func(_, name string) (*resourcev1.ResourceClaim, error) { return claims[name], nil },
@@ -60,7 +61,7 @@ func TestANodeIsDrainedOnlyIfTheDevicesOfItsPodsAreFreeElsewhere(t *testing.T) {
 			hosts := gpuHosts(map[string][]string{"from": c.from, "other": c.other})
 			hosts["from"].instruction = &Instruction{Removal: removal.Removal{Cause: capacity.RemovalConsolidated}, Stated: true}
 			chosen, kept := Choose(1, []*Host{hosts["from"]}, Cluster{Hosts: func() []*Host { return []*Host{hosts["from"], hosts["other"]} }})
-			if c.want == "" && len(chosen) != 1 || c.want != "" && (len(kept) != 1 || !strings.HasSuffix(kept[0].Reason, c.want)) {
+			if (c.want == "" && len(chosen) != 1) || (c.want != "" && (len(kept) != 1 || !strings.HasSuffix(kept[0].Reason, c.want))) {
 				t.Errorf("chosen: %s, kept: %v, want the reason %q", names(chosen), kept, c.want)
 			}
 		})

@@ -109,7 +109,9 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 	s.readPending(drains)
 	// A pass needs a view that shows all cordons.
 	if !d.nextPass.IsZero() && !s.writing() && s.reached(d.nextPass) {
-		d.lastPass, d.nextPass, d.unchecked = now, time.Time{}, false
+		d.lastPass = now
+		d.nextPass = time.Time{}
+		d.unchecked = false
 		if len(feed.Instructions) > 0 {
 			newPass(s).run(drains)
 		}
@@ -137,7 +139,8 @@ func (s *step) readNodes() (drains []*drain) {
 			continue
 		}
 		current[node.Name] = true
-		dr, id := s.drains[node.Name], ReclaimOf(node)
+		dr := s.drains[node.Name]
+		id := ReclaimOf(node)
 		if dr != nil && dr.writing {
 			continue
 		}

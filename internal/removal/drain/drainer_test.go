@@ -130,7 +130,8 @@ func TestADrain(t *testing.T) {
 			draining(w, surplus)
 			w.wait(3 * time.Second)
 			w.skip()
-			w.drainer, w.errs = nil, nil
+			w.drainer = nil
+			w.errs = nil
 			w.step()
 			w.wait(time.Minute)
 		}, "3s try a a1; 3s evict a a1; 5s confirm a; 5s Drained a"},
@@ -158,7 +159,8 @@ func TestTheChoiceOfNodes(t *testing.T) {
 		{"a candidate without a node counts and is kept, unless it is upcoming or terminating", func(w *world) {
 			w.node("a", 4)
 			w.node("b", 4)
-			w.feed.Upcoming, w.feed.Terminating = map[string]bool{"new": true}, map[string]bool{"old": true}
+			w.feed.Upcoming = map[string]bool{"new": true}
+			w.feed.Terminating = map[string]bool{"old": true}
 			w.send(reclaim("r", surplus, 3, "a", "b", "lost", "new", "old"))
 		}, "0s Kept lost: the cluster has no node...; 0s cordon a; 0s Draining a"},
 		{"two instructions do not get the same node", func(w *world) {
@@ -276,7 +278,8 @@ func TestTheStartOfDrains(t *testing.T) {
 func TestADrainIsGivenUp(t *testing.T) {
 	check(t, []rule{
 		{"at its deadline, and the node is not chosen again for as long", func(w *world) {
-			w.lingers, w.slow["evict a"] = true, true
+			w.lingers = true
+			w.slow["evict a"] = true
 			draining(w, surplus)
 			w.skip()
 			w.wait(30 * time.Minute)
@@ -319,7 +322,8 @@ func TestADrainIsGivenUp(t *testing.T) {
 			w.wait(time.Minute)
 		}, ""},
 		{"and the node is reported as kept only when it is uncordoned", func(w *world) {
-			w.errs["try a"], w.errs["uncordon a"] = errPolicy, errServer
+			w.errs["try a"] = errPolicy
+			w.errs["uncordon a"] = errServer
 			draining(w, surplus)
 			w.skip()
 			clear(w.errs)
@@ -375,7 +379,8 @@ func TestAnInstructionIsWithdrawn(t *testing.T) {
 			w.node("b", 4, "b1")
 			w.node("c", 4, "c1", "c2")
 			w.node("x", 4)
-			w.slow["try b"], w.slow["try c"] = true, true
+			w.slow["try b"] = true
+			w.slow["try c"] = true
 			w.send(reclaim("r", surplus, 3, "a", "b", "c"))
 			w.wait(10 * time.Second)
 			w.skip()
@@ -460,7 +465,8 @@ func TestStepsReadLittle(t *testing.T) {
 	w.add(replica("waits").Requests("cpu", "8").Unschedulable("no room"))
 	reads := func(when string, passes, podLists int, steps func()) {
 		t.Helper()
-		w.passes, w.podLists = 0, 0
+		w.passes = 0
+		w.podLists = 0
 		steps()
 		if w.passes != passes || w.podLists > podLists {
 			t.Errorf("%s: %d passes and %d lists of pods, want %d and at most %d", when, w.passes, w.podLists, passes, podLists)
@@ -492,7 +498,8 @@ func TestStepsReadLittle(t *testing.T) {
 func TestAnUncordonThatHasFailedIsDecidedAgain(t *testing.T) {
 	check(t, []rule{
 		{"also if another pass comes before the end of the pause", func(w *world) {
-			w.errs["try a"], w.errs["uncordon a"] = errBudget, errServer
+			w.errs["try a"] = errBudget
+			w.errs["uncordon a"] = errServer
 			draining(w, surplus)
 			w.send(reclaim("r", surplus, 0, "a"))
 			w.wait(time.Second)

@@ -21,9 +21,11 @@ func TestTaintsMayLagBehindTheConditionReady(t *testing.T) {
 		}
 	}
 	const (
-		ready, notReady       = corev1.ConditionTrue, corev1.ConditionFalse
-		noExecute, noSchedule = corev1.TaintEffectNoExecute, corev1.TaintEffectNoSchedule
-		drained, kept         = "0s cordon a a1", "0s Kept a: pod ns/a1 fits on no other node: "
+		ready         = corev1.ConditionTrue
+		notReady      = corev1.ConditionFalse
+		noExecute     = corev1.TaintEffectNoExecute
+		noSchedule    = corev1.TaintEffectNoSchedule
+		drained, kept = "0s cordon a a1", "0s Kept a: pod ns/a1 fits on no other node: "
 	)
 	check(t, []rule{
 		{"a new node is tainted after it became Ready", target(ready, time.Second, corev1.TaintNodeNotReady, noExecute), drained},

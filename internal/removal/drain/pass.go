@@ -90,8 +90,10 @@ func (p *pass) host(node *corev1.Node) *Host {
 		p.hosts[node.Name] = h
 	}
 	if dr := p.s.drains[node.Name]; dr != nil {
-		h.Closed, h.Reclaiming = true, dr.reversible()
-		h.instruction, h.Below = dr.instruction, dr.instruction.Below
+		h.Closed = true
+		h.Reclaiming = dr.reversible()
+		h.instruction = dr.instruction
+		h.Below = dr.instruction.Below
 	}
 	return h
 }
@@ -119,7 +121,8 @@ func (p *pass) fulfil(instruction *Instruction) {
 	var releasable []*drain
 	missing := instruction.Count
 	for _, machine := range instruction.Candidates {
-		node, ending := p.byMachine[machine], p.s.feed.Terminating[machine]
+		node := p.byMachine[machine]
+		ending := p.s.feed.Terminating[machine]
 		if node == nil && !p.s.feed.Upcoming[machine] {
 			missing--
 			// The node may have been deleted while there was no leader. Without a report, the autoscaler would wait for it forever. It is not
@@ -165,7 +168,8 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 	candidates := make([]*Host, len(free))
 	for i, node := range free {
 		candidates[i] = p.host(node)
-		candidates[i].instruction, candidates[i].Below = instruction, instruction.Below
+		candidates[i].instruction = instruction
+		candidates[i].Below = instruction.Below
 		candidates[i].stays = func() string {
 			if instruction.OnlyEmpty && p.hasGotPods(node) {
 				return "it was to go as an empty node, and has got pods"
@@ -205,7 +209,8 @@ func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) 
 // fit elsewhere, next to those of the running drains.
 func (p *pass) start(drains []*drain) {
 	var waiting []*Host
-	running, cluster := 0, p.cluster
+	running := 0
+	cluster := p.cluster
 	cluster.Pending = slices.Clone(cluster.Pending)
 	for _, dr := range drains {
 		if !dr.reversible() || len(dr.pods) == 0 {

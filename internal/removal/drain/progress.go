@@ -83,11 +83,15 @@ func (dr *drain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*I
 		dr.gone = append(dr.gone, slices.DeleteFunc(slices.Clone(dr.pods), remains)...)
 	}
 	at := slices.IndexFunc(instructions, func(i *Instruction) bool { return i.ID == dr.instruction.ID && i.Lists(machineOf(node)) })
-	if dr.node, dr.pods, dr.listed = node, pods, at >= 0; !dr.listed {
+	dr.node = node
+	dr.pods = pods
+	dr.listed = at >= 0
+	if !dr.listed {
 		return
 	}
-	dr.instruction, dr.withdrawnAt = instructions[at], time.Time{}
-	if dr.phase == found || dr.phase == drained && len(pods) > 0 {
+	dr.instruction = instructions[at]
+	dr.withdrawnAt = time.Time{}
+	if dr.phase == found || (dr.phase == drained && len(pods) > 0) {
 		dr.phase = cordoned
 	}
 }
@@ -98,7 +102,8 @@ func (dr *drain) start(now time.Time) {
 		dr.phase = evicting
 		dr.widths = widths{}
 		dr.returned = sets.New[types.UID]()
-		dr.startedAt, dr.advancedAt = now, now
+		dr.startedAt = now
+		dr.advancedAt = now
 	}
 }
 
@@ -253,7 +258,7 @@ func (s *step) evict(dr *drain, next turn) {
 	repeats := dr.evictErr != nil || len(next.release) > 0 ||
 		slices.ContainsFunc(next.evict, func(pod *corev1.Pod) bool { return s.leaving.has(pod, s.now) })
 	switch {
-	case len(next.evict)+len(next.release) == 0 || repeats && !s.reached(dr.evictAt) || !s.reached(dr.placeAt):
+	case len(next.evict)+len(next.release) == 0 || (repeats && !s.reached(dr.evictAt)) || !s.reached(dr.placeAt):
 		dr.allowed = nil
 	case !dr.instruction.Obeys(removal.WholeNode):
 		s.act(dr, Action{Verb: EvictEach, Pods: next.evict})
@@ -336,11 +341,14 @@ func (s *step) uncordon(dr *drain, refusal string) {
 }
 
 func (s *step) act(dr *drain, a Action) {
-	a.drain, a.Node, a.Instruction = dr, dr.node, dr.instruction
+	a.drain = dr
+	a.Node = dr.node
+	a.Instruction = dr.instruction
 	if a.Verb == Cordon || a.Verb == Uncordon {
 		dr.writing = true
 	} else {
-		dr.busy, dr.allowed = true, nil
+		dr.busy = true
+		dr.allowed = nil
 	}
 	if a.Verb == EvictAll || a.Verb == EvictEach {
 		a.Last = dr.inBalancers() && s.endsWith(dr, a.Pods)
@@ -400,7 +408,8 @@ func (s *step) finish(a *Action) {
 		dr.allowed = a.Pods
 	default:
 		// The pause also follows a success, as the view may not show yet that the pods are terminating.
-		dr.evictAt, dr.evictErr = s.now.Add(pause), a.Err
+		dr.evictAt = s.now.Add(pause)
+		dr.evictErr = a.Err
 	}
 }
 
@@ -409,7 +418,8 @@ func (s *step) finishWrite(a *Action, pause time.Duration) {
 		pause = 0
 	}
 	s.passIn(pause)
-	a.drain.writing, a.drain.retryAt = false, s.now.Add(pause)
+	a.drain.writing = false
+	a.drain.retryAt = s.now.Add(pause)
 	if tainted := (a.Verb == Cordon) == (a.Err == nil); !tainted {
 		delete(s.drains, a.Node.Name)
 	}

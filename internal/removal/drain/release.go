@@ -20,7 +20,10 @@ import (
 func MarkReleased(pod *corev1.Pod, setOwner *metav1.OwnerReference, node *corev1.Node) {
 	holder := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: ptr.To(true)}
 	if setOwner != nil && (setOwner.Kind == "Deployment" || setOwner.Kind == "Rollout") {
-		holder.APIVersion, holder.Kind, holder.Name, holder.UID = setOwner.APIVersion, setOwner.Kind, setOwner.Name, setOwner.UID
+		holder.APIVersion = setOwner.APIVersion
+		holder.Kind = setOwner.Kind
+		holder.Name = setOwner.Name
+		holder.UID = setOwner.UID
 	}
 	set := metav1.GetControllerOfNoCopy(pod)
 	set.Controller = ptr.To(false)

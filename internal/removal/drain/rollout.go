@@ -46,7 +46,7 @@ func (a *allowance) take(pod *corev1.Pod, workload eviction.Workload, tied bool)
 	}
 	why := a.pauses(a.drain, pod, workload)
 	if why != "" {
-		a.paused = append(a.paused, paused{pod, why})
+		a.paused = append(a.paused, paused{pod: pod, reason: why})
 		return false
 	}
 	if a.taken[workload] && a.outcomeOf(workload).successors == 0 {
@@ -61,8 +61,9 @@ func (a *allowance) take(pod *corev1.Pod, workload eviction.Workload, tied bool)
 
 // takeFromLimit applies the pod's budget. The API server checks none if a webhook answers before it.
 func (a *allowance) takeFromLimit(pod *corev1.Pod, workload eviction.Workload) bool {
-	rollout, budget := a.cluster.RolloutOf(workload), a.cluster.BudgetOf(pod)
-	l := limit{workload, budget != nil && !a.drain.hooked(pod)}
+	rollout := a.cluster.RolloutOf(workload)
+	budget := a.cluster.BudgetOf(pod)
+	l := limit{workload: workload, byBudget: budget != nil && !a.drain.hooked(pod)}
 	_, known := a.left[l]
 	switch {
 	case known:
@@ -83,7 +84,9 @@ func (a *allowance) takeFromLimit(pod *corev1.Pod, workload eviction.Workload) b
 
 // spare returns how many available pods a workload has beyond those that its rollout would keep.
 func (a *allowance) spare(workload eviction.Workload, rollout eviction.Rollout) int {
-	living, stopping, available := 0, 0, 0
+	living := 0
+	stopping := 0
+	available := 0
 	for _, pod := range a.podsOf(workload) {
 		// A ReplicaSet has replaced a pod that is leaving. Other controllers may wait until it is gone.
 		leaves := terminating(pod) || Released(pod) || a.s.leaving.has(pod, a.s.now)
@@ -106,7 +109,8 @@ func (a *allowance) spare(workload eviction.Workload, rollout eviction.Rollout) 
 // spareInBudget returns how many evictions a budget would allow if it knew minReadySeconds. Where that makes no difference, the API server decides.
 func (a *allowance) spareInBudget(budget *policyv1.PodDisruptionBudget, workload eviction.Workload, rollout eviction.Rollout) int {
 	pods := a.podsOf(workload)
-	young, evicted := 0, 0
+	young := 0
+	evicted := 0
 	for _, pod := range pods {
 		switch {
 		case !eviction.IsReady(pod):

@@ -107,7 +107,8 @@ func TestANodeThatWasToGoEmptyKeepsItsNewPods(t *testing.T) {
 func TestTheEndOfADrain(t *testing.T) {
 	attached := func(w *world) {
 		w.node("a", 1)
-		w.notesExclusions, w.attached = true, map[string][]string{"a": {"data"}}
+		w.notesExclusions = true
+		w.attached = map[string][]string{"a": {"data"}}
 		w.send(reclaim("r", surplus, 1, "a"))
 		w.wait(time.Minute)
 	}
@@ -126,7 +127,8 @@ func TestTheEndOfADrain(t *testing.T) {
 			w.lingers = true
 			draining(w, surplus)
 			for _, pod := range w.pods {
-				pod.Status.Phase, pod.DeletionGracePeriodSeconds = corev1.PodSucceeded, new(int64(30))
+				pod.Status.Phase = corev1.PodSucceeded
+				pod.DeletionGracePeriodSeconds = new(int64(30))
 			}
 			w.skip()
 			w.step()
@@ -203,7 +205,8 @@ func TestANodeLeavesTheLoadBalancersBeforeItsLastEvictions(t *testing.T) {
 }
 
 func TestADrainGoesOnAfterItsReplicaSetIsScaledDown(t *testing.T) {
-	w, replicas := newWorld(t), int32(4)
+	w := newWorld(t)
+	replicas := int32(4)
 	w.cluster.ReplicaSet = func(string, string) *appsv1.ReplicaSet {
 		return &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Replicas: &replicas}}
 	}

@@ -74,7 +74,7 @@ func (c *spreadCheck) forbids(r *simulatedHost) string {
 	for _, s := range c.pod.Spread {
 		key := s.TopologyKey
 		switch allowed, hard := c.allowed[key]; {
-		case !hard || allowed[r.domain(key)] || !c.from.careful() && c.keepsSkew(key, r):
+		case !hard || allowed[r.domain(key)] || (!c.from.careful() && c.keepsSkew(key, r)):
 		case key == corev1.LabelHostname:
 			return "would carry too many pods of its spread"
 		case c.keepsSkew(key, r):

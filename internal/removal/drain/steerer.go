@@ -62,7 +62,7 @@ func (t *steerer) start(s *step, c *steering) bool {
 		t.next = nil
 	}
 	all := append(slices.Collect(maps.Values(t.running)), c)
-	if !compatible(all...) || !begun && t.next != nil && !compatible(c, t.next) {
+	if !compatible(all...) || (!begun && t.next != nil && !compatible(c, t.next)) {
 		t.next = cmp.Or(t.next, c)
 		return false
 	}

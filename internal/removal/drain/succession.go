@@ -76,7 +76,8 @@ func (w *workloads) expectSuccessors(pods []*corev1.Pod) {
 func (w *workloads) newSuccession(workload eviction.Workload) *succession {
 	series := &succession{earlier: sets.New[types.UID](), evicted: map[types.UID]time.Time{}}
 	rollout := w.cluster.RolloutOf(workload)
-	living, available := int32(0), 0
+	living := int32(0)
+	available := 0
 	for _, pod := range w.podsOf(workload) {
 		series.earlier.Insert(pod.UID)
 		if !terminating(pod) && !Released(pod) {
@@ -96,8 +97,10 @@ func (w *workloads) outcomeOf(workload eviction.Workload) outcome {
 	if known {
 		return o
 	}
-	series, rollout := w.s.successions[workload], w.cluster.RolloutOf(workload)
-	existing, available := int32(0), sets.New[types.UID]()
+	series := w.s.successions[workload]
+	rollout := w.cluster.RolloutOf(workload)
+	existing := int32(0)
+	available := sets.New[types.UID]()
 	for _, pod := range w.podsOf(workload) {
 		if !terminating(pod) || !workload.Replicated() { // only a ReplicaSet replaces a pod that is still terminating
 			existing++
@@ -167,7 +170,7 @@ func (w *workloads) pauses(dr *drain, pod *corev1.Pod, workload eviction.Workloa
 	excused := 0
 	for uid, at := range w.s.successions[workload].evicted {
 		repeated := uid == pod.UID && w.s.leaving.has(pod, w.s.now)
-		if repeated || o.successors > 0 && !at.Before(dr.startedAt) {
+		if repeated || (o.successors > 0 && !at.Before(dr.startedAt)) {
 			excused++
 		}
 	}
@@ -218,8 +221,8 @@ func (w *workloads) outOfOrder(pod *corev1.Pod, terms *eviction.Pod, going map[t
 		return ""
 	}
 	for _, other := range w.siblings(pod, terms) {
-		leaves := going[other.UID] || w.s.leaving.evicted(other, w.s.now) || terminating(other) && !w.broken(other)
-		if leaves || rollout.Precedes(other, pod) && !w.available(other, rollout) {
+		leaves := going[other.UID] || w.s.leaving.evicted(other, w.s.now) || (terminating(other) && !w.broken(other))
+		if leaves || (rollout.Precedes(other, pod) && !w.available(other, rollout)) {
 			return waitsForOrder(other)
 		}
 	}

@@ -62,7 +62,7 @@ func (l leaving) has(pod *corev1.Pod, now time.Time) bool {
 
 // evicted is has without the pods whose last eviction has failed.
 func (l leaving) evicted(pod *corev1.Pod, now time.Time) bool {
-	return l.running[pod.UID] || l.has(pod, now) && !l.failed[pod.UID]
+	return l.running[pod.UID] || (l.has(pod, now) && !l.failed[pod.UID])
 }
 
 // turn is what the brakes Successor and Rollout allow a drain to do at one moment.
@@ -84,7 +84,7 @@ type turn struct {
 }
 
 func (t turn) awaitsSuccessor(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(t.release, same(pod)) || Released(pod) && !slices.ContainsFunc(t.evict, same(pod))
+	return slices.ContainsFunc(t.release, same(pod)) || (Released(pod) && !slices.ContainsFunc(t.evict, same(pod)))
 }
 
 // workloads answers questions about the other pods of a pod's workload, during one step.
@@ -122,10 +122,10 @@ func (w *workloads) stays(i *Instruction, pods []*corev1.Pod, started bool) stri
 			}
 			why := w.overdue(pod, &terms)
 			if why != "" {
-				return paused{pod, why}.String()
+				return paused{pod: pod, reason: why}.String()
 			}
 		}
-		if applies := i.Obeys(removal.Stay) || i.SparesJobs && terms.MustComplete(w.cluster); !applies {
+		if applies := i.Obeys(removal.Stay) || (i.SparesJobs && terms.MustComplete(w.cluster)); !applies {
 			continue
 		}
 		recovers := started || !w.s.history[terms.Workload].evictedAt.IsZero()
@@ -140,19 +140,22 @@ func (w *workloads) stays(i *Instruction, pods []*corev1.Pod, started bool) stri
 // turnOf applies the brakes Successor and Rollout to a drain that is evicting. While a pod waits for a successor, only its siblings are evicted: if the
 // successor never comes, the other pods would have moved for nothing.
 func (w *workloads) turnOf(dr *drain) (t turn) {
-	pods, before := dr.running(), dr.aloneSince
+	pods := dr.running()
+	before := dr.aloneSince
 	dr.aloneSince = map[types.UID]time.Time{}
 	if !dr.instruction.Obeys(removal.Successor) {
 		return turn{evict: pods}
 	}
-	going, waiting, followsOthers := map[types.UID]bool{}, map[eviction.Workload]bool{}, false
+	going := map[types.UID]bool{}
+	waiting := map[eviction.Workload]bool{}
+	followsOthers := false
 	spare := allowance{workloads: w, drain: dr, left: map[limit]int{}, taken: map[eviction.Workload]bool{}}
 	for _, pod := range dr.inOrder(pods) {
 		terms := eviction.Of(pod)
 		why := w.outOfOrder(pod, &terms, going)
 		if why != "" {
 			t.held = pod
-			t.paused = append(t.paused, paused{pod, why})
+			t.paused = append(t.paused, paused{pod: pod, reason: why})
 			continue
 		}
 		if !terms.Serves() {
@@ -175,7 +178,8 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 		}
 		going[pod.UID] = w.last(dr, pod, siblings, before, &t) && (tied || spare.take(pod, terms.Workload, tied))
 		if !going[pod.UID] {
-			t.waits, waiting[terms.Workload] = pod, true
+			t.waits = pod
+			waiting[terms.Workload] = true
 			followsOthers = followsOthers || hasPodAffinity(pod) // its successor may need them on their new nodes
 		}
 	}
@@ -185,7 +189,7 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 		return turn{evict: first, blocked: blocked, held: blocked[0], refusal: t.refusal}
 	}
 	t.evict = slices.DeleteFunc(pods, func(pod *corev1.Pod) bool {
-		return !going[pod.UID] || t.waits != nil && !followsOthers && !waiting[eviction.WorkloadOf(pod)]
+		return !going[pod.UID] || (t.waits != nil && !followsOthers && !waiting[eviction.WorkloadOf(pod)])
 	})
 	// A sibling on this node may be evicted in the same action. Then a later witness stands for it.
 	t.witnesses = slices.DeleteFunc(t.witnesses, func(pod *corev1.Pod) bool { return slices.ContainsFunc(t.evict, same(pod)) })
@@ -269,7 +273,8 @@ func (w *workloads) last(dr *drain, pod *corev1.Pod, siblings []*corev1.Pod, bef
 		return false
 	default:
 		// After createdWithin the pod is restored. The pause lets a ReplicaSet delete it that was scaled to zero, and the drain goes on.
-		if aloneFor(createdWithin); aloneFor(2 * createdWithin) {
+		aloneFor(createdWithin)
+		if aloneFor(2 * createdWithin) {
 			t.refusal = fmt.Sprintf("pod %s/%s is the last Ready pod of its workload, and its ReplicaSet has created no successor: "+
 				"a quota or an admission policy may forbid one", pod.Namespace, pod.Name)
 		}

@@ -174,7 +174,8 @@ func TestAnOnlyReplicaIsReleased(t *testing.T) {
 		}, "0s uncordon a; 0s restore a a1; 5s restore a a1"},
 		{"but not restored while its eviction may take effect", func(w *world) {
 			releasing(w, surplus)
-			w.slow["evict a"], w.errs["evict a"] = true, errServer
+			w.slow["evict a"] = true
+			w.errs["evict a"] = errServer
 			w.add(ready(replica("new")).Node("x"))
 			w.wait(5 * time.Second)
 			w.send()
@@ -223,12 +224,16 @@ func TestAnOnlyReplicaIsReleased(t *testing.T) {
 }
 
 func TestASpreadEndsTheWaitForASuccessorOnlyNearTheDeadline(t *testing.T) {
-	const zone, host = corev1.LabelTopologyZone, corev1.LabelHostname
+	const (
+		zone = corev1.LabelTopologyZone
+		host = corev1.LabelHostname
+	)
 	const givenUp = "15m0s uncordon a; 15m0s Kept a: pod ns/a1 is the last Ready pod of its workload, and no successor became Ready within 15m0s; " +
 		"15m0s restore a a1"
 	pending := func(w *world, key, reason string) {
 		serving(w, ready(replica("a1")).Spread(key, 1, corev1.DoNotSchedule))
-		w.nodes["a"].Labels[key], w.nodes["x"].Labels[key] = "one", "one"
+		w.nodes["a"].Labels[key] = "one"
+		w.nodes["x"].Labels[key] = "one"
 		w.send(reclaim("r", replaced, 1, "a"))
 		w.skip()
 		w.add(replica("new").Condition(corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: reason}))

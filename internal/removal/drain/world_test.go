@@ -103,7 +103,9 @@ func (w *world) step(results ...*drain.Action) {
 	}
 	for range 100 {
 		out := w.drainer.Step(w.now, w.feed, w, results)
-		if w.next, results = out.Next, nil; !w.next.IsZero() && !w.next.After(w.now) {
+		w.next = out.Next
+		results = nil
+		if !w.next.IsZero() && !w.next.After(w.now) {
 			w.t.Fatalf("at %s, the next step is at %s", w.now, w.next)
 		}
 		for _, r := range out.Reports {
@@ -150,7 +152,8 @@ func (w *world) note(line string) {
 }
 
 func (w *world) carryOut(a *drain.Action) *drain.Action {
-	if a.Err = w.errs[keyOf(a)]; a.Err != nil {
+	a.Err = w.errs[keyOf(a)]
+	if a.Err != nil {
 		return a
 	}
 	node := w.nodes[a.Node.Name].DeepCopy()
@@ -200,7 +203,8 @@ func (w *world) finish() {
 	for _, a := range w.running {
 		results = append(results, w.carryOut(a))
 	}
-	w.running, w.slow = nil, nil
+	w.running = nil
+	w.slow = nil
 	w.step(results...)
 }
 

@@ -84,7 +84,7 @@ func (m *Marker) Touch(node string) { m.nodes.Insert(node) }
 
 // Refused reports that a write to a node or to a pod on it has failed. The first step after a pause repeats it.
 func (m *Marker) Refused(now time.Time, object types.UID, node string) {
-	m.refused[object] = refusal{node, now.Add(refusalPause)}
+	m.refused[object] = refusal{node: node, until: now.Add(refusalPause)}
 }
 
 func (m *Marker) pauses(object types.UID) bool {
@@ -127,7 +127,7 @@ func (m *Marker) Step(now time.Time, view View) (out Output) {
 	for _, name := range out.Examined {
 		// A node that is drained loses its pods anyway. It is touched again if the drain is cancelled.
 		if node := view.Node(name); node != nil && node.DeletionTimestamp == nil && drain.ReclaimOf(node) == "" {
-			if w := (NodeWrite{node, s.figuresFor(node)}); w.needed() && !m.pauses(node.UID) {
+			if w := (NodeWrite{Node: node, Figures: s.figuresFor(node)}); w.needed() && !m.pauses(node.UID) {
 				out.Nodes = append(out.Nodes, w)
 			}
 			out.Pods = append(out.Pods, s.podWrites(node)...)
@@ -148,7 +148,9 @@ func (m *Marker) spend(now time.Time, out *Output) {
 	for _, w := range out.Pods[allowed:] {
 		m.nodes.Insert(w.Pod.Spec.NodeName)
 	}
-	if out.Pods, out.Deferred = out.Pods[:allowed], len(out.Pods)-allowed; out.Deferred > 0 {
+	out.Deferred = len(out.Pods) - allowed
+	out.Pods = out.Pods[:allowed]
+	if out.Deferred > 0 {
 		out.Wait = time.Duration(min(max(1, 1/float64(m.budget.Limit())), time.Hour.Seconds()) * float64(time.Second))
 	}
 }

@@ -39,7 +39,7 @@ func (f Figures) rounded() Figures {
 		}
 		return math.Round(min(x, 1e9)*1e4) / 1e4
 	}
-	return Figures{round(f.SavingPerHour), round(f.EvictionPrice)}
+	return Figures{SavingPerHour: round(f.SavingPerHour), EvictionPrice: round(f.EvictionPrice)}
 }
 
 // within reports whether neither of two numbers, which are not negative, exceeds the other by the factor.

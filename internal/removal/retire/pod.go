@@ -89,9 +89,9 @@ type PodWrite struct {
 func steer(pod *corev1.Pod, cost int32) (PodWrite, bool) {
 	has := DeletionCost(pod)
 	if has >= 0 {
-		return PodWrite{pod, Set, cost}, true
+		return PodWrite{Pod: pod, Change: Set, Cost: cost}, true
 	}
-	return PodWrite{pod, Update, cost}, !within(costTolerance, -float64(has), -float64(cost))
+	return PodWrite{Pod: pod, Change: Update, Cost: cost}, !within(costTolerance, -float64(has), -float64(cost))
 }
 
 // Result returns the pod after the write. It shares all but its annotations with the pod before.
@@ -101,7 +101,8 @@ func (w PodWrite) Result() *corev1.Pod {
 	maps.Copy(pod.Annotations, w.Pod.Annotations)
 	if w.Change != Remove {
 		cost := strconv.Itoa(int(w.Cost))
-		pod.Annotations[corev1.PodDeletionCost], pod.Annotations[fleetv1alpha1.AnnotationDeletionCost] = cost, cost
+		pod.Annotations[corev1.PodDeletionCost] = cost
+		pod.Annotations[fleetv1alpha1.AnnotationDeletionCost] = cost
 		return &pod
 	}
 	if !setByUser(w.Pod) {

@@ -88,7 +88,7 @@ func (a *Asker) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) 
 		return nil
 	}
 	profile := a.describe(pod)
-	q, joined, valid := a.join(pod, key{templateOf(pod), profile.ID()}, a.clock.Now())
+	q, joined, valid := a.join(pod, key{template: templateOf(pod), profile: profile.ID()}, a.clock.Now())
 	if joined {
 		changed = []*corev1.Pod{pod}
 	}
@@ -101,7 +101,8 @@ func (a *Asker) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) 
 	}
 	var answer *demand.Answer
 	began := a.clock.Now()
-	now, allowed := began, a.budget.allows(began, q.asked)
+	now := began
+	allowed := a.budget.allows(began, q.asked)
 	if allowed {
 		answer = a.filters.ask(ctx, state, pod, profile, plugins, t)
 		now = a.clock.Now()
@@ -111,15 +112,19 @@ func (a *Asker) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if allowed {
-		q.asked, a.byProfile[q.key.profile] = true, q
+		q.asked = true
+		a.byProfile[q.key.profile] = q
 	} else {
 		answer = a.substitute(q)
 	}
 	if !reflect.DeepEqual(q.answer, answer) {
 		changed = slices.Collect(maps.Values(q.pods))
 	}
-	q.answer, q.deferred = answer, !allowed
-	q.version, q.retried, q.expires = a.built, now, now.Add(max(maxAge, timeShare*now.Sub(began)))
+	q.answer = answer
+	q.deferred = !allowed
+	q.version = a.built
+	q.retried = now
+	q.expires = now.Add(max(maxAge, timeShare*now.Sub(began)))
 	return changed
 }
 
@@ -138,14 +143,17 @@ func (a *Asker) substitute(q *question) *demand.Answer {
 func (a *Asker) join(pod *corev1.Pod, key key, now time.Time) (q *question, joined, valid bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if q = a.byKey[key]; q == nil {
+	q = a.byKey[key]
+	if q == nil {
 		q = &question{key: key, pods: map[types.UID]*corev1.Pod{}, version: a.version, retried: now}
 		a.byKey[key] = q
 	}
-	if joined = a.byPod[pod.UID] != q; joined {
+	joined = a.byPod[pod.UID] != q
+	if joined {
 		a.leave(pod.UID)
 	}
-	a.byPod[pod.UID], q.pods[pod.UID] = q, pod
+	a.byPod[pod.UID] = q
+	q.pods[pod.UID] = pod
 	return q, joined, q.answer != nil && q.version == a.version && now.Before(q.expires)
 }
 
@@ -156,7 +164,8 @@ func (a *Asker) leave(uid types.UID) bool {
 		return false
 	}
 	delete(a.byPod, uid)
-	if delete(q.pods, uid); len(q.pods) == 0 {
+	delete(q.pods, uid)
+	if len(q.pods) == 0 {
 		delete(a.byKey, q.key)
 	}
 	return true
@@ -168,7 +177,8 @@ func (a *Asker) current() *templates {
 	version := a.version
 	a.mu.Unlock()
 	if a.templates == nil || a.built != version {
-		a.templates, a.built = templatesOf(a.offered()), version
+		a.templates = templatesOf(a.offered())
+		a.built = version
 	}
 	return a.templates
 }
@@ -187,7 +197,7 @@ func (a *Asker) Answer(pod *corev1.Pod) *demand.Answer {
 	defer a.mu.Unlock()
 	q := a.byPod[pod.UID]
 	if q == nil && len(a.byKey) > 0 {
-		q = a.byKey[key{templateOf(pod), a.describe(pod).ID()}]
+		q = a.byKey[key{template: templateOf(pod), profile: a.describe(pod).ID()}]
 	}
 	if q == nil {
 		return &demand.Answer{}
@@ -204,9 +214,11 @@ func (a *Asker) Due(pending func(*corev1.Pod) bool) map[string]*corev1.Pod {
 	due := map[string]*corev1.Pod{}
 	for _, q := range a.byKey {
 		rejects := q.answer != nil && (len(q.answer.Exclusions) > 0 || q.answer.Warning != "")
-		retry := q.version != a.version || (rejects || q.deferred) && now.Sub(q.retried) >= retryPeriod && !now.Before(q.expires)
+		retry := q.version != a.version || ((rejects || q.deferred) && now.Sub(q.retried) >= retryPeriod && !now.Before(q.expires))
 		if retry {
-			q.version, q.retried, q.expires = a.version, now, now
+			q.version = a.version
+			q.retried = now
+			q.expires = now
 		}
 		for uid, pod := range q.pods {
 			if !pending(pod) {

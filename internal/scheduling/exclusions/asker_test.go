@@ -91,7 +91,8 @@ func TestAnswers(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := crowded()
-			o.rules, o.args = c.rules, c.args
+			o.rules = c.rules
+			o.args = c.args
 			o.objects = []runtime.Object{&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"},
 				Spec: corev1.ServiceSpec{Selector: selectsWeb.MatchLabels}},
 				&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ns", Labels: selectsWeb.MatchLabels}}}
@@ -112,7 +113,9 @@ func TestAnswers(t *testing.T) {
 
 func TestNothingIsAskedForRulesOfTheProfile(t *testing.T) {
 	r := newRig(t, crowded())
-	spread, apart, selects := web("spread"), web("apart"), web("selects")
+	spread := web("spread")
+	apart := web("apart")
+	selects := web("selects")
 	spread.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{
 		{TopologyKey: zone, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: selectsWeb}}
 	avoidsWeb(2)(apart)
@@ -133,10 +136,14 @@ func TestPodsOfOneTemplateShareAnAnswer(t *testing.T) {
 		return rejects(zone, pod.Annotations["avoid"])(pod, node)
 	}}})
 	member := func(i int, avoid string) *corev1.Pod {
-		pod, token := web(fmt.Sprint(avoid, i)), fmt.Sprint(tokenVolume, i)
+		pod := web(fmt.Sprint(avoid, i))
+		token := fmt.Sprint(tokenVolume, i)
 		pod.Annotations = map[string]string{"avoid": avoid}
-		pod.Spec.Hostname, pod.Labels[appsv1.StatefulSetPodNameLabel], pod.Labels[appsv1.PodIndexLabel] = pod.Name, pod.Name, fmt.Sprint(i)
-		pod.Spec.Volumes, pod.Spec.Containers[0].VolumeMounts = []corev1.Volume{{Name: token}}, []corev1.VolumeMount{{Name: token}}
+		pod.Spec.Hostname = pod.Name
+		pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
+		pod.Labels[appsv1.PodIndexLabel] = fmt.Sprint(i)
+		pod.Spec.Volumes = []corev1.Volume{{Name: token}}
+		pod.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: token}}
 		return pod
 	}
 	for i := range 100 {

@@ -44,7 +44,8 @@ func compress(t *templates, rejected []bool) (out []capacity.Exclusion) {
 			text := fmt.Sprint(set)
 			at, found := byRequirements[text]
 			if !found {
-				at, byRequirements[text] = len(out), len(out)
+				at = len(out)
+				byRequirements[text] = len(out)
 				out = append(out, capacity.Exclusion{Requirements: set})
 			}
 			out[at].Offerings = append(out[at].Offerings, all[0].offering.Name)
@@ -66,7 +67,8 @@ func cover(nodes []verdict, r capacity.Requirement) []capacity.Requirement {
 
 // valuesOf returns a label's values on the accepted nodes, and its other values on the nodes that still need an exclusion.
 func valuesOf(nodes []verdict, key string) (accepted, rejected sets.Set[string]) {
-	accepted, rejected = sets.New[string](), sets.New[string]()
+	accepted = sets.New[string]()
+	rejected = sets.New[string]()
 	for _, v := range nodes {
 		switch value, has := v.labels()[key]; {
 		case has && !v.rejected:
@@ -131,7 +133,8 @@ const reserve = 8 << 10
 func within(profile capacity.Profile, exclusions []capacity.Exclusion) []capacity.Exclusion {
 	for _, r := range exclusions {
 		for before := profile.Exclusions; ; r.Offerings = r.Offerings[:len(r.Offerings)*7/8] {
-			if profile.Exclusions = append(before, r); profile.Size() <= capacity.MaxNeedSize-reserve && profile.Check() == nil {
+			profile.Exclusions = append(before, r)
+			if profile.Size() <= capacity.MaxNeedSize-reserve && profile.Check() == nil {
 				break
 			}
 			if len(r.Offerings) <= 1 {

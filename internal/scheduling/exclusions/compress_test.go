@@ -28,7 +28,8 @@ func catalogue(n int, name string, racks ...string) (all []*fleetv1alpha1.Availa
 func TestExclusionsAreShortAndHaveOnlyRejectedNodes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	coin := func(map[string]string) bool { return random.IntN(2) == 0 }
-	aws, racks := catalogue(700, "m7i-flex-24xl"), catalogue(3, "gpu", "r1", "r2", "r3", "r4")
+	aws := catalogue(700, "m7i-flex-24xl")
+	racks := catalogue(3, "gpu", "r1", "r2", "r3", "r4")
 	for _, c := range []struct {
 		name    string
 		offered []*fleetv1alpha1.AvailableCapacity
@@ -84,7 +85,8 @@ func TestTemplatesAreBounded(t *testing.T) {
 func BenchmarkAsk(b *testing.B) {
 	r := newRig(b, options{rules: []rule{rejects(zone, "a")}})
 	r.offered = catalogue(700, "m7i")
-	pod, state := web("p"), framework.NewCycleState()
+	pod := web("p")
+	state := framework.NewCycleState()
 	r.RunPreFilterPlugins(b.Context(), state, pod)
 	for b.Loop() {
 		r.wait(maxAge)

@@ -77,14 +77,15 @@ func expressesAffinity(pod *corev1.Pod) bool {
 	}
 	// A profile has no terms of which it depends on the labels of the namespace whether they select the pod itself.
 	p := capacity.ProfileOfPod(pod)
-	return len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) <= maxTerms && (len(p.Joins) > 0 || p.Group != nil && p.Group.TopologyKey != "")
+	return len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) <= maxTerms && (len(p.Joins) > 0 || (p.Group != nil && p.Group.TopologyKey != ""))
 }
 
 // hasAddedAffinity reports whether NodeAffinity rejects a template for a pod without rules. A plugin cannot read the arguments of another.
 func (f *filters) hasAddedAffinity(ctx context.Context, t *templates) bool {
 	if t != nil && t != f.affinityOf {
 		rejected, _ := f.run(ctx, framework.NewCycleState(), &corev1.Pod{}, names.NodeAffinity, t)
-		f.addsAffinity, f.affinityOf = slices.Contains(rejected, true), t
+		f.addsAffinity = slices.Contains(rejected, true)
+		f.affinityOf = t
 	}
 	return f.addsAffinity
 }
@@ -123,7 +124,8 @@ func (f *filters) ask(
 		}
 	}
 	if t.partial { // the filters may accept an offering that they have not seen
-		ignored, reasons = nil, nil
+		ignored = nil
+		reasons = nil
 	}
 	if leavesNone(refused) {
 		return &demand.Answer{Warning: warning(reasons)}
@@ -144,7 +146,8 @@ func warning(reasons []string) string {
 func (f *filters) run(
 	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, plugin string, t *templates,
 ) (rejected []bool, why []*fwk.Status) {
-	rejected, why = make([]bool, len(t.nodes)), make([]*fwk.Status, len(t.nodes))
+	rejected = make([]bool, len(t.nodes))
+	why = make([]*fwk.Status, len(t.nodes))
 	var failure error
 	defer func() {
 		if r := recover(); r != nil {
@@ -157,7 +160,8 @@ func (f *filters) run(
 	state.SetSkipFilterPlugins(sets.New(f.all...).Delete(plugin))
 	for i, node := range t.nodes {
 		why[i] = f.framework.RunFilterPlugins(ctx, state, pod, node.info)
-		if rejected[i] = why[i].IsRejected(); !rejected[i] {
+		rejected[i] = why[i].IsRejected()
+		if !rejected[i] {
 			failure = cmp.Or(failure, why[i].AsError())
 		}
 	}

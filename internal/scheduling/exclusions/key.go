@@ -38,7 +38,8 @@ func templateOf(pod *corev1.Pod) [sha256.Size]byte {
 			p.Spec.Volumes[i].PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ReadOnly: claim.ReadOnly}
 		}
 	}
-	p.Spec.Containers, p.Spec.InitContainers = withoutMounts(p.Spec.Containers), withoutMounts(p.Spec.InitContainers)
+	p.Spec.Containers = withoutMounts(p.Spec.Containers)
+	p.Spec.InitContainers = withoutMounts(p.Spec.InitContainers)
 	data, err := p.Marshal() // sorts maps
 	if err != nil {
 		data = []byte(pod.UID) // never: all fields can be encoded

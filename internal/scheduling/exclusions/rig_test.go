@@ -27,7 +27,11 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
-const zone, rack, instanceType = corev1.LabelTopologyZone, fleetv1alpha1.LabelRack, corev1.LabelInstanceTypeStable
+const (
+	zone         = corev1.LabelTopologyZone
+	rack         = fleetv1alpha1.LabelRack
+	instanceType = corev1.LabelInstanceTypeStable
+)
 
 // rule is the Filter method of a plugin.
 type rule func(*corev1.Pod, *corev1.Node) *fwk.Status
@@ -83,7 +87,8 @@ func newRig(t testing.TB, o options) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	profile, registry := &config.Profiles[0], plugins.NewInTreeRegistry()
+	profile := &config.Profiles[0]
+	registry := plugins.NewInTreeRegistry()
 	var enabled []schedulerconfig.Plugin
 	for _, p := range profile.Plugins.MultiPoint.Enabled {
 		if p.Name != names.DynamicResources && p.Name != names.NodeVolumeLimits { // they need managers

@@ -86,7 +86,8 @@ func refusalOf(conditions []schedulingCondition) string {
 	for _, c := range conditions {
 		id, _ := strconv.Atoi(c.TransitionID) // without IDs, the last one is the newest
 		if id >= highest {
-			newest, highest = c, id
+			newest = c
+			highest = id
 		}
 	}
 	if newest.Status == corev1.ConditionFalse {

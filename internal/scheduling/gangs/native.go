@@ -14,8 +14,11 @@ import (
 
 // Kubernetes' own PodGroup. The Key of a gang has the newer version.
 var (
-	nativeGroup      = Kind{"PodGroup", schema.GroupVersionResource{Group: "scheduling.k8s.io", Version: "v1beta1", Resource: "podgroups"}}
-	nativeGroupAlpha = Kind{"PodGroup", nativeGroup.Resource.GroupResource().WithVersion("v1alpha2")}
+	nativeGroup = Kind{
+		Name:     "PodGroup",
+		Resource: schema.GroupVersionResource{Group: "scheduling.k8s.io", Version: "v1beta1", Resource: "podgroups"},
+	}
+	nativeGroupAlpha = Kind{Name: "PodGroup", Resource: nativeGroup.Resource.GroupResource().WithVersion("v1alpha2")}
 )
 
 // NativeKinds returns the versions of Kubernetes' own PodGroup. They are never in Result.Unseen, as requests have their minimum, too.
@@ -47,7 +50,7 @@ func parseNativeGroup(u *unstructured.Unstructured) (podGroup, error) {
 func (p *pass) decideNative(g *gang) {
 	o, found := p.tracker.watched[g.key]
 	if !found {
-		o, found = p.tracker.watched[Key{nativeGroupAlpha, g.key.Namespace, g.key.Name}]
+		o, found = p.tracker.watched[Key{Kind: nativeGroupAlpha, Namespace: g.key.Namespace, Name: g.key.Name}]
 	}
 	if !found {
 		p.warn(g, g.key.String()+" does not exist, or cannot be read")
@@ -60,7 +63,7 @@ func (p *pass) decideNative(g *gang) {
 		return
 	}
 	var next capacity.GangMember
-	if g.minMember > 1 || g.disruptedTogether && len(g.bound) > 1 {
+	if g.minMember > 1 || (g.disruptedTogether && len(g.bound) > 1) {
 		next = capacity.GangMember{Gang: g.key.Name, MinCount: int32(max(g.minMember, 2))}
 	}
 	for _, m := range g.members {

@@ -22,10 +22,10 @@ type Kind struct {
 
 var (
 	volcanoAPI   = schema.GroupVersion{Group: "scheduling.volcano.sh", Version: "v1beta1"}
-	volcanoGroup = Kind{"PodGroup", volcanoAPI.WithResource("podgroups")}
-	volcanoQueue = Kind{"Queue", volcanoAPI.WithResource("queues")}
-	kaiGroup     = Kind{"PodGroup", schema.GroupVersionResource{Group: "scheduling.run.ai", Version: "v2alpha2", Resource: "podgroups"}}
-	kaiTopology  = Kind{"Topology", schema.GroupVersionResource{Group: "kai.scheduler", Version: "v1alpha1", Resource: "topologies"}}
+	volcanoGroup = Kind{Name: "PodGroup", Resource: volcanoAPI.WithResource("podgroups")}
+	volcanoQueue = Kind{Name: "Queue", Resource: volcanoAPI.WithResource("queues")}
+	kaiGroup     = Kind{Name: "PodGroup", Resource: schema.GroupVersionResource{Group: "scheduling.run.ai", Version: "v2alpha2", Resource: "podgroups"}}
+	kaiTopology  = Kind{Name: "Topology", Resource: schema.GroupVersionResource{Group: "kai.scheduler", Version: "v1alpha1", Resource: "topologies"}}
 )
 
 // Kinds returns all kinds that a Tracker reads.
@@ -52,8 +52,8 @@ const (
 
 // groupOf returns the pod's PodGroup. Volcano and KAI can run under any name, so it only excludes the names of other schedulers.
 func groupOf(pod *corev1.Pod) (key Key, found bool) {
-	volcano := Key{volcanoGroup, pod.Namespace, volcanoGroupName(pod)}
-	kai := Key{kaiGroup, pod.Namespace, pod.Annotations[AnnotationKAI]}
+	volcano := Key{Kind: volcanoGroup, Namespace: pod.Namespace, Name: volcanoGroupName(pod)}
+	kai := Key{Kind: kaiGroup, Namespace: pod.Namespace, Name: pod.Annotations[AnnotationKAI]}
 	switch pod.Spec.SchedulerName {
 	case "", corev1.DefaultSchedulerName, "drover-scheduler":
 	case "volcano":
@@ -67,7 +67,7 @@ func groupOf(pod *corev1.Pod) (key Key, found bool) {
 		}
 	}
 	if key.Name == "" {
-		key = Key{nativeGroup, pod.Namespace, nativeGroupName(pod)}
+		key = Key{Kind: nativeGroup, Namespace: pod.Namespace, Name: nativeGroupName(pod)}
 	}
 	return key, key.Name != "" && !capacity.IsDaemonPod(pod)
 }

@@ -68,7 +68,7 @@ type gang struct {
 func (g *gang) missing() int { return g.minMember - len(g.bound) - g.succeeded }
 
 // together reports whether the members depend on each other for their nodes.
-func (g *gang) together() bool { return g.minMember > 1 || g.topologyKey != "" && len(g.members) > 1 }
+func (g *gang) together() bool { return g.minMember > 1 || (g.topologyKey != "" && len(g.members) > 1) }
 
 func byAge(a, b *member) int {
 	return cmp.Or(a.pod.CreationTimestamp.Compare(b.pod.CreationTimestamp.Time), cmp.Compare(a.pod.Namespace, b.pod.Namespace),
@@ -95,7 +95,8 @@ func (p *pass) gangs() []*gang {
 		}
 	}
 	slices.SortFunc(open, func(a, b *gang) int {
-		x, y := a.members[0], b.members[0]
+		x := a.members[0]
+		y := b.members[0]
 		return cmp.Or(capacity.CompareBools(b.enqueued, a.enqueued), cmp.Compare(y.Profile.Priority, x.Profile.Priority), byAge(x, y))
 	})
 	return open
@@ -179,7 +180,7 @@ func (p *pass) warn(g *gang, message string) {
 
 func (p *pass) hold(cause Cause, message string, members ...*member) {
 	for _, m := range members {
-		p.Held[m.pod] = Hold{cause, message}
+		p.Held[m.pod] = Hold{Cause: cause, Message: message}
 	}
 }
 

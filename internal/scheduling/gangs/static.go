@@ -74,7 +74,7 @@ func (s *seenRoom) addProposals(members []*member) {
 	now := map[place]int{}
 	for _, m := range members {
 		if node := proposedNode(m.pod); node != "" {
-			at := place{m.Need, node}
+			at := place{need: m.Need, node: node}
 			now[at]++
 			s.proposed[at] = max(s.proposed[at], now[at])
 		}
@@ -91,7 +91,7 @@ func (s *seenRoom) takeProposed(nodes []capacity.Template, members []*member) (c
 	for _, m := range members {
 		for ; next[m.Need] < len(nodes); next[m.Need]++ {
 			node := &nodes[next[m.Need]]
-			at := place{m.Need, node.Name}
+			at := place{need: m.Need, node: node.Name}
 			if left[at] > 0 && take(node, m, requestsOf(m)) {
 				left[at]--
 				m.static = fitsStatic

@@ -101,7 +101,7 @@ func (t *Tracker) DeletePod(key types.NamespacedName) bool {
 
 // Set takes an object from a watch or a list. It reports whether the result of Apply may change.
 func (t *Tracker) Set(kind Kind, u *unstructured.Unstructured) bool {
-	key := Key{kind, u.GetNamespace(), u.GetName()}
+	key := Key{Kind: kind, Namespace: u.GetNamespace(), Name: u.GetName()}
 	last, known := t.watched[key]
 	delete(t.forbidden, kind)
 	t.unsettle(key)
@@ -150,7 +150,7 @@ func (t *Tracker) InGang(pod *corev1.Pod) bool {
 		return false
 	}
 	o, seen := t.find(key)
-	return !seen || o.err == nil && o.group.minMember > 1
+	return !seen || (o.err == nil && o.group.minMember > 1)
 }
 
 // Cause is why a pending pod does not count.

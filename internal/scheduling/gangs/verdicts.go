@@ -13,7 +13,8 @@ const patience = 20 * time.Second
 
 // SetVerdicts takes the autoscaler's answers to earlier roll-ups, for the next Apply. verdict returns "" for an unknown need.
 func (t *Tracker) SetVerdicts(now time.Time, verdict func(need string) plan.VerdictState) {
-	t.now, t.verdict = now, verdict
+	t.now = now
+	t.verdict = verdict
 }
 
 // allAre reports whether some of the members were in the last roll-up, and all of these have that verdict.

@@ -97,7 +97,7 @@ func decodeResources(u *unstructured.Unstructured, path string, into *capacity.R
 			return fmt.Errorf("%s[%s]: %v: %w", path, name, value, err)
 		}
 		amount := capacity.ResourcesOf(corev1.ResourceList{name: quantity})[name]
-		if amount > 0 || name != corev1.ResourceCPU && name != corev1.ResourceMemory {
+		if amount > 0 || (name != corev1.ResourceCPU && name != corev1.ResourceMemory) {
 			(*into)[name] = amount
 		}
 	}

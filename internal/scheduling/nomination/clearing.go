@@ -16,7 +16,10 @@ type Clearing struct {
 
 // Record records that the scheduler has cleared the nomination for a node.
 func (c *Clearing) Record(node string, now time.Time) {
-	const base, most = 100 * time.Millisecond, 30 * time.Second
+	const (
+		base = 100 * time.Millisecond
+		most = 30 * time.Second
+	)
 	if c.Node != node {
 		*c = Clearing{Node: node, notBefore: now}
 		return
@@ -34,7 +37,10 @@ func (c *Clearing) Wait(node string, now time.Time) time.Duration {
 }
 
 // Reset ends the back-off.
-func (c *Clearing) Reset() { c.notBefore, c.repeats = time.Time{}, 0 }
+func (c *Clearing) Reset() {
+	c.notBefore = time.Time{}
+	c.repeats = 0
+}
 
 // Starts follows planned nodes while they start. The zero value is ready to use.
 type Starts struct {
@@ -49,7 +55,8 @@ func (s *Starts) Changed(nodes []*Node) (changed bool) {
 	for _, node := range nodes {
 		if node.Exists {
 			taints, known := before[node.Name]
-			s.taints[node.Name], changed = node.TaintsNow, changed || !known || taints != node.TaintsNow
+			s.taints[node.Name] = node.TaintsNow
+			changed = changed || !known || taints != node.TaintsNow
 		}
 	}
 	return changed

@@ -103,7 +103,7 @@ func Changes(nodes []*Node, pods []*Pod, needs map[string]capacity.Profile) (cha
 		}
 		if node != "" {
 			left--
-			changes = append(changes, Change{pod, node})
+			changes = append(changes, Change{Pod: pod, Node: node})
 		} else if pod.Nominated != "" {
 			changes = append(changes, Change{Pod: pod})
 		}
@@ -146,8 +146,8 @@ func (p *nominator) intrudes(need string) bool {
 		return intrudes
 	}
 	for other, places := range p.places {
-		intrudes = intrudes || hasHardSpread(p.needs[other]) &&
-			slices.ContainsFunc(places, func(at *place) bool { return p.displaces(need, other, at.node) })
+		intrudes = intrudes || (hasHardSpread(p.needs[other]) &&
+			slices.ContainsFunc(places, func(at *place) bool { return p.displaces(need, other, at.node) }))
 	}
 	p.intruders[need] = intrudes
 	return intrudes
@@ -156,7 +156,8 @@ func (p *nominator) intrudes(need string) bool {
 // displaces reports whether pods of one need could run on the node beyond its plan, and then leave pods of another need without a node. They do
 // not if these can use the places that they have left.
 func (p *nominator) displaces(need, displaced string, node *Node) bool {
-	taker, owner := p.needs[need], p.needs[displaced]
+	taker := p.needs[need]
+	owner := p.needs[displaced]
 	if need == displaced || p.pending[need] <= node.Plan[need] || taker.Priority > owner.Priority {
 		return false
 	}
@@ -181,11 +182,12 @@ func (p *nominator) take(pod *Pod) string {
 		if at.left <= 0 || !at.request.Fits(at.node.Free) {
 			continue
 		}
-		if !p.contested(pod.Need, at.node) && !p.intrudes(pod.Need) || skews(p.nominated[at.node.Name], pod) {
+		if (!p.contested(pod.Need, at.node) && !p.intrudes(pod.Need)) || skews(p.nominated[at.node.Name], pod) {
 			at.left = 0 // do not check it again
 			continue
 		}
-		if p.use(at, pod); !at.node.Exists && at.node.Name == pod.Cleared {
+		p.use(at, pod)
+		if !at.node.Exists && at.node.Name == pod.Cleared {
 			return "" // it keeps the place, or a younger pod would get it and this one a later node
 		}
 		return at.node.Name

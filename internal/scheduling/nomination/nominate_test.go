@@ -188,7 +188,8 @@ func TestNominateConverges(t *testing.T) {
 		for _, need := range kinds {
 			for _, p := range pendingOf(need, random.IntN(8)) {
 				if random.IntN(3) == 0 {
-					p.Nominated, p.Keep = names[random.IntN(len(names))], random.IntN(4) == 0
+					p.Nominated = names[random.IntN(len(names))]
+					p.Keep = random.IntN(4) == 0
 				}
 				if need == "spread" {
 					web(1, []*Pod{p})

@@ -52,7 +52,8 @@ func withStages(w *Workload, a Result, assess func(stage *Workload) Result) Resu
 	}
 	for _, sets := range w.Stages {
 		stage := *w
-		stage.PodSets, stage.Stages = sets, nil
+		stage.PodSets = sets
+		stage.Stages = nil
 		if len(stage.Concerned()) == 0 {
 			continue
 		}

@@ -38,7 +38,8 @@ func OnePass() controller.Options {
 // NodeChanged selects updates that affect where pods can run, but not heartbeats.
 func NodeChanged() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, after := e.ObjectOld.(*corev1.Node), e.ObjectNew.(*corev1.Node)
+		before := e.ObjectOld.(*corev1.Node)
+		after := e.ObjectNew.(*corev1.Node)
 		return IsReady(before) != IsReady(after) ||
 			!equality.Semantic.DeepEqual(before.Labels, after.Labels) ||
 			!equality.Semantic.DeepEqual(before.Spec.Taints, after.Spec.Taints) ||
@@ -55,9 +56,10 @@ func PodMoved(expected func(client.Object) bool) predicate.Predicate {
 			return pod.Spec.NodeName != "" && !capacity.IsTerminal(pod)
 		},
 		UpdateFunc: func(e event.UpdateEvent) bool {
-			before, after := e.ObjectOld.(*corev1.Pod), e.ObjectNew.(*corev1.Pod)
-			return expected(after) && (!expected(before) || before.Spec.NodeName != after.Spec.NodeName) ||
-				after.Spec.NodeName != "" && capacity.IsTerminal(after) && !capacity.IsTerminal(before)
+			before := e.ObjectOld.(*corev1.Pod)
+			after := e.ObjectNew.(*corev1.Pod)
+			return (expected(after) && (!expected(before) || before.Spec.NodeName != after.Spec.NodeName)) ||
+				(after.Spec.NodeName != "" && capacity.IsTerminal(after) && !capacity.IsTerminal(before))
 		},
 	}
 }
@@ -65,7 +67,8 @@ func PodMoved(expected func(client.Object) bool) predicate.Predicate {
 // QuotaChanged selects updates of ClusterQueues that change their flavors, or how much of the quota is reserved.
 func QuotaChanged() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, after := e.ObjectOld.(*kueue.ClusterQueue), e.ObjectNew.(*kueue.ClusterQueue)
+		before := e.ObjectOld.(*kueue.ClusterQueue)
+		after := e.ObjectNew.(*kueue.ClusterQueue)
 		return before.Generation != after.Generation || !equality.Semantic.DeepEqual(before.Status.FlavorsReservation, after.Status.FlavorsReservation)
 	}}
 }

@@ -44,7 +44,8 @@ func readParameters(ctx context.Context, reader client.Reader, ref *kueue.Admiss
 	default:
 		err = reader.Get(ctx, client.ObjectKey{Name: ref.Name}, &config)
 		if apierrors.IsNotFound(err) {
-			problem, err = fmt.Sprintf("parameters: there is no CapacityCheckConfig %q", ref.Name), nil
+			problem = fmt.Sprintf("parameters: there is no CapacityCheckConfig %q", ref.Name)
+			err = nil
 		}
 	}
 	if problem != "" {

@@ -8,8 +8,14 @@ import (
 var created = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
 func TestWhoHasATurnAtTheCheck(t *testing.T) {
-	const after, pause = 5 * time.Minute, 30 * time.Minute
-	const first, second = 6*time.Hour + after, 12*time.Hour + after
+	const (
+		after = 5 * time.Minute
+		pause = 30 * time.Minute
+	)
+	const (
+		first  = 6*time.Hour + after
+		second = 12*time.Hour + after
+	)
 	for name, test := range map[string]struct {
 		w    Workload
 		age  time.Duration
@@ -29,7 +35,9 @@ func TestWhoHasATurnAtTheCheck(t *testing.T) {
 		"the second pause":            {Workload{}, first + pause + second, false},
 	} {
 		w := test.w
-		w.Policy, w.Created, w.Turn.Since = OfCheck(after, pause), created, created
+		w.Policy = OfCheck(after, pause)
+		w.Created = created
+		w.Turn.Since = created
 		if got := w.HasTurn(created.Add(test.age)); got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}

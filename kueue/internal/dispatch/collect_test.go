@@ -87,7 +87,8 @@ func TestAGangThatCanNeverRunBlocksNoOther(t *testing.T) {
 	f := newFleet(t)
 	f.offer("h100", "r1", 4, time.Minute, 1, "east")
 	f.offer("a100", "r1", 8, time.Minute, 2, "west")
-	f.views["west"].Pools[0].Available, f.views["west"].Pools[0].Total = 4, 4 // a limit
+	f.views["west"].Pools[0].Available = 4
+	f.views["west"].Pools[0].Total = 4 // a limit
 	f.submit("above-the-stock", 17)
 	f.now = f.now.Add(time.Hour)
 	f.submit("a", 4)
@@ -180,7 +181,10 @@ func TestWaitingJobsKeepEmptyNodesFromBeingReclaimed(t *testing.T) {
 		{func() { empty(6, 5) }, "a keeps 12 in r1; "},
 		{func() { f.submitInRack("b", 8); f.submitInRack("c", 8) }, "b keeps 8 in r2; "},
 		{func() { f.submitInRack("small", 6) }, "small keeps 6 in r1; "},
-		{func() { f.workloads, f.now = f.workloads[:4], f.now.Add(time.Hour) }, "a is released; b is released; small is released; "},
+		{func() {
+			f.workloads = f.workloads[:4]
+			f.now = f.now.Add(time.Hour)
+		}, "a is released; b is released; small is released; "},
 	} {
 		step.do()
 		if got := f.keeps(); got != step.want {
@@ -208,7 +212,8 @@ func TestAnAdmittedJobKeepsItsNodesUntilItsPodsAreThere(t *testing.T) {
 			metav1.Condition{Type: kueue.WorkloadAdmitted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(f.now)})
 		got += f.keeps() + "then "
 		end(f, wl)
-		if got += f.keeps(); got != "job keeps 4 in r1; then job is released; " {
+		got += f.keeps()
+		if got != "job keeps 4 in r1; then job is released; " {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
@@ -257,6 +262,7 @@ func TestTheTimeBehindAnotherCollectorIsNoFailedTurn(t *testing.T) {
 	f.submit("high", 12).Spec.Priority = ptr.To[int32](10)
 	f.now = f.now.Add(5 * time.Minute)
 	f.pass()
-	f.workloads, f.now = f.workloads[:1], f.now.Add(time.Hour)
+	f.workloads = f.workloads[:1]
+	f.now = f.now.Add(time.Hour)
 	f.expect("low: Collecting, 6 h100/r1 for east")
 }

@@ -32,7 +32,8 @@ func crowdedFleet(b *testing.B, waiting int, collect bool) *fleet {
 func BenchmarkPass(b *testing.B) {
 	for _, name := range []string{"wait", "collect"} {
 		b.Run(name, func(b *testing.B) {
-			few, many := crowdedFleet(b, 100, name == "collect"), crowdedFleet(b, 1000, name == "collect")
+			few := crowdedFleet(b, 100, name == "collect")
+			many := crowdedFleet(b, 1000, name == "collect")
 			var ofFew, ofMany time.Duration
 			for b.Loop() {
 				start := time.Now()
@@ -41,7 +42,8 @@ func BenchmarkPass(b *testing.B) {
 				}
 				between := time.Now()
 				many.decide()
-				ofFew, ofMany = ofFew+between.Sub(start)/10, ofMany+time.Since(between)
+				ofFew += between.Sub(start) / 10
+				ofMany += time.Since(between)
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(ofFew.Seconds()*1000/float64(b.N), "ms/100")

@@ -66,7 +66,8 @@ func TestNodesThatWereLaunchedForAJobAreNoFreeRoom(t *testing.T) {
 	f.expect("a: east h100, 4 h100/r1 for east", "b: NoCapacity")
 
 	// The manager may learn of the admission before the report has it.
-	a.Status.ClusterName, a.Status.NominatedClusterNames = ptr.To("east"), nil
+	a.Status.ClusterName = ptr.To("east")
+	a.Status.NominatedClusterNames = nil
 	f.expect("a: Dispatched, 4 h100/r1 for east", "b: NoCapacity")
 	f.says("east", "a", StateAdmitted, "")
 	f.expect("a: Dispatched", "b: east h100")
@@ -233,7 +234,8 @@ func TestTheEmptyNodesOfAJobAreKept(t *testing.T) {
 		f.submit("a", pods)
 		f.now = f.now.Add(5 * time.Minute)
 		_, decisions := f.decide()
-		d, at := decisions[0], poolName{"h100", "r2"}
+		d := decisions[0]
+		at := poolName{"h100", "r2"}
 		if d.Reserve == nil || machinesOf(d.Reserve)[at] != want.reserved || len(d.Keep) != 1 || d.Keep[0].Domain != "r2" || d.Keep[0].Count != want.kept {
 			t.Errorf("%d pods: reserves %v and keeps %v, want %+v", pods, d.Reserve, d.Keep, want)
 		}

@@ -42,7 +42,8 @@ func newDeviceFleet(t *testing.T) *deviceFleet {
 
 // describe gives the last pool of a cluster a template.
 func (f *deviceFleet) describe(cluster string, pools []devices.Pool) {
-	v, template := f.views[cluster], dratest.Pack(f.t, pools)
+	v := f.views[cluster]
+	template := dratest.Pack(f.t, pools)
 	v.DeviceTemplates = append(v.DeviceTemplates, &fleetpb.DeviceTemplate{Id: template.ID, Pools: template.Packed})
 	v.Pools[len(v.Pools)-1].DeviceTemplate = template.ID
 }
@@ -61,7 +62,8 @@ func claimingTemplate(name string) corev1.PodTemplateSpec {
 
 // report makes a worker report a Ready node with these slices, on which so many pods with the request have room promised.
 func (f *deviceFleet) report(cluster string, published []*resourcev1.ResourceSlice, pods int32, r *resourcev1.ExactDeviceRequest) {
-	classes, claims := dratest.Classes(), f.dispatcher.Devices
+	classes := dratest.Classes()
+	claims := f.dispatcher.Devices
 	claims.Class = classGetter(classes)
 	c := fit.Cluster{Devices: allocation.OfNodes(allocation.NewClasses(classes), claims.Claim, func(string) []*resourcev1.ResourceSlice { return published })}
 	n := c.Node(builders.Node("n").Label(labelKind, "h100").Allocatable("cpu", "96").Obj(), nil)

@@ -72,7 +72,8 @@ func (f *fleet) free(offering, rack string, n int32) {
 	for _, v := range f.views {
 		for _, p := range v.Pools {
 			if p.Offering == offering && p.Domain == rack {
-				p.Free, p.Available = p.Free+n, p.Available+n
+				p.Free += n
+				p.Available += n
 			}
 		}
 	}
@@ -144,8 +145,10 @@ func (f *fleet) carryOut(releases []Release, decisions []Decision) map[string]st
 			lines[wl.Name] = strings.Join(d.Lines, "\n")
 			wl.Status.Conditions = append(wl.Status.Conditions[:1],
 				metav1.Condition{Type: fleetv1alpha1.ConditionCapacityChosen, Reason: d.Reason, LastTransitionTime: metav1.NewTime(f.now)})
-			if wl.Status.NominatedClusterNames = nil; d.Reason == ReasonDispatched {
-				wl.Status.NominatedClusterNames, wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] = []string{d.Cluster}, d.Flavors
+			wl.Status.NominatedClusterNames = nil
+			if d.Reason == ReasonDispatched {
+				wl.Status.NominatedClusterNames = []string{d.Cluster}
+				wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] = d.Flavors
 				wl.Annotations[podsets.AnnotationDispatchedNodes] = d.Nodes.String()
 			}
 		}

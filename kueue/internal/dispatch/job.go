@@ -86,7 +86,8 @@ func clustersOf(wl *kueue.Workload, clusters map[string][]string) (names []strin
 			return nil, false
 		}
 		if multiKueue {
-			names, due = of, true
+			names = of
+			due = true
 		}
 	}
 	return names, due
@@ -95,7 +96,9 @@ func clustersOf(wl *kueue.Workload, clusters map[string][]string) (names []strin
 // locate reads where the job is. A nomination counts only if all workloads have it, so one that was written in part is made again.
 func (j *Job) locate(now time.Time) {
 	first := j.Workloads[0]
-	j.flavors, j.nodes, j.nominated = first.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors], podsets.DispatchedNodes(first), now
+	j.flavors = first.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]
+	j.nodes = podsets.DispatchedNodes(first)
+	j.nominated = now
 	if c := apimeta.FindStatusCondition(first.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen); c != nil && c.Reason == ReasonDispatched {
 		j.nominated = c.LastTransitionTime.Time
 	}
@@ -104,7 +107,8 @@ func (j *Job) locate(now time.Time) {
 	}
 	for _, wl := range j.Workloads {
 		if wl.Status.ClusterName != nil {
-			j.cluster, j.admitted = *wl.Status.ClusterName, true
+			j.cluster = *wl.Status.ClusterName
+			j.admitted = true
 			return
 		}
 		if !slices.Equal(wl.Status.NominatedClusterNames, []string{j.cluster}) {

@@ -41,11 +41,14 @@ func freeRoom(nodes []fit.Node, later map[string]timeline.State, addDevices func
 		delete(labels, corev1.LabelHostname)
 		delete(labels, fleetv1alpha1.LabelMachine)
 		row, key := roomOn(&n, addDevices)
-		row.Count, row.Shape.Labels, row.Shape.Taints = 1, labels, wire.TaintsToProto(n.Taints)
+		row.Count = 1
+		row.Shape.Labels = labels
+		row.Shape.Taints = wire.TaintsToProto(n.Taints)
 		key += fmt.Sprint(labels, n.Taints)
 		if state, ends := later[n.Name]; ends {
 			then, thenKey := roomOn(&state.Node, addDevices)
-			row.Later, row.LaterTime = then, timestamppb.New(state.From)
+			row.Later = then
+			row.LaterTime = timestamppb.New(state.From)
 			key += fmt.Sprint(thenKey, state.From.Unix())
 		}
 		switch known := same[key]; {

@@ -29,7 +29,8 @@ func Nodes(nodes []fit.Node, states map[string][]timeline.State, classes []*reso
 			return
 		}
 		if t, taken := free.Usage(); t != nil {
-			row.DeviceTemplate, row.TakenDevices = t.ID, taken
+			row.DeviceTemplate = t.ID
+			row.TakenDevices = taken
 			templates[t.ID] = &fleetpb.DeviceTemplate{Id: t.ID, Pools: t.Packed, Devices: t.Devices}
 		}
 	})

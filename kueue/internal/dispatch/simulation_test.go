@@ -22,7 +22,8 @@ import (
 const (
 	tick = 5 * time.Second
 	// launchTime is that of BenchmarkGangs, and reclaimTime is how long an empty node stays.
-	launchTime, reclaimTime = 2 * time.Minute, 40 * time.Second
+	launchTime  = 2 * time.Minute
+	reclaimTime = 40 * time.Second
 )
 
 // simulation stands for the workers and the autoscaler, in virtual time. Each pod needs a node, and each job one rack.
@@ -129,7 +130,8 @@ func (s *simulation) advance(j *simulatedJob) {
 }
 
 func (s *simulation) launch(j *simulatedJob) {
-	v, left := s.views[j.cluster], j.Pods
+	v := s.views[j.cluster]
+	left := j.Pods
 	reservation := v.Reservations[slices.IndexFunc(v.Reservations, func(r *fleetpb.Reservation) bool { return r.Id == j.Name })]
 	for _, row := range reservation.Machines {
 		pool := v.Pools[slices.IndexFunc(v.Pools, func(p *fleetpb.Pool) bool { return p.Offering == row.Offering })]
@@ -157,7 +159,8 @@ func (s *simulation) launch(j *simulatedJob) {
 func (s *simulation) vacate(j *simulatedJob) {
 	for _, m := range s.machines {
 		if m.job == j {
-			m.job, m.emptySince = nil, s.now
+			m.job = nil
+			m.emptySince = s.now
 		}
 	}
 }
@@ -180,7 +183,8 @@ func (s *simulation) reclaim() {
 			return false
 		}
 		key := [2]string{m.cluster, m.pool.Offering}
-		if keep[key]--; keep[key] >= 0 || s.now.Sub(m.emptySince) < reclaimTime {
+		keep[key]--
+		if keep[key] >= 0 || s.now.Sub(m.emptySince) < reclaimTime {
 			return false
 		}
 		s.free(m.pool.Offering, m.pool.Domain, 1)
@@ -244,9 +248,11 @@ func (s *simulation) dispatch() {
 		if d.Reserve != nil {
 			s.kept[j.Name] = kept{d.Cluster, d.Keep}
 		}
-		j.cluster, j.short = "", false
+		j.cluster = ""
+		j.short = false
 		if d.Reason == ReasonDispatched {
-			j.cluster, j.nodes = d.Cluster, d.Nodes
+			j.cluster = d.Cluster
+			j.nodes = d.Nodes
 		}
 		if d.Reason == ReasonCollecting {
 			s.idle += tick * time.Duration(min(s.collected(d), j.Pods))
@@ -303,12 +309,16 @@ func (f *figures) add(s *simulation) {
 			punctual = 1
 		}
 		wait := j.started.Sub(j.workload.CreationTimestamp.Time)
-		f.jobs, f.punctual, f.wait = f.jobs+1, f.punctual+punctual, f.wait+wait
+		f.jobs++
+		f.punctual += punctual
+		f.wait += wait
 		if j.collected {
-			f.collectors, f.punctualCollectors = f.collectors+1, f.punctualCollectors+punctual
+			f.collectors++
+			f.punctualCollectors += punctual
 		}
 		if j.Pods == gangload.Largest {
-			f.largest, f.largestWait = f.largest+1, f.largestWait+wait
+			f.largest++
+			f.largestWait += wait
 		}
 	}
 }

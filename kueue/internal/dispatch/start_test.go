@@ -157,7 +157,8 @@ func TestBackfillUsesIdleMachines(t *testing.T) {
 		}
 	}
 	text := fmt.Sprintf("with backfill: %s\nwithout: %s", with, without)
-	if t.Log(text); with.punctual*100 < with.jobs*95 || with.idle >= without.idle {
+	t.Log(text)
+	if with.punctual*100 < with.jobs*95 || with.idle >= without.idle {
 		t.Error("backfill has to save idle time, and 95% of the jobs have to start in time")
 	}
 }

@@ -32,7 +32,8 @@ func AnyOf(choices ...Choice) string {
 func Parse(list string) []string {
 	names := []string{}
 	for name := range strings.SplitSeq(list, ",") {
-		if name = strings.TrimSpace(name); name != "" {
+		name = strings.TrimSpace(name)
+		if name != "" {
 			names = append(names, name)
 		}
 	}
@@ -47,11 +48,13 @@ func Permits(allowed []string, flavors ...string) bool {
 // Compatible returns the first choice, and those of the others that can be allowed together with it: they all replace the same one of its
 // flavors. Otherwise Kueue could combine their flavors to a choice that is not among them.
 func Compatible(choices []Choice) []Choice {
-	out, replaced := slices.Clone(choices[:1]), ""
+	out := slices.Clone(choices[:1])
+	replaced := ""
 	for _, c := range choices[1:] {
 		missing := slices.DeleteFunc(slices.Clone(out[0].Flavors), func(name string) bool { return slices.Contains(c.Flavors, name) })
 		if len(c.Flavors) == len(out[0].Flavors) && len(missing) == 1 && (replaced == "" || replaced == missing[0]) {
-			out, replaced = append(out, c), missing[0]
+			out = append(out, c)
+			replaced = missing[0]
 		}
 	}
 	return out
@@ -63,7 +66,8 @@ func (q Queue) Narrow(allowed, wanted []string) []string {
 	for _, g := range q.Groups {
 		var all, some []string
 		for _, f := range g.Flavors {
-			if all = append(all, string(f.Name)); slices.Contains(wanted, string(f.Name)) {
+			all = append(all, string(f.Name))
+			if slices.Contains(wanted, string(f.Name)) {
 				some = append(some, string(f.Name))
 			}
 		}

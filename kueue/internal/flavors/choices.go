@@ -115,7 +115,8 @@ func newGroup(rg *kueue.ResourceGroup, sets []*podSet) *group {
 	for _, set := range sets {
 		i := slices.IndexFunc(g.units, func(u *unit) bool { return set.groupName() != "" && set.groupName() == u.sets[0].groupName() })
 		if i < 0 {
-			i, g.units = len(g.units), append(g.units, &unit{})
+			i = len(g.units)
+			g.units = append(g.units, &unit{})
 		}
 		g.units[i].sets = append(g.units[i].sets, set)
 	}
@@ -130,7 +131,7 @@ func (g *group) findUsable(q Queue, allowed []string) (excluded []Excluded) {
 	for i := range g.Flavors {
 		name := string(g.Flavors[i].Name)
 		if !Permits(allowed, name) {
-			excluded = append(excluded, Excluded{name, "it is not among the workload's allowed flavors"})
+			excluded = append(excluded, Excluded{Flavor: name, Why: "it is not among the workload's allowed flavors"})
 			continue
 		}
 		var objections []string
@@ -142,7 +143,7 @@ func (g *group) findUsable(q Queue, allowed []string) (excluded []Excluded) {
 			}
 		}
 		if len(objections) == len(g.units) {
-			excluded = append(excluded, Excluded{name, objections[0]})
+			excluded = append(excluded, Excluded{Flavor: name, Why: objections[0]})
 		}
 	}
 	return excluded
@@ -201,7 +202,8 @@ func (g *group) extend(choices []Choice, combinations [][]int) (out []Choice) {
 }
 
 func (g *group) assign(c Choice, picks []int) Choice {
-	c.Flavors, c.Assignments = slices.Clone(c.Flavors), slices.Clone(c.Assignments)
+	c.Flavors = slices.Clone(c.Flavors)
+	c.Assignments = slices.Clone(c.Assignments)
 	for _, pick := range slices.Compact(slices.Sorted(slices.Values(picks))) {
 		c.Flavors = append(c.Flavors, string(g.Flavors[pick].Name))
 	}

@@ -121,18 +121,21 @@ func TestAssignmentsHaveTheQuotaOfThePodsThatAreLeft(t *testing.T) {
 }
 
 func TestChoicesAreBounded(t *testing.T) {
-	q, wl := Queue{Flavors: map[string]*kueue.ResourceFlavor{}}, &kueue.Workload{}
+	q := Queue{Flavors: map[string]*kueue.ResourceFlavor{}}
+	wl := &kueue.Workload{}
 	for _, resource := range []corev1.ResourceName{"cpu", "gpu"} {
 		g := kueue.ResourceGroup{CoveredResources: []corev1.ResourceName{resource}}
 		for i := range 64 {
 			name := fmt.Sprint(resource, i)
-			q.Flavors[name], g.Flavors = &kueue.ResourceFlavor{}, append(g.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name)})
+			q.Flavors[name] = &kueue.ResourceFlavor{}
+			g.Flavors = append(g.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name)})
 		}
 		q.Groups = append(q.Groups, g)
 	}
 	for i := range 8 {
 		wl.Spec.PodSets = append(wl.Spec.PodSets, decode[kueue.PodSet](t, workers))
-		wl.Spec.PodSets[i].Name, wl.Spec.PodSets[i].MinCount = kueue.PodSetReference(fmt.Sprint("set", i)), ptr.To[int32](1)
+		wl.Spec.PodSets[i].Name = kueue.PodSetReference(fmt.Sprint("set", i))
+		wl.Spec.PodSets[i].MinCount = ptr.To[int32](1)
 	}
 	if choices, _ := Choices(wl, q, nil); len(choices) != MaxChoices || choices[0].Name() != "cpu0+gpu0" {
 		t.Errorf("%d choices, the first is %s", len(choices), choices[0].Name())

@@ -141,7 +141,8 @@ func (q Queue) topologies() (with, without bool) {
 	for _, g := range q.Groups {
 		for _, f := range g.Flavors {
 			if flavor := q.Flavors[string(f.Name)]; flavor != nil {
-				with, without = with || flavor.Spec.TopologyName != nil, without || flavor.Spec.TopologyName == nil
+				with = with || flavor.Spec.TopologyName != nil
+				without = without || flavor.Spec.TopologyName == nil
 			}
 		}
 	}
@@ -170,7 +171,7 @@ func selects(spec *corev1.PodSpec, labels map[string]string) bool {
 		relevant.NodeSelectorTerms = append(relevant.NodeSelectorTerms, corev1.NodeSelectorTerm{MatchExpressions: expressions})
 	}
 	match, err := nodeaffinity.NewLazyErrorNodeSelector(&relevant).Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: labels}})
-	return len(relevant.NodeSelectorTerms) == 0 || match && err == nil
+	return len(relevant.NodeSelectorTerms) == 0 || (match && err == nil)
 }
 
 // limit returns the most of a resource that the queue can ever use in a flavor. There is no limit if it may borrow freely.

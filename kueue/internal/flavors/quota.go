@@ -62,7 +62,8 @@ func (q *Quota) Free(wl *kueue.Workload, c Choice) bool {
 }
 
 func (q *Quota) lacksFree(wl *kueue.Workload, c Choice) string {
-	wanted, held := usage{}, usage{}
+	wanted := usage{}
+	held := usage{}
 	for i, a := range c.Assignments {
 		set := podSet{PodSet: &wl.Spec.PodSets[i], count: ptr.Deref(a.Count, 0), usage: a.ResourceUsage}
 		wanted.add(&a, set.leastUsage())

@@ -154,7 +154,8 @@ func (l *Ledger) reduce(hint string, a *account) {
 		delete(p.Nodes, hint)
 	}
 	// The other changes belong to no promise.
-	a.fallen, a.coming = 0, 0
+	a.fallen = 0
+	a.coming = 0
 }
 
 // owed returns the admitted promises on a hint, the oldest first.

@@ -36,7 +36,7 @@ func (c *cluster) awaited(wl *kueue.Workload, check string) string {
 	}
 	for _, s := range wl.Status.AdmissionChecks {
 		name := string(s.Name)
-		before := !c.forCapacity(name) || c.check(name) == nil && c.check(check) != nil
+		before := !c.forCapacity(name) || (c.check(name) == nil && c.check(check) != nil)
 		if name != check && before && s.State != kueue.CheckStateReady {
 			return name
 		}
@@ -89,7 +89,7 @@ func (t *turn) awaitOtherCheck() Decision {
 		a = a.Afterwards
 	}
 	certain := a.Outlook >= assess.CertainStock && !t.standing(a)
-	if a.Lacks() || t.defers(a, t.world) || !certain && !t.goesFirst() {
+	if a.Lacks() || t.defers(a, t.world) || (!certain && !t.goesFirst()) {
 		return pending(&t.w, reasonOtherCheck, t.awaitText())
 	}
 	a.Hold(t.world, ledger.Promised)
@@ -119,7 +119,7 @@ func (t *turn) goesFirst() bool {
 // revoke reports whether a decision ends an earlier Ready. It then makes the check Pending before all other writes of the pass, and the next
 // pass decides again. Kueue does not let the updates of a Ready check change.
 func (t *turn) revoke(d Decision) bool {
-	if t.state.State != kueue.CheckStateReady || d.State == kueue.CheckStateReady && equality.Semantic.DeepEqual(d.Updates, t.state.PodSetUpdates) {
+	if t.state.State != kueue.CheckStateReady || (d.State == kueue.CheckStateReady && equality.Semantic.DeepEqual(d.Updates, t.state.PodSetUpdates)) {
 		return false
 	}
 	d = pending(&t.w, reasonOtherCheck, "it waits for the check "+t.w.Awaits)

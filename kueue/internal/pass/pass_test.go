@@ -67,7 +67,8 @@ func TestAPassGivesAWorkloadAPhaseAndReturnsItsWrites(t *testing.T) {
 		"old, and would not":   {"", withQuota(5, "8", time.Hour), phase.Waiting, "SetStatus SendBack Report"},
 		"larger than any node": {"", withQuota(1, "9", 0), phase.Unfit, "SetStatus Report"},
 	} {
-		s, m := snapshotWith(test.mode, *test.workload.DeepCopy()), NewMemory()
+		s := snapshotWith(test.mode, *test.workload.DeepCopy())
+		m := NewMemory()
 		var actions []string
 		for _, action := range slices.Concat(Decide(s, m).Chains...) {
 			actions = append(actions, reflect.TypeOf(action).Name())

@@ -14,7 +14,7 @@ import (
 func (it *waiter) tryPreferred(c *cluster, a *assess.Result, world assess.World) bool {
 	h := it.history
 	requests := c.Requests[it.w.Key]
-	if h.domains == anyDomains || len(requests) > 0 && !booking.AskForPreferred(requests) || !slices.ContainsFunc(it.object.Spec.PodSets, prefersDomain) {
+	if h.domains == anyDomains || (len(requests) > 0 && !booking.AskForPreferred(requests)) || !slices.ContainsFunc(it.object.Spec.PodSets, prefersDomain) {
 		return false
 	}
 	switch {

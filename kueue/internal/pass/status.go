@@ -43,10 +43,10 @@ func stateActions(c *cluster, it *item, d Decision) (chain []Action) {
 		if changed {
 			setConditions(wl, cond, d.start)
 		}
-		chain = append(chain, SetStatus{it.object, wl})
+		chain = append(chain, SetStatus{Before: it.object, After: wl})
 	}
 	if d.State == kueue.CheckStateRetry {
-		chain = append(chain, SendBack{wl, d.asReturn(), it.w.Retries + 1})
+		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: it.w.Retries + 1})
 	}
 	if !said {
 		chain = append(chain, Report{Workload: wl, State: d.State, Check: it.check, Reason: d.Reason, Message: d.Message, Waited: c.Now.Sub(it.w.Reserved)})
@@ -59,9 +59,12 @@ func withState(it *item, d Decision, now time.Time) *kueue.Workload {
 	wl := it.object.DeepCopy()
 	s := workloads.StateOf(wl, it.check)
 	if s.State != d.State && d.State != kueue.CheckStateRetry {
-		s.State, s.LastTransitionTime = d.State, metav1.NewTime(now)
+		s.State = d.State
+		s.LastTransitionTime = metav1.NewTime(now)
 	}
-	s.Message, s.PodSetUpdates, s.RequeueAfterSeconds = d.Message, d.Updates, nil
+	s.Message = d.Message
+	s.PodSetUpdates = d.Updates
+	s.RequeueAfterSeconds = nil
 	return wl
 }
 
@@ -71,10 +74,10 @@ func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
 	if cond, changed := chosen(it, d, now); (d.options != "" || d.start.text != "") && changed {
 		wl = wl.DeepCopy()
 		setConditions(wl, cond, d.start)
-		chain = append(chain, SetStatus{it.object, wl})
+		chain = append(chain, SetStatus{Before: it.object, After: wl})
 	}
 	if d.State == kueue.CheckStateRetry {
-		chain = append(chain, SendBack{wl, d.asReturn(), workloads.RetriesOf(wl)})
+		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: workloads.RetriesOf(wl)})
 	}
 	return chain
 }

@@ -110,41 +110,41 @@ var transitions = []struct {
 	to   Phase
 }{
 	// Each pass examines each pending workload anew, and applies one of these rows.
-	{pending, NeedsNoCapacity, Passed},     // it runs already, or uses no flavor of the check
-	{pending, CheckInactive, Suspended},    // the CapacityCheckConfig is missing
-	{pending, OtherVariantLeads, Yielding}, // that one has its nodes, or comes first in the queue's order of flavors
-	{pending, BetterFlavors, Leaving},      // it has no capacity here, and other flavors have some, or are better for collecting
-	{pending, OtherCheckPending, Awaiting}, // with the class, only until its timeout
-	{pending, CanPreempt, Preempting},      // it has no capacity, and fits only without pods of a lower priority
-	{pending, PodsAreLeaving, Vacating},    // it has no capacity, and fits when the terminating pods are gone
-	{[]Phase{Collecting, CollectingDeferred}, StockInDoubt, CollectingDeferred},
-	{except(Launching), StockInDoubt, Deferred}, // it needs machines that a launch may have used
-	{pending, CanCollect, Collecting},           // it has no capacity, would fit when running jobs end, and is older than collectAfter
-	{pending, NeverFits, Unfit},
-	{pending, LaunchTooLong, TimedOut},     // launchTimeout has passed since its first request
-	{pending, CapacityCertain, Passed},     // in mode Hint and without a launch: Ready nodes or the counts prove it
-	{pending, CapacityPossible, Launching}, // any other capacity
-	{pending, LaunchStalled, Stuck},        // it has a launch, and the stock has run out or the autoscaler launches no more for 5 s
-	{pending, NoCapacity, Waiting},
+	{from: pending, on: NeedsNoCapacity, to: Passed},     // it runs already, or uses no flavor of the check
+	{from: pending, on: CheckInactive, to: Suspended},    // the CapacityCheckConfig is missing
+	{from: pending, on: OtherVariantLeads, to: Yielding}, // that one has its nodes, or comes first in the queue's order of flavors
+	{from: pending, on: BetterFlavors, to: Leaving},      // it has no capacity here, and other flavors have some, or are better for collecting
+	{from: pending, on: OtherCheckPending, to: Awaiting}, // with the class, only until its timeout
+	{from: pending, on: CanPreempt, to: Preempting},      // it has no capacity, and fits only without pods of a lower priority
+	{from: pending, on: PodsAreLeaving, to: Vacating},    // it has no capacity, and fits when the terminating pods are gone
+	{from: []Phase{Collecting, CollectingDeferred}, on: StockInDoubt, to: CollectingDeferred},
+	{from: except(Launching), on: StockInDoubt, to: Deferred}, // it needs machines that a launch may have used
+	{from: pending, on: CanCollect, to: Collecting},           // it has no capacity, would fit when running jobs end, and is older than collectAfter
+	{from: pending, on: NeverFits, to: Unfit},
+	{from: pending, on: LaunchTooLong, to: TimedOut},     // launchTimeout has passed since its first request
+	{from: pending, on: CapacityCertain, to: Passed},     // in mode Hint and without a launch: Ready nodes or the counts prove it
+	{from: pending, on: CapacityPossible, to: Launching}, // any other capacity
+	{from: pending, on: LaunchStalled, to: Stuck},        // it has a launch, and the stock has run out or the autoscaler launches no more for 5 s
+	{from: pending, on: NoCapacity, to: Waiting},
 
 	// These may follow in the same pass.
-	{[]Phase{Waiting, Stuck, Collecting}, RequestsRefused, Launching}, // the API server refuses its CapacityRequests: see the message
-	{[]Phase{Launching}, RefusalEnded, Waiting},                       // it has kept nothing since the second refusal
-	{[]Phase{Launching, Preempting}, NodesReady, Passed},              // they have room, and the autoscaler knows any requests
+	{from: []Phase{Waiting, Stuck, Collecting}, on: RequestsRefused, to: Launching}, // the API server refuses its CapacityRequests: see the message
+	{from: []Phase{Launching}, on: RefusalEnded, to: Waiting},                       // it has kept nothing since the second refusal
+	{from: []Phase{Launching, Preempting}, on: NodesReady, to: Passed},              // they have room, and the autoscaler knows any requests
 	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or
 	// standing. A standing one still gets launchTimeout if timeout is 0s, or if it began when the workload could collect.
 	// A variant and a growing elastic job never back off, and a workload with an approval only if it is larger than the stock.
 	// With the class, the ProvisioningRequest fails instead.
-	{[]Phase{Suspended, Waiting, Launching, TimedOut}, TimeIsUp, BackingOff},
+	{from: []Phase{Suspended, Waiting, Launching, TimedOut}, on: TimeIsUp, to: BackingOff},
 
 	// These are writes to the Workload, by Kueue or by the check. A pass does not look them up: it reads the phase from the Workload.
-	{[]Phase{BackingOff, Dormant, Moving}, BetterFlavors, Moving}, // a flavor has got capacity, which also ends a back-off early
-	{[]Phase{BackingOff, Dormant}, Hopeless, Dormant},             // Kueue would preempt for it, and all nodes and the stock are too few
-	{[]Phase{BackingOff, Dormant}, BackoffOver, Queued},
-	{[]Phase{Moving}, NoFlavorHasCapacity, Queued}, // or it has got no quota there within timeout
-	{[]Phase{Leaving}, QuotaReleased, Moving},
-	{pending, QuotaReleased, Queued}, // Kueue has evicted it
-	{[]Phase{Moving, Queued}, QuotaReserved, New},
+	{from: []Phase{BackingOff, Dormant, Moving}, on: BetterFlavors, to: Moving}, // a flavor has got capacity, which also ends a back-off early
+	{from: []Phase{BackingOff, Dormant}, on: Hopeless, to: Dormant},             // Kueue would preempt for it, and all nodes and the stock are too few
+	{from: []Phase{BackingOff, Dormant}, on: BackoffOver, to: Queued},
+	{from: []Phase{Moving}, on: NoFlavorHasCapacity, to: Queued}, // or it has got no quota there within timeout
+	{from: []Phase{Leaving}, on: QuotaReleased, to: Moving},
+	{from: pending, on: QuotaReleased, to: Queued}, // Kueue has evicted it
+	{from: []Phase{Moving, Queued}, on: QuotaReserved, to: New},
 }
 
 func except(p Phase) []Phase {

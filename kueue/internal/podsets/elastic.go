@@ -86,7 +86,8 @@ func (e *Elastic) admittedBefore(wl *kueue.Workload) map[string]int32 {
 	for seen := map[string]bool{}; Replaces(wl) && !seen[wl.Name] && !wasEvicted(wl); {
 		seen[wl.Name] = true
 		_, name, _ := strings.Cut(wl.Annotations[AnnotationReplaces], "/")
-		if wl = e.workload(types.NamespacedName{Namespace: wl.Namespace, Name: name}); wl == nil {
+		wl = e.workload(types.NamespacedName{Namespace: wl.Namespace, Name: name})
+		if wl == nil {
 			return nil
 		}
 		if is(wl, kueue.WorkloadAdmitted) && !is(wl, kueue.WorkloadEvicted) {

@@ -77,7 +77,7 @@ func (r References) UnusableVolume(wl *kueue.Workload, spec *corev1.PodSpec) str
 	// Other controllers may create claims only when the job starts.
 	createsClaims := !ownedBy(wl, "Job", "Pod")
 	for _, v := range r.volumes(wl.Namespace, spec) {
-		comesLater := v.Ephemeral || v.State == capacity.VolumeNoClaim && createsClaims
+		comesLater := v.Ephemeral || (v.State == capacity.VolumeNoClaim && createsClaims)
 		if why := unusable[v.State]; why != "" && !comesLater {
 			return fmt.Sprintf("PersistentVolumeClaim %s %s", v.Claim, why)
 		}

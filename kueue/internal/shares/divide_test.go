@@ -166,7 +166,8 @@ func TestKueuePreemptsOnlyForMachines(t *testing.T) {
 
 func TestAWorkloadIsQueuedAgainIfItWouldGetNoQuotaNow(t *testing.T) {
 	all := in("all")
-	low, high := job("low", "a", 4, runs), job("high", "a", 4, urgent, lacksMachines)
+	low := job("low", "a", 4, runs)
+	high := job("high", "a", 4, urgent, lacksMachines)
 	again := []string{"high"}
 	approved := func(wl *kueue.Workload) {
 		wl.Status.AdmissionChecks = []kueue.AdmissionCheckState{{State: kueue.CheckStateReady}}
@@ -203,7 +204,8 @@ func TestAWorkloadIsQueuedAgainIfItWouldGetNoQuotaNow(t *testing.T) {
 
 // Quota beyond the stock would make Kueue preempt too many, and would decide before Fair Sharing does.
 func TestNoWorkloadGetsQuotaToWait(t *testing.T) {
-	all, old := in("all"), aged(time.Hour)
+	all := in("all")
+	old := aged(time.Hour)
 	limited := func(wl *kueue.Workload) { wl.Spec.MaximumExecutionTimeSeconds = new(int32(60)) }
 	runDivide(t, map[string]divideCase{
 		"an old gang": {

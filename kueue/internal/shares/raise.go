@@ -71,7 +71,7 @@ type preemptor struct {
 }
 
 func (d *division) victimsOf(c *claim) *victims {
-	key := preemptor{c.queue, c.priority(), c.podPriority}
+	key := preemptor{queue: c.queue, priority: c.priority(), podPriority: c.podPriority}
 	if d.victims[key] != nil {
 		return d.victims[key]
 	}

@@ -30,14 +30,16 @@ func randomHolders(r *rand.Rand) (all holders, queues []string) {
 		return append(out, in(parent))
 	}
 	for i := range 1 + r.IntN(4) {
-		name, nominal := fmt.Sprint("q", i), r.Int64N(24)
+		name := fmt.Sprint("q", i)
+		nominal := r.Int64N(24)
 		own := options(nominal, "", "top", "top", "team", "named")
 		for _, option := range []holderOption{preempts, reclaims, strict} {
 			if r.IntN(4) == 0 {
 				own = append(own, option)
 			}
 		}
-		all, queues = append(all, queue(name, nominal, own...)), append(queues, name)
+		all = append(all, queue(name, nominal, own...))
+		queues = append(queues, name)
 	}
 	return append(all, cohort("team", r.Int64N(8), options(30, "", "top")...), cohort("top", r.Int64N(8), options(0, "")...)), queues
 }
@@ -65,7 +67,8 @@ func (m kueueModel) find(name string) (parent string, quota kueue.ResourceQuota)
 
 func (m kueueModel) subtree(name string) (quota, usage, guaranteed int64) {
 	_, own := m.find(name)
-	quota, usage = own.NominalQuota.Value(), m.used[name]
+	quota = own.NominalQuota.Value()
+	usage = m.used[name]
 	for _, child := range m.objects {
 		if parent, _ := m.find(child.GetName()); parent == name {
 			q, u, g := m.subtree(child.GetName())
@@ -94,7 +97,8 @@ func (m kueueModel) available(name string) int64 {
 
 // faultOf returns what is wrong with a lowered object; empty if nothing is.
 func faultOf(h *Holder, lowered client.Object) string {
-	was, is := quotaIn(h.Object), quotaIn(lowered)
+	was := quotaIn(h.Object)
+	is := quotaIn(lowered)
 	_, isQueue := lowered.(*kueue.ClusterQueue)
 	restored, err := Written(lowered)
 	switch {
@@ -126,7 +130,8 @@ func TestRandomClusters(t *testing.T) {
 		free := supply
 		var others jobs
 		for i := range r.IntN(5) {
-			name, pods := queues[r.IntN(len(queues))], 1+r.Int32N(10)
+			name := queues[r.IntN(len(queues))]
+			pods := 1 + r.Int32N(10)
 			if int64(pods) > min(free, written.available(name)) {
 				continue
 			}
@@ -134,7 +139,8 @@ func TestRandomClusters(t *testing.T) {
 			written.used[name] += int64(pods)
 			others = append(others, job(fmt.Sprint("other-", i), name, pods, runs))
 		}
-		name, pods := queues[r.IntN(len(queues))], 1+r.Int64N(12)
+		name := queues[r.IntN(len(queues))]
+		pods := 1 + r.Int64N(12)
 		result := Divide(inputOf(supply, all, append(others, job("new", name, int32(pods), aged(time.Duration(r.IntN(10))*time.Minute)))))
 
 		lowered := kueueModel{used: written.used}

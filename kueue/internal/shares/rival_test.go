@@ -10,7 +10,9 @@ func TestOnlyAWriterThatKeepsRestoringStopsTheLowering(t *testing.T) {
 	for period, want := range map[int]int{3: 3 + 1, 50: 3 + 1, 180: 3 + 1, 90: 6 + 1} {
 		var rival Rival
 		written := queue("a", 512).Object
-		object, lowerings, paused := written, 0, false
+		object := written
+		lowerings := 0
+		paused := false
 		for second := 1; second <= 720; second++ {
 			at := now.Add(time.Duration(second) * time.Second)
 			if second%period == 0 && second < 600 {
@@ -18,7 +20,8 @@ func TestOnlyAWriterThatKeepsRestoringStopsTheLowering(t *testing.T) {
 			}
 			quotas := map[Cell]Quota{gpus: {Nominal: 32}}
 			if rival.Observe(object, at) {
-				quotas, paused = rival.Probe(written, at), true
+				quotas = rival.Probe(written, at)
+				paused = true
 			}
 			if next := Lower(written, quotas); !SameNumbers(next, object) {
 				object = next

@@ -173,7 +173,8 @@ func TestMeasureCountsTheDevicesOfMappedClasses(t *testing.T) {
 			t.Fatal(err)
 		}
 		flavor := flavorsByKind["h100"].DeepCopy()
-		flavor.Name, flavor.Annotations = "h100", map[string]string{AnnotationDeviceClasses: test.mapping}
+		flavor.Name = "h100"
+		flavor.Annotations = map[string]string{AnnotationDeviceClasses: test.mapping}
 		classes, err := DeviceClassesOf(flavor, booking.DeviceClasses(cluster))
 		fleet := Fleet{Cluster: cluster, StaleAfter: staleAfter, Classes: map[string]DeviceClasses{"h100": classes}}
 		supply, _ := Measure(fleet, []Cell{cell}, map[string]*kueue.ResourceFlavor{"h100": flavor}, now)

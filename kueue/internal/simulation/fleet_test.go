@@ -135,12 +135,13 @@ func (s *site) autoscale() {
 		s.serve(n, used)
 	}
 	s.fleet.machines = slices.DeleteFunc(s.fleet.machines, func(m *machine) bool {
-		return m.state == terminating && time.Since(m.since) >= m.offering.termination || m.state == failed && time.Since(m.since) >= soldOutTime
+		return (m.state == terminating && time.Since(m.since) >= m.offering.termination) || (m.state == failed && time.Since(m.since) >= soldOutTime)
 	})
 	for _, m := range s.fleet.machines {
 		switch {
 		case m.state == launched && time.Since(m.since) >= m.offering.boot:
-			m.state, m.since = ready, time.Now()
+			m.state = ready
+			m.since = time.Now()
 			m.offering.arrival = time.Now()
 			s.put(m.node())
 		case m.state == ready && used[m.id] > 0:
@@ -209,7 +210,8 @@ func (s *site) launch(m *machine) {
 
 // terminate deletes a Node with its pods. Kueue evicts a workload that needs one rack then.
 func (s *site) terminate(m *machine) {
-	m.state, m.since = terminating, time.Now()
+	m.state = terminating
+	m.since = time.Now()
 	s.remove(m.node())
 	s.trace.add("%s is terminated", m.id)
 	for _, pod := range all[*corev1.Pod](s.server, "") {

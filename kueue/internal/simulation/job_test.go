@@ -108,7 +108,8 @@ func (s *site) runJob(j *job, wl *kueue.Workload) {
 		template := templateOf(wl)
 		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 		j.created++
-		pod.Namespace, pod.Name = j.name, fmt.Sprint(j.name, "-", j.created)
+		pod.Namespace = j.name
+		pod.Name = fmt.Sprint(j.name, "-", j.created)
 		pod.OwnerReferences = []metav1.OwnerReference{j.owner()}
 		if j.preempts {
 			pod.Spec.Priority = &j.priority

@@ -125,7 +125,7 @@ func (s *site) assign(cq *kueue.ClusterQueue, wl *kueue.Workload) bool {
 			return cq.Spec.Preemption == nil || *other.Spec.Priority >= *wl.Spec.Priority
 		})
 		allowed, restricted := wl.Annotations[annotationAllowed]
-		if lacks > s.sizeOf(victims) || restricted && !slices.Contains(strings.Split(allowed, ","), string(flavor.Name)) {
+		if lacks > s.sizeOf(victims) || (restricted && !slices.Contains(strings.Split(allowed, ","), string(flavor.Name))) {
 			continue
 		}
 		for ; lacks > 0; victims = victims[1:] {

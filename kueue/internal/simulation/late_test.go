@@ -95,7 +95,8 @@ func TestTheQuotaWaitsForAReclaimedMachineOnlyWhileItMayReturn(t *testing.T) {
 		var quotas []int
 		play(t, l, func(s *site) {
 			if s.jobs[0].done && len(s.fleet.machines) == 1 && s.fleet.machines[0].state == terminating && test.left < 4 {
-				o.racks[0], s.fleet.machines = test.left, nil
+				o.racks[0] = test.left
+				s.fleet.machines = nil
 			}
 			quota := all[*kueue.ClusterQueue](s.server, "")[0].Spec.ResourceGroups[0].Flavors[0].Resources[0].NominalQuota
 			quotas = slices.Compact(append(quotas, int(quota.Value())/gpusPerNode))

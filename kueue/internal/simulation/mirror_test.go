@@ -67,7 +67,8 @@ func (s *site) mirrorOffering(o *offering) {
 	s.count(o, &ac.Spec)
 	s.addFields(&ac.Spec, `{"position": {"session": "%d", "sequence": %d}, "namesHash": %q}`, s.fleet.session, o.counted, s.namesHash())
 	if old, exists := s.live.versionOf(ac).(*fleetv1alpha1.AvailableCapacity); exists {
-		ac.ObjectMeta, ac.Status = old.ObjectMeta, *old.Status.DeepCopy()
+		ac.ObjectMeta = old.ObjectMeta
+		ac.Status = *old.Status.DeepCopy()
 	}
 	if ac.Status.ObservedTime == nil || time.Since(ac.Status.ObservedTime.Time) >= confirmPeriod || o.arrival.Equal(time.Now()) {
 		ac.Status.ObservedTime = new(metav1.Now())

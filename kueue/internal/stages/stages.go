@@ -25,9 +25,12 @@ func stagesOf(jobs []replicatedJob) podsets.Stages {
 	var awaited []string
 	stageOf := map[string]int{}
 	// These have the jobs that run beside each job, and those that have completed before it.
-	beside, before := map[string]sets.Set[string]{}, map[string]sets.Set[string]{}
+	beside := map[string]sets.Set[string]{}
+	before := map[string]sets.Set[string]{}
 	for _, job := range jobs {
-		stage, running, completed := 0, sets.New(job.Name), sets.New[string]()
+		stage := 0
+		running := sets.New(job.Name)
+		completed := sets.New[string]()
 		for _, other := range job.DependsOn {
 			completed = completed.Union(before[other.Name])
 			if other.Status == "Complete" {

@@ -126,17 +126,17 @@ func (m *merger) read(lines []recording.Line) []history.Record {
 		}
 	}
 	for _, r := range order {
-		at := place{r.Resource, r.Object}
+		at := place{resource: r.Resource, name: r.Object}
 		switch {
 		case r.answer != nil && r.answer.Code >= 400 && r.answer.Code < 500 && r.answer.Code != 408:
 			// rejected, so there is no change
 		case r.answer != nil && r.answer.Version != "" && r.answer.Code < 300 && r.Verb != "DELETE":
-			m.answered(written{at, r.answer.Version}, r)
+			m.answered(written{place: at, version: r.answer.Version}, r)
 		default:
 			m.unknown[at] = append(m.unknown[at], r)
 			if r.answer != nil && r.answer.Version != "" {
 				// A deletion that waits for finalizers returns the object with its deletionTimestamp.
-				m.answered(written{at, r.answer.Version}, r)
+				m.answered(written{place: at, version: r.answer.Version}, r)
 			}
 		}
 	}
@@ -153,8 +153,8 @@ func (m *merger) answered(l written, r *request) {
 
 // request returns the request that made a change, or nil. A request that was sent after the change was observed did not make it.
 func (m *merger) request(l *Change) *request {
-	at := place{l.Resource, l.Name}
-	if r := m.byVersion[written{at, versionOf(l.Revision)}]; r != nil && !l.Deleted && r.At <= l.Seen {
+	at := place{resource: l.Resource, name: l.Name}
+	if r := m.byVersion[written{place: at, version: versionOf(l.Revision)}]; r != nil && !l.Deleted && r.At <= l.Seen {
 		r.used = true
 		return r
 	}
@@ -198,14 +198,17 @@ func (m *merger) add(r history.Record) {
 }
 
 func (m *merger) applySlice(l *Change) {
-	before, now := m.slices[l.Name], *l.Slice
+	before := m.slices[l.Name]
+	now := *l.Slice
 	if l.Deleted {
 		now = sharding.Slice{Member: before.Member, Session: before.Session}
 	}
 	m.slices[l.Name] = now
-	released, granted := before.Held().Minus(now.Held()), now.Owned.Minus(before.Owned)
+	released := before.Held().Minus(now.Held())
+	granted := now.Owned.Minus(before.Owned)
 	if before.Session != now.Session {
-		released, granted = before.Held(), now.Owned
+		released = before.Held()
+		granted = now.Owned
 	}
 	if !released.Empty() {
 		m.add(history.Record{Kind: history.Released, Member: before.Member, Session: before.Session, VNs: released})
@@ -216,7 +219,8 @@ func (m *merger) applySlice(l *Change) {
 }
 
 func (m *merger) applyLease(l *Change) {
-	before, now := m.holders[l.Name], l.Lease.Holder
+	before := m.holders[l.Name]
+	now := l.Lease.Holder
 	if l.Deleted {
 		now = ""
 	}
@@ -227,7 +231,7 @@ func (m *merger) applyLease(l *Change) {
 }
 
 func (m *merger) applyObject(l *Change, r *request) {
-	at := place{l.Resource, l.Name}
+	at := place{resource: l.Resource, name: l.Name}
 	before, existed := m.objects[at]
 	rec := history.Record{
 		Kind: history.Wrote, Actor: history.Machinery, VN: l.Object.VN, Resource: l.Resource, Object: l.Name,
@@ -235,7 +239,9 @@ func (m *merger) applyObject(l *Change, r *request) {
 	}
 	switch {
 	case r != nil:
-		rec.Actor, rec.Member, rec.Session = r.Actor, r.Member, r.Session
+		rec.Actor = r.Actor
+		rec.Member = r.Member
+		rec.Session = r.Session
 	case l.Created, l.Deleted, existed && !before.labelled && l.Object.Labelled:
 		rec.Actor = history.User
 	}

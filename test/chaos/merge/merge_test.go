@@ -43,20 +43,27 @@ func change(revision int64, seen time.Duration, edit func(*merge.Change)) merge.
 	return l
 }
 
-func created(l *merge.Change)    { l.Created = true }
-func deleted(l *merge.Change)    { l.Deleted = true }
-func unlabelled(l *merge.Change) { l.Created, l.Object.Labelled = true, false }
+func created(l *merge.Change) { l.Created = true }
+func deleted(l *merge.Change) { l.Deleted = true }
+func unlabelled(l *merge.Change) {
+	l.Created = true
+	l.Object.Labelled = false
+}
 
 func slice(session string, owned sharding.Set, draining ...sharding.Order) func(*merge.Change) {
 	return func(l *merge.Change) {
-		l.Object, l.Name, l.Resource = nil, "ns/g.a", "virtualnodeslices"
+		l.Object = nil
+		l.Name = "ns/g.a"
+		l.Resource = "virtualnodeslices"
 		l.Slice = &sharding.Slice{Member: "a", Session: session, Owned: owned, Draining: draining}
 	}
 }
 
 func holder(session string) func(*merge.Change) {
 	return func(l *merge.Change) {
-		l.Object, l.Name, l.Resource = nil, "ns/g.a", "leases"
+		l.Object = nil
+		l.Name = "ns/g.a"
+		l.Resource = "leases"
 		l.Lease = &merge.Lease{Holder: session}
 	}
 }
@@ -153,7 +160,10 @@ func TestHistory(t *testing.T) {
 			[][]recording.Line{{sent(1, 1*ms, "POST", "a"), answered(1, 2*ms, 201, "7")}},
 			[]merge.Change{
 				change(7, 9*ms, unlabelled),
-				change(8, 9*ms, func(l *merge.Change) { l.Deleted, l.Object.Labelled = true, false }),
+				change(8, 9*ms, func(l *merge.Change) {
+					l.Deleted = true
+					l.Object.Labelled = false
+				}),
 			},
 			[]string{"1ms Wrote a Reconciler 7", "1ms Wrote  User 8 deleted"},
 		},
@@ -162,7 +172,10 @@ func TestHistory(t *testing.T) {
 			nil,
 			[]merge.Change{
 				change(7, 9*ms, unlabelled),
-				change(8, 9*ms, func(l *merge.Change) { l.Deleted, l.Object.Labelled = true, false }),
+				change(8, 9*ms, func(l *merge.Change) {
+					l.Deleted = true
+					l.Object.Labelled = false
+				}),
 			},
 			nil,
 		},

@@ -54,7 +54,8 @@ func ask(service string) {
 	}
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	pace := time.Tick(100 * time.Millisecond)
-	answered, failed := 0, 0
+	answered := 0
+	failed := 0
 	for i := range maxRequests {
 		<-pace
 		response, err := client.Get("http://" + host + ":8080")

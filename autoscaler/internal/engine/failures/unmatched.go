@@ -43,7 +43,7 @@ func (e Evidence) PossibleNode(m *machine.Machine) PossibleNode {
 // ReadyPossibleNode is PossibleNode among those of the last roll-up.
 func (e Evidence) ReadyPossibleNode(m *machine.Machine) PossibleNode {
 	nodes := e.ready().GetUnmatched()
-	if len(nodes) == 0 || m.Drained && !m.Revocable() || m.InGracePeriod() || e.demand.Last.Nodes().NotReady.Has(m.ID) {
+	if len(nodes) == 0 || (m.Drained && !m.Revocable()) || m.InGracePeriod() || e.demand.Last.Nodes().NotReady.Has(m.ID) {
 		return PossibleNode{}
 	}
 	for _, node := range nodes {
@@ -51,7 +51,7 @@ func (e Evidence) ReadyPossibleNode(m *machine.Machine) PossibleNode {
 			return PossibleNode{Name: node.GetName(), Likely: true}
 		}
 	}
-	if hadNode := m.NodeGone || m.Cause != "" && m.State == machine.Terminating; hadNode {
+	if hadNode := m.NodeGone || (m.Cause != "" && m.State == machine.Terminating); hadNode {
 		return PossibleNode{}
 	}
 	taken := sets.New[string]()
@@ -68,7 +68,7 @@ func (e Evidence) ReadyPossibleNode(m *machine.Machine) PossibleNode {
 }
 
 func names(node *fleetpb.UnmatchedNode, m *machine.Machine) bool {
-	return node.GetName() == m.NodeName || node.GetProvisioned() == m.ID || m.ProviderID != "" && node.GetProviderId() == m.ProviderID
+	return node.GetName() == m.NodeName || node.GetProvisioned() == m.ID || (m.ProviderID != "" && node.GetProviderId() == m.ProviderID)
 }
 
 // resembles reports whether neither the age nor the labels of a Node rule out a machine. The age of one that was found may be unknown.

@@ -62,5 +62,5 @@ func (s *Machines) hasEnded(id string, listComplete bool) bool {
 	if s.Owner[id] != "" {
 		return false
 	}
-	return !s.Tombstones[id].IsZero() || listComplete && s.ended.unlisted[id] > 1
+	return !s.Tombstones[id].IsZero() || (listComplete && s.ended.unlisted[id] > 1)
 }

@@ -34,8 +34,10 @@ func (s *Machines) recheckTermination(now time.Time, m *machine.Machine) {
 func (s *Machines) revoke(now time.Time, m *machine.Machine, why string) {
 	m.Cancel()
 	m.Message = ""
-	m.Recovered, m.NodeGone = false, false
-	m.AcceptedAt, m.LaunchedAt = now, now
+	m.Recovered = false
+	m.NodeGone = false
+	m.AcceptedAt = now
+	m.LaunchedAt = now
 	delete(s.Tombstones, m.ID)
 	s.Enter(now, m, machine.Launched, "it is not terminated: "+why)
 }
@@ -61,7 +63,7 @@ func (s *Machines) servesUnmatched(now time.Time, m *machine.Machine) bool {
 		}
 		return s.demand.PendingFor(n.ID) >= s.Policy.RegistrationDeadline || slices.ContainsFunc(s.Sorted(), moves)
 	}
-	if node.Name == "" || !node.Likely && s.demand.NeedOf(m.Allotment.Pods, waits) != nil {
+	if node.Name == "" || (!node.Likely && s.demand.NeedOf(m.Allotment.Pods, waits) != nil) {
 		return false
 	}
 	s.noteUnmatched(m, node)
@@ -106,7 +108,7 @@ func (s *Machines) DropStalePlans(now time.Time) {
 func (s *Machines) RecheckLaunches(current bool) {
 	for _, m := range s.Sorted() {
 		switch {
-		case !m.InFlight() || !m.AcceptedAt.IsZero() && m.LaunchCheck == machine.LaunchNeeded:
+		case !m.InFlight() || (!m.AcceptedAt.IsZero() && m.LaunchCheck == machine.LaunchNeeded):
 		case !current:
 			m.LaunchCheck = machine.LaunchUnchecked
 		case m.LaunchCheck == machine.LaunchNeeded && !m.Retried && s.Pending.NotBefore.IsZero(): // its call is not late

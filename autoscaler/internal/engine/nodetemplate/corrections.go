@@ -53,9 +53,12 @@ type Corrections struct {
 // Report records the resources and labels of a Ready Node. It returns whether they have changed.
 func (s *Corrections) Report(m *machine.Machine, o rollups.Observation) (changed bool) {
 	s.dueAt = time.Time{}
-	if known, last := m.KnownAllocatable(), m.Learned; len(o.Allocatable) > 0 {
+	known := m.KnownAllocatable()
+	last := m.Learned
+	if len(o.Allocatable) > 0 {
 		m.Learned = o.Allocatable
-		if changed = !maps.Equal(known, m.KnownAllocatable()); !changed {
+		changed = !maps.Equal(known, m.KnownAllocatable())
+		if !changed {
 			m.Learned = last
 		}
 	}
@@ -71,8 +74,11 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 	if now.Before(s.dueAt) && s.stockVersion == s.Stock.Version {
 		return
 	}
-	s.dueAt, s.stockVersion = now.Add(correctionPeriod), s.Stock.Version
-	of, next, seenAt := map[string][]*machine.Machine{}, map[string]checkpoint.Correction{}, map[string]time.Time{}
+	s.dueAt = now.Add(correctionPeriod)
+	s.stockVersion = s.Stock.Version
+	of := map[string][]*machine.Machine{}
+	next := map[string]checkpoint.Correction{}
+	seenAt := map[string]time.Time{}
 	for name := range s.ByOffering {
 		of[name] = nil
 	}
@@ -82,24 +88,28 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 		}
 	}
 	for name, own := range of {
-		c, seen := s.ByOffering[name], s.seenAt[name]
+		c := s.ByOffering[name]
+		seen := s.seenAt[name]
 		if len(own) > 0 || seen.IsZero() {
 			seen = now
 		}
 		if o := s.Offering(name); o != nil { // else it may come back, as after a restart of the provider
-			if c = revised(c, now, o, o.TemplateFor(s.ID), own); now.Sub(seen) >= DeviceRetry {
+			c = revised(c, now, o, o.TemplateFor(s.ID), own)
+			if now.Sub(seen) >= DeviceRetry {
 				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return inventory.IsDevice(r) && n < o.Allocatable[r] })
 			}
 		}
 		if len(c.Allocatable)+len(c.Labels)+len(c.DomainLabels) > 0 {
-			next[name], seenAt[name] = c, seen
+			next[name] = c
+			seenAt[name] = seen
 		}
 	}
 	latest := slices.SortedFunc(maps.Keys(next), func(a, b string) int { return cmp.Or(seenAt[b].Compare(seenAt[a]), cmp.Compare(a, b)) })
 	for _, name := range latest[min(len(latest), maxCorrections):] {
 		delete(next, name)
 	}
-	if s.seenAt = seenAt; len(next)+len(s.ByOffering) > 0 && !reflect.DeepEqual(next, s.ByOffering) {
+	s.seenAt = seenAt
+	if len(next)+len(s.ByOffering) > 0 && !reflect.DeepEqual(next, s.ByOffering) {
 		s.Set(next)
 		s.Changed()
 	}
@@ -107,7 +117,9 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 
 // Set replaces all corrections.
 func (s *Corrections) Set(byOffering map[string]checkpoint.Correction) {
-	s.ByOffering, s.Version, s.dueAt = byOffering, s.Version+1, time.Time{}
+	s.ByOffering = byOffering
+	s.Version++
+	s.dueAt = time.Time{}
 }
 
 // revised returns the correction after a look at the offering's machines.
@@ -118,17 +130,19 @@ func revised(c checkpoint.Correction, now time.Time, o *provider.Offering, templ
 	next := checkpoint.Correction{Digest: fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, o.Allocatable, o.Labels, o.Choices, template)))}
 	all := samplesOf(o, template, machines)
 	// A provider without templates shows their change only by outdated machines.
-	if c.Digest != next.Digest || len(all) == 0 && slices.ContainsFunc(machines, func(m *machine.Machine) bool { return m.Outdated != "" }) {
+	if c.Digest != next.Digest || (len(all) == 0 && slices.ContainsFunc(machines, func(m *machine.Machine) bool { return m.Outdated != "" })) {
 		c = checkpoint.Correction{}
 	}
-	next.Allocatable, next.Labels = all.resources(o, c.Allocatable), all.labels(now, o, c.Labels, min(len(o.Domains), RequiredNodes))
+	next.Allocatable = all.resources(o, c.Allocatable)
+	next.Labels = all.labels(now, o, c.Labels, min(len(o.Domains), RequiredNodes))
 	in := map[string]samples{}
 	for _, m := range all {
 		in[m.Domain] = append(in[m.Domain], m)
 	}
 	for _, d := range o.Domains {
 		own := in[d.Name].labels(now, o, c.DomainLabels[d.Name], 1)
-		if maps.DeleteFunc(own, func(key, value string) bool { return inventory.HasLabel(next.Labels, key, value) }); len(own) > 0 {
+		maps.DeleteFunc(own, func(key, value string) bool { return inventory.HasLabel(next.Labels, key, value) })
+		if len(own) > 0 {
 			maputil.Put(&next.DomainLabels, d.Name, own)
 		}
 	}
@@ -155,7 +169,9 @@ func (s *Corrections) Apply(o provider.Offering) provider.Offering {
 	allocatable := capacity.Resources{}
 	maps.Copy(allocatable, o.Allocatable)
 	maps.Copy(allocatable, c.Allocatable)
-	o.Allocatable, o.Labels, o.Domains = allocatable, maps.Clone(o.Labels), slices.Clone(o.Domains)
+	o.Allocatable = allocatable
+	o.Labels = maps.Clone(o.Labels)
+	o.Domains = slices.Clone(o.Domains)
 	for key := range c.Labels {
 		delete(o.Labels, key)
 	}

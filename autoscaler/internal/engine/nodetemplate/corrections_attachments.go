@@ -23,7 +23,8 @@ func (s *Corrections) LimitVolumes(in *plan.Cluster, r rollups.Detailed) {
 	if len(s.attachLimits) == 0 {
 		return
 	}
-	ofPod, total := map[string]int64{}, int64(0)
+	ofPod := map[string]int64{}
+	total := int64(0)
 	for i := range in.Needs {
 		if n := &in.Needs[i]; n.Volumes > 0 {
 			ofPod[n.ID] = int64(n.Volumes)
@@ -72,7 +73,8 @@ func (s *Corrections) LimitVolumes(in *plan.Cluster, r rollups.Detailed) {
 // rememberLimits keeps the limits of types that have lost their last node. A saving would otherwise try such a type again.
 func (s *Corrections) rememberLimits(nodes *fleetpb.ReadyNodes) {
 	if len(s.attachLimits) > maxCorrections || nodes.GetAttachDriver() != s.attachDriver {
-		s.attachDriver, s.attachLimits = nodes.GetAttachDriver(), nil
+		s.attachDriver = nodes.GetAttachDriver()
+		s.attachLimits = nil
 	}
 	for name, limit := range nodes.GetAttachLimits() {
 		maputil.Put(&s.attachLimits, name, limit)

@@ -72,7 +72,8 @@ func setAtLaunch(o *provider.Offering, key string) bool {
 // resources returns the amounts that differ from the offering. The newest nodes all have to have more, or all less, and then the nearest of
 // their amounts counts. So one node can end a correction downwards, but it never lowers an amount.
 func (s samples) resources(o *provider.Offering, last capacity.Resources) (out capacity.Resources) {
-	names, reported := sets.KeySet(last), make([]capacity.Resources, len(s))
+	names := sets.KeySet(last)
+	reported := make([]capacity.Resources, len(s))
 	for i, m := range s {
 		reported[i] = m.KnownAllocatable()
 		names.Insert(slices.Collect(maps.Keys(reported[i]))...)
@@ -115,7 +116,7 @@ func (s samples) labels(now time.Time, o *provider.Offering, last map[string]str
 	for _, m := range s[:min(len(s), RequiredNodes)] { // one of them has each label that at most one node lacks
 		for _, key := range slices.Sorted(maps.Keys(m.NodeLabels)) {
 			with, _ := s.vote(now, key, m.NodeLabels[key])
-			agreed := len(with) >= RequiredNodes && len(with) == len(s) || len(with) > RequiredNodes && len(with) == len(s)-1
+			agreed := (len(with) >= RequiredNodes && len(with) == len(s)) || (len(with) > RequiredNodes && len(with) == len(s)-1)
 			if agreed && sets.New(with...).Len() >= domains && !setAtLaunch(o, key) && len(out) < rollups.MaxNodeLabels {
 				maputil.Put(&out, key, m.NodeLabels[key])
 			}

@@ -77,7 +77,8 @@ func needsStorageTrial(p *capacity.Profile, wanted int64, known []capacity.Offer
 			}) {
 			continue
 		}
-		if small++; o.Allocatable[storage] >= wanted || small == storageTrials {
+		small++
+		if o.Allocatable[storage] >= wanted || small == storageTrials {
 			return false
 		}
 	}

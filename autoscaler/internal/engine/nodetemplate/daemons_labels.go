@@ -103,7 +103,7 @@ func (s *PendingDaemons) followLabel(now time.Time, key string, l *lateLabel) (p
 func (s *PendingDaemons) typesWith(l *lateLabel) []string {
 	podsWait := slices.ContainsFunc(s.demand.Last.Needs, func(n capacity.Need) bool { return n.Pending > 0 })
 	daemonWaits := slices.ContainsFunc(s.demand.Last.Daemons, func(d capacity.Daemon) bool { return d.Pending != nil })
-	if l.partial || podsWait && !daemonWaits {
+	if l.partial || (podsWait && !daemonWaits) {
 		return sets.List(l.types)
 	}
 	types := l.types.Clone()

@@ -35,7 +35,13 @@ type roomInput struct {
 }
 
 func roomInputOf(r rollups.Detailed, rows []capacity.Daemon, index int, c *Corrections) roomInput {
-	in := roomInput{index, c.Stock.Version, c.Version, rows, make(map[string]bool, len(r.Needs))}
+	in := roomInput{
+		index:              index,
+		stockVersion:       c.Stock.Version,
+		correctionsVersion: c.Version,
+		daemons:            rows,
+		avoids:             make(map[string]bool, len(r.Needs)),
+	}
 	for i := range r.Needs {
 		in.avoids[r.Needs[i].ID] = avoid(&rows[index], &r.Needs[i])
 	}
@@ -73,7 +79,8 @@ func (r *daemonRoom) emptyNode(o *provider.Offering, labels map[string]string) *
 
 // fitsAny reports whether a pod of the need fits on an empty node of any pool. prepare may add a pod to the node, or reject the node.
 func (r *daemonRoom) fitsAny(n *capacity.Need, prepare func(*fit.Node) bool) bool {
-	pod, sets := &fit.Pod{Profile: n.Profile}, n.Profile.Sets()
+	pod := &fit.Pod{Profile: n.Profile}
+	sets := n.Profile.Sets()
 	for o := range r.offerings {
 		if !inventory.MayTake(&o, &n.Profile) {
 			continue
@@ -98,7 +105,7 @@ func (r *daemonRoom) fitsAny(n *capacity.Need, prepare func(*fit.Node) bool) boo
 func (r *daemonRoom) takes(n *capacity.Need) bool {
 	if _, known := r.taken[n.ID]; !known {
 		r.taken[n.ID] = r.fitsAny(n, func(node *fit.Node) bool {
-			return !r.row.RunsOn(node.Labels, node.Taints) || !avoid(r.row, n) && inventory.StartDaemon(node, r.row)
+			return !r.row.RunsOn(node.Labels, node.Taints) || (!avoid(r.row, n) && inventory.StartDaemon(node, r.row))
 		})
 	}
 	return r.taken[n.ID]
@@ -146,7 +153,9 @@ func (s *PendingDaemons) Describe(in *plan.Cluster) {
 	for _, d := range s.current {
 		key := "pod of DaemonSet " + strconv.Itoa(d.index) // no node has such a label
 		for i := range in.Machines {
-			switch m, labels := s.machines.ByID[in.Machines[i].ID], in.Machines[i].Labels; {
+			m := s.machines.ByID[in.Machines[i].ID]
+			labels := in.Machines[i].Labels
+			switch {
 			case d.pendingOn(m):
 				labels[key] = hasNoPod
 			case m.InFlight():
@@ -159,10 +168,13 @@ func (s *PendingDaemons) Describe(in *plan.Cluster) {
 		usual := *d.row
 		usual.Pending = nil
 		running := usual
-		running.Resources, running.AntiAffinity, running.Expected = d.row.Pending.Resources, d.row.Pending.AntiAffinity, false
+		running.Resources = d.row.Pending.Resources
+		running.AntiAffinity = d.row.Pending.AntiAffinity
+		running.Expected = false
 		// A pod that few nodes run is certain while machines are replaced for it, and afterwards if it is the usual one. It must make no need
 		// impossible.
-		next, wanted := running, d.room != nil && d.trial.begun() && (replacing || d.usual())
+		next := running
+		wanted := d.room != nil && d.trial.begun() && (replacing || d.usual())
 		next.Expected = (d.row.Expected || !d.usual()) && (!wanted || slices.ContainsFunc(in.Needs, d.room.excludes))
 		in.Daemons[d.index] = onlyOn(next, capacity.Requirement{Key: key, Operator: capacity.OperatorDoesNotExist})
 		in.Daemons = append(in.Daemons,

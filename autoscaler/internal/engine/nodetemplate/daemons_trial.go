@@ -9,7 +9,10 @@ import (
 )
 
 // daemonPause is the first pause after new machines did not run a DaemonSet either. It is doubled up to maxDaemonFailures times.
-const daemonPause, maxDaemonFailures = 10 * time.Minute, 10
+const (
+	daemonPause       = 10 * time.Minute
+	maxDaemonFailures = 10
+)
 
 // daemonTrial checks that replacements help a DaemonSet. They may not for a cause that the planner does not know, such as a static pod on
 // each node.
@@ -35,7 +38,8 @@ func (t *daemonTrial) examine(now time.Time, d Daemon, machines []*machine.Machi
 			t.at = now // the replacement began before a restart
 		case t.begun() && m.State == machine.Active && !m.RequestedAt.Before(t.at) &&
 			d.row.RunsOn(nodelabels.KeysOf(nil, []capacity.Daemon{*d.row}).Node(m.KnownLabels()), m.Taints):
-			if t.helped = t.helped || d.runsOn(m); m.Since.After(readyAt) {
+			t.helped = t.helped || d.runsOn(m)
+			if m.Since.After(readyAt) {
 				readyAt = m.Since
 			}
 		}

@@ -96,7 +96,8 @@ func (s *DeviceTemplates) Update(now time.Time) {
 		s.teach(now, kind, ofOthers[kind])
 	}
 	last := s.supplies
-	if s.supplies = nil; reported != nil {
+	s.supplies = nil
+	if reported != nil {
 		for _, t := range s.Rows() {
 			maputil.Put(&s.supplies, t.GetId(), cmp.Or(reported.ByTemplate[t.GetId()], last[t.GetId()]))
 		}
@@ -131,7 +132,8 @@ func (s *DeviceTemplates) supply(m *machine.Machine) *fleetpb.DeviceSupply {
 		return nil
 	}
 	expected := s.ofNewNode(m.Offering)
-	own, tainted := reported.ByMachine[m.ID], reported.Tainted[m.ID]
+	own := reported.ByMachine[m.ID]
+	tainted := reported.Tainted[m.ID]
 	switch {
 	case tainted != nil && s.neverUntainted.Has(m.ID):
 		return amounts.Most(tainted, expected)
@@ -205,7 +207,7 @@ func (s *DeviceTemplates) BoundNeeds() []capacity.Need {
 		p.Resources = p.Resources.Clone()
 		maps.DeleteFunc(p.Resources, func(name corev1.ResourceName, _ int64) bool {
 			_, ofClass := s.demand.Last.Devices().Classes[name]
-			return ofClass && (p.Devices != nil && p.Devices.Selective || s.exceedsListed(name))
+			return ofClass && ((p.Devices != nil && p.Devices.Selective) || s.exceedsListed(name))
 		})
 	}
 	return needs

@@ -24,7 +24,8 @@ func (s *DeviceTemplates) Awaited(m *machine.Machine) capacity.Resources {
 	if reported == nil {
 		return m.KnownAllocatable()
 	}
-	size, supply := m.KnownAllocatable().Clone(), s.offered(m.Offering)
+	size := m.KnownAllocatable().Clone()
+	supply := s.offered(m.Offering)
 	var used []corev1.ResourceName
 	var classes []devices.Class // those that the node is expected to have
 	for id := range m.Allotment.Pods {

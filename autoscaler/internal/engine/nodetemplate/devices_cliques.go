@@ -25,10 +25,12 @@ func (s *DeviceTemplates) AssumeCliques(now time.Time, in *plan.Cluster) {
 	if !slices.ContainsFunc(in.Needs, func(n capacity.Need) bool { return sharesClique(&n) }) {
 		return
 	}
-	newest, lacking := map[inventory.Pool]string{}, map[string]bool{} // lacking has the offerings whose newest Node has not got the label
+	newest := map[inventory.Pool]string{}
+	lacking := map[string]bool{} // lacking has the offerings whose newest Node has not got the label
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), func(a, b *machine.Machine) int { return a.RequestedAt.Compare(b.RequestedAt) }) {
 		if clique := m.KnownLabels()[labelClique]; m.Up() && clique != "" {
-			newest[m.Pool()], lacking[m.Offering] = clique, false
+			newest[m.Pool()] = clique
+			lacking[m.Offering] = false
 		} else if m.State == machine.Active && now.Sub(m.Since) >= LabelTime {
 			lacking[m.Offering] = true
 		}
@@ -36,7 +38,7 @@ func (s *DeviceTemplates) AssumeCliques(now time.Time, in *plan.Cluster) {
 	assumed := map[inventory.Pool]labels.Set{}
 	for i := range s.Stock.Offerings {
 		o := &s.Stock.Offerings[i]
-		if lacking[o.Name] || o.Allocatable["nvidia.com/gpu"] == 0 && s.of(i) == nil {
+		if lacking[o.Name] || (o.Allocatable["nvidia.com/gpu"] == 0 && s.of(i) == nil) {
 			continue
 		}
 		byDomain := map[string]map[string]string{}
@@ -52,7 +54,7 @@ func (s *DeviceTemplates) AssumeCliques(now time.Time, in *plan.Cluster) {
 	for i := range in.Machines {
 		next := &in.Machines[i]
 		m := s.machines.ByID[next.ID]
-		if assumed[m.Pool()] != nil && (m.InFlight() || next.Labels[labelClique] == "" && s.Before(now, m.ReadyAt.Add(LabelTime))) {
+		if assumed[m.Pool()] != nil && (m.InFlight() || (next.Labels[labelClique] == "" && s.Before(now, m.ReadyAt.Add(LabelTime)))) {
 			next.Labels = labels.Merge(next.Labels, assumed[m.Pool()])
 			if s.demand.NeedOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false

@@ -44,12 +44,13 @@ func (s *DeviceTemplates) witnesses(now time.Time) (ofDescribed, ofOthers map[st
 		return nil, nil
 	}
 	h := s.Stock.DeviceHardware()
-	ofDescribed, ofOthers = map[string][]witness{}, map[string][]witness{}
+	ofDescribed = map[string][]witness{}
+	ofOthers = map[string][]witness{}
 	newestFirst := func(a, b *machine.Machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), newestFirst) {
 		i, offered := s.Stock.Index.Positions[m.Offering]
 		t := reported.ByMachine[m.ID].GetTemplate()
-		if !offered || t == nil || !m.Up() || s.mayPublishMore(now, witness{m, t}, s.of(i)) {
+		if !offered || t == nil || !m.Up() || s.mayPublishMore(now, witness{Machine: m, template: t}, s.of(i)) {
 			continue
 		}
 		newest := ofOthers
@@ -59,7 +60,7 @@ func (s *DeviceTemplates) witnesses(now time.Time) (ofDescribed, ofOthers map[st
 			t = s.templates[t.GetId()]
 		}
 		if t != nil && len(newest[h.Types[i]]) < RequiredNodes {
-			newest[h.Types[i]] = append(newest[h.Types[i]], witness{m, t})
+			newest[h.Types[i]] = append(newest[h.Types[i]], witness{Machine: m, template: t})
 		}
 	}
 	return ofDescribed, ofOthers
@@ -84,18 +85,21 @@ func agree(newest []witness) bool {
 // has another version.
 func (s *DeviceTemplates) teach(now time.Time, kind string, newest []witness) {
 	entry, known := s.learned[kind]
-	before, w := entry, newest[0]
+	before := entry
+	w := newest[0]
 	replaces := agree(newest) || w.Template != entry.Version || w.template.GetDevices() > s.templates[entry.Template].GetDevices()
 	if id := w.template.GetId(); id != entry.Template && replaces {
-		if s.templates[id] == nil && len(s.templates) >= maxLearnedTemplates || !known && len(s.learned) >= maxLearnedTypes {
+		if (s.templates[id] == nil && len(s.templates) >= maxLearnedTemplates) || (!known && len(s.learned) >= maxLearnedTypes) {
 			return
 		}
-		entry = learnedDevices{checkpoint.DeviceType{Template: id}, now}
+		entry = learnedDevices{DeviceType: checkpoint.DeviceType{Template: id}, changedAt: now}
 		maputil.Put(&s.templates, id, w.template)
 	}
 	entry.Confirmed = entry.Confirmed || agree(newest)
-	entry.Offering, entry.Version = w.Offering, w.Template
-	if entry.SeenAt = before.SeenAt; entry != before {
+	entry.Offering = w.Offering
+	entry.Version = w.Template
+	entry.SeenAt = before.SeenAt
+	if entry != before {
 		s.Changed()
 	} else if !now.Truncate(DeviceRetry / 2).Equal(before.SeenAt.Truncate(DeviceRetry / 2)) {
 		s.Store()
@@ -106,11 +110,14 @@ func (s *DeviceTemplates) teach(now time.Time, kind string, newest []witness) {
 
 // review finds the provisional templates, and removes those that no node has and that may be wrong by now.
 func (s *DeviceTemplates) review(now time.Time) {
-	last, used := s.provisional, map[string]bool{}
+	last := s.provisional
+	used := map[string]bool{}
 	s.provisional = nil
 	for kind, entry := range s.learned {
-		o, supply := s.Offering(entry.Offering), s.supplies[entry.Template]
-		partial, life := s.lacksListed(o, supply), templateLife
+		o := s.Offering(entry.Offering)
+		supply := s.supplies[entry.Template]
+		partial := s.lacksListed(o, supply)
+		life := templateLife
 		if partial {
 			life = DeviceRetry
 		}
@@ -166,9 +173,11 @@ func (s *DeviceTemplates) Record() (learned map[string]checkpoint.DeviceType, te
 
 // Restore is the reverse of Record.
 func (s *DeviceTemplates) Restore(now time.Time, learned map[string]checkpoint.DeviceType, templates []*devices.Template) {
-	s.learned, s.templates = nil, nil
+	s.learned = nil
+	s.templates = nil
 	for kind, entry := range learned {
-		entry.SeenAt, entry.TriedAt = timeutil.NotAfter(now, entry.SeenAt), timeutil.NotAfter(now, entry.TriedAt)
+		entry.SeenAt = timeutil.NotAfter(now, entry.SeenAt)
+		entry.TriedAt = timeutil.NotAfter(now, entry.TriedAt)
 		maputil.Put(&s.learned, kind, learnedDevices{DeviceType: entry})
 	}
 	for _, t := range templates {

@@ -59,7 +59,8 @@ func TestNewNodesHaveTimeToPublishAllOfTheirDevices(t *testing.T) {
 	}{{time.Second, 2, 4}, {publishTime, 2, 2}, {time.Second, 8, 8}} {
 		s := gpuCluster(t, now.Add(-time.Hour))
 		for _, m := range s.machines.Sorted() {
-			m.RequestedAt, m.ReadyAt = now.Add(-time.Minute), now.Add(-test.age)
+			m.RequestedAt = now.Add(-time.Minute)
+			m.ReadyAt = now.Add(-test.age)
 		}
 		if got := s.report(t, now, "other", test.devices); got != test.want {
 			t.Errorf("two nodes have %d devices %s after they became Ready: plans count with %d, want %d", test.devices, test.age, got, test.want)

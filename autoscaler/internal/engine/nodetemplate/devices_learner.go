@@ -91,7 +91,8 @@ func (s *DeviceLearner) Describe(now time.Time, in *plan.Cluster) {
 		return
 	}
 	s.giveUp(now)
-	in.Needs, in.Allocatable = slices.Clip(in.Needs), maps.Clone(in.Allocatable)
+	in.Needs = slices.Clip(in.Needs)
+	in.Allocatable = maps.Clone(in.Allocatable)
 	for _, id := range slices.Sorted(maps.Keys(prices)) {
 		n := s.demand.Needs[id]
 		candidates := s.candidates(now, n)
@@ -176,9 +177,11 @@ func (s *DeviceLearner) candidates(now time.Time, n *capacity.Need) sets.Set[str
 	if slices.Contains(s.templates.taintedClaims(), n.Profile.Devices.ID) {
 		return nil
 	}
-	models, rest := s.Stock.DeviceHardware().Models, n.Profile
+	models := s.Stock.DeviceHardware().Models
+	rest := n.Profile
 	rest.Resources = rest.Resources.Sub(rest.Devices.Counts)
-	open, refutedModels := map[string]string{}, sets.New[string]() // open has the model of each offering
+	open := map[string]string{} // open has the model of each offering
+	refutedModels := sets.New[string]()
 	for i := range s.Stock.Offerings {
 		o := &s.Stock.Offerings[i]
 		switch prospect := s.prospectOf(now, i, n.Profile.Devices); {
@@ -193,11 +196,13 @@ func (s *DeviceLearner) candidates(now time.Time, n *capacity.Need) sets.Set[str
 }
 
 func (s *DeviceLearner) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
-	o, h := &s.Stock.Offerings[index], s.Stock.DeviceHardware()
+	o := &s.Stock.Offerings[index]
+	h := s.Stock.DeviceHardware()
 	if h.Described[index] != nil || !inventory.MayUse(o, s.ID) || devices.Guess(claims.Counts, o.Allocatable, s.demand.Last.Devices().Classes) == 0 {
 		return decided
 	}
-	entry, supply := s.templates.learned[h.Types[index]], s.templates.offered(o.Name)
+	entry := s.templates.learned[h.Types[index]]
+	supply := s.templates.offered(o.Name)
 	amount, answered := supply.GetAmounts()[claims.ID]
 	counted := !answered && !claims.Selective && claims.Counts.Fits(o.Allocatable)
 	switch {
@@ -246,8 +251,10 @@ func (s *DeviceLearner) giveUp(now time.Time) {
 		if wait := s.driverWait(m); wait == 0 || s.Before(now, timeutil.Latest(m.Since, entry.changedAt).Add(wait)) {
 			continue
 		}
-		entry.TriedAt, entry.SeenAt = now, now
-		entry.Offering, entry.Version = m.Offering, m.Template
+		entry.TriedAt = now
+		entry.SeenAt = now
+		entry.Offering = m.Offering
+		entry.Version = m.Template
 		maputil.Put(&s.templates.learned, kind, entry)
 		s.Store()
 		s.Remark(m, "its Node has no devices of the classes that it was launched for")

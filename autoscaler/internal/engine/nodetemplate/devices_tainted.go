@@ -13,13 +13,14 @@ import (
 // followTaints updates neverUntainted, and forgets the answers for the roll-up before.
 func (s *DeviceTemplates) followTaints() {
 	last := s.neverUntainted
-	s.neverUntainted, s.ofNewNodes = nil, nil
+	s.neverUntainted = nil
+	s.ofNewNodes = nil
 	reported := s.demand.Last.Devices()
 	if reported == nil {
 		return
 	}
 	for _, m := range s.machines.Sorted() {
-		isNew := last.Has(m.ID) || m.InFlight() && !m.BeingAdopted()
+		isNew := last.Has(m.ID) || (m.InFlight() && !m.BeingAdopted())
 		untainted := reported.ByMachine[m.ID] != nil && reported.Tainted[m.ID] == nil
 		if isNew && !untainted {
 			maputil.Put(&s.neverUntainted, m.ID, sets.Empty{})

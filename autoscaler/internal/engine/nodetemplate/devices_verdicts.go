@@ -42,7 +42,7 @@ func (s *DeviceLearner) Explain(now time.Time, verdicts []plan.Verdict) []plan.V
 			s.Wake(now)
 		}
 		switch {
-		case asksNext || asked && own.Short == 0:
+		case asksNext || (asked && own.Short == 0):
 			*v = plan.Verdict{NeedID: v.NeedID, State: plan.VerdictInFlight, Met: v.Met, InFlight: v.InFlight + v.Short,
 				Reason: "one node is launched to learn whether its devices match the pods' ResourceClaims"}
 		case asked && !strings.Contains(own.Reason, unknownPrefix): // otherwise labels or taints rule the candidates out
@@ -58,7 +58,8 @@ func (s *DeviceLearner) Explain(now time.Time, verdicts []plan.Verdict) []plan.V
 func (s *DeviceLearner) withoutDriver(now time.Time, claims *capacity.DeviceClaims) string {
 	for _, kind := range slices.Sorted(maps.Keys(s.templates.learned)) {
 		entry := s.templates.learned[kind]
-		o, next := s.Offering(entry.Offering), entry.TriedAt.Add(learningPause)
+		o := s.Offering(entry.Offering)
+		next := entry.TriedAt.Add(learningPause)
 		_, answered := s.templates.offered(entry.Offering).GetAmounts()[claims.ID]
 		if o != nil && !answered && now.Before(next) && devices.Guess(claims.Counts, o.Allocatable, s.demand.Last.Devices().Classes) > 0 {
 			return fmt.Sprintf("; no driver has published such devices for a node of %s; another is tried after %s", o.Name, next.UTC().Format(time.RFC3339))

@@ -98,8 +98,10 @@ func (k *IdleRetention) terms(at inventory.Pool) keepTerms {
 	var price float64
 	var newest time.Time
 	for _, m := range k.machines.In(at) {
-		if price = max(price, m.Cost); m.ReadyAt.After(newest) && !m.RequestedAt.IsZero() {
-			newest, t.launch = m.ReadyAt, min(m.ReadyAt.Sub(m.RequestedAt), k.Policy.RegistrationDeadline)
+		price = max(price, m.Cost)
+		if m.ReadyAt.After(newest) && !m.RequestedAt.IsZero() {
+			newest = m.ReadyAt
+			t.launch = min(m.ReadyAt.Sub(m.RequestedAt), k.Policy.RegistrationDeadline)
 		}
 	}
 	factor := 1.0 + waitingCores // without prices, as for a machine of one core

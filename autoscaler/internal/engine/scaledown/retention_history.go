@@ -58,12 +58,15 @@ func (h *idleHistory) needed(now time.Time, least time.Duration) {
 		if l.unneeded == 0 {
 			continue
 		}
-		if l.unneeded--; now.Sub(l.start) > least {
-			if l.needed++; l.needed == 1 {
+		l.unneeded--
+		if now.Sub(l.start) > least {
+			l.needed++
+			if l.needed == 1 {
 				l.end = now
 			}
 		}
-		if h.lulls[i] = l; l.needed+l.unneeded == 0 {
+		h.lulls[i] = l
+		if l.needed+l.unneeded == 0 {
 			h.lulls = slices.Delete(h.lulls, i, i+1)
 		}
 		return
@@ -97,7 +100,9 @@ func (h *idleHistory) best(now time.Time, terms keepTerms) (keep time.Duration, 
 		// Pods that find a machine start and end earlier by the launch time, so the next lull may be longer by as much.
 		candidate := (length + length/10 + terms.launch).Round(10 * time.Second)
 		if gain, n := h.replay(now, candidate, terms); n > 0 && candidate > terms.least && gain > most {
-			keep, machines, most = candidate, n, gain
+			keep = candidate
+			machines = n
+			most = gain
 		}
 	}
 	return keep, machines

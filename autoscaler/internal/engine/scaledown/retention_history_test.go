@@ -15,7 +15,8 @@ func TestIdleMachinesAreKeptIfThatWouldHavePaid(t *testing.T) {
 	cheap := keepTerms{least: 30 * time.Second, launch: minute, worth: 10 * minute}
 	dear := keepTerms{least: 30 * time.Second, launch: minute, worth: minute}
 	slow := keepTerms{least: 30 * time.Second, launch: 10 * minute, worth: 10 * minute}
-	regular, gone := round{1, 1, 5 * minute}, round{1, 0, 7 * minute}
+	regular := round{1, 1, 5 * minute}
+	gone := round{1, 0, 7 * minute}
 	for name, c := range map[string]struct {
 		terms    keepTerms
 		rounds   []round
@@ -32,7 +33,8 @@ func TestIdleMachinesAreKeptIfThatWouldHavePaid(t *testing.T) {
 		"pauses that the least time covers":        {cheap, []round{{1, 1, time.Second}, {1, 1, time.Second}}, cheap.least, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, now := &idleHistory{}, time.Unix(1e9, 0)
+			h := &idleHistory{}
+			now := time.Unix(1e9, 0)
 			for _, r := range c.rounds {
 				h.setIdle(now, r.idle, c.terms.least)
 				for range r.idle {

@@ -60,7 +60,8 @@ func NewSearchThrottle(schedule *Schedule) SearchThrottle { return SearchThrottl
 
 // Begin takes the input of a plan, and returns its Review.MaxLoads. A cluster that takes several steps is large in any case.
 func (p *SearchThrottle) Begin(in *plan.Cluster, large bool) (maxLoads int) {
-	p.loads, p.settledLoads = 0, 0
+	p.loads = 0
+	p.settledLoads = 0
 	for i := range in.Machines {
 		m := &in.Machines[i]
 		p.loads += len(m.Allotment.Pods)
@@ -77,7 +78,9 @@ func (p *SearchThrottle) Pause() time.Duration { return p.pause }
 
 // NotDue records that no step is due.
 func (p *SearchThrottle) NotDue() {
-	p.bookedAt, p.dueSince, p.stepAt = time.Time{}, time.Time{}, time.Time{}
+	p.bookedAt = time.Time{}
+	p.dueSince = time.Time{}
+	p.stepAt = time.Time{}
 }
 
 // WaitsUntil returns the time before which a step that is due should not be taken. It is not after now if the plan should take it. That is
@@ -111,7 +114,9 @@ func (p *SearchThrottle) MayWait(now time.Time) bool {
 // followChanges ends a rest if the cluster has changed.
 func (p *SearchThrottle) followChanges(in *plan.Cluster, offerings []capacity.Offering) {
 	if digest := digestOf(in, offerings); digest != p.digest {
-		p.digest, p.restsUntil, p.round.changed = digest, time.Time{}, p.round.begun
+		p.digest = digest
+		p.restsUntil = time.Time{}
+		p.round.changed = p.round.begun
 	}
 	if !p.round.begun {
 		p.round.savingLasts = shortestSaving(in.Machines)
@@ -141,12 +146,14 @@ func (p *SearchThrottle) Record(now time.Time, in *plan.Cluster, result *plan.Pl
 	if p.large && !result.Wasteful {
 		p.pause = time.Duration(p.settledLoads) * pausePerLoad
 	}
-	p.round.begun, p.round.merged = true, p.round.merged || in.Review.Merge
+	p.round.begun = true
+	p.round.merged = p.round.merged || in.Review.Merge
 	if result.SearchContinues {
 		return !result.Wasteful || in.Consolidate // or else the search waits until the pods may move
 	}
 	ended := p.round
-	p.round, p.restsUntil = round{}, time.Time{}
+	p.round = round{}
+	p.restsUntil = time.Time{}
 	if p.large && ended.merged && !ended.changed && !result.Wasteful {
 		p.restsUntil = now.Add(ended.rest())
 	}

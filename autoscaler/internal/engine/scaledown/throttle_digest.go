@@ -18,7 +18,7 @@ func add[T comparable](d *digest, kind string, fact T) {
 		kind string
 		fact T
 	}
-	*d += digest(maphash.Comparable(seed, tagged{kind, fact}))
+	*d += digest(maphash.Comparable(seed, tagged{kind: kind, fact: fact}))
 }
 
 // amount is a fact with a number.
@@ -63,7 +63,7 @@ func (d *digest) addMachine(in *plan.Cluster, m *plan.Machine) {
 		running += maphash.String(seed, need) * uint64(n)
 	}
 	add(d, "pods", amount[uint64]{of: m.ID, n: running})
-	add(d, "state", amount[[4]bool]{m.ID, string(m.State), [4]bool{m.Settled, m.ReclaimRefused, m.Unschedulable, m.NoMerge}})
+	add(d, "state", amount[[4]bool]{of: m.ID, in: string(m.State), n: [4]bool{m.Settled, m.ReclaimRefused, m.Unschedulable, m.NoMerge}})
 	d.addResources("allocatable", m.ID, m.Allocatable)
 	for key, value := range m.Labels {
 		add(d, "label", [3]string{m.ID, key, value})
@@ -76,7 +76,7 @@ func (d *digest) addMachine(in *plan.Cluster, m *plan.Machine) {
 
 func (d *digest) addResources(kind, of string, resources capacity.Resources) {
 	for name, n := range resources {
-		add(d, kind, amount[int64]{of, string(name), n})
+		add(d, kind, amount[int64]{of: of, in: string(name), n: n})
 	}
 }
 
@@ -84,9 +84,9 @@ func (d *digest) addResources(kind, of string, resources capacity.Resources) {
 func (d *digest) addOffering(in *plan.Cluster, o *capacity.Offering) {
 	d.addResources("size", o.Name, o.Allocatable)
 	for _, domain := range o.Domains {
-		add(d, "price", amount[[2]float64]{o.Name, domain.Name, [2]float64{o.Cost, domain.Cost}})
-		add(d, "stock", amount[bool]{o.Name, domain.Name, domain.Available > 0})
-		add(d, "failures", amount[int]{o.Name, domain.Name, in.Failing[o.Name][domain.Name]})
+		add(d, "price", amount[[2]float64]{of: o.Name, in: domain.Name, n: [2]float64{o.Cost, domain.Cost}})
+		add(d, "stock", amount[bool]{of: o.Name, in: domain.Name, n: domain.Available > 0})
+		add(d, "failures", amount[int]{of: o.Name, in: domain.Name, n: in.Failing[o.Name][domain.Name]})
 	}
 	for _, domain := range in.Closed[o.Name] {
 		add(d, "closed", [2]string{o.Name, domain})

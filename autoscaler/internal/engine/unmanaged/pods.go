@@ -49,11 +49,14 @@ type omission struct {
 func (s *Pods) LeaveOut(now time.Time, in *plan.Cluster) {
 	last := s.needs
 	evictable, protected := s.drainedPods()
-	if s.needs = nil; len(s.Stock.OfOthers)+len(protected) == 0 {
+	s.needs = nil
+	if len(s.Stock.OfOthers)+len(protected) == 0 {
 		return
 	}
 	same := s.version == s.Stock.OthersVersion && reflect.DeepEqual(s.daemons, in.Daemons)
-	s.needs, s.version, s.daemons = map[string]omission{}, s.Stock.OthersVersion, in.Daemons
+	s.needs = map[string]omission{}
+	s.version = s.Stock.OthersVersion
+	s.daemons = in.Daemons
 	places, newPlaces := countPlaces(in.Machines)
 	in.Needs = slices.Clone(in.Needs)
 	for i := range in.Needs {
@@ -66,13 +69,14 @@ func (s *Pods) LeaveOut(now time.Time, in *plan.Cluster) {
 			o.offering = s.offeringFor(&n.Profile)
 		}
 		running := n.Count - n.Pending - n.Headroom
-		o.left, o.protected = 0, min(protected[n.ID], running)
+		o.left = 0
+		o.protected = min(protected[n.ID], running)
 		removePods(n, 0, o.protected)
 		if o.offering == nil {
 			o.waiting = waitingPods{}
 		} else {
 			overdue := o.waiting.update(now, n.Pending, func(since time.Time) bool {
-				return s.Before(now, since.Add(idleWait)) || o.offering.Launching && s.Before(now, since.Add(launchWait))
+				return s.Before(now, since.Add(idleWait)) || (o.offering.Launching && s.Before(now, since.Add(launchWait)))
 			})
 			moving := n.Pending + min(evictable[n.ID], running-o.protected)
 			planned := max(overdue, min(moving, newPlaces[n.ID], places[n.ID]-(n.Count-moving)))
@@ -86,10 +90,12 @@ func (s *Pods) LeaveOut(now time.Time, in *plan.Cluster) {
 
 // countPlaces counts by need the planned pods of all machines, and of those that are not settled.
 func countPlaces(machines []plan.Machine) (all, unsettled map[string]int32) {
-	all, unsettled = map[string]int32{}, map[string]int32{}
+	all = map[string]int32{}
+	unsettled = map[string]int32{}
 	for i := range machines {
 		for id, n := range machines[i].Allotment.Pods {
-			if all[id] += n; !machines[i].Settled {
+			all[id] += n
+			if !machines[i].Settled {
 				unsettled[id] += n
 			}
 		}
@@ -98,11 +104,14 @@ func countPlaces(machines []plan.Machine) (all, unsettled map[string]int32) {
 }
 
 func removePods(n *capacity.Need, pending, running int32) {
-	n.Count, n.Pending, n.Sets = n.Count-pending-running, n.Pending-pending, slices.Clone(n.Sets)
+	n.Count = n.Count - pending - running
+	n.Pending -= pending
+	n.Sets = slices.Clone(n.Sets)
 	for i := range n.Sets {
 		set := &n.Sets[i]
 		less := min(pending, set.Pending)
-		set.Pods, set.Pending = set.Pods-less-min(running, set.Pods-set.Pending), set.Pending-less
+		set.Pods = set.Pods - less - min(running, set.Pods-set.Pending)
+		set.Pending -= less
 	}
 }
 
@@ -124,8 +133,10 @@ func (s *Pods) Explain(verdicts []plan.Verdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
 		o := s.needs[v.NeedID]
-		if v.Met += o.protected; o.left > 0 {
-			if v.InFlight += o.left; v.State == plan.VerdictMet {
+		v.Met += o.protected
+		if o.left > 0 {
+			v.InFlight += o.left
+			if v.State == plan.VerdictMet {
 				v.State = plan.VerdictInFlight
 			}
 			v.Reason = strings.TrimSuffix(fmt.Sprintf("%s launches the nodes for %d pods; %s", o.offering.LaunchedBy, o.left, v.Reason), "; ")

@@ -26,7 +26,7 @@ type Queue struct {
 
 // NewQueue returns a queue. Its name is that of its metrics.
 func NewQueue(name string, clock clock.WithTicker) Queue {
-	return Queue{workqueue.NewTypedRateLimitingQueueWithConfig(
+	return Queue{TypedRateLimitingInterface: workqueue.NewTypedRateLimitingQueueWithConfig(
 		workqueue.NewTypedItemExponentialFailureRateLimiter[provider.Ref](100*time.Millisecond, 30*time.Second),
 		workqueue.TypedRateLimitingQueueConfig[provider.Ref]{Name: name, Clock: clock})}
 }

@@ -36,13 +36,17 @@ func (h *History) charts() []chart {
 
 	waiting := h.series(func(in interval) float64 { return in.waiting.high })
 	waits := h.newPlot(1, waiting)
-	evictions, ofJobs := h.series(func(in interval) float64 { return float64(in.evictions) }),
-		h.series(func(in interval) float64 { return float64(in.jobEvictions) })
+	evictions := h.series(func(in interval) float64 { return float64(in.evictions) })
+	ofJobs := h.series(func(in interval) float64 { return float64(in.jobEvictions) })
 	evicted := h.newPlot(1, evictions)
 	return []chart{cost, nodes,
-		waits.chart("Pods waiting for a node", "the most in "+each, shape{"bars waiting", "", waits.bars(waiting)}),
+		waits.chart("Pods waiting for a node", "the most in "+each, shape{Class: "bars waiting", Name: "", Path: waits.bars(waiting)}),
 		evicted.chart("Evictions", "in "+each,
-			shape{"bars evictions", "", evicted.bars(evictions)}, shape{"bars jobs", "of Jobs, by Drover's choice", evicted.bars(ofJobs)}),
+			shape{Class: "bars evictions", Name: "", Path: evicted.bars(evictions)}, shape{
+				Class: "bars jobs",
+				Name:  "of Jobs, by Drover's choice",
+				Path:  evicted.bars(ofJobs),
+			}),
 	}
 }
 
@@ -55,11 +59,11 @@ func (h *History) levels(title string, unit float64, name string, value, bound f
 	}
 	p := h.newPlot(unit, high, bounds)
 	shapes := []shape{
-		{"band", "lowest to highest", p.band(h.series(func(in interval) float64 { return value(in).low }), high)},
-		{"line", name, p.line(h.series(func(in interval) float64 { return value(in).mean }))},
+		{Class: "band", Name: "lowest to highest", Path: p.band(h.series(func(in interval) float64 { return value(in).low }), high)},
+		{Class: "line", Name: name, Path: p.line(h.series(func(in interval) float64 { return value(in).mean }))},
 	}
 	if bound != nil {
-		shapes = append(shapes, shape{"line bound", "lower bound", p.line(bounds)})
+		shapes = append(shapes, shape{Class: "line bound", Name: "lower bound", Path: p.line(bounds)})
 	}
 	return p.chart(title, "the mean of each "+short(h.step), shapes...)
 }
@@ -94,10 +98,10 @@ func (p plot) chart(title, note string, shapes ...shape) chart {
 	const maxColumns = 7
 	c := chart{Title: title, Note: note, Shapes: shapes}
 	for i := range p.rows + 1 {
-		c.Y = append(c.Y, tick{round(100 * float64(i) / float64(p.rows)), amount(float64(i) * p.row)})
+		c.Y = append(c.Y, tick{Percent: round(100 * float64(i) / float64(p.rows)), Label: amount(float64(i) * p.row)})
 	}
 	for at, column := time.Duration(0), roundTime(p.length, maxColumns); at <= p.length && p.length > 0; at += column {
-		c.X = append(c.X, tick{round(100 * float64(at) / float64(p.length)), short(at)})
+		c.X = append(c.X, tick{Percent: round(100 * float64(at) / float64(p.length)), Label: short(at)})
 	}
 	return c
 }
@@ -156,9 +160,11 @@ func round(v float64) float64 { return math.Round(v*10) / 10 }
 func amount(v float64) string {
 	suffix := ""
 	if v >= 1e6 {
-		v, suffix = v/1e6, "M"
+		v /= 1e6
+		suffix = "M"
 	} else if v >= 1e4 {
-		v, suffix = v/1e3, "k"
+		v /= 1e3
+		suffix = "k"
 	}
 	return strconv.FormatFloat(v, 'g', 6, 64) + suffix
 }
@@ -172,9 +178,10 @@ func short(d time.Duration) string {
 	for _, unit := range []struct {
 		length time.Duration
 		name   string
-	}{{day, "d"}, {time.Hour, "h"}, {time.Minute, "m"}} {
+	}{{length: day, name: "d"}, {length: time.Hour, name: "h"}, {length: time.Minute, name: "m"}} {
 		if d >= unit.length {
-			text, d = fmt.Sprintf("%s%d%s", text, d/unit.length, unit.name), d%unit.length
+			text = fmt.Sprintf("%s%d%s", text, d/unit.length, unit.name)
+			d = d % unit.length
 		}
 	}
 	if d > 0 {

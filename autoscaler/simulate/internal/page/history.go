@@ -53,10 +53,12 @@ type level struct {
 
 func (l *level) add(value float64, d time.Duration) {
 	if l.covered == 0 {
-		l.low, l.high = value, value
+		l.low = value
+		l.high = value
 	}
 	l.covered += d
-	l.low, l.high = min(l.low, value), max(l.high, value)
+	l.low = min(l.low, value)
+	l.high = max(l.high, value)
 	l.mean += (value - l.mean) * float64(d) / float64(l.covered)
 }
 
@@ -70,14 +72,16 @@ func NewHistory(length time.Duration) *History {
 func (h *History) Add(from, to time.Duration, s State) {
 	for to = min(to, h.length); from < to; {
 		index := from / h.step
-		in, d := &h.intervals[index], min(to, (index+1)*h.step)-from
+		in := &h.intervals[index]
+		d := min(to, (index+1)*h.step) - from
 		in.cost.add(s.Cost, d)
 		in.bound.add(s.Bound, d)
 		in.nodes.add(float64(s.Nodes), d)
 		in.waiting.add(float64(s.Waiting), d)
 		in.evictions += s.Evictions - h.last.Evictions
 		in.jobEvictions += s.JobEvictions - h.last.JobEvictions
-		h.last, from = s, from+d
+		h.last = s
+		from += d
 	}
 }
 

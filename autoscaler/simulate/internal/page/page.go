@@ -46,5 +46,5 @@ func Write(out io.Writer, title string, all Section, clusters []Section) error {
 		Title    string
 		All      Section
 		Clusters []Section
-	}{title, all, clusters})
+	}{Title: title, All: all, Clusters: clusters})
 }

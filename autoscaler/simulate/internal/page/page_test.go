@@ -10,7 +10,8 @@ import (
 const week = 7 * day
 
 func TestAPeakOfOneSecondIsPlottedInAWeek(t *testing.T) {
-	h, at := NewHistory(week), 84*time.Hour
+	h := NewHistory(week)
+	at := 84 * time.Hour
 	h.Add(0, at, State{Cost: 1, Nodes: 1})
 	h.Add(at, at+time.Second, State{Cost: 50, Nodes: 500, Waiting: 5000, Evictions: 5})
 	h.Add(at+time.Second, week, State{Cost: 1, Nodes: 1, Evictions: 5})

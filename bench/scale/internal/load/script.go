@@ -48,7 +48,7 @@ func (c *Cluster) Script(changes ...Change) *Script {
 		m := c.rollUp()
 		shared.replaceRows(m.Needs)
 		shared.replaceSurvey(m.Standing)
-		s.steps = append(s.steps, step{change, m})
+		s.steps = append(s.steps, step{change: change, rollUp: m})
 	}
 	return s
 }
@@ -88,7 +88,8 @@ func (s *sharedParts) replaceSurvey(survey []*fleetpb.MachinePods) {
 			survey[i] = s.survey[i]
 		}
 	}
-	s.survey, s.pods = survey, pods
+	s.survey = survey
+	s.pods = pods
 }
 
 func encode(m proto.Message) []byte {

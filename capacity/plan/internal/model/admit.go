@@ -98,7 +98,7 @@ func (p *Placement) limitOf(rule Check, h *Host, d *Demand, skews []*Skew) int32
 	case CheckCordon:
 		return p.limitByCordon(h, d)
 	case CheckSetAside:
-		return noneIf(h.NoHeadroom && d.Headroom > 0 || h.Spared && d.Pending > 0 || h.returned() || p.BeforeDrains && h.Reclaiming())
+		return noneIf((h.NoHeadroom && d.Headroom > 0) || (h.Spared && d.Pending > 0) || h.returned() || (p.BeforeDrains && h.Reclaiming()))
 	case CheckDrain:
 		return p.limitByDrain(h, d)
 	case CheckOnePerNode:
@@ -129,7 +129,8 @@ func (p *Placement) limitByCordon(h *Host, d *Demand) int32 {
 	if !h.Unschedulable() {
 		return ManyPods
 	}
-	running, surveyed := h.Machine.Running, h.Machine.Surveyed
+	running := h.Machine.Running
+	surveyed := h.Machine.Surveyed
 	if !surveyed {
 		running = h.Machine.Planned
 	}

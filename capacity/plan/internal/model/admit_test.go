@@ -48,7 +48,8 @@ func TestAdmitsReturnsTheCountOrTheRuleThatRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			test.needs = []capacity.Need{need("web", test.pods)}
 			p := test.placement()
-			h, d := p.Hosts[0], p.Demands[0]
+			h := p.Hosts[0]
+			d := p.Demands[0]
 			p.Place(h, d, 1)
 			if test.prepare != nil {
 				test.prepare(p, h, d)

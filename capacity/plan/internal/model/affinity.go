@@ -39,7 +39,7 @@ func (p *Placement) Joined(h *Host, r *Rule) bool {
 	if running := p.runningIn(r); applies && running.Len() > 0 {
 		return pods > 0 || running.Has(h.Shape.Labels[r.Key])
 	}
-	return pods > 0 || applies && (slices.Contains(h.Shape.daemons.sets, r.Name) || p.first(r))
+	return pods > 0 || (applies && (slices.Contains(h.Shape.daemons.sets, r.Name) || p.first(r)))
 }
 
 // runningIn returns the domains in which the survey has pods that join each other, also on machines that go. They move one by one, so each
@@ -66,7 +66,7 @@ func (sh *Shape) repels(d *Demand) bool {
 		daemons = &sh.proven
 	}
 	return slices.ContainsFunc(daemons.avoids, func(set string) bool { return slices.Contains(d.within, set) }) ||
-		len(daemons.sets) > 0 && slices.ContainsFunc(d.Avoids, func(r Rule) bool { return slices.Contains(daemons.sets, r.Name) })
+		(len(daemons.sets) > 0 && slices.ContainsFunc(d.Avoids, func(r Rule) bool { return slices.Contains(daemons.sets, r.Name) }))
 }
 
 // first reports whether a pod with the affinity is the first of its set. The scheduler places that one anywhere.
@@ -101,7 +101,7 @@ func dissolveGroups(demands map[string]*Demand, tried func(need string) bool) {
 	}
 	for _, d := range demands {
 		for _, m := range d.Sets {
-			running[m.Set] = running[m.Set] || m.Pods > m.Pending && d.Headroom == 0
+			running[m.Set] = running[m.Set] || (m.Pods > m.Pending && d.Headroom == 0)
 		}
 	}
 	for _, d := range demands {
@@ -117,7 +117,7 @@ func (p *Placement) near(h *Host, r *Rule) (pods int32, applies bool) {
 	if r.Key == HostnameKey {
 		pods = r.on(h)
 	} else if value, labelled := h.Shape.Labels[r.Key]; labelled {
-		pods = p.inDomain[domainOf{r.Term, value}] + r.Others[value]
+		pods = p.inDomain[domainOf{Term: r.Term, value: value}] + r.Others[value]
 	} else {
 		return 0, false
 	}

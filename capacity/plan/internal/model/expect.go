@@ -23,12 +23,15 @@ type Evidence struct {
 
 // Traits returns what a rule of the scheduler may know about a node of the pool: its labels, and the two names under keys that no label has.
 func (pl *Pool) Traits() []Label {
-	traits := append(make([]Label, 0, len(pl.Offering.Labels)+8), Label{"~domain", pl.Domain}, Label{offeringKey, pl.OfferingName})
+	traits := append(make([]Label, 0, len(pl.Offering.Labels)+8), Label{Key: "~domain", Value: pl.Domain}, Label{
+		Key:   offeringKey,
+		Value: pl.OfferingName,
+	})
 	layers := pl.AppendLabels(nil)
 	for i, labels := range layers {
 		for key, value := range labels {
 			if _, overridden := lookUp(layers[i+1:], key); !overridden && key != offeringKey {
-				traits = append(traits, Label{key, value})
+				traits = append(traits, Label{Key: key, Value: value})
 			}
 		}
 	}
@@ -37,9 +40,12 @@ func (pl *Pool) Traits() []Label {
 
 // Weigh returns what the machines show about the pools for a demand with setbacks.
 func (p *Placement) Weigh(d *Demand) Evidence {
-	s, e := &p.TallyOf(d).Setbacks, Evidence{runs: map[PoolName]bool{}, Suspect: map[Label]bool{}, suspects: map[*Pool]int{}}
+	s := &p.TallyOf(d).Setbacks
+	e := Evidence{runs: map[PoolName]bool{}, Suspect: map[Label]bool{}, suspects: map[*Pool]int{}}
 	for _, h := range p.Hosts {
-		if pods, known := h.Machine.Running, h.Machine.Surveyed; h.Pool != nil && (pods[d.ID] > 0 || !known && h.Settled() && h.PodsOf(d) > 0) {
+		pods := h.Machine.Running
+		known := h.Machine.Surveyed
+		if h.Pool != nil && (pods[d.ID] > 0 || (!known && h.Settled() && h.PodsOf(d) > 0)) {
 			e.runs[h.At()] = true
 		}
 	}
@@ -57,7 +63,8 @@ func (p *Placement) Weigh(d *Demand) Evidence {
 			delete(e.Suspect, trait)
 		}
 	}
-	e.long, e.price = s.Failures() >= cheapPools, max(cheapest, float64(d.Pending)*d.price)
+	e.long = s.Failures() >= cheapPools
+	e.price = max(cheapest, float64(d.Pending)*d.price)
 	return e
 }
 
@@ -76,7 +83,9 @@ const (
 
 // Doubt returns how doubtful it is that a new node of the pool gets pods.
 func (s *Setbacks) Doubt(pl *Pool) int {
-	switch runs, failed := s.runs[pl.PoolName], s.Failed(pl.PoolName); {
+	runs := s.runs[pl.PoolName]
+	failed := s.Failed(pl.PoolName)
+	switch {
 	case runs && failed:
 		return DoubtMixed
 	case runs:
@@ -95,7 +104,7 @@ func (s *Setbacks) Doubt(pl *Pool) int {
 // expectedOn returns how many more pods of d the scheduler can be expected to place on the host, if they fit.
 func (p *Placement) expectedOn(h *Host, d *Demand) int32 {
 	s := &p.TallyOf(d).Setbacks
-	if slices.Contains(h.Full, d) || s.Unused && h.Settled() {
+	if slices.Contains(h.Full, d) || (s.Unused && h.Settled()) {
 		return 0
 	}
 	if len(h.Trial) > 0 && d.Pending == 0 {
@@ -119,14 +128,15 @@ func (p *Placement) expectedOn(h *Host, d *Demand) int32 {
 
 // ExpectedOf returns how many pods of d a new node of the pool may get at most, and how many such nodes may be added at once.
 func (p *Placement) ExpectedOf(pl *Pool, d *Demand) (pods, nodes int32) {
-	s, pods := &p.TallyOf(d).Setbacks, int32(math.MaxInt32)
+	s := &p.TallyOf(d).Setbacks
+	pods = int32(math.MaxInt32)
 	if b := s.Pools[pl.PoolName]; b != nil && (b.Pods > 0 || b.Closed) {
 		pods = max(b.Pods, 0)
 	}
 	if s.Paused > 0 && p.Missing(d) <= s.Paused && (!pl.Unpaused || s.Pools[pl.PoolName] != nil) {
 		return 0, 0
 	}
-	if pods == 0 || d.Pending == 0 && len(s.runs) > 0 && s.Doubt(pl) > DoubtUntried {
+	if pods == 0 || (d.Pending == 0 && len(s.runs) > 0 && s.Doubt(pl) > DoubtUntried) {
 		return 0, 0 // no pod is evicted for a trial
 	}
 	switch probe, running := p.Probing(d, pl); {
@@ -154,7 +164,7 @@ func (p *Placement) ExpectsAll(pl *Pool, h *Host) bool {
 // counts as taken only after a node has not helped. Before that it is suspected, unless pods of d run.
 func (p *Placement) PortTaken(sh *Shape, d *Demand) (taken, suspected bool) {
 	certain, expected := sh.portUsers(d)
-	return certain || expected && p.TallyOf(d).Need != nil && p.TallyOf(d).Need.HostPort, expected && d.Pending == d.Count
+	return certain || (expected && p.TallyOf(d).Need != nil && p.TallyOf(d).Need.HostPort), expected && d.Pending == d.Count
 }
 
 // Probing reports whether a node for d would be launched only to test if it helps, and whether such a test is running. Gangs
@@ -162,13 +172,13 @@ func (p *Placement) PortTaken(sh *Shape, d *Demand) (taken, suspected bool) {
 func (p *Placement) Probing(d *Demand, pl *Pool) (probe, running bool) {
 	s := &p.TallyOf(d).Setbacks
 	_, suspected := p.PortTaken(pl.Shape, d)
-	single := suspected || s.Need != nil && !s.First && !s.runs[pl.PoolName]
-	if d.Unit.Gang() || !single && (!s.Failed(pl.PoolName) || s.runs[pl.PoolName]) {
+	single := suspected || (s.Need != nil && !s.First && !s.runs[pl.PoolName])
+	if d.Unit.Gang() || (!single && (!s.Failed(pl.PoolName) || s.runs[pl.PoolName])) {
 		return false, false
 	}
 	return true, slices.ContainsFunc(p.Hosts, func(h *Host) bool {
 		// putSpread adds its nodes before it places the pods.
-		return (h.Awaits(d) || h.Added() && h.Pods == 0) && (single || h.At() == pl.PoolName)
+		return (h.Awaits(d) || (h.Added() && h.Pods == 0)) && (single || h.At() == pl.PoolName)
 	})
 }
 

@@ -180,10 +180,12 @@ func (h *Host) WithoutSpareRoom() *Host {
 
 // copyWithoutSpareRoom is WithoutSpareRoom into the memory of an earlier draft.
 func (h *Host) copyWithoutSpareRoom(draft *Host) {
-	loads, free := draft.Loads, draft.Free
+	loads := draft.Loads
+	free := draft.Free
 	*draft = *h
 	draft.planned = false
-	draft.Loads, draft.Free = append(loads[:0], h.Loads...), h.freeWithSpareRoom(free)
+	draft.Loads = append(loads[:0], h.Loads...)
+	draft.Free = h.freeWithSpareRoom(free)
 }
 
 // FreeWithSpareRoom returns what the host's pods leave free, including the room that is set aside.
@@ -242,7 +244,7 @@ func (h *Host) Has(is func(*Demand) bool) bool {
 
 // Awaits reports whether it is still open if the host gets pods of d.
 func (h *Host) Awaits(d *Demand) bool {
-	return slices.Contains(h.Trial, d) || !h.Settled() && h.PodsOf(d) > 0 && (h.Added() || !h.Machine.Reused)
+	return slices.Contains(h.Trial, d) || (!h.Settled() && h.PodsOf(d) > 0 && (h.Added() || !h.Machine.Reused))
 }
 
 // OnTrial reports whether the host is there only for pods that the scheduler has refused. Nothing else in the cluster waits for it.
@@ -263,7 +265,8 @@ func (h *Host) mostUsed() (part float64, resource int) {
 			continue
 		}
 		if used := 1 - float64(h.Free[i])/float64(room); used > part {
-			part, resource = used, i
+			part = used
+			resource = i
 		}
 	}
 	return part, resource
@@ -308,7 +311,7 @@ type Ranked struct {
 func Rank(hosts []*Host, keep func(*Host) bool, figure func(*Host) float64, compare func(a, b Ranked) int) (list []Ranked) {
 	for _, h := range hosts {
 		if keep(h) {
-			list = append(list, Ranked{h, figure(h), len(list)})
+			list = append(list, Ranked{Host: h, Figure: figure(h), position: len(list)})
 		}
 	}
 	slices.SortFunc(list, func(a, b Ranked) int { return cmp.Or(compare(a, b), a.position-b.position) })

@@ -31,7 +31,7 @@ func (p *Placement) Improve(r Revision) bool {
 		if !r.Pack() || slices.ContainsFunc(r.Removes, hasPods) || p.lostAny(had) {
 			return false
 		}
-		result := Outcome{p.Tried()}
+		result := Outcome{Changes: p.Tried()}
 		// The checks take more time than the comparison.
 		if r.Better != nil && !r.Better(result) {
 			return false

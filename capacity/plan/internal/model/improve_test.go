@@ -27,7 +27,8 @@ func TestARevisionIsKeptOnlyIfEveryCheckPasses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := cluster{needs: []capacity.Need{need("web", nil)}}.placement()
-			d, pl := p.Demands[0], p.Pools[0]
+			d := p.Demands[0]
+			pl := p.Pools[0]
 			h := p.Add(pl)
 			p.Place(h, d, 2)
 			before := describeState(p)
@@ -69,7 +70,8 @@ func TestAProposalThatIsNotFeasibleIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := cluster{needs: []capacity.Need{need("web", inZoneA)}}.placement()
-			d, hosts := p.Demands[0], []*Host{p.Add(p.Pools[0]), p.Add(p.Pools[0])}
+			d := p.Demands[0]
+			hosts := []*Host{p.Add(p.Pools[0]), p.Add(p.Pools[0])}
 			draft := NewHost(p.Pools[test.pool])
 			for _, h := range hosts {
 				p.Place(h, d, test.pods)
@@ -87,7 +89,9 @@ func TestAProposalThatIsNotFeasibleIsRefused(t *testing.T) {
 
 func TestAnOutcomeTellsNewNodesFromEmptyMachinesThatGetPods(t *testing.T) {
 	p := cluster{needs: []capacity.Need{need("web", nil)}}.placement()
-	d, busy, empty := p.Demands[0], p.Hosts[0], p.Hosts[1]
+	d := p.Demands[0]
+	busy := p.Hosts[0]
+	empty := p.Hosts[1]
 	p.Place(busy, d, 1)
 	var added *Host
 	pack := func() bool {
@@ -99,7 +103,8 @@ func TestAnOutcomeTellsNewNodesFromEmptyMachinesThatGetPods(t *testing.T) {
 		return true
 	}
 	expected := func(o Outcome) bool {
-		launched, reused := o.Launched(), o.Reused()
+		launched := o.Launched()
+		reused := o.Reused()
 		return len(launched) == 1 && launched[0] == added && len(reused) == 1 && reused[0] == empty && o.PlacesMore()
 	}
 	if !p.Improve(Revision{Pack: pack, Better: expected}) {

@@ -29,7 +29,9 @@ type Change struct {
 // that was emptied lists its loads in the reverse order afterwards.
 func (p *Placement) Try(attempt func() bool) bool {
 	j := &p.journal
-	start, limits, hosts := len(j.changes), len(j.limits), p.Hosts
+	start := len(j.changes)
+	limits := len(j.limits)
+	hosts := p.Hosts
 	j.starts = append(j.starts, start)
 	j.limits = append(j.limits, p.Left...)
 	ok := attempt()

@@ -34,7 +34,8 @@ func (l Lap) Step(machines []Ranked, loads int) Step {
 	if loads <= 0 || total <= loads {
 		return Step{Hosts: machines, Whole: true, last: true, Loads: min(total, max(loads, 0)), lap: l}
 	}
-	s, again := Step{last: true, lap: l}, loads/2
+	s := Step{last: true, lap: l}
+	again := loads / 2
 	for _, h := range machines {
 		before, examined := l.examined[h.Machine.ID]
 		switch {
@@ -71,7 +72,7 @@ func (s Step) Taken() map[*Host]bool {
 
 // Next returns the lap after the step. The open machines have to be part of the next step, too.
 func (s Step) Next(open map[*Host]bool) Lap {
-	if s.Whole || s.last && len(open) == 0 {
+	if s.Whole || (s.last && len(open) == 0) {
 		return Lap{Completed: true}
 	}
 	next := Lap{examined: make(map[string]int64, len(s.lap.examined)+len(s.Hosts)), Completed: s.lap.Completed && len(open) == 0}

@@ -59,7 +59,7 @@ func (p *Problem) laterOn(h *Host) laterPods {
 	if len(p.Growth) == 0 || h.Pool == nil || h.Prepaid || h.Has(func(d *Demand) bool { return !isOrdinary(&d.Need) }) {
 		return laterPods{}
 	}
-	nodes := classInTier{h.Pool.Shape.Class, h.Pool.MachineTier}
+	nodes := classInTier{Class: h.Pool.Shape.Class, tier: h.Pool.MachineTier}
 	if _, known := p.later[nodes]; !known {
 		p.later[nodes] = p.expectOn(nodes)
 	}

@@ -69,8 +69,11 @@ func (p *Placement) addMachines() {
 	width := len(p.Space.Names)
 	free := make(Vector, len(hosts)*width)
 	for i := range p.Machines {
-		h, n := &hosts[i], &p.Machines[i]
-		h.Node, h.Pods, h.planned = *n, n.Resting.Pods, true
+		h := &hosts[i]
+		n := &p.Machines[i]
+		h.Node = *n
+		h.Pods = n.Resting.Pods
+		h.planned = true
 		h.Free = n.roomForDemands(free[i*width : i*width : (i+1)*width])
 		p.index.enter(h)
 		p.setListed(h, true)
@@ -96,7 +99,7 @@ func (p *Placement) notify(note func(*hostIndex, *Host), h *Host) {
 // Place puts n pods of d on a host; a negative n removes them.
 func (p *Placement) Place(h *Host, d *Demand, n int32) {
 	if n != 0 {
-		p.record(Change{HostLoad: HostLoad{h, Load{Demand: d, Pods: n}}, first: h.Pods == 0})
+		p.record(Change{HostLoad: HostLoad{Host: h, Load: Load{Demand: d, Pods: n}}, first: h.Pods == 0})
 		p.count(h, d, n)
 	}
 }
@@ -110,7 +113,7 @@ func (p *Placement) count(h *Host, d *Demand, n int32) {
 	}
 	for _, t := range d.near {
 		if value, labelled := h.Shape.Labels[t.Key]; labelled {
-			p.inDomain[domainOf{t, value}] += n
+			p.inDomain[domainOf{Term: t, value: value}] += n
 		}
 	}
 	if len(d.Unit.Same) > 0 {
@@ -221,10 +224,13 @@ func (p *Placement) Substitute(i int, pl *Pool) bool {
 	if pl == nil {
 		return false
 	}
-	old, h := p.Hosts[i], p.launch(pl)
+	old := p.Hosts[i]
+	h := p.launch(pl)
 	p.leave(old)
 	p.setListed(old, false)
-	h.Keeps, h.ForLater, h.entry.serial = old.Keeps, old.ForLater, old.entry.serial
+	h.Keeps = old.Keeps
+	h.ForLater = old.ForLater
+	h.entry.serial = old.entry.serial
 	Assign(p, &p.Hosts[i], h)
 	p.PlaceLoads(h, p.Empty(old))
 	return true

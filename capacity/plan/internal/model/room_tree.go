@@ -13,7 +13,7 @@ type RoomTree struct {
 // NewRoomTree returns a tree in which no host has room.
 func NewRoomTree(hosts, resources int) RoomTree {
 	leaves := 1 << bits.Len(uint(hosts))
-	return RoomTree{make([]int64, 2*leaves*resources), hosts, leaves, resources}
+	return RoomTree{cells: make([]int64, 2*leaves*resources), hosts: hosts, leaves: leaves, resources: resources}
 }
 
 func (t RoomTree) most(node int) Vector { return t.cells[node*t.resources : (node+1)*t.resources] }
@@ -26,7 +26,8 @@ func (t RoomTree) Set(i int, h *Host) {
 		}
 		free = max(free, 0)
 		for node := t.leaves + i; node > 0 && t.most(node)[r] != free; node /= 2 {
-			t.most(node)[r], free = free, max(free, t.most(node ^ 1)[r])
+			t.most(node)[r] = free
+			free = max(free, t.most(node ^ 1)[r])
 		}
 	}
 }
@@ -37,7 +38,8 @@ func (t RoomTree) Next(i int, request Vector) int {
 		switch {
 		case !request.Within(t.most(node)):
 			// Continue with the largest subtree that begins after this one.
-			if node = (node + 1) >> bits.TrailingZeros(uint(node+1)); node == 1 {
+			node = (node + 1) >> bits.TrailingZeros(uint(node+1))
+			if node == 1 {
 				return t.hosts
 			}
 		case node >= t.leaves:

@@ -10,12 +10,15 @@ import (
 func TestTheRoomTreeFindsTheSameHostAsALinearSearch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		hosts := make([]*Host, rapid.IntRange(1, 20).Draw(t, "hosts"))
-		tree, index, amount := NewRoomTree(len(hosts), 2), rapid.IntRange(0, len(hosts)-1), rapid.Int64Range(-2, 9)
+		tree := NewRoomTree(len(hosts), 2)
+		index := rapid.IntRange(0, len(hosts)-1)
+		amount := rapid.Int64Range(-2, 9)
 		for range 60 {
 			i := index.Draw(t, "changed")
 			hosts[i] = &Host{Free: Vector{amount.Draw(t, "free"), amount.Draw(t, "free")}, Marks: Marks{Leaving: amount.Draw(t, "leaving") == 5}}
 			tree.Set(i, hosts[i])
-			from, request := index.Draw(t, "from"), Vector{max(1, amount.Draw(t, "request")), max(0, amount.Draw(t, "request"))}
+			from := index.Draw(t, "from")
+			request := Vector{max(1, amount.Draw(t, "request")), max(0, amount.Draw(t, "request"))}
 			skipped := slices.IndexFunc(hosts[from:], func(h *Host) bool {
 				return h != nil && !h.Leaving && h.Free[0] >= request[0] && (request[1] == 0 || h.Free[1] >= request[1])
 			})

@@ -111,7 +111,8 @@ func (s *Shapes) Of(taints []corev1.Taint, capacity Vector, layers ...map[string
 	sh := s.known[string(b)]
 	if sh == nil {
 		sh = &Shape{Class: c, Key: string(b), Capacity: capacity}
-		if sh.subtractDaemons(); s.onlyCertain {
+		sh.subtractDaemons()
+		if s.onlyCertain {
 			sh.Room = sh.certain
 		}
 		s.known[sh.Key] = sh
@@ -175,7 +176,8 @@ func (sh *Shape) subtractDaemons() {
 	for _, request := range sh.running {
 		sh.certain.subtract(request)
 	}
-	if sh.Room = sh.certain; len(sh.expected) == 0 {
+	sh.Room = sh.certain
+	if len(sh.expected) == 0 {
 		return
 	}
 	sh.Room = slices.Clone(sh.certain)
@@ -226,7 +228,7 @@ func (sh *Shape) computeMatch(d *Demand) Match {
 func (sh *Shape) hasKeys(d *Demand) bool {
 	return sh.hasSpreadKeys(d) && !slices.ContainsFunc(d.Unit.Same, func(r capacity.Requirement) bool {
 		v, ok := sh.Labels[r.Key]
-		return !ok || len(r.Values) > 0 && !slices.Contains(r.Values, v)
+		return !ok || (len(r.Values) > 0 && !slices.Contains(r.Values, v))
 	})
 }
 
@@ -241,7 +243,8 @@ func (sh *Shape) refuses(d *Demand) bool {
 func (sh *Shape) portUsers(d *Demand) (certain, expected bool) {
 	for _, a := range d.Profile.AntiAffinity {
 		if runs, has := sh.ports[a.Set]; has && a.TopologyKey == HostnameKey {
-			certain, expected = certain || runs, expected || !runs
+			certain = certain || runs
+			expected = expected || !runs
 		}
 	}
 	return certain, expected

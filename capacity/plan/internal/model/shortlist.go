@@ -22,9 +22,10 @@ func shortlist(all []*Pool) []*Pool {
 		domain string
 		tier   int
 	}
-	groups, covered := map[kin][]*Pool{}, make([]bool, len(all))
+	groups := map[kin][]*Pool{}
+	covered := make([]bool, len(all))
 	for _, pl := range all {
-		if k := (kin{pl.Shape.Class, pl.Menu, pl.Domain, pl.Tier}); pl.Occupied == nil {
+		if k := (kin{class: pl.Shape.Class, menu: pl.Menu, domain: pl.Domain, tier: pl.Tier}); pl.Occupied == nil {
 			groups[k] = append(groups[k], pl)
 		}
 	}
@@ -36,7 +37,8 @@ func shortlist(all []*Pool) []*Pool {
 		var kept []*Pool // the dearest first, as it is most likely to have the room
 		for _, pl := range group {
 			if i := slices.IndexFunc(kept, func(other *Pool) bool { return MayCover(other, pl) }); i >= 0 {
-				kept[i].covers, covered[pl.Index] = append(kept[i].covers, pl), true
+				kept[i].covers = append(kept[i].covers, pl)
+				covered[pl.Index] = true
 			} else {
 				kept = slices.Insert(kept, 0, pl)
 			}
@@ -85,7 +87,8 @@ func (p *Placement) LaunchablePools(loads ...Load) iter.Seq[*Pool] {
 				continue
 			}
 			for _, other := range pl.covers {
-				if other = pl.Choice.Apply(other); p.Launchable(other) > 0 && !yield(other) {
+				other = pl.Choice.Apply(other)
+				if p.Launchable(other) > 0 && !yield(other) {
 					return
 				}
 			}
@@ -101,7 +104,8 @@ func (p *Problem) AcceptingPools(demands ...*Demand) iter.Seq[*Pool] {
 			if seen[pl.Index] || !slices.ContainsFunc(demands, pl.Shape.AcceptsPods) {
 				continue
 			}
-			if seen[pl.Index] = true; !yield(pl) {
+			seen[pl.Index] = true
+			if !yield(pl) {
 				return
 			}
 			for _, other := range pl.covers {
@@ -121,7 +125,7 @@ type family struct {
 }
 
 func familyOf(pl *Pool) family {
-	return family{pl.Offering.Interchangeable, pl.Domain, pl.Tier, pl.Menu}
+	return family{interchangeable: pl.Offering.Interchangeable, domain: pl.Domain, tier: pl.Tier, menu: pl.Menu}
 }
 
 // Relatives returns the pools of a pool's family that are not avoided, the cheapest first.

@@ -65,7 +65,7 @@ func (t *Tally) put(h *Host, d *Demand, n int32) {
 			l.running = h.Machine.Running[d.ID]
 		}
 		h.Loads = append(h.Loads, l)
-		t.places = append(t.places, place{h, n, int32(h.entry.shelf.number)})
+		t.places = append(t.places, place{host: h, pods: n, shelf: int32(h.entry.shelf.number)})
 		return
 	}
 	l := &h.Loads[i]

@@ -34,7 +34,8 @@ func SetTiers(pools []*Pool) int {
 
 // TierFor returns the tier of a new node that takes over a load of h: the highest one with a node for such pods, and at least that of h.
 func (p *Placement) TierFor(h *Host, l Load) int {
-	tier, d := h.Tier, l.Demand
+	tier := h.Tier
+	d := l.Demand
 	if tier == p.Tiers-1 || p.TallyOf(d).Doubts() {
 		return tier
 	}

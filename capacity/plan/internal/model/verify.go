@@ -87,7 +87,7 @@ func verifySpreads(p *Placement, d *Demand, hosts []*Host) {
 	for _, h := range hosts {
 		if n := min(p.Open(h, d), -slackOn(h, skews)); n > 0 {
 			p.Place(h, d, -n)
-			Follow(skews, HostLoad{h, Load{Demand: d, Pods: -n}})
+			Follow(skews, HostLoad{Host: h, Load: Load{Demand: d, Pods: -n}})
 		}
 	}
 	if len(skews) < 2 || slices.ContainsFunc(skews, waitsForOthers) {

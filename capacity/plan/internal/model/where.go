@@ -15,7 +15,7 @@ type Where struct {
 
 // With returns w with a further label.
 func (w Where) With(key, value string) Where {
-	return Where{Labels: append(slices.Clip(w.Labels), Label{key, value}), Host: w.Host, Tier: w.Tier}
+	return Where{Labels: append(slices.Clip(w.Labels), Label{Key: key, Value: value}), Host: w.Host, Tier: w.Tier}
 }
 
 // Allows reports whether nodes of the shape have all the labels.

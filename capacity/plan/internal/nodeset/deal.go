@@ -79,14 +79,17 @@ func (d *dealer) dealLot(index int, open opener) bool {
 
 // choose returns the emptiest of the nodes that meet most caps; nil if none admits the pod.
 func (d *dealer) choose(lot *Lot) (best *bin) {
-	level, emptiness := d.level, 0.0
+	level := d.level
+	emptiness := 0.0
 	for i := range d.bins {
 		b := &d.bins[i]
-		if b.emptiness == 0 || level == All && b.emptiness <= emptiness {
+		if b.emptiness == 0 || (level == All && b.emptiness <= emptiness) {
 			continue
 		}
-		if met := d.levelAt(lot, b.zone, b.counts); met > level || met == level && b.emptiness > emptiness {
-			best, level, emptiness = b, met, b.emptiness
+		if met := d.levelAt(lot, b.zone, b.counts); met > level || (met == level && b.emptiness > emptiness) {
+			best = b
+			level = met
+			emptiness = b.emptiness
 		}
 	}
 	if best != nil {
@@ -122,8 +125,9 @@ func (d *dealer) rate(b *bin, lot *Lot) {
 		if request == 0 {
 			continue
 		}
-		left, room := float64(b.free[r]-request), float64(d.Types[b.Type].Room[r])
-		if left < 0 || len(b.Lots) > 0 && left < d.Spare*room && left < math.Floor(d.Spare*room) {
+		left := float64(b.free[r] - request)
+		room := float64(d.Types[b.Type].Room[r])
+		if left < 0 || (len(b.Lots) > 0 && left < d.Spare*room && left < math.Floor(d.Spare*room)) {
 			return
 		}
 		unit := float64(request)
@@ -175,7 +179,7 @@ func (d *dealer) result() *Result {
 	r := &Result{Level: d.reached}
 	for i := range d.bins {
 		if b := &d.bins[i]; len(b.Lots) > 0 {
-			r.Nodes = append(r.Nodes, Node{b.Type, slices.Clone(b.Lots)})
+			r.Nodes = append(r.Nodes, Node{Type: b.Type, Lots: slices.Clone(b.Lots)})
 			r.Cost += d.Types[b.Type].Cost
 		}
 	}

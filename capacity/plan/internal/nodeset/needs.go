@@ -31,7 +31,7 @@ func needsOf(p *Problem) needs {
 		}
 		var counted []nodeCap
 		for _, c := range lot.Caps {
-			key := nodeCap{c.Counter, c.OnNode}
+			key := nodeCap{counter: c.Counter, most: c.OnNode}
 			if c.Level == Required && c.InZone == nil && slices.Contains(lot.Counters, c.Counter) && !slices.Contains(counted, key) {
 				counted = append(counted, key)
 				capped[key] += lot.Pods
@@ -50,7 +50,8 @@ func (p *Problem) onlyZone(lot *Lot) (zone int, only bool) {
 		if only && p.Types[i].Zone != zone {
 			return 0, false
 		}
-		zone, only = p.Types[i].Zone, true
+		zone = p.Types[i].Zone
+		only = true
 	}
 	return zone, only
 }
@@ -64,7 +65,8 @@ func addTo(sum []float64, amounts []int64, times float64) {
 // lack sets how much of each resource a further node in a zone has to add to the nodes. It reports whether they lack any.
 func (s *search) lack(amounts []int64, types []int, zone int) (lacks bool) {
 	for r := range amounts {
-		total, inZone := s.needs.total[r], s.needs.inZone[zone][r]
+		total := s.needs.total[r]
+		inZone := s.needs.inZone[zone][r]
 		for _, t := range types {
 			room := float64(max(0, s.Types[t].Room[r]))
 			total -= room

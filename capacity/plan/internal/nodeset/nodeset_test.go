@@ -37,14 +37,17 @@ func randomProblem(random *rand.Rand) *nodeset.Problem {
 
 // fault returns what is wrong with a result; empty if nothing is.
 func fault(p *nodeset.Problem, r *nodeset.Result) string {
-	placed, launched, inZone := map[int]int32{}, map[int]int32{}, map[[2]int]int32{}
+	placed := map[int]int32{}
+	launched := map[int]int32{}
+	inZone := map[[2]int]int32{}
 	for _, n := range r.Nodes {
 		t := p.Types[n.Type]
 		launched[n.Type]++
 		if launched[n.Type] > t.Stock || float64(len(r.Nodes)) > p.Quotas[0] {
 			return "the stock or the quota is exceeded"
 		}
-		free, onNode := slices.Clone(t.Room), map[int]int32{}
+		free := slices.Clone(t.Room)
+		onNode := map[int]int32{}
 		for _, i := range n.Lots {
 			lot := p.Lots[i]
 			placed[i]++

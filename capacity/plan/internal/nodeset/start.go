@@ -29,7 +29,7 @@ func (s *search) cheapestOfOneSize(sizes []size) (found []*Result) {
 	kept := s.effort * 2 / 3
 	limit := math.Inf(1)
 	for _, size := range sizes {
-		if size.estimate >= limit || s.effort <= 0 || len(found) > 0 && s.effort <= kept {
+		if size.estimate >= limit || s.effort <= 0 || (len(found) > 0 && s.effort <= kept) {
 			break
 		}
 		if result := s.ofOneSize(size.room, limit); result != nil {
@@ -110,7 +110,8 @@ func (s *search) typeFor(lot *Lot, room []int64, left *supply) (best int, found 
 			continue
 		}
 		if !found || left.inZone[t.Zone] < left.inZone[s.Types[best].Zone] {
-			best, found = i, true
+			best = i
+			found = true
 		}
 	}
 	return best, found

@@ -11,7 +11,7 @@ type supply struct {
 }
 
 func newSupply(p *Problem) *supply {
-	return &supply{p.Types, map[int]int32{}, slices.Clone(p.Quotas), slices.Clone(p.NodesInZone)}
+	return &supply{types: p.Types, taken: map[int]int32{}, quotas: slices.Clone(p.Quotas), inZone: slices.Clone(p.NodesInZone)}
 }
 
 func (s *supply) has(t int) bool {
@@ -48,7 +48,8 @@ const ampleStock = 100
 
 // standsIn reports whether nodes of type a can take the place of those of type b.
 func (p *Problem) standsIn(a, b int) bool {
-	x, y := &p.Types[a], &p.Types[b]
+	x := &p.Types[a]
+	y := &p.Types[b]
 	if x.Stock < ampleStock || !within(y.Room, x.Room) {
 		return false
 	}

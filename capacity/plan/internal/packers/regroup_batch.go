@@ -66,7 +66,12 @@ func (b *batch) addLots() {
 	ofDemand := map[*model.Demand][]int{} // indexes in b.lots
 	for _, h := range b.hosts {
 		for _, l := range h.Loads {
-			next := lot{l, l.Demand.DomainsOf(h, b.keptKeys(l.Demand)...), h.Shape.Match(l.Demand), tierOfSuccessor(b.Placement, h, l)}
+			next := lot{
+				Load:   l,
+				within: l.Demand.DomainsOf(h, b.keptKeys(l.Demand)...),
+				match:  h.Shape.Match(l.Demand),
+				tier:   tierOfSuccessor(b.Placement, h, l),
+			}
 			known := ofDemand[l.Demand]
 			i := slices.IndexFunc(known, func(at int) bool {
 				other := &b.lots[at]

@@ -18,7 +18,8 @@ const maxTurns = 32
 // InTurns returns machines so that services take turns, up to maxTurns. Pods with a rule by host name can share nodes only with others, so the first machines
 // should have many services, and few pods of each.
 func InTurns(machines []model.Ranked) []model.Ranked {
-	turns, replicas := map[*model.Host]int{}, map[*model.Demand]int{}
+	turns := map[*model.Host]int{}
+	replicas := map[*model.Demand]int{}
 	for _, h := range machines {
 		for _, l := range h.Loads {
 			if l.Demand.TiedToHost {

@@ -11,7 +11,8 @@ import (
 )
 
 func TestShareOut(t *testing.T) {
-	long, short := time.Unix(1, 0), time.Unix(2, 0)
+	long := time.Unix(1, 0)
+	short := time.Unix(2, 0)
 	for _, test := range []struct {
 		rule   string
 		stock  int32
@@ -61,10 +62,13 @@ func TestMachinesThatComeOneByOneAreSharedAlike(t *testing.T) {
 					Guaranteed: rapid.Int32Range(0, 10).Draw(t, "guaranteed")}})
 		}
 		stock := rapid.Int32Range(0, 30).Draw(t, "stock")
-		atOnce, got := Divide(stock, claims), make([]int32, len(claims))
+		atOnce := Divide(stock, claims)
+		got := make([]int32, len(claims))
 		for range stock {
 			for i, n := range Divide(1, claims) {
-				got[i], claims[i].Has, claims[i].Want = got[i]+n, claims[i].Has+n, claims[i].Want-n
+				got[i] += n
+				claims[i].Has += n
+				claims[i].Want -= n
 			}
 		}
 		if !slices.Equal(got, atOnce) {

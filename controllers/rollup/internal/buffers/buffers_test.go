@@ -38,7 +38,7 @@ func TestReplicasOfABuffer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := replicasOf(&test.spec, test.scaled, requests)
-			if got != test.want || (err == nil) != (test.err == "") || err != nil && !strings.HasPrefix(err.Error(), test.err) {
+			if got != test.want || (err == nil) != (test.err == "") || (err != nil && !strings.HasPrefix(err.Error(), test.err)) {
 				t.Errorf("%d, %v; want %d, %q", got, err, test.want, test.err)
 			}
 		})

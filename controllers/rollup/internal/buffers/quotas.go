@@ -44,12 +44,14 @@ func (q *quotas) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, er
 		}
 		condition := metav1.Condition{Type: autoscalingv1beta1.ConditionReconciled, ObservedGeneration: cq.Generation}
 		if err != nil {
-			condition.Status, condition.Reason = metav1.ConditionFalse, autoscalingv1beta1.ReasonReconciliationFailed
+			condition.Status = metav1.ConditionFalse
+			condition.Reason = autoscalingv1beta1.ReasonReconciliationFailed
 			condition.Message = specProblem(err)
 		} else {
 			cq.Status.Used = &autoscalingv1beta1.CapacityQuotaAmounts{Resources: quota.Count(nodes.Items)}
 			valid = append(valid, quota)
-			condition.Status, condition.Reason = metav1.ConditionTrue, autoscalingv1beta1.ReasonReconciliationSucceeded
+			condition.Status = metav1.ConditionTrue
+			condition.Reason = autoscalingv1beta1.ReasonReconciliationSucceeded
 		}
 		cq.Status.ObservedGeneration = cq.Generation
 		meta.SetStatusCondition(&cq.Status.Conditions, condition)

@@ -29,7 +29,7 @@ func remainingQuotas(ctx context.Context, reader client.Reader) (map[string][]re
 		if len(q.Spec.Scopes) > 0 || q.Spec.ScopeSelector != nil {
 			continue
 		}
-		rest := remainingQuota{q.Name, capacity.Resources{}}
+		rest := remainingQuota{name: q.Name, left: capacity.Resources{}}
 		for limit, hard := range q.Spec.Hard {
 			name := corev1.ResourceName(strings.TrimPrefix(string(limit), "requests."))
 			left := capacity.ResourcesOf(corev1.ResourceList{name: hard})[name] - capacity.ResourcesOf(corev1.ResourceList{name: q.Status.Used[limit]})[name]
@@ -55,7 +55,8 @@ func withinQuotas(rests []remainingQuota, requests capacity.Resources, replicas 
 	for _, rest := range rests {
 		for name, left := range rest.left {
 			if request := requested(name); request > 0 && left/request < int64(allowed) {
-				allowed, by = int32(max(left/request, 0)), rest.name
+				allowed = int32(max(left/request, 0))
+				by = rest.name
 			}
 		}
 	}

@@ -108,7 +108,8 @@ func TestAWriteEndsWhenTheCacheHasIt(t *testing.T) {
 	reads := 0
 	actor, action := actorFor(t, drain.Cordon, 0, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
-			if reads++; reads < 3 {
+			reads++
+			if reads < 3 {
 				stale.DeepCopyInto(obj.(*corev1.Node))
 				return nil
 			}
@@ -180,7 +181,8 @@ func TestNoPodIsEvictedIfAWitnessIsNotReadyAnyMore(t *testing.T) {
 			return nil
 		}
 		actor, action := actorFor(t, drain.EvictAll, 1, funcs)
-		actor.live, action.Witnesses = actor.client, []*corev1.Pod{witness().Condition(ready).Obj()}
+		actor.live = actor.client
+		action.Witnesses = []*corev1.Pod{witness().Condition(ready).Obj()}
 		if err := actor.carryOut(t.Context(), action); !errors.Is(err, c.want) || evicted != (c.want == nil) {
 			t.Errorf("%s: got %v, and an eviction: %v; want %v", name, err, evicted, c.want)
 		}

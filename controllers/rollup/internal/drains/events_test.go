@@ -35,7 +35,9 @@ func TestOnlyEvictedPodsGetAnEventAndAreCounted(t *testing.T) {
 			actor, action := actorFor(t, c.verb, 1, onEviction(func(context.Context, string, bool) error { return c.answer }))
 			recorder := events.NewFakeRecorder(10)
 			actor.recorder = recorder
-			action.Instruction.Cause, action.Instruction.Saving, action.Instruction.Reason = c.cause, c.saving, "100% why"
+			action.Instruction.Cause = c.cause
+			action.Instruction.Saving = c.saving
+			action.Instruction.Reason = "100% why"
 			_ = actor.carryOut(t.Context(), action) // see TestTheResultsOfEvictions
 			close(recorder.Events)
 			var got []string

@@ -49,7 +49,8 @@ func TestAChangedVerdictGetsOneEvent(t *testing.T) {
 		cr.CreationTimestamp = metav1.NewTime(time.Unix(1_000_000, 0).Add(-age))
 		return cr
 	}
-	older, younger := request("older", "3", time.Hour), request("younger", "3", time.Minute)
+	older := request("older", "3", time.Hour)
+	younger := request("younger", "3", time.Minute)
 	pod := builders.Pod("default", "web-0").Unschedulable("0/3 nodes are available: 3 Insufficient cpu.").Obj()
 	older.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}}
 	id := capacity.ProfileOfRequest(&older.Spec).ID()

@@ -241,7 +241,9 @@ func (f *silentFeed) Subscribe(ctx context.Context, _ *fleetpb.SubscribeRequest,
 }
 
 func (s *silentStream) Recv() (msg *fleetpb.FeedState, err error) {
-	if msg, s.next = s.next, nil; msg == nil {
+	msg = s.next
+	s.next = nil
+	if msg == nil {
 		<-s.ctx.Done()
 	}
 	return msg, s.ctx.Err()
@@ -253,7 +255,8 @@ func newFeedTest(t *testing.T) (*Feed, *clocktesting.FakeClock, chan Change) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clk, changes := clocktesting.NewFakeClock(time.Unix(1_000_000, 0)), make(chan Change, 10)
+	clk := clocktesting.NewFakeClock(time.Unix(1_000_000, 0))
+	changes := make(chan Change, 10)
 	f := &Feed{clusterID: testCluster, client: &silentFeed{}, clock: clk, metrics: m,
 		outage: Outage{Backoff: wait.Backoff{Duration: 500 * time.Millisecond}}, sequences: lru.New(maxSessions)}
 	f.OnChange(func(c Change) { changes <- c })

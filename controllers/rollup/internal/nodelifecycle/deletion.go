@@ -65,7 +65,8 @@ type deletionReconciler struct {
 }
 
 func (r *deletionReconciler) delete(ctx context.Context, req ctrl.Request) error {
-	node, state := &corev1.Node{}, r.state()
+	node := &corev1.Node{}
+	state := r.state()
 	if err := r.client.Get(ctx, req.NamespacedName, node); err != nil || !deletable(state, node) {
 		return client.IgnoreNotFound(err)
 	}

@@ -36,7 +36,8 @@ func TestOnlyWhatAnEndedMachineHasLeftIsDeleted(t *testing.T) {
 		"it is Karpenter's":            {func(n *corev1.Node) { n.Finalizers = []string{karpenterFinalizer} }, false},
 	} {
 		node := builders.Node("host").Provisioned().Machine("ended").Obj()
-		node.UID, node.ResourceVersion = "uid", "7"
+		node.UID = "uid"
+		node.ResourceVersion = "7"
 		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}
 		test.change(node)
 		deleted := false

@@ -49,7 +49,8 @@ type keepReasonReconciler struct {
 // wanted returns the annotation that a node should have, which is empty for none, and whether it has to be written. A node that is being
 // drained is left alone.
 func (r *keepReasonReconciler) wanted(node *corev1.Node) (value string, differs bool) {
-	state, machine := r.state(), node.Labels[fleetv1alpha1.LabelMachine]
+	state := r.state()
+	machine := node.Labels[fleetv1alpha1.LabelMachine]
 	if state == nil || machine == "" || node.DeletionTimestamp != nil || drain.ReclaimOf(node) != "" {
 		return "", false
 	}
@@ -67,7 +68,8 @@ func (r *keepReasonReconciler) Reconcile(ctx context.Context, req ctrl.Request) 
 		return ctrl.Result{}, nil
 	}
 	changed := node.DeepCopy()
-	if metav1.SetMetaDataAnnotation(&changed.ObjectMeta, keepreason.Annotation, value); value == "" {
+	metav1.SetMetaDataAnnotation(&changed.ObjectMeta, keepreason.Annotation, value)
+	if value == "" {
 		delete(changed.Annotations, keepreason.Annotation)
 	}
 	// After a conflict, the event of the newer version enqueues the node again.

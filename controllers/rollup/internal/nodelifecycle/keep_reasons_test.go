@@ -40,14 +40,16 @@ func TestTheAnnotationFollowsTheFeed(t *testing.T) {
 	} {
 		t.Run(c.rule, func(t *testing.T) {
 			node := builders.Node("node").Obj()
-			node.Labels, node.Annotations = map[string]string{fleetv1alpha1.LabelMachine: c.machine}, map[string]string{"owner": "me"}
+			node.Labels = map[string]string{fleetv1alpha1.LabelMachine: c.machine}
+			node.Annotations = map[string]string{"owner": "me"}
 			if c.before != "" {
 				node.Annotations[keepreason.Annotation] = c.before
 			}
 			if c.drained {
 				drain.MarkCordoned(node, "r-1", until)
 			}
-			server, writes := fake.NewClientBuilder().WithObjects(node).Build(), 0
+			server := fake.NewClientBuilder().WithObjects(node).Build()
+			writes := 0
 			cache := interceptor.NewClient(server, interceptor.Funcs{
 				Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
 					err := c.Get(ctx, key, obj)

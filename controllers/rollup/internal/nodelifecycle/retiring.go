@@ -53,7 +53,7 @@ type replicaSet struct {
 }
 
 func newChanges() changes {
-	return changes{sets.New[string](), sets.New[string](), map[replicaSet]*corev1.Pod{}}
+	return changes{nodes: sets.New[string](), hosts: sets.New[string](), replicaSets: map[replicaSet]*corev1.Pod{}}
 }
 
 // SetupRetiring adds the controller. It runs on the leader, and gets an event for each node and pod when it starts.
@@ -86,7 +86,7 @@ func (s *stepper) onPod(pod *corev1.Pod) {
 			c.nodes.Insert(pod.Spec.NodeName)
 		}
 		if uid := retire.ReplicaSetOf(pod); uid != "" {
-			c.replicaSets[replicaSet{pod.Namespace, uid}] = pod
+			c.replicaSets[replicaSet{namespace: pod.Namespace, uid: uid}] = pod
 		}
 	})
 }
@@ -100,7 +100,8 @@ func (s *stepper) note(change func(changes)) {
 
 // Reconcile implements reconcile.Reconciler: it makes one step.
 func (s *stepper) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
-	now, state := s.env.Clock.Now(), s.feed.Current()
+	now := s.env.Clock.Now()
+	state := s.feed.Current()
 	if s.began.IsZero() {
 		s.began = now
 	}

@@ -76,24 +76,29 @@ func strip(obj any) (any, error) {
 		o.Status = appsv1.DaemonSetStatus{ObservedGeneration: o.Status.ObservedGeneration, DesiredNumberScheduled: o.Status.DesiredNumberScheduled,
 			UpdatedNumberScheduled: o.Status.UpdatedNumberScheduled, NumberUnavailable: o.Status.NumberUnavailable}
 	case *appsv1.Deployment:
-		o.Labels, o.Status = nil, appsv1.DeploymentStatus{}
+		o.Labels = nil
+		o.Status = appsv1.DeploymentStatus{}
 		o.Spec = appsv1.DeploymentSpec{Strategy: o.Spec.Strategy, Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds,
 			Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *appsv1.StatefulSet:
-		o.Labels, o.Status = nil, appsv1.StatefulSetStatus{}
+		o.Labels = nil
+		o.Status = appsv1.StatefulSetStatus{}
 		o.Spec = appsv1.StatefulSetSpec{Replicas: o.Spec.Replicas, Ordinals: o.Spec.Ordinals, MinReadySeconds: o.Spec.MinReadySeconds,
 			PodManagementPolicy: o.Spec.PodManagementPolicy, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *appsv1.ReplicaSet:
-		o.Labels, o.Status = nil, appsv1.ReplicaSetStatus{}
+		o.Labels = nil
+		o.Status = appsv1.ReplicaSetStatus{}
 		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *resourcev1.ResourceClaim:
-		o.Spec.Devices.Config, o.Status.Devices = nil, nil
+		o.Spec.Devices.Config = nil
+		o.Status.Devices = nil
 		if o.Status.Allocation != nil {
 			o.Status.Allocation.Devices.Config = nil
 		}
 	case *resourcev1.ResourceSlice:
 		if o.Spec.NodeName == nil {
-			o.Spec.Devices, o.Spec.SharedCounters = nil, nil
+			o.Spec.Devices = nil
+			o.Spec.SharedCounters = nil
 		}
 	}
 	if o, ok := obj.(metav1.Object); ok {
@@ -111,22 +116,28 @@ func strip(obj any) (any, error) {
 
 // stripPod drops the fields that neither the pod's profile, nor the reason why it is pending, nor its eviction depends on.
 func stripPod(pod *corev1.Pod) {
-	spec, status := &pod.Spec, &pod.Status
+	spec := &pod.Spec
+	status := &pod.Status
 	spec.Containers = stripContainers(spec.Containers)
 	spec.InitContainers = stripContainers(spec.InitContainers)
 	// Keep only volumes with a claim. The copy frees the memory of the others.
 	spec.Volumes = slices.Clone(slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool {
 		return v.PersistentVolumeClaim == nil && v.Ephemeral == nil
 	}))
-	spec.EphemeralContainers, spec.ImagePullSecrets, spec.HostAliases = nil, nil, nil
-	spec.SecurityContext, spec.DNSConfig, spec.ReadinessGates = nil, nil, nil
+	spec.EphemeralContainers = nil
+	spec.ImagePullSecrets = nil
+	spec.HostAliases = nil
+	spec.SecurityContext = nil
+	spec.DNSConfig = nil
+	spec.ReadinessGates = nil
 	status.ContainerStatuses = grantedResources(pod, status.ContainerStatuses)
 	status.InitContainerStatuses = grantedResources(pod, status.InitContainerStatuses)
 	status.EphemeralContainerStatuses = nil
 	status.Conditions = slices.Clone(slices.DeleteFunc(status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReadyToStartContainers || c.Type == corev1.PodInitialized || c.Type == corev1.ContainersReady
 	}))
-	status.PodIPs, status.HostIPs = nil, nil
+	status.PodIPs = nil
+	status.HostIPs = nil
 }
 
 // stripContainers keeps the resources and host ports of containers, and whether they are sidecars. It returns a copy, as an informer

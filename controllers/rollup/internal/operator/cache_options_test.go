@@ -79,11 +79,13 @@ func TestStrippedPodsHaveTheSameProfile(t *testing.T) {
 func TestAStrippedDeploymentHasOnlyWhatADrainReads(t *testing.T) {
 	want := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "1"}}
 	want.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType
-	want.Spec.Replicas, want.Spec.MinReadySeconds = new(int32(3)), 10
+	want.Spec.Replicas = new(int32(3))
+	want.Spec.MinReadySeconds = 10
 	spec := builders.Pod("ns", "p").Requests("cpu", "1").Obj().Spec
 	want.Spec.Template.Spec.Containers = []corev1.Container{{Name: spec.Containers[0].Name, Resources: spec.Containers[0].Resources}}
 	whole := want.DeepCopy()
-	whole.Spec.Template.Spec, whole.Status.Replicas = spec, 3
+	whole.Spec.Template.Spec = spec
+	whole.Status.Replicas = 3
 	got, err := strip(whole)
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("error %v (-want +got):\n%s", err, diff)

@@ -48,7 +48,10 @@ type Queue[K comparable] struct {
 // NewQueue returns the queue for the controller with this name.
 func NewQueue[K comparable](name string) Queue[K] {
 	retries := workqueue.NewTypedItemExponentialFailureRateLimiter[K](20*time.Millisecond, 30*time.Second)
-	return Queue[K]{workqueue.NewTypedRateLimitingQueueWithConfig(retries, workqueue.TypedRateLimitingQueueConfig[K]{Name: name}), name}
+	return Queue[K]{
+		TypedRateLimitingInterface: workqueue.NewTypedRateLimitingQueueWithConfig(retries, workqueue.TypedRateLimitingQueueConfig[K]{Name: name}),
+		Name:                       name,
+	}
 }
 
 // Options returns the options of the queue's controller.
@@ -71,7 +74,7 @@ func (q Queue[K]) AddWorkers(mgr manager.Manager, workers int, work func(context
 type Keys struct{ Queue[reconcile.Request] }
 
 // NewKeys returns the Keys for the controller with this name.
-func NewKeys(name string) Keys { return Keys{NewQueue[reconcile.Request](name)} }
+func NewKeys(name string) Keys { return Keys{Queue: NewQueue[reconcile.Request](name)} }
 
 // Controller starts to build the controller of the keys.
 func (k Keys) Controller(mgr manager.Manager, workers int) *builder.Builder {

@@ -32,7 +32,8 @@ func (l *Ledger) Jobs(limit int) (jobs []Job) {
 		jobs = append(jobs, Job{Request: m.Request, NodeName: m.NodeName, Terminate: !m.untouched, Launch: m.Phase == Launching})
 		running[m.Phase]++
 		m.busy = true
-		m.untouched, m.due = false, false
+		m.untouched = false
+		m.due = false
 	}
 	return jobs
 }
@@ -40,7 +41,8 @@ func (l *Ledger) Jobs(limit int) (jobs []Job) {
 // Done takes the result of a job.
 func (l *Ledger) Done(now time.Time, job Job, err error) {
 	m := l.machines[job.ID]
-	m.busy, m.doneAt = false, now
+	m.busy = false
+	m.doneAt = now
 	m.terminated = !job.Launch && err == nil
 	m.missingSince = time.Time{}
 	switch {

@@ -90,7 +90,7 @@ func (l *Ledger) Events() []provider.Event {
 func (l *Ledger) Instances(cluster string) (out []provider.Instance) {
 	for _, m := range l.Machines() {
 		if m.Request.Cluster == cluster && m.Phase != Ended {
-			launched := m.Phase == Running || m.Phase == Ending && m.NodeName != "" && m.Failure == ""
+			launched := m.Phase == Running || (m.Phase == Ending && m.NodeName != "" && m.Failure == "")
 			out = append(out, provider.Instance{Request: m.Request, Launched: launched, NodeName: m.NodeName, ProviderID: m.ProviderID})
 		}
 	}
@@ -175,7 +175,8 @@ func (l *Ledger) startingWith(m *Machine) (group []*Machine) {
 }
 
 func (l *Ledger) enter(now time.Time, m *Machine, phase Phase) {
-	m.Phase, m.Since = phase, now
+	m.Phase = phase
+	m.Since = now
 	m.due = phase == Ending
 	l.announce(m)
 }

@@ -42,7 +42,8 @@ func (l *Ledger) Compare(now, started time.Time, cluster string, listed map[stri
 }
 
 func (l *Ledger) found(now time.Time, m *Machine, instance provider.Instance) {
-	m.NodeName, m.ProviderID = instance.NodeName, instance.ProviderID
+	m.NodeName = instance.NodeName
+	m.ProviderID = instance.ProviderID
 	m.untouched = false
 	m.missingSince = time.Time{}
 	if m.Request.Offering == "" {
@@ -73,7 +74,8 @@ func (l *Ledger) missing(now time.Time, m *Machine, alone bool) {
 		l.enter(now, m, Ended)
 		l.events[len(l.events)-1].Message = "the list command no longer shows it"
 	case m.Phase == Running && confirmed:
-		m.Phase, m.Since = Ended, now // without an event, which the autoscaler would trust more than a list
+		m.Phase = Ended // without an event, which the autoscaler would trust more than a list
+		m.Since = now
 	case m.Phase == Launching && confirmed: // its launch was interrupted
 		m.due = true
 	case m.Phase == Ended && now.Sub(m.Since) >= rememberedFor:

@@ -51,7 +51,7 @@ func (opener) OpenBucketURL(_ context.Context, u *url.URL) (*blob.Bucket, error)
 	if err != nil {
 		return nil, err
 	}
-	return blob.NewBucket(bucket{o}), nil
+	return blob.NewBucket(bucket{objects: o}), nil
 }
 
 func restConfig(kubeconfig string) (*rest.Config, error) {
@@ -128,7 +128,7 @@ func (b bucket) NewRangeReader(ctx context.Context, key string, offset, length i
 	if err != nil {
 		return nil, err
 	}
-	return reader{bytes.NewReader(data)}, nil
+	return reader{Reader: bytes.NewReader(data)}, nil
 }
 
 type reader struct{ *bytes.Reader }

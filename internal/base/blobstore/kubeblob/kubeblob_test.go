@@ -213,7 +213,8 @@ func testConcurrentCreations(t *testing.T, open opens) {
 }
 
 func testReplacementDuringRead(t *testing.T, open opens) {
-	reader, writer := open(), open()
+	reader := open()
+	writer := open()
 	must(t, writer.Write(t.Context(), "key", large(1)))
 	requests := 0
 	reader.before = func(*http.Request) error {
@@ -229,11 +230,13 @@ func testReplacementDuringRead(t *testing.T, open opens) {
 // After a crash the key has its old or its new content. A sweep deletes the other parts once they are old, and no earlier.
 func testCrashes(t *testing.T, open opens) {
 	survivor := open()
-	old, next := large(1), large(2)
+	old := large(1)
+	next := large(2)
 	leaks := 0
 	for allowed, complete := 0, false; !complete; allowed++ {
 		must(t, survivor.Write(t.Context(), "key", old))
-		crashing, requests := open(), 0
+		crashing := open()
+		requests := 0
 		crashing.before = func(*http.Request) error {
 			requests++
 			if requests > allowed {

@@ -41,7 +41,8 @@ func main() {
 	if len(os.Args) < 3 {
 		log.Fatal("usage: generate MODULE REFERENCE...")
 	}
-	module, rows := os.Args[1], unlisted()
+	module := os.Args[1]
+	rows := unlisted()
 	for _, path := range slices.Backward(os.Args[2:]) {
 		maps.Copy(rows, parseReference(read(path)))
 	}
@@ -73,7 +74,9 @@ func parseReference(text string) map[string]row {
 		for _, cell := range find(`\|(\S+)\|(\S*)\|`, section[2]) {
 			r[strings.TrimPrefix(cell[1], "karpenter.k8s.aws/")] = cell[2]
 		}
-		r["arch"], r["cpu"], r["memory"] = r["kubernetes.io/arch"], r["instance-cpu"], r["instance-memory"]
+		r["arch"] = r["kubernetes.io/arch"]
+		r["cpu"] = r["instance-cpu"]
+		r["memory"] = r["instance-memory"]
 		r["instance-network-bandwidth"] = "" // Karpenter sets it only for the types in the module's table
 		rows[r["name"]] = r
 	}
@@ -95,7 +98,9 @@ func addLimits(rows map[string]row, source string) {
 			continue
 		}
 		cards := find(`MaximumNetworkInterfaces: +(\d+)`, entry[2])
-		r["cards"], r["interfaces"], r["addresses"] = strconv.Itoa(len(cards)), cards[0][1], find(`IPv4PerInterface: +(\d+)`, entry[2])[0][1]
+		r["cards"] = strconv.Itoa(len(cards))
+		r["interfaces"] = cards[0][1]
+		r["addresses"] = find(`IPv4PerInterface: +(\d+)`, entry[2])[0][1]
 		if len(cards) > 1 {
 			r["other-interfaces"] = cards[1][1]
 		}
@@ -107,7 +112,8 @@ func inferLimits(r row) {
 	pods, _ := strconv.Atoi(r["pods"])
 	for _, addresses := range []int{64, 50, 40, 30, 20, 15, 10, 4} {
 		if pods > 2 && (pods-2)%(addresses-1) == 0 {
-			r["interfaces"], r["addresses"] = strconv.Itoa((pods-2)/(addresses-1)), strconv.Itoa(addresses)
+			r["interfaces"] = strconv.Itoa((pods - 2) / (addresses - 1))
+			r["addresses"] = strconv.Itoa(addresses)
 			return
 		}
 	}

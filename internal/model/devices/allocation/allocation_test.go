@@ -98,7 +98,8 @@ func TestRoomOnAnExistingNode(t *testing.T) {
 }
 
 func TestPodsTakeAndReturnDevicesWithoutChangingTheOriginal(t *testing.T) {
-	one, three := claiming(t, "deviceClassName: large"), claiming(t, "deviceClassName: any, count: 3")
+	one := claiming(t, "deviceClassName: large")
+	three := claiming(t, "deviceClassName: any, count: 3")
 	empty := holding(t, gpusOf(t, "n", 8, ""), "[]")
 	used := empty.With(three, 2)
 	if got := fmt.Sprint(empty.Room(one, math.MaxInt32), used.Room(one, math.MaxInt32), used.With(three, -1).Room(one, math.MaxInt32), used.With(one, -5).Room(one, math.MaxInt32)); got != "8 2 5 2" {
@@ -139,13 +140,15 @@ func suppliesOf(t *testing.T, machines map[string]*Hardware, offered []*fleetpb.
 }
 
 func TestNodesWithTheSameHardwareShareASupply(t *testing.T) {
-	one, three := claiming(t, "deviceClassName: large"), claiming(t, "deviceClassName: any, count: 3")
+	one := claiming(t, "deviceClassName: large")
+	three := claiming(t, "deviceClassName: any, count: 3")
 	machines := map[string]*Hardware{"a": HardwareOf(gpusOf(t, "a", 8, "")), "b": HardwareOf(gpusOf(t, "b", 8, "taints: [{key: broken, effect: NoSchedule}]"))}
 	all := suppliesOf(t, machines, nil, one, three).GetSupplies()
 	if len(all) != 1 || len(all[0].GetMachines()) != 2 || len(all[0].GetTemplate().GetPools()) == 0 || len(all[0].GetLimits()) != 1 {
 		t.Fatalf("got %v, want one supply with both machines, their pools and one limit", all)
 	}
-	amounts, limit := all[0].GetAmounts(), all[0].GetLimits()[0]
+	amounts := all[0].GetAmounts()
+	limit := all[0].GetLimits()[0]
 	unit := limit.GetUses()[one.Devices.ID]
 	if got := fmt.Sprint(amounts[one.Devices.ID], amounts[three.Devices.ID], limit.GetCapacity()/unit, limit.GetUses()[three.Devices.ID]/unit); got != "8 2 8 3" {
 		t.Errorf("the amounts, the capacity and the larger use are %s, want 8 2 8 3", got)
@@ -178,7 +181,8 @@ func TestTheTemplatesOfARollUpAreBounded(t *testing.T) {
 }
 
 func TestTheRequestsOfContainersAreLeftToADevicePlugin(t *testing.T) {
-	published, pod := gpusOf(t, "n", 2, ""), &capacity.Profile{Resources: capacity.Resources{"example.com/gpu": 1}}
+	published := gpusOf(t, "n", 2, "")
+	pod := &capacity.Profile{Resources: capacity.Resources{"example.com/gpu": 1}}
 	ofNode := OfNodes(twoClasses(t), nil, func(string) []*resourcev1.ResourceSlice { return published })
 	for status, want := range map[string]int{"{}": 1, `{example.com/gpu: "0"}`: 1, `{example.com/gpu: "2"}`: 0} {
 		node := devices.AddCounts(fromYAML[*corev1.Node](t, "status: {allocatable: "+status+"}"), Count(published, twoClasses(t)).List())

@@ -83,7 +83,8 @@ func (s state) fill(d demand, pods int32) (a answer) {
 	if err != nil {
 		return answer{err: err}
 	}
-	allocated, ctx := newAllocated(s.taken), &budget{Context: context.Background(), steps: maxSteps}
+	allocated := newAllocated(s.taken)
+	ctx := &budget{Context: context.Background(), steps: maxSteps}
 	for range min(int(pods), maxPods, max(1, int(maxCost/max(cost, 1)))) {
 		results, err := s.allocate(ctx, converted, allocated, claims)
 		if results == nil {
@@ -105,7 +106,7 @@ type question struct {
 }
 
 func (s state) question(d demand, pods int32) question {
-	return question{s.id, s.classes.id, s.takenID, d.id(), min(pods, maxPods)}
+	return question{inventory: s.id, classes: s.classes.id, taken: s.takenID, demand: d.id(), pods: min(pods, maxPods)}
 }
 
 // room returns how many of so many pods get their devices, and the allocator's error if that is why none does.
@@ -118,7 +119,7 @@ func (s state) room(d demand, pods int32) (int32, error) {
 	tried := int32(1) << bits.Len32(uint32(min(pods, maxPods)-1)) // a power of two, so that few questions differ
 	r := cached(key(s.question(d, tried)), func() result {
 		a := s.fill(d, tried)
-		return result{int32(len(a.pods)), a.failure()}
+		return result{pods: int32(len(a.pods)), err: a.failure()}
 	})
 	return min(r.pods, pods), r.err
 }
@@ -129,11 +130,12 @@ func (s state) allocate(ctx context.Context, published []*allocatorSlice, alloca
 	// The allocator relies on the API server's validation, which templates and CapacityRequests have not passed.
 	defer func() {
 		if cause := recover(); cause != nil {
-			results, err = nil, fmt.Errorf("the claims or the devices are invalid: %v", cause)
+			results = nil
+			err = fmt.Errorf("the claims or the devices are invalid: %v", cause)
 		}
 	}()
 	// An allocator caches the free counters, so it is valid for one state only.
-	allocator, err := structured.NewAllocator(ctx, features, allocated, classLister{s.classes}, published, selectors)
+	allocator, err := structured.NewAllocator(ctx, features, allocated, classLister{classes: s.classes}, published, selectors)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +210,8 @@ type budget struct {
 }
 
 func (b *budget) Err() error {
-	if b.steps--; b.steps < 0 {
+	b.steps--
+	if b.steps < 0 {
 		return errTooManySteps
 	}
 	return nil

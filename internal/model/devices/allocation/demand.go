@@ -105,7 +105,7 @@ func requestsOf(claims []*resourcev1.ResourceClaim) (all []request) {
 	for i, claim := range claims {
 		for j := range claim.Spec.Devices.Requests {
 			r := &claim.Spec.Devices.Requests[j]
-			all = append(all, request{i, r.Name, devices.Alternatives(r)})
+			all = append(all, request{claim: i, name: r.Name, alternatives: devices.Alternatives(r)})
 		}
 	}
 	return all

@@ -14,7 +14,7 @@ func (n Node) Guesses(p *capacity.Profile) (guesses, possible bool) {
 		return false, false
 	}
 	asked, guessed := n.split(n.demandOf(p))
-	if asked.own != nil || !p.Devices.Selective && len(guessed) == 0 {
+	if asked.own != nil || (!p.Devices.Selective && len(guessed) == 0) {
 		return false, false
 	}
 	return true, devices.Guess(p.Devices.Counts, n.listed, n.classes.hints) > 0

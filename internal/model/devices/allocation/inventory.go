@@ -40,7 +40,7 @@ func newInventory(published []*resourcev1.ResourceSlice) *inventory {
 		text, _ := s.Spec.DeepCopy().Marshal()
 		texts = append(texts, string(text))
 		for i := range s.Spec.Devices {
-			inv.devices = append(inv.devices, device{&s.Spec.Devices[i], s.Spec.Driver, s.Spec.Pool.Name})
+			inv.devices = append(inv.devices, device{Device: &s.Spec.Devices[i], driver: s.Spec.Driver, pool: s.Spec.Pool.Name})
 		}
 	}
 	inv.id = digest(texts...)
@@ -73,7 +73,7 @@ func (s state) match(r *resourcev1.DeviceSubRequest) match {
 	}
 	all := slices.Concat(class.Spec.Selectors, r.Selectors)
 	type key struct{ inventory, selectors string }
-	return cached(key{s.id, expressionsOf(all)}, func() (m match) {
+	return cached(key{inventory: s.id, selectors: expressionsOf(all)}, func() (m match) {
 		for i := 0; i < len(s.devices) && m.cost <= maxCost; i++ {
 			d := s.devices[i]
 			selected, cost, err := selects(all, d)

@@ -33,7 +33,8 @@ func (s state) footprints(unit string, claims []*resourcev1.ResourceClaim, a ans
 		f := footprint{unit: unit, devices: math.Inf(1)}
 		chosen := map[string]bool{}
 		for i, results := range a.pods {
-			count, shares := 0.0, map[resourcev1.QualifiedName]float64{}
+			count := 0.0
+			shares := map[resourcev1.QualifiedName]float64{}
 			for _, g := range results[r.claim].Devices.Results {
 				name, alternative, _ := strings.Cut(g.Request, "/")
 				if name != r.name || ptr.Deref(g.AdminAccess, false) {
@@ -45,7 +46,8 @@ func (s state) footprints(unit string, claims []*resourcev1.ResourceClaim, a ans
 					shares[capacity] += amount.AsApproximateFloat64()
 				}
 			}
-			if f.devices = min(f.devices, count); i == 0 {
+			f.devices = min(f.devices, count)
+			if i == 0 {
 				f.shares = shares
 			}
 			for capacity := range f.shares {
@@ -57,7 +59,8 @@ func (s state) footprints(unit string, claims []*resourcev1.ResourceClaim, a ans
 				f.among = append(f.among, s.usable(&r.alternatives[i])...)
 			}
 		}
-		if slices.Sort(f.among); len(f.among) > 0 {
+		slices.Sort(f.among)
+		if len(f.among) > 0 {
 			f.among = slices.Compact(f.among)
 			all = append(all, f)
 		}
@@ -128,7 +131,7 @@ func (s state) limitsOfSet(set []int, all []footprint) []limit {
 	}
 	limits := []limit{whole}
 	for _, name := range slices.Sorted(maps.Keys(capacities)) {
-		l := limit{capacities[name], map[string]float64{}}
+		l := limit{capacity: capacities[name], uses: map[string]float64{}}
 		for _, f := range within {
 			l.uses[f.unit] += f.shares[name]
 		}
@@ -160,7 +163,7 @@ func (s state) limitsOfCounters(all []footprint) (limits []limit) {
 	for _, slice := range s.slices {
 		for _, set := range slice.Spec.SharedCounters {
 			for _, name := range slices.Sorted(maps.Keys(set.Counters)) {
-				c := counter{slice.Spec.Driver, name}
+				c := counter{driver: slice.Spec.Driver, name: name}
 				if _, seen := totals[c]; !seen {
 					order = append(order, c)
 				}
@@ -169,12 +172,12 @@ func (s state) limitsOfCounters(all []footprint) (limits []limit) {
 		}
 	}
 	limitOf := func(capacity float64, weight func(counter) float64) limit {
-		l := limit{capacity, map[string]float64{}}
+		l := limit{capacity: capacity, uses: map[string]float64{}}
 		for _, f := range all {
 			l.uses[f.unit] += s.least(f, func(d device) (sum float64) {
 				for _, use := range d.ConsumesCounters {
 					for _, name := range slices.Sorted(maps.Keys(use.Counters)) {
-						sum += weight(counter{d.driver, name}) * leastConsumed(use, name)
+						sum += weight(counter{driver: d.driver, name: name}) * leastConsumed(use, name)
 					}
 				}
 				return sum

@@ -72,7 +72,8 @@ func stateOf(classes *Classes, published []*resourcev1.ResourceSlice, pods []*co
 		text, _ := taken[i].Marshal() // generated code that does not fail
 		texts = append(texts, string(text))
 	}
-	s.taken, s.takenID = taken, digest(slices.Sorted(slices.Values(texts))...)
+	s.taken = taken
+	s.takenID = digest(slices.Sorted(slices.Values(texts))...)
 	return s
 }
 
@@ -139,7 +140,9 @@ func (n Node) split(d demand) (asked demand, guessed capacity.Resources) {
 	return asked, guessed
 }
 
-func (n Node) demandOf(p *capacity.Profile) demand { return demand{p.Devices, n.classes.directOf(p)} }
+func (n Node) demandOf(p *capacity.Profile) demand {
+	return demand{own: p.Devices, direct: n.classes.directOf(p)}
+}
 
 // Covers implements fit.Devices.
 func (n Node) Covers(p *capacity.Profile) capacity.Resources {
@@ -203,9 +206,12 @@ func (n Node) With(p *capacity.Profile, pods int32) fit.Devices {
 	id := d.id()
 	n.added = slices.Clone(n.added)
 	if i := slices.IndexFunc(n.added, func(a added) bool { return a.id() == id }); i < 0 {
-		n.added = append(n.added, added{d, pods})
-	} else if n.added[i].pods += pods; n.added[i].pods == 0 {
-		n.added = slices.Delete(n.added, i, i+1)
+		n.added = append(n.added, added{demand: d, pods: pods})
+	} else {
+		n.added[i].pods += pods
+		if n.added[i].pods == 0 {
+			n.added = slices.Delete(n.added, i, i+1)
+		}
 	}
 	return n
 }

@@ -42,7 +42,7 @@ func (c *Classes) WithRules(all []*TaintRule) *Classes {
 	for _, r := range slices.SortedFunc(slices.Values(all), func(a, b *TaintRule) int { return strings.Compare(a.Name, b.Name) }) {
 		taint := resourcev1.DeviceTaint{Key: r.Spec.Taint.Key, Value: r.Spec.Taint.Value, Effect: resourcev1.DeviceTaintEffect(r.Spec.Taint.Effect)}
 		if r.Spec.DeviceSelector != nil && repels(taint, nil) { // without a selector, a rule selects nothing
-			out.rules = append(out.rules, rule{*r.Spec.DeviceSelector, taint})
+			out.rules = append(out.rules, rule{DeviceTaintSelector: *r.Spec.DeviceSelector, taint: taint})
 		}
 	}
 	return &out
@@ -77,7 +77,7 @@ func (c *Classes) taintsOf(d deviceID) (taints []resourcev1.DeviceTaint) {
 func idsOf(published []*resourcev1.ResourceSlice) (ids []deviceID) {
 	for _, s := range published {
 		for i := range s.Spec.Devices {
-			ids = append(ids, deviceID{s.Spec.Driver, s.Spec.Pool.Name, s.Spec.Devices[i].Name})
+			ids = append(ids, deviceID{driver: s.Spec.Driver, pool: s.Spec.Pool.Name, name: s.Spec.Devices[i].Name})
 		}
 	}
 	return ids

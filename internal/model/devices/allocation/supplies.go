@@ -22,7 +22,8 @@ func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.Device
 	if classes == nil {
 		return nil
 	}
-	out, units := &fleetpb.ClusterDevices{}, classes.unitsOf(needs)
+	out := &fleetpb.ClusterDevices{}
+	units := classes.unitsOf(needs)
 	for _, t := range offered {
 		state{inventory: unpack(t.GetPools()), classes: classes}.addClasses(units)
 	}
@@ -43,7 +44,8 @@ func Supplies(classes *Classes, needs []capacity.Need, offered []*fleetpb.Device
 	for _, g := range groups {
 		_, known := byID[g.ID]
 		supply := add(g.ID, g.Packed, g.Devices)
-		if supply.Machines = g.machines; !known {
+		supply.Machines = g.machines
+		if !known {
 			supply.Template.Pools = g.Packed
 		}
 	}
@@ -127,7 +129,7 @@ type unit struct {
 func (s state) unit(name string, d demand) unit {
 	type key question
 	return cached(key(s.question(d, maxPods)), func() unit {
-		if d.own != nil && !s.knows(d.own) || d.own == nil && !s.has(s.classes.byResource[corev1.ResourceName(name)].Name) {
+		if (d.own != nil && !s.knows(d.own)) || (d.own == nil && !s.has(s.classes.byResource[corev1.ResourceName(name)].Name)) {
 			return unit{}
 		}
 		a := s.fill(d, maxPods)
@@ -156,7 +158,8 @@ func groupMachines(machines map[string]*Hardware, selectors string) (groups []*g
 			continue
 		}
 		if byID[g.ID] == nil {
-			byID[g.ID], groups = g, append(groups, g)
+			byID[g.ID] = g
+			groups = append(groups, g)
 		}
 		byID[g.ID].machines = append(byID[g.ID].machines, machine)
 	}

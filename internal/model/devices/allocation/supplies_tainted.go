@@ -37,7 +37,7 @@ func (c *Classes) addTainted(out *fleetpb.ClusterDevices, units map[string]deman
 	if len(c.rules) == 0 {
 		return
 	}
-	t := taintedSupplies{c, units, machines, grantsByDevice(machines.Claims)}
+	t := taintedSupplies{classes: c, units: units, machines: machines, held: grantsByDevice(machines.Claims)}
 	for _, supply := range out.Supplies {
 		template := templates[supply.Template.Id]
 		supply.TaintedNewNode = t.answer(supply, c.ofNewNode(template), supply.Machines)
@@ -57,7 +57,7 @@ func grantsByDevice(claims []*resourcev1.ResourceClaim) map[deviceID][]grant {
 			continue
 		}
 		for _, g := range claim.Status.Allocation.Devices.Results {
-			if id := (deviceID{g.Driver, g.Pool, g.Device}); !ptr.Deref(g.AdminAccess, false) {
+			if id := (deviceID{driver: g.Driver, pool: g.Pool, name: g.Device}); !ptr.Deref(g.AdminAccess, false) {
 				held[id] = append(held[id], g)
 			}
 		}

@@ -33,10 +33,13 @@ func Apply(in *plan.Cluster, offerings []capacity.Offering, supplies Supplies) {
 		return
 	}
 	t := newTable(in.Needs)
-	sizes, offered, running := make([]capacity.Resources, len(offerings)), make([]*node, len(offerings)), make([]*node, len(in.Machines))
+	sizes := make([]capacity.Resources, len(offerings))
+	offered := make([]*node, len(offerings))
+	running := make([]*node, len(in.Machines))
 	for i := range offerings {
 		o := &offerings[i]
-		if sizes[i] = in.Allocatable[o.Name]; sizes[i] == nil {
+		sizes[i] = in.Allocatable[o.Name]
+		if sizes[i] == nil {
 			sizes[i] = o.Allocatable
 		}
 		offered[i] = t.nodeFor(supplies.Offering(o.Name), sizes[i])
@@ -48,7 +51,8 @@ func Apply(in *plan.Cluster, offerings []capacity.Offering, supplies Supplies) {
 		return
 	}
 	t.addResources()
-	in.Needs, in.Machines = slices.Clone(in.Needs), slices.Clone(in.Machines)
+	in.Needs = slices.Clone(in.Needs)
+	in.Machines = slices.Clone(in.Machines)
 	for i := range in.Needs {
 		in.Needs[i].Profile.Resources = t.requestsOf(&in.Needs[i].Profile)
 	}

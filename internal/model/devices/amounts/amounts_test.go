@@ -61,8 +61,12 @@ func TestPodsFitExactlyIfTheyKeepTheAmountsAndLimitsOfTheirNode(t *testing.T) {
 		}
 		fits := apply(needs, 0, supplies)
 		for range 200 {
-			node, pods := fmt.Sprint(r.IntN(len(supplies))), make([]int64, kinds)
-			pods[r.IntN(kinds)], pods[r.IntN(kinds)] = r.Int64N(9), r.Int64N(4)
+			node := fmt.Sprint(r.IntN(len(supplies)))
+			pods := make([]int64, kinds)
+			first := r.IntN(kinds)
+			second := r.IntN(kinds)
+			pods[first] = r.Int64N(9)
+			pods[second] = r.Int64N(4)
 			if want := keeps(supplies[node], needs, pods); fits(node, pods...) != want {
 				t.Fatalf("seed %d: %v pods fit on %v: %t, want %t", seed, pods, supplies[node], !want, want)
 			}
@@ -95,7 +99,8 @@ func keeps(s *fleetpb.DeviceSupply, needs []capacity.Need, pods []int64) bool {
 			return false
 		}
 		for j, l := range s.GetLimits() {
-			if used[j] += pods[i] * l.GetUses()[n.ID]; used[j] > l.GetCapacity() {
+			used[j] += pods[i] * l.GetUses()[n.ID]
+			if used[j] > l.GetCapacity() {
 				return false
 			}
 		}
@@ -104,10 +109,13 @@ func keeps(s *fleetpb.DeviceSupply, needs []capacity.Need, pods []int64) bool {
 }
 
 func TestThousandsOfKindsTakeFewResources(t *testing.T) {
-	in, supply := &plan.Cluster{}, &fleetpb.DeviceSupply{Amounts: map[string]int64{}, Limits: []*fleetpb.DeviceLimit{{Capacity: 8, Uses: map[string]int64{}}}}
+	in := &plan.Cluster{}
+	supply := &fleetpb.DeviceSupply{Amounts: map[string]int64{}, Limits: []*fleetpb.DeviceLimit{{Capacity: 8, Uses: map[string]int64{}}}}
 	for i := range 2000 {
 		n := claimant(fmt.Sprint("k", i), 1, true)
-		in.Needs, supply.Amounts[n.ID], supply.Limits[0].Uses[n.ID] = append(in.Needs, n), 8, 1
+		in.Needs = append(in.Needs, n)
+		supply.Amounts[n.ID] = 8
+		supply.Limits[0].Uses[n.ID] = 1
 	}
 	Apply(in, []capacity.Offering{{Name: "gpu"}}, Supplies{Offering: func(string) *fleetpb.DeviceSupply { return supply }})
 	if size := in.Allocatable["gpu"]; len(size) != 1 || !in.Needs[1999].Profile.Resources.Fits(size) {

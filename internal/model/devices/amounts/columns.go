@@ -75,7 +75,7 @@ func (t *table) columnsOfLimits() (columns []*column) {
 			}
 			if i < 0 {
 				i = len(columns)
-				columns = append(columns, &column{map[int]int64{}, map[*node]int64{}})
+				columns = append(columns, &column{uses: map[int]int64{}, amounts: map[*node]int64{}})
 			}
 			columns[i].amounts[n] = l.capacity
 			for unit, use := range l.uses {
@@ -124,11 +124,12 @@ func allowed(columns []*column, n *node, unit int) int64 {
 
 // addAccess adds columns that keep claims off the nodes that have no room for them. Claims with the same nodes share one.
 func (t *table) addAccess(columns []*column) []*column {
-	limits, byNodes := columns, map[string]*column{}
+	limits := columns
+	byNodes := map[string]*column{}
 	for i, u := range t.units {
 		wrong := func(n *node) bool { return n.amounts[i] == 0 && allowed(limits, n, i) > 0 }
 		inColumn := slices.ContainsFunc(limits, func(c *column) bool { return c.uses[i] > 0 })
-		if u.claims == nil || inColumn && !slices.ContainsFunc(t.nodes, wrong) {
+		if u.claims == nil || (inColumn && !slices.ContainsFunc(t.nodes, wrong)) {
 			continue
 		}
 		nodes := make([]byte, len(t.nodes))
@@ -138,7 +139,8 @@ func (t *table) addAccess(columns []*column) []*column {
 		c := byNodes[string(nodes)]
 		if c == nil {
 			c = &column{uses: map[int]int64{}}
-			byNodes[string(nodes)], columns = c, append(columns, c)
+			byNodes[string(nodes)] = c
+			columns = append(columns, c)
 		}
 		c.uses[i] = 1
 	}

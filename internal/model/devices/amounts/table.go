@@ -71,7 +71,9 @@ type nodeKey struct {
 }
 
 func newTable(needs []capacity.Need) *table {
-	units, counted, ofGroup := map[string]unit{}, capacity.Resources{}, map[string]*capacity.DeviceClaims{}
+	units := map[string]unit{}
+	counted := capacity.Resources{}
+	ofGroup := map[string]*capacity.DeviceClaims{}
 	for i := range needs {
 		p := &needs[i].Profile
 		if c := p.Devices; c != nil {
@@ -125,11 +127,12 @@ func (t *table) nodeFor(supply *fleetpb.DeviceSupply, allocatable capacity.Resou
 		}
 	}
 	if len(supply.GetAmounts()) == 0 {
-		if supply = nil; counts == nil {
+		supply = nil
+		if counts == nil {
 			return nil
 		}
 	}
-	key := nodeKey{supply, string(counts)}
+	key := nodeKey{supply: supply, counts: string(counts)}
 	if t.known[key] == nil {
 		t.known[key] = t.newNode(supply, allocatable)
 		t.nodes = append(t.nodes, t.known[key])
@@ -142,7 +145,8 @@ const ample = 1 << 20
 
 func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resources) *node {
 	n := &node{supply: supply, amounts: make([]int64, len(t.units)), resources: capacity.Resources{}}
-	byCounts, ofPlugin := map[corev1.ResourceName][]int64{}, map[int]bool{}
+	byCounts := map[corev1.ResourceName][]int64{}
+	ofPlugin := map[int]bool{}
 	for i, u := range t.units {
 		amount, answered := supply.GetAmounts()[u.name]
 		tainted := slices.Contains(supply.GetTaintedUnits(), u.name)
@@ -150,7 +154,7 @@ func (t *table) newNode(supply *fleetpb.DeviceSupply, allocatable capacity.Resou
 			answered = false // a device plugin may provide more
 			ofPlugin[i] = true
 		}
-		if answered || u.claims != nil && (u.claims.Selective || len(u.counts) == 0) {
+		if answered || (u.claims != nil && (u.claims.Selective || len(u.counts) == 0)) {
 			n.amounts[i] = amount
 			continue
 		}
@@ -206,7 +210,7 @@ func (n *node) addLimit(t *table, amount int64, uses []int64) {
 	for i := range uses {
 		uses[i] /= divisor
 	}
-	n.limits = append(n.limits, limit{amount / divisor, uses})
+	n.limits = append(n.limits, limit{capacity: amount / divisor, uses: uses})
 }
 
 func gcd(a, b int64) int64 {
