@@ -28,7 +28,7 @@ import (
 	"github.com/drover-sh/drover/bench/internal/services"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
-	podgangs "github.com/drover-sh/drover/internal/scheduling/gangs"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // podsOfWorkload is also the number of pods on a node of a generatedCluster.
@@ -114,7 +114,7 @@ func (c *generatedCluster) pod(i int) client.Object {
 		owner.APIVersion = "batch.volcano.sh/v1alpha1"
 		owner.Kind = "Job"
 		p.Spec.SchedulerName = "volcano"
-		p.Annotations[podgangs.AnnotationVolcano] = key.Name
+		p.Annotations[pending.AnnotationVolcano] = key.Name
 		p.Labels["volcano.sh/task-index"] = fmt.Sprint(i % podsOfWorkload)
 	} else {
 		services.Rules[workload%len(services.Rules)].Constrain(&p.Spec, key.Name)

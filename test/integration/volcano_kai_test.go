@@ -18,13 +18,14 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // batchScheduler is Volcano or KAI.
 type batchScheduler struct{ name, annotation, api string }
 
 var (
-	volcano = batchScheduler{"volcano", gangs.AnnotationVolcano, "scheduling.volcano.sh/v1beta1"}
+	volcano = batchScheduler{"volcano", pending.AnnotationVolcano, "scheduling.volcano.sh/v1beta1"}
 	kai     = batchScheduler{"kai-scheduler", gangs.AnnotationKAI, "scheduling.run.ai/v2alpha2"}
 )
 

@@ -17,6 +17,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 type cluster struct {
@@ -84,7 +85,7 @@ func proposed(node string) option {
 func (c *cluster) pods(n int, options ...option) []*corev1.Pod {
 	for range n {
 		name := fmt.Sprintf("p%02d", len(c.all))
-		b := builders.Pod("ns", name).UID(name).Owner("ReplicaSet", "r").Requests("cpu", "1").Scheduler("volcano").Annotation(gangs.AnnotationVolcano, "g")
+		b := builders.Pod("ns", name).UID(name).Owner("ReplicaSet", "r").Requests("cpu", "1").Scheduler("volcano").Annotation(pending.AnnotationVolcano, "g")
 		for _, o := range options {
 			o(b)
 		}
@@ -159,7 +160,7 @@ func TestAGangAsksForWhatItsMinimumLacks(t *testing.T) {
 		"more pods":                  {[]pods{of(10)}, []string{"10 g min 8"}},
 		"fewer pods":                 {[]pods{of(7)}, nil},
 		"two shapes":                 {[]pods{of(1, large), of(7)}, []string{"1 g min 8", "7 g min 8"}},
-		"the other annotation":       {[]pods{of(8, annotated(gangs.AnnotationVolcano, ""), annotated(gangs.AnnotationVolcanoAlias, "g"))}, []string{"8 g min 8"}},
+		"the other annotation":       {[]pods{of(8, annotated(pending.AnnotationVolcano, ""), annotated(pending.AnnotationVolcanoAlias, "g"))}, []string{"8 g min 8"}},
 		"a renamed Volcano":          {[]pods{of(8, scheduler("batch"))}, []string{"8 g min 8"}},
 		"another scheduler":          {[]pods{of(7, scheduler("default-scheduler"))}, []string{"7"}},
 		"some run on a machine":      {[]pods{of(3, on("machine")), of(5)}, []string{"8 g min 8"}},
@@ -237,10 +238,10 @@ func TestTheRollUpFollowsChanges(t *testing.T) {
 		"the annotation comes and goes": func(c *cluster) {
 			c.volcano("g", "spec: {minMember: 2}")
 			c.requested(1)
-			c.requested(1, annotated(gangs.AnnotationVolcano, ""))
+			c.requested(1, annotated(pending.AnnotationVolcano, ""))
 			c.expect("1")
 			late := c.all[1].DeepCopy()
-			late.Annotations[gangs.AnnotationVolcano] = "g"
+			late.Annotations[pending.AnnotationVolcano] = "g"
 			c.upsert(late)
 			c.expect("2 g min 2")
 			c.upsert(c.all[1])
@@ -294,7 +295,7 @@ func TestTheRollUpFollowsChanges(t *testing.T) {
 			c.volcano("g", "spec: {minMember: 4}")
 			c.volcano("h", "spec: {minMember: 4}")
 			c.requested(4)
-			c.requested(4, annotated(gangs.AnnotationVolcano, "h"))
+			c.requested(4, annotated(pending.AnnotationVolcano, "h"))
 			c.expect("4 g min 4")
 			c.volcano("h", "spec: {minMember: 4}, status: {phase: Inqueue}")
 			c.expect("4 h min 4")
@@ -350,7 +351,7 @@ func TestTheRollUpFollowsChanges(t *testing.T) {
 			c.volcano("g", "spec: {minMember: 4}")
 			c.volcano("h", "spec: {minMember: 2}")
 			c.requested(4)
-			c.requested(2, annotated(gangs.AnnotationVolcano, "h"))
+			c.requested(2, annotated(pending.AnnotationVolcano, "h"))
 			c.expect("4 g min 4")
 			c.verdict(0, plan.VerdictShort)
 			c.expect("2 h min 2", "4 g min 4")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // Kind is a kind of object that a Tracker reads.
@@ -43,16 +44,12 @@ func (k Key) String() string {
 	return fmt.Sprintf("%s %s of %s", k.Kind.Name, k.Name, k.Kind.Resource.Group)
 }
 
-// Annotations of a pod with the name of its PodGroup.
-const (
-	AnnotationVolcano      = "scheduling.k8s.io/group-name"
-	AnnotationVolcanoAlias = "scheduling.volcano.sh/group-name"
-	AnnotationKAI          = "pod-group-name"
-)
+// AnnotationKAI is the annotation of a pod with the name of its PodGroup in KAI.
+const AnnotationKAI = "pod-group-name"
 
 // groupOf returns the pod's PodGroup. Volcano and KAI can run under any name, so it only excludes the names of other schedulers.
 func groupOf(pod *corev1.Pod) (key Key, found bool) {
-	volcano := Key{Kind: volcanoGroup, Namespace: pod.Namespace, Name: volcanoGroupName(pod)}
+	volcano := Key{Kind: volcanoGroup, Namespace: pod.Namespace, Name: pending.VolcanoGroupName(pod)}
 	kai := Key{Kind: kaiGroup, Namespace: pod.Namespace, Name: pod.Annotations[AnnotationKAI]}
 	switch pod.Spec.SchedulerName {
 	case "", corev1.DefaultSchedulerName, "drover-scheduler":

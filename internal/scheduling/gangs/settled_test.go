@@ -9,6 +9,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 func TestRunningPodsAddNoWork(t *testing.T) {
@@ -70,7 +71,7 @@ func TestARunningGangUsesItsQueueUntilItsPodsAreGone(t *testing.T) {
 	c.expect("2 g min 2")
 	c.queue("default", "spec: {capability: {cpu: 2}}")
 	c.volcano("next", "spec: {minMember: 1}")
-	c.requested(1, annotated(gangs.AnnotationVolcano, "next"))
+	c.requested(1, annotated(pending.AnnotationVolcano, "next"))
 	c.expect("2 g min 2")
 	key := types.NamespacedName{Namespace: "ns", Name: running[1].Name}
 	c.rollup.DeletePod(key)

@@ -13,18 +13,6 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// reasonSchedulable is Volcano's reason for a member that would fit, while its gang does not.
-const reasonSchedulable = "Schedulable"
-
-// WaitsForGang reports whether a pod's condition PodScheduled says that the pod would fit, but its gang does not.
-func WaitsForGang(pod *corev1.Pod, c *corev1.PodCondition) bool {
-	return c.Reason == reasonSchedulable && volcanoGroupName(pod) != ""
-}
-
-func volcanoGroupName(pod *corev1.Pod) string {
-	return cmp.Or(pod.Annotations[AnnotationVolcano], pod.Annotations[AnnotationVolcanoAlias])
-}
-
 // proposedNode returns the node that Volcano would give to a pending pod; empty if it names none.
 func proposedNode(pod *corev1.Pod) string {
 	_, rest, _ := strings.Cut(schedulerMessage(pod), " be assigned to ")

@@ -8,7 +8,6 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/scheduling/gangs"
 )
 
 // Unschedulable returns the condition with which a scheduler says that it has found no node for the pod or its gang; nil unless
@@ -22,7 +21,7 @@ func Unschedulable(pod *corev1.Pod) *corev1.PodCondition {
 		if c.Type != corev1.PodScheduled || c.Status != corev1.ConditionFalse {
 			continue
 		}
-		if c.Reason == corev1.PodReasonUnschedulable || gangs.WaitsForGang(pod, c) {
+		if c.Reason == corev1.PodReasonUnschedulable || waitsForGang(pod, c) {
 			return c
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/scheduling/gangs"
+	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // annotationPrefixes are the prefixes of annotations that the manager reads. The cache drops the others, which can be large.
@@ -33,7 +34,7 @@ var annotationPrefixes = []string{
 	corev1.BetaStorageClassAnnotation, // of claims
 	volume.AnnSelectedNode,            // of claims
 	corev1.PodDeletionCost,
-	gangs.AnnotationVolcanoAlias,
+	pending.AnnotationVolcanoAlias,
 	gangs.AnnotationKAI,
 	capacity.AnnotationSafeToEvict,
 	capacity.AnnotationDoNotDisrupt,
