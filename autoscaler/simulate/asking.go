@@ -32,12 +32,12 @@ func (b *NodeBehaviour) rejects(pod *corev1.Pod) bool {
 	return len(b.Rejects) > 0 && labels.SelectorFromSet(b.Rejects).Matches(labels.Set(pod.Labels))
 }
 
-// asking asks the scheduler's filters about new nodes, as the plugin CapacityRequest does. To the Asker, it is a framework that also has
+// asking asks the scheduler's filters about new nodes, as the plugin CapacityRequest does. To the FilterRunner, it is a framework that also has
 // the filter of the scenario.
 type asking struct {
-	c     *cluster
-	cloud *cloud
-	asker *exclusions.Asker
+	c       *cluster
+	cloud   *cloud
+	filters *exclusions.FilterRunner
 	// filtered: the scenario has a filter.
 	filtered bool
 }
@@ -49,7 +49,7 @@ func startAsking(c *cluster, cloud *cloud) {
 	}
 	a := &asking{c: c, cloud: cloud,
 		filtered: slices.ContainsFunc(slices.Collect(maps.Values(cloud.behaviours)), func(b *NodeBehaviour) bool { return len(b.Rejects) > 0 })}
-	a.asker = exclusions.NewAsker(a, offeredTo(c), c.judge.Profile, c.agenda)
+	a.filters = exclusions.NewFilterRunner(a, offeredTo(c), c.judge.Profile, c.agenda)
 	c.scheduler.asking = a
 }
 
@@ -119,7 +119,7 @@ func (a *asking) postFilter(ctx context.Context, state fwk.CycleState, failed *c
 	if a == nil || statuses.Len() == 0 || capacity.IsDaemonPod(failed) {
 		return
 	}
-	for _, changed := range a.asker.Ask(ctx, state, failed) {
+	for _, changed := range a.filters.Ask(ctx, state, failed) {
 		if p := a.c.pod(client.ObjectKeyFromObject(changed)); p != nil && p.phase == unbound && p.requested {
 			if decision := a.c.decide(p, nil); decision.Request {
 				a.c.writeRequest(p, decision)
@@ -133,7 +133,7 @@ func (a *asking) answered(pod *corev1.Pod, profile capacity.Profile) capacity.Pr
 	if a == nil {
 		return profile
 	}
-	if answer := a.asker.Answer(pod); answer != nil {
+	if answer := a.filters.Answer(pod); answer != nil {
 		profile.Exclusions = answer.Exclusions
 	}
 	return profile

@@ -19,7 +19,7 @@ const duePeriod = 2 * time.Second
 
 // asking keeps the exclusions in the requests of pending pods up to date.
 type asking struct {
-	*exclusions.Asker
+	*exclusions.FilterRunner
 	writer    *demand.Writer
 	activator fwk.PodActivator
 	pending   func(*corev1.Pod) bool

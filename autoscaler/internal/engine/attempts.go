@@ -8,9 +8,9 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// attempts pauses the claims of gangs that have had to give them up, usually as the other cluster could not drain enough machines. Otherwise such a
+// gangClaimBackoff pauses the claims of gangs that have had to give them up, usually as the other cluster could not drain enough machines. Otherwise such a
 // gang would launch a part of its machines after each pause of the brake Refusal.
-type attempts struct {
+type gangClaimBackoff struct {
 	*scope.Scope
 	// claiming: the last plan had claims.
 	claiming bool
@@ -24,7 +24,7 @@ type attempts struct {
 const maxClaimFailures = 5
 
 // follow records a plan.
-func (a *attempts) follow(now time.Time, p *plan.Plan) {
+func (a *gangClaimBackoff) follow(now time.Time, p *plan.Plan) {
 	var short []string
 	for _, v := range p.Verdicts {
 		if isShort(v) {
@@ -40,11 +40,11 @@ func (a *attempts) follow(now time.Time, p *plan.Plan) {
 		a.retryAt = time.Time{}
 	case a.claiming && len(p.Claims) == 0:
 		a.failures = min(a.failures+1, maxClaimFailures)
-		a.retryAt = a.After(now, a.Policy.KeptBackoff<<a.failures)
+		a.retryAt = a.RequeueAfter(now, a.Policy.KeptBackoff<<a.failures)
 	}
 	a.claiming = len(p.Claims) > 0
 	a.short = short
 }
 
 // paused reports whether the cluster may claim no machines now.
-func (a *attempts) paused(now time.Time) bool { return a.Before(now, a.retryAt) }
+func (a *gangClaimBackoff) paused(now time.Time) bool { return a.RequeueIfBefore(now, a.retryAt) }

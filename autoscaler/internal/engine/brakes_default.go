@@ -48,7 +48,7 @@ func (b *brakes) defaultBudget(now time.Time) int32 {
 			withPods++
 		}
 		drains := (m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained) || (m.AwaitsReplacement() && b.demand.HasPods(m))
-		lingers := drains && !m.StoppingSince.IsZero() && !b.Before(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
+		lingers := drains && !m.StoppingSince.IsZero() && !b.RequeueIfBefore(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
 		if drains && !lingers && !m.Unready(now) {
 			draining++
 		}

@@ -46,7 +46,7 @@ func TestBudget(t *testing.T) {
 				c.machines.Add(m)
 			}
 			c.reclaims.all = []*instruction{{Want: 1}}
-			if got, changes := c.brakes.budget(test.now, surplusRemoval), c.Turn.Deadline; got != test.want || !changes.Equal(test.changes) {
+			if got, changes := c.brakes.budget(test.now, surplusRemoval), c.QueueEntry.Deadline; got != test.want || !changes.Equal(test.changes) {
 				t.Errorf("got %d until %s, want %d until %s", got, changes, test.want, test.changes)
 			}
 		})
@@ -89,7 +89,7 @@ func TestTheBudgetOfAGroupEndsOnlyItsOwnMerges(t *testing.T) {
 	}
 	c.groups.update(now)
 	c.groups.describe(now, in)
-	c.reviews.describe(now, in, false)
+	c.consolidation.describe(now, in, false)
 	if !in.Review.Merge || !in.Machines[0].NoMerge || in.Machines[1].NoMerge {
 		t.Errorf("merges are tried: %t; machines: %+v", in.Review.Merge, in.Machines)
 	}

@@ -56,10 +56,10 @@ func (s *repairs) run(now time.Time) {
 		if s.outlastsHold(now, m) {
 			s.held = true
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
-			allowed = anyReady && running == 0 && !s.Before(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
+			allowed = anyReady && running == 0 && !s.RequeueIfBefore(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
 		allowed = allowed && s.brakes.groups.allowsRepair(now, m.NodeGroup)
-		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.Evidence.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
+		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
@@ -67,7 +67,7 @@ func (s *repairs) run(now time.Time) {
 }
 
 func beingRepaired(now time.Time, s *scope.Scope, m *machine.Machine) bool {
-	return m.Replaced.Kind == machine.ReplacedUnready && s.Before(now, m.Since.Add(repairedWithin))
+	return m.Replaced.Kind == machine.ReplacedUnready && s.RequeueIfBefore(now, m.Since.Add(repairedWithin))
 }
 
 // outlastsHold records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,
@@ -78,9 +78,9 @@ func (s *repairs) outlastsHold(now time.Time, m *machine.Machine) bool {
 		s.machines.EndOutage(m)
 	case s.outage && m.Downtime.Get().OutageSince.IsZero():
 		m.Downtime.Edit().OutageSince = m.Downtime.Get().UnreadySince
-		s.Store()
+		s.ScheduleSave()
 	}
-	return !m.Downtime.Get().OutageSince.IsZero() && !s.Before(now, m.Downtime.Get().OutageSince.Add(outageHold))
+	return !m.Downtime.Get().OutageSince.IsZero() && !s.RequeueIfBefore(now, m.Downtime.Get().OutageSince.Add(outageHold))
 }
 
 func (s *repairs) start(now time.Time, m *machine.Machine) {

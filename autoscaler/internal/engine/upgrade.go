@@ -130,7 +130,7 @@ func movePlaces(s *lifecycle.Machines, from, to string, want int32) (moved int32
 				delete(pods, from)
 			}
 			m.Allotment.Pods = pods
-			s.Store()
+			s.ScheduleSave()
 			moved++
 		}
 	}

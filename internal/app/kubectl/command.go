@@ -108,17 +108,17 @@ func (c *command) why() *cobra.Command {
 				return err
 			}
 			kinds := append(droverKinds(), &kueue.WorkloadList{})
-			explain := func(s *survey) (*Why, error) { return s.explain(namespace, parseTarget(args[0], mapper)) }
+			explain := func(s *clusterSnapshot) (*Why, error) { return s.explain(namespace, parseTarget(args[0], mapper)) }
 			if name, isNode := nodeNamed(args[0]); isNode {
 				kinds = nodeKinds()
-				explain = func(s *survey) (*Why, error) { return explainNode(s, name) }
+				explain = func(s *clusterSnapshot) (*Why, error) { return explainNode(s, name) }
 			}
 			o, err := readObjects(cmd.Context(), reader, kinds)
 			if err != nil {
 				return err
 			}
 			o.readGangs(cmd.Context(), reader)
-			w, err := explain(newSurvey(o, c.clock))
+			w, err := explain(newClusterSnapshot(o, c.clock))
 			if err != nil {
 				return err
 			}
@@ -194,7 +194,7 @@ func (c *command) status() *cobra.Command {
 				return err
 			}
 			o.readGangs(cmd.Context(), reader)
-			s := newSurvey(o, c.clock)
+			s := newClusterSnapshot(o, c.clock)
 			if !s.installed() {
 				return fmt.Errorf("drover is not installed in this cluster; kubectl drover plan needs no installation")
 			}
@@ -243,7 +243,7 @@ func (c *command) follow(ctx context.Context, out io.Writer, reader client.Reade
 		o.unread = before.unread
 		o.readGangs(ctx, direct)
 		var text strings.Builder
-		if err := c.print(&text, newSurvey(o, c.clock).status()); err != nil {
+		if err := c.print(&text, newClusterSnapshot(o, c.clock).status()); err != nil {
 			return err
 		}
 		if text.String() != shown {

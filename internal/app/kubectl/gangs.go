@@ -53,7 +53,7 @@ func (o *objects) listGangKind(ctx context.Context, reader client.Reader, kind g
 }
 
 // explainGang reports whether the pod's PodGroup keeps it out of the roll-up. The pod may be nil.
-func (s *survey) explainGang(w *Why, pod *corev1.Pod) bool {
+func (s *clusterSnapshot) explainGang(w *Why, pod *corev1.Pod) bool {
 	if warning := s.gangResult.Warnings[pod]; warning != "" {
 		w.add("gang", "Warning: %s.", warning)
 	}
@@ -65,12 +65,12 @@ func (s *survey) explainGang(w *Why, pod *corev1.Pod) bool {
 }
 
 // gangStops reports whether a pod's PodGroup explains why it has no request. Schedulers do not try a pod whose PodGroup or queue is missing.
-func (s *survey) gangStops(pod *corev1.Pod, tried bool) bool {
+func (s *clusterSnapshot) gangStops(pod *corev1.Pod, tried bool) bool {
 	return s.gangResult.Held[pod].Cause == gangs.Refused || (!tried && s.gangResult.Warnings[pod] != "")
 }
 
 // countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.
-func (c *comparison) countPods() {
+func (c *planBuilder) countPods() {
 	c.workloads = map[string]map[string]bool{}
 	c.waiting = map[string]int32{}
 	result := c.objects.gangs.Apply(c.rollup)
@@ -97,7 +97,7 @@ func (c *comparison) countPods() {
 	}
 }
 
-func (c *comparison) noteOnce(note string) {
+func (c *planBuilder) noteOnce(note string) {
 	if !slices.Contains(c.Notes, note) {
 		c.Notes = append(c.Notes, note)
 	}

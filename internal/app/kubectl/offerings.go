@@ -42,7 +42,7 @@ func hasPrefix(prefixes []string) func(string) bool {
 }
 
 // offerings returns those of the NodePools, or else each instance type of the price list for each pool of the example nodes.
-func (c *comparison) offerings(demand *capacity.Snapshot) []capacity.Offering {
+func (c *planBuilder) offerings(demand *capacity.Snapshot) []capacity.Offering {
 	if c.prices.nodePools != nil {
 		return c.nodePoolOfferings()
 	}

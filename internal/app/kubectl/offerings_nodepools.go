@@ -17,7 +17,7 @@ import (
 const labelReservation = "karpenter.k8s.aws/capacity-reservation-id"
 
 // nodePoolOfferings returns the offerings of the NodePools.
-func (c *comparison) nodePoolOfferings() (out []capacity.Offering) {
+func (c *planBuilder) nodePoolOfferings() (out []capacity.Offering) {
 	kind := func(labels map[string]string) [2]string {
 		return [2]string{labels[nodepool.LabelNodePool], labels[corev1.LabelInstanceTypeStable]}
 	}
@@ -43,7 +43,7 @@ func (c *comparison) nodePoolOfferings() (out []capacity.Offering) {
 }
 
 // limits returns what some running nodes leave of the reservations, and of the limits of the NodePools.
-func (c *comparison) limits(running []*corev1.Node) (limits []plan.Limit) {
+func (c *planBuilder) limits(running []*corev1.Node) (limits []plan.Limit) {
 	for i := range c.prices.types {
 		o := &c.prices.types[i].Offering
 		if c.prices.nodePools[o.Labels[nodepool.LabelNodePool]] != nil && o.Labels[labelReservation] != "" {
@@ -79,7 +79,7 @@ func correct(o *capacity.Offering, nodes []*corev1.Node) {
 }
 
 // reservationLimit is what is left of a reservation. It is known to hold its present nodes, and one more unless it is full.
-func (c *comparison) reservationLimit(o *capacity.Offering, running []*corev1.Node) plan.Limit {
+func (c *planBuilder) reservationLimit(o *capacity.Offering, running []*corev1.Node) plan.Limit {
 	id := o.Labels[labelReservation]
 	limit := plan.Limit{Text: "the known size of the reservation " + id, Unit: plan.UnitMachines, Left: float64(min(o.Domains[0].Available, 1)),
 		Requirements: []capacity.Requirement{{Key: labelReservation, Operator: capacity.OperatorIn, Values: []string{id}}}}
@@ -96,7 +96,7 @@ func (c *comparison) reservationLimit(o *capacity.Offering, running []*corev1.No
 	return limit
 }
 
-func (c *comparison) nodePoolLimits(name string, running []*corev1.Node) (limits []plan.Limit) {
+func (c *planBuilder) nodePoolLimits(name string, running []*corev1.Node) (limits []plan.Limit) {
 	group := c.prices.nodePools[name]
 	used := capacity.Resources{}
 	for _, node := range running {
@@ -123,7 +123,7 @@ func countedInLimits(node *corev1.Node) capacity.Resources {
 }
 
 // keptByNodePool returns why an installation would not replace a node, or "" if it may.
-func (c *comparison) keptByNodePool(node *corev1.Node) string {
+func (c *planBuilder) keptByNodePool(node *corev1.Node) string {
 	group := c.prices.nodePools[node.Labels[nodepool.LabelNodePool]]
 	cause := capacity.RemovalSurplus
 	if slices.ContainsFunc(c.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) }) {
@@ -143,7 +143,7 @@ func (c *comparison) keptByNodePool(node *corev1.Node) string {
 }
 
 // drifts reports whether a node does not meet the requirements of its NodePool, and the budgets allow its replacement.
-func (c *comparison) drifts(node *corev1.Node) bool {
+func (c *planBuilder) drifts(node *corev1.Node) bool {
 	name := node.Labels[nodepool.LabelNodePool]
 	pool := c.prices.parsed[name]
 	if pool == nil {

@@ -111,8 +111,8 @@ type Unplaced struct {
 	Reason    string   `json:"reason"`
 }
 
-// comparison is a Plan in the making.
-type comparison struct {
+// planBuilder is a Plan in the making.
+type planBuilder struct {
 	Plan
 	objects *objects
 	prices  *prices
@@ -162,7 +162,7 @@ func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 // planFrom first plans as if the pods were pending, except on nodes that are kept. That also shows for which pods there is no new node.
 // Then it plans from the present nodes, unless none has a price by which the planner could judge a saving.
 func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
-	c := &comparison{
+	c := &planBuilder{
 		objects: o, prices: p, judge: read.Judge(o, metav1.NamespaceAll),
 		pods: map[string][]*corev1.Pod{}, members: map[string]int32{}, kept: map[string]string{}, extra: map[*corev1.Pod][]capacity.Requirement{},
 	}
@@ -231,7 +231,7 @@ func unbound(pod *corev1.Pod) *corev1.Pod {
 }
 
 // addCurrentNodes adds the cluster's nodes to the fleets. arriving has the pods that the plan moves to each kept node.
-func (c *comparison) addCurrentNodes(arriving map[string]plan.Allotment, needs map[string]capacity.Need) {
+func (c *planBuilder) addCurrentNodes(arriving map[string]plan.Allotment, needs map[string]capacity.Need) {
 	for _, node := range c.nodes {
 		group := c.groupOf(node)
 		c.Now.add(group)
@@ -242,7 +242,7 @@ func (c *comparison) addCurrentNodes(arriving map[string]plan.Allotment, needs m
 	}
 }
 
-func (c *comparison) groupOf(node *corev1.Node) NodeGroup {
+func (c *planBuilder) groupOf(node *corev1.Node) NodeGroup {
 	group := NodeGroup{InstanceType: instanceTypeOf(node.Labels), Nodes: 1, Kept: c.kept[node.Name], CostPerHour: c.priceOf(node),
 		allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, c.pods[node.Name]).Free}
 	if c.prices.nodePools != nil {
@@ -253,7 +253,7 @@ func (c *comparison) groupOf(node *corev1.Node) NodeGroup {
 }
 
 // priceOf returns 0 for a node without a price.
-func (c *comparison) priceOf(node *corev1.Node) float64 {
+func (c *planBuilder) priceOf(node *corev1.Node) float64 {
 	t := c.prices.find(node)
 	if t == nil {
 		return 0
@@ -300,7 +300,7 @@ func (g *NodeGroup) isLittleUsed() bool {
 func round(x float64) float64 { return math.Round(x*1e6) / 1e6 }
 
 // rollUp computes the demand, like Drover's manager.
-func (c *comparison) rollUp() {
+func (c *planBuilder) rollUp() {
 	for _, set := range all[*appsv1.DaemonSet](c.objects) {
 		_ = c.rollup.UpsertDaemonSet(set) // the manager also ignores DaemonSets beyond the limits of a roll-up
 	}
@@ -342,7 +342,7 @@ func asMachine(node *corev1.Node, name string) *corev1.Node {
 }
 
 // addPod adds a pod for which the plan needs room. The node is empty if the pod is pending.
-func (c *comparison) addPod(pod *corev1.Pod, node *corev1.Node) error {
+func (c *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
 	extra := c.extra[pod]
 	if pod.Spec.NodeName == "" {
 		d := c.judge.Decide(pod, capacity.RejectionsOfMessage(scheduled(pod).Message))
@@ -379,7 +379,7 @@ const (
 )
 
 // sameHardware returns requirements for the architecture and the GPU model of a running pod's node: the pod may not run with others.
-func (c *comparison) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []capacity.Requirement) {
+func (c *planBuilder) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []capacity.Requirement) {
 	same := func(key, value string) {
 		if value != "" {
 			reqs = append(reqs, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{value}})
@@ -400,7 +400,7 @@ func (c *comparison) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []ca
 	return reqs
 }
 
-func (c *comparison) usesDevice(pod *corev1.Pod) bool {
+func (c *planBuilder) usesDevice(pod *corev1.Pod) bool {
 	return hasDevice(capacity.RequestsOf(&c.judge.Devices.WithDevices(pod).Spec))
 }
 
@@ -440,7 +440,7 @@ func ownerOf(pod *corev1.Pod) (kind, name string) {
 	return owner.Kind, owner.Name
 }
 
-func (c *comparison) addUnplaced(pods int32, workloads []string, reason string) {
+func (c *planBuilder) addUnplaced(pods int32, workloads []string, reason string) {
 	i := slices.IndexFunc(c.Unplaced, func(u Unplaced) bool { return u.Reason == reason })
 	if i < 0 {
 		i = len(c.Unplaced)
@@ -452,7 +452,7 @@ func (c *comparison) addUnplaced(pods int32, workloads []string, reason string) 
 }
 
 // repack plans new nodes for the pods of the roll-up, and returns the offerings.
-func (c *comparison) repack() []capacity.Offering {
+func (c *planBuilder) repack() []capacity.Offering {
 	snapshot := c.rollup.Snapshot()
 	c.barUsedPorts(snapshot.Needs)
 	needs := needsByID(snapshot.Needs)
@@ -487,7 +487,7 @@ func needsByID(list []capacity.Need) map[string]capacity.Need {
 }
 
 // plannerInput returns the demand with the chart's default settings, and what runs on each node.
-func (c *comparison) plannerInput(snapshot *capacity.Snapshot) (*plan.Cluster, fit.Cluster) {
+func (c *planBuilder) plannerInput(snapshot *capacity.Snapshot) (*plan.Cluster, fit.Cluster) {
 	snapshot.Daemons = append(snapshot.Daemons, capacity.Daemon{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 		Resources: c.staticPods()})
 
@@ -517,7 +517,7 @@ func labelsOf(o *capacity.Offering, launch *plan.Launch) map[string]string {
 	return labels
 }
 
-func (c *comparison) addLaunches(launches []plan.Launch, offered []capacity.Offering, daemons fit.Cluster, needs map[string]capacity.Need) {
+func (c *planBuilder) addLaunches(launches []plan.Launch, offered []capacity.Offering, daemons fit.Cluster, needs map[string]capacity.Need) {
 	for _, launch := range launches {
 		o := offeringNamed(offered, launch.Offering)
 		domain := domainOf(o, launch.Domain)
@@ -535,7 +535,7 @@ func (c *comparison) addLaunches(launches []plan.Launch, offered []capacity.Offe
 	}
 }
 
-func (c *comparison) addVerdicts(verdicts []plan.Verdict, answers *deviceAnswers, needs map[string]capacity.Need) {
+func (c *planBuilder) addVerdicts(verdicts []plan.Verdict, answers *deviceAnswers, needs map[string]capacity.Need) {
 	c.Waiting = 0
 	c.served = map[string]bool{}
 	for _, v := range verdicts {
@@ -559,7 +559,7 @@ func requestsOf(allotment plan.Allotment, needs map[string]capacity.Need) (reque
 }
 
 // staticPods returns the requests of static pods that all example nodes have, such as kube-proxy on GKE. New nodes will have them, too.
-func (c *comparison) staticPods() (least capacity.Resources) {
+func (c *planBuilder) staticPods() (least capacity.Resources) {
 	for _, node := range c.nodes {
 		if !c.isExample(node) {
 			continue
@@ -580,7 +580,7 @@ func (c *comparison) staticPods() (least capacity.Resources) {
 	return least
 }
 
-func (c *comparison) workloadsOf(need string) []string {
+func (c *planBuilder) workloadsOf(need string) []string {
 	return slices.Sorted(maps.Keys(c.workloads[need]))
 }
 

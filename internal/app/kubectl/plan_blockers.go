@@ -125,7 +125,7 @@ func (s *blockerSearch) otherReason(pod *corev1.Pod) (why, remedy string) {
 }
 
 // addBlockers groups the blockers by their reason. It leaves out nodes that their NodePool or their reservation keeps in any case.
-func (c *comparison) addBlockers(blocked blockers) {
+func (c *planBuilder) addBlockers(blocked blockers) {
 	index := map[string]int{}
 	for _, node := range c.nodes {
 		if c.keptByNodePool(node) != "" || c.kept[node.Name] == keptReserved {

@@ -30,7 +30,7 @@ type deviceAnswers struct {
 }
 
 // applyDevices replaces the claims in the planner's input by amounts.
-func (c *comparison) applyDevices(in *plan.Cluster, offerings []capacity.Offering, ofNode func(string) *fleetpb.DeviceSupply) *deviceAnswers {
+func (c *planBuilder) applyDevices(in *plan.Cluster, offerings []capacity.Offering, ofNode func(string) *fleetpb.DeviceSupply) *deviceAnswers {
 	a := &deviceAnswers{offerings: offerings, byOffering: map[string]*fleetpb.DeviceSupply{}, devices: c.devices}
 	templates := map[string]*fleetpb.DeviceTemplate{}
 	for i := range offerings {
@@ -57,7 +57,7 @@ func (c *comparison) applyDevices(in *plan.Cluster, offerings []capacity.Offerin
 }
 
 // wholeSupplies returns a function with all devices of each node, also those in use.
-func (c *comparison) wholeSupplies(needs []capacity.Need) func(node string) *fleetpb.DeviceSupply {
+func (c *planBuilder) wholeSupplies(needs []capacity.Need) func(node string) *fleetpb.DeviceSupply {
 	machines := allocation.Machines{Hardware: map[string]*allocation.Hardware{}, Nodes: map[string]*corev1.Node{},
 		Claims: all[*resourcev1.ResourceClaim](c.objects)}
 	for _, node := range c.nodes {
@@ -80,7 +80,7 @@ func (c *comparison) wholeSupplies(needs []capacity.Need) func(node string) *fle
 
 // freeSupply returns the free devices of a kept node. It gives them to the one need that fills the most places, as the allocator's
 // answers for different needs may count the same devices.
-func (c *comparison) freeSupply(name string, needs []capacity.Need) *fleetpb.DeviceSupply {
+func (c *planBuilder) freeSupply(name string, needs []capacity.Need) *fleetpb.DeviceSupply {
 	supply := amounts.None(needs)
 	if c.devices.classes == nil || len(c.devices.byNode[name]) == 0 {
 		return supply
@@ -151,7 +151,7 @@ func admits(o *capacity.Offering, p *capacity.Profile) bool {
 }
 
 // noteCounted names the instance types that get pods with claims although only the number of their devices is known.
-func (c *comparison) noteCounted(a *deviceAnswers, launches []plan.Launch, needs map[string]capacity.Need) {
+func (c *planBuilder) noteCounted(a *deviceAnswers, launches []plan.Launch, needs map[string]capacity.Need) {
 	types := map[string]bool{}
 	for _, launch := range launches {
 		for id := range launch.Allotment.Pods {

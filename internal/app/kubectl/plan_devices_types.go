@@ -78,14 +78,14 @@ func (t typeDevices) of(labels map[string]string) (deviceSet, bool) {
 }
 
 // typesLike returns the node's instance type, and those whose devices are known to be of the same models.
-func (c *comparison) typesLike(node *corev1.Node) []string {
+func (c *planBuilder) typesLike(node *corev1.Node) []string {
 	if c.typeDevices.alike[node.Name] == nil {
 		c.typeDevices.alike[node.Name] = c.findTypesLike(node)
 	}
 	return c.typeDevices.alike[node.Name]
 }
 
-func (c *comparison) findTypesLike(node *corev1.Node) []string {
+func (c *planBuilder) findTypesLike(node *corev1.Node) []string {
 	types := []string{node.Labels[corev1.LabelInstanceTypeStable]}
 	models := attributeValues(devices.PoolsOf(c.devices.byNode[node.Name]), modelAttributes...)
 	if len(models) == 0 {

@@ -52,7 +52,7 @@ func unmanagedNodes(nodes []*corev1.Node, p *prices) map[string]string {
 }
 
 // findKept finds the nodes that are not replaced.
-func (c *comparison) findKept(blocked blockers) {
+func (c *planBuilder) findKept(blocked blockers) {
 	for _, node := range c.nodes {
 		byNodePool := c.keptByNodePool(node)
 		switch {
@@ -81,7 +81,7 @@ func runsControlPlane(node *corev1.Node) bool {
 }
 
 // tied reports whether a running pod cannot run on another node, for example because of a local volume.
-func (c *comparison) tied(pod *corev1.Pod) bool {
+func (c *planBuilder) tied(pod *corev1.Pod) bool {
 	if isPerNode(pod) {
 		return false
 	}
@@ -92,7 +92,7 @@ func (c *comparison) tied(pod *corev1.Pod) bool {
 
 // keepUnserved keeps the nodes of running pods for which the plan has no node: else the plan would seem cheaper than it is. If there are any, it
 // returns true, and the plan has to be made again.
-func (c *comparison) keepUnserved() (again bool) {
+func (c *planBuilder) keepUnserved() (again bool) {
 	for _, node := range c.nodes {
 		at := slices.IndexFunc(c.pods[node.Name], func(pod *corev1.Pod) bool {
 			need, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(pod))
@@ -111,13 +111,13 @@ func (c *comparison) keepUnserved() (again bool) {
 }
 
 // isExample reports whether new nodes may be like this one, with its zone, labels, taints and static pods.
-func (c *comparison) isExample(node *corev1.Node) bool {
+func (c *planBuilder) isExample(node *corev1.Node) bool {
 	reason := c.kept[node.Name]
 	return reason == "" || reason == keptProtected || reason == keptBlocked || reason == keptReserved
 }
 
 // takesPods reports whether a node is kept, and the plan may move other pods there.
-func (c *comparison) takesPods(node *corev1.Node) bool {
+func (c *planBuilder) takesPods(node *corev1.Node) bool {
 	if c.kept[node.Name] == "" || c.unmanaged[node.Name] != "" {
 		return false
 	}
@@ -129,7 +129,7 @@ func isOpen(node *corev1.Node) bool {
 }
 
 // keptMachines returns the free room of the nodes that take pods. It costs nothing, as these nodes run in any case.
-func (c *comparison) keptMachines(daemons fit.Cluster) (machines []plan.Machine) {
+func (c *planBuilder) keptMachines(daemons fit.Cluster) (machines []plan.Machine) {
 	// The planner subtracts only a part of the expected DaemonSets, so their room must not be added.
 	daemons.Daemons = slices.DeleteFunc(slices.Clone(daemons.Daemons), func(d fit.Daemon) bool { return d.Expected })
 	for _, node := range c.nodes {
@@ -155,7 +155,7 @@ func machineBeside(node *corev1.Node, pods []*corev1.Pod, daemons fit.Cluster) p
 }
 
 // barUsedPorts keeps pods off the kept nodes on which their host ports are in use. The planner knows only the ports of the pods that it places.
-func (c *comparison) barUsedPorts(needs []capacity.Need) {
+func (c *planBuilder) barUsedPorts(needs []capacity.Need) {
 	for _, node := range c.nodes {
 		if !c.takesPods(node) {
 			continue

@@ -11,7 +11,7 @@ import (
 )
 
 // addNotes explains limitations of the figures.
-func (c *comparison) addNotes() {
+func (c *planBuilder) addNotes() {
 	var bare, spot, unpriced, devices int
 	for _, pod := range c.pods[""] {
 		if c.usesDevice(pod) {
@@ -61,7 +61,7 @@ func (c *comparison) addNotes() {
 }
 
 // noteTied names the pods that keep their nodes because they can run nowhere else, unless a blocker explains the node.
-func (c *comparison) noteTied(blocked blockers) {
+func (c *planBuilder) noteTied(blocked blockers) {
 	var pods []string
 	for _, node := range c.nodes {
 		if c.kept[node.Name] != keptTied || len(blocked[node.Name]) > 0 {

@@ -31,7 +31,7 @@ const (
 
 // present plans from the present nodes.
 type present struct {
-	*comparison
+	*planBuilder
 	now     time.Time
 	offered []capacity.Offering
 	// roles, and the names of the offerings that nodes would have, are by node.
@@ -40,8 +40,8 @@ type present struct {
 }
 
 // planFromPresent replaces Drover, Waiting and Unplaced by what an installation reaches.
-func (c *comparison) planFromPresent(offered []capacity.Offering, now time.Time) {
-	p := &present{comparison: c, now: now, offered: offered, roles: map[string]role{}, offering: map[string]string{}}
+func (c *planBuilder) planFromPresent(offered []capacity.Offering, now time.Time) {
+	p := &present{planBuilder: c, now: now, offered: offered, roles: map[string]role{}, offering: map[string]string{}}
 	for _, node := range c.nodes {
 		p.offering[node.Name] = p.offeringOf(node)
 		p.roles[node.Name] = p.roleOf(node)
@@ -133,7 +133,7 @@ func (p *present) start() *steps {
 	in.IgnoresPlans = p.ignoresPlans()
 	in.Standing = survey.Pods
 	in.EvictionWeights = survey.EvictionWeights
-	s := &steps{comparison: p.comparison, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
+	s := &steps{planBuilder: p.planBuilder, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
 		launches: map[string]plan.Launch{}, before: map[string]plan.Allotment{}, drifted: map[string][]string{}}
 	for _, node := range p.nodes {
 		if p.roles[node.Name] == roleStatic {

@@ -42,7 +42,7 @@ func claimedSaving(now, planned, empty float64) float64 {
 
 // steps repeats the planner's search for savings, as the autoscaler does. It assumes that the pods of each step go to their planned places.
 type steps struct {
-	*comparison
+	*planBuilder
 	in      *plan.Cluster
 	offered []capacity.Offering
 	daemons fit.Cluster

@@ -14,7 +14,7 @@ import (
 
 // roomCheck is the manager's check before a drain, for some nodes together.
 type roomCheck struct {
-	cluster *survey
+	cluster *clusterSnapshot
 	drained []*corev1.Node
 	// onlyMachines: nodes that Drover does not manage take no pods, as in the autoscaler's plans.
 	onlyMachines bool

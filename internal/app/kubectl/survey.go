@@ -45,8 +45,8 @@ func (s *Status) doesWithout(kind string) bool {
 	return len(s.Excess) == 0 && slices.ContainsFunc(moveKinds(), func(list client.ObjectList) bool { return nameOf(kindOf(list)) == kind })
 }
 
-// survey has the roll-up of a cluster, as Drover's manager sends it, and the autoscaler's response.
-type survey struct {
+// clusterSnapshot has the roll-up of a cluster, as Drover's manager sends it, and the autoscaler's response.
+type clusterSnapshot struct {
 	*objects
 	now     time.Time
 	judge   *demand.Judge
@@ -63,8 +63,8 @@ type survey struct {
 	upcoming []*fleetv1alpha1.UpcomingNode
 }
 
-func newSurvey(o *objects, clock clock.PassiveClock) *survey {
-	s := &survey{objects: o, now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: capacity.NewRollup(capacity.DemandTotal),
+func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
+	s := &clusterSnapshot{objects: o, now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: capacity.NewRollup(capacity.DemandTotal),
 		workloads: map[string][]string{}, short: map[string]string{}, upcoming: all[*fleetv1alpha1.UpcomingNode](o)}
 	s.judge.Clock = clock
 	s.devices = devicesOf(o)
@@ -114,15 +114,15 @@ func readyTime(un *fleetv1alpha1.UpcomingNode) time.Time {
 	return time.Unix(1<<40, 0)
 }
 
-func (s *survey) needOfRequest(request *fleetv1alpha1.CapacityRequest) string {
+func (s *clusterSnapshot) needOfRequest(request *fleetv1alpha1.CapacityRequest) string {
 	return s.rollup.NeedOfRequest(client.ObjectKeyFromObject(request))
 }
 
-func (s *survey) needOf(pod *corev1.Pod) string {
+func (s *clusterSnapshot) needOf(pod *corev1.Pod) string {
 	return s.rollup.CurrentNeedOf(client.ObjectKeyFromObject(pod))
 }
 
-func (s *survey) profileOf(pod *corev1.Pod) capacity.Profile {
+func (s *clusterSnapshot) profileOf(pod *corev1.Pod) capacity.Profile {
 	_, profile := s.rollup.NeedOf(client.ObjectKeyFromObject(pod))
 	return profile
 }
@@ -133,7 +133,7 @@ func (o *objects) hasNode(pod *corev1.Pod) bool {
 	return pod.Spec.NodeName != "" || chosen != ""
 }
 
-func (s *survey) addWorkload(need, workload string) {
+func (s *clusterSnapshot) addWorkload(need, workload string) {
 	if at, known := slices.BinarySearch(s.workloads[need], workload); !known {
 		s.workloads[need] = slices.Insert(s.workloads[need], at, workload)
 	}
@@ -141,7 +141,7 @@ func (s *survey) addWorkload(need, workload string) {
 
 // readVerdicts finds the needs for which the autoscaler has too few nodes. For each, the manager writes an event CapacityShort for one of its requests,
 // and CapacityFound when there is capacity again.
-func (s *survey) readVerdicts() {
+func (s *clusterSnapshot) readVerdicts() {
 	last := map[string]*corev1.Event{}
 	for _, event := range all[*corev1.Event](s.objects) {
 		if event.InvolvedObject.Kind != "CapacityRequest" || (event.Reason != "CapacityShort" && event.Reason != "CapacityFound") {
@@ -175,7 +175,7 @@ func timeOf(event *corev1.Event) time.Time {
 }
 
 // machines returns the UpcomingNodes for pods of the need, sorted by their expected time.
-func (s *survey) machines(need string) (machines []*fleetv1alpha1.UpcomingNode, pods int32) {
+func (s *clusterSnapshot) machines(need string) (machines []*fleetv1alpha1.UpcomingNode, pods int32) {
 	for _, un := range s.upcoming {
 		if n := un.Spec.Plan[need]; n > 0 && un.Status.Phase != fleetv1alpha1.UpcomingNodeFailed {
 			machines = append(machines, un)

@@ -8,7 +8,7 @@ import (
 )
 
 // explainDaemon explains the pod of a DaemonSet whose node may be replaced, and names what keeps the node.
-func (s *survey) explainDaemon(w *Why, pod *corev1.Pod, d capacity.Decision) {
+func (s *clusterSnapshot) explainDaemon(w *Why, pod *corev1.Pod, d capacity.Decision) {
 	w.add("request", "There is none: %s.", d.Message)
 	name := capacity.NodeWithoutRoom(pod)
 	for _, node := range all[*corev1.Node](s.objects) {

@@ -13,7 +13,7 @@ import (
 )
 
 // explainClaims adds details to a decision against a pod's ResourceClaims. It adds nothing to other decisions.
-func (s *survey) explainClaims(w *Why, pod *corev1.Pod, d capacity.Decision) {
+func (s *clusterSnapshot) explainClaims(w *Why, pod *corev1.Pod, d capacity.Decision) {
 	switch d.Reason {
 	case capacity.ReasonNoOfferingHasDevices:
 		s.explainOffered(w, s.judge.Profile(pod))
@@ -48,7 +48,7 @@ func claimsText(pod *corev1.Pod) string {
 }
 
 // explainOffered describes the devices of the offerings whose labels and taints admit a pod.
-func (s *survey) explainOffered(w *Why, p capacity.Profile) {
+func (s *clusterSnapshot) explainOffered(w *Why, p capacity.Profile) {
 	var texts, unknown []string
 	names := map[string][]string{}
 	for _, o := range catalogueOf(s.objects) {

@@ -18,7 +18,7 @@ import (
 const maxCauses = 3
 
 // explainWorkloads explains one workload for each cause. A Deployment has a workload for each pod, and a LeaderWorkerSet for each group.
-func (s *survey) explainWorkloads(w *Why, workloads []*kueue.Workload) {
+func (s *clusterSnapshot) explainWorkloads(w *Why, workloads []*kueue.Workload) {
 	slices.SortFunc(workloads, byRelevance)
 	unfinished := slices.DeleteFunc(slices.Clone(workloads), func(wl *kueue.Workload) bool { return holds(wl, kueue.WorkloadFinished) })
 	if len(unfinished) <= 1 {
@@ -102,7 +102,7 @@ func quotaMessage(workload *kueue.Workload) string {
 // refusals has a workload that got no quota for each shape. Kueue then skips the others of that shape, and writes no condition for them.
 type refusals map[string]*kueue.Workload
 
-func (s *survey) refusedByShape() refusals {
+func (s *clusterSnapshot) refusedByShape() refusals {
 	refused := refusals{}
 	for _, workload := range all[*kueue.Workload](s.objects) {
 		if isVariant(workload) || holds(workload, kueue.WorkloadFinished) || !ptr.Deref(workload.Spec.Active, true) {

@@ -19,7 +19,7 @@ func hasPodOwner(request *fleetv1alpha1.CapacityRequest) bool {
 }
 
 // podOf returns the pod that owns a request; nil if there is none.
-func (s *survey) podOf(request *fleetv1alpha1.CapacityRequest) *corev1.Pod {
+func (s *clusterSnapshot) podOf(request *fleetv1alpha1.CapacityRequest) *corev1.Pod {
 	for _, pod := range all[*corev1.Pod](s.objects) {
 		owns := func(ref metav1.OwnerReference) bool { return ref.Kind == "Pod" && ref.UID == pod.UID }
 		if pod.Namespace == request.Namespace && slices.ContainsFunc(request.OwnerReferences, owns) {
@@ -30,7 +30,7 @@ func (s *survey) podOf(request *fleetv1alpha1.CapacityRequest) *corev1.Pod {
 }
 
 // explainUnacknowledged quotes the error of the roll-ups, if the manager has written one to the request.
-func (s *survey) explainUnacknowledged(w *Why, request *fleetv1alpha1.CapacityRequest) {
+func (s *clusterSnapshot) explainUnacknowledged(w *Why, request *fleetv1alpha1.CapacityRequest) {
 	age := s.since(request.CreationTimestamp.Time)
 	accepted := meta.FindStatusCondition(ptr.Deref(request.Status.Conditions, nil), fleetv1alpha1.ConditionAccepted)
 	if accepted == nil || accepted.Status != metav1.ConditionFalse {
@@ -43,7 +43,7 @@ func (s *survey) explainUnacknowledged(w *Why, request *fleetv1alpha1.CapacityRe
 
 // explainRoom explains a request for which no node is being launched. No object says on which node the autoscaler keeps its room, so this
 // looks for the nodes that have some.
-func (s *survey) explainRoom(w *Why, need *capacity.Need) {
+func (s *clusterSnapshot) explainRoom(w *Why, need *capacity.Need) {
 	if s.unread[reflect.TypeFor[*corev1.Node]()] != nil || (need.Profile.Devices != nil && s.devices.unread()) {
 		w.add("verdict", "You may not see whether a ready node has room for it.")
 		return

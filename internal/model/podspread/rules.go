@@ -1,5 +1,5 @@
 // Package podspread says how pods ask to be kept apart. The planner, the drain and the deletion costs all ask here, so that they agree on the
-// workloads whose spread must not get worse. It places no pod. Start reading at Wish.
+// workloads whose spread must not get worse. It places no pod. Start reading at SpreadRules.
 package podspread
 
 import (
@@ -10,8 +10,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// Wish is what a pod's spread constraints and its anti-affinity to its own kind ask for, hard or soft.
-type Wish struct {
+// SpreadRules says what a pod's spread constraints and its anti-affinity to its own kind ask for, hard or soft.
+type SpreadRules struct {
 	// Nodes: its workload should not be on a single node.
 	Nodes bool
 	// Zones: it should not lose a zone. A rule by host name alone does not ask for that, and no scheduler would follow it.
@@ -41,8 +41,8 @@ type spread = struct {
 	Set               string
 }
 
-// WishOf reads the fields Spread and AntiAffinity of a profile.
-func WishOf[S ~spread](spreads []S, antiAffinity []fleetv1alpha1.AntiAffinity) (w Wish) {
+// RulesOf reads the fields Spread and AntiAffinity of a profile.
+func RulesOf[S ~spread](spreads []S, antiAffinity []fleetv1alpha1.AntiAffinity) (w SpreadRules) {
 	for i := range spreads {
 		s := spread(spreads[i])
 		w.add(s.TopologyKey, s.MaxSkew, s.WhenUnsatisfiable)
@@ -55,7 +55,7 @@ func WishOf[S ~spread](spreads []S, antiAffinity []fleetv1alpha1.AntiAffinity) (
 	return w
 }
 
-func (w *Wish) add(key string, maxSkew int32, when corev1.UnsatisfiableConstraintAction) {
+func (w *SpreadRules) add(key string, maxSkew int32, when corev1.UnsatisfiableConstraintAction) {
 	w.Nodes = true
 	w.Zones = w.Zones || isZone(key)
 	switch {
@@ -69,8 +69,8 @@ func (w *Wish) add(key string, maxSkew int32, when corev1.UnsatisfiableConstrain
 	}
 }
 
-// Unfiltered returns the wish for a caller that does not know which places the hard rules will exclude at the eviction.
-func (w Wish) Unfiltered() Wish {
+// Unfiltered returns the rules for a caller that does not know which places the hard rules will exclude at the eviction.
+func (w SpreadRules) Unfiltered() SpreadRules {
 	w.prefersNodes = w.prefersNodes || w.requiresNodes
 	w.prefersZones = w.prefersZones || w.requiresZones
 	return w
@@ -79,13 +79,13 @@ func (w Wish) Unfiltered() Wish {
 // Width is in how many zones a workload runs, and on how many nodes.
 type Width struct{ Zones, Nodes int }
 
-// Narrows reports whether a change of the width is against the wish.
-func (w Wish) Narrows(before, after Width) bool {
+// Narrows reports whether a change of the width is against the rules.
+func (w SpreadRules) Narrows(before, after Width) bool {
 	return (w.Zones && after.Zones < before.Zones) || (w.Nodes && after.Nodes < min(before.Nodes, 2))
 }
 
 // Prefers reports whether the scheduler chooses a place that gives one width over a place that gives another.
-func (w Wish) Prefers(wide, narrow Width) bool {
+func (w SpreadRules) Prefers(wide, narrow Width) bool {
 	if w.Zones && wide.Zones > narrow.Zones {
 		return w.prefersZones
 	}
@@ -93,4 +93,4 @@ func (w Wish) Prefers(wide, narrow Width) bool {
 }
 
 // PrefersZones reports whether the scheduler's scores lead a pod to a zone that its workload lacks.
-func (w Wish) PrefersZones() bool { return w.prefersZones }
+func (w SpreadRules) PrefersZones() bool { return w.prefersZones }

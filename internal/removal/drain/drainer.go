@@ -41,7 +41,7 @@ type Drainer struct {
 	steerer      steerer
 	// history has the workloads whose pods the running drains have evicted.
 	history     map[eviction.Workload]history
-	successions map[eviction.Workload]*succession
+	successions map[eviction.Workload]*evictionSeries
 	// advisedAt has the workloads that have recently got a SpreadAdvice.
 	advisedAt map[eviction.Workload]time.Time
 
@@ -58,7 +58,7 @@ type Drainer struct {
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
 	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
 		leaving: newLeaving(), restorer: newRestorer(), closer: newCloser(), steerer: steerer{busy: map[string]bool{}},
-		history: map[eviction.Workload]history{}, successions: map[eviction.Workload]*succession{}, advisedAt: map[eviction.Workload]time.Time{}}
+		history: map[eviction.Workload]history{}, successions: map[eviction.Workload]*evictionSeries{}, advisedAt: map[eviction.Workload]time.Time{}}
 }
 
 // step is one call of Step.
@@ -100,7 +100,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 	maps.DeleteFunc(d.history, func(_ eviction.Workload, h history) bool {
 		return now.Sub(h.neededAt) > leavingFor+d.config.EvictionRetry.Duration
 	})
-	s.workloads.forgetSuccessions()
+	s.workloads.forgetEvictionSeries()
 	for _, dr := range drains {
 		if !dr.listed {
 			s.withdraw(dr)

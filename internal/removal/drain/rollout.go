@@ -19,8 +19,8 @@ type history struct {
 	evictedAt, neededAt time.Time
 }
 
-// allowance counts how many more pods of each workload may become unavailable, during one turn.
-type allowance struct {
+// unavailableBudget counts how many more pods of each workload may become unavailable, during one turn.
+type unavailableBudget struct {
 	*workloads
 	drain *drain
 	left  map[limit]int
@@ -37,7 +37,7 @@ type limit struct {
 
 // take reports whether a workload can spare a Ready pod, and counts it as gone. Each eviction of Drover's own choice passes here. Until a
 // successor is available, only one pod goes. tied: the pod shares a volume with others, so its successor needs their eviction.
-func (a *allowance) take(pod *corev1.Pod, workload eviction.Workload, tied bool) bool {
+func (a *unavailableBudget) take(pod *corev1.Pod, workload eviction.Workload, tied bool) bool {
 	if !a.dependable(pod) {
 		return true
 	}
@@ -60,7 +60,7 @@ func (a *allowance) take(pod *corev1.Pod, workload eviction.Workload, tied bool)
 }
 
 // takeFromLimit applies the pod's budget. The API server checks none if a webhook answers before it.
-func (a *allowance) takeFromLimit(pod *corev1.Pod, workload eviction.Workload) bool {
+func (a *unavailableBudget) takeFromLimit(pod *corev1.Pod, workload eviction.Workload) bool {
 	rollout := a.cluster.RolloutOf(workload)
 	budget := a.cluster.BudgetOf(pod)
 	l := limit{workload: workload, byBudget: budget != nil && !a.drain.hooked(pod)}
@@ -83,7 +83,7 @@ func (a *allowance) takeFromLimit(pod *corev1.Pod, workload eviction.Workload) b
 }
 
 // spare returns how many available pods a workload has beyond those that its rollout would keep.
-func (a *allowance) spare(workload eviction.Workload, rollout eviction.Rollout) int {
+func (a *unavailableBudget) spare(workload eviction.Workload, rollout eviction.Rollout) int {
 	living := 0
 	stopping := 0
 	available := 0
@@ -107,7 +107,7 @@ func (a *allowance) spare(workload eviction.Workload, rollout eviction.Rollout) 
 }
 
 // spareInBudget returns how many evictions a budget would allow if it knew minReadySeconds. Where that makes no difference, the API server decides.
-func (a *allowance) spareInBudget(budget *policyv1.PodDisruptionBudget, workload eviction.Workload, rollout eviction.Rollout) int {
+func (a *unavailableBudget) spareInBudget(budget *policyv1.PodDisruptionBudget, workload eviction.Workload, rollout eviction.Rollout) int {
 	pods := a.podsOf(workload)
 	young := 0
 	evicted := 0

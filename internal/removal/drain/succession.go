@@ -20,8 +20,8 @@ import (
 // unknownReplicasFor bounds the wait for a controller whose replicas Drover cannot read. It may have been scaled down.
 const unknownReplicasFor = 24 * time.Hour
 
-// succession is a series of evictions from a workload. While successors are missing it outlasts the drains, or each attempt would cost a pod.
-type succession struct {
+// evictionSeries is a series of evictions from a workload. While successors are missing it outlasts the drains, or each attempt would cost a pod.
+type evictionSeries struct {
 	// earlier are the pods that the workload had before. evicted has some of them, with the time of their eviction.
 	earlier sets.Set[types.UID]
 	evicted map[types.UID]time.Time
@@ -62,7 +62,7 @@ func (w *workloads) expectSuccessors(pods []*corev1.Pod) {
 			continue
 		}
 		if w.s.successions[terms.Workload] == nil {
-			w.s.successions[terms.Workload] = w.newSuccession(terms.Workload)
+			w.s.successions[terms.Workload] = w.newEvictionSeries(terms.Workload)
 		}
 		series := w.s.successions[terms.Workload]
 		series.lastAt = w.s.now
@@ -73,8 +73,8 @@ func (w *workloads) expectSuccessors(pods []*corev1.Pod) {
 	}
 }
 
-func (w *workloads) newSuccession(workload eviction.Workload) *succession {
-	series := &succession{earlier: sets.New[types.UID](), evicted: map[types.UID]time.Time{}}
+func (w *workloads) newEvictionSeries(workload eviction.Workload) *evictionSeries {
+	series := &evictionSeries{earlier: sets.New[types.UID](), evicted: map[types.UID]time.Time{}}
 	rollout := w.cluster.RolloutOf(workload)
 	living := int32(0)
 	available := 0
@@ -142,9 +142,9 @@ func (o outcome) newPodsFail(node string) bool {
 	return len(slices.DeleteFunc(slices.Clone(o.failedOn), func(other string) bool { return other == node })) > 1
 }
 
-// forgetSuccessions removes those that no drain needs, and that lack no successor.
-func (w *workloads) forgetSuccessions() {
-	maps.DeleteFunc(w.s.successions, func(workload eviction.Workload, series *succession) bool {
+// forgetEvictionSeries removes those that no drain needs, and that lack no successor.
+func (w *workloads) forgetEvictionSeries() {
+	maps.DeleteFunc(w.s.successions, func(workload eviction.Workload, series *evictionSeries) bool {
 		if !w.s.history[workload].neededAt.IsZero() {
 			return false
 		}

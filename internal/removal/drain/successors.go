@@ -149,7 +149,7 @@ func (w *workloads) turnOf(dr *drain) (t turn) {
 	going := map[types.UID]bool{}
 	waiting := map[eviction.Workload]bool{}
 	followsOthers := false
-	spare := allowance{workloads: w, drain: dr, left: map[limit]int{}, taken: map[eviction.Workload]bool{}}
+	spare := unavailableBudget{workloads: w, drain: dr, left: map[limit]int{}, taken: map[eviction.Workload]bool{}}
 	for _, pod := range dr.inOrder(pods) {
 		terms := eviction.Of(pod)
 		why := w.outOfOrder(pod, &terms, going)

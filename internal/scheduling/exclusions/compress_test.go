@@ -90,7 +90,7 @@ func BenchmarkAsk(b *testing.B) {
 	r.RunPreFilterPlugins(b.Context(), state, pod)
 	for b.Loop() {
 		r.wait(maxAge)
-		r.asker.Ask(b.Context(), state, pod)
+		r.runner.Ask(b.Context(), state, pod)
 	}
 }
 

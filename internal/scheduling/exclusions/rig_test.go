@@ -56,11 +56,11 @@ func (p filterPlugin) Filter(_ context.Context, _ fwk.CycleState, pod *corev1.Po
 	return p.rule(pod, info.Node())
 }
 
-// rig is an Asker with the default plugins of kube-scheduler, and one more for each rule.
+// rig is a FilterRunner with the default plugins of kube-scheduler, and one more for each rule.
 type rig struct {
 	framework.Framework
 	t       testing.TB
-	asker   *Asker
+	runner  *FilterRunner
 	clock   *clocktesting.FakePassiveClock
 	offered []*fleetv1alpha1.AvailableCapacity
 	// runs counts the nodes on which filters were run.
@@ -119,7 +119,7 @@ func newRig(t testing.TB, o options) *rig {
 	factory.Start(t.Context().Done())
 	factory.WaitForCacheSync(t.Context().Done())
 	t.Cleanup(factory.Shutdown)
-	r.asker = NewAsker(r, func() []*fleetv1alpha1.AvailableCapacity { return r.offered }, capacity.ProfileOfPod, r.clock)
+	r.runner = NewFilterRunner(r, func() []*fleetv1alpha1.AvailableCapacity { return r.offered }, capacity.ProfileOfPod, r.clock)
 	return r
 }
 
@@ -136,11 +136,11 @@ func (r *rig) fail(pod *corev1.Pod) (answer *demand.Answer, changed int) {
 		r.t.Fatal(status)
 	}
 	skipped := state.GetSkipFilterPlugins().Clone()
-	changed = len(r.asker.Ask(r.t.Context(), state, pod))
+	changed = len(r.runner.Ask(r.t.Context(), state, pod))
 	if !skipped.Equal(state.GetSkipFilterPlugins()) {
 		r.t.Error("the state of the cycle was changed")
 	}
-	return r.asker.Answer(pod), changed
+	return r.runner.Answer(pod), changed
 }
 
 func (r *rig) wait(d time.Duration) { r.clock.SetTime(r.clock.Now().Add(d)) }

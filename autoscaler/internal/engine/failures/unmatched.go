@@ -32,7 +32,7 @@ func (n PossibleNode) String() string {
 
 // PossibleNode returns the best of the unmatched Nodes for a machine without a Node. One that has protected it for long may be not Ready for as
 // long as any other.
-func (e Evidence) PossibleNode(m *machine.Machine) PossibleNode {
+func (e NodeHealth) PossibleNode(m *machine.Machine) PossibleNode {
 	node := e.ReadyPossibleNode(m)
 	if last := m.Unmatched; node.Name == "" && last != nil && e.Contact.HeardAt.Before(e.Contact.Deadline(last.At, e.Policy.UnreadyAfter)) {
 		return PossibleNode{Name: last.Name}
@@ -41,7 +41,7 @@ func (e Evidence) PossibleNode(m *machine.Machine) PossibleNode {
 }
 
 // ReadyPossibleNode is PossibleNode among those of the last roll-up.
-func (e Evidence) ReadyPossibleNode(m *machine.Machine) PossibleNode {
+func (e NodeHealth) ReadyPossibleNode(m *machine.Machine) PossibleNode {
 	nodes := e.ready().GetUnmatched()
 	if len(nodes) == 0 || (m.Drained && !m.Revocable()) || m.InGracePeriod() || e.demand.Last.Nodes().NotReady.Has(m.ID) {
 		return PossibleNode{}
@@ -72,7 +72,7 @@ func names(node *fleetpb.UnmatchedNode, m *machine.Machine) bool {
 }
 
 // resembles reports whether neither the age nor the labels of a Node rule out a machine. The age of one that was found may be unknown.
-func (e Evidence) resembles(node *fleetpb.UnmatchedNode, m *machine.Machine) bool {
+func (e NodeHealth) resembles(node *fleetpb.UnmatchedNode, m *machine.Machine) bool {
 	older := !m.Found && node.GetCreationTime().AsTime().Before(m.RequestedAt.Add(-clockSkew))
 	if older || e.contradicts(m, corev1.LabelTopologyZone, node.GetZone()) {
 		return false
@@ -81,7 +81,7 @@ func (e Evidence) resembles(node *fleetpb.UnmatchedNode, m *machine.Machine) boo
 }
 
 // contradicts reports whether a label is that of other pools. A value that no pool has shows nothing: k3s writes its own instance type.
-func (e Evidence) contradicts(m *machine.Machine, key, value string) bool {
+func (e NodeHealth) contradicts(m *machine.Machine, key, value string) bool {
 	if value == "" || m.Labels[key] == "" || m.Labels[key] == value {
 		return false
 	}
@@ -91,7 +91,7 @@ func (e Evidence) contradicts(m *machine.Machine, key, value string) bool {
 }
 
 // UnmatchedNodes counts the Ready Nodes without a machine. It includes those with the label of a machine that the autoscaler does not have.
-func (e Evidence) UnmatchedNodes() (n int) {
+func (e NodeHealth) UnmatchedNodes() (n int) {
 	if e.ready() == nil {
 		return 0
 	}

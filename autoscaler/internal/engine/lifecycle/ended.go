@@ -46,12 +46,12 @@ func (s *Machines) UpdateEnded() {
 	var ids []string
 	if len(s.notReady()) > 0 && !s.Policy.DryRun {
 		// A list that lacks machines with Ready Nodes may be that of another provider, or of one that has lost its state.
-		listComplete := s.Evidence.UnmatchedNodes() == 0
+		listComplete := s.NodeHealth.UnmatchedNodes() == 0
 		ids = slices.DeleteFunc(sets.List(s.notReady()), func(id string) bool { return !s.hasEnded(id, listComplete) })
 	}
 	if !slices.Equal(ids, s.ended.ids) {
 		s.ended.ids = ids
-		s.Publish()
+		s.SchedulePublish()
 	}
 }
 

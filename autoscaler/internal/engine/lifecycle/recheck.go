@@ -16,10 +16,10 @@ import (
 
 // recheckTermination is for a machine that the provider still lists.
 func (s *Machines) recheckTermination(now time.Time, m *machine.Machine) {
-	switch node := s.Evidence.PossibleNode(m); {
-	case s.Evidence.HasPodsAgain(m):
+	switch node := s.NodeHealth.PossibleNode(m); {
+	case s.NodeHealth.HasPodsAgain(m):
 		s.revoke(now, m, "its Node has pods")
-	case !s.Tombstones[m.ID].IsZero() && s.Evidence.InService(m):
+	case !s.Tombstones[m.ID].IsZero() && s.NodeHealth.InService(m):
 		s.revoke(now, m, "the provider was wrong about its end, and its Node is in service")
 	case node.Name == "" || !m.AcceptedAt.IsZero():
 	case node.Likely && !s.HostsInService().HasAny(m.ProviderID, m.NodeName):
@@ -56,7 +56,7 @@ func (s *Machines) HostsInService() sets.Set[string] {
 // servesUnmatched reports whether a machine that has missed its deadline seems to run its pods under an unmatched Node. It remains capacity
 // then, as the next one would do the same.
 func (s *Machines) servesUnmatched(now time.Time, m *machine.Machine) bool {
-	node := s.Evidence.PossibleNode(m)
+	node := s.NodeHealth.PossibleNode(m)
 	waits := func(n *capacity.Need) bool {
 		moves := func(from *machine.Machine) bool {
 			return (from.Leaving() || from.Allotment.Leaving || from.Due()) && s.demand.Last.Standing[from.ID][n.ID] > 0
@@ -67,20 +67,20 @@ func (s *Machines) servesUnmatched(now time.Time, m *machine.Machine) bool {
 		return false
 	}
 	s.noteUnmatched(m, node)
-	s.After(now, machine.ReportPeriod)
+	s.RequeueAfter(now, machine.ReportPeriod)
 	return true
 }
 
 // noteUnmatched records that a Node protects the machine.
 func (s *Machines) noteUnmatched(m *machine.Machine, node failures.PossibleNode) {
 	heardAt := s.Contact.HeardAt
-	if heardAt.Sub(m.RequestedAt) >= s.Policy.RegistrationDeadline && s.Evidence.ReadyPossibleNode(m) == node {
-		m.Unmatched = &machine.Sighting{Name: node.Name, At: heardAt}
+	if heardAt.Sub(m.RequestedAt) >= s.Policy.RegistrationDeadline && s.NodeHealth.ReadyPossibleNode(m) == node {
+		m.Unmatched = &machine.LastSeenNode{Name: node.Name, At: heardAt}
 	}
 	if text := "it is not terminated: " + node.String(); m.Message != text {
 		m.Message = text
 		s.Remark(m, text)
-		s.Changed()
+		s.ScheduleSaveAndPublish()
 	}
 }
 
@@ -99,7 +99,7 @@ func (s *Machines) DropStalePlans(now time.Time) {
 		}
 		if s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return planned[n.ID] > n.Pending }) != nil {
 			m.Allotment.Pods = nil
-			s.Changed()
+			s.ScheduleSaveAndPublish()
 		}
 	}
 }

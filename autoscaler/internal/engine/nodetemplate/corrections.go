@@ -111,7 +111,7 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 	s.seenAt = seenAt
 	if len(next)+len(s.ByOffering) > 0 && !reflect.DeepEqual(next, s.ByOffering) {
 		s.Set(next)
-		s.Changed()
+		s.ScheduleSaveAndPublish()
 	}
 }
 

@@ -87,7 +87,7 @@ func (s *PendingDaemons) followLabel(now time.Time, key string, l *lateLabel) (p
 		case inventory.HasLabel(m.KnownLabels(), key, l.value):
 			present = true
 			l.types.Insert(instanceType)
-		case !s.Before(now, m.Since.Add(LabelTime)):
+		case !s.RequeueIfBefore(now, m.Since.Add(LabelTime)):
 			lacking[m.Offering] = instanceType
 		}
 	}

@@ -91,7 +91,7 @@ func (s *DeviceTemplates) Rows() []*fleetpb.DeviceTemplate {
 // Update learns from the last roll-up, and forgets what is old.
 func (s *DeviceTemplates) Update(now time.Time) {
 	reported := s.demand.Last.Devices()
-	ofDescribed, ofOthers := s.witnesses(now)
+	ofDescribed, ofOthers := s.observedTemplates(now)
 	for _, kind := range slices.Sorted(maps.Keys(ofOthers)) {
 		s.teach(now, kind, ofOthers[kind])
 	}

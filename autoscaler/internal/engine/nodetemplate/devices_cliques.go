@@ -54,7 +54,7 @@ func (s *DeviceTemplates) AssumeCliques(now time.Time, in *plan.Cluster) {
 	for i := range in.Machines {
 		next := &in.Machines[i]
 		m := s.machines.ByID[next.ID]
-		if assumed[m.Pool()] != nil && (m.InFlight() || (next.Labels[labelClique] == "" && s.Before(now, m.ReadyAt.Add(LabelTime)))) {
+		if assumed[m.Pool()] != nil && (m.InFlight() || (next.Labels[labelClique] == "" && s.RequeueIfBefore(now, m.ReadyAt.Add(LabelTime)))) {
 			next.Labels = labels.Merge(next.Labels, assumed[m.Pool()])
 			if s.demand.NeedOf(m.Allotment.Pods, sharesClique) != nil { // these pods wait for the label
 				next.Settled = false

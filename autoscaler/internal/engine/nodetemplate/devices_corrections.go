@@ -10,14 +10,14 @@ import (
 
 // correct finds the descriptions that the newest machines of their types contradict. Otherwise the planner would replace these machines
 // by new ones, to get the devices that the description promises. A correction refuses no claim, as the machines may be broken.
-func (s *DeviceTemplates) correct(newest map[string][]witness) {
+func (s *DeviceTemplates) correct(newest map[string][]observedTemplate) {
 	last := s.corrected
 	s.corrected = nil
 	for _, kind := range slices.Sorted(maps.Keys(newest)) {
-		witnesses := newest[kind]
-		m := witnesses[0].Machine
+		observed := newest[kind]
+		m := observed[0].Machine
 		described := s.supplies[s.Stock.DeviceHardware().Described[s.Stock.Index.Positions[m.Offering]].GetId()]
-		if described == nil || !agree(witnesses) {
+		if described == nil || !agree(observed) {
 			continue
 		}
 		shown := withoutRefusals(s.demand.Last.Devices().ByMachine[m.ID])

@@ -31,26 +31,26 @@ type learnedDevices struct {
 	changedAt time.Time
 }
 
-// witness is a machine, and the template of its devices.
-type witness struct {
+// observedTemplate is a machine, and the template of its devices.
+type observedTemplate struct {
 	*machine.Machine
 	template *fleetpb.DeviceTemplate
 }
 
-// witnesses returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
-func (s *DeviceTemplates) witnesses(now time.Time) (ofDescribed, ofOthers map[string][]witness) {
+// observedTemplates returns the newest machines with devices of each type: for offerings that describe their devices, and for the others.
+func (s *DeviceTemplates) observedTemplates(now time.Time) (ofDescribed, ofOthers map[string][]observedTemplate) {
 	reported := s.demand.Last.Devices()
 	if reported == nil || len(reported.ByMachine) == 0 {
 		return nil, nil
 	}
 	h := s.Stock.DeviceHardware()
-	ofDescribed = map[string][]witness{}
-	ofOthers = map[string][]witness{}
+	ofDescribed = map[string][]observedTemplate{}
+	ofOthers = map[string][]observedTemplate{}
 	newestFirst := func(a, b *machine.Machine) int { return b.RequestedAt.Compare(a.RequestedAt) }
 	for _, m := range slices.SortedStableFunc(slices.Values(s.machines.Sorted()), newestFirst) {
 		i, offered := s.Stock.Index.Positions[m.Offering]
 		t := reported.ByMachine[m.ID].GetTemplate()
-		if !offered || t == nil || !m.Up() || s.mayPublishMore(now, witness{Machine: m, template: t}, s.of(i)) {
+		if !offered || t == nil || !m.Up() || s.mayPublishMore(now, observedTemplate{Machine: m, template: t}, s.of(i)) {
 			continue
 		}
 		newest := ofOthers
@@ -60,7 +60,7 @@ func (s *DeviceTemplates) witnesses(now time.Time) (ofDescribed, ofOthers map[st
 			t = s.templates[t.GetId()]
 		}
 		if t != nil && len(newest[h.Types[i]]) < RequiredNodes {
-			newest[h.Types[i]] = append(newest[h.Types[i]], witness{Machine: m, template: t})
+			newest[h.Types[i]] = append(newest[h.Types[i]], observedTemplate{Machine: m, template: t})
 		}
 	}
 	return ofDescribed, ofOthers
@@ -68,22 +68,22 @@ func (s *DeviceTemplates) witnesses(now time.Time) (ofDescribed, ofOthers map[st
 
 // mayPublishMore reports whether a machine with fewer devices than expected has only just become Ready. Its first device makes it so, and a driver
 // publishes its ResourceSlices one by one. The wait ends before a plan would take the machine's pending pods for a setback.
-func (s *DeviceTemplates) mayPublishMore(now time.Time, w witness, expected *fleetpb.DeviceTemplate) bool {
+func (s *DeviceTemplates) mayPublishMore(now time.Time, w observedTemplate, expected *fleetpb.DeviceTemplate) bool {
 	fewer := w.template.GetDevices() < expected.GetDevices()
 	if expected == nil {
 		fewer = s.lacksListed(s.Offering(w.Offering), s.demand.Last.Devices().ByMachine[w.ID])
 	}
-	return fewer && s.Before(now, w.ReadyAt.Add(min(publishTime, s.demand.SettleTime(w.Machine))))
+	return fewer && s.RequeueIfBefore(now, w.ReadyAt.Add(min(publishTime, s.demand.SettleTime(w.Machine))))
 }
 
 // agree reports whether enough machines have the same devices.
-func agree(newest []witness) bool {
+func agree(newest []observedTemplate) bool {
 	return len(newest) == RequiredNodes && newest[1].template.GetId() == newest[0].template.GetId()
 }
 
 // teach updates the template of a type. One node may be broken or wait for a driver, so it replaces a template only by a larger one, or if it
 // has another version.
-func (s *DeviceTemplates) teach(now time.Time, kind string, newest []witness) {
+func (s *DeviceTemplates) teach(now time.Time, kind string, newest []observedTemplate) {
 	entry, known := s.learned[kind]
 	before := entry
 	w := newest[0]
@@ -100,9 +100,9 @@ func (s *DeviceTemplates) teach(now time.Time, kind string, newest []witness) {
 	entry.Version = w.Template
 	entry.SeenAt = before.SeenAt
 	if entry != before {
-		s.Changed()
+		s.ScheduleSaveAndPublish()
 	} else if !now.Truncate(DeviceRetry / 2).Equal(before.SeenAt.Truncate(DeviceRetry / 2)) {
-		s.Store()
+		s.ScheduleSave()
 	}
 	entry.SeenAt = now
 	maputil.Put(&s.learned, kind, entry)
@@ -124,7 +124,7 @@ func (s *DeviceTemplates) review(now time.Time) {
 		outdated := o != nil && o.TemplateFor(s.ID) != entry.Version && now.Sub(entry.SeenAt) > s.Policy.SettleTime
 		if outdated || now.Sub(entry.SeenAt) >= life {
 			delete(s.learned, kind)
-			s.Changed()
+			s.ScheduleSaveAndPublish()
 			continue
 		}
 		used[entry.Template] = true
@@ -134,7 +134,7 @@ func (s *DeviceTemplates) review(now time.Time) {
 	}
 	maps.DeleteFunc(s.templates, func(id string, _ *fleetpb.DeviceTemplate) bool { return !used[id] })
 	if len(last) != len(s.provisional) {
-		s.Publish()
+		s.SchedulePublish()
 	}
 }
 

@@ -65,8 +65,8 @@ func TestNewNodesHaveTimeToPublishAllOfTheirDevices(t *testing.T) {
 		if got := s.report(t, now, "other", test.devices); got != test.want {
 			t.Errorf("two nodes have %d devices %s after they became Ready: plans count with %d, want %d", test.devices, test.age, got, test.want)
 		}
-		if waits := test.want != int64(test.devices); waits && !s.Turn.Deadline.Equal(now.Add(publishTime-test.age)) {
-			t.Errorf("the next plan is due at %s, want it at the end of the wait", s.Turn.Deadline)
+		if waits := test.want != int64(test.devices); waits && !s.QueueEntry.Deadline.Equal(now.Add(publishTime-test.age)) {
+			t.Errorf("the next plan is due at %s, want it at the end of the wait", s.QueueEntry.Deadline)
 		}
 	}
 }

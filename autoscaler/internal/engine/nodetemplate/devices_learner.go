@@ -129,7 +129,7 @@ func (s *DeviceLearner) pricesWorthPaying(now time.Time) (prices map[string]floa
 				used += float64(m.Allotment.Pods[id]) / float64(amounts[n.Profile.Devices.ID])
 			}
 		}
-		if len(needs) == 0 || used > smallShare || s.Before(now, m.Since.Add(driverTime)) {
+		if len(needs) == 0 || used > smallShare || s.RequeueIfBefore(now, m.Since.Add(driverTime)) {
 			continue
 		}
 		for _, id := range needs {
@@ -161,12 +161,12 @@ func (s *DeviceLearner) ask(in *plan.Cluster, n *capacity.Need, candidates sets.
 	maputil.Put(&s.asked, n.ID, sets.Empty{})
 }
 
-// prospect is what is known about the devices of an offering for some claims.
-type prospect int
+// deviceEstimate is what is known about the devices of an offering for some claims.
+type deviceEstimate int
 
 const (
 	// decided: there is nothing to learn from a node of this offering.
-	decided prospect = iota
+	decided deviceEstimate = iota
 	// refuted is decided, also for the other offerings with its model.
 	refuted
 	unknown
@@ -184,10 +184,10 @@ func (s *DeviceLearner) candidates(now time.Time, n *capacity.Need) sets.Set[str
 	refutedModels := sets.New[string]()
 	for i := range s.Stock.Offerings {
 		o := &s.Stock.Offerings[i]
-		switch prospect := s.prospectOf(now, i, n.Profile.Devices); {
-		case prospect == refuted:
+		switch estimate := s.estimateFor(now, i, n.Profile.Devices); {
+		case estimate == refuted:
 			refutedModels.Insert(models[i])
-		case prospect == unknown && inventory.MayTake(o, &rest):
+		case estimate == unknown && inventory.MayTake(o, &rest):
 			open[o.Name] = models[i]
 		}
 	}
@@ -195,7 +195,7 @@ func (s *DeviceLearner) candidates(now time.Time, n *capacity.Need) sets.Set[str
 	return sets.KeySet(open)
 }
 
-func (s *DeviceLearner) prospectOf(now time.Time, index int, claims *capacity.DeviceClaims) prospect {
+func (s *DeviceLearner) estimateFor(now time.Time, index int, claims *capacity.DeviceClaims) deviceEstimate {
 	o := &s.Stock.Offerings[index]
 	h := s.Stock.DeviceHardware()
 	if h.Described[index] != nil || !inventory.MayUse(o, s.ID) || devices.Guess(claims.Counts, o.Allocatable, s.demand.Last.Devices().Classes) == 0 {
@@ -208,11 +208,11 @@ func (s *DeviceLearner) prospectOf(now time.Time, index int, claims *capacity.De
 	switch {
 	case amount > 0 || counted: // the planner can use it
 		return decided
-	case answered && s.Before(now, entry.changedAt.Add(s.Policy.SettleTime)): // the driver may publish more
+	case answered && s.RequeueIfBefore(now, entry.changedAt.Add(s.Policy.SettleTime)): // the driver may publish more
 		return unknown
 	case answered && hasTooFew(supply, claims):
 		return decided
-	case answered, s.Before(now, entry.TriedAt.Add(learningPause)):
+	case answered, s.RequeueIfBefore(now, entry.TriedAt.Add(learningPause)):
 		return refuted
 	}
 	return unknown
@@ -248,7 +248,7 @@ func (s *DeviceLearner) giveUp(now time.Time) {
 		}
 		kind := s.Stock.DeviceHardware().Types[i]
 		entry := s.templates.learned[kind]
-		if wait := s.driverWait(m); wait == 0 || s.Before(now, timeutil.Latest(m.Since, entry.changedAt).Add(wait)) {
+		if wait := s.driverWait(m); wait == 0 || s.RequeueIfBefore(now, timeutil.Latest(m.Since, entry.changedAt).Add(wait)) {
 			continue
 		}
 		entry.TriedAt = now
@@ -256,7 +256,7 @@ func (s *DeviceLearner) giveUp(now time.Time) {
 		entry.Offering = m.Offering
 		entry.Version = m.Template
 		maputil.Put(&s.templates.learned, kind, entry)
-		s.Store()
+		s.ScheduleSave()
 		s.Remark(m, "its Node has no devices of the classes that it was launched for")
 	}
 }

@@ -80,7 +80,7 @@ func (k *IdleRetention) Longer(now time.Time, at inventory.Pool) (keep time.Dura
 		return k.Policy.ConsolidationDelay, 0
 	}
 	if machines > 0 && k.Stock.Free(at) == 0 {
-		k.After(now, time.Minute) // another cluster may wait by then
+		k.RequeueAfter(now, time.Minute) // another cluster may wait by then
 	}
 	if machines > 0 && keep != p.noted {
 		p.noted = keep

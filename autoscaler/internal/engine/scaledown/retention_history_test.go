@@ -50,7 +50,7 @@ func TestIdleMachinesAreKeptIfThatWouldHavePaid(t *testing.T) {
 				t.Errorf("%d machines are kept for %s, want %d for %s", machines, keep, c.machines, c.keep)
 			}
 			if !h.forget(now.Add(lullMemory)) {
-				t.Errorf("%d lulls are remembered for ever", len(h.lulls))
+				t.Errorf("%d idle periods are remembered for ever", len(h.idlePeriods))
 			}
 		})
 	}

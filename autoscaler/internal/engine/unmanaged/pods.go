@@ -76,7 +76,7 @@ func (s *Pods) LeaveOut(now time.Time, in *plan.Cluster) {
 			o.waiting = waitingPods{}
 		} else {
 			overdue := o.waiting.update(now, n.Pending, func(since time.Time) bool {
-				return s.Before(now, since.Add(idleWait)) || (o.offering.Launching && s.Before(now, since.Add(launchWait)))
+				return s.RequeueIfBefore(now, since.Add(idleWait)) || (o.offering.Launching && s.RequeueIfBefore(now, since.Add(launchWait)))
 			})
 			moving := n.Pending + min(evictable[n.ID], running-o.protected)
 			planned := max(overdue, min(moving, newPlaces[n.ID], places[n.ID]-(n.Count-moving)))

@@ -62,7 +62,7 @@ func replaceable(p *model.Placement, h *model.Host) bool {
 
 // HasRules reports whether pods of the machines have to be apart, or on certain nodes.
 func HasRules(p *model.Placement, machines []*model.Host) bool {
-	ruled := func(d *model.Demand) bool { return !p.Interchangeable(d) || d.Wish.Nodes }
+	ruled := func(d *model.Demand) bool { return !p.Interchangeable(d) || d.SpreadRules.Nodes }
 	return slices.ContainsFunc(machines, func(h *model.Host) bool { return h.Has(ruled) })
 }
 

@@ -1,7 +1,7 @@
 // Package karpenterfallback sees to it that pods get nodes while Karpenter's NodePools are taken over. It follows each unschedulable pod through
 // two outcomes, whatever keeps them from happening:
 //
-//   - The pod is in the roll-up. If it has no CapacityRequest, it gets a stand-in. One namespace can cause that, so it is no reason for a fallback.
+//   - The pod is in the roll-up. If it has no CapacityRequest, it gets a synthetic request. One namespace can cause that, so it is no reason for a fallback.
 //   - The autoscaler has a verdict for it. Otherwise the NodePools fall back to Karpenter.
 //
 // The rights are in the chart's manager/fallback.yaml. Start reading at follower.check.
@@ -56,8 +56,8 @@ func (f *Fallback) FollowPods(feed *fleetclient.Feed, demand *publisher.Demand) 
 	if err != nil {
 		return err
 	}
-	standIns := newStandIns(f.env, f.env.GetClient(), feed.Current, demand.Use)
-	standIns.judge.Groups = groups
+	synthetic := newSyntheticRequests(f.env, f.env.GetClient(), feed.Current, demand.Use)
+	synthetic.judge.Groups = groups
 	return f.env.Add(&follower{env: f.env, status: f.status, feed: feed.Current, asked: demand.Asked,
-		groups: groups, standIns: standIns, lease: nodepoollease.NewLease(f.leases, f.env.Clock.Now())})
+		groups: groups, synthetic: synthetic, lease: nodepoollease.NewLease(f.leases, f.env.Clock.Now())})
 }

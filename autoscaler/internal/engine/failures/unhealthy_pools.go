@@ -43,18 +43,18 @@ func AreasOf(at inventory.Pool, zone string) [3]Area {
 	return [...]Area{{zone: cmp.Or(zone, at.Domain)}, {Pool: inventory.Pool{Offering: at.Offering}}, {Pool: at}}
 }
 
-// Failing has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
+// UnhealthyPools has the areas whose machines do not become Ready nodes. They get launches only for pods that can run nowhere else, and one at
 // a time: a probe. It is not stored. Launches that the provider refuses fail at once, and are left to Backoffs.
-type Failing struct {
+type UnhealthyPools struct {
 	*scope.Scope
 	of map[Area]failure
 	// workedAt is when a Node of each area last became Ready.
 	workedAt map[Area]time.Time
 }
 
-// NewFailing returns the state in which no area fails.
-func NewFailing(s *scope.Scope) Failing {
-	return Failing{Scope: s, of: map[Area]failure{}, workedAt: map[Area]time.Time{}}
+// NewUnhealthyPools returns the state in which no area fails.
+func NewUnhealthyPools(s *scope.Scope) UnhealthyPools {
+	return UnhealthyPools{Scope: s, of: map[Area]failure{}, workedAt: map[Area]time.Time{}}
 }
 
 type failure struct {
@@ -68,7 +68,7 @@ func (f failure) until() time.Time { return f.at.Add(failingTime << min(f.times-
 
 // Fail records a machine that has not become Ready. That counts for each area in which no other one has meanwhile. Machines that were
 // launched together count once.
-func (s Failing) Fail(now time.Time, m *machine.Machine) {
+func (s UnhealthyPools) Fail(now time.Time, m *machine.Machine) {
 	for _, a := range AreasOfMachine(m) {
 		if last := s.of[a]; !s.workedAt[a].After(m.RequestedAt) && (m.Probe || !m.RequestedAt.Before(last.at)) {
 			s.of[a] = failure{times: last.times + 1, at: now, dead: last.dead}
@@ -76,8 +76,8 @@ func (s Failing) Fail(now time.Time, m *machine.Machine) {
 	}
 }
 
-// Work records that the Node of a machine has become Ready.
-func (s Failing) Work(now time.Time, m *machine.Machine) {
+// RecordReady records that the Node of a machine has become Ready.
+func (s UnhealthyPools) RecordReady(now time.Time, m *machine.Machine) {
 	for _, a := range AreasOfMachine(m) {
 		s.workedAt[a] = now
 		delete(s.of, a)
@@ -85,7 +85,7 @@ func (s Failing) Work(now time.Time, m *machine.Machine) {
 }
 
 // Update adds the zones whose Nodes are all dead, and removes old failures.
-func (s Failing) Update(now time.Time, machines []*machine.Machine, e Evidence) {
+func (s UnhealthyPools) Update(now time.Time, machines []*machine.Machine, e NodeHealth) {
 	maps.DeleteFunc(s.of, func(_ Area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
 	dead := map[Area]bool{}
 	for _, m := range machines {
@@ -104,7 +104,7 @@ func (s Failing) Update(now time.Time, machines []*machine.Machine, e Evidence) 
 }
 
 // Probes returns the failing areas to which a machine is on its way.
-func (s Failing) Probes(machines []*machine.Machine) sets.Set[Area] {
+func (s UnhealthyPools) Probes(machines []*machine.Machine) sets.Set[Area] {
 	probed := sets.New[Area]()
 	for _, m := range machines {
 		if m.Probe && m.InFlight() {
@@ -115,7 +115,7 @@ func (s Failing) Probes(machines []*machine.Machine) sets.Set[Area] {
 }
 
 // Tested returns the areas that wait for a probe with these. One of a failing offering says little about its zone.
-func (s Failing) Tested(areas [3]Area) []Area {
+func (s UnhealthyPools) Tested(areas [3]Area) []Area {
 	zone := areas[0]
 	offering := areas[1]
 	if s.of[offering].times > 0 && !s.of[zone].dead {
@@ -125,12 +125,12 @@ func (s Failing) Tested(areas [3]Area) []Area {
 }
 
 // Among returns those of the areas that are failing.
-func (s Failing) Among(areas [3]Area) []Area {
+func (s UnhealthyPools) Among(areas [3]Area) []Area {
 	return slices.DeleteFunc(areas[:], func(a Area) bool { return s.of[a].times == 0 })
 }
 
 // Overdue reports whether a machine is on its way to a failing area for so long that pods should not wait for it.
-func (s Failing) Overdue(now time.Time, m *machine.Machine, slowest map[string]time.Duration) bool {
+func (s UnhealthyPools) Overdue(now time.Time, m *machine.Machine, slowest map[string]time.Duration) bool {
 	if !m.InFlight() || m.State == machine.Requested || m.BeingAdopted() || len(s.Among(AreasOfMachine(m))) == 0 || len(slowest) == 0 {
 		return false
 	}
@@ -139,7 +139,7 @@ func (s Failing) Overdue(now time.Time, m *machine.Machine, slowest map[string]t
 }
 
 // Describe sets Failing. It adds the pools that wait for a probe to Closed, and those of zones with many refusals to Avoided.
-func (s Failing) Describe(now time.Time, in *plan.Cluster, machines []*machine.Machine, refused Backoffs) {
+func (s UnhealthyPools) Describe(now time.Time, in *plan.Cluster, machines []*machine.Machine, refused Backoffs) {
 	refusing := refused.byZone()
 	if len(s.of)+len(refusing) == 0 {
 		return
@@ -166,9 +166,9 @@ func (s Failing) Describe(now time.Time, in *plan.Cluster, machines []*machine.M
 	}
 }
 
-func (s Failing) count(now time.Time, areas [3]Area) (failures int) {
+func (s UnhealthyPools) count(now time.Time, areas [3]Area) (failures int) {
 	for _, a := range s.Among(areas) {
-		if s.Before(now, s.of[a].until()) {
+		if s.RequeueIfBefore(now, s.of[a].until()) {
 			failures += s.of[a].times
 		}
 	}
@@ -176,7 +176,7 @@ func (s Failing) count(now time.Time, areas [3]Area) (failures int) {
 }
 
 // Reason tells pods that are short which of their usable areas are failing; empty if none is.
-func (s Failing) Reason(usable func(Area) bool) string {
+func (s UnhealthyPools) Reason(usable func(Area) bool) string {
 	var names []string
 	for a := range s.of {
 		switch {

@@ -156,7 +156,7 @@ func TestPodsOfOneTemplateShareAnAnswer(t *testing.T) {
 	if r.runs != 2*6 {
 		t.Errorf("%d runs of filters for two kinds of pods and six templates", r.runs)
 	}
-	if got := r.asker.Answer(member(100, "b")); !cmp.Equal(got.Exclusions, inZones("b")) {
+	if got := r.runner.Answer(member(100, "b")); !cmp.Equal(got.Exclusions, inZones("b")) {
 		t.Errorf("a pod that was not tried has %+v", got)
 	}
 }
@@ -179,7 +179,7 @@ func TestOnlyTheClaimsOfAStatefulSetAreLeftOutOfTheKey(t *testing.T) {
 
 func TestPodsOfOneTemplateWithDifferentProfilesShareNoAnswer(t *testing.T) {
 	r := newRig(t, options{rules: []rule{rejects(zone, "a")}})
-	r.asker.describe = func(pod *corev1.Pod) capacity.Profile { // like the zone of a volume
+	r.runner.describe = func(pod *corev1.Pod) capacity.Profile { // like the zone of a volume
 		return capacity.ProfileOfPod(pod).WithRequirements(capacity.Requirement{Key: zone, Operator: capacity.OperatorIn, Values: []string{pod.Name}})
 	}
 	for _, name := range []string{"a", "b"} {
@@ -211,12 +211,12 @@ func TestAllPodsShareOneBudget(t *testing.T) {
 		t.Errorf("a pod of another profile has %+v, want an empty answer", got)
 	}
 	r.wait(retryPeriod)
-	due := r.asker.Due(func(*corev1.Pod) bool { return true })
+	due := r.runner.Due(func(*corev1.Pod) bool { return true })
 	if due["other"] == nil {
 		t.Fatal("the pod without an answer is not tried again")
 	}
 	for range 100 { // renewals do not use up the budget
-		r.asker.OfferingsChanged()
+		r.runner.OfferingsChanged()
 		r.fail(due["job-0"])
 	}
 	if got, _ := r.fail(other); !cmp.Equal(got.Exclusions, inZones("a")) {
@@ -236,7 +236,7 @@ func TestAnswersAreRenewed(t *testing.T) {
 	}
 	expectDue := func(when string, want int) {
 		t.Helper()
-		if got := len(r.asker.Due(pending)); got != want {
+		if got := len(r.runner.Due(pending)); got != want {
 			t.Errorf("%s: %d pods are due, want %d", when, got, want)
 		}
 	}
@@ -247,7 +247,7 @@ func TestAnswersAreRenewed(t *testing.T) {
 		t.Errorf("%+v without offerings", got)
 	}
 	r.offered = offered
-	r.asker.OfferingsChanged()
+	r.runner.OfferingsChanged()
 	expectDue("with the first offerings", 2)
 	expect("with the first offerings", inZones("a"), 2)
 	expectDue("with a new answer", 0)
@@ -261,14 +261,14 @@ func TestAnswersAreRenewed(t *testing.T) {
 	expect("with the same answer", nil, 0)
 
 	r.offered = append(r.offered, offering("new", "4", "c", "d").Obj())
-	r.asker.OfferingsChanged()
+	r.runner.OfferingsChanged()
 	expect("with another offering", inZones("d"), 2)
 	r.wait(retryPeriod)
 	expectDue("with old exclusions", 2)
 	expectDue("a second time", 0)
 
-	r.asker.Due(func(*corev1.Pod) bool { return false })
-	if n := len(r.asker.byKey) + len(r.asker.byPod) + len(r.asker.byProfile); n > 0 {
+	r.runner.Due(func(*corev1.Pod) bool { return false })
+	if n := len(r.runner.byKey) + len(r.runner.byPod) + len(r.runner.byProfile); n > 0 {
 		t.Errorf("%d entries are left without pending pods", n)
 	}
 }

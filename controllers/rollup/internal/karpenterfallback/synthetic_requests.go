@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	// standInPrefix is in no name of an object. It sorts last, so the roll-up prefers a pod's real request.
-	standInPrefix = "~"
+	// syntheticPrefix is in no name of an object. It sorts last, so the roll-up prefers a pod's real request.
+	syntheticPrefix = "~"
 	// judgedFor is how long the judgement of a pod is kept, as the objects that it depends on may change.
 	judgedFor = time.Minute
 	// requestCount is the resource in a ResourceQuota for the number of CapacityRequests.
@@ -47,13 +47,13 @@ const (
 type unrequested struct {
 	pod      client.ObjectKey
 	judgedAt time.Time
-	// standIn is nil if no new node would help.
-	standIn   *fleetv1alpha1.CapacityRequest
+	// synthetic is nil if no new node would help.
+	synthetic *fleetv1alpha1.CapacityRequest
 	treatment treatment
 }
 
-// standIns gives the roll-up the CapacityRequests that the API server should have and does not. They exist only in memory.
-type standIns struct {
+// syntheticRequests gives the roll-up the CapacityRequests that the API server should have and does not. They exist only in memory.
+type syntheticRequests struct {
 	cache     client.Reader
 	config    *configv1alpha1.ManagerConfiguration
 	judge     *demand.Judge
@@ -64,11 +64,11 @@ type standIns struct {
 	pods map[types.UID]unrequested
 }
 
-func newStandIns(env operator.Env, cache client.Reader, feed func() *fleetclient.State, useRollup func(func(*capacity.Rollup))) *standIns {
+func newSyntheticRequests(env operator.Env, cache client.Reader, feed func() *fleetclient.State, useRollup func(func(*capacity.Rollup))) *syntheticRequests {
 	judge := read.Judge(cache, env.Config.Namespace)
 	judge.Clock = env.Clock
 	judge.Templates = offeringsOf(feed)
-	return &standIns{cache: cache, config: env.Config, judge: judge, feed: feed, useRollup: useRollup, metric: env.Metrics.PodsWithoutRequest}
+	return &syntheticRequests{cache: cache, config: env.Config, judge: judge, feed: feed, useRollup: useRollup, metric: env.Metrics.PodsWithoutRequest}
 }
 
 // offeringsOf reads the offerings from the feed, as what refuses requests may refuse AvailableCapacity, too.
@@ -92,8 +92,8 @@ func offeringsOf(feed func() *fleetclient.State) func() []*fleetv1alpha1.Availab
 	}
 }
 
-// update adds and removes stand-ins. It reports whether a pod is left out because the back-stop serves no pod of kube-scheduler.
-func (s *standIns) update(ctx context.Context) (ignored bool, err error) {
+// update adds and removes synthetic requests. It reports whether a pod is left out because the back-stop serves no pod of kube-scheduler.
+func (s *syntheticRequests) update(ctx context.Context) (ignored bool, err error) {
 	pods, err := s.withoutRequest(ctx)
 	if err != nil {
 		return false, err
@@ -113,7 +113,7 @@ func (s *standIns) update(ctx context.Context) (ignored bool, err error) {
 	for _, pod := range pods {
 		u := s.judged(pod)
 		switch {
-		case u.standIn == nil:
+		case u.synthetic == nil:
 		case !enabled || !pending.Selected(backstop, pod):
 			u.treatment = excluded
 			ignored = ignored || (!servesKubeScheduler && pod.Spec.SchedulerName == corev1.DefaultSchedulerName)
@@ -131,7 +131,7 @@ func (s *standIns) update(ctx context.Context) (ignored bool, err error) {
 }
 
 // withoutRequest returns the pods whose request is overdue, the oldest first.
-func (s *standIns) withoutRequest(ctx context.Context) ([]*corev1.Pod, error) {
+func (s *syntheticRequests) withoutRequest(ctx context.Context) ([]*corev1.Pod, error) {
 	state := s.feed()
 	suppressed := s.config.Demand == configv1alpha1.DemandRequestsOnly && state != nil && len(state.Machines) > 0
 	pods, err := operator.PodsOn(ctx, s.cache, operator.NoNode)
@@ -152,8 +152,8 @@ func (s *standIns) withoutRequest(ctx context.Context) ([]*corev1.Pod, error) {
 	return pods, err
 }
 
-// ofBoundPods returns the stand-ins of the pods that have got a node. Like requests, they last as long as their pods, which so stay in their rows.
-func (s *standIns) ofBoundPods(ctx context.Context) map[types.UID]unrequested {
+// ofBoundPods returns the synthetic requests of the pods that have got a node. Like requests, they last as long as their pods, which so stay in their rows.
+func (s *syntheticRequests) ofBoundPods(ctx context.Context) map[types.UID]unrequested {
 	bound := map[types.UID]unrequested{}
 	for uid, u := range s.pods {
 		var pod corev1.Pod
@@ -166,7 +166,7 @@ func (s *standIns) ofBoundPods(ctx context.Context) map[types.UID]unrequested {
 }
 
 // judged returns the pod with the request that the back-stop would write.
-func (s *standIns) judged(pod *corev1.Pod) unrequested {
+func (s *syntheticRequests) judged(pod *corev1.Pod) unrequested {
 	now := s.judge.Clock.Now()
 	if last := s.pods[pod.UID]; now.Sub(last.judgedAt) < judgedFor {
 		return last
@@ -180,22 +180,22 @@ func (s *standIns) judged(pod *corev1.Pod) unrequested {
 	if len(decision.ExtraRequirements) > 0 && len(profile.Joins) == 0 {
 		profile = profile.WithRequirements(decision.ExtraRequirements...)
 	}
-	u.standIn = demand.RequestFor(pod, profile)
-	u.standIn.Name = standInPrefix + u.standIn.Name
+	u.synthetic = demand.RequestFor(pod, profile)
+	u.synthetic.Name = syntheticPrefix + u.synthetic.Name
 	return u
 }
 
 // replace applies the differences to the roll-up.
-func (s *standIns) replace(next map[types.UID]unrequested) {
+func (s *syntheticRequests) replace(next map[types.UID]unrequested) {
 	s.useRollup(func(r *capacity.Rollup) {
 		for uid, u := range s.pods {
 			if u.treatment == counted && next[uid].treatment != counted {
-				r.DeleteRequest(client.ObjectKeyFromObject(u.standIn))
+				r.DeleteRequest(client.ObjectKeyFromObject(u.synthetic))
 			}
 		}
 		for uid, u := range next {
 			if u.treatment == counted && u != s.pods[uid] {
-				_ = r.UpsertRequest(u.standIn) // the roll-up reports an invalid pod itself
+				_ = r.UpsertRequest(u.synthetic) // the roll-up reports an invalid pod itself
 			}
 		}
 	})
@@ -217,7 +217,7 @@ func (q quotaRoom) take(namespace string) bool {
 	return !limited || room > 0
 }
 
-func (s *standIns) roomInQuotas(ctx context.Context) (quotaRoom, error) {
+func (s *syntheticRequests) roomInQuotas(ctx context.Context) (quotaRoom, error) {
 	var quotas corev1.ResourceQuotaList
 	if err := s.cache.List(ctx, &quotas, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("listing ResourceQuotas: %w", err)

@@ -9,8 +9,8 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
-// Lateness has, by startKey, how often in a row machines have missed their deadline. It is not stored.
-type Lateness map[string]lateStarts
+// RegistrationTimeouts has, by startKey, how often in a row machines have missed their deadline. It is not stored.
+type RegistrationTimeouts map[string]lateStarts
 
 type lateStarts struct {
 	failures int
@@ -31,15 +31,15 @@ func startKey(m *machine.Machine) string {
 }
 
 // Missed records that a machine has missed its deadline, and returns how often that has happened. Machines that were launched together count once.
-func (l Lateness) Missed(now time.Time, m *machine.Machine) int {
+func (l RegistrationTimeouts) Missed(now time.Time, m *machine.Machine) int {
 	if last := l[startKey(m)]; !m.RequestedAt.Before(last.at) {
 		l[startKey(m)] = lateStarts{failures: last.failures + 1, at: now, offering: m.Offering}
 	}
 	return l[startKey(m)].failures
 }
 
-// Punctual records that a machine has not needed a longer deadline.
-func (l Lateness) Punctual(m *machine.Machine) {
+// RecordOnTime records that a machine has not needed a longer deadline.
+func (l RegistrationTimeouts) RecordOnTime(m *machine.Machine) {
 	if l[startKey(m)].offering == m.Offering {
 		delete(l, startKey(m))
 	}
@@ -61,7 +61,7 @@ func SlowestStarts(machines []*machine.Machine) map[string]time.Duration {
 
 // Limit returns how long a machine may stay Launched or Registered. It is Policy.RegistrationDeadline only if other nodes have shown
 // that this is ample: a slow machine that is terminated is paid for, and the next one is as slow.
-func (l Lateness) Limit(s *scope.Scope, m *machine.Machine, slowest map[string]time.Duration) time.Duration {
+func (l RegistrationTimeouts) Limit(s *scope.Scope, m *machine.Machine, slowest map[string]time.Duration) time.Duration {
 	limit := s.Policy.RegistrationDeadline
 	if took, known := slowest[m.Offering]; !known || took > limit/2 {
 		limit *= 2

@@ -2,11 +2,11 @@ package machine
 
 import "time"
 
-// Rare holds fields that are zero for most machines. They take memory only after the first Edit.
-type Rare[T any] struct{ value *T }
+// Lazy holds fields that are zero for most machines. They take memory only after the first Edit.
+type Lazy[T any] struct{ value *T }
 
 // Get returns the fields.
-func (r Rare[T]) Get() (value T) {
+func (r Lazy[T]) Get() (value T) {
 	if r.value != nil {
 		value = *r.value
 	}
@@ -14,7 +14,7 @@ func (r Rare[T]) Get() (value T) {
 }
 
 // Edit returns the fields for a change.
-func (r *Rare[T]) Edit() *T {
+func (r *Lazy[T]) Edit() *T {
 	if r.value == nil {
 		r.value = new(T)
 	}
@@ -22,7 +22,7 @@ func (r *Rare[T]) Edit() *T {
 }
 
 // Clear sets all fields to zero.
-func (r *Rare[T]) Clear() { r.value = nil }
+func (r *Lazy[T]) Clear() { r.value = nil }
 
 // Pauses delay the removal of a machine after an attempt that has failed.
 type Pauses struct {

@@ -3,7 +3,7 @@
 //
 // It never writes an object, and never calls extenders. The plugin CapacityRequest and the simulator write its answers into requests.
 //
-// Start reading at Asker.Ask.
+// Start reading at FilterRunner.Ask.
 package exclusions
 
 import (
@@ -33,9 +33,9 @@ const (
 	retryPeriod = 30 * time.Second
 )
 
-// Asker asks the filters of one scheduler profile, and has the answers for its pending pods. Only the scheduling cycle may call Ask. The
+// FilterRunner asks the filters of one scheduler profile, and has the answers for its pending pods. Only the scheduling cycle may call Ask. The
 // other methods are safe for concurrent use.
-type Asker struct {
+type FilterRunner struct {
 	filters  filters
 	offered  func() []*fleetv1alpha1.AvailableCapacity
 	describe func(*corev1.Pod) capacity.Profile
@@ -68,16 +68,16 @@ type question struct {
 	retried time.Time
 }
 
-// NewAsker returns an Asker. offered lists AvailableCapacity, and describe returns the profile of a pod.
-func NewAsker(
+// NewFilterRunner returns a FilterRunner. offered lists AvailableCapacity, and describe returns the profile of a pod.
+func NewFilterRunner(
 	framework Framework, offered func() []*fleetv1alpha1.AvailableCapacity, describe func(*corev1.Pod) capacity.Profile, clock clock.PassiveClock,
-) *Asker {
-	return &Asker{filters: filters{framework: framework}, offered: offered, describe: describe, clock: clock,
+) *FilterRunner {
+	return &FilterRunner{filters: filters{framework: framework}, offered: offered, describe: describe, clock: clock,
 		byKey: map[key]*question{}, byPod: map[types.UID]*question{}, byProfile: map[string]*question{}}
 }
 
 // Ask handles a pod that the filters have rejected on all nodes, with the state of that cycle. It returns the pods whose Answer may have changed.
-func (a *Asker) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) (changed []*corev1.Pod) {
+func (a *FilterRunner) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) (changed []*corev1.Pod) {
 	plugins := a.filters.unexpressed(ctx, state, pod, a.current)
 	if len(plugins) == 0 {
 		a.mu.Lock()
@@ -129,7 +129,7 @@ func (a *Asker) Ask(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) 
 }
 
 // substitute returns the answer to a question that cannot be asked now: its last one, else the exclusions of its profile, else none.
-func (a *Asker) substitute(q *question) *demand.Answer {
+func (a *FilterRunner) substitute(q *question) *demand.Answer {
 	if q.asked {
 		return q.answer
 	}
@@ -140,7 +140,7 @@ func (a *Asker) substitute(q *question) *demand.Answer {
 }
 
 // join returns the question of the pod. joined: it had none or another one. valid: the answer can be used.
-func (a *Asker) join(pod *corev1.Pod, key key, now time.Time) (q *question, joined, valid bool) {
+func (a *FilterRunner) join(pod *corev1.Pod, key key, now time.Time) (q *question, joined, valid bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	q = a.byKey[key]
@@ -158,7 +158,7 @@ func (a *Asker) join(pod *corev1.Pod, key key, now time.Time) (q *question, join
 }
 
 // leave removes the pod from its question, and reports whether it had one.
-func (a *Asker) leave(uid types.UID) bool {
+func (a *FilterRunner) leave(uid types.UID) bool {
 	q := a.byPod[uid]
 	if q == nil {
 		return false
@@ -172,7 +172,7 @@ func (a *Asker) leave(uid types.UID) bool {
 }
 
 // current returns the templates of the current offerings; nil while these are unknown.
-func (a *Asker) current() *templates {
+func (a *FilterRunner) current() *templates {
 	a.mu.Lock()
 	version := a.version
 	a.mu.Unlock()
@@ -184,7 +184,7 @@ func (a *Asker) current() *templates {
 }
 
 // OfferingsChanged ends all answers, as AvailableCapacity describes other nodes.
-func (a *Asker) OfferingsChanged() {
+func (a *FilterRunner) OfferingsChanged() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.version++
@@ -192,7 +192,7 @@ func (a *Asker) OfferingsChanged() {
 
 // Answer returns the last answer for the pod, or for equal pods if the scheduler has not tried it. It is empty if there was nothing to ask,
 // and nil while the offerings are unknown.
-func (a *Asker) Answer(pod *corev1.Pod) *demand.Answer {
+func (a *FilterRunner) Answer(pod *corev1.Pod) *demand.Answer {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	q := a.byPod[pod.UID]
@@ -207,7 +207,7 @@ func (a *Asker) Answer(pod *corev1.Pod) *demand.Answer {
 
 // Due forgets the pods that are not pending any more, and returns those that the scheduler should try again. Only a scheduling cycle can
 // renew an answer, and no event tells the scheduler that a filter would accept a node that does not exist.
-func (a *Asker) Due(pending func(*corev1.Pod) bool) map[string]*corev1.Pod {
+func (a *FilterRunner) Due(pending func(*corev1.Pod) bool) map[string]*corev1.Pod {
 	now := a.clock.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -28,9 +28,9 @@ const (
 	roundsInPause = 2
 )
 
-// Unused counts the new nodes that have got no pod, whatever the cause. Beyond the cluster's budget, it slows down further launches for the
+// UnusedLaunchBudget counts the new nodes that have got no pod, whatever the cause. Beyond the cluster's budget, it slows down further launches for the
 // same pending pods, or for the pods of the same machine. It is not stored, so each restart grants a new budget.
-type Unused struct {
+type UnusedLaunchBudget struct {
 	*scope.Scope
 	demand   *rollups.Demand
 	machines *machine.Index
@@ -43,9 +43,9 @@ type Unused struct {
 	missed         missedPools
 }
 
-// NewUnused returns the state of a cluster with its whole budget.
-func NewUnused(s *scope.Scope, d *rollups.Demand, machines *machine.Index) *Unused {
-	return &Unused{Scope: s, demand: d, machines: machines, launches: map[string]*launch{}, counted: map[string]time.Time{},
+// NewUnusedLaunchBudget returns the state of a cluster with its whole budget.
+func NewUnusedLaunchBudget(s *scope.Scope, d *rollups.Demand, machines *machine.Index) *UnusedLaunchBudget {
+	return &UnusedLaunchBudget{Scope: s, demand: d, machines: machines, launches: map[string]*launch{}, counted: map[string]time.Time{},
 		needs: map[string]*series{}, sources: map[string]*series{}}
 }
 
@@ -81,7 +81,7 @@ func (s *series) fail(now time.Time, m *machine.Machine, trial bool) {
 }
 
 // pause begins a pause, unless one is in progress.
-func (u *Unused) pause(now time.Time, s *series, id string) {
+func (u *UnusedLaunchBudget) pause(now time.Time, s *series, id string) {
 	if !now.Before(s.pausedUntil) {
 		s.lastPause = min(max(pauseFactor*s.lastPause, retryFirst), retryMax)
 		s.pausedUntil = now.Add(s.lastPause)
@@ -91,7 +91,7 @@ func (u *Unused) pause(now time.Time, s *series, id string) {
 }
 
 // Launched records new machines. Those for headroom and for requests without pods have no purpose that counts.
-func (u *Unused) Launched(machines []*machine.Machine) {
+func (u *UnusedLaunchBudget) Launched(machines []*machine.Machine) {
 	leaving := slices.DeleteFunc(slices.Clone(u.machines.Sorted()), func(m *machine.Machine) bool {
 		return !m.AwaitsReplacement() && !m.Allotment.Leaving
 	})
@@ -120,7 +120,7 @@ func continued(all map[string]*series, id string) *series {
 }
 
 // Describe looks at the outcome of the launches, and adds the pauses for pending pods to the input of a plan.
-func (u *Unused) Describe(now time.Time, in *plan.Cluster) {
+func (u *UnusedLaunchBudget) Describe(now time.Time, in *plan.Cluster) {
 	u.prune(now)
 	var failed []*launch
 	for i := 0; i < len(in.Machines) && len(u.launches) > 0; i++ {
@@ -136,7 +136,7 @@ func (u *Unused) Describe(now time.Time, in *plan.Cluster) {
 	}
 	for id, s := range u.needs {
 		switch {
-		case !u.Before(now, s.pausedUntil):
+		case !u.RequeueIfBefore(now, s.pausedUntil):
 		case s.rounds < s.pausedAfter+roundsInPause:
 			maputil.Put(&in.Paused, id, s.pending)
 		default:
@@ -151,10 +151,12 @@ func (u *Unused) Describe(now time.Time, in *plan.Cluster) {
 	in.Unpaused = u.missed.byOffering()
 }
 
-func (u *Unused) budget() int { return max(leastBudget, len(u.machines.ByID)/nodesPerUnused) }
+func (u *UnusedLaunchBudget) budget() int {
+	return max(leastBudget, len(u.machines.ByID)/nodesPerUnused)
+}
 
 // prune ends the series whose pods run, or whose machine is gone.
-func (u *Unused) prune(now time.Time) {
+func (u *UnusedLaunchBudget) prune(now time.Time) {
 	maps.DeleteFunc(u.counted, func(_ string, at time.Time) bool { return now.Sub(at) >= budgetPeriod })
 	maps.DeleteFunc(u.launches, func(id string, _ *launch) bool { return u.machines.ByID[id] == nil })
 	maps.DeleteFunc(u.sources, func(id string, _ *series) bool { return u.machines.ByID[id] == nil })
@@ -168,7 +170,7 @@ func (u *Unused) prune(now time.Time) {
 }
 
 // examine reports whether a machine has just turned out to be unused: the scheduler has had its time, or the machine is reclaimed.
-func (u *Unused) examine(now time.Time, m *machine.Machine, l *launch, settled bool) bool {
+func (u *UnusedLaunchBudget) examine(now time.Time, m *machine.Machine, l *launch, settled bool) bool {
 	pods, surveyed := u.demand.PodsOn(m)
 	u.endSeries(l, pods)
 	maps.DeleteFunc(l.needs, func(id string, s *series) bool { return u.needs[id] != s })
@@ -195,7 +197,7 @@ func (u *Unused) examine(now time.Time, m *machine.Machine, l *launch, settled b
 }
 
 // endSeries ends those that the pods of a machine have served.
-func (u *Unused) endSeries(l *launch, pods map[string]int32) {
+func (u *UnusedLaunchBudget) endSeries(l *launch, pods map[string]int32) {
 	if len(pods) == 0 {
 		return
 	}
@@ -210,7 +212,7 @@ func (u *Unused) endSeries(l *launch, pods map[string]int32) {
 }
 
 // slowDown pauses what would repeat a launch. The first round of trials is no repetition, and no pause delays the user's deadlines.
-func (u *Unused) slowDown(now time.Time, l *launch) {
+func (u *UnusedLaunchBudget) slowDown(now time.Time, l *launch) {
 	for _, id := range slices.Sorted(maps.Keys(l.needs)) {
 		if s := l.needs[id]; s.tried || s.rounds >= freeRounds {
 			u.pause(now, s, id)
@@ -230,10 +232,10 @@ func (u *Unused) slowDown(now time.Time, l *launch) {
 }
 
 // PausedUntil returns until when nothing is launched for the pending pods of a need.
-func (u *Unused) PausedUntil(need string) time.Time { return u.needs[need].until() }
+func (u *UnusedLaunchBudget) PausedUntil(need string) time.Time { return u.needs[need].until() }
 
 // KeptUntil is the same for the pods of a machine.
-func (u *Unused) KeptUntil(m *machine.Machine) time.Time { return u.sources[m.ID].until() }
+func (u *UnusedLaunchBudget) KeptUntil(m *machine.Machine) time.Time { return u.sources[m.ID].until() }
 
 func (s *series) until() time.Time {
 	if s == nil {
@@ -243,7 +245,7 @@ func (s *series) until() time.Time {
 }
 
 // Slowed counts the needs and the machines that are in a pause.
-func (u *Unused) Slowed(now time.Time) (n int) {
+func (u *UnusedLaunchBudget) Slowed(now time.Time) (n int) {
 	for _, all := range []map[string]*series{u.needs, u.sources} {
 		for _, s := range all {
 			if now.Before(s.pausedUntil) {
@@ -255,4 +257,4 @@ func (u *Unused) Slowed(now time.Time) (n int) {
 }
 
 // Nodes returns how many count against the budget.
-func (u *Unused) Nodes() int { return len(u.counted) }
+func (u *UnusedLaunchBudget) Nodes() int { return len(u.counted) }

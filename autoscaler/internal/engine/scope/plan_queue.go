@@ -9,8 +9,8 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
-// Agenda says which clusters are planned when.
-type Agenda struct {
+// PlanQueue says which clusters are planned when.
+type PlanQueue struct {
 	// Due are the clusters to plan at PassAt, because of an input. PassAt is zero if there was none.
 	Due    []*Scope
 	PassAt time.Time
@@ -29,7 +29,7 @@ type Phase int8
 const (
 	// Idle: the cluster waits for an input, its timer, or its turn in the Queue.
 	Idle Phase = iota
-	// Due: it is in Agenda.Due.
+	// Due: it is in PlanQueue.Due.
 	Due
 	// Planning: there was no input since Begin.
 	Planning
@@ -42,20 +42,20 @@ const (
 // Begun reports whether a plan is in progress.
 func (p Phase) Begun() bool { return p >= Planning }
 
-// Turn is a cluster's part of the agenda.
-type Turn struct {
+// PlanQueueEntry is a cluster's entry in the PlanQueue.
+type PlanQueueEntry struct {
 	Phase Phase
 	// Woken: there was an input since the last plan began.
 	Woken           bool
 	MachinesAtBegin int
-	// Slack is how long after its time the plan for BeforeRoutine may be made.
+	// Slack is how long after its time the plan for RequeueWithSlackIfBefore may be made.
 	Slack time.Duration
-	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in Agenda.Timers.
+	// Deadline is the earliest time that a rule has waited for since Begin, and Timer the time for which it is in PlanQueue.Timers.
 	Deadline, Timer time.Time
 }
 
 // StockFreed schedules a pass for the clusters that are short.
-func (a *Agenda) StockFreed(at time.Time) {
+func (a *PlanQueue) StockFreed(at time.Time) {
 	if len(a.Short) > 0 {
 		a.freed = true
 		a.PassAt = timeutil.Earliest(a.PassAt, at)
@@ -63,12 +63,14 @@ func (a *Agenda) StockFreed(at time.Time) {
 }
 
 // SetTimer sets the time at which a cluster is due without an input; zero: never.
-func (a *Agenda) SetTimer(s *Scope, at time.Time) {
-	order := func(a, b *Scope) int { return cmp.Or(a.Turn.Timer.Compare(b.Turn.Timer), cmp.Compare(a.ID, b.ID)) }
+func (a *PlanQueue) SetTimer(s *Scope, at time.Time) {
+	order := func(a, b *Scope) int {
+		return cmp.Or(a.QueueEntry.Timer.Compare(b.QueueEntry.Timer), cmp.Compare(a.ID, b.ID))
+	}
 	if i, found := slices.BinarySearchFunc(a.Timers, s, order); found {
 		a.Timers = slices.Delete(a.Timers, i, i+1)
 	}
-	s.Turn.Timer = at
+	s.QueueEntry.Timer = at
 	if !at.IsZero() {
 		i, _ := slices.BinarySearchFunc(a.Timers, s, order)
 		a.Timers = slices.Insert(a.Timers, i, s)
@@ -76,14 +78,14 @@ func (a *Agenda) SetTimer(s *Scope, at time.Time) {
 }
 
 // Take returns up to n of the clusters that are due.
-func (a *Agenda) Take(now time.Time, n int) (due []*Scope) {
+func (a *PlanQueue) Take(now time.Time, n int) (due []*Scope) {
 	if a.freed {
 		a.freed = false
 		for _, id := range slices.Sorted(maps.Keys(a.Short)) {
 			a.Short[id].Wake(now)
 		}
 	}
-	for len(a.Timers) > 0 && !a.Timers[0].Turn.Timer.After(now) {
+	for len(a.Timers) > 0 && !a.Timers[0].QueueEntry.Timer.After(now) {
 		a.Timers[0].schedule(now)
 		a.SetTimer(a.Timers[0], time.Time{})
 	}
@@ -95,13 +97,13 @@ func (a *Agenda) Take(now time.Time, n int) (due []*Scope) {
 		a.PassAt = time.Time{}
 	}
 	for _, s := range due {
-		s.Turn.Phase = Idle
+		s.QueueEntry.Phase = Idle
 	}
 	return due
 }
 
 // Forget removes a cluster.
-func (a *Agenda) Forget(s *Scope) {
+func (a *PlanQueue) Forget(s *Scope) {
 	a.SetTimer(s, time.Time{})
 	a.Due = slices.DeleteFunc(a.Due, func(o *Scope) bool { return o == s })
 	delete(a.Short, s.ID)
