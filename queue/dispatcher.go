@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+
+	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
 // Dispatcher passes keys that are due to a Reconciler. Only Queue and Reconciler have to be set.
@@ -209,14 +211,14 @@ func (d *Dispatcher) Pass(ctx context.Context) (next time.Time, err error) {
 		t, again := d.reserve(now, e)
 		if t == nil {
 			d.ready = append(d.ready, e)
-			next = earliest(next, again)
+			next = timeutil.Earliest(next, again)
 			continue
 		}
 		d.Start(func() { d.work(t) })
 	}
 	// A pass without a read may have been called for a key that was just added.
 	if len(d.ready) > 0 || !reads {
-		next = earliest(next, d.readAt)
+		next = timeutil.Earliest(next, d.readAt)
 	}
 	return next, nil
 }
@@ -240,7 +242,7 @@ func (d *Dispatcher) read(ctx context.Context, now time.Time) error {
 				continue
 			}
 			if e.notBefore.After(now) {
-				d.nextDue = earliest(d.nextDue, e.notBefore)
+				d.nextDue = timeutil.Earliest(d.nextDue, e.notBefore)
 				break
 			}
 			if d.Owns != nil && !d.Owns(e.key) {
@@ -267,12 +269,6 @@ func (d *Dispatcher) read(ctx context.Context, now time.Time) error {
 }
 
 // earliest returns the earlier time. Zero means none.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
-}
 
 func (d *Dispatcher) free() int {
 	d.mu.Lock()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
@@ -47,7 +48,7 @@ func waitOf(pod *corev1.Pod, now time.Time) time.Duration {
 	since := pod.CreationTimestamp.Time
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled {
-			since = latest(since, c.LastTransitionTime.Time)
+			since = timeutil.Latest(since, c.LastTransitionTime.Time)
 		}
 	}
 	return now.Sub(since)

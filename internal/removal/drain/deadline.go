@@ -9,6 +9,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
@@ -29,14 +30,14 @@ func (w *workloads) stalled(dr *drain) bool {
 	advancedAt := dr.advancedAt
 	for _, pod := range dr.pods {
 		if terminating(pod) {
-			advancedAt = latest(advancedAt, pod.DeletionTimestamp.Time)
+			advancedAt = timeutil.Latest(advancedAt, pod.DeletionTimestamp.Time)
 			continue
 		}
 		if dr.evictErr != nil && !w.cluster.HasBudget(pod) { // the drain does not wait for its workload
 			continue
 		}
 		workload := eviction.WorkloadOf(pod)
-		advancedAt = latest(advancedAt, w.s.history[workload].evictedAt)
+		advancedAt = timeutil.Latest(advancedAt, w.s.history[workload].evictedAt)
 		limit := w.startLimit(pod) + w.cluster.RolloutOf(workload).MinReady
 		if limit > deadline && slices.ContainsFunc(w.podsOf(workload), func(other *corev1.Pod) bool { return w.starts(other, dr.node.Name, limit) }) {
 			deadline = limit
@@ -71,13 +72,6 @@ func (w *workloads) starts(pod *corev1.Pod, drained string, limit time.Duration)
 	return w.s.now.Sub(pod.CreationTimestamp.Time) < limit
 }
 
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
 // detachWithin bounds the wait for the volumes of an empty node. After six minutes, Kubernetes detaches them by force.
 const detachWithin = 6 * time.Minute
 
@@ -90,7 +84,7 @@ func (w *workloads) detaching(dr *drain) bool {
 	if !w.holdsVolumes(dr) && !slices.ContainsFunc(w.s.view.PodsOn(dr.node.Name), awaitsKubelet) {
 		return false
 	}
-	dr.detachingSince = earliest(dr.detachingSince, w.s.now)
+	dr.detachingSince = timeutil.Earliest(dr.detachingSince, w.s.now)
 	return !w.s.reached(dr.detachingSince.Add(detachWithin))
 }
 

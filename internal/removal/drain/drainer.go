@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -126,7 +127,7 @@ func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Outp
 	d.closer.run(s)
 	d.steerer.run(s)
 	if d.nextPass.After(now) {
-		s.out.Next = earliest(s.out.Next, d.nextPass)
+		s.out.Next = timeutil.Earliest(s.out.Next, d.nextPass)
 	}
 	return s.out
 }
@@ -196,24 +197,20 @@ func (s *step) writing() bool {
 }
 
 // passIn requests a pass, at the latest after the delay.
-func (s *step) passIn(delay time.Duration) { s.nextPass = earliest(s.nextPass, s.now.Add(delay)) }
+func (s *step) passIn(delay time.Duration) {
+	s.nextPass = timeutil.Earliest(s.nextPass, s.now.Add(delay))
+}
 
 // reached reports whether it is t or later. If not, it requests a step at t. Every rule waits through it, so no deadline is forgotten.
 func (s *step) reached(t time.Time) bool {
 	if !s.now.Before(t) {
 		return true
 	}
-	s.out.Next = earliest(s.out.Next, t)
+	s.out.Next = timeutil.Earliest(s.out.Next, t)
 	return false
 }
 
 // earliest returns the earlier time. a may be unset.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || b.Before(a) {
-		return b
-	}
-	return a
-}
 
 func (s *step) report(state State, node *corev1.Node, instruction *Instruction, refusal string) {
 	s.out.Reports = append(s.out.Reports, Report{State: state, Machine: machineOf(node), Node: node, Instruction: instruction, Refusal: refusal})

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -288,7 +289,7 @@ func (s *step) evictPlaced(dr *drain, next turn) {
 		pods, dr.placeless = s.places.admit(dr.node.Name, pods)
 		s.workloads.expectSuccessors(pods)
 		if s.places.queued.Has(dr.node.Name) { // drains take turns
-			dr.advancedAt = latest(dr.advancedAt, s.steerer.advancedAt)
+			dr.advancedAt = timeutil.Latest(dr.advancedAt, s.steerer.advancedAt)
 		}
 	}
 	if len(pods) > 0 {

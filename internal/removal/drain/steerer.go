@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
 // unsteeredFor is how long no pod is steered after a taint was forbidden.
@@ -104,7 +106,7 @@ func (t *steerer) run(s *step) {
 	t.inherit(s)
 	maps.DeleteFunc(t.running, func(_ string, c *steering) bool { return c.ended(s) })
 	for _, c := range t.running {
-		t.advancedAt = latest(t.advancedAt, c.seenAt)
+		t.advancedAt = timeutil.Latest(t.advancedAt, c.seenAt)
 	}
 	wanted := badNodes(slices.Collect(maps.Values(t.running)))
 	if wanted.Len() > 0 {

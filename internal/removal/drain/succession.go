@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 
+	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
@@ -126,7 +127,7 @@ func (w *workloads) failedOn(workload eviction.Workload, available sets.Set[type
 	var newest time.Time
 	for _, pod := range w.podsOf(workload) {
 		if available.Has(pod.UID) {
-			newest = latest(newest, pod.CreationTimestamp.Time)
+			newest = timeutil.Latest(newest, pod.CreationTimestamp.Time)
 		}
 	}
 	for _, pod := range w.podsOf(workload) {
@@ -249,7 +250,7 @@ func (s *step) announce(dr *drain, pauses []paused) {
 	dr.pausedSince = map[Pause]time.Time{}
 	for _, p := range pauses {
 		pause := Pause{Owner: ownerOf(p.pod, s.workloads.cluster), Node: dr.node.Name, Reason: p.reason}
-		since := earliest(before[pause], s.now)
+		since := timeutil.Earliest(before[pause], s.now)
 		dr.pausedSince[pause] = since
 		if s.reached(since.Add(createdWithin)) && !slices.Contains(dr.announced, pause) {
 			dr.announced = append(dr.announced, pause)
