@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/wire"
 )
@@ -132,7 +133,7 @@ func (e *Member) writeStatus(ctx context.Context) {
 
 // Longer returns the delay before the next try. delay is the one before the try that has failed, 0 if there was none.
 func Longer(delay time.Duration) time.Duration {
-	return wait.Jitter(min(max(2*delay, 50*time.Millisecond), 8*time.Second), 0.2)
+	return wait.Jitter(backoff.Next(delay, 50*time.Millisecond, 8*time.Second), 0.2)
 }
 
 // Sleep waits for d or until ctx ends, and returns false if ctx has ended.

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/sharding"
 )
 
@@ -36,7 +37,7 @@ type audit struct {
 // objects, and a single one may have failed it.
 func (a audit) due(buckets sharding.Buckets, now time.Time, period time.Duration) bool {
 	if a.failures > 0 {
-		period = min(period, backfillPeriod<<min(a.failures, 10))
+		period = backoff.Doubled(backfillPeriod, min(a.failures, 10), period)
 	}
 	return a.buckets != buckets || now.Sub(a.finished) >= period
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/sharding"
 )
 
@@ -116,7 +117,7 @@ func (t *tracker) yield(foreign bool, now sharding.Instant) sharding.Instant {
 		}
 		// The claim gives each coordinator a different time.
 		share := float64(crc32.ChecksumIEEE([]byte(t.claim))) / (1 << 32)
-		t.until = now + time.Duration((0.5+share)*float64(min(yieldBase<<t.lost, yieldMax)))
+		t.until = now + time.Duration((0.5+share)*float64(backoff.Doubled(yieldBase, t.lost, yieldMax)))
 		t.decided = false
 		t.lost = min(t.lost+1, 10)
 	}

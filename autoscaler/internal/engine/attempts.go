@@ -6,6 +6,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/base/backoff"
 )
 
 // gangClaimBackoff pauses the claims of gangs that have had to give them up, usually as the other cluster could not drain enough machines. Otherwise such a
@@ -40,7 +41,7 @@ func (a *gangClaimBackoff) follow(now time.Time, p *plan.Plan) {
 		a.retryAt = time.Time{}
 	case a.claiming && len(p.Claims) == 0:
 		a.failures = min(a.failures+1, maxClaimFailures)
-		a.retryAt = a.RequeueAfter(now, a.Policy.KeptBackoff<<a.failures)
+		a.retryAt = a.RequeueAfter(now, backoff.Doubled(a.Policy.KeptBackoff, a.failures, backoff.NoLimit))
 	}
 	a.claiming = len(p.Claims) > 0
 	a.short = short

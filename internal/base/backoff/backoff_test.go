@@ -27,3 +27,17 @@ func TestAPauseDoublesUpToItsLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestNextDoublesFromTheBaseToTheLimit(t *testing.T) {
+	for _, test := range []struct{ last, base, limit, want time.Duration }{
+		{0, time.Second, time.Minute, time.Second},
+		{time.Second, time.Second, time.Minute, 2 * time.Second},
+		{40 * time.Second, time.Second, time.Minute, time.Minute},
+		{0, time.Hour, time.Minute, time.Minute},
+		{NoLimit, time.Second, NoLimit, NoLimit},
+	} {
+		if got := Next(test.last, test.base, test.limit); got != test.want {
+			t.Errorf("Next(%v, %v, %v) = %v, want %v", test.last, test.base, test.limit, got, test.want)
+		}
+	}
+}

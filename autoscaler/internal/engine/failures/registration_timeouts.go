@@ -6,6 +6,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
@@ -75,5 +76,5 @@ func (l RegistrationTimeouts) Limit(s *scope.Scope, m *machine.Machine, slowest 
 	if m.RequestedAt.Before(last.at) {
 		last.failures--
 	}
-	return limit << min(last.failures, maxLateStarts)
+	return backoff.Doubled(limit, min(last.failures, maxLateStarts), backoff.NoLimit)
 }

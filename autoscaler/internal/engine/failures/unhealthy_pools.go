@@ -16,13 +16,14 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/internal/base/maputil"
 )
 
 const (
-	// failingTime is how long a zone, an offering or a pool is avoided after a failure. It is doubled up to maxFailingDoubled times.
-	failingTime       = 30 * time.Minute
-	maxFailingDoubled = 3
+	// failingTime is how long a zone, an offering or a pool is avoided after a failure. Further failures double it, up to maxFailingTime.
+	failingTime    = 30 * time.Minute
+	maxFailingTime = 4 * time.Hour
 	// failingMemory is how long after that launches there still go one at a time, unless one succeeds.
 	failingMemory = 24 * time.Hour
 	// refusingPools is how many pools of a zone have to refuse launches for other zones to come first.
@@ -64,7 +65,9 @@ type failure struct {
 	dead bool
 }
 
-func (f failure) until() time.Time { return f.at.Add(failingTime << min(f.times-1, maxFailingDoubled)) }
+func (f failure) until() time.Time {
+	return f.at.Add(backoff.Doubled(failingTime, f.times-1, maxFailingTime))
+}
 
 // Fail records a machine that has not become Ready. That counts for each area in which no other one has meanwhile. Machines that were
 // launched together count once.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/internal/model/nodelabels"
 )
 
@@ -47,7 +48,7 @@ func (t *daemonTrial) examine(now time.Time, d Daemon, machines []*machine.Machi
 	if t.helped {
 		t.pausedUntil = time.Time{}
 	} else if !readyAt.IsZero() {
-		t.pausedUntil = readyAt.Add(daemonPause << min(t.failures, maxDaemonFailures))
+		t.pausedUntil = readyAt.Add(backoff.Doubled(daemonPause, min(t.failures, maxDaemonFailures), backoff.NoLimit))
 	}
 }
 
