@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // Rejection is a reason for which the scheduler rejected nodes. The scheduler records only the first filter that failed on a
@@ -203,9 +205,7 @@ func notWaiting(pod *corev1.Pod) *Decision {
 }
 
 func resizing(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return (c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress) && c.Status == corev1.ConditionTrue
-	})
+	return conditions.PodHas(pod, corev1.PodResizePending) || conditions.PodHas(pod, corev1.PodResizeInProgress)
 }
 
 // tiedToNode rejects pods whose every set of requirements names existing nodes, by field or by hostname label.

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // NodeWithoutRoom returns the node of a DaemonSet's pod if the scheduler has found too few free resources there, or a host port in use, and
@@ -21,12 +23,10 @@ func rejectedWith(pod *corev1.Pod) string {
 	if pod.Spec.NodeName != "" || pod.Status.NominatedNodeName != "" || pod.DeletionTimestamp != nil {
 		return ""
 	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable {
-			return c.Message
-		}
+	if !conditions.IsUnschedulable(pod) {
+		return ""
 	}
-	return ""
+	return conditions.SchedulerMessage(pod)
 }
 
 // nodeOfDaemon returns the node for which a DaemonSet has created the pod; empty if its affinity names none.

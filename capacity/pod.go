@@ -10,6 +10,7 @@ import (
 	"k8s.io/component-helpers/storage/ephemeral"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
@@ -65,9 +66,7 @@ func IsTerminal(pod *corev1.Pod) bool {
 
 // IsReady reports whether the node is Ready.
 func IsReady(node *corev1.Node) bool {
-	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
+	return conditions.NodeReady(node) != nil
 }
 
 // IsManaged reports whether a node with these labels belongs to the autoscaler. Pods may be bound to a node before the manager has set
@@ -94,13 +93,11 @@ func schedulingState(pod *corev1.Pod) (waits, unschedulable bool) {
 	if len(pod.Spec.SchedulingGates) > 0 {
 		return false, false
 	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled {
-			unschedulable = c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable
-			return unschedulable, unschedulable
-		}
+	if conditions.OfPod(pod, corev1.PodScheduled) == nil {
+		return true, false
 	}
-	return true, false
+	unschedulable = conditions.IsUnschedulable(pod)
+	return unschedulable, unschedulable
 }
 
 // DaemonOf returns what a DaemonSet takes from each node that it runs on, according to its pod template.

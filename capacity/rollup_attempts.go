@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // attempt is what the condition PodScheduled of a pending pod says about the scheduler's last attempt.
@@ -36,13 +38,10 @@ var retriedReasons = []string{"Insufficient ", "Too many pods", "free ports", "t
 
 // attemptOf returns nil if the scheduler has not failed to place the pod.
 func attemptOf(pod *corev1.Pod, w *row) *attempt {
-	i := slices.IndexFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodScheduled && c.Reason == corev1.PodReasonUnschedulable
-	})
-	if i < 0 || pod.Spec.NodeName != "" {
+	if !conditions.IsUnschedulable(pod) || pod.Spec.NodeName != "" {
 		return nil
 	}
-	message := pod.Status.Conditions[i].Message
+	message := conditions.SchedulerMessage(pod)
 	head := noNode.FindStringSubmatch(message)
 	if head == nil {
 		return &attempt{retried: message == noNodesMessage, retriedIfUsable: message == noNodesMessage, row: w}

@@ -18,6 +18,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // Snapshot is the state of one or more clusters at one moment.
@@ -98,9 +99,7 @@ func (w *Snapshot) Requested() (n int) {
 // Ready counts the launched nodes with the condition Ready.
 func (w *Snapshot) Ready() (n int) {
 	for _, node := range w.Nodes {
-		if slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-		}) {
+		if conditions.NodeReady(&node) != nil {
 			n++
 		}
 	}

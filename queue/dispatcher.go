@@ -268,8 +268,6 @@ func (d *Dispatcher) read(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// earliest returns the earlier time. Zero means none.
-
 func (d *Dispatcher) free() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

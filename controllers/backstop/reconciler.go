@@ -16,6 +16,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
@@ -57,7 +58,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if pod.Spec.NodeName != "" {
 		return ctrl.Result{}, r.warnWithoutNode(ctx, pod)
 	}
-	r.Writer.Enqueue(pod, capacity.RejectionsOfMessage(scheduled(pod).Message))
+	r.Writer.Enqueue(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
 	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 {
 		// The pods that it selects are often created a moment later.
 		return ctrl.Result{RequeueAfter: min(max(r.Clock.Since(since), recheckAffinity), r.again())}, nil
@@ -72,7 +73,7 @@ const noNodes = "no nodes available to schedule pods"
 // for a node that was launched for it.
 func (r *Reconciler) withoutPlugin(pod *corev1.Pod) bool {
 	return pod.Spec.NodeName == "" && pod.Status.NominatedNodeName == "" &&
-		(slices.Contains(r.NoPlugin, pod.Spec.SchedulerName) || scheduled(pod).Message == noNodes)
+		(slices.Contains(r.NoPlugin, pod.Spec.SchedulerName) || conditions.SchedulerMessage(pod) == noNodes)
 }
 
 // warnWithoutNode passes the pod to the writer if its node does not exist. The writer then writes an event.
@@ -104,17 +105,7 @@ func waitsSince(pod *corev1.Pod) (time.Time, bool) {
 // unstarted reports whether a pod with a node was created with spec.nodeName and no kubelet has started it. A binding and the kubelet both
 // set the condition PodScheduled.
 func unstarted(pod *corev1.Pod) bool {
-	c := scheduled(pod)
-	return pod.Status.Phase != corev1.PodRunning && (c == nil || c.Status != corev1.ConditionTrue)
-}
-
-func scheduled(pod *corev1.Pod) *corev1.PodCondition {
-	for i := range pod.Status.Conditions {
-		if c := &pod.Status.Conditions[i]; c.Type == corev1.PodScheduled {
-			return c
-		}
-	}
-	return nil
+	return pod.Status.Phase != corev1.PodRunning && !conditions.PodHas(pod, corev1.PodScheduled)
 }
 
 // predicate selects the pods to reconcile. It also removes bound and deleted pods from the writer. Reconcile cannot do that, as it gets

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/sharding"
 )
 
@@ -120,10 +121,9 @@ func unready(pod *corev1.Pod, lease *coordinationv1.Lease) bool {
 	if pod.DeletionTimestamp != nil {
 		return true
 	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady && c.Status == corev1.ConditionFalse && lease.Spec.AcquireTime != nil {
-			return c.LastTransitionTime.After(lease.Spec.AcquireTime.Time)
-		}
+	ready := conditions.OfPod(pod, corev1.PodReady)
+	if ready == nil || ready.Status != corev1.ConditionFalse || lease.Spec.AcquireTime == nil {
+		return false
 	}
-	return false
+	return ready.LastTransitionTime.After(lease.Spec.AcquireTime.Time)
 }

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/sharding"
 )
 
@@ -53,10 +54,8 @@ func stripPod(obj any) (any, error) {
 		DeletionTimestamp: pod.DeletionTimestamp,
 		Labels:            map[string]string{lbv1alpha1.LabelWatchGroup: pod.Labels[lbv1alpha1.LabelWatchGroup]},
 	}}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady {
-			kept.Status.Conditions = []corev1.PodCondition{c}
-		}
+	if ready := conditions.OfPod(pod, corev1.PodReady); ready != nil {
+		kept.Status.Conditions = []corev1.PodCondition{*ready}
 	}
 	for _, c := range pod.Status.ContainerStatuses {
 		kept.Status.ContainerStatuses = append(kept.Status.ContainerStatuses, corev1.ContainerStatus{

@@ -7,12 +7,12 @@ package untriedfirst
 
 import (
 	"context"
-	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/queuesort"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // Name of the plugin in the registry and in configurations.
@@ -42,7 +42,5 @@ func (u *UntriedFirst) Less(a, b queued) bool {
 // triedElsewhere reports whether another replica has found no node for the pod, and this one has not tried.
 func triedElsewhere(q queued) bool {
 	pod, ok := q.(interface{ GetPodInfo() fwk.PodInfo })
-	return ok && q.GetAttempts() == 0 && slices.ContainsFunc(pod.GetPodInfo().GetPod().Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable
-	})
+	return ok && q.GetAttempts() == 0 && conditions.IsUnschedulable(pod.GetPodInfo().GetPod())
 }

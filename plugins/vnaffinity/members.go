@@ -20,6 +20,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
 )
 
 // members is the role Members. It distributes the pods of a group with a spread.
@@ -95,7 +96,7 @@ func (m *members) serves(pod *corev1.Pod) bool {
 
 // hasEnded reports whether the pod is terminating or has terminated.
 func hasEnded(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+	return pod.DeletionTimestamp != nil || capacity.IsTerminal(pod)
 }
 
 // memberOf returns the member of a pod. stays is false if the pod is terminating or leaving the group.

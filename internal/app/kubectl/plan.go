@@ -27,6 +27,7 @@ import (
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
@@ -345,7 +346,7 @@ func asMachine(node *corev1.Node, name string) *corev1.Node {
 func (c *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
 	extra := c.extra[pod]
 	if pod.Spec.NodeName == "" {
-		d := c.judge.Decide(pod, capacity.RejectionsOfMessage(scheduled(pod).Message))
+		d := c.judge.Decide(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
 		if !d.Request {
 			if !d.Silent {
 				c.addUnplaced(1, []string{workloadOf(pod)}, d.Message)
@@ -411,16 +412,6 @@ func hasDevice(r capacity.Resources) bool {
 		}
 	}
 	return false
-}
-
-// scheduled returns the pod's condition PodScheduled, or an empty one.
-func scheduled(pod *corev1.Pod) corev1.PodCondition {
-	for _, condition := range pod.Status.Conditions {
-		if condition.Type == corev1.PodScheduled {
-			return condition
-		}
-	}
-	return corev1.PodCondition{}
 }
 
 // workloadOf returns the namespace and name of the pod's controller. For a pod of a Deployment, it is the Deployment.

@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/capacity"
 )
 
 const (
@@ -132,7 +134,7 @@ func whyLeftOut(object metav1.Object) string {
 	}
 	switch o := object.(type) {
 	case *corev1.Pod:
-		if o.Status.Phase == corev1.PodSucceeded || o.Status.Phase == corev1.PodFailed {
+		if capacity.IsTerminal(o) {
 			return "Finished pods"
 		}
 		if _, mirror := o.Annotations[corev1.MirrorPodAnnotationKey]; mirror {

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // Annotations of other autoscalers that forbid to evict a pod.
@@ -168,9 +169,7 @@ func TiedToNode(g *fleetv1alpha1.Group) bool {
 
 // IsReady reports whether the pod is Ready and not terminating.
 func IsReady(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
+	return pod.DeletionTimestamp == nil && conditions.PodHas(pod, corev1.PodReady)
 }
 
 // inGang does not count an affinity of pods to each other: they run together, but do not fail together.

@@ -11,6 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // Rollout is what a workload's own object says about replacing its pods.
@@ -127,10 +129,8 @@ func Selects(b *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
 
 // ReadySince returns when the pod's condition Ready last changed.
 func ReadySince(pod *corev1.Pod) time.Time {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady {
-			return c.LastTransitionTime.Time
-		}
+	if ready := conditions.OfPod(pod, corev1.PodReady); ready != nil {
+		return ready.LastTransitionTime.Time
 	}
 	return time.Time{}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
@@ -27,7 +28,7 @@ const (
 // also serves those without a CapacityRequest.
 func neededNodes(s *step, nodes []*corev1.Node) map[string]string {
 	waiting := slices.DeleteFunc(evictablePods(s.view.Pending()), func(pod *corev1.Pod) bool {
-		return terminating(pod) || !Unschedulable(pod) || waitOf(pod, s.now) < requestedWithin
+		return terminating(pod) || !conditions.IsUnschedulable(pod) || waitOf(pod, s.now) < requestedWithin
 	})
 	if len(waiting) == 0 || len(nodes) == 0 {
 		return nil
@@ -46,10 +47,8 @@ func neededNodes(s *step, nodes []*corev1.Node) map[string]string {
 // waitOf returns for how long a pod has been unschedulable. That leaves out the time behind a scheduling gate, if the condition shows it.
 func waitOf(pod *corev1.Pod, now time.Time) time.Duration {
 	since := pod.CreationTimestamp.Time
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled {
-			since = timeutil.Latest(since, c.LastTransitionTime.Time)
-		}
+	if c := conditions.OfPod(pod, corev1.PodScheduled); c != nil {
+		since = timeutil.Latest(since, c.LastTransitionTime.Time)
 	}
 	return now.Sub(since)
 }

@@ -12,6 +12,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -180,7 +181,7 @@ func (s *step) readPending(drains []*drain) {
 	}
 	s.unschedulable = map[types.UID]bool{}
 	for _, pod := range s.view.Pending() {
-		if !Unschedulable(pod) || !waitsForRoom(pod, s.now) {
+		if !conditions.IsUnschedulable(pod) || !waitsForRoom(pod, s.now) {
 			continue
 		}
 		s.unschedulable[pod.UID] = true
@@ -209,8 +210,6 @@ func (s *step) reached(t time.Time) bool {
 	s.out.Next = timeutil.Earliest(s.out.Next, t)
 	return false
 }
-
-// earliest returns the earlier time. a may be unset.
 
 func (s *step) report(state State, node *corev1.Node, instruction *Instruction, refusal string) {
 	s.out.Reports = append(s.out.Reports, Report{State: state, Machine: machineOf(node), Node: node, Instruction: instruction, Refusal: refusal})

@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -254,7 +255,7 @@ func (w *workloads) last(dr *drain, pod *corev1.Pod, siblings []*corev1.Pod, bef
 	}
 	_, tried := before[pod.UID]
 	switch {
-	case Released(pod) && hasHardDomainSpread(pod) && len(living) == 1 && Unschedulable(living[0]):
+	case Released(pod) && hasHardDomainSpread(pod) && len(living) == 1 && conditions.IsUnschedulable(living[0]):
 		// A slow launch looks the same, so the successor gets all the time that the drain has.
 		deadline := w.s.config.DrainDeadline.Duration
 		if !w.s.reached(dr.advancedAt.Add(deadline-min(leavesWithin, deadline/4))) || !w.s.reached(living[0].CreationTimestamp.Add(boundWithin)) {

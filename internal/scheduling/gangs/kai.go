@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 type subGroup struct {
@@ -109,7 +111,7 @@ func (g *gang) kaiRefusal() string {
 		return g.refusal
 	}
 	for _, m := range g.pending {
-		message := schedulerMessage(m.pod)
+		message := conditions.SchedulerMessage(m.pod)
 		if strings.Contains(message, "reached the allowable limit") || strings.Contains(message, "is over quota") {
 			return message
 		}

@@ -11,11 +11,12 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // proposedNode returns the node that Volcano would give to a pending pod; empty if it names none.
 func proposedNode(pod *corev1.Pod) string {
-	_, rest, _ := strings.Cut(schedulerMessage(pod), " be assigned to ")
+	_, rest, _ := strings.Cut(conditions.SchedulerMessage(pod), " be assigned to ")
 	node, _, _ := strings.Cut(rest, ",")
 	return node
 }
@@ -25,7 +26,7 @@ func proposedNode(pod *corev1.Pod) string {
 func failedNeeds(members []*member) sets.Set[string] {
 	failed := sets.New[string]()
 	for _, m := range members {
-		message := schedulerMessage(m.pod)
+		message := conditions.SchedulerMessage(m.pod)
 		namesFailure := strings.Contains(message, " nodes are unavailable") || strings.Contains(message, " predicated failed")
 		if !namesFailure && proposedNode(m.pod) == "" {
 			return nil
@@ -35,15 +36,6 @@ func failedNeeds(members []*member) sets.Set[string] {
 		}
 	}
 	return failed
-}
-
-func schedulerMessage(pod *corev1.Pod) string {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled {
-			return c.Message
-		}
-	}
-	return ""
 }
 
 func parseVolcanoGroup(u *unstructured.Unstructured) (podGroup, error) {

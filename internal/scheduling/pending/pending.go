@@ -8,6 +8,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // Unschedulable returns the condition with which a scheduler says that it has found no node for the pod or its gang; nil unless
@@ -16,14 +17,9 @@ func Unschedulable(pod *corev1.Pod) *corev1.PodCondition {
 	if pod.Spec.NodeName != "" || pod.DeletionTimestamp != nil || len(pod.Spec.SchedulingGates) > 0 || capacity.IsTerminal(pod) {
 		return nil
 	}
-	for i := range pod.Status.Conditions {
-		c := &pod.Status.Conditions[i]
-		if c.Type != corev1.PodScheduled || c.Status != corev1.ConditionFalse {
-			continue
-		}
-		if c.Reason == corev1.PodReasonUnschedulable || waitsForGang(pod, c) {
-			return c
-		}
+	c := conditions.Unscheduled(pod)
+	if c != nil && (c.Reason == corev1.PodReasonUnschedulable || waitsForGang(pod, c)) {
+		return c
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/rollup/internal/fleetclient"
 	"github.com/drover-sh/drover/controllers/rollup/internal/operator"
+	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 // +kubebuilder:rbac:groups="",resources=nodes,verbs=delete
@@ -53,9 +54,8 @@ func deletable(state *fleetclient.State, node *corev1.Node) bool {
 
 // silent reports whether the Node's kubelet has stopped reporting. One that reports that it is not Ready still runs.
 func silent(node *corev1.Node) bool {
-	return !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionUnknown
-	})
+	ready := conditions.OfNode(node, corev1.NodeReady)
+	return ready == nil || ready.Status == corev1.ConditionUnknown
 }
 
 type deletionReconciler struct {
