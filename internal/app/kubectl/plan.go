@@ -580,13 +580,6 @@ func (n *PlanNeed) cpu() int64 {
 	return r[corev1.ResourceCPU] * int64(n.Pods)
 }
 
-// isSpot checks the labels of the large clouds and of Karpenter.
-func isSpot(node *corev1.Node) bool {
-	return node.Labels["karpenter.sh/capacity-type"] == "spot" || node.Labels["eks.amazonaws.com/capacityType"] == "SPOT" ||
-		node.Labels["cloud.google.com/gke-spot"] == "true" || node.Labels["cloud.google.com/gke-preemptible"] == "true" ||
-		node.Labels["kubernetes.azure.com/scalesetpriority"] == "spot"
-}
-
 // count returns the number with the singular or the plural.
 func count(n int, one, many string) string {
 	if n == 1 {

@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
 	"github.com/drover-sh/drover/internal/cloud/pricelist"
+	"github.com/drover-sh/drover/internal/model/wellknown"
 )
 
 var clouds = pricelist.Clouds
@@ -149,7 +150,7 @@ func (p *prices) find(node *corev1.Node) (found *instanceType) {
 
 // lacksSpotPrice reports whether a spot node has the on-demand price of a list. A node that seems cheaper may cost more.
 func (p *prices) lacksSpotPrice(node *corev1.Node) bool {
-	if p.spotAsOnDemand || !isSpot(node) {
+	if p.spotAsOnDemand || !wellknown.IsSpot(node.Labels) {
 		return false
 	}
 	t := p.find(node)
@@ -166,7 +167,7 @@ func (p *prices) lacksReservation(node *corev1.Node) bool {
 }
 
 func capacityTypeOf(node *corev1.Node) string {
-	if isSpot(node) {
+	if wellknown.IsSpot(node.Labels) {
 		return "spot"
 	}
 	return cmp.Or(node.Labels[nodepool.LabelCapacityType], "on-demand")
