@@ -11,9 +11,9 @@
 // check runs too, its pass gives each request its turn, and may move the workload to another flavor. It cannot keep
 // other pods off a booked node, as Kubernetes has no reservations.
 //
-// The decisions are pure functions: PodSetsOf returns what is requested, Room where it fits, Match which pod takes over which request, and
-// Decide the next step. Start reading at Decide; Reconciler carries out its decisions for all requests in one pass.
+// The decisions are pure functions. Package kueue/internal/booking says what is requested and which pod takes over which request, Room says
+// where the pods fit, and Decide returns the next step. Start reading at Decide; Reconciler carries out its decisions for all requests in one pass.
 //
 // Cluster, Booking, Room and Claims are shared with the admission check (kueue/admission). Their code is in kueue/internal, and library.go
-// has their public names.
+// has their public names. No program of Drover uses deprecated.go, which is kept for compatibility.
 package provisioning
