@@ -1,11 +1,14 @@
-// Package admission implements the Kueue admission check fleet.lucy.sh/available-capacity: a workload with reserved quota is
-// admitted when the fleet has capacity for it.
+// Package admission implements the Kueue admission check fleet.lucy.sh/available-capacity. The check lets Kueue admit a workload with
+// reserved quota when the fleet has capacity for it.
 //
-// The package has the watches, reads a snapshot from the cache, and writes the actions that kueue/internal/pass returns for it. That one
-// pass also decides for the ProvisioningRequest class. Start reading at Pass.Reconcile, or at docs/design/a-workload-in-the-check.md.
+// This package does the I/O: it watches objects, reads a snapshot from the cache, and writes the results. The decisions are made in
+// kueue/internal/pass, whose function Decide takes the snapshot and returns the actions to write. The same pass also decides for the
+// ProvisioningRequest class of kueue/provisioning. Start reading at Pass.Reconcile, or at docs/design/a-workload-in-the-check.md.
 //
-// The package never admits workloads (Kueue does, when all checks are Ready), never launches nodes itself, and never writes the check's
-// state of a workload that is evicted, finished or without quota. AvailableCapacity is not a reservation: promises are known only to this check.
+// The package never admits workloads: Kueue does that when all checks are Ready. It never launches nodes itself. It never writes the check's
+// state to a workload that is evicted, finished or without quota. An AvailableCapacity is not a reservation: only this check knows which
+// capacity it has promised.
 //
-// Decide and Ledger are for other programs that decide about single workloads.
+// The function Decide of this package is not the admission check. No program of Drover calls it or its Ledger. Both are in deprecated.go,
+// and are kept for compatibility.
 package admission
