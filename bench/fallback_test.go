@@ -14,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -22,6 +21,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/kueuemanager"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/playground"
 )
 
@@ -140,12 +140,14 @@ func (r *fallbackRig) create(b *testing.B, documents string) {
 
 // until polls a list until done accepts it, and returns that time.
 func (r *fallbackRig) until(b *testing.B, what string, list client.ObjectList, done func() bool) time.Time {
-	if err := wait.PollUntilContextTimeout(b.Context(), 50*time.Millisecond, 2*time.Minute, true, func(ctx context.Context) (bool, error) {
-		err := r.List(ctx, list)
-		return err == nil && done(), err
-	}); err != nil {
-		b.Fatalf("waiting until %s: %v", what, err)
-	}
+	b.Helper()
+	poller := polling.Poller{Interval: 50 * time.Millisecond, Timeout: 2 * time.Minute}
+	poller.Until(b, what, func(ctx context.Context) error {
+		if err := r.List(ctx, list); err != nil {
+			return polling.Abort(err)
+		}
+		return polling.Expect(done(), "it is not so")
+	})
 	return time.Now()
 }
 

@@ -16,7 +16,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -26,6 +25,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/internal/harness/machines"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -223,13 +223,14 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 
 func (r *peerRound) awaitTakeover() {
 	r.b.Helper()
-	err := wait.PollUntilContextTimeout(r.b.Context(), time.Second, time.Minute, true, func(ctx context.Context) (bool, error) {
+	poller := polling.Poller{Interval: time.Second, Timeout: time.Minute}
+	poller.Until(r.b, "Drover has taken the NodePool over", func(ctx context.Context) error {
 		events, err := r.client.CoreV1().Events(metav1.NamespaceDefault).List(ctx, metav1.ListOptions{FieldSelector: "reason=TakenOver"})
-		return err == nil && len(events.Items) > 0, err
+		if err != nil {
+			return polling.Abort(err)
+		}
+		return polling.Expect(len(events.Items) > 0, "no Event")
 	})
-	if err != nil {
-		r.b.Fatalf("waiting until Drover has taken the NodePool over: %v", err)
-	}
 }
 
 // startKubeScheduler starts drover-scheduler with the default configuration, which makes it a kube-scheduler.

@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
@@ -22,6 +21,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
 )
@@ -171,11 +171,14 @@ func addNode(b *testing.B, clients kubernetes.Interface, name string, room corev
 
 func waitFor(b *testing.B, what string, holds func() (bool, error)) {
 	b.Helper()
-	err := wait.PollUntilContextTimeout(context.Background(), 100*time.Millisecond, 5*time.Minute, true,
-		func(context.Context) (bool, error) { return holds() })
-	if err != nil {
-		b.Fatalf("%s: %v", what, err)
-	}
+	poller := polling.Poller{Interval: 100 * time.Millisecond, Timeout: 5 * time.Minute}
+	poller.Until(b, what, func(context.Context) error {
+		done, err := holds()
+		if err != nil {
+			return polling.Abort(err)
+		}
+		return polling.Expect(done, "it is not so")
+	})
 }
 
 func fleetClient(b *testing.B, cfg *rest.Config) client.Client {

@@ -22,7 +22,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
@@ -30,6 +29,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 // timeout is much longer than any condition needs.
@@ -256,15 +256,14 @@ func eventually(t *testing.T, p *process, what string, holds func(ctx context.Co
 // poll waits until a condition is true. It retries after errors.
 func poll(t *testing.T, what string, holds func(ctx context.Context) (bool, error)) {
 	t.Helper()
-	var last error
-	err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, timeout, true,
-		func(ctx context.Context) (done bool, err error) {
-			done, last = holds(ctx)
-			return done && last == nil, nil
-		})
-	if err != nil {
-		t.Fatalf("%s: %v (%v)", what, err, last)
-	}
+	poller := polling.Poller{Interval: 100 * time.Millisecond, Timeout: timeout}
+	poller.Until(t, what, func(ctx context.Context) error {
+		done, err := holds(ctx)
+		if err != nil {
+			return err
+		}
+		return polling.Expect(done, "it is not so")
+	})
 }
 
 // requests returns the CapacityRequests by the names of their pods.

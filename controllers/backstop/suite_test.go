@@ -14,7 +14,6 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2/ktesting"
@@ -26,6 +25,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 // waitLimit is how long a test waits for a condition before it fails.
@@ -183,8 +183,12 @@ func rejected(t *testing.T, c client.Client, pod *corev1.Pod, message string) *c
 // eventually waits until the condition holds.
 func eventually(t *testing.T, what string, holds func(ctx context.Context) (bool, error)) {
 	t.Helper()
-	err := wait.PollUntilContextTimeout(t.Context(), 20*time.Millisecond, waitLimit, true, holds)
-	if err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
+	poller := polling.Poller{Interval: 20 * time.Millisecond, Timeout: waitLimit}
+	poller.Until(t, what, func(ctx context.Context) error {
+		done, err := holds(ctx)
+		if err != nil {
+			return polling.Abort(err)
+		}
+		return polling.Expect(done, "it is not so")
+	})
 }

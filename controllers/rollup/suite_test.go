@@ -37,6 +37,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 // waitLimit is how long a test waits for a condition before it fails.
@@ -301,20 +302,8 @@ func (r *running) metric(name string) float64 {
 // eventually polls until holds returns nil.
 func eventually(t *testing.T, holds func() error) {
 	t.Helper()
-	var last error
-	deadline := time.Now().Add(waitLimit)
-	for time.Now().Before(deadline) {
-		last = holds()
-		if last == nil {
-			return
-		}
-		select {
-		case <-t.Context().Done():
-			t.Fatal(t.Context().Err())
-		case <-time.After(40 * time.Millisecond):
-		}
-	}
-	t.Fatalf("not within %s: %v", waitLimit, last)
+	poller := polling.Poller{Interval: 40 * time.Millisecond, Timeout: waitLimit}
+	poller.Until(t, "the check passes", func(context.Context) error { return holds() })
 }
 
 // is returns an error unless a condition holds.

@@ -30,6 +30,7 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 // patience is how long to wait for a condition on a slow machine.
@@ -286,15 +287,9 @@ func startCut(t *testing.T, config *rest.Config, o Options, cut func(*http.Reque
 // eventually waits until check returns "", and fails with its last result.
 func eventually(t *testing.T, what string, check func() string) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
-	for {
-		last := check()
-		if last == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %s", what, last)
-		}
-		<-time.After(50 * time.Millisecond)
-	}
+	poller := polling.Poller{Interval: 50 * time.Millisecond, Timeout: patience}
+	poller.Until(t, what, func(context.Context) error {
+		found := check()
+		return polling.Expect(found == "", found)
+	})
 }

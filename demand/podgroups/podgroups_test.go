@@ -2,6 +2,7 @@ package podgroups
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 func coscheduling(name string, minMember any, annotations map[string]any) *unstructured.Unstructured {
@@ -191,12 +193,11 @@ func run(t *testing.T, c *Cache) {
 // until waits until GroupOf returns want.
 func until(t *testing.T, c *Cache, pod *corev1.Pod, want demand.GroupFacts) {
 	t.Helper()
-	err := wait.PollUntilContextTimeout(t.Context(), time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
-		return c.GroupOf(pod) == want, nil
+	poller := polling.Poller{Interval: time.Millisecond, Timeout: time.Minute}
+	poller.Until(t, fmt.Sprintf("the pod's group is %+v", want), func(context.Context) error {
+		got := c.GroupOf(pod)
+		return polling.Expect(got == want, fmt.Sprintf("%+v", got))
 	})
-	if err != nil {
-		t.Fatal("the group that exists never became known")
-	}
 }
 
 func TestOnChange(t *testing.T) {

@@ -20,7 +20,6 @@ import (
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
@@ -28,6 +27,7 @@ import (
 	providergrpc "github.com/drover-sh/drover/autoscaler/provider/grpc"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
 	"github.com/drover-sh/drover/internal/app/certificates"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/transport"
 )
@@ -136,11 +136,13 @@ func (e *example) dial(t *testing.T, certificate string) *providergrpc.Provider 
 	return p
 }
 
+// until does not stop the test after a time-out, so that other goroutines can call it.
 func until(t *testing.T, holds func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := wait.PollUntilContextCancel(ctx, 5*time.Millisecond, true, func(context.Context) (bool, error) { return holds(), nil }); err != nil {
+	poller := polling.Poller{Interval: 5 * time.Millisecond}
+	if err := poller.Poll(ctx, func(context.Context) error { return polling.Expect(holds(), "the condition has not become true") }); err != nil {
 		t.Error(err)
 	}
 }

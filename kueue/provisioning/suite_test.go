@@ -31,6 +31,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/kueuemanager"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 // patience is the timeout for expected changes.
@@ -217,15 +218,14 @@ func (w *world) create(obj client.Object) {
 // eventually waits until holds returns an empty string. If it does not, the last string is the error.
 func (w *world) eventually(what string, holds func(ctx context.Context) (string, error)) {
 	w.t.Helper()
-	var last string
-	poll := func(ctx context.Context) (done bool, err error) {
-		last, err = holds(ctx)
-		return last == "", err
-	}
-	err := wait.PollUntilContextTimeout(w.t.Context(), 100*time.Millisecond, patience, true, poll)
-	if err != nil {
-		w.t.Fatalf("%s: %v; it was: %s", what, err, last)
-	}
+	poller := polling.Poller{Interval: 100 * time.Millisecond, Timeout: patience}
+	poller.Until(w.t, what, func(ctx context.Context) error {
+		found, err := holds(ctx)
+		if err != nil {
+			return polling.Abort(err)
+		}
+		return polling.Expect(found == "", found)
+	})
 }
 
 // provision creates a ProvisioningRequest for count pods like pod.

@@ -15,7 +15,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
@@ -25,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/controllers/watchgroup"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/link"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -356,12 +356,6 @@ func (c *cluster) shared(members int32) {
 // eventually polls until check returns no error.
 func (c *cluster) eventually(what string, check func(context.Context) error) {
 	c.t.Helper()
-	var last error
-	err := wait.PollUntilContextTimeout(c.t.Context(), 500*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
-		last = check(ctx)
-		return last == nil, nil
-	})
-	if err != nil {
-		c.t.Fatalf("waiting until %s: %v: %v", what, err, last)
-	}
+	poller := polling.Poller{Interval: 500 * time.Millisecond, Timeout: patience}
+	poller.Until(c.t, what, check)
 }

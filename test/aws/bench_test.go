@@ -20,7 +20,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/version"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/discovery"
 	clientscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -31,6 +30,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/machines"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -142,13 +142,8 @@ func (b *bench) check(err error) {
 // eventually waits until condition returns no error.
 func (b *bench) eventually(what string, condition func() error) {
 	b.t.Helper()
-	var last error
-	if wait.PollUntilContextTimeout(b.t.Context(), pollPeriod, b.timeout, true, func(context.Context) (bool, error) {
-		last = condition()
-		return last == nil, nil
-	}) != nil {
-		b.t.Fatalf("waiting until %s: %v", what, last)
-	}
+	poller := polling.Poller{Interval: pollPeriod, Timeout: b.timeout}
+	poller.Until(b.t, what, func(context.Context) error { return condition() })
 }
 
 // unless returns an error unless ok, for conditions.

@@ -26,6 +26,7 @@ import (
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/examples/parentchild/recording"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/history"
@@ -224,21 +225,8 @@ func (c *cluster) note(who, what string) {
 // eventually polls until check returns no error.
 func (c *cluster) eventually(what string, check func(context.Context) error) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
-	defer cancel()
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := check(ctx)
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			c.t.Fatalf("timed out; expected: %s; last error: %v\n%s", what, err, c.dump())
-		case <-tick.C:
-		}
-	}
+	poller := polling.Poller{Interval: 500 * time.Millisecond, Timeout: waitTimeout, Dump: c.dump}
+	poller.Until(c.t, what, check)
 }
 
 // settled returns an error while Virtual Nodes move, are not evenly assigned to so many members, or are not in their owners' caches.

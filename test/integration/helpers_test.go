@@ -22,10 +22,14 @@ import (
 
 	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 // waitTimeout limits each wait.
 const waitTimeout = 2 * time.Minute
+
+// poller pauses longer after a slow check, so that its own requests do not keep the API server busy.
+var poller = polling.Poller{Interval: 100 * time.Millisecond, MaxPause: 2 * time.Second, Timeout: waitTimeout}
 
 // cleanupContext is for cleanups, which run after the test's own context has ended.
 func cleanupContext() (context.Context, context.CancelFunc) {
@@ -35,30 +39,17 @@ func cleanupContext() (context.Context, context.CancelFunc) {
 // eventually polls until check returns true. state describes what was found, for the error message.
 func eventually(t *testing.T, what string, check func(context.Context) (done bool, state string)) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
-	defer cancel()
-	if state, ok := poll(ctx, check); !ok {
-		t.Fatalf("timed out; expected: %s; found: %s\n%s", what, state, dump())
-	}
+	withDump := poller
+	withDump.Dump = dump
+	withDump.Until(t, what, func(ctx context.Context) error { return polling.Expect(check(ctx)) })
 }
 
-// poll calls check until it returns true. It pauses longer after a slow check, so that its own requests do not keep the API server busy.
+// poll calls check until it returns true. If ctx ends first, it returns the last state.
 func poll(ctx context.Context, check func(context.Context) (bool, string)) (state string, ok bool) {
-	for {
-		began := time.Now()
-		done, now := check(ctx)
-		if done {
-			return now, true
-		}
-		if ctx.Err() == nil || state == "" {
-			state = now // without errors because of the time-out
-		}
-		select {
-		case <-ctx.Done():
-			return state, false
-		case <-time.After(min(max(100*time.Millisecond, 3*time.Since(began)), 2*time.Second)):
-		}
+	if err := poller.Poll(ctx, func(ctx context.Context) error { return polling.Expect(check(ctx)) }); err != nil {
+		return err.Error(), false
 	}
+	return "", true
 }
 
 // list reads objects and returns an error as text.

@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"net"
@@ -14,9 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/wait"
-
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -75,9 +73,8 @@ func show(t *testing.T, line string) {
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	if wait.PollUntilContextTimeout(t.Context(), 2*time.Second, patience, true, func(context.Context) (bool, error) { return holds(), nil }) != nil {
-		t.Fatalf("not within %s: %s", patience, what)
-	}
+	poller := polling.Poller{Interval: 2 * time.Second, Timeout: patience}
+	poller.UntilTrue(t, what, holds)
 }
 
 // await runs kubectl wait.

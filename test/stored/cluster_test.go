@@ -17,7 +17,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/kubernetes"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
@@ -28,6 +27,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 const chart = "../../manifests/chart"
@@ -142,13 +142,8 @@ func manifestsOf(t *testing.T, release string) []*unstructured.Unstructured {
 
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	var last error
-	if wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
-		last = check()
-		return last == nil, nil
-	}) != nil {
-		t.Fatal(last)
-	}
+	poller := polling.Poller{Interval: 50 * time.Millisecond, Timeout: time.Minute}
+	poller.Until(t, "the check passes", func(context.Context) error { return check() })
 }
 
 // emptyObject returns today's type for an object. StateObject has no Go type.

@@ -10,20 +10,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/wait"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 func until(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	if err := wait.PollUntilContextTimeout(t.Context(), 20*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
-		return condition(), nil
-	}); err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
+	poller := polling.Poller{Interval: 20 * time.Millisecond, Timeout: time.Minute}
+	poller.UntilTrue(t, what, condition)
 }
 
 // pauseNewMachines makes Cluster API ignore the Machines that the test launches.

@@ -27,6 +27,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -210,9 +211,6 @@ func startManager(t *testing.T, kubeconfig, autoscaler string) (demandTimestamp 
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not true in time: %s", what)
-		}
-	}
+	poller := polling.Poller{Interval: 20 * time.Millisecond, Timeout: 2 * time.Minute}
+	poller.UntilTrue(t, what, holds)
 }

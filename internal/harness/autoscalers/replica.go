@@ -3,7 +3,6 @@ package autoscalers
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -15,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/drover-sh/drover/internal/harness/link"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -187,17 +187,6 @@ func (f *Fleet) write(name, content string) {
 // Eventually polls until check returns no error.
 func (f *Fleet) Eventually(what string, check func(context.Context) error) {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.t.Context(), waitTimeout)
-	defer cancel()
-	for {
-		err := check(ctx)
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			f.t.Fatalf("timeout while waiting until %s: %v", what, errors.Join(err, ctx.Err()))
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
+	poller := polling.Poller{Interval: 100 * time.Millisecond, Timeout: waitTimeout}
+	poller.Until(f.t, what, check)
 }

@@ -15,13 +15,13 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 func TestMain(m *testing.M) {
@@ -74,15 +74,8 @@ func processesOf(t *testing.T, dir string) []string {
 // eventually polls until check returns true. If it does not, the test fails with the last text of check.
 func eventually(t *testing.T, what string, check func(ctx context.Context) (bool, string)) {
 	t.Helper()
-	var last string
-	err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, 90*time.Second, true,
-		func(ctx context.Context) (ok bool, _ error) {
-			ok, last = check(ctx)
-			return ok, nil
-		})
-	if err != nil {
-		t.Fatalf("expected: %s; last seen: %s", what, last)
-	}
+	poller := polling.Poller{Interval: 100 * time.Millisecond, Timeout: 90 * time.Second}
+	poller.Until(t, what, func(ctx context.Context) error { return polling.Expect(check(ctx)) })
 }
 
 func fakeNode(name string) *corev1.Node {

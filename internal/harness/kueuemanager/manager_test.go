@@ -1,6 +1,7 @@
 package kueuemanager_test
 
 import (
+	"context"
 	"path/filepath"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/kueuemanager"
+	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
 // Kueue starts outside of a cluster, admits a Job, and starts again after Stop.
@@ -101,18 +103,12 @@ func admitsAJob(t *testing.T, cp *controlplane.ControlPlane, name string) {
 			t.Fatal(err)
 		}
 	}
-	deadline := time.Now().Add(time.Minute)
-	for {
+	poller := polling.Poller{Interval: 50 * time.Millisecond, Timeout: time.Minute}
+	poller.Until(t, "Kueue admits Job "+name, func(ctx context.Context) error {
 		var job batchv1.Job
-		if err := c.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: name}, &job); err != nil {
-			t.Fatal(err)
+		if err := c.Get(ctx, client.ObjectKey{Namespace: "default", Name: name}, &job); err != nil {
+			return polling.Abort(err)
 		}
-		if !*job.Spec.Suspend {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("Kueue has not admitted Job %s", name)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return polling.Expect(!*job.Spec.Suspend, "it is suspended")
+	})
 }

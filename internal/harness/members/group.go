@@ -27,6 +27,7 @@ import (
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/history"
 	"github.com/drover-sh/drover/sharding/wire"
@@ -47,15 +48,8 @@ const pollInterval = 40 * time.Millisecond
 // Eventually waits until ok returns no error.
 func Eventually(t testing.TB, what string, ok func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(Patience); ; time.Sleep(pollInterval) {
-		err := ok()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
+	poller := polling.Poller{Interval: pollInterval, Timeout: Patience}
+	poller.Until(t, what, func(context.Context) error { return ok() })
 }
 
 // A Server is an API server. The zero Server is shared by the tests of a package.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -96,13 +98,8 @@ func TestProcessesEndWhenTheirOwnerIsKilled(t *testing.T) {
 // waitGone waits until a process has ended. It may still be a zombie.
 func waitGone(t *testing.T, pid int) {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for running(pid) {
-		if time.Now().After(deadline) {
-			t.Fatalf("process %d is still running", pid)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	poller := polling.Poller{Interval: 5 * time.Millisecond, Timeout: 30 * time.Second}
+	poller.UntilTrue(t, fmt.Sprintf("process %d has ended", pid), func() bool { return !running(pid) })
 }
 
 func running(pid int) bool {
