@@ -8,19 +8,12 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/removal"
 )
-
-// repair is the replacement of a machine whose Node is not Ready.
-var repair = removal.Removal{Cause: capacity.RemovalReplaced, Forced: true}
 
 const (
 	// outageHold is how long repairs wait if too many Nodes are not Ready. outagePause is then the least time between two of them.
 	outageHold  = 90 * time.Minute
 	outagePause = 5 * time.Minute
-	// repairedWithin is for how long a repair counts as running. The provider may never finish it.
-	repairedWithin = 20 * time.Minute
 )
 
 // repairs terminates the machines whose Nodes have not been Ready for too long. They wait for no drain, as they end no Ready pod.
@@ -64,10 +57,6 @@ func (s *repairs) run(now time.Time) {
 			s.start(now, m)
 		}
 	}
-}
-
-func beingRepaired(now time.Time, s *scope.Scope, m *machine.Machine) bool {
-	return m.Replaced.Kind == machine.ReplacedUnready && s.RequeueIfBefore(now, m.Since.Add(repairedWithin))
 }
 
 // outlastsHold records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,

@@ -4,29 +4,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
 )
-
-// restoreFlat completes the restored state of a cluster whose record was in the flat form. setbacks stand for its rounds.
-func (c *cluster) restoreFlat(now time.Time, setbacks []plan.Setback) {
-	// Without them, nodes would be launched again for pods that new nodes have not helped.
-	if c.demand.Known {
-		c.setbacks.Add(now, setbacks)
-	}
-	// That release had no queue, so nothing else repeats a launch that the provider has refused.
-	for _, m := range c.machines.Sorted() {
-		if m.State == machine.Requested {
-			c.machines.Call(m)
-		}
-	}
-}
 
 // The managers of earlier releases ignored some rules of pods. After its upgrade, a manager reports these pods under other needs. A new plan
 // for them may take more nodes than they run on.

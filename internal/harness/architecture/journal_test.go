@@ -28,7 +28,7 @@ var (
 // The test sees assignments, ++ and --. It does not see a write by a function such as delete, or through a variable that has got a
 // field's slice, map or address.
 func TestPassesChangeAPlacementOnlyThroughTheJournal(t *testing.T) {
-	c := newTypeChecker(t)
+	c := newTypeChecker(t, passes...)
 	for _, p := range list(t, passes...) {
 		var files []*ast.File
 		for _, name := range p.GoFiles {
@@ -47,7 +47,7 @@ type alias = model.Host
 type pass struct{ *model.Placement; count int }
 type other struct{ Pods int; Hosts []*model.Host; host *model.Host }
 func _(p *model.Placement, h *model.Host, d *model.Demand, a *alias, s *pass, o *other) { %s }`
-	c := newTypeChecker(t)
+	c := newTypeChecker(t, passes...)
 	for statement, want := range map[string]string{
 		"h.Marks = model.Marks{}":              "Host.Marks",
 		"h.Pods++":                             "Host.Pods",
@@ -93,16 +93,16 @@ func _(p *model.Placement, h *model.Host, d *model.Demand, a *alias, s *pass, o 
 	}
 }
 
-// typeChecker checks source code that imports what the passes import.
+// typeChecker checks source code that imports only the packages that were given to newTypeChecker, and their dependencies.
 type typeChecker struct {
 	positions *token.FileSet
 	config    types.Config
 }
 
-func newTypeChecker(t *testing.T) *typeChecker {
+func newTypeChecker(t *testing.T, packages ...string) *typeChecker {
 	t.Helper()
 	exports := map[string]string{}
-	for _, p := range list(t, append([]string{"-export", "-deps"}, passes...)...) {
+	for _, p := range list(t, append([]string{"-export", "-deps"}, packages...)...) {
 		exports[p.ImportPath] = p.Export
 	}
 	positions := token.NewFileSet()

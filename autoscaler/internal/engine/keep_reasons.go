@@ -15,7 +15,6 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/nodetemplate"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/rollups"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
-	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 	"github.com/drover-sh/drover/internal/base/timeutil"
@@ -125,10 +124,6 @@ func (s *keepReasons) brake(now time.Time, m *machine.Machine, unneeded, noBudge
 		return noBudgetIn(m.NodeGroup), true
 	}
 	return keepreason.Stay{Reason: keepreason.Rate}, surplus // no other brake is left
-}
-
-func noBudgetIn(g *provider.NodeGroup) keepreason.Stay {
-	return keepreason.Stay{Reason: keepreason.Group, Message: "the budgets of " + g.Name + " allow no further removal now"}
 }
 
 // match assigns the instructions and the delays of each pool to its surplus machines. Both only count machines, and do not tell them apart.

@@ -17,8 +17,6 @@ const (
 	longestSaving = scaledown.LongestSaving
 	// longestFall is the most that it is expected to last because the demand falls. The same pods may have to move again before the fall ends.
 	longestFall = 80 * time.Minute
-	// shortestDip is how long a need has to be smaller for its growth to count as a return. Pods that are replaced are missing for less.
-	shortestDip = time.Minute
 	// steadyShare is the part of its pods that a machine may gain or lose and still count as unchanged.
 	steadyShare = 0.25
 	// turnoverFactor divides the expected time of a saving that takes new machines, if the machine's needs return: the new machines suit only

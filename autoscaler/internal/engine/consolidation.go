@@ -7,7 +7,6 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scaledown"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
@@ -15,8 +14,6 @@ const (
 	// reviewPeriod is the least time between two searches for savings, unless twice consolidationDelay is less. mergePeriod is that for merges.
 	reviewPeriod = time.Minute
 	mergePeriod  = 10 * time.Minute
-	// mergeTime is how long the drains of a merge may take.
-	mergeTime = 30 * time.Minute
 	// A cluster grows from when growthShare of its machines are new, and at least fewestNew, until restShare are. Savings wait meanwhile, for at
 	// most longestGrowth: pods move only once, so an early merge would leave out the later machines for good.
 	growthShare   = 0.1
@@ -24,8 +21,6 @@ const (
 	fewestNew     = 3
 	longestGrowth = 15 * time.Minute
 )
-
-var consolidation = removalOf(capacity.RemovalConsolidated)
 
 // consolidationSchedule decides when the plans of a cluster search for savings, and when they may move pods.
 type consolidationSchedule struct {

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +15,48 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/podspread"
 )
+
+// postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other
+// clusters must not give up machines for that. Prepaid machines are renewed instead. It reports whether it has cancelled any.
+func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
+	if s.renewals.finish(verdicts) {
+		s.Wake(now)
+	}
+	if s.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
+		return false
+	}
+	pending := map[string]int32{}
+	for i := range needs {
+		if n := &needs[i]; n.Headroom == 0 {
+			pending[n.ID] = n.Pending
+		}
+	}
+	homeless := map[string]int32{}
+	for _, v := range verdicts {
+		if n, known := pending[v.NeedID]; known {
+			homeless[v.NeedID] = v.Short - n
+		}
+	}
+	s.renewals.start(homeless)
+	// The latest are cancelled first, as the others may have their new machines already.
+	waiting := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.AwaitsReplacement() || isRenewed(m) })
+	slices.SortStableFunc(waiting, func(a, b *machine.Machine) int { return b.CausedAt.Compare(a.CausedAt) })
+	for _, m := range waiting {
+		pods := map[string]int32{}
+		maps.Copy(pods, s.demand.Last.Standing[m.ID])
+		maps.Copy(pods, m.Allotment.Pods)
+		if s.demand.NeedOf(pods, func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) == nil {
+			continue
+		}
+		for id, n := range pods {
+			homeless[id] -= n
+		}
+		s.keep(m, "there is no other place for its pods")
+		m.Pauses.Edit().PostponedAt = now
+		cancelled = true
+	}
+	return cancelled
+}
 
 // triedAnywayAfter is how long after a machine became due, or was refused, the cluster is asked although the plan narrows a spread.
 // Pods on static nodes may keep it, and the autoscaler does not know those.

@@ -1,0 +1,41 @@
+package engine
+
+import (
+	"errors"
+	"time"
+
+	"github.com/drover-sh/drover/autoscaler/internal/engine/checkpoint"
+)
+
+// errSummarized holds a cluster of which the engine has only a summary.
+var errSummarized = errors.New("its state is not loaded yet")
+
+// TakesSummaries reports whether RestoreSummary may be used. A preemption has to know the pods of all clusters to choose its victims.
+func (e Control) TakesSummaries() bool { return len(e.clusters) == 0 && !e.preempts() }
+
+// RestoreSummary adds a cluster, and holds it until Restore gets its state. Meanwhile its machines use their stock, and no other
+// cluster adopts them.
+func (e Control) RestoreSummary(now time.Time, s *checkpoint.Summary) {
+	c := e.cluster(s.Cluster, now)
+	c.halted = errSummarized
+	c.summary = s
+	for at, n := range s.Used {
+		c.Stock.Use(at, n)
+	}
+	for _, id := range s.Machines {
+		if c.Owner[id] == "" {
+			c.Owner[id] = c.ID
+		}
+	}
+}
+
+// Summarized reports whether a cluster waits for the first Restore after RestoreSummary.
+func (e Control) Summarized(id string) bool {
+	c := e.clusters[id]
+	return c != nil && errors.Is(c.halted, errSummarized)
+}
+
+// HasSummary reports whether a cluster is Summarized with this summary.
+func (e Control) HasSummary(s *checkpoint.Summary) bool {
+	return e.Summarized(s.Cluster) && e.clusters[s.Cluster].summary == s
+}
