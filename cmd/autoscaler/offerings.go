@@ -16,6 +16,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider/karpenter"
+	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/cloud/ec2"
 )
 
@@ -59,7 +60,7 @@ The prices in the file do not follow Karpenter's. Those of NodePools that Drover
 					selection.CapacityTypes = append(selection.CapacityTypes, "reserved")
 				}
 				selection.Note = func(note string) { fmt.Fprintln(cmd.ErrOrStderr(), "note:", note) }
-				if selection.NodeClass, err = readNodeClass(class, cmd.InOrStdin()); err == nil {
+				if selection.NodeClass, err = readNodeClass(class, cmd.InOrStdin(), selection.Note); err == nil {
 					list.Offerings, err = scrape(cmd.Context(), url, selection)
 				}
 			case "file":
@@ -80,7 +81,8 @@ The prices in the file do not follow Karpenter's. Those of NodePools that Drover
 	flags.StringVar(&from, "from", "karpenter", "karpenter or file")
 	flags.StringVar(&url, "url", "http://127.0.0.1:8080/metrics", "Karpenter's metrics")
 	flags.StringVarP(&file, "filename", "f", "-", "instance types; - reads standard input")
-	flags.StringVar(&class, "node-class", "", "file with the nodes' EC2NodeClass; - reads standard input; default: Linux with default settings")
+	flags.StringVar(&class, "node-class", "",
+		"manifests with the nodes' EC2NodeClass, also in a list or among other kinds; - reads standard input; default: Linux with default settings")
 	flags.StringVar(&types, "instance-types", "", "regular expression for whole names; default: all")
 	flags.StringSliceVar(&selection.CapacityTypes, "capacity-types", []string{"on-demand"},
 		"any of on-demand, spot and reserved; without this flag, Karpenter's reservations are added")
@@ -111,22 +113,22 @@ func writeOfferings(to io.Writer, list *configv1alpha1.OfferingList, output stri
 }
 
 // readNodeClass returns nil if there is no path.
-func readNodeClass(path string, stdin io.Reader) (*unstructured.Unstructured, error) {
+func readNodeClass(path string, stdin io.Reader, note func(string)) (*unstructured.Unstructured, error) {
 	if path == "" {
 		return nil, nil
 	}
-	class := &unstructured.Unstructured{}
 	data, err := read(path, stdin)
-	if err == nil {
-		err = yaml.Unmarshal(data, &class.Object)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("--node-class: %q: %w", path, err)
 	}
-	if class.GetKind() != "EC2NodeClass" {
-		return nil, fmt.Errorf("--node-class: %q: kind: %q: must be EC2NodeClass", path, class.GetKind())
+	class, warnings, err := decoding.ReadOne(path, data, "EC2NodeClass")
+	if err != nil {
+		return nil, fmt.Errorf("--node-class: %w", err)
 	}
-	return class, nil
+	for _, warning := range warnings {
+		note("--node-class: " + warning.Error())
+	}
+	return class.Unstructured()
 }
 
 func scrape(ctx context.Context, url string, selection karpenter.Selection) ([]configv1alpha1.Offering, error) {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
 func newSimulate() *cobra.Command {
@@ -132,7 +133,7 @@ func (p *progressLine) clear() {
 }
 
 // titleOf names a scenario on its page. It leaves out the directory, as the page may be passed on.
-func titleOf(file string) string { return filepath.Base(nameOf(file)) }
+func titleOf(file string) string { return filepath.Base(decoding.NameOf(file)) }
 
 func read(file string, in io.Reader) ([]byte, error) {
 	if file == "-" {

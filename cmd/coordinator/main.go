@@ -29,7 +29,7 @@ func webhookCommand() *cobra.Command {
 		Example: "  kubectl get watchgroups -A -o yaml | drover-coordinator webhook --ca-file ca.crt | kubectl apply -f -",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return coordinator.WriteWebhook(cmd.InOrStdin(), cmd.OutOrStdout(), namespace, caFile)
+			return coordinator.WriteWebhook(cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr(), namespace, caFile)
 		},
 	}
 	cmd.Flags().StringVar(&namespace, "namespace", fleetv1alpha1.SystemNamespace, "namespace of the coordinator")

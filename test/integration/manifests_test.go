@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -270,7 +271,7 @@ apiVersion: v1
 kind: List
 items:
 - {metadata: {namespace: a, name: b}, spec: {resources: [{resource: pods}]}}
-`), &text, system, ""); err != nil {
+`), &text, io.Discard, system, ""); err != nil {
 		t.Fatal(err)
 	}
 	var hook admissionregistrationv1.MutatingWebhookConfiguration

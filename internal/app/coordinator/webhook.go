@@ -2,9 +2,11 @@ package coordinator
 
 import (
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -13,11 +15,12 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/watchgroup"
+	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
-// WriteWebhook reads a list of WatchGroups, as printed by kubectl, and writes their MutatingWebhookConfiguration, which calls the coordinator in a
+// WriteWebhook reads WatchGroups, such as the list that kubectl prints, and writes their MutatingWebhookConfiguration, which calls the coordinator in a
 // namespace. caFile, which may be empty, has the authority of the webhook's certificate. Invalid WatchGroups are left out, and returned as an error.
-func WriteWebhook(in io.Reader, out io.Writer, namespace, caFile string) error {
+func WriteWebhook(in io.Reader, out, warnings io.Writer, namespace, caFile string) error {
 	to := admissionregistrationv1.WebhookClientConfig{Service: &admissionregistrationv1.ServiceReference{
 		Namespace: namespace, Name: LeaseName, Path: ptr.To(watchgroup.WebhookPath),
 	}}
@@ -30,7 +33,7 @@ func WriteWebhook(in io.Reader, out io.Writer, namespace, caFile string) error {
 			return fmt.Errorf("--ca-file: %s holds no certificate", caFile)
 		}
 	}
-	groups, err := readGroups(in)
+	groups, err := readGroups(in, warnings)
 	if err != nil {
 		return fmt.Errorf("reading WatchGroups: %w", err)
 	}
@@ -45,17 +48,42 @@ func WriteWebhook(in io.Reader, out io.Writer, namespace, caFile string) error {
 	return refused
 }
 
-func readGroups(in io.Reader) ([]lbv1alpha1.WatchGroup, error) {
+// readGroups ignores other kinds.
+func readGroups(in io.Reader, warnings io.Writer) ([]lbv1alpha1.WatchGroup, error) {
 	data, err := io.ReadAll(in)
 	if err != nil {
 		return nil, err
 	}
+	manifests, err := decoding.ReadManifests("-", data)
+	if err := errors.Join(append(manifests.Warnings, err)...); err != nil {
+		if !startsWithList(data) { // released versions accept any text after a list
+			return nil, err
+		}
+		fmt.Fprintln(warnings, "Warning: some text after the list is ignored:", err)
+	}
+	var found []decoding.Object
+	for _, o := range manifests.Objects {
+		if o.Kind == "WatchGroup" || (o.Kind == "" && o.IsItem()) {
+			found = append(found, o)
+		}
+	}
+	// Only an empty list says that there are no WatchGroups. If kubectl has failed, the input is empty, and the output would have no rules.
+	hasItems := slices.ContainsFunc(manifests.Objects, func(o decoding.Object) bool { return o.IsItem() })
+	isEmptyList := !hasItems && (manifests.HasList || startsWithList(data))
+	if len(found) == 0 && !isEmptyList {
+		return nil, manifests.Missing("object of the kind WatchGroup")
+	}
+	groups := make([]lbv1alpha1.WatchGroup, len(found))
+	for i, o := range found {
+		if err := yaml.UnmarshalStrict(o.YAML(), &groups[i]); err != nil {
+			return nil, fmt.Errorf("%s: %w", o.Position, err)
+		}
+	}
+	return groups, nil
+}
+
+// startsWithList reports whether the first document is a valid list of WatchGroups.
+func startsWithList(data []byte) bool {
 	var list lbv1alpha1.WatchGroupList
-	if err := yaml.UnmarshalStrict(data, &list); err != nil {
-		return nil, err
-	}
-	if !strings.HasSuffix(list.Kind, "List") { // if kubectl has failed, the input is empty, and the output would have no rules
-		return nil, fmt.Errorf("kind: %q: must be List", list.Kind)
-	}
-	return list.Items, nil
+	return yaml.UnmarshalStrict(data, &list) == nil && strings.HasSuffix(list.Kind, "List")
 }

@@ -43,14 +43,16 @@ func TestErrorNamesInvalidInputForTheWebhook(t *testing.T) {
 		want             []string
 	}{
 		{"no input, as when kubectl has failed", "", "", false, []string{"kind"}},
-		{"a group without a list", parents, "", false, []string{"WatchGroup"}},
+		{"only other kinds", list("kind: Secret"), "", false, []string{"standard input", "WatchGroup", "1 Secret"}},
+		{"a list without its end", strings.Replace(list(parents), "kind: List\n", "", 1), "", false, []string{"its end may be missing"}},
+		{"groups without a separator", parents + parents, "", false, []string{"second kind"}},
 		{"a field that does not exist", list(parents + "  vns: 7"), "", false, []string{"vns"}},
 		{"a missing authority", list(parents), "/nowhere/ca.crt", false, []string{"--ca-file", "/nowhere/ca.crt"}},
 		{"an empty authority", list(parents), empty, false, []string{"--ca-file", empty}},
 		{"a refused group", list(parents, refused), "", true, []string{"example/refused", "100001"}},
 	} {
 		var out bytes.Buffer
-		err := WriteWebhook(strings.NewReader(test.in), &out, "fleet-system", test.caFile)
+		err := WriteWebhook(strings.NewReader(test.in), &out, io.Discard, "fleet-system", test.caFile)
 		for _, part := range test.want {
 			if err == nil || !strings.Contains(err.Error(), part) {
 				t.Errorf("%s: error %v does not mention %s", test.what, err, part)
@@ -58,6 +60,31 @@ func TestErrorNamesInvalidInputForTheWebhook(t *testing.T) {
 		}
 		if strings.Contains(out.String(), "resources:") != test.prints {
 			t.Errorf("%s: printed %q", test.what, out.String())
+		}
+	}
+}
+
+func TestAllFormsOfTheSameWatchGroupsGiveTheSameWebhook(t *testing.T) {
+	write := func(in string) (string, string) {
+		var out, warnings strings.Builder
+		if err := WriteWebhook(strings.NewReader(in), &out, &warnings, "fleet-system", ""); err != nil {
+			t.Errorf("%q: %v", in, err)
+		}
+		return out.String(), warnings.String()
+	}
+	for _, test := range []struct {
+		what, in, like string
+		warns          bool
+	}{
+		{"a group without a list", parents, list(parents), false},
+		{"among other kinds", "kind: Secret\n---\n" + list("kind: Secret", parents), list(parents), false},
+		{"an item without a kind", list(strings.Replace(parents, "kind: WatchGroup\n", "", 1)), list(parents), false},
+		{"broken text after the list", list(parents) + "\n---\na: b: c", list(parents), true},
+		{"a list without items", "kind: WatchGroupList", list(), false},
+	} {
+		want, _ := write(test.like)
+		if got, warnings := write(test.in); got != want || (warnings != "") != test.warns {
+			t.Errorf("%s: got the warnings %q and\n%s\nwant\n%s", test.what, warnings, got, want)
 		}
 	}
 }
@@ -102,7 +129,7 @@ func TestKubectlAppliesTheWebhook(t *testing.T) {
 	} {
 		kubectl(strings.NewReader(test.group), test.verb, "-f", "-")
 		var config bytes.Buffer
-		if err := WriteWebhook(kubectl(nil, "get", "watchgroups", "-A", "-o", "yaml"), &config, "fleet-system", ""); err != nil {
+		if err := WriteWebhook(kubectl(nil, "get", "watchgroups", "-A", "-o", "yaml"), &config, io.Discard, "fleet-system", ""); err != nil {
 			t.Fatal(err)
 		}
 		kubectl(&config, "apply", "-f", "-")

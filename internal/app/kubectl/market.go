@@ -25,6 +25,8 @@ type market struct {
 	settings ec2.Settings
 	// listed are the offerings of the user's price list, if there is one.
 	listed []provider.Offering
+	// warnings are about the file of that price list.
+	warnings []string
 	// onDemandOnly: ec2 has list prices.
 	onDemandOnly bool
 }
@@ -51,6 +53,7 @@ func readMarket(ctx context.Context, cluster cluster, flags *planFlags, o *objec
 		if err != nil {
 			return nil, err
 		}
+		m.warnings = list.warnings
 		m.title = list.title
 		m.listed = list.offerings
 		m.ec2 = ec2.OwnPrices(list.offerings, zones)

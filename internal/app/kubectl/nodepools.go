@@ -1,7 +1,6 @@
 package kubectl
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -13,12 +12,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/cloud/ec2"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
@@ -61,7 +59,7 @@ func readKarpenter(ctx context.Context, reader client.Reader, files []string, st
 	k.clusterPools = maps.Clone(k.pools)
 	for _, path := range files {
 		if err := k.readFile(path, stdin); err != nil {
-			return nil, fmt.Errorf("--filename %q: %w", path, err)
+			return nil, fmt.Errorf("--filename: %w", err)
 		}
 	}
 	return k, nil
@@ -83,31 +81,41 @@ func (k *karpenterObjects) list(ctx context.Context, reader client.Reader, kind 
 }
 
 // readFile ignores other kinds, so that it can read all manifests of a chart.
-func (k *karpenterObjects) readFile(path string, in io.Reader) error {
-	if path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer file.Close()
-		in = file
-	}
-	objects, err := decodeObjects(in)
+func (k *karpenterObjects) readFile(path string, stdin io.Reader) error {
+	data, err := readInput(path, stdin)
 	if err != nil {
 		return err
 	}
-	objects = slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool {
-		return o.GetKind() != nodePoolKind.Kind && o.GetKind() != ec2ClassKind.Kind && o.GroupVersionKind() != overlayKind
-	})
-	if len(objects) == 0 {
-		return errors.New("it has no NodePool and no EC2NodeClass")
+	manifests, err := decoding.ReadManifests(path, data)
+	if err != nil {
+		return err
 	}
-	for _, object := range objects {
-		if err := k.add(object); err != nil {
+	for _, warning := range manifests.Warnings {
+		k.note("Warning: --filename: %v", warning)
+	}
+	found := slices.DeleteFunc(manifests.OfKind(nodePoolKind.Kind, ec2ClassKind.Kind, overlayKind.Kind), func(o decoding.Object) bool {
+		return o.Kind == overlayKind.Kind && o.GroupVersionKind() != overlayKind
+	})
+	if len(found) == 0 {
+		return manifests.Missing("NodePool and no EC2NodeClass")
+	}
+	for _, o := range found {
+		object, err := o.Unstructured()
+		if err != nil {
 			return err
+		}
+		if err := k.add(object); err != nil {
+			return fmt.Errorf("%s: %w", o.Position, err)
 		}
 	}
 	return nil
+}
+
+func readInput(path string, stdin io.Reader) ([]byte, error) {
+	if path == "-" {
+		return io.ReadAll(stdin)
+	}
+	return os.ReadFile(path)
 }
 
 func (k *karpenterObjects) add(object *unstructured.Unstructured) error {
@@ -135,34 +143,10 @@ func (k *karpenterObjects) add(object *unstructured.Unstructured) error {
 	}
 }
 
-// decodeObjects reads documents in YAML or JSON, and the items of lists.
-func decodeObjects(in io.Reader) (objects []*unstructured.Unstructured, _ error) {
-	for documents := yaml.NewYAMLReader(bufio.NewReader(in)); ; {
-		document, err := documents.Read()
-		if errors.Is(err, io.EOF) {
-			return objects, nil
-		}
-		object := &unstructured.Unstructured{}
-		if err == nil {
-			err = yaml.Unmarshal(document, &object.Object)
-		}
-		objects = append(objects, object)
-		if err == nil && object.IsList() {
-			err = object.EachListItem(func(item runtime.Object) error {
-				objects = append(objects, item.(*unstructured.Unstructured))
-				return nil
-			})
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-}
-
 // prices returns the offerings of the NodePools, as an installation makes them. It is nil if no instance types are known for any NodePool.
 func (k *karpenterObjects) prices(m *market) *prices {
 	p := &prices{title: m.title, offerings: m.listed, nodePools: map[string]*provider.NodeGroup{}, karpenter: k,
-		parsed: map[string]*nodepool.Pool{}, onDemandOnly: m.onDemandOnly,
+		parsed: map[string]*nodepool.Pool{}, onDemandOnly: m.onDemandOnly, warnings: m.warnings,
 		replacesAll: len(k.clusterPools) == 0, editedClasses: len(k.classesFromFiles) > 0}
 	known := false
 	for _, name := range slices.Sorted(maps.Keys(k.pools)) {

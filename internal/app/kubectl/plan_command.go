@@ -45,7 +45,7 @@ It works without Drover in the cluster, and changes nothing.`,
 	cmd.Flags().StringVar(&flags.prices, "prices", "", "aws, azure, gcp, or a file in the same format; empty: Karpenter's, or those of the nodes' cloud")
 	cmd.Flags().StringVar(&flags.metrics, "metrics", "", "file with the metrics of Karpenter's leader on AWS; empty: read them through the API server")
 	cmd.Flags().StringSliceVarP(&flags.files, "filename", "f", nil,
-		"files with NodePools and EC2NodeClasses, which replace those of the same name in the plan; - reads standard input")
+		"manifests with NodePools and EC2NodeClasses, which replace those of the same name in the plan; - reads standard input")
 	cmd.Flags().BoolVar(&flags.ignoreNodePools, "ignore-nodepools", false, "plan with the price list alone, as in a cluster without Karpenter")
 	cmd.MarkFlagsMutuallyExclusive("prices", "metrics")
 	cmd.MarkFlagsMutuallyExclusive("ignore-nodepools", "metrics")

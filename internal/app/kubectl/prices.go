@@ -39,6 +39,8 @@ type prices struct {
 	replacesAll bool
 	// editedClasses: node classes are from files, so new nodes may differ from the running ones.
 	editedClasses bool
+	// warnings are about the parts of the user's file that are ignored.
+	warnings []string
 }
 
 type instanceType struct {
@@ -61,13 +63,13 @@ func readPrices(name string) (*prices, error) {
 func priceList(name string) ([]byte, error) { return pricelist.Text(name) }
 
 func parsePrices(name string, data []byte) (*prices, error) {
-	title, offerings, err := pricelist.Parse(name, data)
+	list, err := pricelist.Parse(name, data)
 	if err != nil {
 		return nil, err
 	}
-	p := &prices{title: title}
-	for i := range offerings {
-		o, err := provider.OfferingFrom(&offerings[i])
+	p := &prices{title: list.Title, warnings: list.Warnings}
+	for i := range list.Offerings {
+		o, err := provider.OfferingFrom(&list.Offerings[i])
 		if err != nil {
 			return nil, fmt.Errorf("price list %s: offerings[%d]: %w", name, i, err)
 		}
@@ -82,6 +84,7 @@ const leastMemory = 16 << 20
 
 // doubts names the entries of a file that are valid, but probably wrong.
 func (p *prices) doubts() (notes []string) {
+	notes = slices.Clone(p.warnings)
 	first := map[string]int{}
 	for i := range p.offerings {
 		o := &p.offerings[i]

@@ -75,7 +75,8 @@ func TestErrorNamesTheWrongFieldOfAPriceList(t *testing.T) {
 		{"free", head + "- {name: a, allocatable: {cpu: '1'}, domains: [{name: z, stock: 1}]}", "offerings[0].cost: Required value"},
 		{"empty", head, "offerings: Required value"},
 		{"negative", head + "- {name: a, allocatable: {cpu: '1'}, cost: -1, domains: [{name: z, stock: 1}]}", "offerings[0].cost: Invalid value: -1"},
-		{"another kind", "apiVersion: config.drover.sh/v1alpha1\nkind: Prices", `kind: Invalid value: "Prices"`},
+		{"another kind", "apiVersion: config.drover.sh/v1alpha1\nkind: Prices", "has no OfferingList; found: 1 Prices"},
+		{"a repeated key", "# title\n" + head + "offerings: []", `line 5: key "offerings" already set`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if _, err := parsePrices("mine.yaml", []byte(c.text)); err == nil || !strings.Contains(err.Error(), c.want) ||

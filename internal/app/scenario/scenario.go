@@ -61,7 +61,7 @@ func Convert(in *Objects, prices Prices) (*File, error) {
 	c.remarks.addCounts("Warning: custom resources may have pods that are not in the input", in.custom)
 	workloads := c.workloads()
 	if len(workloads) == 0 {
-		return nil, errors.New(strings.Join(append([]string{"the input has no workload to simulate"}, c.remarks.lines()...), "\n"))
+		return nil, errors.New(strings.Join(append([]string{in.missingWorkload().Error()}, c.remarks.lines()...), "\n"))
 	}
 	pods := 0
 	for _, w := range workloads {

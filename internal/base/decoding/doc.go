@@ -1,3 +1,3 @@
-// Package decoding decodes files that users write, with errors that name the field and the value. It also splits the output of Helm or
-// kubectl into its YAML or JSON documents. It does no I/O. Start reading at SplitDocuments.
+// Package decoding decodes files that users write, with errors that name the field and the value. It has the one reader of manifests that all
+// commands use. It does no I/O. Start reading at ReadManifests.
 package decoding

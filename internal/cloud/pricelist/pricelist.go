@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
 // files are in the format of the autoscaler's offerings.
@@ -37,25 +38,47 @@ func Text(name string) ([]byte, error) {
 	return data, nil
 }
 
-// Parse checks the text of a list. The title is the comment in its first line, or else its name.
-func Parse(name string, data []byte) (title string, _ []configv1alpha1.Offering, _ error) {
-	var list configv1alpha1.OfferingList
-	if err := configv1alpha1.Decode(data, &list); err != nil {
-		return "", nil, fmt.Errorf("price list %s: %w", name, err)
+// List is a valid price list.
+type List struct {
+	// Title is the comment in the first line of the file, or else its name.
+	Title     string
+	Offerings []configv1alpha1.Offering
+	// Warnings are sentences about the parts of the file that are ignored.
+	Warnings []string
+}
+
+// Parse checks the OfferingList in a file.
+func Parse(name string, data []byte) (*List, error) {
+	var decoded configv1alpha1.OfferingList
+	object, warnings, err := decoding.ReadOne(name, data, decoded.Kind())
+	if err != nil {
+		return nil, fmt.Errorf("price list %w", err)
 	}
-	if len(list.Offerings) == 0 {
-		return "", nil, fmt.Errorf("price list %s: offerings: Required value", name)
+	if err := configv1alpha1.Decode(object.YAML(), &decoded); err != nil {
+		return nil, fmt.Errorf("price list %s: %w", name, err)
 	}
-	for i := range list.Offerings {
-		if list.Offerings[i].Cost == 0 { // a plan would use only this type
-			return "", nil, fmt.Errorf("price list %s: offerings[%d].cost: Required value", name, i)
+	if len(decoded.Offerings) == 0 {
+		return nil, fmt.Errorf("price list %s: offerings: Required value", name)
+	}
+	for i := range decoded.Offerings {
+		if decoded.Offerings[i].Cost == 0 { // a plan would use only this type
+			return nil, fmt.Errorf("price list %s: offerings[%d].cost: Required value", name, i)
 		}
 	}
-	first, _, _ := strings.Cut(string(data), "\n")
-	if comment, commented := strings.CutPrefix(first, "#"); commented {
-		return strings.TrimSpace(comment), list.Offerings, nil
+	list := &List{Title: titleOf(name, data), Offerings: decoded.Offerings}
+	for _, warning := range warnings {
+		list.Warnings = append(list.Warnings, fmt.Sprintf("Warning: --prices: %v.", warning))
 	}
-	return name, list.Offerings, nil
+	return list, nil
+}
+
+func titleOf(name string, data []byte) string {
+	text, _ := decoding.Text(data) // the caller has read the same data
+	first, _, _ := strings.Cut(string(text), "\n")
+	if comment, commented := strings.CutPrefix(first, "#"); commented {
+		return strings.TrimSpace(comment)
+	}
+	return name
 }
 
 // CloudOf returns the name of the list for most of the nodes, or "" if there is none.
