@@ -3,7 +3,6 @@ package demand
 import (
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -12,83 +11,100 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// affinity describes the pods that the pod's required affinity selects. As in the scheduler, these match all of its terms. It returns nil
-// if a term has a namespaceSelector, as namespaces are not read.
+// maxDomains is the largest number of topology domains that a node requirement may list. With more domains, the requirement is left out.
+const maxDomains = 100
+
+// describeAffinity returns one entry for each term of the pod's required pod affinity. The entry describes the pods that the affinity
+// selects. As in the scheduler, a pod is selected only if it matches all terms.
 //
-// The result has domains only if the pod matches its own terms and one of the selected pods is on a static node. The autoscaler knows the
-// domains of its own nodes, and gets those of other pods with each roll-up, as they may move.
-func (j *Judge) affinity(pod *corev1.Pod) []capacity.Affinity {
-	if j.Pods == nil || pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAffinity == nil {
+// It returns nil if the affinity cannot be evaluated. That includes terms with a namespaceSelector, because the Judge does not read Namespaces.
+func (j *Judge) describeAffinity(pod *corev1.Pod) []capacity.Affinity {
+	hasPodAffinity := pod.Spec.Affinity != nil && pod.Spec.Affinity.PodAffinity != nil
+	if j.Pods == nil || !hasPodAffinity {
 		return nil
 	}
 	terms := pod.Spec.Affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-	target, known := targetOf(pod, terms)
-	if !known {
+	selector, ok := newAffinitySelector(pod, terms)
+	if !ok {
 		return nil
 	}
-	selected, err := j.selected(pod, target)
+	selected, err := j.listSelectedPods(pod, selector)
 	if err != nil {
 		return nil
 	}
-	itself := target.namespaces.Has(pod.Namespace) && target.matches(pod.Labels)
-	expected := slices.ContainsFunc(selected, func(other *corev1.Pod) bool {
-		return capacity.IsDaemonPod(other) || (!itself && other.Spec.NodeName == "" && other.DeletionTimestamp == nil)
-	}) || (!itself && j.mayHaveDaemon(target))
-	bound := slices.DeleteFunc(selected, func(other *corev1.Pod) bool { return other.Spec.NodeName == "" })
+	selectsItself := selector.namespaces.Has(pod.Namespace) && selector.matchesLabels(pod.Labels)
+	expected := j.expectsSelectedPodOnNewNode(selector, selected, selectsItself)
+	boundPods := slices.DeleteFunc(selected, func(other *corev1.Pod) bool { return other.Spec.NodeName == "" })
+
+	// Domains are needed only if the pod selects itself, and a selected pod runs on a node that the autoscaler does not manage. The autoscaler
+	// knows the domains of its own nodes. If the pod selects only other pods, each roll-up reports their domains, because those pods may move.
 	var nodes []*corev1.Node
-	var static bool
-	if itself {
-		nodes, static = j.nodesOf(bound)
+	if selectsItself {
+		nodes = j.nodesOf(boundPods)
 	}
-	out := make([]capacity.Affinity, len(terms))
+	needsDomains := !expected && slices.ContainsFunc(nodes, isUnmanagedNode)
+
+	affinities := make([]capacity.Affinity, len(terms))
 	for i := range terms {
-		out[i] = (capacity.Affinity{Matched: len(bound) > 0, Expected: expected})
-		if static && !expected {
-			out[i].Domains = domains(nodes, terms[i].TopologyKey)
+		affinities[i] = capacity.Affinity{Matched: len(boundPods) > 0, Expected: expected}
+		if needsDomains {
+			affinities[i].Domains = topologyDomains(nodes, terms[i].TopologyKey)
 		}
 	}
-	return out
+	return affinities
 }
 
-// target describes the pods that match all terms of an affinity.
-type target struct {
+// affinitySelector selects the pods that match all terms of a required pod affinity.
+type affinitySelector struct {
+	// namespaces are the namespaces that all terms have in common.
 	namespaces sets.Set[string]
-	selectors  []labels.Selector
+	// labelSelectors has the label selector of each term.
+	labelSelectors []labels.Selector
 }
 
-// targetOf returns false if the terms cannot be evaluated here.
-func targetOf(pod *corev1.Pod, terms []corev1.PodAffinityTerm) (t target, known bool) {
+// newAffinitySelector combines the pod's affinity terms. It returns false if a term has an invalid labelSelector, or has a namespaceSelector.
+func newAffinitySelector(pod *corev1.Pod, terms []corev1.PodAffinityTerm) (selector affinitySelector, ok bool) {
 	for i := range terms {
-		selector, err := metav1.LabelSelectorAsSelector(terms[i].LabelSelector)
+		labelSelector, err := metav1.LabelSelectorAsSelector(terms[i].LabelSelector)
 		if err != nil || terms[i].NamespaceSelector != nil {
-			return target{}, false
+			return affinitySelector{}, false
 		}
-		own := sets.New(terms[i].Namespaces...)
-		if own.Len() == 0 {
-			own.Insert(pod.Namespace)
+		namespaces := sets.New(terms[i].Namespaces...)
+		if namespaces.Len() == 0 {
+			namespaces.Insert(pod.Namespace)
 		}
 		if i > 0 {
-			own = own.Intersection(t.namespaces)
+			namespaces = namespaces.Intersection(selector.namespaces)
 		}
-		t.namespaces = own
-		t.selectors = append(t.selectors, selector)
+		selector.namespaces = namespaces
+		selector.labelSelectors = append(selector.labelSelectors, labelSelector)
 	}
-	return t, true
+	return selector, true
 }
 
-func (t target) matches(podLabels map[string]string) bool {
-	return !slices.ContainsFunc(t.selectors, func(s labels.Selector) bool { return !s.Matches(labels.Set(podLabels)) })
+// matchesLabels reports whether the labels match the label selectors of all terms.
+func (s affinitySelector) matchesLabels(podLabels map[string]string) bool {
+	for _, labelSelector := range s.labelSelectors {
+		if !labelSelector.Matches(labels.Set(podLabels)) {
+			return false
+		}
+	}
+	return true
 }
 
-// selected returns the other pods of the target that have not ended.
-func (j *Judge) selected(pod *corev1.Pod, t target) (selected []*corev1.Pod, err error) {
-	for ns := range t.namespaces {
-		pods, err := j.Pods(ns)
+// listSelectedPods returns the pods that the selector matches. It leaves out the given pod, and pods that have succeeded or failed.
+func (j *Judge) listSelectedPods(pod *corev1.Pod, selector affinitySelector) ([]*corev1.Pod, error) {
+	var selected []*corev1.Pod
+	for namespace := range selector.namespaces {
+		pods, err := j.Pods(namespace)
 		if err != nil {
 			return nil, err
 		}
 		for _, other := range pods {
-			if !capacity.IsTerminal(other) && other.UID != pod.UID && t.matches(other.Labels) {
+			if capacity.IsTerminal(other) || other.UID == pod.UID {
+				continue
+			}
+			if selector.matchesLabels(other.Labels) {
 				selected = append(selected, other)
 			}
 		}
@@ -96,40 +112,68 @@ func (j *Judge) selected(pod *corev1.Pod, t target) (selected []*corev1.Pod, err
 	return selected, nil
 }
 
-// mayHaveDaemon reports whether a DaemonSet may create pods of the target. It has none while no node matches it.
-func (j *Judge) mayHaveDaemon(t target) bool {
-	return j.DaemonSets != nil && slices.ContainsFunc(t.namespaces.UnsortedList(), func(ns string) bool {
-		list, err := j.DaemonSets(ns)
-		return err != nil || slices.ContainsFunc(list, func(ds *appsv1.DaemonSet) bool { return t.matches(ds.Spec.Template.Labels) })
-	})
+// expectsSelectedPodOnNewNode reports whether a new node may get a pod that satisfies the affinity. That is the case if a selected pod
+// belongs to a DaemonSet. If the pod with the affinity does not select itself, a pending pod or a matching DaemonSet is enough, too.
+func (j *Judge) expectsSelectedPodOnNewNode(selector affinitySelector, selected []*corev1.Pod, selectsItself bool) bool {
+	if slices.ContainsFunc(selected, capacity.IsDaemonPod) {
+		return true
+	}
+	if selectsItself {
+		return false
+	}
+	return slices.ContainsFunc(selected, isWaitingForNode) || j.mayHaveMatchingDaemonSet(selector)
 }
 
-// maxDomains bounds the values of a requirement. With more domains there is none.
-const maxDomains = 100
+func isWaitingForNode(pod *corev1.Pod) bool {
+	return pod.Spec.NodeName == "" && pod.DeletionTimestamp == nil
+}
 
-// nodesOf returns the nodes of the pods. static: at least one of them is not the autoscaler's.
-func (j *Judge) nodesOf(pods []*corev1.Pod) (nodes []*corev1.Node, static bool) {
+// mayHaveMatchingDaemonSet reports whether a DaemonSet may create pods that the selector matches. Looking at pods is not enough, because a
+// DaemonSet has no pods until a node matches it. It returns true if listing the DaemonSets fails.
+func (j *Judge) mayHaveMatchingDaemonSet(selector affinitySelector) bool {
+	if j.DaemonSets == nil {
+		return false
+	}
+	for namespace := range selector.namespaces {
+		daemonSets, err := j.DaemonSets(namespace)
+		if err != nil {
+			return true
+		}
+		for _, daemonSet := range daemonSets {
+			if selector.matchesLabels(daemonSet.Spec.Template.Labels) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// nodesOf returns the nodes that the pods are bound to, without duplicates. It skips nodes that cannot be read.
+func (j *Judge) nodesOf(pods []*corev1.Pod) []*corev1.Node {
 	if j.Node == nil {
-		return nil, false
+		return nil
 	}
 	names := sets.New[string]()
 	for _, pod := range pods {
 		names.Insert(pod.Spec.NodeName)
 	}
+	var nodes []*corev1.Node
 	for name := range names {
 		if node, err := j.Node(name); err == nil {
 			nodes = append(nodes, node)
-			static = static || !capacity.IsManaged(node.Labels)
 		}
 	}
-	return nodes, static
+	return nodes
 }
 
-// domains returns the nodes' values of a label, sorted; nil if there are more than maxDomains.
-func domains(nodes []*corev1.Node, key string) []string {
+// isUnmanagedNode reports whether the node does not belong to Drover's autoscaler.
+func isUnmanagedNode(node *corev1.Node) bool { return !capacity.IsManaged(node.Labels) }
+
+// topologyDomains returns the values that the nodes have for a label, sorted. It returns nil if there are more than maxDomains values.
+func topologyDomains(nodes []*corev1.Node, topologyKey string) []string {
 	values := sets.New[string]()
 	for _, node := range nodes {
-		if value, ok := node.Labels[key]; ok {
+		if value, ok := node.Labels[topologyKey]; ok {
 			values.Insert(value)
 		}
 	}

@@ -2,13 +2,13 @@ package demand
 
 import "github.com/drover-sh/drover/capacity"
 
-// ReasonNewNodesRejected is the reason of the event with Answer.Warning.
+// ReasonNewNodesRejected is the reason of the event that shows Answer.Warning on the pod.
 const ReasonNewNodesRejected = "NewNodesRejected"
 
-// Answer is what the scheduler's filters say about new nodes for a pod.
+// Answer is the result of running the scheduler's filters for a pod against nodes that could be launched.
 type Answer struct {
-	// Exclusions replace those in the pod's request.
+	// Exclusions describe the new nodes that the filters reject. They replace the exclusions in the pod's request.
 	Exclusions []capacity.Exclusion
-	// Warning is set if a filter rejects all new nodes. The pod gets an event, and its request all the same.
+	// Warning is set if a filter rejects all new nodes. The pod then gets an event with this text. Its request is still written.
 	Warning string
 }

@@ -16,20 +16,20 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// Requests is a client of CapacityRequests. It returns the errors of k8s.io/apimachinery/pkg/api/errors.
+// Requests is a client for CapacityRequests. Its errors must work with the functions of k8s.io/apimachinery/pkg/api/errors.
 type Requests interface {
 	Create(ctx context.Context, request *fleetv1alpha1.CapacityRequest) error
 	Get(ctx context.Context, namespace, name string) (*fleetv1alpha1.CapacityRequest, error)
 	Update(ctx context.Context, request *fleetv1alpha1.CapacityRequest) error
 }
 
-// RESTClient returns a client of fleet.lucy.sh.
+// RESTClient returns a client for Drover's API group fleet.lucy.sh. The client has its own rate limit.
 func RESTClient(cfg *rest.Config, qps float64, burst int) (*rest.RESTClient, error) {
 	return RESTClientOf(fleetv1alpha1.GroupVersion, fleetv1alpha1.AddToScheme, cfg, qps, burst)
 }
 
-// RESTClientOf returns a client of an API group with custom resources. It has its own rate limit, and uses JSON, as custom resources do not
-// support protobuf.
+// RESTClientOf returns a client for an API group of custom resources. The client has its own rate limit. It uses JSON, because custom
+// resources do not support protobuf.
 func RESTClientOf(
 	gv schema.GroupVersion, addToScheme func(*runtime.Scheme) error, cfg *rest.Config, qps float64, burst int,
 ) (*rest.RESTClient, error) {
@@ -37,26 +37,32 @@ func RESTClientOf(
 	if err := addToScheme(scheme); err != nil {
 		return nil, fmt.Errorf("building the scheme of %s: %w", gv, err)
 	}
-	own := rest.CopyConfig(cfg)
-	own.GroupVersion = &gv
-	own.APIPath = "/apis"
-	own.ContentType = runtime.ContentTypeJSON
-	own.AcceptContentTypes = runtime.ContentTypeJSON
-	own.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
-	own.QPS = float32(qps)
-	own.Burst = burst
-	own.RateLimiter = nil
-	if own.UserAgent == "" {
-		own.UserAgent = rest.DefaultKubernetesUserAgent()
+	config := withOwnRateLimit(cfg, qps, burst)
+	config.GroupVersion = &gv
+	config.APIPath = "/apis"
+	config.ContentType = runtime.ContentTypeJSON
+	config.AcceptContentTypes = runtime.ContentTypeJSON
+	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
+	if config.UserAgent == "" {
+		config.UserAgent = rest.DefaultKubernetesUserAgent()
 	}
-	client, err := rest.RESTClientFor(own)
+	client, err := rest.RESTClientFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("building a client of %s: %w", gv, err)
 	}
 	return client, nil
 }
 
-// NewRequests returns Requests that use client, which is from RESTClient.
+// withOwnRateLimit returns a copy of cfg with the given rate limit. Its clients do not share a rate limiter with the clients of cfg.
+func withOwnRateLimit(cfg *rest.Config, qps float64, burst int) *rest.Config {
+	config := rest.CopyConfig(cfg)
+	config.QPS = float32(qps)
+	config.Burst = burst
+	config.RateLimiter = nil
+	return config
+}
+
+// NewRequests returns an implementation of Requests. The client must come from RESTClient.
 func NewRequests(client rest.Interface) Requests { return &restRequests{client: client} }
 
 type restRequests struct{ client rest.Interface }
@@ -83,27 +89,28 @@ func (r *restRequests) Update(ctx context.Context, request *fleetv1alpha1.Capaci
 		Body(request).Do(ctx).Error()
 }
 
-// WatchUpcomingNodes calls set for each new or changed UpcomingNode of the namespace, and deleted for each deleted one, until ctx ends.
-// Calls are not concurrent. There are none while the CRD is not installed, or reading it is forbidden.
+// WatchUpcomingNodes watches the UpcomingNodes of a namespace until ctx ends. It calls set when a node is added or updated, and deleted when
+// a node is deleted. The calls are never concurrent. Nothing is called while the CRD is not installed, or while the client may not read it.
 func WatchUpcomingNodes(
 	ctx context.Context, client rest.Interface, namespace string, set func(*fleetv1alpha1.UpcomingNode), deleted func(name string),
 ) {
-	update := func(obj any) {
-		if n, ok := obj.(*fleetv1alpha1.UpcomingNode); ok {
-			set(n)
+	onSet := func(obj any) {
+		if node, ok := obj.(*fleetv1alpha1.UpcomingNode); ok {
+			set(node)
+		}
+	}
+	onDelete := func(obj any) {
+		if node, err := cache.DeletionHandlingObjectToName(obj); err == nil {
+			deleted(node.Name)
 		}
 	}
 	_, controller := cache.NewInformerWithOptions(cache.InformerOptions{
 		ListerWatcher: cache.NewListWatchFromClient(client, "upcomingnodes", namespace, fields.Everything()),
 		ObjectType:    &fleetv1alpha1.UpcomingNode{},
 		Handler: cache.ResourceEventHandlerFuncs{
-			AddFunc:    update,
-			UpdateFunc: func(_, obj any) { update(obj) },
-			DeleteFunc: func(obj any) {
-				if node, err := cache.DeletionHandlingObjectToName(obj); err == nil {
-					deleted(node.Name)
-				}
-			},
+			AddFunc:    onSet,
+			UpdateFunc: func(_, obj any) { onSet(obj) },
+			DeleteFunc: onDelete,
 		},
 	})
 	controller.RunWithContext(ctx)

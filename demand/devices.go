@@ -15,287 +15,237 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/devices"
-	"github.com/drover-sh/drover/internal/model/devices/allocation"
 	"github.com/drover-sh/drover/internal/model/volumes"
 )
 
-// Devices determines the devices in a pod's ResourceClaims. The functions must only read caches, and return NotFound errors like the API
-// server. Each may be nil.
+// Devices determines which devices a pod needs for its ResourceClaims.
+//
+// The function fields must only read caches. For an object that does not exist, they must return a NotFound error, as the API server does.
+// Each function may be nil.
 type Devices struct {
+	// Claim returns a ResourceClaim. If it is nil, the ResourceClaims of pods are ignored.
 	Claim func(namespace, name string) (*resourcev1.ResourceClaim, error)
-	// Template is for pods that do not exist yet. For existing ones, the scheduler waits for the claims from the templates.
+	// Template returns a ResourceClaimTemplate. Set it only to describe pods that do not exist yet. For an existing pod, the scheduler
+	// waits until the ResourceClaims have been created from their templates.
 	Template func(namespace, name string) (*resourcev1.ResourceClaimTemplate, error)
-	Class    func(name string) (*resourcev1.DeviceClass, error)
-	// Classes returns all DeviceClasses. Without it, claims are only counted by class.
+	// Class returns a DeviceClass.
+	Class func(name string) (*resourcev1.DeviceClass, error)
+	// Classes returns all DeviceClasses. If it is nil, devices are only counted by class, and the selectors in claims are not evaluated.
 	Classes func() ([]*resourcev1.DeviceClass, error)
-	// Pods returns a namespace's pods, which may share claims.
+	// Pods lists the pods of a namespace. It is used to find pods that share a ResourceClaim.
 	Pods func(namespace string) ([]*corev1.Pod, error)
-	// Offerings returns the available nodes; if there are none, they are unknown.
+	// Offerings returns templates of the nodes that can be launched. An empty result means that they are unknown.
 	Offerings func() []capacity.Template
-	// Slices returns the devices of the existing nodes.
+	// Slices returns the ResourceSlices, which list the devices of the existing nodes.
 	Slices func() ([]*resourcev1.ResourceSlice, error)
 }
 
-// ResourceOf returns the resource name for the devices of a class. Containers can request them by the same name.
+// ResourceOf returns the resource name under which the devices of a class are counted. Containers can request the devices by the same name.
 func ResourceOf(class *resourcev1.DeviceClass) corev1.ResourceName { return devices.ResourceOf(class) }
 
-// WithDevices returns the pod with the devices of its ResourceClaims in its overhead, so that they count as requests. The copy
-// also carries the claims for its profile, and must not be stored. A pod without claims is returned unchanged.
-func (d Devices) WithDevices(pod *corev1.Pod) *corev1.Pod { return d.of(pod).addTo(pod) }
+// WithDevices returns a copy of the pod that has the devices of its ResourceClaims in spec.overhead, so that they count as resource
+// requests. The copy also has an annotation with the claims, for the pod's profile. Do not write the copy to the API server.
+//
+// A pod without claims is returned unchanged.
+func (d Devices) WithDevices(pod *corev1.Pod) *corev1.Pod { return d.resolveClaims(pod).addTo(pod) }
 
-// PodOf returns a pod of the template as the API server would store it, with requests if only limits are set, and with the devices of its
-// ResourceClaims. Claims that all pods of the template share are ignored.
+// PodOf builds a pod from a template. Like the API server, it uses a container's limit as the request if only the limit is set. It also adds
+// the devices of the pod's ResourceClaims, as WithDevices does. It ignores claims that all pods of the template share.
 func PodOf(namespace string, template *corev1.PodTemplateSpec, d Devices) *corev1.Pod {
-	t := template.DeepCopy()
-	pod := &corev1.Pod{ObjectMeta: t.ObjectMeta, Spec: t.Spec}
+	template = template.DeepCopy()
+	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 	pod.Namespace = namespace
-	pod.Spec.ResourceClaims = slices.DeleteFunc(pod.Spec.ResourceClaims, func(c corev1.PodResourceClaim) bool {
-		return c.ResourceClaimTemplateName == nil
-	})
-	for _, containers := range [][]corev1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {
-		for i := range containers {
-			requests := corev1.ResourceList{}
-			maps.Copy(requests, containers[i].Resources.Limits)
-			maps.Copy(requests, containers[i].Resources.Requests)
-			containers[i].Resources.Requests = requests
-		}
-	}
+	isShared := func(ref corev1.PodResourceClaim) bool { return ref.ResourceClaimTemplateName == nil }
+	pod.Spec.ResourceClaims = slices.DeleteFunc(pod.Spec.ResourceClaims, isShared)
+	defaultRequestsToLimits(pod.Spec.Containers)
+	defaultRequestsToLimits(pod.Spec.InitContainers)
 	return d.WithDevices(pod)
 }
 
-// claimed is the result of a pod's ResourceClaims.
-type claimed struct {
-	devices capacity.Resources
-	// own are the claims whose devices count for the pod. selective: the counts do not show whether a node serves them.
-	own       []*resourcev1.ResourceClaim
+// defaultRequestsToLimits gives each container a request for every resource that has only a limit.
+func defaultRequestsToLimits(containers []corev1.Container) {
+	for i := range containers {
+		requests := corev1.ResourceList{}
+		maps.Copy(requests, containers[i].Resources.Limits)
+		maps.Copy(requests, containers[i].Resources.Requests)
+		containers[i].Resources.Requests = requests
+	}
+}
+
+// podClaims describes what a pod's ResourceClaims need from a node.
+type podClaims struct {
+	// deviceCounts maps the resource name of a DeviceClass to the number of devices that the pod needs.
+	deviceCounts capacity.Resources
+	// counted are the claims whose devices are included in deviceCounts.
+	counted []*resourcev1.ResourceClaim
+	// selective is true if a counted claim accepts only some devices of a class. Then deviceCounts is not enough to tell whether a node fits.
 	selective bool
-	// places has the locations of allocated devices that other pods use, too, represented as volumes.
-	places []capacity.Volume
-	// shared is a claim that other pending pods have, too. All these pods have to run on one node.
+	// locations has an entry for each claim that is already reserved for another pod. Such a claim limits the pod to certain nodes, as a
+	// bound volume does, so it is described as a volume.
+	locations []capacity.Volume
+	// shared is an unallocated claim that other pods use, too. All these pods have to run on one node. It is nil if there is no such claim.
 	shared *resourcev1.ResourceClaim
-	// The following are for capacity.Facts.
+	// missing lists the ResourceClaims and DeviceClasses that the pod needs, but that do not exist.
 	missing []string
+	// pending is the name of an entry in spec.resourceClaims whose ResourceClaim has not been created from its template yet.
 	pending string
 }
 
-func (c claimed) addTo(pod *corev1.Pod) *corev1.Pod {
-	if len(c.own) == 0 && devices.ClaimsOf(pod) == nil {
+// addTo returns a shallow copy of the pod with the devices in spec.overhead, and the counted claims in an annotation. It returns the pod
+// itself if there is nothing to change.
+func (c podClaims) addTo(pod *corev1.Pod) *corev1.Pod {
+	if len(c.counted) == 0 && devices.ClaimsOf(pod) == nil {
 		return pod
 	}
-	out := *pod
-	if len(c.own) == 0 {
-		devices.SetClaims(&out, nil) // the pod's author has set the annotation
-		return &out
+	podCopy := *pod
+	if len(c.counted) == 0 {
+		// The pod has the annotation although it has no claims, so its author has set the annotation. Remove it.
+		devices.SetClaims(&podCopy, nil)
+		return &podCopy
 	}
-	out.Spec.Overhead = c.devices.List()
-	maps.Copy(out.Spec.Overhead, pod.Spec.Overhead)
-	devices.SetClaims(&out, &fleetv1alpha1.DeviceClaims{Claims: devices.EncodeClaims(c.own), Counts: c.devices, Selective: c.selective})
-	return &out
+	podCopy.Spec.Overhead = c.deviceCounts.List()
+	maps.Copy(podCopy.Spec.Overhead, pod.Spec.Overhead)
+	claims := &fleetv1alpha1.DeviceClaims{Claims: devices.EncodeClaims(c.counted), Counts: c.deviceCounts, Selective: c.selective}
+	devices.SetClaims(&podCopy, claims)
+	return &podCopy
 }
 
-// take makes a claim one of the pod's own. One without requests only has a configuration, and fits everywhere.
-func (c *claimed) take(claim *resourcev1.ResourceClaim, classes func(name string) *resourcev1.DeviceClass) {
-	requests := claim.Spec.Devices.Requests
-	if len(requests) > 0 {
-		c.own = append(c.own, claim)
-	}
-	for i := range requests {
-		plain := func(a resourcev1.DeviceSubRequest) bool { return !selective(classes(a.DeviceClassName), &a) }
-		c.selective = c.selective || !slices.ContainsFunc(devices.Alternatives(&requests[i]), plain)
-	}
-}
-
-func (d Devices) of(pod *corev1.Pod) claimed {
-	c := claimed{devices: capacity.Resources{}}
+// resolveClaims reads the pod's ResourceClaims, and returns what they need from a node.
+func (d Devices) resolveClaims(pod *corev1.Pod) podClaims {
+	claims := podClaims{deviceCounts: capacity.Resources{}}
 	if d.Claim == nil {
-		return c
+		return claims
 	}
 	for i := range pod.Spec.ResourceClaims {
-		ref := &pod.Spec.ResourceClaims[i]
-		name, generated, err := resourceclaim.Name(pod, ref)
-		if errors.Is(err, resourceclaim.ErrClaimNotFound) {
-			c.pending = ref.Name
-			if d.Template != nil {
-				d.addTemplate(&c, pod, *ref.ResourceClaimTemplateName)
-			}
-		}
-		if err != nil || name == nil {
-			continue
-		}
-		switch claim, err := d.Claim(pod.Namespace, *name); {
-		case err == nil:
-			d.add(&c, pod, claim)
-		case apierrors.IsNotFound(err) && generated:
-			c.pending = ref.Name
-		case apierrors.IsNotFound(err):
-			c.missing = append(c.missing, "ResourceClaim "+*name)
-		}
+		d.addClaimReference(&claims, pod, &pod.Spec.ResourceClaims[i])
 	}
-	return c
+	return claims
 }
 
-// addTemplate adds the claim that will be created from a template.
-func (d Devices) addTemplate(c *claimed, pod *corev1.Pod, name string) {
+// addClaimReference adds one entry of the pod's spec.resourceClaims to claims. It skips a ResourceClaim that cannot be read.
+func (d Devices) addClaimReference(claims *podClaims, pod *corev1.Pod, ref *corev1.PodResourceClaim) {
+	name, isFromTemplate, err := resourceclaim.Name(pod, ref)
+	if errors.Is(err, resourceclaim.ErrClaimNotFound) {
+		claims.pending = ref.Name
+		if d.Template != nil {
+			d.addClaimTemplate(claims, pod, *ref.ResourceClaimTemplateName)
+		}
+		return
+	}
+	if err != nil || name == nil {
+		return
+	}
+	claim, err := d.Claim(pod.Namespace, *name)
+	switch {
+	case err == nil:
+		d.addClaim(claims, pod, claim)
+	case apierrors.IsNotFound(err) && isFromTemplate:
+		claims.pending = ref.Name
+	case apierrors.IsNotFound(err):
+		claims.missing = append(claims.missing, "ResourceClaim "+*name)
+	}
+}
+
+// addClaimTemplate adds the ResourceClaim that will be created from the named template.
+func (d Devices) addClaimTemplate(claims *podClaims, pod *corev1.Pod, name string) {
 	if template, err := d.Template(pod.Namespace, name); err == nil {
-		d.add(c, pod, &resourcev1.ResourceClaim{Spec: template.Spec.Spec})
+		d.addClaim(claims, pod, &resourcev1.ResourceClaim{Spec: template.Spec.Spec})
 	}
 }
 
-// add adds the devices of a claim. A shared claim counts for one pod only: the first that it is reserved for, else the oldest pending one.
-func (d Devices) add(c *claimed, pod *corev1.Pod, claim *resourcev1.ResourceClaim) {
-	allocated := claim.Status.Allocation
-	if users := claim.Status.ReservedFor; len(users) > 0 && users[0].UID != pod.UID {
-		place := capacity.Volume{Claim: claim.Name, State: capacity.VolumeBound}
-		if allocated != nil && allocated.NodeSelector != nil {
-			place.Requirements, place.AnyOf = volumes.Choice(capacity.TermsOf(allocated.NodeSelector))
+// addClaim adds a ResourceClaim of the pod to claims. If several pods share the claim, its devices count for only one pod: the first pod in
+// status.reservedFor, or the oldest pod if the claim is not allocated yet.
+func (d Devices) addClaim(claims *podClaims, pod *corev1.Pod, claim *resourcev1.ResourceClaim) {
+	consumers := claim.Status.ReservedFor
+	switch {
+	case len(consumers) > 0 && consumers[0].UID != pod.UID:
+		claims.locations = append(claims.locations, claimLocation(claim))
+	case claim.Status.Allocation != nil:
+		d.addAllocatedClaim(claims, claim)
+	default:
+		d.addUnallocatedClaim(claims, pod, claim)
+	}
+}
+
+// claimLocation describes the nodes that can reach the devices of a claim, in the form of a bound volume.
+func claimLocation(claim *resourcev1.ResourceClaim) capacity.Volume {
+	location := capacity.Volume{Claim: claim.Name, State: capacity.VolumeBound}
+	allocation := claim.Status.Allocation
+	if allocation != nil && allocation.NodeSelector != nil {
+		location.Requirements, location.AnyOf = volumes.Choice(capacity.TermsOf(allocation.NodeSelector))
+	}
+	return location
+}
+
+// addAllocatedClaim counts the devices that were allocated for the claim. Devices with admin access do not count.
+func (d Devices) addAllocatedClaim(claims *podClaims, claim *resourcev1.ResourceClaim) {
+	d.markCounted(claims, claim)
+	for _, result := range claim.Status.Allocation.Devices.Results {
+		class := d.requireClass(claims, classNameOfRequest(claim, result.Request))
+		if class != nil && !ptr.Deref(result.AdminAccess, false) {
+			claims.deviceCounts[ResourceOf(class)]++
 		}
-		c.places = append(c.places, place)
-		return
 	}
-	known := func(name string) *resourcev1.DeviceClass { return d.class(&claimed{}, name) }
-	if allocated != nil {
-		c.take(claim, known)
-		for _, result := range allocated.Devices.Results {
-			if class := d.class(c, classOf(claim, result.Request)); class != nil && !ptr.Deref(result.AdminAccess, false) {
-				c.devices[ResourceOf(class)]++
-			}
+}
+
+// addUnallocatedClaim counts the devices that the claim requests, unless an older pod shares the claim.
+func (d Devices) addUnallocatedClaim(claims *podClaims, pod *corev1.Pod, claim *resourcev1.ResourceClaim) {
+	for _, other := range d.otherPodsWithClaim(pod, claim) {
+		claims.shared = claim
+		if !isOlder(pod, other) {
+			return
 		}
-		return
 	}
-	first := true
-	for _, other := range d.sharing(pod, claim) {
-		c.shared = claim
-		first = first && cmp.Or(pod.CreationTimestamp.Compare(other.CreationTimestamp.Time), cmp.Compare(pod.Name, other.Name)) < 0
-	}
-	if !first {
-		return
-	}
-	c.take(claim, known)
+	d.markCounted(claims, claim)
 	for i := range claim.Spec.Devices.Requests {
-		d.request(c, pod, &claim.Spec.Devices.Requests[i])
+		d.countRequest(claims, pod, &claim.Spec.Devices.Requests[i])
 	}
 }
 
-// sharing returns the other pods with the claim.
-func (d Devices) sharing(pod *corev1.Pod, claim *resourcev1.ResourceClaim) []*corev1.Pod {
-	named := func(ref corev1.PodResourceClaim) bool { return ptr.Deref(ref.ResourceClaimName, "") == claim.Name }
-	if d.Pods == nil || !slices.ContainsFunc(pod.Spec.ResourceClaims, named) {
+// isOlder reports whether pod a was created before pod b. If both have the same creation time, their names decide.
+func isOlder(a, b *corev1.Pod) bool {
+	byTime := a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
+	byName := cmp.Compare(a.Name, b.Name)
+	return cmp.Or(byTime, byName) < 0
+}
+
+// markCounted adds the claim to claims.counted, and updates claims.selective. It skips a claim without requests, because such a claim only
+// carries a configuration and fits on every node.
+func (d Devices) markCounted(claims *podClaims, claim *resourcev1.ResourceClaim) {
+	requests := claim.Spec.Devices.Requests
+	if len(requests) > 0 {
+		claims.counted = append(claims.counted, claim)
+	}
+	for i := range requests {
+		claims.selective = claims.selective || d.hasOnlySelectiveAlternatives(&requests[i])
+	}
+}
+
+// otherPodsWithClaim returns the other pods that refer to the claim by its name. It leaves out pods that are terminating or have ended.
+func (d Devices) otherPodsWithClaim(pod *corev1.Pod, claim *resourcev1.ResourceClaim) []*corev1.Pod {
+	if d.Pods == nil || !refersToClaim(pod, claim.Name) {
 		return nil
 	}
 	pods, err := d.Pods(pod.Namespace)
 	if err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(pods), func(other *corev1.Pod) bool {
-		return other.UID == pod.UID || other.DeletionTimestamp != nil || capacity.IsTerminal(other) ||
-			!slices.ContainsFunc(other.Spec.ResourceClaims, named)
-	})
-}
-
-// request counts the devices of a request. Of several alternatives, it chooses the first that an offering for the pod lists; else the first that an
-// existing node has; else the first. Selective alternatives count only if there is no other.
-func (d Devices) request(c *claimed, pod *corev1.Pod, r *resourcev1.DeviceRequest) {
-	var offerings []capacity.Template
-	if d.Offerings != nil {
-		profile := capacity.ProfileOfPod(pod)
-		offerings = slices.DeleteFunc(slices.Clone(d.Offerings()), func(t capacity.Template) bool { return !t.Admits(profile) })
-	}
-	var classes []*resourcev1.DeviceClass
-	var counts []int64
-	alternatives := devices.Alternatives(r)
-	plain := slices.DeleteFunc(slices.Clone(alternatives), func(a resourcev1.DeviceSubRequest) bool { return selective(d.class(c, a.DeviceClassName), &a) })
-	if len(plain) > 0 {
-		alternatives = plain
-	}
-	for _, a := range alternatives {
-		class := d.class(&claimed{}, a.DeviceClassName)
-		if class == nil {
+	var others []*corev1.Pod
+	for _, other := range pods {
+		isEnding := other.DeletionTimestamp != nil || capacity.IsTerminal(other)
+		if other.UID == pod.UID || isEnding {
 			continue
 		}
-		count, served := offered(offerings, ResourceOf(class), &a)
-		if served {
-			c.devices[ResourceOf(class)] += count
-			return
+		if refersToClaim(other, claim.Name) {
+			others = append(others, other)
 		}
-		classes = append(classes, class)
-		counts = append(counts, count)
 	}
-	if len(classes) == 0 {
-		return
-	}
-	chosen := 0
-	if len(classes) > 1 {
-		chosen = max(0, slices.IndexFunc(classes, d.exists))
-	}
-	c.devices[ResourceOf(classes[chosen])] += counts[chosen]
+	return others
 }
 
-// exists reports whether a node has a device of the class.
-func (d Devices) exists(class *resourcev1.DeviceClass) bool {
-	if d.Slices == nil {
-		return false
-	}
-	published, err := d.Slices()
-	return err == nil && slices.ContainsFunc(published, func(s *resourcev1.ResourceSlice) bool { return allocation.Has(s, class) })
-}
-
-// selective reports whether an alternative has a condition that its class does not have. The class may be nil.
-func selective(class *resourcev1.DeviceClass, a *resourcev1.DeviceSubRequest) bool {
-	if class == nil || (a.Capacity != nil && len(a.Capacity.Requests) > 0) {
-		return true
-	}
-	return slices.ContainsFunc(a.Selectors, func(s resourcev1.DeviceSelector) bool {
-		return s.CEL != nil && !slices.ContainsFunc(class.Spec.Selectors, func(own resourcev1.DeviceSelector) bool {
-			return own.CEL != nil && own.CEL.Expression == s.CEL.Expression
-		})
+// refersToClaim reports whether an entry of the pod's spec.resourceClaims has this resourceClaimName.
+func refersToClaim(pod *corev1.Pod, claimName string) bool {
+	return slices.ContainsFunc(pod.Spec.ResourceClaims, func(ref corev1.PodResourceClaim) bool {
+		return ptr.Deref(ref.ResourceClaimName, "") == claimName
 	})
-}
-
-// offered returns the number of devices of an alternative, and whether an offering has as many. For allocation mode All, it is the number
-// of the smallest offering.
-func offered(offerings []capacity.Template, name corev1.ResourceName, a *resourcev1.DeviceSubRequest) (count int64, served bool) {
-	count = max(a.Count, 1)
-	var amounts []int64
-	for _, o := range offerings {
-		if has := o.Allocatable[name]; has >= count && o.Summary {
-			amounts = append(amounts, count) // its smallest offering is not known
-		} else if has >= count {
-			amounts = append(amounts, has)
-		}
-	}
-	if len(amounts) > 0 && a.AllocationMode == resourcev1.DeviceAllocationModeAll {
-		count = slices.Min(amounts)
-	}
-	return count, len(amounts) > 0
-}
-
-// class reads a DeviceClass. If it does not exist, it returns nil and adds it to c.missing.
-func (d Devices) class(c *claimed, name string) *resourcev1.DeviceClass {
-	unknown := &resourcev1.DeviceClass{}
-	unknown.Name = name
-	if d.Class == nil {
-		return unknown
-	}
-	class, err := d.Class(name)
-	switch {
-	case apierrors.IsNotFound(err):
-		c.missing = append(c.missing, "DeviceClass "+name)
-		return nil
-	case err != nil:
-		return unknown
-	}
-	return class
-}
-
-// classOf returns the class of an allocated request. For an alternative, name is <request>/<alternative>.
-func classOf(claim *resourcev1.ResourceClaim, name string) string {
-	for i := range claim.Spec.Devices.Requests {
-		r := &claim.Spec.Devices.Requests[i]
-		for _, a := range devices.Alternatives(r) {
-			if name == r.Name || name == r.Name+"/"+a.Name {
-				return a.DeviceClassName
-			}
-		}
-	}
-	return ""
 }

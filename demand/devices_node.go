@@ -8,10 +8,11 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
-// NodeWithDevices returns the node with the devices of its ResourceSlices in its allocatable resources; see ResourceOf. Resources that the node
-// reports itself do not change. A node without devices is returned unchanged.
+// NodeWithDevices returns a copy of the node whose allocatable resources include the devices in its ResourceSlices. ResourceOf gives the
+// resource names. Resources that the node reports itself are kept as they are. A node without devices is returned unchanged.
 //
-// A device counts for each class that selects it, so the amounts do not say which pods fit together. fit.Cluster.Devices does.
+// A device counts once for each class that selects it, so these amounts do not tell which pods fit on the node together. Use
+// fit.Cluster.Devices for that.
 func NodeWithDevices(node *corev1.Node, slices []*resourcev1.ResourceSlice, classes []*resourcev1.DeviceClass) *corev1.Node {
 	if len(slices) == 0 {
 		return node

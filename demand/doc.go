@@ -1,15 +1,20 @@
-// Package demand writes a CapacityRequest for each pod that failed to schedule. The scheduler plugin CapacityRequest and the pod back-stop
-// both use it.
+// Package demand writes a CapacityRequest for each pod that failed to schedule. It has two users: the scheduler plugin CapacityRequest, and
+// the manager's back-stop, which handles the pods that the plugin does not see.
 //
-// Enqueue, Handled and Forget never block. The goroutines of Run write the requests, at a limited rate.
+// The methods Enqueue, Handled and Forget of Writer never block, so a scheduling cycle can call them. The goroutines of Writer.Run write the
+// requests, at a limited rate.
 //
-// A pod never gets two requests, even from two processes: the name of the request depends on the pod only (see Name). The pod owns its
-// request, so that the garbage collector deletes it.
+// A pod never gets two requests, even from two processes, because the name of the request depends only on the pod (see Name). The pod owns
+// its request, so the garbage collector deletes the request together with the pod.
 //
-// Package capacity decides whether a new node could help a pod; Judge collects the data for that. Start reading at Writer.
+// Package capacity decides whether a new node could help a pod. Judge collects the data for that decision.
+//
+// Start reading at Writer, in writer.go. The file worker.go shows what happens to a queued pod, and write.go has the calls to the API server.
 package demand
 
-// AnnotationSameTopology, on a PodGroup or on a pod in a group, is a node label, for example topology.kubernetes.io/rack. The autoscaler
-// launches nodes with the same value for all members. The scheduler ignores the annotation: it needs a required pod affinity between the
-// members with the same topology key, or a topology constraint in the in-tree PodGroup.
+// AnnotationSameTopology is an annotation for a PodGroup, or for a pod in a group. Its value is the key of a node label, for example
+// topology.kubernetes.io/rack. The autoscaler launches nodes that have the same value of this label for all members of the group.
+//
+// The scheduler ignores the annotation. To make the scheduler keep the members together, give them a required pod affinity to each other
+// with the same topology key, or add a topology constraint to the in-tree PodGroup.
 const AnnotationSameTopology = "fleet.lucy.sh/same-topology"

@@ -15,32 +15,32 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// ReasonRequestInvalid is the reason of the event if the API server rejects a CapacityRequest as invalid. The other reasons are those of
-// capacity.Decision.
+// ReasonRequestInvalid is the reason of the event that a pod gets if the API server rejects its CapacityRequest as invalid. Events about
+// pods that no new node can help take their reason from capacity.Decision.
 const ReasonRequestInvalid = "CapacityRequestInvalid"
 
-// ReasonOverQuota is the reason of the event if a ResourceQuota does not allow the CapacityRequest.
+// ReasonOverQuota is the reason of the event that a pod gets if a ResourceQuota does not allow its CapacityRequest.
 const ReasonOverQuota = "CapacityRequestOverQuota"
 
-// reasonRequestForbidden is the reason of the event if a policy or a missing right forbids the CapacityRequest.
+// reasonRequestForbidden is the reason of the event that a pod gets if a policy or a missing permission forbids its CapacityRequest.
 const reasonRequestForbidden = "CapacityRequestForbidden"
 
-const maxEventNote = 1024 // the API server's limit
+// maxEventNote is the API server's limit for the note of an event, in bytes.
+const maxEventNote = 1024
 
-// Events writes warnings about pods. It is no error if the event exists.
+// Events writes warnings about pods.
 type Events interface {
+	// Warn writes a warning event about the pod. It returns nil if the event already exists.
 	Warn(ctx context.Context, pod *corev1.Pod, reason, note string, at time.Time) error
 }
 
-// NewEvents returns Events for Options.Source. The name of an event depends on the pod and the reason only. So there is one event, even if
-// several processes write it; client-go's recorder would create one for each. The client has its own rate limit, so that many events do not
-// delay the scheduler's requests.
+// NewEvents returns an implementation of Events. source should be the same as Options.Source.
+//
+// The name of an event depends only on the pod and the reason, so several processes that write the same warning create only one event.
+// The event recorder of client-go would create one event for each process. The client has its own rate limit, so that many events do not delay
+// the scheduler's other API calls.
 func NewEvents(cfg *rest.Config, qps float64, burst int, source string) (Events, error) {
-	own := rest.CopyConfig(cfg)
-	own.QPS = float32(qps)
-	own.Burst = burst
-	own.RateLimiter = nil
-	client, err := eventsclient.NewForConfig(own)
+	client, err := eventsclient.NewForConfig(withOwnRateLimit(cfg, qps, burst))
 	if err != nil {
 		return nil, fmt.Errorf("building a client of events: %w", err)
 	}
@@ -51,6 +51,7 @@ func NewEvents(cfg *rest.Config, qps float64, burst int, source string) (Events,
 	return &eventWriter{client: client, controller: "drover.sh/" + source, instance: instance}, nil
 }
 
+// eventWriter implements Events with the API events.k8s.io.
 type eventWriter struct {
 	client               eventsclient.EventsGetter
 	controller, instance string
@@ -58,7 +59,8 @@ type eventWriter struct {
 
 func (e *eventWriter) Warn(ctx context.Context, pod *corev1.Pod, reason, note string, at time.Time) error {
 	if len(note) > maxEventNote {
-		note = strings.ToValidUTF8(note[:maxEventNote-3], "") + "..."
+		const ellipsis = "..."
+		note = strings.ToValidUTF8(note[:maxEventNote-len(ellipsis)], "") + ellipsis
 	}
 	event := &eventsv1.Event{
 		ObjectMeta: metav1.ObjectMeta{

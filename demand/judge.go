@@ -19,116 +19,153 @@ import (
 
 // GroupFacts are the constraints of a PodGroup.
 type GroupFacts struct {
-	// MinCount is how many members have to run together; 0: unknown or not limited.
+	// MinCount is the number of members that have to run together. It is 0 if the number is unknown, or if there is no minimum.
 	MinCount int32
-	// TopologyKey is the node label that must have the same value for all members; may be empty.
+	// TopologyKey is the node label that must have the same value on the nodes of all members. It is empty if there is no such label.
 	TopologyKey string
 }
 
 // Groups reads PodGroups from a cache.
 type Groups interface {
-	// GroupOf returns the zero value if the pod has no group, or the PodGroup does not exist.
+	// GroupOf returns the constraints of the pod's PodGroup. It returns the zero value if the pod has no group, or if the PodGroup does
+	// not exist.
 	GroupOf(pod *corev1.Pod) GroupFacts
 }
 
 // Judge decides whether a new node could help a pod, and what the node has to provide. It reads the objects that the pod depends on, and
-// package capacity decides. The functions must only read caches. Each may be nil: its result is then unknown.
+// passes them to package capacity, which has the rules.
+//
+// The function fields must only read caches. If a function is nil, the Judge treats its objects as unknown.
 type Judge struct {
-	Groups  Groups // may be nil
+	// Groups reads the pod's PodGroup. It may be nil.
+	Groups Groups
+	// Volumes reads the pod's PersistentVolumeClaims.
 	Volumes Volumes
+	// Devices reads the pod's ResourceClaims.
 	Devices Devices
-	// Templates lists AvailableCapacity. These objects are optional: if there are none, the offerings are unknown.
+	// Templates lists the AvailableCapacity objects, which describe the nodes that can be launched. These objects are optional. If there
+	// are none, the offerings are unknown.
 	Templates func() []*fleetv1alpha1.AvailableCapacity
-	// Freshness is the maximal age of observedTime. If one of the objects is older, the offerings are unknown.
+	// Freshness is the maximum age of status.observedTime in an AvailableCapacity. If any object is older, all offerings count as unknown.
+	// Zero means no limit.
 	Freshness time.Duration
-	// Pods lists a namespace's pods.
+	// Pods lists the pods of a namespace.
 	Pods func(namespace string) ([]*corev1.Pod, error)
-	// DaemonSets lists a namespace's DaemonSets. If it is nil, only those that have a pod count. If it fails, any may exist.
+	// DaemonSets lists the DaemonSets of a namespace. If it is nil, the Judge knows a DaemonSet only by its existing pods. If it returns an
+	// error, the Judge assumes that a matching DaemonSet exists.
 	DaemonSets func(namespace string) ([]*appsv1.DaemonSet, error)
-	Node       func(name string) (*corev1.Node, error)
-	Clock      clock.PassiveClock
+	// Node returns the Node with the given name.
+	Node func(name string) (*corev1.Node, error)
+	// Clock is used to check Freshness.
+	Clock clock.PassiveClock
 
-	// converted has a map[specVersion]capacity.Template with the last offerings. A summary has too many label values to be read for each pod.
-	converted atomic.Value
+	// templateCache holds a map[specVersion]capacity.Template with the last result of Offerings. Converting the objects again for each pod
+	// would be too slow, because an AvailableCapacity that summarizes many offerings has many label values.
+	templateCache atomic.Value
 }
 
+// specVersion identifies one version of the spec of an AvailableCapacity.
 type specVersion struct {
 	uid        types.UID
 	generation int64
 }
 
-// Decide returns whether a new node could help the pod. rejections are the scheduler's reasons, if known.
-func (j *Judge) Decide(pod *corev1.Pod, rejections []capacity.Rejection) capacity.Decision {
-	if j.heldElsewhere(pod) {
-		rejections = append(slices.Clone(rejections), inUse)
-	}
-	alone := j.Devices
-	alone.Pods = nil // no pod with a shared claim can run unless a node serves the claim
-	claimed := alone.of(pod)
-	return j.Devices.classify(claimed.addTo(pod), capacity.Facts{
-		Rejections:    rejections,
-		Templates:     j.Offerings(),
-		Volumes:       slices.Concat(j.Volumes.Of(pod), claimed.places),
-		Affinity:      j.affinity(pod),
-		MissingClaims: claimed.missing,
-		PendingClaim:  claimed.pending,
-		Node:          j.Node,
-	})
-}
-
-// inUse is the scheduler's rejection if another pod uses a volume that only one pod may use.
-var inUse = capacity.Rejection{
+// volumeInUseRejection is what the scheduler reports if a pod's ReadWriteOncePod volume is in use by another pod.
+var volumeInUseRejection = capacity.Rejection{
 	Plugin: "VolumeRestrictions",
 	Reason: "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod",
 }
 
-// Offerings returns the available nodes; nil if unknown. The caller must not change their contents.
+// Decide returns whether a new node could help the pod. rejections are the reasons why the scheduler rejected the existing nodes. They are
+// nil if the caller does not know them.
+func (j *Judge) Decide(pod *corev1.Pod, rejections []capacity.Rejection) capacity.Decision {
+	if j.hasExclusiveVolumeInUse(pod) {
+		rejections = append(slices.Clone(rejections), volumeInUseRejection)
+	}
+	// Count a shared ResourceClaim as if only this pod used it, because none of its pods can run unless a node has the devices.
+	withoutSharing := j.Devices
+	withoutSharing.Pods = nil
+	claims := withoutSharing.resolveClaims(pod)
+	return j.Devices.classify(claims.addTo(pod), capacity.Facts{
+		Rejections:    rejections,
+		Templates:     j.Offerings(),
+		Volumes:       slices.Concat(j.Volumes.Of(pod), claims.locations),
+		Affinity:      j.describeAffinity(pod),
+		MissingClaims: claims.missing,
+		PendingClaim:  claims.pending,
+		Node:          j.Node,
+	})
+}
+
+// Offerings returns templates of the nodes that can be launched. It returns nil if they are unknown. The caller must not change the contents
+// of the templates.
 func (j *Judge) Offerings() []capacity.Template {
 	if j.Templates == nil {
 		return nil
 	}
-	var out []capacity.Template
-	all := j.Templates()
-	last, _ := j.converted.Load().(map[specVersion]capacity.Template)
-	next := make(map[specVersion]capacity.Template, len(all))
-	for _, ac := range all {
-		if at := ac.Status.ObservedTime; at != nil && j.Freshness > 0 && j.Clock.Since(at.Time) > j.Freshness {
+	var templates []capacity.Template
+	objects := j.Templates()
+	oldCache, _ := j.templateCache.Load().(map[specVersion]capacity.Template)
+	newCache := make(map[specVersion]capacity.Template, len(objects))
+	for _, object := range objects {
+		if j.isStale(object) {
 			return nil
 		}
-		version := specVersion{uid: ac.UID, generation: ac.Generation}
-		t, known := last[version]
-		if !known || ac.Generation == 0 { // only an API server counts generations
-			t = capacity.TemplateOf(ac)
+		version := specVersion{uid: object.UID, generation: object.Generation}
+		template, cached := oldCache[version]
+		// An object that does not come from an API server has generation 0, so the cache cannot tell whether it has changed.
+		if !cached || object.Generation == 0 {
+			template = capacity.TemplateOf(object)
 		}
-		out = append(out, t)
-		next[version] = t
+		templates = append(templates, template)
+		newCache[version] = template
 	}
-	j.converted.Store(next)
-	return out
+	j.templateCache.Store(newCache)
+	return templates
 }
 
-// SameTemplate reports whether two versions of an AvailableCapacity describe the same node.
+// isStale reports whether the object was observed longer ago than Freshness allows.
+func (j *Judge) isStale(object *fleetv1alpha1.AvailableCapacity) bool {
+	observed := object.Status.ObservedTime
+	if observed == nil || j.Freshness <= 0 {
+		return false
+	}
+	return j.Clock.Since(observed.Time) > j.Freshness
+}
+
+// SameTemplate reports whether two versions of an AvailableCapacity describe the same node. It returns false for objects of other types.
 func SameTemplate(before, after any) bool {
-	a, okA := before.(*fleetv1alpha1.AvailableCapacity)
-	b, okB := after.(*fleetv1alpha1.AvailableCapacity)
-	return okA && okB && reflect.DeepEqual(capacity.TemplateOf(a), capacity.TemplateOf(b))
-}
-
-// Profile returns the pod's profile, including its volumes, devices and PodGroup.
-func (j *Judge) Profile(pod *corev1.Pod) capacity.Profile {
-	claimed := j.Devices.of(pod)
-	p := capacity.ProfileOfPod(claimed.addTo(pod)).WithVolumes(slices.Concat(j.Volumes.Of(pod), claimed.places))
-	if claim := claimed.shared; claim != nil && p.Group == nil {
-		p.Group = &capacity.Group{Name: fmt.Sprintf("%s/claim/%s", pod.Namespace, claim.UID), TopologyKey: corev1.LabelHostname}
-	} else if p.Group != nil {
-		j.completeGroup(pod, p.Group)
+	oldObject, oldOK := before.(*fleetv1alpha1.AvailableCapacity)
+	newObject, newOK := after.(*fleetv1alpha1.AvailableCapacity)
+	if !oldOK || !newOK {
+		return false
 	}
-	return p
+	return reflect.DeepEqual(capacity.TemplateOf(oldObject), capacity.TemplateOf(newObject))
 }
 
-// completeGroup adds the constraints of the pod's PodGroup. The topology key is that of the pod's annotation, else that of the PodGroup, else
-// that of the pod's spec or Kueue's annotation. Without a group, the annotation has no effect.
-func (j *Judge) completeGroup(pod *corev1.Pod, group *capacity.Group) {
+// Profile returns what the pod needs from a node, including the needs of its volumes, devices and PodGroup.
+func (j *Judge) Profile(pod *corev1.Pod) capacity.Profile {
+	claims := j.Devices.resolveClaims(pod)
+	profile := capacity.ProfileOfPod(claims.addTo(pod))
+	profile = profile.WithVolumes(slices.Concat(j.Volumes.Of(pod), claims.locations))
+	switch {
+	case profile.Group != nil:
+		j.addGroupConstraints(pod, profile.Group)
+	case claims.shared != nil:
+		// Pods that share a ResourceClaim have to run on the same node, so they form a group.
+		name := fmt.Sprintf("%s/claim/%s", pod.Namespace, claims.shared.UID)
+		profile.Group = &capacity.Group{Name: name, TopologyKey: corev1.LabelHostname}
+	}
+	return profile
+}
+
+// addGroupConstraints copies the constraints of the pod's PodGroup into group. The topology key comes from the first of these sources that
+// has one:
+//
+//  1. AnnotationSameTopology on the pod. This annotation has no effect on a pod without a group.
+//  2. The PodGroup.
+//  3. The key that group already has, from the pod's spec or from Kueue's annotation.
+func (j *Judge) addGroupConstraints(pod *corev1.Pod, group *capacity.Group) {
 	var facts GroupFacts
 	if j.Groups != nil {
 		facts = j.Groups.GroupOf(pod)
@@ -137,23 +174,27 @@ func (j *Judge) completeGroup(pod *corev1.Pod, group *capacity.Group) {
 	group.TopologyKey = cmp.Or(pod.Annotations[AnnotationSameTopology], facts.TopologyKey, group.TopologyKey)
 }
 
-// heldElsewhere reports whether the pod has a ReadWriteOncePod claim that another bound pod uses.
-func (j *Judge) heldElsewhere(pod *corev1.Pod) bool {
+// hasExclusiveVolumeInUse reports whether the pod has a ReadWriteOncePod claim that another pod is using on a node.
+func (j *Judge) hasExclusiveVolumeInUse(pod *corev1.Pod) bool {
 	if j.Pods == nil || j.Volumes.Claim == nil {
 		return false
 	}
-	single := mounted(pod)
-	for name := range single {
-		if claim, err := j.Volumes.Claim(pod.Namespace, name); err != nil || !slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteOncePod) {
-			single.Delete(name)
-		}
-	}
-	if single.Len() == 0 {
+	exclusiveClaims := j.Volumes.readWriteOncePodClaims(pod)
+	if exclusiveClaims.Len() == 0 {
 		return false
 	}
-	others, err := j.Pods(pod.Namespace)
-	return err == nil && slices.ContainsFunc(others, func(other *corev1.Pod) bool {
-		return other.UID != pod.UID && other.Spec.NodeName != "" && !capacity.IsTerminal(other) &&
-			mounted(other).Intersection(single).Len() > 0
-	})
+	pods, err := j.Pods(pod.Namespace)
+	if err != nil {
+		return false
+	}
+	for _, other := range pods {
+		occupiesNode := other.Spec.NodeName != "" && !capacity.IsTerminal(other)
+		if other.UID == pod.UID || !occupiesNode {
+			continue
+		}
+		if volumeClaimNames(other).Intersection(exclusiveClaims).Len() > 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -6,49 +6,59 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Results of a write, for the metric drover_demand_writes_total.
+// These are the possible results of processing a pod. They are the values of the label "result" in the metric drover_demand_writes_total.
 const (
-	ResultCreated  = "created"
-	ResultExisted  = "existed"  // and was up to date
-	ResultUpdated  = "updated"  // as the pod had changed
-	ResultConflict = "conflict" // the request with this name belongs to another pod
-	ResultHeld     = "held"     // the pod fits on an upcoming node (RequestsOnly)
-	ResultGone     = "gone"     // the pod is not pending any more
-	ResultRefused  = "refused"  // no new node could help the pod
-	ResultSilent   = "silent"   // the pod is not waiting for a node at the moment
-	ResultInvalid  = "invalid"  // the API server rejected the request
-	ResultRetried  = "retried"  // an error; the write is repeated
+	// ResultCreated means that the Writer created the request.
+	ResultCreated = "created"
+	// ResultExisted means that the request already existed, and needed no update.
+	ResultExisted = "existed"
+	// ResultUpdated means that the Writer updated the request, because the pod's needs had changed.
+	ResultUpdated = "updated"
+	// ResultConflict means that a request with the same name belongs to another pod.
+	ResultConflict = "conflict"
+	// ResultHeld means that the pod needs no request, because it fits on an upcoming node. It occurs only in demand mode RequestsOnly.
+	ResultHeld = "held"
+	// ResultGone means that the pod is no longer pending, or that its namespace is being deleted.
+	ResultGone = "gone"
+	// ResultRefused means that no new node could help the pod.
+	ResultRefused = "refused"
+	// ResultSilent means that the pod is not waiting for a node at the moment, so it gets neither a request nor an event.
+	ResultSilent = "silent"
+	// ResultInvalid means that the API server rejected the request as invalid.
+	ResultInvalid = "invalid"
+	// ResultRetried means that the write failed and will be retried.
+	ResultRetried = "retried"
 )
 
 var (
-	writes = prometheus.NewCounterVec(prometheus.CounterOpts{
+	writesTotal = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "drover_demand_writes_total",
 		Help: "Pods handled by the writer of CapacityRequests, by result.",
 	}, []string{"source", "result"})
-	depth = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+	queueDepth = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "drover_demand_queue_depth",
 		Help: "Pods that wait for the writer of CapacityRequests.",
 	}, []string{"source"})
-	tracked = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+	trackedPods = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "drover_demand_tracked_pods",
 		Help: "Pending pods that the writer of CapacityRequests remembers.",
 	}, []string{"source"})
-	latency = prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	writeLatency = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "drover_demand_write_latency_seconds",
 		Help:    "Time from the scheduling failure to the CapacityRequest.",
 		Buckets: prometheus.ExponentialBuckets(0.005, 2, 15),
 	}, []string{"source"})
-	unhelpable = prometheus.NewCounterVec(prometheus.CounterOpts{
+	unhelpablePodsTotal = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "drover_demand_unhelpable_pods_total",
 		Help: "Pods that no node can help, by reason, each counted once per reason.",
 	}, []string{"source", "reason"})
 )
 
-// RegisterMetrics registers the package's metrics with reg. It may be called again.
+// RegisterMetrics registers the package's metrics with reg. It is safe to call it more than once.
 func RegisterMetrics(reg prometheus.Registerer) error {
-	for _, c := range []prometheus.Collector{writes, depth, tracked, latency, unhelpable} {
-		var again prometheus.AlreadyRegisteredError
-		if err := reg.Register(c); err != nil && !errors.As(err, &again) {
+	for _, collector := range []prometheus.Collector{writesTotal, queueDepth, trackedPods, writeLatency, unhelpablePodsTotal} {
+		var alreadyRegistered prometheus.AlreadyRegisteredError
+		if err := reg.Register(collector); err != nil && !errors.As(err, &alreadyRegistered) {
 			return err
 		}
 	}

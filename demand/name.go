@@ -10,22 +10,23 @@ import (
 
 const (
 	namePrefix = "cr-"
-	// maxNameLength keeps names valid as label values.
+	// maxNameLength is the limit for label values, so that the name of a request can be used as one.
 	maxNameLength = 63
-	// hashLength is 50 bits. The probability that two of 100,000 pods with the same shortened name have the same hash is 1 in 200,000.
+	// hashLength is the number of base32 characters in the hash, which gives 50 bits. Among 100,000 pods with the same shortened name, the
+	// probability of any collision is 1 in 200,000.
 	hashLength = 10
 )
 
 var hashEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-// Name returns the name of the pod's CapacityRequest: cr-<pod name, shortened>-<hash of the UID>. All processes use the same name, so a pod
-// never gets two requests. It is a valid DNS subdomain of at most 63 characters.
+// Name returns the name of the pod's CapacityRequest: cr-<pod name, shortened>-<hash of the UID>. All processes compute the same name, so a pod
+// never gets two requests. The name is a valid DNS subdomain of at most 63 characters.
 func Name(podName string, uid types.UID) string {
-	room := maxNameLength - len(namePrefix) - 1 - hashLength
-	if len(podName) > room {
-		podName = podName[:room]
+	maxPodNameLength := maxNameLength - len(namePrefix) - len("-") - hashLength
+	if len(podName) > maxPodNameLength {
+		podName = podName[:maxPodNameLength]
 	}
-	// The labels of a subdomain end with a letter or a digit.
+	// Each part of a DNS subdomain has to end with a letter or a digit, which the shortened name may not do.
 	podName = strings.TrimRight(podName, ".-")
 	return namePrefix + podName + "-" + shortHash(string(uid))
 }

@@ -12,128 +12,159 @@ import (
 	"github.com/drover-sh/drover/capacity/fit"
 )
 
-// Suppressor prevents requests for pods that fit on upcoming nodes. It is for demand mode RequestsOnly, in which only requests count. The
-// resources of an upcoming node are assigned first to the pods with requests, as the node was launched for them, then to pods that fail later.
+// Suppressor prevents requests for pods that fit on upcoming nodes, which are nodes that are being launched. It is used in demand mode
+// RequestsOnly, in which the autoscaler sees only the requests.
 //
-// If such a pod does not fit when the node is Ready, it fails again, and then gets its request. A Suppressor is safe for concurrent use.
+// The Suppressor first assigns an upcoming node to the pods that have requests, because the node was launched for them. Pods that fail to
+// schedule later can use the remaining room, and then get no request. If such a pod does not fit when the node is Ready, it fails to schedule
+// again and gets its request.
+//
+// A Suppressor is safe for concurrent use.
 type Suppressor struct {
-	// Daemons returns the DaemonSets of the cluster. Default: none, as the scheduler has no permission to read them. It may block.
+	// Daemons returns the DaemonSets of the cluster. It may block. The default returns none, because the scheduler has no permission to read them.
 	Daemons func() []fit.Daemon
 
 	mu sync.Mutex
-	// nodes and unplaced are in the order of arrival, so that the result is deterministic.
-	nodes    []*fit.Node
-	pods     map[types.UID]*claim
+	// nodes are the upcoming nodes. They are kept in the order of arrival, so that the results are deterministic.
+	nodes []*fit.Node
+	// pods maps the UID of each pod that was passed to Hold to its placement.
+	pods map[types.UID]*placement
+	// unplaced lists the pods that have a request and are waiting for the next upcoming node, in the order of arrival.
 	unplaced []types.UID
 }
 
-// claim is a pod's share of an upcoming node.
-type claim struct {
-	pod  fit.Pod
-	node *fit.Node // may be nil
-	// requested: the pod gets a request.
-	requested bool
+// placement records which upcoming node a pod is assigned to.
+type placement struct {
+	pod fit.Pod
+	// node is nil if the pod is not assigned to a node.
+	node *fit.Node
+	// hasRequest is true if the pod was not suppressed, so that it gets a request.
+	hasRequest bool
 }
 
 // NewSuppressor returns a Suppressor without upcoming nodes.
 func NewSuppressor() *Suppressor {
-	return &Suppressor{Daemons: func() []fit.Daemon { return nil }, pods: map[types.UID]*claim{}}
+	return &Suppressor{Daemons: func() []fit.Daemon { return nil }, pods: map[types.UID]*placement{}}
 }
 
-// SetNode adds an upcoming node, or removes it if it is Ready or Failed. Calls must not be concurrent.
-func (s *Suppressor) SetNode(node *fleetv1alpha1.UpcomingNode) {
-	switch node.Status.Phase {
+// SetNode adds an upcoming node. If the node's phase is Ready or Failed, it removes the node instead. Calls must not be concurrent.
+func (s *Suppressor) SetNode(upcoming *fleetv1alpha1.UpcomingNode) {
+	switch upcoming.Status.Phase {
 	case fleetv1alpha1.UpcomingNodeReady, fleetv1alpha1.UpcomingNodeFailed:
-		s.DeleteNode(node.Name)
+		s.DeleteNode(upcoming.Name)
 		return
 	}
 	s.mu.Lock()
-	known := s.find(node.Name) >= 0
+	known := s.indexOfNode(upcoming.Name) >= 0
 	s.mu.Unlock()
 	if known {
-		return // only the status changes
+		return // The spec of an UpcomingNode never changes, so there is nothing to update.
 	}
-	room := capacity.ResourcesOf(corev1.ResourceList(node.Spec.Resources))
-	n := fit.Cluster{Daemons: s.Daemons()}.New(node.Name, node.Spec.Labels, node.Spec.Taints, room)
+	// Daemons may block, so the node is built without the lock.
+	cluster := fit.Cluster{Daemons: s.Daemons()}
+	resources := capacity.ResourcesOf(corev1.ResourceList(upcoming.Spec.Resources))
+	node := cluster.New(upcoming.Name, upcoming.Spec.Labels, upcoming.Spec.Taints, resources)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.nodes = append(s.nodes, &n)
-	// The node was launched for the pods with requests.
-	s.unplaced = slices.DeleteFunc(s.unplaced, func(uid types.UID) bool { return s.pods[uid].place(&n) })
+	s.nodes = append(s.nodes, &node)
+	// The node was launched for the pods that have requests, so they get its room first.
+	s.unplaced = slices.DeleteFunc(s.unplaced, func(uid types.UID) bool { return s.pods[uid].tryAssign(&node) })
 }
 
-func (s *Suppressor) find(name string) int {
-	return slices.IndexFunc(s.nodes, func(n *fit.Node) bool { return n.Name == name })
+// indexOfNode returns the index of the named node in s.nodes, or -1. The caller must hold s.mu.
+func (s *Suppressor) indexOfNode(name string) int {
+	return slices.IndexFunc(s.nodes, func(node *fit.Node) bool { return node.Name == name })
 }
 
-// DeleteNode removes a node. Pods without a request that were to run there can get one again.
+// DeleteNode removes an upcoming node. The pods that were suppressed because of this node can then get a request.
 func (s *Suppressor) DeleteNode(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := s.find(name)
-	if at < 0 {
+	index := s.indexOfNode(name)
+	if index < 0 {
 		return
 	}
-	gone := s.nodes[at]
-	s.nodes = slices.Delete(s.nodes, at, at+1)
-	for uid, c := range s.pods {
-		if c.node != gone {
+	deleted := s.nodes[index]
+	s.nodes = slices.Delete(s.nodes, index, index+1)
+	for uid, placement := range s.pods {
+		if placement.node != deleted {
 			continue
 		}
-		if !c.requested {
+		if !placement.hasRequest {
 			delete(s.pods, uid)
 			continue
 		}
-		// If the node is Ready, the pod is bound soon, and released. If the node has failed, the pod needs the next one.
-		c.node = nil
+		// If the node has failed, the pod needs the next upcoming node. If the node is Ready, the pod will soon be bound and released.
+		placement.node = nil
 		s.unplaced = append(s.unplaced, uid)
 	}
 }
 
-// Hold reports whether the pod fits on an upcoming node, so that it needs no request. Otherwise the pod counts as one with a request from
-// now on. Further calls for the same pod return the same while the node is upcoming.
+// Hold reports whether the pod fits on an upcoming node, and so needs no request. If the pod fits, Hold reserves room for it and returns the
+// node's name. If not, the Suppressor assumes from now on that the pod has a request.
+//
+// Further calls for the same pod return the same result, as long as the node is upcoming.
 func (s *Suppressor) Hold(uid types.UID, profile capacity.Profile) (node string, held bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.pods[uid]
-	if c == nil {
-		c = &claim{pod: fit.Pod{Profile: profile}}
-		s.pods[uid] = c
-		// Pods with rules about other nodes, or that the scheduler refuses on some, always get a request.
-		rules := len(profile.AntiAffinity) + len(profile.Spread) + len(profile.Joins) + len(profile.Avoids) + len(profile.Exclusions)
-		if profile.Group != nil || rules > 0 || !slices.ContainsFunc(s.nodes, c.place) {
-			c.requested = true
-			s.unplaced = append(s.unplaced, uid)
-		}
+	placement := s.pods[uid]
+	if placement == nil {
+		placement = s.addPod(uid, profile)
 	}
-	if c.requested {
+	if placement.hasRequest {
 		return "", false
 	}
-	return c.node.Name, true
+	return placement.node.Name, true
 }
 
-// Release removes a pod that was deleted or bound.
+// addPod assigns a new pod to the first upcoming node that has room for it. If that is not possible, it records that the pod gets a request.
+// The caller must hold s.mu.
+func (s *Suppressor) addPod(uid types.UID, profile capacity.Profile) *placement {
+	added := &placement{pod: fit.Pod{Profile: profile}}
+	s.pods[uid] = added
+	if !alwaysNeedsRequest(profile) {
+		for _, node := range s.nodes {
+			if added.tryAssign(node) {
+				return added
+			}
+		}
+	}
+	added.hasRequest = true
+	s.unplaced = append(s.unplaced, uid)
+	return added
+}
+
+// alwaysNeedsRequest reports whether the profile has constraints that the Suppressor cannot check on a single node: a group, rules about
+// other pods, or nodes that the scheduler's filters reject.
+func alwaysNeedsRequest(profile capacity.Profile) bool {
+	rulesAboutPods := len(profile.AntiAffinity) + len(profile.Spread) + len(profile.Joins) + len(profile.Avoids)
+	dependsOnOtherPods := profile.Group != nil || rulesAboutPods > 0
+	return dependsOnOtherPods || len(profile.Exclusions) > 0
+}
+
+// Release forgets a pod that was deleted or bound, and frees its room on the upcoming node.
 func (s *Suppressor) Release(uid types.UID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.pods[uid]
-	if c == nil {
+	placement := s.pods[uid]
+	if placement == nil {
 		return
 	}
 	delete(s.pods, uid)
-	if c.node != nil {
-		c.node.Release(&c.pod, 1)
+	if placement.node != nil {
+		placement.node.Release(&placement.pod, 1)
 		return
 	}
 	s.unplaced = slices.DeleteFunc(s.unplaced, func(other types.UID) bool { return other == uid })
 }
 
-// place assigns the pod to the node, if it fits.
-func (c *claim) place(n *fit.Node) bool {
-	if pods, _ := n.Fits(&c.pod); pods == 0 {
+// tryAssign assigns the pod to the node if it fits there, and reports whether it did.
+func (p *placement) tryAssign(node *fit.Node) bool {
+	if fittingPods, _ := node.Fits(&p.pod); fittingPods == 0 {
 		return false
 	}
-	n.Take(&c.pod, 1)
-	c.node = n
+	node.Take(&p.pod, 1)
+	p.node = node
 	return true
 }

@@ -131,7 +131,7 @@ func TestEventsTakeTheirShareOfTheRateLimit(t *testing.T) {
 	for i := range 5 {
 		w.Enqueue(pod(fmt.Sprint("web-", i)), nil)
 		uid := types.UID(fmt.Sprint("uid-web-", i))
-		if err := w.handle(ctx, uid); (err != nil) != (i >= 2) {
+		if err := w.processPod(ctx, uid); (err != nil) != (i >= 2) {
 			t.Errorf("event %d: error %v", i, err)
 		}
 	}

@@ -14,33 +14,38 @@ import (
 	"github.com/drover-sh/drover/internal/model/volumes"
 )
 
-// Volumes determines the requirements of a pod's volumes on its node. The functions must only read caches, and return NotFound errors like the
-// API server. Each may be nil.
+// Volumes determines what a pod's volumes require of the pod's node.
+//
+// The function fields must only read caches. For an object that does not exist, they must return a NotFound error, as the API server does.
+// Each function may be nil.
 type Volumes struct {
 	Claim  func(namespace, name string) (*corev1.PersistentVolumeClaim, error)
 	Volume func(name string) (*corev1.PersistentVolume, error)
 	Class  func(name string) (*storagev1.StorageClass, error)
 }
 
-// Of returns the volumes of the pod's claims; nil if claims are unknown.
+// Of describes the volume of each PersistentVolumeClaim of the pod. It leaves out volumes that cannot be read, and returns nil if v.Claim is nil.
 func (v Volumes) Of(pod *corev1.Pod) []capacity.Volume {
 	if v.Claim == nil {
 		return nil
 	}
-	var out []capacity.Volume
+	var result []capacity.Volume
 	for i := range pod.Spec.Volumes {
-		if name := capacity.ClaimOf(pod, &pod.Spec.Volumes[i]); name != "" {
-			if described, ok := v.describe(pod.Namespace, name); ok {
-				described.Ephemeral = pod.Spec.Volumes[i].Ephemeral != nil
-				out = append(out, described)
-			}
+		podVolume := &pod.Spec.Volumes[i]
+		claimName := capacity.ClaimOf(pod, podVolume)
+		if claimName == "" {
+			continue
+		}
+		if described, known := v.describeClaim(pod.Namespace, claimName); known {
+			described.Ephemeral = podVolume.Ephemeral != nil
+			result = append(result, described)
 		}
 	}
-	return out
+	return result
 }
 
-// mounted returns the names of the pod's claims.
-func mounted(pod *corev1.Pod) sets.Set[string] {
+// volumeClaimNames returns the names of the pod's PersistentVolumeClaims.
+func volumeClaimNames(pod *corev1.Pod) sets.Set[string] {
 	names := sets.New[string]()
 	for i := range pod.Spec.Volumes {
 		if name := capacity.ClaimOf(pod, &pod.Spec.Volumes[i]); name != "" {
@@ -50,71 +55,86 @@ func mounted(pod *corev1.Pod) sets.Set[string] {
 	return names
 }
 
-// describe reads a claim. It returns false if the volume is unknown.
-func (v Volumes) describe(namespace, name string) (capacity.Volume, bool) {
-	out := capacity.Volume{Claim: name}
+// readWriteOncePodClaims returns the names of the pod's PersistentVolumeClaims that have the access mode ReadWriteOncePod.
+func (v Volumes) readWriteOncePodClaims(pod *corev1.Pod) sets.Set[string] {
+	names := sets.New[string]()
+	for name := range volumeClaimNames(pod) {
+		claim, err := v.Claim(pod.Namespace, name)
+		if err == nil && slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteOncePod) {
+			names.Insert(name)
+		}
+	}
+	return names
+}
+
+// describeClaim returns the state and the node requirements of a PersistentVolumeClaim. known is false if an object could not be read.
+// An object that does not exist is a known state.
+func (v Volumes) describeClaim(namespace, name string) (described capacity.Volume, known bool) {
 	claim, err := v.Claim(namespace, name)
 	switch {
 	case err != nil:
-		out.State = capacity.VolumeNoClaim
-		return out, apierrors.IsNotFound(err)
+		return capacity.Volume{Claim: name, State: capacity.VolumeNoClaim}, apierrors.IsNotFound(err)
 	case claim.DeletionTimestamp != nil:
-		out.State = capacity.VolumeTerminating
+		return capacity.Volume{Claim: name, State: capacity.VolumeTerminating}, true
 	case claim.Status.Phase == corev1.ClaimLost:
-		out.State = capacity.VolumeLost
+		return capacity.Volume{Claim: name, State: capacity.VolumeLost}, true
 	case claim.Spec.VolumeName != "":
-		return v.bound(out, claim.Spec.VolumeName)
+		return v.describeBoundClaim(name, claim.Spec.VolumeName)
 	default:
-		return v.unbound(out, claim)
+		return v.describeUnboundClaim(name, claim)
 	}
-	return out, true
 }
 
-func (v Volumes) bound(out capacity.Volume, name string) (capacity.Volume, bool) {
+// describeBoundClaim describes a claim by its PersistentVolume. known is false if the PersistentVolume could not be read.
+func (v Volumes) describeBoundClaim(claimName, volumeName string) (described capacity.Volume, known bool) {
 	if v.Volume == nil {
-		return out, false
+		return capacity.Volume{}, false
 	}
-	found, err := v.Volume(name)
+	persistentVolume, err := v.Volume(volumeName)
 	if err != nil {
-		out.State = capacity.VolumeLost
-		return out, apierrors.IsNotFound(err)
+		return capacity.Volume{Claim: claimName, State: capacity.VolumeLost}, apierrors.IsNotFound(err)
 	}
-	return volumes.Bound(out.Claim, found), true
+	return volumes.Bound(claimName, persistentVolume), true
 }
 
-func (v Volumes) unbound(out capacity.Volume, claim *corev1.PersistentVolumeClaim) (capacity.Volume, bool) {
-	out.State = capacity.VolumeUnbound
-	name := volume.GetPersistentVolumeClaimClass(claim)
-	if name == "" || v.Class == nil {
-		return out, true
+// describeUnboundClaim describes a claim by its StorageClass. known is false if reading the StorageClass failed.
+func (v Volumes) describeUnboundClaim(claimName string, claim *corev1.PersistentVolumeClaim) (described capacity.Volume, known bool) {
+	described = capacity.Volume{Claim: claimName, State: capacity.VolumeUnbound}
+	className := volume.GetPersistentVolumeClaimClass(claim)
+	if className == "" || v.Class == nil {
+		return described, true
 	}
-	class, err := v.Class(name)
-	switch {
-	case err != nil:
-		return out, apierrors.IsNotFound(err)
-	case ptr.Deref(class.VolumeBindingMode, "") != storagev1.VolumeBindingWaitForFirstConsumer:
-	case claim.Annotations[volume.AnnSelectedNode] != "":
-		// The claim is bound to this node until its provisioner has succeeded or failed. Both change the claim.
-		out.State = capacity.VolumeProvisioning
-	default:
-		out.State = capacity.VolumeDelayed
-		out.Requirements, out.AnyOf = volumes.Choice(allowed(class))
+	class, err := v.Class(className)
+	if err != nil {
+		return described, apierrors.IsNotFound(err)
 	}
-	return out, true
+	if ptr.Deref(class.VolumeBindingMode, "") != storagev1.VolumeBindingWaitForFirstConsumer {
+		return described, true
+	}
+	if claim.Annotations[volume.AnnSelectedNode] != "" {
+		// The claim is tied to the selected node until the provisioner succeeds or fails. In both cases the claim is updated.
+		described.State = capacity.VolumeProvisioning
+		return described, true
+	}
+	described.State = capacity.VolumeDelayed
+	described.Requirements, described.AnyOf = volumes.Choice(allowedTopologies(class))
+	return described, true
 }
 
-// allowed returns the alternative topologies of a class; nil if one of them allows all nodes.
-func allowed(class *storagev1.StorageClass) [][]capacity.Requirement {
-	var sets [][]capacity.Requirement
+// allowedTopologies converts each term in the class's allowedTopologies to a list of node requirements. A node has to meet one of the lists.
+// It returns nil if a term is empty, because such a term allows all nodes.
+func allowedTopologies(class *storagev1.StorageClass) [][]capacity.Requirement {
+	var alternatives [][]capacity.Requirement
 	for _, term := range class.AllowedTopologies {
-		var set []capacity.Requirement
-		for _, e := range term.MatchLabelExpressions {
-			set = append(set, capacity.Requirement{Key: e.Key, Operator: capacity.OperatorIn, Values: slices.Clone(e.Values)})
+		var requirements []capacity.Requirement
+		for _, expression := range term.MatchLabelExpressions {
+			requirement := capacity.Requirement{Key: expression.Key, Operator: capacity.OperatorIn, Values: slices.Clone(expression.Values)}
+			requirements = append(requirements, requirement)
 		}
-		if len(set) == 0 {
+		if len(requirements) == 0 {
 			return nil
 		}
-		sets = append(sets, set)
+		alternatives = append(alternatives, requirements)
 	}
-	return sets
+	return alternatives
 }

@@ -1,21 +1,16 @@
 package demand
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
-	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/klog/v2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -26,246 +21,224 @@ import (
 // +kubebuilder:rbac:groups=fleet.lucy.sh,resources=capacityrequests,verbs=get;create;update
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create
 
-// write creates or updates the pod's request. extra are requirements that result from other objects. After an error it has to be called again.
-func (w *Writer) write(ctx context.Context, pod *corev1.Pod, extra []capacity.Requirement, answer *Answer) (result string, err error) {
+// maxWarnings is the maximum number of events that one pod gets.
+const maxWarnings = 8
+
+// errOverQuota means that a ResourceQuota does not allow the request.
+var errOverQuota = errors.New("the namespace's quota allows no further CapacityRequest")
+
+// writeRequest creates or updates the pod's request, and returns one of the Result constants. If it returns an error, the caller has to retry.
+// affinityRequirements limit the new node to the domains of the pods that this pod has an affinity to. answer may be nil.
+func (w *Writer) writeRequest(
+	ctx context.Context, pod *corev1.Pod, affinityRequirements []capacity.Requirement, answer *Answer,
+) (result string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
 
 	profile := w.opts.Describe(pod)
-	if len(extra) > 0 && len(profile.Joins) == 0 { // for Joins, each roll-up has the current domains
-		profile = profile.WithRequirements(extra...)
+	// A profile with Joins does not need these requirements, because each roll-up reports the current domains of the pods that it joins.
+	if len(affinityRequirements) > 0 && len(profile.Joins) == 0 {
+		profile = profile.WithRequirements(affinityRequirements...)
 	}
-	if answer != nil {
+	knowsExclusions := answer != nil
+	if knowsExclusions {
 		profile.Exclusions = answer.Exclusions
 	}
-	if node, held := w.hold(pod, profile); held {
+	if node, held := w.holdOnUpcomingNode(pod, profile); held {
 		w.opts.Logger.V(4).Info("The pod fits on an upcoming node", "pod", klog.KObj(pod), "upcomingNode", node)
 		return ResultHeld, nil
 	}
 	request := RequestFor(pod, profile)
 	tracing.Annotate(ctx, &request.ObjectMeta)
-	err = w.opts.Requests.Create(ctx, request)
-	switch {
-	case err == nil:
-		w.opts.Logger.V(2).Info("Created a CapacityRequest", "pod", klog.KObj(pod), "capacityRequest", klog.KObj(request))
-		w.opts.Written(request)
-		return ResultCreated, nil
-	case apierrors.IsAlreadyExists(err):
-		return w.verify(ctx, pod, request, answer != nil)
-	case exceedsQuota(err):
-		// The API server checks the quota first, so the request may exist.
-		result, verifyErr := w.verify(ctx, pod, request, answer != nil)
-		if apierrors.IsNotFound(verifyErr) {
-			return "", w.overQuota(ctx, pod, err)
-		}
-		return result, verifyErr
-	}
-	return w.failed(ctx, pod, "creating", request, err)
+	return w.createOrUpdate(ctx, pod, request, knowsExclusions)
 }
 
-// hold calls Suppressor.Hold, and then Release if the pod was forgotten in between.
-func (w *Writer) hold(pod *corev1.Pod, profile capacity.Profile) (node string, held bool) {
+// holdOnUpcomingNode asks the Suppressor whether the pod fits on an upcoming node, and so needs no request. It returns false if there is no
+// Suppressor.
+func (w *Writer) holdOnUpcomingNode(pod *corev1.Pod, profile capacity.Profile) (node string, held bool) {
 	if w.opts.Suppressor == nil {
 		return "", false
 	}
-	node, held = w.opts.Suppressor.Hold(pod.UID, profile) // without the lock, as it can take long
+	// Hold can be slow, so it is called without the lock.
+	node, held = w.opts.Suppressor.Hold(pod.UID, profile)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	// If Forget was called in the meantime, nobody else would release the pod.
 	if w.pods[pod.UID] == nil {
 		w.opts.Suppressor.Release(pod.UID)
 	}
 	return node, held
 }
 
-// errOverQuota means that a ResourceQuota does not allow the request.
-var errOverQuota = errors.New("the namespace's quota allows no further CapacityRequest")
-
-// exceedsQuota reports whether a ResourceQuota does not allow the object. There is no error reason for that, only the message.
-func exceedsQuota(err error) bool {
-	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota")
+// createOrUpdate creates the request. If the request already exists, it calls updateIfNeeded.
+func (w *Writer) createOrUpdate(
+	ctx context.Context, pod *corev1.Pod, request *fleetv1alpha1.CapacityRequest, knowsExclusions bool,
+) (result string, err error) {
+	createErr := w.opts.Requests.Create(ctx, request)
+	switch {
+	case createErr == nil:
+		w.opts.Logger.V(2).Info("Created a CapacityRequest", "pod", klog.KObj(pod), "capacityRequest", klog.KObj(request))
+		w.opts.Written(request)
+		return ResultCreated, nil
+	case apierrors.IsAlreadyExists(createErr):
+		return w.updateIfNeeded(ctx, pod, request, knowsExclusions)
+	case isQuotaExceeded(createErr):
+		// The API server checks the quota before it checks the name, so the request may already exist.
+		result, err = w.updateIfNeeded(ctx, pod, request, knowsExclusions)
+		if apierrors.IsNotFound(err) {
+			return "", w.handleQuotaExceeded(ctx, pod, createErr)
+		}
+		return result, err
+	default:
+		return w.handleAPIError(ctx, pod, "creating", request, createErr)
+	}
 }
 
-// overQuota writes an event with the API server's message, and returns errOverQuota.
-func (w *Writer) overQuota(ctx context.Context, pod *corev1.Pod, refusal error) error {
+// updateIfNeeded reads the existing request, merges the desired spec into it, and updates the request if that changes anything. It replaces
+// the exclusions only if knowsExclusions is true.
+func (w *Writer) updateIfNeeded(
+	ctx context.Context, pod *corev1.Pod, desired *fleetv1alpha1.CapacityRequest, knowsExclusions bool,
+) (result string, err error) {
+	existing, err := w.opts.Requests.Get(ctx, desired.Namespace, desired.Name)
+	if err != nil {
+		return w.handleAPIError(ctx, pod, "reading", desired, err)
+	}
+	if uid := existing.Labels[fleetv1alpha1.LabelPodUID]; uid != string(pod.UID) {
+		w.opts.Logger.Error(nil, "The CapacityRequest with this pod's name belongs to another pod; not changing it",
+			"capacityRequest", klog.KObj(existing), "pod", klog.KObj(pod), "podUID", pod.UID,
+			"label", fleetv1alpha1.LabelPodUID, "labelValue", uid)
+		return ResultConflict, nil
+	}
+	updated := existing.DeepCopy()
+	mergeSpec(&updated.Spec, desired.Spec)
+	if knowsExclusions {
+		updated.Spec.Exclusions = desired.Spec.Exclusions
+	}
+	if existing.DeletionTimestamp != nil || equality.Semantic.DeepEqual(existing.Spec, updated.Spec) {
+		w.opts.Written(existing)
+		return ResultExisted, nil
+	}
+	if err := w.opts.Requests.Update(ctx, updated); err != nil {
+		return w.handleAPIError(ctx, pod, "updating", desired, err)
+	}
+	w.opts.Written(updated)
+	return ResultUpdated, nil
+}
+
+// handleAPIError handles a failed call to the API server. It returns an error if the call should be retried, and a Result constant otherwise.
+// verb names the call in the error message.
+func (w *Writer) handleAPIError(
+	ctx context.Context, pod *corev1.Pod, verb string, request *fleetv1alpha1.CapacityRequest, err error,
+) (string, error) {
+	note := fmt.Sprintf("the API server refuses CapacityRequest %s: %v", request.Name, err)
+	switch {
+	case isNamespaceGone(err):
+		return ResultGone, nil
+	case apierrors.IsInvalid(err), apierrors.IsBadRequest(err), apierrors.IsRequestEntityTooLargeError(err):
+		w.opts.Logger.Error(err, "The API server rejected the CapacityRequest", "capacityRequest", klog.KObj(request))
+		w.warnOrLog(ctx, pod, ReasonRequestInvalid, note)
+		return ResultInvalid, nil
+	case apierrors.IsForbidden(err):
+		w.warnOrLog(ctx, pod, reasonRequestForbidden, note)
+	}
+	return "", fmt.Errorf("%s CapacityRequest %s/%s: %w", verb, request.Namespace, request.Name, err)
+}
+
+// handleQuotaExceeded records that the quota of the pod's namespace is full, and writes an event with the API server's message. It returns
+// errOverQuota, or the error from writing the event.
+func (w *Writer) handleQuotaExceeded(ctx context.Context, pod *corev1.Pod, quotaErr error) error {
 	now := w.opts.Clock.Now()
+	hasExpired := func(_ string, until time.Time) bool { return !now.Before(until) }
 	w.mu.Lock()
-	maps.DeleteFunc(w.quotaFullUntil, func(_ string, until time.Time) bool { return !now.Before(until) })
+	maps.DeleteFunc(w.quotaFullUntil, hasExpired)
 	w.quotaFullUntil[pod.Namespace] = now.Add(w.opts.BackoffMax)
 	w.mu.Unlock()
-	if err := w.warn(ctx, pod, ReasonOverQuota, refusal.Error()); err != nil {
+	if err := w.warnOnce(ctx, pod, ReasonOverQuota, quotaErr.Error()); err != nil {
 		return err
 	}
 	return errOverQuota
 }
 
-// waitsForQuota reports whether the pod exceeded the quota before, and any pod of the namespace did within BackoffMax. This limits the writes
-// if a namespace has thousands of pods above its quota.
-func (w *Writer) waitsForQuota(pod *corev1.Pod) bool {
+// isWaitingForQuota reports whether the pod has exceeded the quota before, and the quota of its namespace was still full within the last
+// BackoffMax. Such a pod is not retried. This saves many writes if a namespace has thousands of pods above its quota.
+func (w *Writer) isWaitingForQuota(pod *corev1.Pod) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := w.pods[pod.UID]
-	return s != nil && s.warned.Has(ReasonOverQuota) && w.opts.Clock.Now().Before(w.quotaFullUntil[pod.Namespace])
+	state := w.pods[pod.UID]
+	exceededBefore := state != nil && state.warnedReasons.Has(ReasonOverQuota)
+	return exceededBefore && w.opts.Clock.Now().Before(w.quotaFullUntil[pod.Namespace])
 }
 
-// verify updates the existing request, if necessary. answered: this writer knows the exclusions.
-func (w *Writer) verify(ctx context.Context, pod *corev1.Pod, want *fleetv1alpha1.CapacityRequest, answered bool) (string, error) {
-	have, err := w.opts.Requests.Get(ctx, want.Namespace, want.Name)
-	if err != nil {
-		return w.failed(ctx, pod, "reading", want, err)
-	}
-	if uid := have.Labels[fleetv1alpha1.LabelPodUID]; uid != string(pod.UID) {
-		w.opts.Logger.Error(nil, "The CapacityRequest with this pod's name belongs to another pod; not changing it",
-			"capacityRequest", klog.KObj(have), "pod", klog.KObj(pod), "podUID", pod.UID,
-			"label", fleetv1alpha1.LabelPodUID, "labelValue", uid)
-		return ResultConflict, nil
-	}
-	next := have.DeepCopy()
-	reviseSpec(&next.Spec, want.Spec)
-	if answered {
-		next.Spec.Exclusions = want.Spec.Exclusions
-	}
-	if have.DeletionTimestamp != nil || equality.Semantic.DeepEqual(have.Spec, next.Spec) {
-		w.opts.Written(have)
-		return ResultExisted, nil
-	}
-	if err := w.opts.Requests.Update(ctx, next); err != nil {
-		return w.failed(ctx, pod, "updating", want, err)
-	}
-	w.opts.Written(next)
-	return ResultUpdated, nil
-}
-
-// failed handles an error of a write. It returns an error only if the write has to be repeated.
-func (w *Writer) failed(
-	ctx context.Context, pod *corev1.Pod, verb string, request *fleetv1alpha1.CapacityRequest, err error,
-) (string, error) {
-	switch {
-	case namespaceGone(err):
-		return ResultGone, nil
-	case apierrors.IsInvalid(err), apierrors.IsBadRequest(err), apierrors.IsRequestEntityTooLargeError(err):
-		w.opts.Logger.Error(err, "The API server rejected the CapacityRequest", "capacityRequest", klog.KObj(request))
-		w.warnOfRefusal(ctx, pod, ReasonRequestInvalid, request, err)
-		return ResultInvalid, nil
-	case apierrors.IsForbidden(err):
-		w.warnOfRefusal(ctx, pod, reasonRequestForbidden, request, err)
-	}
-	return "", fmt.Errorf("%s CapacityRequest %s/%s: %w", verb, request.Namespace, request.Name, err)
-}
-
-func (w *Writer) warnOfRefusal(ctx context.Context, pod *corev1.Pod, reason string, request *fleetv1alpha1.CapacityRequest, refusal error) {
-	note := fmt.Sprintf("the API server refuses CapacityRequest %s: %v", request.Name, refusal)
-	if err := w.warn(ctx, pod, reason, note); err != nil {
+// warnOrLog calls warnOnce, and only logs its error.
+func (w *Writer) warnOrLog(ctx context.Context, pod *corev1.Pod, reason, note string) {
+	if err := w.warnOnce(ctx, pod, reason, note); err != nil {
 		w.opts.Logger.Error(err, "Writing an event", "pod", klog.KObj(pod))
 	}
 }
 
-// warn writes an event about the pod, once per reason. After an error it has to be called again.
-func (w *Writer) warn(ctx context.Context, pod *corev1.Pod, reason, note string) error {
+// warnOnce writes a warning event about the pod, unless the pod already has an event with this reason. If it returns an error, the caller
+// can retry.
+func (w *Writer) warnOnce(ctx context.Context, pod *corev1.Pod, reason, note string) error {
 	w.mu.Lock()
-	s := w.pods[pod.UID]
-	needless := s == nil || s.warned.Has(reason) || s.warned.Len() >= maxWarnings
+	state := w.pods[pod.UID]
+	needsWarning := state != nil && state.needsWarning(reason)
 	w.mu.Unlock()
-	if needless {
+	if !needsWarning {
 		return nil
 	}
-	if w.opts.Events != nil {
-		if err := w.wait(ctx, false); err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
-		defer cancel()
-		err := w.opts.Events.Warn(ctx, pod, reason, note, w.opts.Clock.Now())
-		switch {
-		case err == nil, namespaceGone(err):
-		case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
-			w.opts.Logger.Error(err, "The API server rejected the event", "pod", klog.KObj(pod), "reason", reason)
-		default:
-			return err
-		}
+	if err := w.writeEvent(ctx, pod, reason, note); err != nil {
+		return err
 	}
-	unhelpable.WithLabelValues(w.opts.Source, reason).Inc()
+	unhelpablePodsTotal.WithLabelValues(w.opts.Source, reason).Inc()
 	w.opts.Logger.V(2).Info("Warned about a pod", "pod", klog.KObj(pod), "reason", reason, "note", note)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s.warned.Insert(reason)
+	state.warnedReasons.Insert(reason)
 	return nil
 }
 
-// RequestFor returns the CapacityRequest of a pod with this profile. The pod owns it.
-func RequestFor(pod *corev1.Pod, profile capacity.Profile) *fleetv1alpha1.CapacityRequest {
-	return &fleetv1alpha1.CapacityRequest{
-		TypeMeta: metav1.TypeMeta{APIVersion: fleetv1alpha1.GroupVersion.String(), Kind: "CapacityRequest"},
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: pod.Namespace,
-			Name:      Name(pod.Name, pod.UID),
-			Labels:    map[string]string{fleetv1alpha1.LabelPodUID: string(pod.UID)},
-			OwnerReferences: []metav1.OwnerReference{{
-				APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID,
-			}},
-		},
-		Spec: profile.RequestSpec(),
-	}
+// needsWarning reports whether the pod has no event with this reason yet, and has fewer than maxWarnings events.
+func (s *podState) needsWarning(reason string) bool {
+	return !s.warnedReasons.Has(reason) && s.warnedReasons.Len() < maxWarnings
 }
 
-// reviseSpec updates an existing spec. The scheduler plugin and the back-stop may have different permissions, for example for PodGroups or
-// volumes. Therefore information from other objects is only added, never removed, so that they do not undo each other's changes.
-func reviseSpec(spec *fleetv1alpha1.CapacityRequestSpec, want fleetv1alpha1.CapacityRequestSpec) {
-	h := capacity.ProfileOfRequest(spec)
-	w := capacity.ProfileOfRequest(&want)
-	if !maps.Equal(h.Resources, w.Resources) { // a resize
-		spec.Resources = want.Resources
-		spec.Devices = want.Devices
+// writeEvent waits for the rate limit and writes an event, if Options.Events is set. It returns an error only if a retry could succeed.
+func (w *Writer) writeEvent(ctx context.Context, pod *corev1.Pod, reason, note string) error {
+	if w.opts.Events == nil {
+		return nil
 	}
-	spec.Devices = cmp.Or(want.Devices, spec.Devices)
-	if len(w.Tolerations) > len(h.Tolerations) { // tolerations can only be added to a pod
-		spec.Tolerations = want.Tolerations
+	if err := w.waitForRateLimit(ctx, false); err != nil {
+		return err
 	}
-	// These depend on the pod's labels, which can change. A request of an older version lacks their sets.
-	spec.TopologySpread = want.TopologySpread
-	spec.AntiAffinity = want.AntiAffinity
-	spec.Joins = want.Joins
-	spec.Avoids = want.Avoids
-	if placesMoved(h, w) {
-		spec.Requirements = want.Requirements
-		spec.Alternatives = want.Alternatives
-	}
+	ctx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
+	defer cancel()
+	err := w.opts.Events.Warn(ctx, pod, reason, note, w.opts.Clock.Now())
 	switch {
-	case spec.Group == nil:
-		spec.Group = want.Group
-	case want.Group != nil && spec.Group.Name == want.Group.Name:
-		spec.Group.MinCount = cmp.Or(want.Group.MinCount, spec.Group.MinCount)
-		spec.Group.TopologyKey = cmp.Or(spec.Group.TopologyKey, want.Group.TopologyKey)
+	case err == nil, isNamespaceGone(err):
+		return nil
+	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
+		w.opts.Logger.Error(err, "The API server rejected the event", "pod", klog.KObj(pod), "reason", reason)
+		return nil
+	default:
+		return err
 	}
 }
 
-// placesMoved reports whether the requirements on labels have other values or more keys: a volume was bound in a zone, or the pods of its
-// affinity run elsewhere. Fewer keys mean that this writer could not read an object, except for the keys of Joins that the request
-// does not have yet: an earlier release has written their domains as requirements.
-func placesMoved(have, want capacity.Profile) bool {
-	known := keysOf(want)
-	if len(have.Joins) == 0 {
-		for _, t := range want.Joins {
-			known.Insert(t.TopologyKey)
-		}
-	}
-	return known.IsSuperset(keysOf(have)) && !reflect.DeepEqual(have.Sets(), want.Sets())
+// isQuotaExceeded reports whether a ResourceQuota has rejected the object. It checks the message, because the API has no status reason for this.
+func isQuotaExceeded(err error) bool {
+	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota")
 }
 
-func keysOf(p capacity.Profile) sets.Set[string] {
-	keys := sets.New[string]()
-	for _, r := range slices.Concat(p.Sets()...) {
-		keys.Insert(r.Key)
-	}
-	return keys
-}
-
-// namespaceGone reports whether the namespace was deleted or is terminating.
-func namespaceGone(err error) bool {
+// isNamespaceGone reports whether the error says that the namespace is terminating or was deleted.
+func isNamespaceGone(err error) bool {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
 		return false
 	}
+	if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
+		return true
+	}
 	details := status.Status().Details
-	return apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) ||
-		(apierrors.IsNotFound(err) && details != nil && details.Kind == "namespaces")
+	isAboutNamespace := details != nil && details.Kind == "namespaces"
+	return isAboutNamespace && apierrors.IsNotFound(err)
 }

@@ -114,7 +114,7 @@ func newTestWriter(t *testing.T, api *fakeAPI, change func(*Options)) *Writer {
 func work(t *testing.T, w *Writer) {
 	t.Helper()
 	for w.queue.Len() > 0 {
-		w.next(t.Context())
+		w.processNextPod(t.Context())
 	}
 }
 
@@ -296,10 +296,10 @@ func TestErrors(t *testing.T) {
 			}
 			w := newTestWriter(t, api, nil)
 			w.Enqueue(pod("web-0"), nil)
-			w.next(t.Context())
+			w.processNextPod(t.Context())
 			if c.written {
-				w.next(t.Context())
-				w.next(t.Context())
+				w.processNextPod(t.Context())
+				w.processNextPod(t.Context())
 			}
 			if got := len(api.objects) == 1; got != c.written {
 				t.Errorf("written: %v, want %v", got, c.written)
@@ -468,11 +468,11 @@ func TestRateLimitIsKept(t *testing.T) {
 	for i := range 3 {
 		w.Enqueue(pod(fmt.Sprint("web-", i)), nil)
 	}
-	w.next(t.Context())
-	w.next(t.Context())
+	w.processNextPod(t.Context())
+	w.processNextPod(t.Context())
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	w.next(ctx) // would have to wait for a second
+	w.processNextPod(ctx) // would have to wait for a second
 	if len(api.objects) != 2 {
 		t.Errorf("got %d requests in no time, want the burst of 2", len(api.objects))
 	}
@@ -488,7 +488,7 @@ func TestWritesYieldToTheScheduler(t *testing.T) {
 	})
 	delays := func(writes int) (delays []time.Duration) {
 		for range writes {
-			delays = append(delays, w.reserve(clock.Now(), false).Round(time.Millisecond))
+			delays = append(delays, w.reserveWrite(clock.Now(), false).Round(time.Millisecond))
 		}
 		return delays
 	}
@@ -501,7 +501,7 @@ func TestWritesYieldToTheScheduler(t *testing.T) {
 	if diff := cmp.Diff([]time.Duration{901 * ms}, delays(1)); diff != "" {
 		t.Errorf("the scheduler is still active (-want +got):\n%s", diff)
 	}
-	if delay := w.reserve(clock.Now(), true); delay != 0 {
+	if delay := w.reserveWrite(clock.Now(), true); delay != 0 {
 		t.Errorf("the first pod of a controller waits for %s", delay)
 	}
 	clock.Step(ms)
@@ -546,7 +546,7 @@ func TestQuotaThatIsExceeded(t *testing.T) {
 		t.Helper()
 		clock.Step(d)
 		for range pods {
-			w.next(t.Context())
+			w.processNextPod(t.Context())
 		}
 	}
 	api.verbs = nil
@@ -576,8 +576,8 @@ func TestTheFirstPodOfAControllerComesFirst(t *testing.T) {
 		w.Enqueue(pod(fmt.Sprint("a-", i), ownedBy("a")), nil)
 	}
 	w.Enqueue(pod("b-0", ownedBy("b")), nil)
-	w.next(t.Context())
-	w.next(t.Context())
+	w.processNextPod(t.Context())
+	w.processNextPod(t.Context())
 	if len(api.objects) != 2 || api.objects[Name("b-0", "uid-b-0")] == nil {
 		t.Errorf("the first two requests are %v, want one of each ReplicaSet", slices.Collect(maps.Keys(api.objects)))
 	}
@@ -585,8 +585,8 @@ func TestTheFirstPodOfAControllerComesFirst(t *testing.T) {
 		w.Forget(types.UID(fmt.Sprint("uid-a-", i)))
 	}
 	w.Forget("uid-b-0")
-	if len(w.owners) > 0 {
-		t.Errorf("left over: %v", w.owners)
+	if len(w.podsPerController) > 0 {
+		t.Errorf("left over: %v", w.podsPerController)
 	}
 }
 
@@ -603,7 +603,7 @@ func TestPodsOfNewControllersDoNotStarveOthers(t *testing.T) {
 		w.Enqueue(pod(fmt.Sprint("bare-", i)), nil)
 	}
 	for range 5 {
-		w.next(t.Context())
+		w.processNextPod(t.Context())
 	}
 	if api.objects[Name("a-1", "uid-a-1")] == nil {
 		t.Errorf("the first five requests are %v, want that of a-1 among them", slices.Collect(maps.Keys(api.objects)))

@@ -7,11 +7,12 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// NewForClients is New for a client that exists. The Cache needs no discovery, and logs to the logger in the context of Run.
+// NewForClients returns a Cache that uses the given client. It ignores the other arguments, because the Cache needs no discovery and logs
+// to the logger in the context of Run.
 //
 // Deprecated: Use NewForClient.
 func NewForClients(client dynamic.Interface, _ discovery.ServerResourcesInterface, _ klog.Logger) *Cache {
 	c, err := NewForClient(client)
-	utilruntime.Must(err) // only informers that were started return errors, and these are new
+	utilruntime.Must(err) // This cannot fail, because only an informer that is already running returns errors.
 	return c
 }

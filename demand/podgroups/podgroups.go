@@ -1,14 +1,20 @@
-// Package podgroups caches the PodGroups of a cluster: those of Coscheduling (scheduling.x-k8s.io/v1alpha1), and the in-tree ones in the
-// newest version that the API server has, which is scheduling.k8s.io/v1beta1 from Kubernetes 1.37 on, and v1alpha2 in 1.36. The APIs may be
-// missing, and may be added while the program is running.
+// Package podgroups caches the PodGroups of a cluster. It reads two APIs:
+//
+//   - The PodGroup of the Coscheduling plugin, in scheduling.x-k8s.io/v1alpha1.
+//   - The in-tree PodGroup of Kubernetes, in the newest version that the API server serves. That is scheduling.k8s.io/v1beta1 from
+//     Kubernetes 1.37 on, and v1alpha2 in 1.36.
+//
+// Either API may be missing, and may be added while the program is running.
 //
 // Start reading at Cache.
 package podgroups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,6 +28,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
+	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
@@ -31,66 +38,72 @@ import (
 // +kubebuilder:rbac:groups=scheduling.k8s.io,resources=podgroups,verbs=list;watch
 
 var (
-	// Coscheduling is the PodGroup of sigs.k8s.io/scheduler-plugins. A label of the pods refers to it.
+	// Coscheduling is the PodGroup resource of sigs.k8s.io/scheduler-plugins. A pod names its group in a label.
 	Coscheduling = schema.GroupVersionResource{Group: "scheduling.x-k8s.io", Version: "v1alpha1", Resource: "podgroups"}
-	// InTree has the versions of Kubernetes' own PodGroup, the newest first. pod.spec.schedulingGroup refers to it. The fields that are
-	// read are the same in both. The API is off by default.
-	InTree = []schema.GroupVersionResource{inTreeAt("v1beta1"), inTreeAt("v1alpha2")}
+	// InTree lists the versions of Kubernetes' own PodGroup resource, newest first. A pod names its group in spec.schedulingGroup.
+	// The fields that this package reads are the same in all versions. Kubernetes disables the API by default.
+	InTree = []schema.GroupVersionResource{inTreeResource("v1beta1"), inTreeResource("v1alpha2")}
 )
 
 const inTreeGroup = "scheduling.k8s.io"
 
-func inTreeAt(version string) schema.GroupVersionResource {
+func inTreeResource(version string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{Group: inTreeGroup, Version: version, Resource: "podgroups"}
 }
 
-// KeyOf returns the pod's group as <API group>/<namespace>/<name>; "" if it has none. Pods with the same key are a gang.
+// KeyOf returns the key of the pod's PodGroup, in the form <API group>/<namespace>/<name>. It returns "" if the pod has no group. Pods with
+// the same key belong to the same gang.
 func KeyOf(pod *corev1.Pod) string {
 	if name := pod.Labels[capacity.LabelPodGroup]; name != "" {
 		return Coscheduling.Group + "/" + pod.Namespace + "/" + name
 	}
-	if g := pod.Spec.SchedulingGroup; g != nil && g.PodGroupName != nil && *g.PodGroupName != "" {
-		return inTreeGroup + "/" + pod.Namespace + "/" + *g.PodGroupName
+	if pod.Spec.SchedulingGroup == nil {
+		return ""
+	}
+	if name := ptr.Deref(pod.Spec.SchedulingGroup.PodGroupName, ""); name != "" {
+		return inTreeGroup + "/" + pod.Namespace + "/" + name
 	}
 	return ""
 }
 
-// KeyOfGroup returns the same as KeyOf for the members of the group.
+// KeyOfGroup returns the key of a PodGroup. KeyOf returns the same key for the pods in that group.
 func KeyOfGroup(group *unstructured.Unstructured) string {
 	return group.GroupVersionKind().Group + "/" + group.GetNamespace() + "/" + group.GetName()
 }
 
-// Cache has the cluster's PodGroups, while Run is running.
+// Cache watches the PodGroups of a cluster. It is empty until Run is called.
 type Cache struct {
-	informers map[string]cache.SharedIndexInformer // by API group
-	changed   func(key string)                     // may be nil
+	// informers maps an API group to the informer for its PodGroups.
+	informers map[string]cache.SharedIndexInformer
+	// onChange is the function that was passed to OnChange. It may be nil.
+	onChange func(key string)
 }
 
 var _ demand.Groups = &Cache{}
 
-// New returns a Cache with a client of its own, which uses JSON.
+// New returns a Cache that has its own client, with its own rate limit. The client uses JSON.
 func New(cfg *rest.Config) (*Cache, error) {
-	own := rest.CopyConfig(cfg)
-	own.ContentType = runtime.ContentTypeJSON
-	own.AcceptContentTypes = runtime.ContentTypeJSON
-	own.QPS = 5
-	own.Burst = 10
-	own.RateLimiter = nil
-	client, err := dynamic.NewForConfig(own)
+	config := rest.CopyConfig(cfg)
+	config.ContentType = runtime.ContentTypeJSON
+	config.AcceptContentTypes = runtime.ContentTypeJSON
+	config.QPS = 5
+	config.Burst = 10
+	config.RateLimiter = nil
+	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("building a client of PodGroups: %w", err)
 	}
 	return NewForClient(client)
 }
 
-// NewForClient is New with an existing client.
+// NewForClient returns a Cache that uses the given client.
 func NewForClient(client dynamic.Interface) (*Cache, error) {
 	c := &Cache{informers: map[string]cache.SharedIndexInformer{}}
 	for _, versions := range [][]schema.GroupVersionResource{{Coscheduling}, InTree} {
 		group := versions[0].Group
 		informer := cache.NewSharedIndexInformer(listWatch(client, versions), &unstructured.Unstructured{}, 0, cache.Indexers{})
 		_, err := informer.AddEventHandler(c.handler())
-		if err := errors.Join(err, informer.SetTransform(strip), informer.SetWatchErrorHandlerWithContext(logUnlessMissing)); err != nil {
+		if err := errors.Join(err, informer.SetTransform(stripUnusedFields), informer.SetWatchErrorHandlerWithContext(logUnlessMissing)); err != nil {
 			return nil, fmt.Errorf("preparing to watch PodGroups of %s: %w", group, err)
 		}
 		c.informers[group] = informer
@@ -130,9 +143,9 @@ func logUnlessMissing(ctx context.Context, r *cache.Reflector, err error) {
 	}
 }
 
-// OnChange sets a function that Run calls when a group is created or its constraints change. Its argument is the key of KeyOf. OnChange has to
-// be called before Run.
-func (c *Cache) OnChange(changed func(key string)) { c.changed = changed }
+// OnChange sets a function that is called when a PodGroup is created, or when its constraints change. The function gets the key of the
+// group (see KeyOf). Call OnChange before Run.
+func (c *Cache) OnChange(changed func(key string)) { c.onChange = changed }
 
 // Run watches the PodGroups until ctx ends.
 func (c *Cache) Run(ctx context.Context) {
@@ -143,68 +156,85 @@ func (c *Cache) Run(ctx context.Context) {
 	watchers.Wait()
 }
 
-// handler calls changed for new groups and changed constraints. It ignores deletions, as existing CapacityRequests do not change then.
+// handler returns the event handler for the informers. It ignores deletions, because deleting a PodGroup does not change existing CapacityRequests.
 func (c *Cache) handler() cache.ResourceEventHandler {
-	notify := func(before, now any) {
-		u, ok := now.(*unstructured.Unstructured)
-		last, known := before.(*unstructured.Unstructured)
-		if ok && c.changed != nil && (!known || FactsOf(last) != FactsOf(u)) {
-			c.changed(KeyOfGroup(u))
-		}
+	return cache.ResourceEventHandlerFuncs{
+		AddFunc:    func(obj any) { c.notifyIfChanged(nil, obj) },
+		UpdateFunc: c.notifyIfChanged,
 	}
-	return cache.ResourceEventHandlerFuncs{AddFunc: func(obj any) { notify(nil, obj) }, UpdateFunc: notify}
 }
 
-// GroupOf implements demand.Groups.
+// notifyIfChanged calls onChange if the PodGroup is new, or if its constraints have changed. oldObj is nil for a new PodGroup.
+func (c *Cache) notifyIfChanged(oldObj, newObj any) {
+	group, ok := newObj.(*unstructured.Unstructured)
+	if !ok || c.onChange == nil {
+		return
+	}
+	oldGroup, existed := oldObj.(*unstructured.Unstructured)
+	if !existed || FactsOf(oldGroup) != FactsOf(group) {
+		c.onChange(KeyOfGroup(group))
+	}
+}
+
+// GroupOf returns the constraints of the pod's PodGroup. It returns the zero value if the pod has no group, or if the group is not in the cache.
 func (c *Cache) GroupOf(pod *corev1.Pod) demand.GroupFacts {
-	api, name, _ := strings.Cut(KeyOf(pod), "/")
-	if informer := c.informers[api]; informer != nil {
-		obj, _, _ := informer.GetStore().GetByKey(name)
-		if u, ok := obj.(*unstructured.Unstructured); ok {
-			return FactsOf(u)
-		}
+	apiGroup, namespacedName, _ := strings.Cut(KeyOf(pod), "/")
+	informer := c.informers[apiGroup]
+	if informer == nil {
+		return demand.GroupFacts{}
 	}
-	return demand.GroupFacts{}
+	obj, _, _ := informer.GetStore().GetByKey(namespacedName)
+	group, found := obj.(*unstructured.Unstructured)
+	if !found {
+		return demand.GroupFacts{}
+	}
+	return FactsOf(group)
 }
 
-// FactsOf returns the constraints of a PodGroup of either API. Fields of the wrong type are ignored.
+// FactsOf returns the constraints of a Coscheduling or in-tree PodGroup. It ignores fields that have the wrong type.
 func FactsOf(u *unstructured.Unstructured) demand.GroupFacts {
 	var facts demand.GroupFacts
 	switch u.GroupVersionKind().Group {
 	case Coscheduling.Group:
-		facts.MinCount = int32Field(u, "spec", "minMember")
+		facts.MinCount = countField(u, "spec", "minMember")
 	case inTreeGroup:
-		facts.MinCount = int32Field(u, "spec", "schedulingPolicy", "gang", "minCount")
-		topology, _, _ := unstructured.NestedSlice(u.Object, "spec", "schedulingConstraints", "topology")
-		for _, t := range topology {
-			if m, ok := t.(map[string]any); ok && facts.TopologyKey == "" {
-				facts.TopologyKey, _ = m["key"].(string)
-			}
-		}
+		facts.MinCount = countField(u, "spec", "schedulingPolicy", "gang", "minCount")
+		facts.TopologyKey = firstTopologyKey(u)
 	}
-	for _, name := range []string{capacity.AnnotationRequiredTopology, demand.AnnotationSameTopology} {
-		if key := u.GetAnnotations()[name]; key != "" {
-			facts.TopologyKey = key
-		}
-	}
+	// Drover's annotation takes precedence over Kueue's annotation, and both take precedence over the spec.
+	annotations := u.GetAnnotations()
+	facts.TopologyKey = cmp.Or(annotations[demand.AnnotationSameTopology], annotations[capacity.AnnotationRequiredTopology], facts.TopologyKey)
 	return facts
 }
 
-func int32Field(u *unstructured.Unstructured, path ...string) int32 {
-	v, _, _ := unstructured.NestedInt64(u.Object, path...)
-	if v < 0 || v > 1<<31-1 {
-		return 0
+// firstTopologyKey returns the first key in the topology constraints of an in-tree PodGroup, or "" if there is none.
+func firstTopologyKey(group *unstructured.Unstructured) string {
+	constraints, _, _ := unstructured.NestedSlice(group.Object, "spec", "schedulingConstraints", "topology")
+	for _, constraint := range constraints {
+		fields, _ := constraint.(map[string]any)
+		if key, _ := fields["key"].(string); key != "" {
+			return key
+		}
 	}
-	return int32(v)
+	return ""
 }
 
-// strip removes fields that FactsOf does not read.
-func strip(obj any) (any, error) {
-	u, ok := obj.(*unstructured.Unstructured)
+// countField returns the integer at the given path. It returns 0 if the field is missing, negative, or too large for an int32.
+func countField(group *unstructured.Unstructured, path ...string) int32 {
+	count, _, _ := unstructured.NestedInt64(group.Object, path...)
+	if count < 0 || count > math.MaxInt32 {
+		return 0
+	}
+	return int32(count)
+}
+
+// stripUnusedFields removes the status and the managed fields from a PodGroup, to save memory. FactsOf does not read them.
+func stripUnusedFields(obj any) (any, error) {
+	group, ok := obj.(*unstructured.Unstructured)
 	if !ok {
 		return obj, nil
 	}
-	u.SetManagedFields(nil)
-	delete(u.Object, "status")
-	return u, nil
+	group.SetManagedFields(nil)
+	delete(group.Object, "status")
+	return group, nil
 }

@@ -16,24 +16,27 @@ import (
 	"github.com/drover-sh/drover/demand/podgroups"
 )
 
-// groups has PodGroups by podgroups.KeyOf.
+// groups implements demand.Groups. It maps the key of a PodGroup (see podgroups.KeyOf) to its constraints.
 type groups map[string]demand.GroupFacts
 
 func (g groups) GroupOf(pod *corev1.Pod) demand.GroupFacts { return g[podgroups.KeyOf(pod)] }
 
-// Groups reads the PodGroups of all APIs that the API server has, once.
+// Groups lists the PodGroups once, and returns a snapshot of them. It skips the PodGroup APIs that the cluster does not serve.
 func Groups(ctx context.Context, reader client.Reader) (demand.Groups, error) {
 	found := groups{}
 	for _, resource := range slices.Concat(podgroups.InTree, []schema.GroupVersionResource{podgroups.Coscheduling}) {
-		var list unstructured.UnstructuredList
-		list.SetGroupVersionKind(resource.GroupVersion().WithKind("PodGroupList"))
-		if err := reader.List(ctx, &list); apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
+		var podGroups unstructured.UnstructuredList
+		podGroups.SetGroupVersionKind(resource.GroupVersion().WithKind("PodGroupList"))
+		err := reader.List(ctx, &podGroups)
+		if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
 			continue
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, fmt.Errorf("listing PodGroups of %s: %w", resource.GroupVersion(), err)
 		}
-		for i := range list.Items {
-			found[podgroups.KeyOfGroup(&list.Items[i])] = podgroups.FactsOf(&list.Items[i])
+		for i := range podGroups.Items {
+			group := &podGroups.Items[i]
+			found[podgroups.KeyOfGroup(group)] = podgroups.FactsOf(group)
 		}
 	}
 	return found, nil

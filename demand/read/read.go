@@ -1,4 +1,5 @@
-// Package read has a demand.Judge that reads from a client.Reader: the cache of a manager, or objects in memory.
+// Package read builds a demand.Judge that reads its objects from a client.Reader. The reader can be the cache of a controller-runtime
+// manager, or a set of objects in memory.
 package read
 
 import (
@@ -17,114 +18,116 @@ import (
 	"github.com/drover-sh/drover/demand"
 )
 
-// Judge returns a Judge that uses reader. It reads AvailableCapacity in the given namespace; "" is all. A manager's cache starts to watch a
-// kind at the first read.
+// Timeout limits the duration of one read. The first read of a kind waits until the kind's informer has synced. Without permission to list
+// the kind, that wait would never end.
+const Timeout = 5 * time.Second
+
+// Judge returns a Judge that reads from reader. It lists AvailableCapacity in the given namespace, or in all namespaces if namespace is "".
+// If reader is a manager's cache, the first read of a kind starts a watch for that kind.
 func Judge(reader client.Reader, namespace string) *demand.Judge {
-	get := func(namespace, name string, obj client.Object) error {
-		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
-		defer cancel()
-		// The objects are not changed.
-		return reader.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, obj,
-			&client.GetOptions{UnsafeDisableDeepCopy: ptr.To(true)})
-	}
 	judge := &demand.Judge{
-		Volumes: demand.Volumes{
-			Claim: func(namespace, name string) (*corev1.PersistentVolumeClaim, error) {
-				obj := &corev1.PersistentVolumeClaim{}
-				return obj, get(namespace, name, obj)
-			},
-			Volume: func(name string) (*corev1.PersistentVolume, error) {
-				obj := &corev1.PersistentVolume{}
-				return obj, get("", name, obj)
-			},
-			Class: func(name string) (*storagev1.StorageClass, error) {
-				obj := &storagev1.StorageClass{}
-				return obj, get("", name, obj)
-			},
-		},
-		Templates: templatesOf(reader, namespace),
+		Volumes:   volumesFrom(reader),
+		Templates: func() []*fleetv1alpha1.AvailableCapacity { return listAvailableCapacity(reader, namespace) },
 		Freshness: configv1alpha1.DefaultTemplateFreshness,
 		Pods: func(namespace string) ([]*corev1.Pod, error) {
 			return Pods(reader, client.InNamespace(namespace))
 		},
 		DaemonSets: func(namespace string) ([]*appsv1.DaemonSet, error) {
-			ctx, cancel := context.WithTimeout(context.Background(), Timeout)
-			defer cancel()
-			var list appsv1.DaemonSetList
-			err := reader.List(ctx, &list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy)
-			return Pointers(list.Items), err
+			var daemonSets appsv1.DaemonSetList
+			err := list(reader, &daemonSets, client.InNamespace(namespace))
+			return Pointers(daemonSets.Items), err
 		},
 		Node: func(name string) (*corev1.Node, error) {
-			obj := &corev1.Node{}
-			return obj, get("", name, obj)
+			return get(reader, "", name, &corev1.Node{})
 		},
 	}
-	judge.Devices = demand.Devices{
-		Claim: func(namespace, name string) (*resourcev1.ResourceClaim, error) {
-			obj := &resourcev1.ResourceClaim{}
-			return obj, get(namespace, name, obj)
-		},
-		Class: func(name string) (*resourcev1.DeviceClass, error) {
-			obj := &resourcev1.DeviceClass{}
-			return obj, get("", name, obj)
-		},
-		Classes: Classes(reader),
-		Pods:    judge.Pods, Offerings: judge.Offerings,
-		Slices: func() ([]*resourcev1.ResourceSlice, error) {
-			ctx, cancel := context.WithTimeout(context.Background(), Timeout)
-			defer cancel()
-			var list resourcev1.ResourceSliceList
-			err := reader.List(ctx, &list, client.UnsafeDisableDeepCopy)
-			return Pointers(list.Items), err
-		},
-	}
+	judge.Devices = devicesFrom(reader)
+	judge.Devices.Pods = judge.Pods
+	judge.Devices.Offerings = judge.Offerings
 	return judge
 }
 
-// Classes returns a function for demand.Devices.Classes.
+// volumesFrom returns a demand.Volumes that reads from reader.
+func volumesFrom(reader client.Reader) demand.Volumes {
+	return demand.Volumes{
+		Claim: func(namespace, name string) (*corev1.PersistentVolumeClaim, error) {
+			return get(reader, namespace, name, &corev1.PersistentVolumeClaim{})
+		},
+		Volume: func(name string) (*corev1.PersistentVolume, error) {
+			return get(reader, "", name, &corev1.PersistentVolume{})
+		},
+		Class: func(name string) (*storagev1.StorageClass, error) {
+			return get(reader, "", name, &storagev1.StorageClass{})
+		},
+	}
+}
+
+// devicesFrom returns a demand.Devices that reads ResourceClaims, DeviceClasses and ResourceSlices from reader.
+func devicesFrom(reader client.Reader) demand.Devices {
+	return demand.Devices{
+		Claim: func(namespace, name string) (*resourcev1.ResourceClaim, error) {
+			return get(reader, namespace, name, &resourcev1.ResourceClaim{})
+		},
+		Class: func(name string) (*resourcev1.DeviceClass, error) {
+			return get(reader, "", name, &resourcev1.DeviceClass{})
+		},
+		Classes: Classes(reader),
+		Slices: func() ([]*resourcev1.ResourceSlice, error) {
+			var resourceSlices resourcev1.ResourceSliceList
+			err := list(reader, &resourceSlices)
+			return Pointers(resourceSlices.Items), err
+		},
+	}
+}
+
+// Classes returns a function that lists all DeviceClasses. Use it for the field demand.Devices.Classes.
 func Classes(reader client.Reader) func() ([]*resourcev1.DeviceClass, error) {
 	return func() ([]*resourcev1.DeviceClass, error) {
-		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
-		defer cancel()
-		var list resourcev1.DeviceClassList
-		err := reader.List(ctx, &list, client.UnsafeDisableDeepCopy)
-		return Pointers(list.Items), err
+		var classes resourcev1.DeviceClassList
+		err := list(reader, &classes)
+		return Pointers(classes.Items), err
 	}
 }
 
-// Timeout bounds a read of the cache. The first read of a kind waits for its informer, which would be forever without a permission for the
-// kind.
-const Timeout = 5 * time.Second
-
-// Pods returns pods, which must not be changed.
+// Pods lists the pods that match the list option. The caller must not change them, because they are shared with the cache.
 func Pods(reader client.Reader, which client.ListOption) ([]*corev1.Pod, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
-	defer cancel()
-	var list corev1.PodList
-	if err := reader.List(ctx, &list, which, client.UnsafeDisableDeepCopy); err != nil {
+	var pods corev1.PodList
+	if err := list(reader, &pods, which); err != nil {
 		return nil, err
 	}
-	return Pointers(list.Items), nil
+	return Pointers(pods.Items), nil
 }
 
-// Pointers returns pointers to the items of a list.
+// listAvailableCapacity lists the AvailableCapacity objects of a namespace. It returns nil after an error, which the Judge treats as unknown.
+func listAvailableCapacity(reader client.Reader, namespace string) []*fleetv1alpha1.AvailableCapacity {
+	var capacities fleetv1alpha1.AvailableCapacityList
+	if err := list(reader, &capacities, client.InNamespace(namespace)); err != nil {
+		return nil
+	}
+	return Pointers(capacities.Items)
+}
+
+// Pointers returns a pointer to each item of a list.
 func Pointers[T any](items []T) []*T {
-	out := make([]*T, len(items))
+	pointers := make([]*T, len(items))
 	for i := range items {
-		out[i] = &items[i]
+		pointers[i] = &items[i]
 	}
-	return out
+	return pointers
 }
 
-// templatesOf returns a function that reads AvailableCapacity. After an error the result is empty, which means unknown.
-func templatesOf(reader client.Reader, namespace string) func() []*fleetv1alpha1.AvailableCapacity {
-	return func() []*fleetv1alpha1.AvailableCapacity {
-		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
-		defer cancel()
-		var list fleetv1alpha1.AvailableCapacityList
-		if err := reader.List(ctx, &list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
-			return nil
-		}
-		return Pointers(list.Items)
-	}
+// get reads the named object into object, and returns object. It makes no deep copy, so the caller must not change the result.
+func get[T client.Object](reader client.Reader, namespace, name string, object T) (T, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
+	defer cancel()
+	key := client.ObjectKey{Namespace: namespace, Name: name}
+	err := reader.Get(ctx, key, object, &client.GetOptions{UnsafeDisableDeepCopy: ptr.To(true)})
+	return object, err
+}
+
+// list reads objects into result. It makes no deep copies, so the caller must not change the objects.
+func list(reader client.Reader, result client.ObjectList, options ...client.ListOption) error {
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
+	defer cancel()
+	return reader.List(ctx, result, append(options, client.UnsafeDisableDeepCopy)...)
 }

@@ -1,0 +1,182 @@
+package demand
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	resourcev1 "k8s.io/api/resource/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/model/devices/allocation"
+)
+
+// countRequest adds the devices of one request to claims.deviceCounts. If the request has several alternatives (firstAvailable), it counts:
+//
+//  1. the first alternative for which an offering has enough devices, or else
+//  2. the first alternative whose DeviceClass matches a device on an existing node, or else
+//  3. the first alternative.
+func (d Devices) countRequest(claims *podClaims, pod *corev1.Pod, request *resourcev1.DeviceRequest) {
+	offerings := d.offeringsFor(pod)
+	// These two slices describe the alternatives for which no offering has enough devices.
+	var classes []*resourcev1.DeviceClass
+	var counts []int64
+	for _, alternative := range d.preferredAlternatives(claims, request) {
+		class := d.findClass(alternative.DeviceClassName)
+		if class == nil {
+			continue
+		}
+		count, isOffered := countDevices(offerings, ResourceOf(class), &alternative)
+		if isOffered {
+			claims.deviceCounts[ResourceOf(class)] += count
+			return
+		}
+		classes = append(classes, class)
+		counts = append(counts, count)
+	}
+	if len(classes) == 0 {
+		return
+	}
+	chosen := 0
+	if len(classes) > 1 {
+		chosen = max(0, slices.IndexFunc(classes, d.existsOnAnyNode))
+	}
+	claims.deviceCounts[ResourceOf(classes[chosen])] += counts[chosen]
+}
+
+// offeringsFor returns the offerings whose labels and taints allow the pod.
+func (d Devices) offeringsFor(pod *corev1.Pod) []capacity.Template {
+	if d.Offerings == nil {
+		return nil
+	}
+	profile := capacity.ProfileOfPod(pod)
+	rejectsPod := func(offering capacity.Template) bool { return !offering.Admits(profile) }
+	return slices.DeleteFunc(slices.Clone(d.Offerings()), rejectsPod)
+}
+
+// preferredAlternatives returns the alternatives of the request that accept any device of their class. If there are none, it returns all
+// alternatives. It adds the DeviceClasses that do not exist to claims.missing.
+func (d Devices) preferredAlternatives(claims *podClaims, request *resourcev1.DeviceRequest) []resourcev1.DeviceSubRequest {
+	alternatives := devices.Alternatives(request)
+	var preferred []resourcev1.DeviceSubRequest
+	for _, alternative := range alternatives {
+		class := d.requireClass(claims, alternative.DeviceClassName)
+		if !isSelective(class, &alternative) {
+			preferred = append(preferred, alternative)
+		}
+	}
+	if len(preferred) == 0 {
+		return alternatives
+	}
+	return preferred
+}
+
+// hasOnlySelectiveAlternatives reports whether isSelective is true for every alternative of the request.
+func (d Devices) hasOnlySelectiveAlternatives(request *resourcev1.DeviceRequest) bool {
+	for _, alternative := range devices.Alternatives(request) {
+		if !isSelective(d.findClass(alternative.DeviceClassName), &alternative) {
+			return false
+		}
+	}
+	return true
+}
+
+// isSelective reports whether the alternative may accept only some devices of its class. That is the case if it requests a capacity, or has
+// a CEL selector that the class does not have. It returns true if class is nil.
+func isSelective(class *resourcev1.DeviceClass, alternative *resourcev1.DeviceSubRequest) bool {
+	requestsCapacity := alternative.Capacity != nil && len(alternative.Capacity.Requests) > 0
+	if class == nil || requestsCapacity {
+		return true
+	}
+	for _, selector := range alternative.Selectors {
+		if selector.CEL != nil && !classHasSelector(class, selector.CEL.Expression) {
+			return true
+		}
+	}
+	return false
+}
+
+// classHasSelector reports whether the class has a selector with exactly this CEL expression.
+func classHasSelector(class *resourcev1.DeviceClass, expression string) bool {
+	return slices.ContainsFunc(class.Spec.Selectors, func(selector resourcev1.DeviceSelector) bool {
+		return selector.CEL != nil && selector.CEL.Expression == expression
+	})
+}
+
+// existsOnAnyNode reports whether an existing node has a device of the class.
+func (d Devices) existsOnAnyNode(class *resourcev1.DeviceClass) bool {
+	if d.Slices == nil {
+		return false
+	}
+	resourceSlices, err := d.Slices()
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc(resourceSlices, func(slice *resourcev1.ResourceSlice) bool { return allocation.Has(slice, class) })
+}
+
+// countDevices returns how many devices the alternative needs, and whether an offering has that many. An alternative with allocation mode All
+// takes all devices of its node, so it needs as many devices as the smallest suitable offering has.
+func countDevices(offerings []capacity.Template, name corev1.ResourceName, alternative *resourcev1.DeviceSubRequest) (count int64, isOffered bool) {
+	count = max(alternative.Count, 1)
+	var offeredCounts []int64
+	for _, offering := range offerings {
+		offered := offering.Allocatable[name]
+		if offered < count {
+			continue
+		}
+		if offering.Summary {
+			// A summary shows only the largest of its offerings. Assume that the smallest has just enough devices.
+			offered = count
+		}
+		offeredCounts = append(offeredCounts, offered)
+	}
+	if len(offeredCounts) == 0 {
+		return count, false
+	}
+	if alternative.AllocationMode == resourcev1.DeviceAllocationModeAll {
+		return slices.Min(offeredCounts), true
+	}
+	return count, true
+}
+
+// findClass returns the named DeviceClass, or nil if it does not exist. If the class cannot be read, it returns a class that has only a name.
+func (d Devices) findClass(name string) *resourcev1.DeviceClass {
+	placeholder := &resourcev1.DeviceClass{}
+	placeholder.Name = name
+	if d.Class == nil {
+		return placeholder
+	}
+	class, err := d.Class(name)
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil
+	case err != nil:
+		return placeholder
+	}
+	return class
+}
+
+// requireClass returns the result of findClass. If the DeviceClass does not exist, it also adds the class to claims.missing.
+func (d Devices) requireClass(claims *podClaims, name string) *resourcev1.DeviceClass {
+	class := d.findClass(name)
+	if class == nil {
+		claims.missing = append(claims.missing, "DeviceClass "+name)
+	}
+	return class
+}
+
+// classNameOfRequest returns the name of the DeviceClass that a request of the claim asks for, or "" if the claim has no such request.
+// requestName has the format of an allocation result: <request>, or <request>/<alternative>.
+func classNameOfRequest(claim *resourcev1.ResourceClaim, requestName string) string {
+	for i := range claim.Spec.Devices.Requests {
+		request := &claim.Spec.Devices.Requests[i]
+		for _, alternative := range devices.Alternatives(request) {
+			if requestName == request.Name || requestName == request.Name+"/"+alternative.Name {
+				return alternative.DeviceClassName
+			}
+		}
+	}
+	return ""
+}
