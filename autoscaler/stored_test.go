@@ -181,7 +181,7 @@ func TestWorkInProgressOfEveryReleaseIsFinished(t *testing.T) {
 }
 
 func TestReservationsAndCorrectionsOfAReleaseAreKept(t *testing.T) {
-	for _, release := range []string{"bd2cd162", "cc418e07", "b2a0407a"} {
+	for _, release := range []string{"bd2cd162", "cc418e07", "b2a0407a", "fea20e46"} {
 		onEveryState(t, release, func(t *testing.T, w *world) {
 			w.want("corrected", states{Active: 3})
 			record := w.engine().Record("corrected")

@@ -20,7 +20,7 @@ import (
 )
 
 // releases are the folders of testdata, oldest first.
-var releases = []string{"b39c076", "afa68fa", "bd2cd162", "cc418e07", "b2a0407a"}
+var releases = []string{"b39c076", "afa68fa", "bd2cd162", "cc418e07", "b2a0407a", "fea20e46"}
 
 func must(t *testing.T, err error) {
 	t.Helper()

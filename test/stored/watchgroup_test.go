@@ -21,6 +21,7 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -45,6 +46,12 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 	ingress := &networkingv1.Ingress{Spec: networkingv1.IngressSpec{Rules: []networkingv1.IngressRule{{Host: "example.com"}}}}
 	scaler := &autoscalingv2.HorizontalPodAutoscaler{Spec: autoscalingv2.HorizontalPodAutoscalerSpec{MaxReplicas: 1,
 		ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: "any"}}}
+	pods := template.Template
+	selector := &metav1.LabelSelector{MatchLabels: pods.Labels}
+	deployment := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: new(int32(0)), Selector: selector, Template: pods}}
+	statefulSet := &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Replicas: new(int32(0)), Selector: selector, Template: pods}}
+	replicaSet := &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(0)), Selector: selector, Template: pods}}
+	daemonSet := &appsv1.DaemonSet{Spec: appsv1.DaemonSetSpec{Selector: selector, Template: pods}}
 	tests := []struct {
 		release, group string
 		kind           client.Object
@@ -79,6 +86,12 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 		{"b2a0407a", "group-policy", controller, []string{annotated}},
 		{"b2a0407a", "ranges", nil, nil},
 		{"b2a0407a", "keys", nil, nil},
+		{"fea20e46", "default", deployment, []string{plain, annotated}},
+		{"fea20e46", "annotated", statefulSet, []string{annotated}},
+		{"fea20e46", "annotated", replicaSet, nil},
+		{"fea20e46", "group-policy", daemonSet, []string{annotated}},
+		{"fea20e46", "ranges", nil, nil},
+		{"fea20e46", "keys", nil, nil},
 	}
 	want := map[client.Object]bool{}
 	for _, test := range tests {
@@ -202,6 +215,10 @@ func (c *cluster) editsKeepThePolicy(t *testing.T) {
 		{"server-side apply", "b2a0407a", "default", serverSide, "policies All."},
 		{"replace", "b2a0407a", "annotated", replace, "policies Annotated Owned."},
 		{"replace", "b2a0407a", "group-policy", replace, "policies Annotated."},
+		{"apply", "fea20e46", "default", apply, "policies All."},
+		{"server-side apply", "fea20e46", "default", serverSide, "policies All."},
+		{"replace", "fea20e46", "annotated", replace, "policies Annotated Owned."},
+		{"replace", "fea20e46", "group-policy", replace, "policies Annotated."},
 		{"add a resource", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps"},{"resource":"pods"}]}`), "policies Annotated Annotated."},
 		{"select all", "b39c076", "default", spec(`{"optIn":"All"}`), "policies All."},
 		{"repeat the policy", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps","optIn":"Annotated"}]}`), "policies Annotated."},

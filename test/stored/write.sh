@@ -12,7 +12,8 @@ git -C "$root" archive "$release" | tar -x -C "$copy"
 cp "$root/go.mod" "$root/go.sum" "$copy"
 cp -R "$here/testdata/write/." "$fixtures/write/." "$copy"
 if [ -d "$copy/queue" ]; then cp "$root/queue/every_object_test.go" "$copy/queue"; fi
-for made in crd state queue read kueue sentences situations moves nodes.json node-with-devices.json record.json share.json request.json; do
+for made in crd state queue read kueue sentences situations moves backups \
+	nodes.json node-with-devices.json record.json share.json request.json machines.json; do
 	rm -rf "${fixtures:?}/$made"
 done
 mkdir "$fixtures/crd"
