@@ -7,8 +7,8 @@ set -eu
 cd "$(dirname "$0")/../.."
 root=$PWD arch=$(go env GOARCH)
 
+# Both functions pass -next "": the cluster has the version in go.mod, and a second scheduler would compile Kubernetes again.
 current() {
-	# The cluster has the version in go.mod, and a second scheduler would compile Kubernetes again.
 	bin/tools/images -next "" -arch "$arch" -tag current -dir bin/kind/current >&2
 	echo "$root/bin/kind/current/drover-$arch.tar"
 }
@@ -31,7 +31,7 @@ released() {
 		flags=$(go env GOFLAGS)
 		export GOENV="$work/go.env"
 		go env -w GOFLAGS="$flags"
-		(cd "$work/source" && "$work/images" -arch "$arch" -tag released >&2)
+		(cd "$work/source" && "$work/images" -next "" -arch "$arch" -tag released >&2)
 		rm -rf "$root/bin/kind/released"
 		mkdir -p "$out"
 		mv "$work/source/manifests/chart" "$work/source/out/images/drover-$arch.tar" "$out"

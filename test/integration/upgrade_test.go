@@ -340,7 +340,7 @@ func submitExampleJob(t *testing.T) *kueueCluster {
 func waitForCapacity(t *testing.T, k *kueueCluster, available int) *kueue.Workload {
 	t.Helper()
 	var found *kueue.Workload
-	says := regexp.MustCompile(fmt.Sprintf("; %d available|for only %[1]d pod", available)) // up to v0.4.0, and later
+	shortage := fmt.Sprintf("for only %d pod", available)
 	eventually(t, fmt.Sprintf("the workload waits, and %d nodes are available", available), func(ctx context.Context) (bool, string) {
 		workloads, err := k.workloads(ctx)
 		if err != nil || len(workloads) != 1 {
@@ -352,7 +352,7 @@ func waitForCapacity(t *testing.T, k *kueueCluster, available int) *kueue.Worklo
 		}
 		checks := found.Status.AdmissionChecks
 		return is(found, kueue.WorkloadQuotaReserved) && len(checks) == 1 && checks[0].State == kueue.CheckStatePending &&
-			says.MatchString(checks[0].Message), summary(workloads)
+			strings.Contains(checks[0].Message, shortage), summary(workloads)
 	})
 	return found
 }
