@@ -13,7 +13,7 @@ refuse() {
 
 # Helm and krew need a semantic version, and the tag of an image cannot have a plus sign.
 number='(0|[1-9][0-9]*)'
-echo "$version" | grep -qxE "v$number\.$number\.$number(-[0-9A-Za-z.-]+)?" || refuse "VERSION \"$version\": must be like v0.5.0 or v0.5.0-rc.1"
+echo "$version" | grep -qxE "v$number\.$number\.$number(-[0-9A-Za-z.-]+)?" || refuse "VERSION \"$version\": must be like v0.6.0 or v0.6.0-rc.1"
 
 architectures=
 for platform in $platforms; do
