@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -40,6 +42,12 @@ func (w *world) lastInput() *plan.Cluster {
 }
 
 func TestAMachineTakesOnTheOfferingThatWasLaunched(t *testing.T) {
+	type result struct {
+		Offering, InstanceType, Team string
+		Allocatable                  capacity.Resources
+		Cost                         float64
+		PlannedStock, OtherStock     int32
+	}
 	for _, byEvent := range []bool{true, false} {
 		w := newWorld(t, testPolicy(), spot("planned", 8, 1), spot("other", 9, 1.02))
 		e := w.edit()
@@ -64,10 +72,26 @@ func TestAMachineTakesOnTheOfferingThatWasLaunched(t *testing.T) {
 		w.advance(time.Second)
 		m := in.Machines[0]
 		stock := w.engine().Stock()
-		got := fmt.Sprintln(m.Offering, m.Labels[corev1.LabelInstanceTypeStable], m.Labels["team"], m.Allocatable, m.Cost,
-			stock[0].Domains[0].Available, stock[1].Domains[0].Available)
-		if want := "other other red map[cpu:9000 pods:110] 1.02 5 4\n"; got != want {
-			t.Errorf("by event %t: got %swant %s", byEvent, got, want)
+		got := result{
+			Offering:     m.Offering,
+			InstanceType: m.Labels[corev1.LabelInstanceTypeStable],
+			Team:         m.Labels["team"],
+			Allocatable:  m.Allocatable,
+			Cost:         m.Cost,
+			PlannedStock: stock[0].Domains[0].Available,
+			OtherStock:   stock[1].Domains[0].Available,
+		}
+		want := result{
+			Offering:     "other",
+			InstanceType: "other",
+			Team:         "red",
+			Allocatable:  capacity.Resources{corev1.ResourceCPU: 9000, corev1.ResourcePods: 110},
+			Cost:         1.02,
+			PlannedStock: 5,
+			OtherStock:   4,
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("by event %t (-want +got):\n%s", byEvent, diff)
 		}
 	}
 }
@@ -112,7 +136,14 @@ func TestAMachineOnItsWayHasRoomForAResourceThatNeedsNoRequest(t *testing.T) {
 }
 
 func TestOnlySpotMachinesFollowPricesAndAvoidInterruptions(t *testing.T) {
-	for isSpot, want := range map[bool]string{true: "2 map[m:[a]] map[]", false: "1 map[] map[]"} {
+	type result struct {
+		Cost                        float64
+		AvoidedAtOnce, AvoidedLater map[string][]string
+	}
+	for isSpot, want := range map[bool]result{
+		true:  {Cost: 2, AvoidedAtOnce: map[string][]string{"m": {"a"}}},
+		false: {Cost: 1},
+	} {
 		before := spot("m", 16, 1)
 		after := spot("m", 16, 2)
 		before.Spot = isSpot
@@ -122,14 +153,15 @@ func TestOnlySpotMachinesFollowPricesAndAvoidInterruptions(t *testing.T) {
 		w.active("east", 1)
 		w.cloud.SetOfferings(after)
 		w.advance(time.Second)
-		cost := in.Machines[0].Cost
+		got := result{Cost: in.Machines[0].Cost}
 		w.cloud.Interrupt(w.existing()[0])
 		w.advance(time.Second)
-		avoided := in.Avoided
+		got.AvoidedAtOnce = in.Avoided
 		w.clock.Step(30 * time.Minute)
 		w.advance(time.Second)
-		if fmt.Sprint(cost, avoided, in.Avoided) != want {
-			t.Errorf("spot %t: the cost %v, avoided %v and later %v, want %s", isSpot, cost, avoided, in.Avoided, want)
+		got.AvoidedLater = in.Avoided
+		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
+			t.Errorf("spot %t (-want +got):\n%s", isSpot, diff)
 		}
 	}
 }

@@ -31,11 +31,11 @@ func TestAGangIsLaunchedOnAnOfferingThatIsNotAtomic(t *testing.T) {
 	w := cloudWith(t, &hidden)
 	w.demand("east", nodes(0, 8, true))
 	w.advance(23 * time.Second)
-	w.wantOffering("east", "0 None Unknown")
+	w.wantOffering("east", supply{count: 0, availability: "None", stock: "Unknown"})
 	hidden = 8
 	w.advance(10 * time.Minute)
 	w.wantActive("east", 8)
-	w.wantOffering("east", "992 Medium Unknown")
+	w.wantOffering("east", supply{count: 992, availability: "Medium", stock: "Unknown"})
 }
 
 // The demand returns regularly, as that of a workload that Kueue requeues. This must not make the autoscaler keep the machines.

@@ -1,7 +1,6 @@
 package autoscaler
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -80,8 +79,8 @@ func TestReplicasShareTheStock(t *testing.T) {
 
 	other.demand("shop")
 	w.advance(10 * time.Minute)
-	if got := fmt.Sprint(len(w.cloud.Machines())); got != "8" {
-		t.Errorf("%s machines exist, want all that there are", got)
+	if got := len(w.cloud.Machines()); got != 8 {
+		t.Errorf("%d machines exist, want all that there are", got)
 	}
 	other.want("shop", states{})
 }

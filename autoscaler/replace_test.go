@@ -388,7 +388,7 @@ func TestMachinesOfAnAtomicOfferingAreAGroup(t *testing.T) {
 		sizes = append(sizes, n)
 	}
 	slices.Sort(sizes)
-	if fmt.Sprint(sizes) != "[2 3 4]" || groups[""] != 2 {
+	if !slices.Equal(sizes, []int{2, 3, 4}) || groups[""] != 2 {
 		t.Errorf("groups of %v machines, and %d without one; want a group for each gang, and none for other pods", sizes, groups[""])
 	}
 }

@@ -1,15 +1,22 @@
 package autoscaler
 
 import (
-	"fmt"
 	"testing"
 	"time"
 )
 
-func (w *world) wantOffering(cluster, want string) {
+// supply is what the feed says about the free machines of an offering.
+type supply struct {
+	count               int32
+	availability, stock string
+}
+
+func (w *world) wantOffering(cluster string, want supply) {
 	w.t.Helper()
-	if o := w.feed(cluster).Offerings[0]; fmt.Sprint(o.AvailableCount, " ", o.Availability, " ", o.Stock) != want {
-		w.t.Errorf("the feed has %v, want %s", o, want)
+	o := w.feed(cluster).Offerings[0]
+	got := supply{count: o.AvailableCount, availability: o.Availability, stock: o.Stock}
+	if got != want {
+		w.t.Errorf("the feed has %+v, want %+v", got, want)
 	}
 }
 
@@ -18,17 +25,26 @@ func TestTheFeedSaysWhatItsCountMeans(t *testing.T) {
 		rule, hint      string
 		unknown, shared bool
 		used            int32
-		want            string
+		want            supply
 	}{
-		{rule: "the last node of a known stock", used: 19, want: "1 High Exact"},
-		{rule: "no node", used: 20, want: "0 None Exact"},
-		{rule: "the provider's doubt", hint: "Low", used: 1, want: "19 Low Exact"},
-		{rule: "a rounded count", shared: true, used: 1, want: "16 High Rounded"},
-		{rule: "a count that rounding has not changed looks the same", shared: true, used: 12, want: "8 High Rounded"},
-		{rule: "a count that is never rounded", shared: true, used: 13, want: "7 High Exact"},
-		{rule: "an unknown stock is not High", unknown: true, used: 1, want: "19 Medium Unknown"},
-		{rule: "an unknown stock may be Low", unknown: true, hint: "Low", shared: true, used: 1, want: "16 Low Unknown"},
-		{rule: "an unknown stock at its limit", unknown: true, used: 20, want: "0 None Unknown"},
+		{rule: "the last node of a known stock", used: 19,
+			want: supply{count: 1, availability: "High", stock: "Exact"}},
+		{rule: "no node", used: 20,
+			want: supply{count: 0, availability: "None", stock: "Exact"}},
+		{rule: "the provider's doubt", hint: "Low", used: 1,
+			want: supply{count: 19, availability: "Low", stock: "Exact"}},
+		{rule: "a rounded count", shared: true, used: 1,
+			want: supply{count: 16, availability: "High", stock: "Rounded"}},
+		{rule: "a count that rounding has not changed looks the same", shared: true, used: 12,
+			want: supply{count: 8, availability: "High", stock: "Rounded"}},
+		{rule: "a count that is never rounded", shared: true, used: 13,
+			want: supply{count: 7, availability: "High", stock: "Exact"}},
+		{rule: "an unknown stock is not High", unknown: true, used: 1,
+			want: supply{count: 19, availability: "Medium", stock: "Unknown"}},
+		{rule: "an unknown stock may be Low", unknown: true, hint: "Low", shared: true, used: 1,
+			want: supply{count: 16, availability: "Low", stock: "Unknown"}},
+		{rule: "an unknown stock at its limit", unknown: true, used: 20,
+			want: supply{count: 0, availability: "None", stock: "Unknown"}},
 	} {
 		t.Run(test.rule, func(t *testing.T) {
 			o := offering("cpu-4", 4, 1, map[string]int32{"a": 20})
