@@ -213,7 +213,7 @@ func (r *rig) fail(t *testing.T, pod *corev1.Pod, statuses fwk.NodeToStatusReade
 func (r *rig) waitForWrites(t *testing.T) {
 	t.Helper()
 	for r.plugin.gangs.queue.Len() > 0 {
-		r.plugin.gangs.next()
+		r.plugin.gangs.processNextGang()
 	}
 	r.plugin.start(t.Context())
 	if err := r.plugin.Close(); err != nil { // drains
@@ -521,8 +521,8 @@ func TestBoundPodIsForgotten(t *testing.T) {
 	bound := pod.DeepCopy()
 	bound.Spec.NodeName = "a"
 	for _, forget := range []func(){
-		func() { podHandler(r.plugin.writer).OnUpdate(pod, bound) },
-		func() { podHandler(r.plugin.writer).OnDelete(pod) },
+		func() { newPodEventHandler(r.plugin.writer).OnUpdate(pod, bound) },
+		func() { newPodEventHandler(r.plugin.writer).OnDelete(pod) },
 	} {
 		r.fail(t, pod, on(nodes, noCPU()))
 		forget()

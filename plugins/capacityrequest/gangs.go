@@ -15,43 +15,46 @@ import (
 	"github.com/drover-sh/drover/demand/podgroups"
 )
 
-// gangIndex indexes pods by their PodGroup.
+// gangIndex is the name of the index of pods by their PodGroup. Its keys come from podgroups.KeyOf.
 const gangIndex = "capacityrequest.drover.sh/gang"
 
-// gangs writes requests for all members of a gang when one of them fails. Coscheduling then rejects the whole gang, and the scheduler does
-// not call PostFilter for the others. Otherwise the nodes of a gang would be launched one after another.
+// gangRequester writes requests for all members of a gang when one member fails. It works in the background, outside the scheduling cycle.
 //
-// The goroutine of run does that, outside of the scheduling cycle.
-type gangs struct {
-	queue   workqueue.TypedInterface[string]
-	indexer cache.Indexer
-	groups  demand.Groups
-	writer  *demand.Writer
-	decide  func(*corev1.Pod, []capacity.Rejection) capacity.Decision
+// When one member fails, Coscheduling rejects the whole gang, and the scheduler does not call PostFilter for the other members. If only the
+// failed member got a request, the gang's nodes would be launched one after another.
+type gangRequester struct {
+	// queue holds the keys of the gangs in which a member has failed.
+	queue      workqueue.TypedInterface[string]
+	podIndexer cache.Indexer
+	groups     demand.Groups
+	writer     *demand.Writer
+	// decide returns whether a new node could help a pod.
+	decide func(*corev1.Pod, []capacity.Rejection) capacity.Decision
 
-	mu     sync.Mutex
-	failed map[string]gangFailure // by key in the queue
+	mu sync.Mutex
+	// failures maps the key of each queued gang to its latest failure.
+	failures map[string]gangFailure
 }
 
-// gangFailure is the failure of a member.
+// gangFailure describes a failed scheduling attempt of one member of a gang.
 type gangFailure struct {
 	member     *corev1.Pod
 	rejections []capacity.Rejection
-	// placed has the members that wait at Permit for a static node.
-	placed sets.Set[types.UID]
+	// onStaticNodes holds the members that are assumed on a static node and wait at Permit.
+	onStaticNodes sets.Set[types.UID]
 }
 
-func newGangs(
-	indexer cache.Indexer, groups demand.Groups, writer *demand.Writer,
+func newGangRequester(
+	podIndexer cache.Indexer, groups demand.Groups, writer *demand.Writer,
 	decide func(*corev1.Pod, []capacity.Rejection) capacity.Decision,
-) *gangs {
-	return &gangs{
-		queue:   workqueue.NewTyped[string](),
-		indexer: indexer,
-		groups:  groups,
-		writer:  writer,
-		decide:  decide,
-		failed:  map[string]gangFailure{},
+) *gangRequester {
+	return &gangRequester{
+		queue:      workqueue.NewTyped[string](),
+		podIndexer: podIndexer,
+		groups:     groups,
+		writer:     writer,
+		decide:     decide,
+		failures:   map[string]gangFailure{},
 	}
 }
 
@@ -60,97 +63,122 @@ func gangIndexFunc(obj any) ([]string, error) {
 	if !ok {
 		return nil, nil
 	}
-	if key := podgroups.KeyOf(pod); key != "" {
-		return []string{key}, nil
+	if gangKey := podgroups.KeyOf(pod); gangKey != "" {
+		return []string{gangKey}, nil
 	}
 	return nil, nil
 }
 
-// fail queues the failure of a gang's member. A later failure replaces it.
-func (g *gangs) fail(key string, f gangFailure) {
+// enqueue queues a gang in which a member has failed. If the gang is already queued, the new failure replaces the old one.
+func (g *gangRequester) enqueue(gangKey string, failure gangFailure) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.failed[key] = f
-	g.queue.Add(key)
+	g.failures[gangKey] = failure
+	g.queue.Add(gangKey)
 }
 
-// verify updates the requests of the gang's members. Often they are written before the PodGroup is in the cache.
-func (g *gangs) verify(key string) {
-	objs, err := g.indexer.ByIndex(gangIndex, key)
+// updateRequests updates the requests of the gang's pending members after its PodGroup was created or changed. Requests are often written
+// before the PodGroup is in the cache.
+func (g *gangRequester) updateRequests(gangKey string) {
+	objs, err := g.podIndexer.ByIndex(gangIndex, gangKey)
 	if err != nil {
-		return // never: the index exists
+		return // cannot happen, because the index exists
 	}
 	for _, obj := range objs {
-		if pod, ok := obj.(*corev1.Pod); ok && pod.Spec.NodeName == "" && pod.DeletionTimestamp == nil {
+		if pod, ok := obj.(*corev1.Pod); ok && isPending(pod) {
 			g.writer.Verify(pod)
 		}
 	}
 }
 
-func (g *gangs) run(ctx context.Context) {
+// run processes the queue until ctx ends.
+func (g *gangRequester) run(ctx context.Context) {
 	stop := context.AfterFunc(ctx, g.queue.ShutDown)
 	defer stop()
-	for g.next() {
+	for g.processNextGang() {
 	}
 }
 
-// next handles one gang. It returns false when the queue is shut down.
-func (g *gangs) next() bool {
-	key, shutdown := g.queue.Get()
+// processNextGang waits for a gang in the queue and processes it. It returns false when the queue is shut down.
+func (g *gangRequester) processNextGang() bool {
+	gangKey, shutdown := g.queue.Get()
 	if shutdown {
 		return false
 	}
-	defer g.queue.Done(key)
+	defer g.queue.Done(gangKey)
+
 	g.mu.Lock()
-	f := g.failed[key]
-	delete(g.failed, key)
+	failure := g.failures[gangKey]
+	delete(g.failures, gangKey)
 	g.mu.Unlock()
 
-	if !g.decide(f.member, f.rejections).Request {
-		g.writer.Enqueue(f.member, f.rejections) // the writer writes an event
-		return true
-	}
-	members, unhelpable, enough := g.members(key, f)
-	if enough {
-		g.writer.Enqueue(f.member, f.rejections)
-		for _, pod := range members {
-			g.writer.Enqueue(pod, nil)
-		}
-	}
-	for _, pod := range unhelpable {
-		g.writer.Enqueue(pod, nil) // to write an event, as PostFilter may not be called for it
-	}
+	g.requestCapacity(gangKey, failure)
 	return true
 }
 
-// members returns the other members that need a node, and those that no new node can help. enough is false if fewer than the gang's minimum
-// could run.
-func (g *gangs) members(key string, f gangFailure) (missing, unhelpable []*corev1.Pod, enough bool) {
-	objs, err := g.indexer.ByIndex(gangIndex, key)
+// requestCapacity passes the gang's members to the writer. They only get requests if new nodes would let the gang reach its minimum size.
+//
+// If no new node can help a pod, the writer emits an event for it instead of a request.
+func (g *gangRequester) requestCapacity(gangKey string, failure gangFailure) {
+	if !g.decide(failure.member, failure.rejections).Request {
+		g.writer.Enqueue(failure.member, failure.rejections) // only for the event
+		return
+	}
+	others := g.classifyOtherMembers(gangKey, failure)
+	if others.reachMinCount {
+		g.writer.Enqueue(failure.member, failure.rejections)
+		for _, pod := range others.needNode {
+			g.writer.Enqueue(pod, nil)
+		}
+	}
+	// These members need their event too, and the scheduler may never call PostFilter for them.
+	for _, pod := range others.cannotBeHelped {
+		g.writer.Enqueue(pod, nil)
+	}
+}
+
+// otherMembers describes the members of a gang apart from the member that has failed.
+type otherMembers struct {
+	// needNode holds the members that a new node would help.
+	needNode []*corev1.Pod
+	// cannotBeHelped holds the members that wait for a node, but that no new node would help.
+	cannotBeHelped []*corev1.Pod
+	// reachMinCount is true if, with new nodes, enough members could run to reach the gang's minimum size. The failed member counts too.
+	reachMinCount bool
+}
+
+// classifyOtherMembers finds out which other members of the gang a new node would help.
+func (g *gangRequester) classifyOtherMembers(gangKey string, failure gangFailure) otherMembers {
+	objs, err := g.podIndexer.ByIndex(gangIndex, gangKey)
 	if err != nil {
-		return nil, nil, true // never: the index exists
+		return otherMembers{reachMinCount: true} // cannot happen, because the index exists
 	}
-	var facts demand.GroupFacts
+	var group demand.GroupFacts
 	if g.groups != nil {
-		facts = g.groups.GroupOf(f.member)
+		group = g.groups.GroupOf(failure.member)
 	}
-	runnable := int32(1) // the member itself
+	var others otherMembers
+	runnable := int32(1) // the failed member
 	for _, obj := range objs {
 		pod, ok := obj.(*corev1.Pod)
-		if !ok || pod.UID == f.member.UID || pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
+		if !ok || pod.UID == failure.member.UID {
 			continue
 		}
-		if pod.Spec.NodeName != "" || f.placed.Has(pod.UID) {
+		if pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
+			continue
+		}
+		if pod.Spec.NodeName != "" || failure.onStaticNodes.Has(pod.UID) {
 			runnable++
 			continue
 		}
-		switch decision := g.decide(pod, nil); {
-		case decision.Request:
+		decision := g.decide(pod, nil)
+		if decision.Request {
 			runnable++
-			missing = append(missing, pod)
-		case !decision.Silent:
-			unhelpable = append(unhelpable, pod)
+			others.needNode = append(others.needNode, pod)
+		} else if !decision.Silent {
+			others.cannotBeHelped = append(others.cannotBeHelped, pod)
 		}
 	}
-	return missing, unhelpable, runnable >= facts.MinCount
+	others.reachMinCount = runnable >= group.MinCount
+	return others
 }

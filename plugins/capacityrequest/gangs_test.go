@@ -186,12 +186,12 @@ func TestLatePodGroupUpdatesTheRequestsOfItsMembers(t *testing.T) {
 	minCounts(map[string]int32{"m0": 0, "m1": 0, "other": 0})
 
 	groups["train"] = demand.GroupFacts{MinCount: 2}
-	r.plugin.gangs.verify(podgroups.KeyOf(pods[0]))
+	r.plugin.gangs.updateRequests(podgroups.KeyOf(pods[0]))
 	minCounts(map[string]int32{"m0": 2, "m1": 2, "other": 0})
 
 	t.Run("a change of the PodGroup updates them, too", func(t *testing.T) {
 		groups["train"] = demand.GroupFacts{MinCount: 3}
-		r.plugin.gangs.verify(podgroups.KeyOf(pods[0]))
+		r.plugin.gangs.updateRequests(podgroups.KeyOf(pods[0]))
 		minCounts(map[string]int32{"m0": 3, "m1": 3, "other": 0})
 	})
 }

@@ -74,7 +74,7 @@ func TestRequestsHaveTheExclusionsOfTheFilters(t *testing.T) {
 			if c.then != nil {
 				api.await(t, len(pods))
 				maps.Copy(c.closed, c.then)
-				r.plugin.asking.OfferingsChanged()
+				r.plugin.exclusions.filterRunner.OfferingsChanged()
 				r.fail(t, pods[0], on(nodes, noCPU()))
 			}
 			if err := r.plugin.Close(); err != nil { // drains

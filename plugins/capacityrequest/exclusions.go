@@ -1,0 +1,66 @@
+package capacityrequest
+
+import (
+	"context"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/klog/v2"
+	fwk "k8s.io/kube-scheduler/framework"
+	"k8s.io/utils/clock"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/scheduling/exclusions"
+)
+
+// outdatedCheckPeriod is how often the plugin looks for pods whose exclusions may be outdated.
+const outdatedCheckPeriod = 2 * time.Second
+
+// exclusionUpdater keeps the exclusions in the requests of pending pods up to date. An exclusion describes new nodes that the scheduler's
+// Filter plugins would reject for the pod.
+type exclusionUpdater struct {
+	filterRunner   *exclusions.FilterRunner
+	writer         *demand.Writer
+	activator      fwk.PodActivator
+	isStillPending func(*corev1.Pod) bool
+	clock          clock.WithTicker
+	logger         klog.Logger
+}
+
+// update runs the Filter plugins for the pod on templates of new nodes. If the result has changed, it also updates the requests of
+// equivalent pods. Those pods may not reach PostFilter themselves, because PlannedNodes keeps them out of the queue.
+func (u *exclusionUpdater) update(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, statuses fwk.NodeToStatusReader) {
+	if state == nil || !filtersHaveRun(statuses) {
+		return // the Filter plugins need the state that all PreFilter plugins write
+	}
+	if capacity.IsDaemonPod(pod) {
+		return // a DaemonSet's pod gets no request
+	}
+	for _, changedPod := range u.filterRunner.Ask(ctx, state, pod) {
+		u.writer.Verify(changedPod)
+	}
+}
+
+// filtersHaveRun reports whether the scheduling cycle has reached the Filter plugins. If a PreFilter plugin has rejected the pod, no node
+// has a status of its own.
+func filtersHaveRun(statuses fwk.NodeToStatusReader) bool {
+	explicit, ok := statuses.(explicitStatuses)
+	return ok && explicit.Len() > 0
+}
+
+// run periodically activates the pods whose exclusions may be outdated, until ctx ends. Their next scheduling cycle calls update.
+func (u *exclusionUpdater) run(ctx context.Context) {
+	ticker := u.clock.NewTicker(outdatedCheckPeriod)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C():
+		}
+		if outdated := u.filterRunner.Due(u.isStillPending); len(outdated) > 0 {
+			u.activator.Activate(u.logger, outdated)
+		}
+	}
+}

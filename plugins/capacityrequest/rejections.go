@@ -1,0 +1,121 @@
+package capacityrequest
+
+import (
+	"strings"
+
+	fwk "k8s.io/kube-scheduler/framework"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// RejectionsOf counts the rejected nodes by plugin and reason.
+//
+// All nodes without a status of their own share one status. If a PreFilter plugin rejected the pod, they count for that plugin. If a
+// PreFilterResult excluded them, they count for no plugin.
+func RejectionsOf(statuses fwk.NodeToStatusReader, nodes fwk.NodeInfoLister) []capacity.Rejection {
+	counter := rejectionCounter{counts: map[rejectionCause]int32{}}
+	totalNodes := countNodes(nodes)
+	if explicit, ok := statuses.(explicitStatuses); ok {
+		counter.addExplicitStatuses(explicit, totalNodes)
+	} else if nodes != nil {
+		counter.addListedStatuses(statuses, nodes)
+	}
+	return counter.rejections()
+}
+
+// countNodes returns the number of nodes. It returns 0 if they cannot be listed.
+func countNodes(nodes fwk.NodeInfoLister) int32 {
+	if nodes == nil {
+		return 0
+	}
+	nodeInfos, err := nodes.List()
+	if err != nil {
+		return 0
+	}
+	return int32(len(nodeInfos))
+}
+
+// explicitStatuses lists methods that the scheduler's NodeToStatus has in addition to fwk.NodeToStatusReader. They read the statuses without
+// allocations.
+type explicitStatuses interface {
+	Len() int
+	AbsentNodesStatus() *fwk.Status
+	ForEachExplicitNode(fn func(nodeName string, status *fwk.Status))
+}
+
+// rejectionCause is a plugin and its reason to reject a node.
+type rejectionCause struct{ plugin, reason string }
+
+// rejectionCounter counts nodes by the cause of their rejection. Many consecutive nodes usually have the same cause, so it only writes to
+// its map when the cause changes.
+type rejectionCounter struct {
+	counts map[rejectionCause]int32
+	// lastCause is the cause of the most recent node.
+	lastCause rejectionCause
+	// unflushed is the number of nodes with lastCause that are not yet in counts.
+	unflushed int32
+}
+
+// addExplicitStatuses counts the nodes that have a status of their own, and then the remaining nodes, which share one status.
+func (c *rejectionCounter) addExplicitStatuses(statuses explicitStatuses, totalNodes int32) {
+	statuses.ForEachExplicitNode(func(_ string, status *fwk.Status) { c.add(status, 1) })
+	absentNodes := max(totalNodes-int32(statuses.Len()), 0)
+	if statuses.Len() == 0 {
+		absentNodes = max(absentNodes, 1) // report the rejection even if the cluster has no nodes
+	}
+	if status := statuses.AbsentNodesStatus(); status != nil && absentNodes > 0 {
+		c.add(status, absentNodes)
+	}
+}
+
+// addListedStatuses counts the rejected nodes through the methods of fwk.NodeToStatusReader. It is slower than addExplicitStatuses.
+func (c *rejectionCounter) addListedStatuses(statuses fwk.NodeToStatusReader, nodes fwk.NodeInfoLister) {
+	for _, code := range []fwk.Code{fwk.Unschedulable, fwk.UnschedulableAndUnresolvable} {
+		nodeInfos, err := statuses.NodesForStatusCode(nodes, code)
+		if err != nil {
+			continue // leave these nodes out
+		}
+		for _, nodeInfo := range nodeInfos {
+			c.add(statuses.Get(nodeInfo.Node().Name), 1)
+		}
+	}
+}
+
+// add counts nodeCount nodes that were rejected with the status.
+func (c *rejectionCounter) add(status *fwk.Status, nodeCount int32) {
+	cause := rejectionCause{plugin: status.Plugin()}
+	// A status has several reasons if several resources are insufficient. The first reason is enough to decide whether a new node helps.
+	if reasons := status.Reasons(); len(reasons) > 0 {
+		cause.reason = reasons[0]
+	}
+	if cause != c.lastCause {
+		c.flush()
+		c.lastCause = cause
+	}
+	c.unflushed += nodeCount
+}
+
+func (c *rejectionCounter) flush() {
+	if c.unflushed > 0 {
+		c.counts[c.lastCause] += c.unflushed
+	}
+	c.unflushed = 0
+}
+
+// rejections returns one Rejection for each cause, in no particular order.
+func (c *rejectionCounter) rejections() []capacity.Rejection {
+	c.flush()
+	rejections := make([]capacity.Rejection, 0, len(c.counts))
+	for cause, nodeCount := range c.counts {
+		rejections = append(rejections, capacity.Rejection{Plugin: cause.plugin, Reason: cause.reason, Nodes: nodeCount})
+	}
+	return rejections
+}
+
+// isGangInBackoff reports whether the pod was rejected only because the plugin Coscheduling backs off its gang after a recent failure.
+func isGangInBackoff(rejections []capacity.Rejection) bool {
+	if len(rejections) != 1 {
+		return false
+	}
+	return rejections[0].Plugin == "Coscheduling" && strings.Contains(rejections[0].Reason, "failed recently")
+}
