@@ -7,6 +7,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 )
 
+// queued is an entry of the scheduling queue. Before Kubernetes 1.37, it is always a pod.
 type queued = fwk.QueuedPodInfo
 
-func priorityOf(q queued) int32 { return corev1helpers.PodPriority(q.GetPodInfo().GetPod()) }
+func priorityOf(entry queued) int32 { return corev1helpers.PodPriority(entry.GetPodInfo().GetPod()) }

@@ -1,8 +1,8 @@
 // Package untriedfirst is the scheduler plugin UntriedFirst, which sorts the scheduling queue. It is for schedulers with leader election.
 //
-// A standby has all pending pods in its queue. When it becomes the leader, it tries them in the order of their creation, and so first those
-// for which the last leader found no node. Thousands of pods may wait for new nodes, and most of them fail again. Meanwhile no new pod gets a
-// node. With this plugin, pods that no replica has tried come first.
+// A standby replica has all pending pods in its queue. When it becomes the leader, it normally tries them in the order of their creation. So
+// it starts with the pods for which the previous leader found no node. Thousands of these pods may be waiting for new nodes, and most of
+// them fail again. Meanwhile no new pod gets a node. With this plugin, the pods that no replica has tried come first.
 package untriedfirst
 
 import (
@@ -15,10 +15,11 @@ import (
 	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
-// Name of the plugin in the registry and in configurations.
+// Name is the name of the plugin used in the plugin registry and configurations.
 const Name = "UntriedFirst"
 
-// UntriedFirst sorts like PrioritySort, except that among pods of the same priority those that only another replica has tried come last.
+// UntriedFirst is a QueueSort plugin that extends PrioritySort. Among pods of the same priority, a pod comes last if only another replica
+// has tried it.
 type UntriedFirst struct{ queuesort.PrioritySort }
 
 var _ fwk.QueueSortPlugin = &UntriedFirst{}
@@ -31,16 +32,19 @@ func New(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) {
 // Name returns name of the plugin. It is used in logs, etc.
 func (*UntriedFirst) Name() string { return Name }
 
-// Less reports whether a is tried before b.
+// Less reports whether the scheduler tries a before b.
 func (u *UntriedFirst) Less(a, b queued) bool {
-	if priorityOf(a) == priorityOf(b) && triedElsewhere(a) != triedElsewhere(b) {
-		return triedElsewhere(b)
+	if priorityOf(a) == priorityOf(b) && triedOnlyByOtherReplica(a) != triedOnlyByOtherReplica(b) {
+		return triedOnlyByOtherReplica(b)
 	}
 	return u.PrioritySort.Less(a, b)
 }
 
-// triedElsewhere reports whether another replica has found no node for the pod, and this one has not tried.
-func triedElsewhere(q queued) bool {
-	pod, ok := q.(interface{ GetPodInfo() fwk.PodInfo })
-	return ok && q.GetAttempts() == 0 && conditions.IsUnschedulable(pod.GetPodInfo().GetPod())
+// triedOnlyByOtherReplica reports whether another replica has marked the pod as unschedulable, and this replica has not tried it yet.
+func triedOnlyByOtherReplica(entry queued) bool {
+	queuedPod, isPod := entry.(interface{ GetPodInfo() fwk.PodInfo })
+	if !isPod {
+		return false
+	}
+	return entry.GetAttempts() == 0 && conditions.IsUnschedulable(queuedPod.GetPodInfo().GetPod())
 }
