@@ -26,7 +26,7 @@ func TestPodFollowsThePlanOfItsNewRequest(t *testing.T) {
 			second := upcoming("second")
 			second.Spec.Plan[profile.ID()] = 1
 			w.plugin.SetMachine(second)
-			if status := w.plugin.PreEnqueue(t.Context(), pod.Obj()); status.IsSuccess() || w.plugin.plans.pods["p"].waits != held {
+			if status := w.plugin.PreEnqueue(t.Context(), pod.Obj()); status.IsSuccess() || w.plugin.plans.pods["p"].waitReason != heldForMachine {
 				t.Error("the pod does not wait for the node that is launched for it")
 			}
 		})

@@ -2,74 +2,90 @@ package plannednodes
 
 import "time"
 
-// maxWait is how long a plan waits for pods that still run elsewhere. The pods of a consolidation are evicted only when all of its new nodes
-// are ready, and a few nodes at a time.
-const maxWait = 30 * time.Minute
+// maxExtension is how long a plan can be extended for pods that still run on other nodes. Such pods can take long to arrive: a
+// consolidation only evicts them when all of its new nodes are ready, and it drains only a few nodes at a time.
+const maxExtension = 30 * time.Minute
 
-// expire ends the plans whose time is over.
-func (c *plans) expire(now time.Time) {
-	for id, m := range c.machines {
-		c.await(m, now)
-		if m.expires.IsZero() || now.Before(m.expires) {
+// expirePlans ends the plans that have expired. It keeps an expired machine until its UpcomingNode is deleted, so that an update of the
+// UpcomingNode does not start the plan again.
+func (t *planTracker) expirePlans(now time.Time) {
+	for name, m := range t.machines {
+		t.extendPlan(m, now)
+		if m.expiresAt.IsZero() || now.Before(m.expiresAt) {
 			continue
 		}
 		if !m.expired {
 			m.expired = true
-			c.index.remove(m)
-			c.planChanged()
+			t.index.remove(m)
+			t.planChanged()
 		}
-		if !m.announced {
-			delete(c.machines, id)
+		if !m.upcomingExists {
+			delete(t.machines, name)
 		}
 	}
 }
 
-// await postpones the end of a plan for pods that still run elsewhere. Its time runs only while a pod is pending and takes no place.
-func (c *plans) await(m *machine, now time.Time) {
-	if m.expires.IsZero() {
-		c.notePending(m)
+// extendPlan postpones the expiry of a plan for pods that still run on other nodes. The reservation time starts again when the number of
+// open places changes, and while no pod is pending for them. So the plan only runs out while a pending pod does not take its place.
+func (t *planTracker) extendPlan(m *machine, now time.Time) {
+	if m.expiresAt.IsZero() {
+		t.recordPendingPods(m) // the Node is not ready yet
 		return
 	}
-	if m.waitsUntil.IsZero() {
-		c.notePending(m)
-		m.waitsUntil = now
+	if m.extendableUntil.IsZero() {
+		// The reservation time has just started. Decide once whether this plan can be extended.
+		t.recordPendingPods(m)
+		m.extendableUntil = now
 		if m.isForRunningPods() {
-			m.waitsUntil = now.Add(maxWait)
+			m.extendableUntil = now.Add(maxExtension)
 		}
 	}
-	if m.expired || !now.Before(m.waitsUntil) {
+	if m.expired || !now.Before(m.extendableUntil) {
 		return
 	}
-	open := 0
-	pending := false
-	for id, p := range m.places {
-		open += max(0, p.open())
-		pending = pending || (p.open() > 0 && c.hasPending(id))
+	openPlaces, anyPodPending := t.countOpenPlaces(m)
+	placesChanged := openPlaces != m.lastOpenPlaces
+	waitsForEvictions := openPlaces > 0 && !anyPodPending
+	if placesChanged || waitsForEvictions {
+		m.expiresAt = now.Add(t.reservationTime)
 	}
-	if open != m.open || (open > 0 && !pending) {
-		m.expires = now.Add(c.reservation)
-	}
-	m.open = open
+	m.lastOpenPlaces = openPlaces
 }
 
-// notePending marks the places of a machine whose pods are pending, or have come.
-func (c *plans) notePending(m *machine) {
-	for id, p := range m.places {
-		p.wasPending = p.wasPending || p.placed > 0 || c.hasPending(id)
+// countOpenPlaces returns the number of open places on the machine, and whether a pod is pending for any of them.
+func (t *planTracker) countOpenPlaces(m *machine) (openPlaces int, anyPodPending bool) {
+	for profile, places := range m.places {
+		if places.open() <= 0 {
+			continue
+		}
+		openPlaces += places.open()
+		anyPodPending = anyPodPending || t.hasPendingPod(profile)
 	}
+	return openPlaces, anyPodPending
 }
 
-func (c *plans) hasPending(profile string) bool {
-	return c.needs[needID{profile: profile}] != nil || c.needs[needID{profile: profile, refused: true}] != nil
-}
-
-// isForRunningPods reports whether most needs of the plan had no pending pod while the node was launched. Some may have had one for another reason.
-func (m *machine) isForRunningPods() bool {
-	running := 0
-	for _, p := range m.places {
-		if !p.wasPending {
-			running++
+// recordPendingPods sets hadPendingPod for each need of the plan that has a pending pod, or whose pods have already taken a place.
+func (t *planTracker) recordPendingPods(m *machine) {
+	for profile, places := range m.places {
+		if !places.hadPendingPod {
+			places.hadPendingPod = places.taken > 0 || t.hasPendingPod(profile)
 		}
 	}
-	return 2*running > len(m.places)
+}
+
+// hasPendingPod reports whether a pod with the profile is pending. Refused pods count too.
+func (t *planTracker) hasPendingPod(profile string) bool {
+	return t.needs[needID{profile: profile}] != nil || t.needs[needID{profile: profile, refused: true}] != nil
+}
+
+// isForRunningPods reports whether the machine seems to be launched for pods that still run on other nodes. That is the case if most needs
+// of its plan had no pending pod during the launch. A majority is enough, because a need can have a pending pod for an unrelated reason.
+func (m *machine) isForRunningPods() bool {
+	needsWithoutPendingPod := 0
+	for _, places := range m.places {
+		if !places.hadPendingPod {
+			needsWithoutPendingPod++
+		}
+	}
+	return needsWithoutPendingPod > len(m.places)/2
 }

@@ -9,23 +9,30 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// index finds the machines whose plan is valid. A change costs only what it touches: the caller removes a machine or a part of it before
-// it changes that, and adds it again afterwards.
+// index finds the machines that have a valid plan. It is updated incrementally: before the caller changes a machine, it removes the affected
+// entries, and afterwards it adds them again.
 type index struct {
-	byIdentity lists[string, *machine]
-	byNode     lists[string, *machine]
-	byNeed     lists[needID, *place]
+	// byIdentity maps an identity to the machines that have it: see machineIdentities.
+	byIdentity multimap[string, *machine]
+	// byNode maps the name of a Node to the machines that claim it. Normally there is only one.
+	byNode multimap[string, *machine]
+	// byNeed maps a need to its places on all machines.
+	byNeed multimap[needID, *needPlaces]
 }
 
 func newIndex() index {
-	return index{byIdentity: lists[string, *machine]{}, byNode: lists[string, *machine]{}, byNeed: lists[needID, *place]{}}
+	return index{
+		byIdentity: multimap[string, *machine]{},
+		byNode:     multimap[string, *machine]{},
+		byNeed:     multimap[needID, *needPlaces]{},
+	}
 }
 
-// remove removes all parts of a machine.
+// remove removes all entries of the machine.
 func (x *index) remove(m *machine) {
 	x.removeIdentities(m)
 	x.removePlaces(m)
-	x.byNode.remove(m.node, m)
+	x.byNode.remove(m.nodeName, m)
 }
 
 func (x *index) addIdentities(m *machine) {
@@ -41,73 +48,77 @@ func (x *index) removeIdentities(m *machine) {
 }
 
 func (x *index) addPlaces(m *machine) {
-	for profile, p := range m.places {
-		if p.planned > 0 {
-			x.byNeed.add(needID{profile: profile}, p)
+	for profile, places := range m.places {
+		if places.planned > 0 {
+			x.byNeed.add(needID{profile: profile}, places)
 		}
 	}
 }
 
 func (x *index) removePlaces(m *machine) {
-	for profile, p := range m.places {
-		x.byNeed.remove(needID{profile: profile}, p)
+	for profile, places := range m.places {
+		x.byNeed.remove(needID{profile: profile}, places)
 	}
 }
 
-// machineOn returns the machine of a Node, or nil. If several claim the Node, the first by name counts.
-func (x *index) machineOn(node string) *machine {
-	machines := x.byNode[node]
+// machineOfNode returns the machine of a Node, or nil if it has none. If several machines claim the Node, it returns the first by name.
+func (x *index) machineOfNode(nodeName string) *machine {
+	machines := x.byNode[nodeName]
 	if len(machines) == 0 {
 		return nil
 	}
 	return slices.MinFunc(machines, func(a, b *machine) int { return cmp.Compare(a.upcoming.Name, b.upcoming.Name) })
 }
 
-// A Node belongs to a machine if they have an identity in common. These are the prefixes of identities.
+// An identity is a string by which a machine is matched with its Node. It is a machine's name, a provider ID or a Node's name, with one of
+// these prefixes. A Node belongs to a machine if they have an identity in common.
 const (
-	machineIdentity  = "machine/"
-	providerIdentity = "provider/"
-	nameIdentity     = "name/"
+	machineNamePrefix = "machine/"
+	providerIDPrefix  = "provider/"
+	nodeNamePrefix    = "name/"
 )
 
-func machineIdentities(un *fleetv1alpha1.UpcomingNode) []string {
-	identities := []string{machineIdentity + un.Name}
-	if un.Status.ProviderID != "" {
-		identities = append(identities, providerIdentity+un.Status.ProviderID)
+// machineIdentities returns the identities of a machine: its name, and its provider ID and Node name if they are known.
+func machineIdentities(upcoming *fleetv1alpha1.UpcomingNode) []string {
+	identities := []string{machineNamePrefix + upcoming.Name}
+	if upcoming.Status.ProviderID != "" {
+		identities = append(identities, providerIDPrefix+upcoming.Status.ProviderID)
 	}
-	if un.Status.NodeRef != nil {
-		identities = append(identities, nameIdentity+un.Status.NodeRef.Name)
+	if upcoming.Status.NodeRef != nil {
+		identities = append(identities, nodeNamePrefix+upcoming.Status.NodeRef.Name)
 	}
 	return identities
 }
 
+// nodeIdentities returns the identities of a Node: its name, its provider ID, and the machine names in its labels.
 func nodeIdentities(node *corev1.Node) []string {
-	identities := []string{nameIdentity + node.Name}
+	identities := []string{nodeNamePrefix + node.Name}
 	if node.Spec.ProviderID != "" {
-		identities = append(identities, providerIdentity+node.Spec.ProviderID)
+		identities = append(identities, providerIDPrefix+node.Spec.ProviderID)
 	}
 	for _, label := range []string{fleetv1alpha1.LabelProvisioned, fleetv1alpha1.LabelMachine} {
-		if id := node.Labels[label]; id != "" {
-			identities = append(identities, machineIdentity+id)
+		if machineName := node.Labels[label]; machineName != "" {
+			identities = append(identities, machineNamePrefix+machineName)
 		}
 	}
 	return identities
 }
 
-// lists has a list of values for each key. It has no empty lists.
-type lists[K, V comparable] map[K][]V
+// multimap maps each key to a list of values. A key is deleted together with its last value.
+type multimap[K, V comparable] map[K][]V
 
-func (l lists[K, V]) add(key K, value V) { l[key] = append(l[key], value) }
+func (m multimap[K, V]) add(key K, value V) { m[key] = append(m[key], value) }
 
-// remove does nothing if the list lacks the value.
-func (l lists[K, V]) remove(key K, value V) {
-	list := l[key]
-	at := slices.Index(list, value)
-	switch {
-	case at < 0:
-	case len(list) == 1:
-		delete(l, key)
-	default:
-		l[key] = slices.Delete(list, at, at+1)
+// remove removes the value from the key's list. It does nothing if the value is not in the list.
+func (m multimap[K, V]) remove(key K, value V) {
+	values := m[key]
+	i := slices.Index(values, value)
+	if i < 0 {
+		return
 	}
+	if len(values) == 1 {
+		delete(m, key)
+		return
+	}
+	m[key] = slices.Delete(values, i, i+1)
 }

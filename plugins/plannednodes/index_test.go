@@ -24,8 +24,8 @@ func indexFromScratch(machines map[string]*machine) index {
 		for _, identity := range machineIdentities(m.upcoming) {
 			x.byIdentity[identity] = append(x.byIdentity[identity], m)
 		}
-		if m.node != "" {
-			x.byNode[m.node] = append(x.byNode[m.node], m)
+		if m.nodeName != "" {
+			x.byNode[m.nodeName] = append(x.byNode[m.nodeName], m)
 		}
 		for profile, count := range m.upcoming.Spec.Plan {
 			if id := (needID{profile: profile}); count > 0 {
@@ -37,7 +37,7 @@ func indexFromScratch(machines map[string]*machine) index {
 }
 
 // sameLists ignores the order in a list. The values of want are distinct.
-func sameLists[K, V comparable](got, want lists[K, V]) bool {
+func sameLists[K, V comparable](got, want multimap[K, V]) bool {
 	return maps.EqualFunc(got, want, func(got, want []V) bool {
 		return len(got) == len(want) && !slices.ContainsFunc(want, func(v V) bool { return !slices.Contains(got, v) })
 	})
@@ -85,7 +85,7 @@ func TestTheIndexEqualsOneBuiltFromScratch(t *testing.T) {
 				}
 			},
 			"time passes": func(t *rapid.T) {
-				w.clock.Step(rapid.SampledFrom([]time.Duration{time.Second, reservation, maxWait}).Draw(t, "time"))
+				w.clock.Step(rapid.SampledFrom([]time.Duration{time.Second, reservation, maxExtension}).Draw(t, "time"))
 				w.run()
 			},
 		})

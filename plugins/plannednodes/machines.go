@@ -10,169 +10,197 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// machine is a machine with a plan.
+// machine is a new machine that has a plan.
 type machine struct {
-	upcoming *fleetv1alpha1.UpcomingNode // last version
-	// announced: the UpcomingNode exists.
-	announced bool
-	places    map[string]*place // by need
-	node      string            // "" until the Node exists
-	// ready: pods can run on the Node. visible: the scheduler's snapshot shows that, too.
-	ready, visible bool
-	// due is the estimated time when the Node is ready.
-	due time.Time
-	// expires is the end of the plan; zero until the Node is ready.
-	expires time.Time
+	// upcoming is the latest version of the machine's UpcomingNode. It is kept after the UpcomingNode is deleted.
+	upcoming *fleetv1alpha1.UpcomingNode
+	// upcomingExists is true until the UpcomingNode is deleted.
+	upcomingExists bool
+	// places maps the ID of a profile to its places on this machine.
+	places map[string]*needPlaces
+
+	// nodeName is empty until the machine's Node exists.
+	nodeName string
+	// ready is true if pods can run on the Node, according to the informer.
+	ready bool
+	// readyInSnapshot is true once a scheduling attempt has also seen the ready Node in the scheduler's snapshot.
+	readyInSnapshot bool
+	// estimatedReadyAt is when the Node is expected to be ready.
+	estimatedReadyAt time.Time
+
+	// expiresAt is when the plan ends. It is zero until the Node is ready or the UpcomingNode is deleted.
+	expiresAt time.Time
+	// expired is true once the plan has ended. The machine is then no longer in the index.
 	expired bool
-	// waitsUntil is until when the plan may wait for further pods; zero until the Node is ready. open is how many places were open at the last check.
-	waitsUntil time.Time
-	open       int
+	// extendableUntil is the last time at which expiresAt may be postponed. It is zero while expiresAt is zero.
+	extendableUntil time.Time
+	// lastOpenPlaces is how many places were open at the last call of extendPlan.
+	lastOpenPlaces int
 }
 
-// place has the places of a need on a machine.
-type place struct {
-	machine         *machine
-	planned, placed int
-	// wasPending: a pod of the need was pending before the Node became ready.
-	wasPending bool
+// needPlaces counts the places for one need on one machine.
+type needPlaces struct {
+	machine *machine
+	// planned is the number of places in the plan.
+	planned int
+	// taken is the number of places that assumed or bound pods have taken.
+	taken int
+	// hadPendingPod is true if a pod of the need was pending before the Node became ready.
+	hadPendingPod bool
 }
 
-func (p *place) open() int { return p.planned - p.placed }
+// open returns the number of places that no pod has taken. It is negative if the plan has shrunk below the number of taken places.
+func (p *needPlaces) open() int { return p.planned - p.taken }
 
-// setPlan updates the places.
+// setPlan sets the number of planned places for each profile. Places that pods have already taken stay taken.
 func (m *machine) setPlan(plan map[string]int32) {
-	for _, p := range m.places {
-		p.planned = 0
+	for _, places := range m.places {
+		places.planned = 0
 	}
-	for need, n := range plan {
-		if m.places[need] == nil {
-			m.places[need] = &place{machine: m}
+	for profile, count := range plan {
+		if m.places[profile] == nil {
+			m.places[profile] = &needPlaces{machine: m}
 		}
-		m.places[need].planned = int(n)
+		m.places[profile].planned = int(count)
 	}
 }
 
-// setMachine handles a new or changed UpcomingNode, and reports whether it is new. Then its Node may already exist: nodes returns the
-// Nodes with an identity. It is called with the lock held, so that no later event of the Node is overwritten.
-func (c *plans) setMachine(un *fleetv1alpha1.UpcomingNode, nodes func(identity string) []*corev1.Node, now time.Time) (added bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	m := c.machines[un.Name]
-	if un.Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
-		c.drop(m)
+// setMachine handles a new or changed UpcomingNode, and reports whether it has added a machine.
+//
+// The Node of a new machine may already exist, so setMachine looks for it with findNodes. It holds the lock meanwhile, so that the result
+// cannot overwrite a later event of that Node.
+func (t *planTracker) setMachine(
+	upcoming *fleetv1alpha1.UpcomingNode, findNodes func(identity string) []*corev1.Node, now time.Time,
+) (added bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	m := t.machines[upcoming.Name]
+	if upcoming.Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
+		t.removeMachine(m)
 		return false
 	}
 	if m == nil {
-		if len(un.Spec.Plan) == 0 {
+		if len(upcoming.Spec.Plan) == 0 {
 			return false
 		}
-		m = &machine{upcoming: &fleetv1alpha1.UpcomingNode{}, places: map[string]*place{}, due: now}
-		c.machines[un.Name] = m
+		m = &machine{upcoming: &fleetv1alpha1.UpcomingNode{}, places: map[string]*needPlaces{}, estimatedReadyAt: now}
+		t.machines[upcoming.Name] = m
 		added = true
 	}
-	c.update(m, un)
-	if at := un.Status.EstimatedReadyTime; at != nil {
-		m.due = at.Time
+	t.updateMachine(m, upcoming)
+	if estimate := upcoming.Status.EstimatedReadyTime; estimate != nil {
+		m.estimatedReadyAt = estimate.Time
 	}
 	if added {
-		for _, identity := range machineIdentities(un) {
-			for _, node := range nodes(identity) {
-				c.setNodeOf(m, node, now)
+		for _, identity := range machineIdentities(upcoming) {
+			for _, node := range findNodes(identity) {
+				t.setMachineNode(m, node, now)
 			}
 		}
 	}
 	return added
 }
 
-// update gives a machine a new version of its UpcomingNode.
-func (c *plans) update(m *machine, un *fleetv1alpha1.UpcomingNode) {
-	m.announced = true
+// updateMachine stores a new version of the machine's UpcomingNode, and updates the machine's plan and the index.
+func (t *planTracker) updateMachine(m *machine, upcoming *fleetv1alpha1.UpcomingNode) {
+	m.upcomingExists = true
 	if m.expired {
-		m.upcoming = un
+		m.upcoming = upcoming
 		return
 	}
-	if !maps.Equal(m.upcoming.Spec.Plan, un.Spec.Plan) {
-		c.index.removePlaces(m)
-		m.setPlan(un.Spec.Plan)
-		c.index.addPlaces(m)
-		c.planChanged()
+	if !maps.Equal(m.upcoming.Spec.Plan, upcoming.Spec.Plan) {
+		t.index.removePlaces(m)
+		m.setPlan(upcoming.Spec.Plan)
+		t.index.addPlaces(m)
+		t.planChanged()
 	}
-	c.index.removeIdentities(m)
-	m.upcoming = un
-	c.index.addIdentities(m)
+	t.index.removeIdentities(m)
+	m.upcoming = upcoming
+	t.index.addIdentities(m)
 }
 
-// deleteMachine handles the deletion of an UpcomingNode: its Node is ready, or was not launched.
-func (c *plans) deleteMachine(id string, now time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	m := c.machines[id]
-	switch {
-	case m == nil:
-	case m.node == "" && m.upcoming.Status.Phase != fleetv1alpha1.UpcomingNodeReady:
-		c.drop(m)
-	default:
-		m.announced = false
-		if m.expires.IsZero() {
-			m.expires = now.Add(c.reservation)
-		}
+// deleteMachine handles the deletion of an UpcomingNode. If the launch has failed, the plan ends at once. Otherwise it stays valid until it
+// expires.
+func (t *planTracker) deleteMachine(name string, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	m := t.machines[name]
+	if m == nil {
+		return
+	}
+	launchFailed := m.nodeName == "" && m.upcoming.Status.Phase != fleetv1alpha1.UpcomingNodeReady
+	if launchFailed {
+		t.removeMachine(m)
+		return
+	}
+	m.upcomingExists = false
+	if m.expiresAt.IsZero() {
+		m.expiresAt = now.Add(t.reservationTime)
 	}
 }
 
-func (c *plans) drop(m *machine) {
-	if m != nil {
-		delete(c.machines, m.upcoming.Name)
-		c.index.remove(m)
-		c.planChanged()
+// removeMachine removes the machine and its plan. It does nothing if m is nil.
+func (t *planTracker) removeMachine(m *machine) {
+	if m == nil {
+		return
 	}
+	delete(t.machines, m.upcoming.Name)
+	t.index.remove(m)
+	t.planChanged()
 }
 
 // planChanged makes release retry pods after a plan was added, changed or removed.
-func (c *plans) planChanged() {
-	c.roomChanged()
-	c.change()
+func (t *planTracker) planChanged() {
+	t.scheduleProbes()
+	t.requestRelease()
 }
 
 // setNode handles a new or changed Node.
-func (c *plans) setNode(node *corev1.Node, now time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.roomChanged()
+func (t *planTracker) setNode(node *corev1.Node, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.scheduleProbes()
 	for _, identity := range nodeIdentities(node) {
-		for _, m := range c.index.byIdentity[identity] {
-			c.setNodeOf(m, node, now)
+		for _, m := range t.index.byIdentity[identity] {
+			t.setMachineNode(m, node, now)
 		}
 	}
 }
 
-func (c *plans) setNodeOf(m *machine, node *corev1.Node, now time.Time) {
-	if m.node != node.Name {
-		c.index.byNode.remove(m.node, m)
-		m.node = node.Name
-		c.index.byNode.add(m.node, m)
-		c.planChanged()
+// setMachineNode links the machine to its Node, and records whether the Node is ready. The reservation time starts when it first is.
+func (t *planTracker) setMachineNode(m *machine, node *corev1.Node, now time.Time) {
+	if m.nodeName != node.Name {
+		t.index.byNode.remove(m.nodeName, m)
+		m.nodeName = node.Name
+		t.index.byNode.add(m.nodeName, m)
+		t.planChanged()
 	}
-	m.ready = takesPods(c.withDevices(node), m.upcoming)
-	if m.ready && m.expires.IsZero() {
-		m.expires = now.Add(c.reservation)
+	m.ready = isReadyForPods(t.withDevices(node), m.upcoming)
+	if m.ready && m.expiresAt.IsZero() {
+		m.expiresAt = now.Add(t.reservationTime)
 	}
-	c.change()
+	t.requestRelease()
 }
 
-// takesPods reports whether pods can run on the node: it has no other taints than the UpcomingNode, and all of its resources.
-func takesPods(node *corev1.Node, upcoming *fleetv1alpha1.UpcomingNode) bool {
+// isReadyForPods reports whether the planned pods can run on the node. The node has to be schedulable, have no hard taints apart from the
+// UpcomingNode's taints, and report every resource that the UpcomingNode lists.
+func isReadyForPods(node *corev1.Node, upcoming *fleetv1alpha1.UpcomingNode) bool {
 	if node.Spec.Unschedulable || node.DeletionTimestamp != nil {
 		return false
 	}
 	for i := range node.Spec.Taints {
 		taint := &node.Spec.Taints[i]
-		if taint.Effect != corev1.TaintEffectPreferNoSchedule &&
-			!slices.ContainsFunc(upcoming.Spec.Taints, func(t corev1.Taint) bool { return t.MatchTaint(taint) }) {
+		if taint.Effect == corev1.TaintEffectPreferNoSchedule {
+			continue
+		}
+		isExpected := slices.ContainsFunc(upcoming.Spec.Taints, func(expected corev1.Taint) bool { return expected.MatchTaint(taint) })
+		if !isExpected {
 			return false
 		}
 	}
 	for name, expected := range upcoming.Spec.Resources {
-		if reported := node.Status.Allocatable[name]; !expected.IsZero() && reported.IsZero() {
+		reported := node.Status.Allocatable[name]
+		if !expected.IsZero() && reported.IsZero() {
 			return false
 		}
 	}
@@ -180,10 +208,10 @@ func takesPods(node *corev1.Node, upcoming *fleetv1alpha1.UpcomingNode) bool {
 }
 
 // deleteNode handles the deletion of a Node.
-func (c *plans) deleteNode(name string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, m := range slices.Clone(c.index.byNode[name]) {
-		c.drop(m)
+func (t *planTracker) deleteNode(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, m := range slices.Clone(t.index.byNode[name]) {
+		t.removeMachine(m)
 	}
 }

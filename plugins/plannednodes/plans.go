@@ -1,9 +1,6 @@
 package plannednodes
 
 import (
-	"cmp"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -15,382 +12,328 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// plans has the plans of new machines, and the pending pods. It decides on which nodes a pod can be scheduled, and when it is retried. It
-// does no I/O, has no clock, and is safe for concurrent use.
+// planTracker tracks the plans of new machines, and the pending pods. It decides on which nodes a pod can be scheduled, and when the pod is
+// retried. It does no I/O, has no clock, and is safe for concurrent use.
 //
-// A plan has a number of places for each need. A place is open until a pod of the need is assumed on the node. It can be any pod of the need.
-//
-// machines.go and pods.go apply the events of informers, index.go finds plans, expiry.go ends them, and this file has the other decisions.
-type plans struct {
-	// reservation is how long a plan is valid after the node became ready.
-	reservation time.Duration
-	// changed signals that release has to be called.
-	changed chan struct{}
-	// withDevices adds the devices of a node to its allocatable resources.
+// This file has the methods that the extension points call. machines.go and pods.go apply the events of informers, release.go chooses the
+// pods to retry, and expiry.go ends plans.
+type planTracker struct {
+	// reservationTime is how long a plan is valid after its node became ready.
+	reservationTime time.Duration
+	// releaseRequests receives a value when release should be called without delay.
+	releaseRequests chan struct{}
+	// withDevices returns the node with its devices added to its allocatable resources.
 	withDevices func(*corev1.Node) *corev1.Node
-	// groupCycles: the scheduler tries all pods of a PodGroup of Kubernetes in one cycle.
-	groupCycles bool
+	// groupCyclesEnabled is true if the scheduler tries all pods of an in-tree PodGroup in one cycle.
+	groupCyclesEnabled bool
 
-	mu       sync.RWMutex
-	machines map[string]*machine // by id, which is the name of the UpcomingNode
+	mu sync.RWMutex
+	// machines maps the name of an UpcomingNode to its machine.
+	machines map[string]*machine
 	index    index
-	needs    map[needID]*need // of pending pods
-	pods     map[types.UID]*pod
+	// needs holds the needs that have at least one pending pod.
+	needs map[needID]*need
+	pods  map[types.UID]*trackedPod
 
-	// probes is how many more times to retry pods because resources became free. probed is when such a pod was last activated or tried.
-	probes int
-	probed time.Time
-	// probeTried: the scheduler has tried such a pod since the last call of release.
-	probeTried bool
+	// probeRoundsLeft is how many more times release will probe each need because resources became free.
+	probeRoundsLeft int
+	// lastProbeAt is the last time that a probe was released, or that release noticed that the scheduler had tried one.
+	lastProbeAt time.Time
+	// probeAttempted is true if the scheduler has tried a probe since the last call of release.
+	probeAttempted bool
 }
 
-const (
-	// probePeriod is the shortest time from the end of one retry because resources became free to the next. Without this pause, a slow
-	// scheduler would never get to the end of its queue, where Coscheduling puts a gang that has failed.
-	probePeriod = time.Second
-	// releaseTimeout is after how long another pod is released if an activated one was not tried.
-	releaseTimeout = 10 * time.Second
-	// patience is how long pods are kept off a retiring node unless a machine is launched for them. It is less than the autoscaler's settle
-	// time, after which it would suspect a rule that it does not know.
-	patience = 10 * time.Second
-)
-
-func newPlans(reservation time.Duration) *plans {
-	return &plans{
-		reservation: reservation,
-		withDevices: func(node *corev1.Node) *corev1.Node { return node },
-		changed:     make(chan struct{}, 1),
-		machines:    map[string]*machine{},
-		index:       newIndex(),
-		needs:       map[needID]*need{},
-		pods:        map[types.UID]*pod{},
+func newPlanTracker(reservationTime time.Duration) *planTracker {
+	return &planTracker{
+		reservationTime: reservationTime,
+		releaseRequests: make(chan struct{}, 1),
+		withDevices:     func(node *corev1.Node) *corev1.Node { return node },
+		machines:        map[string]*machine{},
+		index:           newIndex(),
+		needs:           map[needID]*need{},
+		pods:            map[types.UID]*trackedPod{},
 	}
 }
 
-func (c *plans) change() {
-	select {
-	case c.changed <- struct{}{}:
-	default:
-	}
-}
-
-// places returns the number of places that pods of the need can take now. coming: there will be more.
-func (c *plans) places(need needID, now time.Time) (open int, coming bool) {
-	for _, p := range c.index.byNeed[need] {
-		m := p.machine
-		switch left := p.open(); {
-		case left <= 0:
-		case !m.ready:
-			coming = coming || !now.After(m.due.Add(c.reservation))
-		case m.visible:
-			open += left
-		default:
-			open++ // for one pod, whose attempt shows whether the node is visible
-			coming = true
-		}
-	}
-	return open, coming
-}
-
-// groupActivations returns 1 when the last machine with a place for the need has become ready, and otherwise 0.
-func (c *plans) groupActivations(n *need) int {
-	wasComplete := n.complete
-	n.complete = len(c.index.byNeed[n.needID]) > 0
-	for _, p := range c.index.byNeed[n.needID] {
-		n.complete = n.complete && p.machine.ready
-	}
-	if n.complete && !wasComplete {
-		return 1
-	}
-	return 0
-}
-
-// hold reports whether to keep the pod out of the queue, because the machine with its place is not ready, or because another pod of the
-// need is being retried. Otherwise thousands of pods that wait for the same nodes would be retried for each new node, and delay others.
-//
-// Only pods that have failed and have a CapacityRequest are kept out. Members of a group are not, as they are scheduled together, nor are
-// nominated pods, nor those that have to be tried on all nodes next.
-func (c *plans) hold(queued *corev1.Pod, now time.Time) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p := c.pods[queued.UID]
-	if p == nil || p.need.grouped || !p.requested || p.waits == restricted || !p.released.IsZero() ||
-		queued.Status.NominatedNodeName != "" {
-		return false
-	}
-	others := len(p.need.failed)
-	if p.waits == failed {
-		others--
-	}
-	switch _, coming := c.places(p.need.needID, now); {
-	case coming:
-		p.wait(held)
-	case others > 0:
-		p.wait(heldForOther)
-	default:
-		return false
-	}
-	return true
-}
-
-// attempt handles the start of a scheduling attempt, and returns the nodes with an open place for the pod. lookUp returns a node of the
-// scheduler's snapshot, or nil, and whether a pod with the requests fits there. planned is false if no node has a valid plan; then the
-// plugin is skipped.
-func (c *plans) attempt(
-	uid types.UID, lookUp func(node string, requests capacity.Resources) (*corev1.Node, bool),
-) (own sets.Set[string], planned bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p := c.pods[uid]
-	planned = len(c.index.byNode) > 0
-	if p == nil {
-		return nil, planned
-	}
-	c.probeTried = c.probeTried || p.isProbe
-	if p.waits == restricted {
-		c.refuse(p) // it did not fit on the nodes of the last attempt
-	}
-	p.wait(failed) // until it is assumed
-	if p.need.inGroupCycle {
-		return nil, planned
-	}
-	full := false
-	own = sets.New[string]()
-	for _, place := range c.index.byNeed[p.need.needID] {
-		m := place.machine
-		if !m.ready || place.open() <= 0 {
+// countPlaces returns the number of places that pods of the need can take now. moreComing is true if more places will become usable soon.
+func (t *planTracker) countPlaces(id needID, now time.Time) (usable int, moreComing bool) {
+	for _, places := range t.index.byNeed[id] {
+		if places.open() <= 0 {
 			continue
 		}
-		node, fits := lookUp(m.node, p.need.requests)
-		if node == nil || (!m.visible && !takesPods(c.withDevices(node), m.upcoming)) {
-			continue // the snapshot is not up to date
+		m := places.machine
+		switch {
+		case !m.ready:
+			overdue := now.After(m.estimatedReadyAt.Add(t.reservationTime))
+			if !overdue {
+				moreComing = true
+			}
+		case m.readyInSnapshot:
+			usable += places.open()
+		default:
+			// Count only one place for now. The attempt of one pod will show whether the snapshot has the node.
+			usable++
+			moreComing = true
 		}
-		if !m.visible {
-			m.visible = true
-			c.change()
+	}
+	return usable, moreComing
+}
+
+// tryHold decides whether to keep the pod out of the queue. If so, it records the reason and returns true.
+//
+// A pod is held while the machine with its place is not ready, or while another pod of its need is being retried. Otherwise each new node
+// would cause a retry of thousands of pods that wait for the same nodes, and that would delay other pods.
+func (t *planTracker) tryHold(pod *corev1.Pod, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.pods[pod.UID]
+	isNominated := pod.Status.NominatedNodeName != ""
+	if p == nil || isNominated {
+		return false
+	}
+	if !p.canBeHeld() {
+		return false
+	}
+	if _, moreComing := t.countPlaces(p.need.needID, now); moreComing {
+		p.setWaitReason(heldForMachine)
+		return true
+	}
+	otherRetriedPods := len(p.need.retriedByQueue)
+	if p.waitReason == attemptFailed {
+		otherRetriedPods--
+	}
+	if otherRetriedPods > 0 {
+		p.setWaitReason(heldForOtherPod)
+		return true
+	}
+	return false
+}
+
+// canBeHeld reports whether PreEnqueue may keep the pod out of the queue.
+func (p *trackedPod) canBeHeld() bool {
+	switch {
+	case !p.hasRequest:
+		return false // the pod has to fail first, so that it gets a CapacityRequest
+	case p.need.isGroup:
+		return false // the members of a group are scheduled together
+	case p.waitReason == restrictedToPlaces:
+		return false // the pod has to be tried on all nodes next
+	}
+	return !p.isReleased()
+}
+
+// A nodeChecker returns a node from the scheduler's snapshot, and whether a pod with the requests fits on it. The node is nil if the
+// snapshot does not have it.
+type nodeChecker func(nodeName string, requests capacity.Resources) (node *corev1.Node, fits bool)
+
+// startAttempt records that the scheduler is trying the pod. It returns the nodes that have an open place for the pod, and whether any node
+// of the cluster has a valid plan.
+func (t *planTracker) startAttempt(uid types.UID, checkNode nodeChecker) (plannedNodes sets.Set[string], anyNodeHasPlan bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	anyNodeHasPlan = len(t.index.byNode) > 0
+	p := t.pods[uid]
+	if p == nil {
+		return nil, anyNodeHasPlan
+	}
+	if p.isProbe {
+		t.probeAttempted = true
+	}
+	if p.waitReason == restrictedToPlaces {
+		t.markRefused(p) // the previous attempt has failed on all nodes with a place for the pod
+	}
+	p.setWaitReason(attemptFailed) // if the attempt succeeds, assume resets this
+	if p.need.inGroupCycle {
+		return nil, anyNodeHasPlan
+	}
+	plannedNodes, foundFullNode := t.findPlannedNodes(p.need, checkNode)
+	if len(plannedNodes) > 0 {
+		p.setWaitReason(restrictedToPlaces)
+	} else if foundFullNode {
+		t.markRefused(p)
+	}
+	return plannedNodes, anyNodeHasPlan
+}
+
+// findPlannedNodes returns the ready nodes that have an open place and enough free resources for a pod of the need. foundFullNode is true
+// if some node has an open place, but lacks the resources.
+func (t *planTracker) findPlannedNodes(n *need, checkNode nodeChecker) (nodeNames sets.Set[string], foundFullNode bool) {
+	nodeNames = sets.New[string]()
+	for _, places := range t.index.byNeed[n.needID] {
+		m := places.machine
+		if !m.ready || places.open() <= 0 {
+			continue
+		}
+		node, fits := checkNode(m.nodeName, n.requests)
+		if node == nil {
+			continue // the snapshot does not have the node yet
+		}
+		if !m.readyInSnapshot {
+			if !isReadyForPods(t.withDevices(node), m.upcoming) {
+				continue // the snapshot has an old version of the node
+			}
+			m.readyInSnapshot = true
+			t.requestRelease()
 		}
 		if fits {
-			own.Insert(m.node)
+			nodeNames.Insert(m.nodeName)
+		} else {
+			foundFullNode = true
 		}
-		full = full || !fits
 	}
-	switch {
-	case len(own) > 0:
-		p.wait(restricted)
-	case full:
-		c.refuse(p) // the node is full
-	}
-	return own, planned
+	return nodeNames, foundFullNode
 }
 
-func (c *plans) refuse(p *pod) {
-	c.setNeed(p, needID{profile: p.need.profile, refused: true}, p.need.grouped)
+// markRefused records that the pod did not fit on the nodes with a place for it. From then on it is treated like a pod without a plan.
+func (t *planTracker) markRefused(p *trackedPod) {
+	t.setNeed(p, needID{profile: p.need.profile, refused: true}, p.need.isGroup)
 }
 
-// kept returns the pod's requests, and the resources and number of places that are reserved on the node for pending pods of the same or a
-// higher priority.
-func (c *plans) kept(node string, pod *corev1.Pod) (requests, room capacity.Resources, pods int) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	m := c.index.machineOn(node)
+// reservedForOthers returns the resources that the pod must leave free on the node, and the number of pods that they are reserved for. Only
+// pending pods with another profile and at least the same priority count.
+//
+// It also returns the pod's own requests, which the tracker usually has cached. All results are zero if the node has no plan.
+func (t *planTracker) reservedForOthers(nodeName string, pod *corev1.Pod) (requests, reserved capacity.Resources, reservedPods int) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	m := t.index.machineOfNode(nodeName)
 	if m == nil {
 		return nil, nil, 0
 	}
-	own := ""
-	if p := c.pods[pod.UID]; p != nil {
-		own = p.need.profile
+	podProfile := ""
+	if p := t.pods[pod.UID]; p != nil {
+		podProfile = p.need.profile
 		requests = p.need.requests
 	} else {
 		requests = capacity.RequestsOf(&pod.Spec)
 	}
-	priority := corev1helpers.PodPriority(pod)
-	for id, place := range m.places {
-		if place.open() <= 0 || id == own {
+	podPriority := corev1helpers.PodPriority(pod)
+	for profile, places := range m.places {
+		if places.open() <= 0 || profile == podProfile {
 			continue
 		}
-		n, pending := c.awaiting(id)
-		if n == nil || n.priority < priority {
+		otherNeed, waitingPods := t.needWaitingForPlaces(profile)
+		if otherNeed == nil || otherNeed.priority < podPriority {
 			continue
 		}
-		count := min(place.open(), pending)
-		if room == nil {
-			room = capacity.Resources{}
+		count := min(places.open(), waitingPods)
+		if reserved == nil {
+			reserved = capacity.Resources{}
 		}
-		for name, amount := range n.requests {
-			room[name] += amount * int64(count)
+		for name, amount := range otherNeed.requests {
+			reserved[name] += amount * int64(count)
 		}
-		pods += count
+		reservedPods += count
 	}
-	return requests, room, pods
+	return requests, reserved, reservedPods
 }
 
-// awaiting returns a need with the profile, and the number of pods that may still take its places. The need is nil if there are none.
-func (c *plans) awaiting(profile string) (n *need, pods int) {
-	n = c.needs[needID{profile: profile}]
+// needWaitingForPlaces returns a need with the profile, and the number of pending pods that may still take the profile's places. It returns
+// nil if there are no such pods.
+func (t *planTracker) needWaitingForPlaces(profile string) (n *need, podCount int) {
+	n = t.needs[needID{profile: profile}]
 	if n != nil {
-		pods = len(n.pods)
+		podCount = len(n.pending)
 	}
-	if refused := c.needs[needID{profile: profile, refused: true}]; refused != nil && refused.followsOthers {
+	// Refused pods keep their places if they depend on other pods, because they may fit once those pods are scheduled.
+	refused := t.needs[needID{profile: profile, refused: true}]
+	if refused != nil && refused.dependsOnOtherPods {
 		n = refused
-		pods += len(refused.pods)
+		podCount += len(refused.pending)
 	}
-	return n, pods
+	return n, podCount
 }
 
-// reject records that Filter rejected a node for the pod, so that release retries the pod when resources are free.
-func (c *plans) reject(uid types.UID) {
-	c.mu.RLock()
-	p := c.pods[uid]
-	known := p == nil || p.waits == rejected // for another node
-	c.mu.RUnlock()
-	if known {
+// markRejected records that Filter rejected a node for the pod, so that release retries the pod when resources become free.
+func (t *planTracker) markRejected(uid types.UID) {
+	// Filter calls this for many nodes in parallel. Only the first call needs the write lock.
+	t.mu.RLock()
+	p := t.pods[uid]
+	needsUpdate := p != nil && p.waitReason != rejectedByFilter
+	t.mu.RUnlock()
+	if !needsUpdate {
 		return
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p := c.pods[uid]; p != nil {
-		p.wait(rejected)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.pods[uid]; p != nil {
+		p.setWaitReason(rejectedByFilter)
 	}
 }
 
-// postpone reports whether the pod can wait for a better node than a retiring one. If so, release retries it when a node changes, or when it
-// has waited for long enough.
-func (c *plans) postpone(uid types.UID, now time.Time) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p := c.pods[uid]
-	if p == nil || p.need.lapsed || p.need.refused {
+// tryDefer decides whether the pod can wait for a better node than a retiring one. If so, it records that and returns true. release then
+// retries the pod when a node changes, or after maxDeferral.
+func (t *planTracker) tryDefer(uid types.UID, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.pods[uid]
+	if p == nil {
 		return false
 	}
-	if !p.need.deferred {
-		p.need.deferred = true
+	if p.need.deferralEnded || p.need.refused {
+		return false
+	}
+	if !p.need.deferralStarted {
+		p.need.deferralStarted = true
 		p.need.deferredAt = now
 	}
-	p.wait(rejected)
+	p.setWaitReason(rejectedByFilter)
 	return true
 }
 
 // assume records that the pod is assumed on the node.
-func (c *plans) assume(uid types.UID, node string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p := c.pods[uid]; p != nil {
-		c.assign(p, node)
+func (t *planTracker) assume(uid types.UID, nodeName string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.pods[uid]; p != nil {
+		t.assignToNode(p, nodeName)
 	}
 }
 
-// assign assigns the pod to the node, and to an open place of its need. If no place is open, other pods of the need may fit there, too.
-func (c *plans) assign(p *pod, node string) {
+// assignToNode marks the pod as assumed. If the node has an open place for the pod's need, the pod takes it.
+func (t *planTracker) assignToNode(p *trackedPod, nodeName string) {
 	if p.assumed {
 		return
 	}
-	c.removePending(p)
-	p.wait(none)
+	t.removePending(p)
+	p.setWaitReason(notWaiting)
 	p.assumed = true
-	place := (*place)(nil)
-	if m := c.index.machineOn(node); m != nil {
-		place = m.places[p.need.profile]
+
+	var places *needPlaces
+	if m := t.index.machineOfNode(nodeName); m != nil {
+		places = m.places[p.need.profile]
 	}
-	if place != nil && place.open() > 0 {
-		p.on = place
-		place.placed++
-	} else if len(p.need.waiting) > 0 && !p.need.inGroupCycle {
-		p.need.foundRoom = true
-		c.change()
+	if places != nil && places.open() > 0 {
+		p.takenFrom = places
+		places.taken++
+		return
+	}
+	// The pod has found room without a place, so another pod of its need may fit too.
+	if len(p.need.awaitingRelease) > 0 && !p.need.inGroupCycle {
+		p.need.probeRequested = true
+		t.requestRelease()
 	}
 }
 
-func (c *plans) freePlace(p *pod) {
+// unassignFromNode marks the pod as not assumed, and frees its place if it has one.
+func (t *planTracker) unassignFromNode(p *trackedPod) {
 	if p.assumed && !p.need.inGroupCycle {
-		c.roomChanged()
+		t.scheduleProbes()
 	}
-	if p.on != nil {
-		p.on.placed--
+	if p.takenFrom != nil {
+		p.takenFrom.taken--
 	}
 	p.assumed = false
-	p.on = nil
+	p.takenFrom = nil
 }
 
 // unassume reverts assume.
-func (c *plans) unassume(uid types.UID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p := c.pods[uid]; p != nil && p.assumed {
-		c.freePlace(p)
-		c.addPending(p)
-		c.change()
+func (t *planTracker) unassume(uid types.UID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.pods[uid]; p != nil && p.assumed {
+		t.unassignFromNode(p)
+		t.addPending(p)
+		t.requestRelease()
 	}
-}
-
-// release removes expired plans and returns the pods to activate:
-//
-//   - for each need, as many as it has open places, including pods in back-off;
-//   - pods that were kept out of the queue for places that will not exist;
-//   - when resources became free, all nominated pods and one pod of each need; if it is scheduled, the next one.
-func (c *plans) release(now time.Time) []*corev1.Pod {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.expire(now)
-	if c.probeTried {
-		c.probed = now
-		c.probeTried = false
-	}
-	roomChanged := c.probes > 0 && now.Sub(c.probed) >= probePeriod
-	if roomChanged {
-		c.probes--
-		c.probed = now
-	}
-	var out []*corev1.Pod
-	for _, n := range c.needs {
-		open, coming := c.places(n.needID, now)
-		if n.inGroupCycle {
-			open = c.groupActivations(n)
-		}
-		if n.deferred && !n.lapsed && !coming && now.Sub(n.deferredAt) >= patience {
-			n.lapsed = true
-			n.foundRoom = true
-		}
-		pods := slices.Collect(maps.Values(n.waiting))
-		if open > 0 {
-			pods = slices.AppendSeq(pods, maps.Values(n.failed))
-		}
-		for _, p := range pods {
-			switch {
-			case p.released.IsZero():
-			case now.Sub(p.released) >= releaseTimeout: // another plugin keeps it out of the queue
-				p.released = time.Time{}
-				c.roomChanged()
-			default:
-				open--
-			}
-		}
-		probe := roomChanged || n.foundRoom
-		n.foundRoom = false
-		if open > 0 || probe {
-			// The oldest pods get the places. With the order of the maps, a simulation could not be repeated.
-			slices.SortFunc(pods, func(a, b *pod) int {
-				return cmp.Or(a.pod.CreationTimestamp.Compare(b.pod.CreationTimestamp.Time), cmp.Compare(a.pod.UID, b.pod.UID))
-			})
-		}
-		for _, p := range pods {
-			switch {
-			case !p.released.IsZero():
-				continue
-			case p.waits == held && !coming:
-			case open > 0:
-				open--
-			case p.waits == failed:
-				continue
-			case roomChanged && p.pod.Status.NominatedNodeName != "":
-			case probe:
-				probe = false
-				p.isProbe = roomChanged
-			default:
-				continue
-			}
-			p.released = now
-			out = append(out, p.pod)
-		}
-	}
-	return out
 }

@@ -82,7 +82,7 @@ func TestPods(t *testing.T) {
 			w.node("a", "8")
 			w.announce("b", small, 1)
 			w.node("b", "1")
-			w.wait(maxWait + reservation)
+			w.wait(maxExtension + reservation)
 			w.create(small)
 			expect(t, w, "small", "a")
 		}},
@@ -108,7 +108,7 @@ func TestPods(t *testing.T) {
 		}},
 		{"of a PodGroup keep their places, but are not retried for them until the group fits", func(t *testing.T, w *world) {
 			plans := w.plugin.plans
-			plans.groupCycles = true
+			plans.groupCyclesEnabled = true
 			first := cpuPod("first", "8").SchedulingGroup("g")
 			second := cpuPod("second", "8").SchedulingGroup("g")
 			w.ignore(first)
@@ -117,9 +117,9 @@ func TestPods(t *testing.T) {
 			w.announce("b", first, 1)
 			w.node("a", "8")
 			noNode := func(string, capacity.Resources) (*corev1.Node, bool) { return nil, false }
-			plans.attempt(first.Obj().UID, noNode)
+			plans.startAttempt(first.Obj().UID, noNode)
 			plans.assume(first.Obj().UID, "a")
-			plans.attempt(second.Obj().UID, noNode)
+			plans.startAttempt(second.Obj().UID, noNode)
 			plans.unassume(first.Obj().UID)
 			if retried := plans.release(w.clock.Now()); len(retried) > 0 {
 				t.Errorf("%s is activated at once", retried[0].Name)
@@ -545,7 +545,7 @@ func TestUnreserveAfterAResize(t *testing.T) {
 	resized.Generation++
 	w.plugin.setPod(small.Obj(), resized)
 	w.plugin.Unreserve(t.Context(), nil, resized, "a")
-	if open, _ := w.plugin.plans.places(needID{profile: needOf(small.Obj())}, w.clock.Now()); open != 1 {
+	if open, _ := w.plugin.plans.countPlaces(needID{profile: needOf(small.Obj())}, w.clock.Now()); open != 1 {
 		t.Errorf("%d open places", open)
 	}
 }
@@ -559,7 +559,7 @@ func TestDeletedPodFreesItsPlace(t *testing.T) {
 	w.plugin.Reserve(t.Context(), nil, small, "a")
 	w.plugin.deletePod(small)
 	w.plugin.Unreserve(t.Context(), nil, small, "a")
-	if open, _ := w.plugin.plans.places(needID{profile: needOf(small)}, w.clock.Now()); open != 1 {
+	if open, _ := w.plugin.plans.countPlaces(needID{profile: needOf(small)}, w.clock.Now()); open != 1 {
 		t.Errorf("%d open places", open)
 	}
 }
@@ -579,7 +579,7 @@ func TestNodeTakesPods(t *testing.T) {
 		{"cordoned", node().Unschedulable(), false},
 		{"before its device plugin reports", builders.Node("n").Allocatable("cpu", "4"), false},
 	} {
-		if got := takesPods(c.node.Obj(), announced); got != c.want {
+		if got := isReadyForPods(c.node.Obj(), announced); got != c.want {
 			t.Errorf("a node %s: %v, want %v", c.name, got, c.want)
 		}
 	}

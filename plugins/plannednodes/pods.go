@@ -11,217 +11,282 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// needID identifies a need by its profile. refused: the pods did not fit on the nodes with places for them. As plans have no such needs,
-// these pods are treated like pods without a plan. If they follow others, their room stays reserved.
+// needID identifies a need.
 type needID struct {
+	// profile is the ID of the pods' capacity.Profile.
 	profile string
+	// refused is true for pods that did not fit on the nodes with places for them. No plan has places for a refused need, so these pods are
+	// treated like pods without a plan. Their room only stays reserved if need.dependsOnOtherPods is true.
 	refused bool
 }
 
-// need has the pending pods with the same profile.
+// need holds the pending pods that have the same profile.
 type need struct {
 	needID
 	priority int32
+	// requests are the resource requests of one pod.
 	requests capacity.Resources
-	// grouped: the pods are members of one group.
-	grouped bool
-	// inGroupCycle: one attempt tries all members, in each domain, and frees their places again unless enough fit. So their places are
-	// reserved, but a free one neither restricts nor activates them: that would retry the group without a pause until its last node is ready.
-	inGroupCycle bool
-	// complete: the group was activated, as all machines with its places are ready.
-	complete bool
-	// followsOthers: a node may refuse the pods only until other pods have their nodes.
-	followsOthers bool
+	// dependsOnOtherPods is true if a node that rejects the pods now may accept them after other pods are scheduled.
+	dependsOnOtherPods bool
 
-	pods    map[types.UID]*pod // pending
-	waiting map[types.UID]*pod // of these, the ones that need a call of release
-	failed  map[types.UID]*pod // of these, the ones that kube-scheduler's queue retries
-	// foundRoom: one of the pods was scheduled without a place, so another one may fit, too.
-	foundRoom bool
-	// deferred: since deferredAt the pods are kept off retiring nodes that they would waste. lapsed: that has ended.
-	deferred, lapsed bool
-	deferredAt       time.Time
+	// isGroup is true if the pods are members of one group.
+	isGroup bool
+	// inGroupCycle is true if the scheduler tries all the pods in one cycle, as an in-tree PodGroup. Such a cycle assumes the members in
+	// one domain after another, and reverts that unless enough of them fit.
+	//
+	// The plugin reserves the places of these pods, but does not restrict the pods to them. It also does not release a pod for each open
+	// place, because the group would then be retried without a pause until its last node is ready.
+	inGroupCycle bool
+	// allMachinesReady is true if all machines with places for the group were ready at the last call of release. It is only used if
+	// inGroupCycle is true.
+	allMachinesReady bool
+
+	// pending holds all pending pods of the need.
+	pending map[types.UID]*trackedPod
+	// awaitingRelease holds the pending pods that this plugin has to activate.
+	awaitingRelease map[types.UID]*trackedPod
+	// retriedByQueue holds the pending pods that the scheduler's queue retries by itself.
+	retriedByQueue map[types.UID]*trackedPod
+	// probeRequested is true if the next call of release should activate one pod without a place. It is set when a pod of the need has
+	// found room without a place, and when the deferral ends.
+	probeRequested bool
+
+	// deferralStarted is true once Filter has kept a pod of the need off a large retiring node. deferredAt is when that first happened.
+	deferralStarted bool
+	deferredAt      time.Time
+	// deferralEnded is true once the pods have waited long enough, and may use retiring nodes.
+	deferralEnded bool
 }
 
-// pod is a pending pod, or one that is assumed on a node and not yet bound.
-type pod struct {
+// trackedPod is a pod that is pending, or that is assumed on a node and not yet bound.
+type trackedPod struct {
 	pod  *corev1.Pod
 	need *need
-	// requested: the pod has a CapacityRequest.
-	requested bool
-	// waits is why the pod is not being tried. released is when it was activated; zero after the attempt.
-	waits    reason
-	released time.Time
-	// isProbe: it was activated because resources became free.
+	// hasRequest is true if the pod has a CapacityRequest.
+	hasRequest bool
+	waitReason waitReason
+	// releasedAt is when the plugin activated the pod. It is reset to zero when the scheduler tries the pod.
+	releasedAt time.Time
+	// isProbe is true if the pod was activated because resources became free.
 	isProbe bool
-	// assumed: the pod has a node. on is its place there, if any.
+	// assumed is true if the scheduler has chosen a node for the pod.
 	assumed bool
-	on      *place
+	// takenFrom points to the places of which the assumed pod has taken one. It is nil if the pod has no place.
+	takenFrom *needPlaces
 }
 
-// reason is why a pod is not being tried. kube-scheduler's queue retries pods by itself only if the reason is failed.
-type reason int
+// isReleased reports whether the plugin has activated the pod, and is waiting for the scheduler to try it.
+func (p *trackedPod) isReleased() bool { return !p.releasedAt.IsZero() }
+
+// waitReason says why a pending pod is waiting.
+type waitReason int
 
 const (
-	none         reason = iota
-	failed              // the pod fitted on no node
-	held                // PreEnqueue keeps the pod out of the queue until the machine with its place is ready
-	heldForOther        // PreEnqueue keeps the pod out of the queue, as another pod of the need is retried
-	restricted          // the last attempt was restricted to the nodes that have a place for the pod
-	rejected            // Filter rejected a node for the pod
+	// notWaiting means that the pod has not been tried yet, or that its last attempt has found a node.
+	notWaiting waitReason = iota
+	// attemptFailed means that the pod fit on no node. This is the only reason for which the scheduler's queue retries a pod by itself.
+	attemptFailed
+	// heldForMachine means that PreEnqueue keeps the pod out of the queue until the machine with its place is ready.
+	heldForMachine
+	// heldForOtherPod means that PreEnqueue keeps the pod out of the queue while another pod of its need is retried.
+	heldForOtherPod
+	// restrictedToPlaces means that the pod's last attempt only tried the nodes with a place for it.
+	restrictedToPlaces
+	// rejectedByFilter means that this plugin's Filter has rejected a node for the pod.
+	rejectedByFilter
 )
 
-// podLeftNode handles the deletion of a bound pod.
-func (c *plans) podLeftNode() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.roomChanged()
+// setWaitReason records why the pod is waiting. The pod then no longer counts as released.
+func (p *trackedPod) setWaitReason(reason waitReason) {
+	p.waitReason = reason
+	p.releasedAt = time.Time{}
+	p.isProbe = false
+	if !p.assumed {
+		p.need.indexByWaitReason(p)
+	}
 }
 
-// roomChanged makes release retry pods, as resources became free. They are retried twice, as the scheduler's cache may be behind this plugin.
-func (c *plans) roomChanged() { c.probes = 2 }
+// indexByWaitReason moves the pod to the map that matches its waitReason. A pod that is not waiting is in neither map.
+func (n *need) indexByWaitReason(p *trackedPod) {
+	delete(n.awaitingRelease, p.pod.UID)
+	delete(n.retriedByQueue, p.pod.UID)
+	if p.waitReason == attemptFailed {
+		n.retriedByQueue[p.pod.UID] = p
+	} else if p.waitReason != notWaiting {
+		n.awaitingRelease[p.pod.UID] = p
+	}
+}
+
+// podLeftNode handles the deletion of a bound pod.
+func (t *planTracker) podLeftNode() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.scheduleProbes()
+}
 
 // setPod handles a new or changed pod.
-func (c *plans) setPod(p *corev1.Pod) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	known := c.pods[p.UID]
+func (t *planTracker) setPod(pod *corev1.Pod) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	tracked := t.pods[pod.UID]
 	switch {
-	case p.Spec.NodeName != "":
-		if known != nil {
-			c.assign(known, p.Spec.NodeName)
-			c.dropPod(known)
+	case pod.Spec.NodeName != "":
+		if tracked != nil {
+			t.assignToNode(tracked, pod.Spec.NodeName)
+			t.untrack(tracked)
 		}
-	case p.DeletionTimestamp != nil, capacity.IsTerminal(p), capacity.IsDaemonPod(p), len(p.Spec.SchedulingGates) > 0:
-		c.forget(known)
-	case known != nil && known.assumed: // if it fails, unassume handles it
-	case known != nil && known.pod.Generation == p.Generation:
-		known.pod = p
-	default: // new or, for example, resized
-		if known == nil {
-			known = &pod{}
-			c.pods[p.UID] = known
-		}
-		known.pod = p
-		known.requested = false
-		profile := capacity.ProfileOfPod(p)
-		c.setNeed(known, needID{profile: profile.ID()}, profile.Group != nil)
+	case !canUsePlace(pod):
+		t.forgetPod(tracked)
+	case tracked == nil:
+		tracked = &trackedPod{}
+		t.pods[pod.UID] = tracked
+		t.setPodSpec(tracked, pod)
+	case tracked.assumed:
+		// Ignore the change. If binding fails, unassume makes the pod pending again.
+	case tracked.pod.Generation != pod.Generation:
+		t.setPodSpec(tracked, pod) // for example, the pod was resized
+	default:
+		tracked.pod = pod
 	}
+}
+
+// canUsePlace reports whether a pod without a node can take a place of a plan.
+func canUsePlace(pod *corev1.Pod) bool {
+	if pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
+		return false
+	}
+	return !capacity.IsDaemonPod(pod) && len(pod.Spec.SchedulingGates) == 0
+}
+
+// setPodSpec handles a pod whose spec is new or has changed. It puts the pod into the need for that spec. An earlier CapacityRequest no
+// longer counts.
+func (t *planTracker) setPodSpec(tracked *trackedPod, pod *corev1.Pod) {
+	tracked.pod = pod
+	tracked.hasRequest = false
+	profile := capacity.ProfileOfPod(pod)
+	t.setNeed(tracked, needID{profile: profile.ID()}, profile.Group != nil)
 }
 
 // deletePod handles the deletion of a pod.
-func (c *plans) deletePod(uid types.UID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.forget(c.pods[uid])
+func (t *planTracker) deletePod(uid types.UID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.forgetPod(t.pods[uid])
 }
 
-func (c *plans) forget(p *pod) {
-	if p != nil {
-		c.removePending(p)
-		c.freePlace(p)
-		c.dropPod(p)
+// forgetPod removes a pod that will not be scheduled, and frees its place. It does nothing if p is nil.
+func (t *planTracker) forgetPod(p *trackedPod) {
+	if p == nil {
+		return
 	}
+	t.removePending(p)
+	t.unassignFromNode(p)
+	t.untrack(p)
 }
 
-// dropPod removes a bound or deleted pod. Only now does the member of a PodGroup change the room of others: its attempts are trials.
-func (c *plans) dropPod(p *pod) {
-	delete(c.pods, p.pod.UID)
+// untrack removes a bound or deleted pod from t.pods.
+func (t *planTracker) untrack(p *trackedPod) {
+	delete(t.pods, p.pod.UID)
+	// A group cycle assumes pods only tentatively. So a member causes probes only here, when its outcome is final.
 	if p.need.inGroupCycle {
-		c.roomChanged()
+		t.scheduleProbes()
 	}
 }
 
-// removePending removes the pod from the pending pods of its need, for which resources are reserved.
-func (c *plans) removePending(p *pod) {
+// removePending removes the pod from the pending pods of its need, so that no resources are reserved for it any longer.
+func (t *planTracker) removePending(p *trackedPod) {
 	n := p.need
-	if n == nil || n.pods[p.pod.UID] == nil {
-		return // it is new, or assumed
+	if n == nil || n.pending[p.pod.UID] == nil {
+		return // the pod is new, or it is assumed
 	}
-	delete(n.pods, p.pod.UID)
-	delete(n.waiting, p.pod.UID)
-	delete(n.failed, p.pod.UID)
-	if len(n.pods) == 0 {
-		delete(c.needs, n.needID)
+	delete(n.pending, p.pod.UID)
+	delete(n.awaitingRelease, p.pod.UID)
+	delete(n.retriedByQueue, p.pod.UID)
+	if len(n.pending) == 0 {
+		delete(t.needs, n.needID)
 	}
 	if !n.inGroupCycle {
-		c.roomChanged()
+		t.scheduleProbes()
 	}
 }
 
-// addPending is the opposite of removePending.
-func (c *plans) addPending(p *pod) {
-	if known := c.needs[p.need.needID]; known != nil {
-		p.need = known
+// addPending adds the pod to the pending pods of its need.
+func (t *planTracker) addPending(p *trackedPod) {
+	// While the pod was assumed, its need may have been removed and created again.
+	if current := t.needs[p.need.needID]; current != nil {
+		p.need = current
 	}
-	c.needs[p.need.needID] = p.need
-	p.need.pods[p.pod.UID] = p
-	p.list()
+	t.needs[p.need.needID] = p.need
+	p.need.pending[p.pod.UID] = p
+	p.need.indexByWaitReason(p)
 }
 
-// wait records why the pod is not being tried.
-func (p *pod) wait(why reason) {
-	p.waits = why
-	p.released = time.Time{}
-	p.isProbe = false
-	if !p.assumed {
-		p.list()
-	}
-}
-
-func (p *pod) list() {
-	delete(p.need.waiting, p.pod.UID)
-	delete(p.need.failed, p.pod.UID)
-	switch p.waits {
-	case none:
-	case failed:
-		p.need.failed[p.pod.UID] = p
-	default:
-		p.need.waiting[p.pod.UID] = p
-	}
-}
-
-func (c *plans) setNeed(p *pod, id needID, grouped bool) {
+// setNeed moves the pod to the need with the ID. It creates the need if it does not exist.
+func (t *planTracker) setNeed(p *trackedPod, id needID, isGroup bool) {
 	if p.need != nil && p.need.needID == id {
 		return
 	}
-	c.removePending(p)
-	p.need = c.needs[id]
+	t.removePending(p)
+	p.need = t.needs[id]
 	if p.need == nil {
-		p.need = &need{
-			needID: id, priority: corev1helpers.PodPriority(p.pod), requests: capacity.RequestsOf(&p.pod.Spec), followsOthers: followsOthers(p.pod),
-			grouped: grouped, pods: map[types.UID]*pod{}, waiting: map[types.UID]*pod{}, failed: map[types.UID]*pod{},
-			inGroupCycle: c.groupCycles && p.pod.Spec.SchedulingGroup != nil,
-		}
+		p.need = t.newNeed(id, p.pod, isGroup)
 	}
 	if !p.assumed {
-		c.addPending(p)
+		t.addPending(p)
 	}
 }
 
-// followsOthers reports whether the pod has a hard spread constraint, or a required affinity to pods.
-func followsOthers(pod *corev1.Pod) bool {
-	a := pod.Spec.Affinity
-	return (a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0) ||
-		slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
-			return c.WhenUnsatisfiable == corev1.DoNotSchedule
-		})
+// newNeed returns an empty need for pods that are like the given pod.
+func (t *planTracker) newNeed(id needID, pod *corev1.Pod, isGroup bool) *need {
+	return &need{
+		needID:             id,
+		priority:           corev1helpers.PodPriority(pod),
+		requests:           capacity.RequestsOf(&pod.Spec),
+		dependsOnOtherPods: hasRequiredPodAffinity(pod) || hasHardSpreadConstraint(pod),
+		isGroup:            isGroup,
+		inGroupCycle:       t.groupCyclesEnabled && pod.Spec.SchedulingGroup != nil,
+		pending:            map[types.UID]*trackedPod{},
+		awaitingRelease:    map[types.UID]*trackedPod{},
+		retriedByQueue:     map[types.UID]*trackedPod{},
+	}
 }
 
-// setRequested records that the pod has a CapacityRequest with this profile. It can differ from the profile of the pod alone, as it depends
-// on volumes, PodGroups, other pods and the scheduler's filters, too.
-func (c *plans) setRequested(uid types.UID, profile capacity.Profile) {
+func hasRequiredPodAffinity(pod *corev1.Pod) bool {
+	affinity := pod.Spec.Affinity
+	if affinity == nil || affinity.PodAffinity == nil {
+		return false
+	}
+	return len(affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0
+}
+
+func hasHardSpreadConstraint(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(constraint corev1.TopologySpreadConstraint) bool {
+		return constraint.WhenUnsatisfiable == corev1.DoNotSchedule
+	})
+}
+
+// setRequested records that the pod has a CapacityRequest with this profile, and moves the pod to the need for that profile.
+//
+// The request's profile can differ from the profile that setPod has computed from the pod alone. It also depends on volumes, PodGroups,
+// other pods and the scheduler's filters.
+func (t *planTracker) setRequested(uid types.UID, profile capacity.Profile) {
 	id := needID{profile: profile.ID()}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p := c.pods[uid]; p != nil && (!p.assumed || p.need.inGroupCycle) { // a member may be assumed only on trial
-		// What the pod has shown about the nodes of one need says nothing about those of another.
-		if id.profile == p.need.profile {
-			id.refused = p.need.refused
-		} else if p.waits == restricted {
-			p.wait(rejected)
-		}
-		c.setNeed(p, id, profile.Group != nil)
-		p.requested = true
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.pods[uid]
+	if p == nil {
+		return
 	}
+	// An assumed pod needs no place, unless a group cycle has assumed it only tentatively.
+	if p.assumed && !p.need.inGroupCycle {
+		return
+	}
+	if id.profile == p.need.profile {
+		id.refused = p.need.refused
+	} else if p.waitReason == restrictedToPlaces {
+		// The pod has only failed on the nodes of its old need. Its next attempt must not mark it as refused for the new need.
+		p.setWaitReason(rejectedByFilter)
+	}
+	t.setNeed(p, id, profile.Group != nil)
+	p.hasRequest = true
 }

@@ -17,86 +17,110 @@ var (
 	_ fwk.ScorePlugin    = &PlannedNodes{}
 )
 
-// preferredKey is the key of the nodes that Score prefers in the cycle's state.
-const preferredKey = Name + "/preferred"
+// preferredNodesKey is the key in CycleState of the nodes that get the highest score.
+const preferredNodesKey = Name + "/preferred"
 
-// PreScore prepares Score. Most pods are not scored.
+// PreScore chooses how Score rates the nodes. A pod with several hard spread constraints prefers the domains with the most open places. For
+// an unmovable pod, or in a cluster with accelerators, Score rates how well a node suits the pod. All other pods skip Score.
 func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo) *fwk.Status {
-	if preferred := p.evenPlaces(pod, nodes); preferred != nil {
-		p.dropSteered(pod, preferred)
-		state.Write(preferredKey, ownNodes{Set: preferred})
+	if preferred := p.preferredNodesForSpread(pod, nodes); preferred != nil {
+		p.removeSteeringNodes(pod, preferred)
+		state.Write(preferredNodesKey, nodeNamesState{Set: preferred})
 		return nil
 	}
-	stays := unmovable(pod, p.evictions)
-	accelerators := p.kinds.knownAccelerators()
-	if !stays && len(accelerators) == 0 {
+	unmovable := isUnmovable(pod, p.cluster)
+	accelerators := p.specialNodes.knownAccelerators()
+	if !unmovable && len(accelerators) == 0 {
 		return fwk.NewStatus(fwk.Skip)
 	}
-	state.Write(suitabilityKey, &suitability{requests: capacity.RequestsOf(&pod.Spec), unmovable: stays, accelerators: accelerators})
+	state.Write(suitabilityKey, &suitabilityState{
+		requests:     capacity.RequestsOf(&pod.Spec),
+		unmovable:    unmovable,
+		accelerators: accelerators,
+	})
 	return nil
 }
 
-// evenPlaces selects nodes for a pod with several hard spread constraints by domain, such as zone and capacity type. If the places of one
-// combination of domains were taken first, a later pod could need just that one, and would wait beside free places. So the pod prefers the
-// combination with most open places. It returns nil for other pods.
-func (p *PlannedNodes) evenPlaces(pod *corev1.Pod, nodes []fwk.NodeInfo) sets.Set[string] {
-	var keys []string
-	for i := range pod.Spec.TopologySpreadConstraints {
-		if c := &pod.Spec.TopologySpreadConstraints[i]; c.WhenUnsatisfiable == corev1.DoNotSchedule && c.TopologyKey != corev1.LabelHostname {
-			keys = append(keys, c.TopologyKey)
-		}
-	}
+// preferredNodesForSpread is for a pod with several hard spread constraints, for example over zones and over capacity types. It groups the
+// nodes by their combination of domains, and returns the nodes of the combinations with the most open places for the pod. It returns nil
+// for other pods, and if no place is open.
+//
+// This makes the pods take their places evenly. If one combination ran out of places first, the constraints could force a later pod into
+// exactly that combination. The pod would then stay pending, although other places are open.
+func (p *PlannedNodes) preferredNodesForSpread(pod *corev1.Pod, nodes []fwk.NodeInfo) sets.Set[string] {
+	keys := hardSpreadKeys(pod)
 	if len(keys) < 2 {
 		return nil
 	}
-	byNode := p.plans.openPlaces(pod.UID)
-	open := map[string]int{}
-	most := 0
-	domains := make([]string, len(nodes))
-	values := make([]string, len(keys))
-	for i, info := range nodes {
-		for j, key := range keys {
-			values[j] = info.Node().Labels[key]
-		}
-		domains[i] = strings.Join(values, "/")
-		open[domains[i]] += byNode[info.Node().Name]
-		most = max(most, open[domains[i]])
+	openByNode := p.plans.openPlacesByNode(pod.UID)
+	combinations := domainCombinations(nodes, keys)
+	openByCombination := map[string]int{}
+	mostOpen := 0
+	for i, nodeInfo := range nodes {
+		openByCombination[combinations[i]] += openByNode[nodeInfo.Node().Name]
+		mostOpen = max(mostOpen, openByCombination[combinations[i]])
 	}
-	if most == 0 {
+	if mostOpen == 0 {
 		return nil
 	}
 	preferred := sets.New[string]()
-	for i, info := range nodes {
-		if open[domains[i]] == most {
-			preferred.Insert(info.Node().Name)
+	for i, nodeInfo := range nodes {
+		if openByCombination[combinations[i]] == mostOpen {
+			preferred.Insert(nodeInfo.Node().Name)
 		}
 	}
 	return preferred
 }
 
-// Score gives the nodes that PreScore has selected the highest score. If it has selected none, the score says how the node suits the pod.
-func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.Pod, info fwk.NodeInfo) (int64, *fwk.Status) {
-	if s, err := state.Read(suitabilityKey); err == nil {
-		return s.(*suitability).score(info, p.evictions), nil
+// hardSpreadKeys returns the topology keys of the pod's hard spread constraints, except for the hostname.
+func hardSpreadKeys(pod *corev1.Pod) []string {
+	var keys []string
+	for i := range pod.Spec.TopologySpreadConstraints {
+		constraint := &pod.Spec.TopologySpreadConstraints[i]
+		if constraint.WhenUnsatisfiable == corev1.DoNotSchedule && constraint.TopologyKey != corev1.LabelHostname {
+			keys = append(keys, constraint.TopologyKey)
+		}
 	}
-	if preferred, err := state.Read(preferredKey); err == nil && preferred.(ownNodes).Has(info.Node().Name) {
+	return keys
+}
+
+// domainCombinations returns one string for each node, which joins the node's labels for the keys. An example is "us-east-1a/spot".
+func domainCombinations(nodes []fwk.NodeInfo, keys []string) []string {
+	combinations := make([]string, len(nodes))
+	domains := make([]string, len(keys))
+	for i, nodeInfo := range nodes {
+		for j, key := range keys {
+			domains[j] = nodeInfo.Node().Labels[key]
+		}
+		combinations[i] = strings.Join(domains, "/")
+	}
+	return combinations
+}
+
+// Score gives the highest score to the nodes that PreScore prefers. If PreScore prefers no nodes, Score rates how well the node suits the pod.
+func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.Pod, nodeInfo fwk.NodeInfo) (int64, *fwk.Status) {
+	if suitability, err := state.Read(suitabilityKey); err == nil {
+		return suitability.(*suitabilityState).score(nodeInfo, p.cluster), nil
+	}
+	preferred, err := state.Read(preferredNodesKey)
+	if err == nil && preferred.(nodeNamesState).Has(nodeInfo.Node().Name) {
 		return fwk.MaxScore, nil
 	}
 	return 0, nil
 }
 
-// ScoreExtensions returns nil, as the scores need no normalization.
+// ScoreExtensions returns nil, because the scores need no normalization.
 func (p *PlannedNodes) ScoreExtensions() fwk.ScoreExtensions { return nil }
 
-// openPlaces returns how many open places each node has for the pod.
-func (c *plans) openPlaces(uid types.UID) map[string]int {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	open := map[string]int{}
-	if p := c.pods[uid]; p != nil && p.need != nil {
-		for _, place := range c.index.byNeed[needID{profile: p.need.profile}] {
-			open[place.machine.node] += max(0, place.open())
+// openPlacesByNode maps the name of each node to its number of open places for the pod.
+func (t *planTracker) openPlacesByNode(uid types.UID) map[string]int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	openPlaces := map[string]int{}
+	if p := t.pods[uid]; p != nil && p.need != nil {
+		for _, places := range t.index.byNeed[needID{profile: p.need.profile}] {
+			openPlaces[places.machine.nodeName] += max(0, places.open())
 		}
 	}
-	return open
+	return openPlaces
 }

@@ -9,18 +9,21 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// dropSteered removes the nodes that a drain keeps a successor off, if the pod can be that successor. A plan would outweigh their taint.
-func (p *PlannedNodes) dropSteered(pod *corev1.Pod, nodes sets.Set[string]) {
-	repels := pod.Spec.Affinity != nil && pod.Spec.Affinity.PodAntiAffinity != nil
-	if !repels && len(pod.Spec.TopologySpreadConstraints) == 0 {
+// removeSteeringNodes removes the nodes with the steering taint from nodeNames, if the pod has an anti-affinity or a spread constraint.
+//
+// While a drain moves such a pod, it sets this taint on the nodes that the replacement pod should avoid. The taint is only a preference, so
+// a plan would override it.
+func (p *PlannedNodes) removeSteeringNodes(pod *corev1.Pod, nodeNames sets.Set[string]) {
+	hasAntiAffinity := pod.Spec.Affinity != nil && pod.Spec.Affinity.PodAntiAffinity != nil
+	if !hasAntiAffinity && len(pod.Spec.TopologySpreadConstraints) == 0 {
 		return
 	}
-	for name := range nodes {
-		info, err := p.handle.SnapshotSharedLister().NodeInfos().Get(name)
-		if err == nil && slices.ContainsFunc(info.Node().Spec.Taints, isSteering) {
-			nodes.Delete(name)
+	for name := range nodeNames {
+		nodeInfo, err := p.handle.SnapshotSharedLister().NodeInfos().Get(name)
+		if err == nil && slices.ContainsFunc(nodeInfo.Node().Spec.Taints, isSteeringTaint) {
+			nodeNames.Delete(name)
 		}
 	}
 }
 
-func isSteering(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintSteering }
+func isSteeringTaint(taint corev1.Taint) bool { return taint.Key == fleetv1alpha1.TaintSteering }

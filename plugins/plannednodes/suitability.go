@@ -8,63 +8,69 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// Parts of the score for how a node suits a pod. With the chart's weight of 10, their sum is comparable with packing, and counts less than
-// the taint of a retiring node, or a preference of the pod.
+// These are the parts of the score that says how well a node suits a pod. The chart gives the plugin a weight of 10. With that weight,
+// their sum counts about as much as bin packing, and less than the taint of a retiring node or a preference of the pod.
 const (
-	// togetherScore is for a node that unmovable pods keep anyway.
-	togetherScore = 9
-	// sizeScore is for any other node that an unmovable pod would fill.
-	sizeScore = 4
-	// acceleratorScore is for a node that has no unused accelerators with the pod.
-	acceleratorScore = 6
+	// colocationScore is what an unmovable pod gives to a node that already has an unmovable pod.
+	colocationScore = 9
+	// maxSizeScore is what an unmovable pod gives to any other node if it would fill that node. A larger node gets less.
+	maxSizeScore = 4
+	// maxAcceleratorScore is what a pod gives to a node on which it would leave no accelerator unused.
+	maxAcceleratorScore = 6
 )
 
-// suitabilityKey is the key of suitability in the cycle's state.
+// suitabilityKey is the key of suitabilityState in CycleState.
 const suitabilityKey = Name + "/suitability"
 
-// suitability scores nodes for a pod that cannot be moved, and for any pod in a cluster with accelerators.
-type suitability struct {
+// suitabilityState holds what Score needs to rate how well a node suits the pod. PreScore writes it for an unmovable pod, and for every pod
+// if the cluster has accelerators.
+type suitabilityState struct {
 	requests     capacity.Resources
 	unmovable    bool
 	accelerators []corev1.ResourceName
 }
 
-// Clone implements StateData. The value does not change.
-func (s *suitability) Clone() fwk.StateData { return s }
+// Clone implements fwk.StateData. It makes no copy, because the state is never modified.
+func (s *suitabilityState) Clone() fwk.StateData { return s }
 
-func (s *suitability) score(info fwk.NodeInfo, cluster eviction.Cluster) int64 {
-	score := acceleratorScore * s.acceleratorUse(info)
-	switch {
-	case !s.unmovable:
-	case hasUnmovable(info, cluster):
-		score += togetherScore
-	default:
-		score += sizeScore * s.share(info)
+// score returns how well the node suits the pod. Higher is better.
+func (s *suitabilityState) score(nodeInfo fwk.NodeInfo, cluster eviction.Cluster) int64 {
+	score := maxAcceleratorScore * s.acceleratorFit(nodeInfo)
+	if s.unmovable {
+		if hasUnmovablePod(nodeInfo, cluster) {
+			score += colocationScore
+		} else {
+			score += maxSizeScore * s.dominantShare(nodeInfo)
+		}
 	}
-	return int64(score + 0.5)
+	return int64(score + 0.5) // round to the nearest integer
 }
 
-// acceleratorUse returns the part of the node's accelerators that is used with the pod. For a pod without any it is 0 if some are free, as the
-// pod takes the cores and memory that they need.
-func (s *suitability) acceleratorUse(info fwk.NodeInfo) float64 {
-	use := 1.0
+// acceleratorFit returns a value from 0 to 1 that says how well the pod uses the node's accelerators.
+//
+// For a pod that requests accelerators, it is the fraction of them that would be in use with the pod. For another pod, it is 0 if the node
+// has free accelerators, because the pod would take CPU and memory that they need. Otherwise it is 1.
+func (s *suitabilityState) acceleratorFit(nodeInfo fwk.NodeInfo) float64 {
+	fit := 1.0
 	for _, name := range s.accelerators {
 		if s.requests[name] > 0 {
-			return usedWith(info, name, s.requests[name])
+			return utilizationWith(nodeInfo, name, s.requests[name])
 		}
-		if amountOf(info.GetRequested(), name) < amountOf(info.GetAllocatable(), name) {
-			use = 0
+		if amountOf(nodeInfo.GetRequested(), name) < amountOf(nodeInfo.GetAllocatable(), name) {
+			fit = 0
 		}
 	}
-	return use
+	return fit
 }
 
-// share returns the largest part of the node's cores or memory that the pod requests.
-func (s *suitability) share(info fwk.NodeInfo) (share float64) {
+// dominantShare returns the fraction of the node's CPU or memory that the pod requests, whichever is larger.
+func (s *suitabilityState) dominantShare(nodeInfo fwk.NodeInfo) float64 {
+	largest := 0.0
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		if all := amountOf(info.GetAllocatable(), name); all > 0 {
-			share = max(share, min(1, float64(s.requests[name])/float64(all)))
+		if allocatable := amountOf(nodeInfo.GetAllocatable(), name); allocatable > 0 {
+			share := min(1, float64(s.requests[name])/float64(allocatable))
+			largest = max(largest, share)
 		}
 	}
-	return share
+	return largest
 }

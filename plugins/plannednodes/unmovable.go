@@ -12,82 +12,118 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// unmovable reports whether no consolidation would evict the pod, so that it keeps its node until it ends.
-func unmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
-	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || pod.DeletionTimestamp != nil || capacity.IsDaemonPod(pod) {
+// isUnmovable reports whether no consolidation would evict the pod. The node of such a pod cannot be removed until the pod ends.
+func isUnmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
+	if _, isMirrorPod := pod.Annotations[corev1.MirrorPodAnnotationKey]; isMirrorPod {
 		return false
 	}
+	if pod.DeletionTimestamp != nil || capacity.IsDaemonPod(pod) {
+		return false
+	}
+	const isLastReadyPod = false
 	facts := eviction.Of(pod)
-	return facts.Stays(cluster, false) != ""
+	return facts.Stays(cluster, isLastReadyPod) != ""
 }
 
-// mayKeepNode is unmovable, but also holds for a pod that stays if it is the last one of its workload, such as that of a StatefulSet.
-func mayKeepNode(pod *corev1.Pod, cluster eviction.Cluster) bool {
+// mayBeUnmovable reports whether the pod is unmovable, or would be unmovable as the last Ready pod of its workload. The pod of a StatefulSet
+// is an example of the second case.
+func mayBeUnmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
+	if capacity.IsDaemonPod(pod) {
+		return false
+	}
+	const isLastReadyPod = true
 	facts := eviction.Of(pod)
 	facts.Ready = true
-	return !capacity.IsDaemonPod(pod) && facts.Stays(cluster, true) != ""
+	return facts.Stays(cluster, isLastReadyPod) != ""
 }
 
-// hasUnmovable reports whether a pod keeps the node.
-func hasUnmovable(info fwk.NodeInfo, cluster eviction.Cluster) bool {
-	return slices.ContainsFunc(info.GetPods(), func(p fwk.PodInfo) bool { return unmovable(p.GetPod(), cluster) })
+// hasUnmovablePod reports whether an unmovable pod runs on the node.
+func hasUnmovablePod(nodeInfo fwk.NodeInfo, cluster eviction.Cluster) bool {
+	return slices.ContainsFunc(nodeInfo.GetPods(), func(podInfo fwk.PodInfo) bool { return isUnmovable(podInfo.GetPod(), cluster) })
 }
 
-// usedWith returns the part of a resource of the node that is used with this much more; 0 if the node has none.
-func usedWith(info fwk.NodeInfo, name corev1.ResourceName, more int64) float64 {
-	all := amountOf(info.GetAllocatable(), name)
-	if all <= 0 {
-		return 0
+// mayDefer reports whether Filter has to consider deferring the pod. To defer a pod is to keep it off large retiring nodes for a short time.
+func (p *PlannedNodes) mayDefer(pod *corev1.Pod) bool {
+	if !p.specialNodes.hasLargeRetiring() {
+		return false
 	}
-	return min(1, float64(amountOf(info.GetRequested(), name)+more)/float64(all))
+	if pod.Status.NominatedNodeName != "" {
+		return false // the pod may already have preempted other pods for its node
+	}
+	return mayBeUnmovable(pod, p.cluster)
 }
 
-// deferralKey is the key of deferral in the cycle's state. It is set if the pod may be kept off retiring nodes.
+// tryDefer reports whether Filter has to reject the node because the pod should wait for a cheaper one.
+func (p *PlannedNodes) tryDefer(deferral *deferralState, pod *corev1.Pod, nodeInfo fwk.NodeInfo) bool {
+	if deferral.inPreemption {
+		// A deferred pod fits on a retiring node, so it must not preempt other pods on any node.
+		return deferral.deferred.Load()
+	}
+	if !wouldWasteNode(deferral.requests, nodeInfo, p.cluster) {
+		return false
+	}
+	return p.plans.tryDefer(pod.UID, p.clock.Now())
+}
+
+const (
+	// minUtilization is the fraction of a large retiring node that has to be in use with an unmovable pod. Below it, the pod is deferred.
+	minUtilization = 0.5
+	// minUtilizationWithOtherUnmovable replaces minUtilization if the node already has an unmovable pod. It is lower, because that pod may
+	// keep the node running for a long time anyway.
+	minUtilizationWithOtherUnmovable = 1.0 / 6
+)
+
+// wouldWasteNode reports whether an unmovable pod with the requests would keep a large retiring node running while most of it is unused.
+func wouldWasteNode(requests capacity.Resources, nodeInfo fwk.NodeInfo, cluster eviction.Cluster) bool {
+	if !isLargeRetiring(nodeInfo.Node()) {
+		return false
+	}
+	cpu := utilizationWith(nodeInfo, corev1.ResourceCPU, requests[corev1.ResourceCPU])
+	memory := utilizationWith(nodeInfo, corev1.ResourceMemory, requests[corev1.ResourceMemory])
+	utilization := max(cpu, memory)
+	if utilization < minUtilizationWithOtherUnmovable {
+		return true
+	}
+	return utilization < minUtilization && !hasUnmovablePod(nodeInfo, cluster)
+}
+
+// deferralKey is the key of deferralState in CycleState. It is only set if the pod may be kept off retiring nodes.
 const deferralKey = Name + "/deferral"
 
-// deferral is the state of a cycle for an unmovable pod.
-type deferral struct {
+// deferralState is the state of a scheduling cycle for a pod that may be kept off retiring nodes.
+type deferralState struct {
 	requests capacity.Resources
-	// happened: Filter has kept the pod off a node on which it fits. All copies share it.
-	happened *atomic.Bool
-	// preempting: this is the copy with which preemption tries to remove pods from a node.
-	preempting bool
+	// deferred is true if Filter has kept the pod off a node on which it fits. All clones of the state share this flag.
+	deferred *atomic.Bool
+	// inPreemption is true in a clone of the state with which preemption simulates the removal of pods from a node.
+	inPreemption bool
 }
 
-// Clone implements StateData.
-func (d *deferral) Clone() fwk.StateData {
-	return &deferral{requests: d.requests, happened: d.happened, preempting: d.preempting}
+// Clone implements fwk.StateData.
+func (s *deferralState) Clone() fwk.StateData {
+	return &deferralState{requests: s.requests, deferred: s.deferred, inPreemption: s.inPreemption}
 }
 
-// deferralOf returns nil if the cycle has none.
-func deferralOf(state fwk.CycleState) *deferral {
+// getDeferralState returns the cycle's deferralState, or nil if PreFilter has not written one.
+func getDeferralState(state fwk.CycleState) *deferralState {
 	data, err := state.Read(deferralKey)
 	if err != nil {
 		return nil
 	}
-	return data.(*deferral)
+	return data.(*deferralState)
 }
 
-// wastes reports whether the pod would keep a large retiring node, and leave most of it unused. Other unmovable pods may keep the node for
-// long anyway, so beside them it has to be almost unused.
-func (d *deferral) wastes(info fwk.NodeInfo, cluster eviction.Cluster) bool {
-	if !isLargeRetiring(info.Node()) {
-		return false
-	}
-	used := max(usedWith(info, corev1.ResourceCPU, d.requests[corev1.ResourceCPU]), usedWith(info, corev1.ResourceMemory, d.requests[corev1.ResourceMemory]))
-	return used < 1.0/6 || (used < 0.5 && !hasUnmovable(info, cluster))
-}
+// preemptionDetector implements fwk.PreFilterExtensions only to set deferralState.inPreemption. Preemption calls RemovePod before it runs
+// the filters.
+type preemptionDetector struct{}
 
-// preemptionWatch tells Filter that preemption calls it. A pod that fits on a retiring node must not evict other pods instead.
-type preemptionWatch struct{}
-
-func (preemptionWatch) AddPod(context.Context, fwk.CycleState, *corev1.Pod, fwk.PodInfo, fwk.NodeInfo) *fwk.Status {
+func (preemptionDetector) AddPod(context.Context, fwk.CycleState, *corev1.Pod, fwk.PodInfo, fwk.NodeInfo) *fwk.Status {
 	return nil
 }
 
-func (preemptionWatch) RemovePod(_ context.Context, state fwk.CycleState, _ *corev1.Pod, _ fwk.PodInfo, _ fwk.NodeInfo) *fwk.Status {
-	if d := deferralOf(state); d != nil {
-		d.preempting = true
+func (preemptionDetector) RemovePod(_ context.Context, state fwk.CycleState, _ *corev1.Pod, _ fwk.PodInfo, _ fwk.NodeInfo) *fwk.Status {
+	if deferral := getDeferralState(state); deferral != nil {
+		deferral.inPreemption = true
 	}
 	return nil
 }

@@ -53,16 +53,16 @@ func TestTheWaitForABetterNodeEnds(t *testing.T) {
 		play func(w *world)
 		want string
 	}{
-		"without an autoscaler":        {func(w *world) { w.wait(patience) }, "old"},
+		"without an autoscaler":        {func(w *world) { w.wait(maxDeferral) }, "old"},
 		"when the node stops retiring": {func(w *world) { w.node("old", "64"); w.wait(probePeriod) }, "old"},
 		"on the node that is launched": {func(w *world) {
 			w.announce("new", job, 1)
-			w.wait(2 * patience)
+			w.wait(2 * maxDeferral)
 			w.node("other", "500m")
-			w.wait(2 * patience)
+			w.wait(2 * maxDeferral)
 			w.node("new", "2")
 		}, "new"},
-		"when the launch fails":   {func(w *world) { w.announce("new", job, 1); w.wait(2 * patience); w.fail("new") }, "old"},
+		"when the launch fails":   {func(w *world) { w.announce("new", job, 1); w.wait(2 * maxDeferral); w.fail("new") }, "old"},
 		"when the launch is late": {func(w *world) { w.announce("new", job, 1); w.wait(reservation + time.Second) }, "old"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -59,7 +59,7 @@ func newWorld() *world {
 		infos:  map[string]fwk.NodeInfo{}, pods: map[string]*worldPod{}, refuses: sets.New[string](), gated: sets.New[string](),
 	}
 	w.plugin = &PlannedNodes{
-		handle: w, plans: newPlans(reservation), nodes: w.nodes, pods: corelisters.NewPodLister(w.cached),
+		handle: w, plans: newPlanTracker(reservation), nodes: w.nodes, pods: corelisters.NewPodLister(w.cached),
 		clock: w.clock, logger: klog.Background(),
 	}
 	return w
@@ -279,7 +279,7 @@ func (w *world) schedule(p *worldPod) {
 			panic(err)
 		}
 		info.AddPodInfo(podInfo)
-		if m := w.plugin.plans.index.machineOn(name); result != nil && m != nil && m.places[needOf(p.pod)].open() <= 0 {
+		if m := w.plugin.plans.index.machineOfNode(name); result != nil && m != nil && m.places[needOf(p.pod)].open() <= 0 {
 			w.twice = append(w.twice, p.pod.Name+" on "+name)
 		}
 		w.plugin.Reserve(context.Background(), state, assumed, name)
