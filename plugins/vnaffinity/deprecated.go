@@ -2,9 +2,9 @@ package vnaffinity
 
 import corev1 "k8s.io/api/core/v1"
 
-// Annotations and a condition that several active schedulers set on pods. Pods that they have bound still have them.
+// These annotations and this condition are on pods that were bound while several replicas of the scheduler were active at the same time.
 //
-// Deprecated: One scheduler is active, and it sets none of them. Read the holder of its Lease to find it.
+// Deprecated: Only one replica is active, and it does not set them. The holder of the scheduler's Lease is the active replica.
 const (
 	AnnotationReplica                             = "loadbalance.k8s.io/scheduler"
 	AnnotationBoundBy                             = "loadbalance.k8s.io/bound-by-session"

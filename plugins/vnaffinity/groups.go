@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/go-logr/logr"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,191 +23,214 @@ import (
 
 // +kubebuilder:rbac:groups=loadbalance.k8s.io,resources=virtualnodeslices;watchgroups,verbs=list;watch
 
-// slice is a member's VirtualNodeSlice.
-type slice struct {
+// memberSlice holds what the plugin needs from the VirtualNodeSlice of a member.
+type memberSlice struct {
 	owned, incoming, draining sharding.Set
-	// weight is the number of Virtual Nodes in owned and incoming.
-	weight  int64
+	// virtualNodeCount is the number of Virtual Nodes that are owned or incoming.
+	virtualNodeCount int64
+	// leaving is true if the member is leaving its group.
 	leaving bool
 }
 
-// groups caches WatchGroups and VirtualNodeSlices. The CRDs may not be installed.
-type groups struct {
+// groupCache caches WatchGroups and VirtualNodeSlices. It stays empty if their CRDs are not installed.
+type groupCache struct {
 	logger logr.Logger
+	// listeners are called when a member of a group gets another number of Virtual Nodes, starts or stops leaving, or loses its slice.
+	listeners []func(group types.NamespacedName)
 
-	mu           sync.RWMutex
-	slices       map[types.NamespacedName]map[string]slice // by group and member
-	virtualNodes map[types.NamespacedName]int              // spec.virtualNodes by group
-	// changed has functions that are called after a change of members' weights.
-	changed []func(group types.NamespacedName)
+	mu sync.RWMutex
+	// slices maps a group, and then the name of a member, to the member's slice.
+	slices map[types.NamespacedName]map[string]memberSlice
+	// virtualNodes maps a group to its spec.virtualNodes.
+	virtualNodes map[types.NamespacedName]int
 }
 
-func newGroups(logger logr.Logger) *groups {
-	return &groups{
+func newGroupCache(logger logr.Logger) *groupCache {
+	return &groupCache{
 		logger:       logger,
-		slices:       map[types.NamespacedName]map[string]slice{},
+		slices:       map[types.NamespacedName]map[string]memberSlice{},
 		virtualNodes: map[types.NamespacedName]int{},
 	}
 }
 
-// onChange adds a function to changed. It must be called before watch.
-func (g *groups) onChange(f func(group types.NamespacedName)) { g.changed = append(g.changed, f) }
-
-func (g *groups) slice(group types.NamespacedName, member string) (slice, bool) {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	s, ok := g.slices[group][member]
-	return s, ok
+// addListener registers a function in c.listeners. It must be called before the informers start.
+func (c *groupCache) addListener(listener func(group types.NamespacedName)) {
+	c.listeners = append(c.listeners, listener)
 }
 
-// sharesOf returns the weights of the group's members.
-func (g *groups) sharesOf(group types.NamespacedName) map[string]int64 {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	shares := make(map[string]int64, len(g.slices[group]))
-	for member, s := range g.slices[group] {
-		shares[member] = s.weight
+func (c *groupCache) notifyListeners(group types.NamespacedName) {
+	for _, listener := range c.listeners {
+		listener(group)
 	}
-	return shares
 }
 
-// ownersOf returns the owners of the group's Virtual Nodes. During a handoff, it is the next owner, as a pod runs longer than a handoff takes.
-func (g *groups) ownersOf(group types.NamespacedName) map[sharding.VirtualNode]string {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	members := slices.Sorted(maps.Keys(g.slices[group]))
+func (c *groupCache) sliceOfMember(group types.NamespacedName, member string) (memberSlice, bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	slice, ok := c.slices[group][member]
+	return slice, ok
+}
+
+// virtualNodeCounts maps each member of the group to the number of Virtual Nodes that it owns or is about to get.
+func (c *groupCache) virtualNodeCounts(group types.NamespacedName) map[string]int64 {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	counts := make(map[string]int64, len(c.slices[group]))
+	for member, slice := range c.slices[group] {
+		counts[member] = slice.virtualNodeCount
+	}
+	return counts
+}
+
+// ownersOf maps each Virtual Node of the group to the member that owns it. During a handoff it uses the next owner, because a pod runs
+// longer than a handoff takes.
+func (c *groupCache) ownersOf(group types.NamespacedName) map[sharding.VirtualNode]string {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	sliceByMember := c.slices[group]
+	members := slices.Sorted(maps.Keys(sliceByMember))
 	owners := map[sharding.VirtualNode]string{}
-	for _, part := range []func(slice) sharding.Set{
-		func(s slice) sharding.Set { return s.incoming },
-		func(s slice) sharding.Set { return s.owned },
-		func(s slice) sharding.Set { return s.draining },
-	} {
-		for _, member := range members {
-			for vn := range part(g.slices[group][member]).All() {
-				if _, ok := owners[vn]; !ok {
-					owners[vn] = member
-				}
+	// If several slices list a Virtual Node, the first call of claim wins.
+	claim := func(member string, vns sharding.Set) {
+		for vn := range vns.All() {
+			if _, claimed := owners[vn]; !claimed {
+				owners[vn] = member
 			}
 		}
+	}
+	for _, member := range members {
+		claim(member, sliceByMember[member].incoming)
+	}
+	for _, member := range members {
+		claim(member, sliceByMember[member].owned)
+	}
+	for _, member := range members {
+		claim(member, sliceByMember[member].draining)
 	}
 	return owners
 }
 
-// virtualNodesOf returns the group's number of Virtual Nodes; 0 if the group does not exist.
-func (g *groups) virtualNodesOf(group types.NamespacedName) int {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.virtualNodes[group]
+// virtualNodesOf returns the group's number of Virtual Nodes. It returns 0 if the group does not exist.
+func (c *groupCache) virtualNodesOf(group types.NamespacedName) int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.virtualNodes[group]
 }
 
-// setSlice handles a new or changed slice. An invalid one is ignored.
-func (g *groups) setSlice(o *lbv1alpha1.VirtualNodeSlice) {
-	read, err := wire.Slice(o)
+// setSlice handles a new or changed VirtualNodeSlice. It treats an invalid slice like a deleted one.
+func (c *groupCache) setSlice(obj *lbv1alpha1.VirtualNodeSlice) {
+	parsed, err := wire.Slice(obj)
 	if err != nil {
-		g.logger.Error(err, "A VirtualNodeSlice is invalid; its member counts as a new one")
-		g.deleteSlice(o)
+		c.logger.Error(err, "A VirtualNodeSlice is invalid; its member counts as a new one")
+		c.deleteSlice(obj)
 		return
 	}
-	s := slice{
-		owned: read.Owned, incoming: joined(read.Incoming), draining: joined(read.Draining), leaving: read.Status.Leaving,
+	slice := memberSlice{
+		owned:    parsed.Owned,
+		incoming: virtualNodesIn(parsed.Incoming),
+		draining: virtualNodesIn(parsed.Draining),
+		leaving:  parsed.Status.Leaving,
 	}
-	s.weight = int64(s.owned.Union(s.incoming).Len())
-	group := types.NamespacedName{Namespace: o.Namespace, Name: o.Spec.WatchGroup}
-	g.mu.Lock()
-	if g.slices[group] == nil {
-		g.slices[group] = map[string]slice{}
+	slice.virtualNodeCount = int64(slice.owned.Union(slice.incoming).Len())
+	group := types.NamespacedName{Namespace: obj.Namespace, Name: obj.Spec.WatchGroup}
+
+	c.mu.Lock()
+	if c.slices[group] == nil {
+		c.slices[group] = map[string]memberSlice{}
 	}
-	before := g.slices[group][o.Spec.Member]
-	g.slices[group][o.Spec.Member] = s
-	g.mu.Unlock()
-	if before.weight != s.weight || before.leaving != s.leaving {
-		g.notify(group)
+	oldSlice := c.slices[group][obj.Spec.Member]
+	c.slices[group][obj.Spec.Member] = slice
+	c.mu.Unlock()
+
+	if oldSlice.virtualNodeCount != slice.virtualNodeCount || oldSlice.leaving != slice.leaving {
+		c.notifyListeners(group)
 	}
 }
 
-func (g *groups) deleteSlice(o *lbv1alpha1.VirtualNodeSlice) {
-	group := types.NamespacedName{Namespace: o.Namespace, Name: o.Spec.WatchGroup}
-	g.mu.Lock()
-	_, known := g.slices[group][o.Spec.Member]
-	delete(g.slices[group], o.Spec.Member)
-	if len(g.slices[group]) == 0 {
-		delete(g.slices, group)
+func (c *groupCache) deleteSlice(obj *lbv1alpha1.VirtualNodeSlice) {
+	group := types.NamespacedName{Namespace: obj.Namespace, Name: obj.Spec.WatchGroup}
+
+	c.mu.Lock()
+	_, existed := c.slices[group][obj.Spec.Member]
+	delete(c.slices[group], obj.Spec.Member)
+	if len(c.slices[group]) == 0 {
+		delete(c.slices, group)
 	}
-	g.mu.Unlock()
-	if known {
-		g.notify(group)
+	c.mu.Unlock()
+
+	if existed {
+		c.notifyListeners(group)
 	}
 }
 
-func (g *groups) notify(group types.NamespacedName) {
-	for _, f := range g.changed {
-		f(group)
+// virtualNodesIn returns the union of the Virtual Nodes of all orders.
+func virtualNodesIn(orders []sharding.Order) sharding.Set {
+	var vns sharding.Set
+	for _, order := range orders {
+		vns = vns.Union(order.VNs)
 	}
+	return vns
 }
 
-func joined(orders []sharding.Order) sharding.Set {
-	var set sharding.Set
-	for _, o := range orders {
-		set = set.Union(o.VNs)
-	}
-	return set
+func (c *groupCache) setGroup(group *lbv1alpha1.WatchGroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	key := types.NamespacedName{Namespace: group.Namespace, Name: group.Name}
+	c.virtualNodes[key] = int(group.Spec.WithDefaults().VirtualNodes)
 }
 
-func (g *groups) setGroup(o *lbv1alpha1.WatchGroup, exists bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	key := types.NamespacedName{Namespace: o.Namespace, Name: o.Name}
-	if !exists {
-		delete(g.virtualNodes, key)
-		return
-	}
-	g.virtualNodes[key] = int(o.Spec.WithDefaults().VirtualNodes)
+func (c *groupCache) deleteGroup(group *lbv1alpha1.WatchGroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.virtualNodes, types.NamespacedName{Namespace: group.Namespace, Name: group.Name})
 }
 
 // informerQPS is the rate limit of the informers' client.
 const informerQPS = 10
 
-// watch returns functions that run the informers which the args require.
-func (g *groups) watch(cfg *rest.Config, args *configv1alpha1.VNAffinityArgs) ([]func(context.Context), error) {
-	client, err := demand.RESTClientOf(lbv1alpha1.GroupVersion, lbv1alpha1.AddToScheme, cfg, informerQPS, informerQPS)
+// newInformers creates the informers that the enabled roles need to fill the cache. It returns one function for each, which runs it.
+func (c *groupCache) newInformers(config *rest.Config, args *configv1alpha1.VNAffinityArgs) ([]func(context.Context), error) {
+	client, err := demand.RESTClientOf(lbv1alpha1.GroupVersion, lbv1alpha1.AddToScheme, config, informerQPS, informerQPS)
 	if err != nil {
 		return nil, err
 	}
-	// The role Members is for all namespaces, Objects for one group.
-	namespace := ""
+	// The role Members needs the slices of all namespaces. The role Objects only needs the slices of one group.
+	sliceNamespace := metav1.NamespaceAll
 	if args.Members == nil {
-		namespace = args.Objects.Namespace
+		sliceNamespace = args.Objects.Namespace
 	}
-	var run []func(context.Context)
-	near := args.Objects != nil && args.Objects.Mode == configv1alpha1.ObjectsNearOwners
-	if args.Members != nil || near {
-		run = append(run, informer(client, "virtualnodeslices", namespace, g.setSlice, g.deleteSlice))
+	var informers []func(context.Context)
+	needsOwners := args.Objects != nil && args.Objects.Mode == configv1alpha1.ObjectsNearOwners
+	if args.Members != nil || needsOwners {
+		informers = append(informers, newInformer(client, "virtualnodeslices", sliceNamespace, c.setSlice, c.deleteSlice))
 	}
-	if near {
-		run = append(run, informer(client, "watchgroups", args.Objects.Namespace,
-			func(o *lbv1alpha1.WatchGroup) { g.setGroup(o, true) },
-			func(o *lbv1alpha1.WatchGroup) { g.setGroup(o, false) }))
+	if needsOwners {
+		informers = append(informers, newInformer(client, "watchgroups", args.Objects.Namespace, c.setGroup, c.deleteGroup))
 	}
-	return run, nil
+	return informers, nil
 }
 
-// informer returns a function that runs an informer.
-func informer[T any, P interface {
+// objectPointer is a pointer to the API type T.
+type objectPointer[T any] interface {
 	*T
 	runtime.Object
-}](client rest.Interface, resource, namespace string, set, remove func(P)) func(context.Context) {
+}
+
+// newInformer returns a function that runs an informer for the resource. The informer calls onSet for a new or changed object, and onDelete
+// for a deleted one.
+func newInformer[T any, P objectPointer[T]](client rest.Interface, resource, namespace string, onSet, onDelete func(P)) func(context.Context) {
 	_, controller := cache.NewInformerWithOptions(cache.InformerOptions{
 		ListerWatcher: cache.NewListWatchFromClient(client, resource, namespace, fields.Everything()),
 		ObjectType:    P(new(T)),
 		Handler: cache.ResourceEventHandlerFuncs{
-			AddFunc:    func(obj any) { set(obj.(P)) },
-			UpdateFunc: func(_, obj any) { set(obj.(P)) },
+			AddFunc:    func(obj any) { onSet(obj.(P)) },
+			UpdateFunc: func(_, newObj any) { onSet(newObj.(P)) },
 			DeleteFunc: func(obj any) {
 				if tombstone, ok := obj.(cache.DeletedFinalStateUnknown); ok {
 					obj = tombstone.Obj
 				}
-				if o, ok := obj.(P); ok {
-					remove(o)
+				if deleted, ok := obj.(P); ok {
+					onDelete(deleted)
 				}
 			},
 		},

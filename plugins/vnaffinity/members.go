@@ -23,44 +23,50 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// members is the role Members. It distributes the pods of a group with a spread.
-type members struct {
-	handle fwk.Handle
-	groups *groups
-	pods   cache.Indexer
-	keys   []string // for scores
-	limits []limit
-	logger logr.Logger
+// membersRole implements the role Members. It spreads the pods of a WatchGroup over failure domains.
+type membersRole struct {
+	handle     fwk.Handle
+	groups     *groupCache
+	podIndexer cache.Indexer
+	// topologyKeys are the keys by which nodes are scored. The most important key comes first.
+	topologyKeys []string
+	limits       []shareLimit
+	logger       logr.Logger
 }
 
-// limit is an entry of maxShareLostPerDomain.
-type limit struct {
-	key   string
-	share float64
+// shareLimit is an entry of maxShareLostPerDomain.
+type shareLimit struct {
+	topologyKey string
+	// maxShare is the largest fraction of a group's Virtual Nodes that the members in one domain may own.
+	maxShare float64
 }
 
-var _ scorer = &members{}
+var _ role = &membersRole{}
 
-func newMembers(
-	args *configv1alpha1.VNAffinityMembers, handle fwk.Handle, groups *groups, logger logr.Logger,
-) (*members, error) {
-	informer := handle.SharedInformerFactory().Core().V1().Pods().Informer()
-	if err := addIndexer(informer, memberIndex, memberIndexFunc); err != nil {
+func newMembersRole(
+	args *configv1alpha1.VNAffinityMembers, handle fwk.Handle, groups *groupCache, logger logr.Logger,
+) (*membersRole, error) {
+	podInformer := handle.SharedInformerFactory().Core().V1().Pods().Informer()
+	if err := addIndexer(podInformer, memberIndex, memberIndexFunc); err != nil {
 		return nil, err
 	}
-	m := &members{
-		handle: handle, groups: groups, pods: informer.GetIndexer(), keys: args.TopologyKeys, logger: logger,
+	r := &membersRole{
+		handle:       handle,
+		groups:       groups,
+		podIndexer:   podInformer.GetIndexer(),
+		topologyKeys: args.TopologyKeys,
+		logger:       logger,
 	}
 	for _, key := range slices.Sorted(maps.Keys(args.MaxShareLostPerDomain)) {
-		m.limits = append(m.limits, limit{key: key, share: args.MaxShareLostPerDomain[key]})
+		r.limits = append(r.limits, shareLimit{topologyKey: key, maxShare: args.MaxShareLostPerDomain[key]})
 	}
-	if len(m.limits) > 0 {
-		groups.onChange(m.retry)
+	if len(r.limits) > 0 {
+		groups.addListener(r.activatePendingPods)
 	}
-	return m, nil
+	return r, nil
 }
 
-// memberIndex indexes pods by their group.
+// memberIndex is the name of the index of pods by their WatchGroup.
 const memberIndex = "vnaffinity.members"
 
 func memberIndexFunc(obj any) ([]string, error) {
@@ -72,24 +78,30 @@ func memberIndexFunc(obj any) ([]string, error) {
 	return nil, nil
 }
 
-// addIndexer adds an index, unless the plugin of another profile has added it.
-func addIndexer(informer cache.SharedIndexInformer, name string, index cache.IndexFunc) error {
+// addIndexer adds an index to the pod informer, unless the plugin of another profile has already added it.
+func addIndexer(informer cache.SharedIndexInformer, name string, indexFunc cache.IndexFunc) error {
 	if _, ok := informer.GetIndexer().GetIndexers()[name]; ok {
 		return nil
 	}
-	if err := informer.AddIndexers(cache.Indexers{name: index}); err != nil {
+	if err := informer.AddIndexers(cache.Indexers{name: indexFunc}); err != nil {
 		return fmt.Errorf("adding index %s to the pod informer: %w", name, err)
 	}
 	return nil
 }
 
-// groupOf returns the pod's WatchGroup.
+// groupOf returns the pod's WatchGroup, and whether the pod has one.
 func groupOf(pod *corev1.Pod) (types.NamespacedName, bool) {
 	name := pod.Labels[lbv1alpha1.LabelWatchGroup]
 	return types.NamespacedName{Namespace: pod.Namespace, Name: name}, name != ""
 }
 
-func (m *members) serves(pod *corev1.Pod) bool {
+// isInGroup reports whether the pod belongs to the WatchGroup.
+func isInGroup(pod *corev1.Pod, group types.NamespacedName) bool {
+	podGroup, ok := groupOf(pod)
+	return ok && podGroup == group
+}
+
+func (r *membersRole) appliesTo(pod *corev1.Pod) bool {
 	_, ok := groupOf(pod)
 	return ok
 }
@@ -99,19 +111,21 @@ func hasEnded(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp != nil || capacity.IsTerminal(pod)
 }
 
-// memberOf returns the member of a pod. stays is false if the pod is terminating or leaving the group.
-func (m *members) memberOf(group types.NamespacedName, pod *corev1.Pod) (_ member, stays bool) {
-	s, _ := m.groups.slice(group, pod.Name)
-	family, revision := workloadOf(pod)
-	mem := member{id: pod.UID, family: family, revision: revision, weight: weightOf(pod)}
-	if !s.leaving {
-		mem.owned = s.weight
+// memberOf describes a pod of the group as a member. isActive is false if the pod has ended or is leaving the group.
+func (r *membersRole) memberOf(group types.NamespacedName, pod *corev1.Pod) (m member, isActive bool) {
+	slice, _ := r.groups.sliceOfMember(group, pod.Name)
+	workload, revision := workloadOf(pod)
+	m = member{id: pod.UID, workload: workload, revision: revision, weight: weightOf(pod)}
+	if slice.leaving {
+		return m, false
 	}
-	return mem, !hasEnded(pod) && !s.leaving
+	m.owned = slice.virtualNodeCount
+	return m, !hasEnded(pod)
 }
 
-// workloadOf returns the pod's workload and the version of its template. It removes the hash from the name of a Deployment's ReplicaSet.
-func workloadOf(pod *corev1.Pod) (family, revision string) {
+// workloadOf returns a name for the pod's workload, and the hash of its pod template. It removes the hash from the name of a ReplicaSet, so
+// that all revisions of a Deployment get the same name. Both results are empty if the pod has no controller or no hash.
+func workloadOf(pod *corev1.Pod) (workload, revision string) {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
 		return "", ""
@@ -124,116 +138,150 @@ func workloadOf(pod *corev1.Pod) (family, revision string) {
 	return "", ""
 }
 
-// maxWeight is the coordinator's limit.
+// maxWeight is the highest weight of a member that the coordinator accepts.
 const maxWeight = 1000
 
-// weightOf returns the weight in the pod's annotation, which should be the same as in its Lease: that does not exist yet. If it is invalid,
-// the weight is 1, as for the coordinator.
+// weightOf returns the weight in the pod's annotation. If the annotation is missing or invalid, it returns 1, like the coordinator does.
+//
+// The coordinator reads the weight from the member's Lease, but a pending pod has no Lease yet. The two values should be the same.
 func weightOf(pod *corev1.Pod) int64 {
-	n, err := strconv.ParseInt(pod.Annotations[lbv1alpha1.AnnotationWeight], 10, 64)
-	if err != nil || n < 1 || n > maxWeight {
+	weight, err := strconv.ParseInt(pod.Annotations[lbv1alpha1.AnnotationWeight], 10, 64)
+	inRange := weight >= 1 && weight <= maxWeight
+	if err != nil || !inRange {
 		return 1
 	}
-	return n
+	return weight
 }
 
-// checkWeight logs an invalid weight.
-func (m *members) checkWeight(pod *corev1.Pod) {
-	text, ok := pod.Annotations[lbv1alpha1.AnnotationWeight]
-	if ok && weightOf(pod) == 1 && text != "1" {
-		m.logger.Error(nil, "The member's weight is not a number from 1 to 1000; it counts as 1", "pod", klog.KObj(pod),
-			"annotation", lbv1alpha1.AnnotationWeight, "value", text)
+// logInvalidWeight logs an error if the pod's annotation has an invalid weight.
+func (r *membersRole) logInvalidWeight(pod *corev1.Pod) {
+	value, ok := pod.Annotations[lbv1alpha1.AnnotationWeight]
+	if !ok {
+		return
+	}
+	fellBackToDefault := weightOf(pod) == 1 && value != "1"
+	if fellBackToDefault {
+		r.logger.Error(nil, "The member's weight is not a number from 1 to 1000; it counts as 1", "pod", klog.KObj(pod),
+			"annotation", lbv1alpha1.AnnotationWeight, "value", value)
 	}
 }
 
-// domainOf returns the node's domain. All nodes without the label are in one domain. Without a hostname label, it is the node's name.
-func domainOf(node *corev1.Node, key string) string {
-	if value, ok := node.Labels[key]; ok || key != corev1.LabelHostname {
-		return value
+// domainOf returns the node's domain, which is its label for the topology key. All nodes without that label share the domain "". The
+// exception is the hostname label: if it is missing, the domain is the node's name.
+func domainOf(node *corev1.Node, topologyKey string) string {
+	domain, ok := node.Labels[topologyKey]
+	if !ok && topologyKey == corev1.LabelHostname {
+		return node.Name
 	}
-	return node.Name
+	return domain
 }
 
-// place counts a member in all domains of its node.
-func (m *members) place(s *spread, node *corev1.Node, mem member, by int) {
-	for _, key := range m.keys {
-		s.count(key, domainOf(node, key), mem, by)
+// addToDomains adds the member to all domains of its node if delta is 1, and removes it from them if delta is -1.
+func (r *membersRole) addToDomains(s *spread, node *corev1.Node, m member, delta int) {
+	for _, key := range r.topologyKeys {
+		s.addMember(key, domainOf(node, key), m, delta)
 	}
-	for _, l := range m.limits {
-		if !slices.Contains(m.keys, l.key) {
-			s.count(l.key, domainOf(node, l.key), mem, by)
+	for _, limit := range r.limits {
+		if !slices.Contains(r.topologyKeys, limit.topologyKey) {
+			s.addMember(limit.topologyKey, domainOf(node, limit.topologyKey), m, delta)
 		}
 	}
 }
 
-// readSpread returns the current spread. It reads members with a node from the scheduler's snapshot, which includes assumed pods, and
-// pending members from the informer.
-func (m *members) readSpread(ctx context.Context, pod *corev1.Pod, group types.NamespacedName) (*spread, error) {
-	nodes, err := m.handle.SnapshotSharedLister().NodeInfos().List()
+// computeSpread returns the current spread of the pod's group. It reads the members that have a node from the scheduler's snapshot, which
+// includes assumed pods. It reads pending members from the informer.
+func (r *membersRole) computeSpread(ctx context.Context, pod *corev1.Pod, group types.NamespacedName) (*spread, error) {
+	nodes, err := r.handle.SnapshotSharedLister().NodeInfos().List()
 	if err != nil {
 		return nil, fmt.Errorf("listing the snapshot's nodes: %w", err)
 	}
-	m.checkWeight(pod)
-	self, _ := m.memberOf(group, pod)
-	type placed struct {
-		member
-		on    *corev1.Node
-		stays bool
-	}
-	var (
-		mu    sync.Mutex
-		there []placed
-	)
-	m.handle.Parallelizer().Until(ctx, len(nodes), func(i int) {
-		for _, info := range nodes[i].GetPods() {
-			other := info.GetPod()
-			if g, ok := groupOf(other); !ok || g != group || other.UID == pod.UID {
-				continue
-			}
-			mem, stays := m.memberOf(group, other)
-			mu.Lock()
-			there = append(there, placed{member: mem, on: nodes[i].Node(), stays: stays})
-			mu.Unlock()
-		}
-	}, Name)
-	all := []member{self}
+	r.logInvalidWeight(pod)
+	self, _ := r.memberOf(group, pod)
+	scheduled := r.listScheduledMembers(ctx, nodes, group, pod.UID)
+
+	members := []member{self}
 	seen := sets.New(self.id)
-	for _, p := range there {
-		seen.Insert(p.id)
-		if p.stays {
-			all = append(all, p.member)
+	for _, other := range scheduled {
+		seen.Insert(other.id)
+		if other.isActive {
+			members = append(members, other.member)
 		}
 	}
-	waiting, err := m.pods.ByIndex(memberIndex, group.String())
+	members, err = r.appendPendingMembers(members, group, seen)
 	if err != nil {
-		return nil, fmt.Errorf("listing the pods of WatchGroup %s: %w", group, err)
+		return nil, err
 	}
-	for _, obj := range waiting {
-		if other := obj.(*corev1.Pod); !seen.Has(other.UID) {
-			if mem, stays := m.memberOf(group, other); stays {
-				all = append(all, mem)
-			}
-		}
-	}
-	s := newSpread(self, all)
-	for _, p := range there {
-		if p.stays {
-			m.place(s, p.on, p.member, 1)
+
+	s := newSpread(self, members)
+	for _, other := range scheduled {
+		if other.isActive {
+			r.addToDomains(s, other.node, other.member, 1)
 		}
 	}
 	return s, nil
 }
 
+// scheduledMember is a member that is bound to a node, or assumed on it.
+type scheduledMember struct {
+	member
+	node *corev1.Node
+	// isActive is false if the pod has ended or is leaving the group.
+	isActive bool
+}
+
+// listScheduledMembers returns the group's members on the nodes, except for the pod with the UID self.
+func (r *membersRole) listScheduledMembers(
+	ctx context.Context, nodes []fwk.NodeInfo, group types.NamespacedName, self types.UID,
+) []scheduledMember {
+	var (
+		mu        sync.Mutex
+		scheduled []scheduledMember
+	)
+	processNode := func(i int) {
+		for _, podInfo := range nodes[i].GetPods() {
+			pod := podInfo.GetPod()
+			if !isInGroup(pod, group) || pod.UID == self {
+				continue
+			}
+			m, isActive := r.memberOf(group, pod)
+			mu.Lock()
+			scheduled = append(scheduled, scheduledMember{member: m, node: nodes[i].Node(), isActive: isActive})
+			mu.Unlock()
+		}
+	}
+	r.handle.Parallelizer().Until(ctx, len(nodes), processNode, Name)
+	return scheduled
+}
+
+// appendPendingMembers appends the group's active members from the informer's cache. It skips the pods in seen.
+func (r *membersRole) appendPendingMembers(members []member, group types.NamespacedName, seen sets.Set[types.UID]) ([]member, error) {
+	objs, err := r.podIndexer.ByIndex(memberIndex, group.String())
+	if err != nil {
+		return nil, fmt.Errorf("listing the pods of WatchGroup %s: %w", group, err)
+	}
+	for _, obj := range objs {
+		pod := obj.(*corev1.Pod)
+		if seen.Has(pod.UID) {
+			continue
+		}
+		if m, isActive := r.memberOf(group, pod); isActive {
+			members = append(members, m)
+		}
+	}
+	return members, nil
+}
+
+// membersKey is the key of membersState in CycleState.
 const membersKey = "Members" + Name
 
-// membersState is the state of a scheduling cycle.
+// membersState holds the spread of the pod's group during a scheduling cycle.
 type membersState struct{ *spread }
 
 // Clone implements fwk.StateData.
 func (s membersState) Clone() fwk.StateData { return membersState{spread: s.clone()} }
 
-// spreadOf returns the cycle's spread; may be nil.
-func spreadOf(state fwk.CycleState) *spread {
+// getSpread returns the spread in the cycle's state, or nil if there is none.
+func getSpread(state fwk.CycleState) *spread {
 	data, err := state.Read(membersKey)
 	if err != nil {
 		return nil
@@ -241,16 +289,17 @@ func spreadOf(state fwk.CycleState) *spread {
 	return data.(membersState).spread
 }
 
-// prepare reads the spread once per cycle.
-func (m *members) prepare(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) *fwk.Status {
+// ensureSpread computes the spread of the pod's group and writes it to the cycle's state, unless it is already there. It returns Skip if
+// the pod has no group.
+func (r *membersRole) ensureSpread(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) *fwk.Status {
 	group, ok := groupOf(pod)
 	if !ok {
 		return fwk.NewStatus(fwk.Skip)
 	}
-	if spreadOf(state) != nil {
+	if getSpread(state) != nil {
 		return nil
 	}
-	s, err := m.readSpread(ctx, pod, group)
+	s, err := r.computeSpread(ctx, pod, group)
 	if err != nil {
 		return fwk.AsStatus(err)
 	}
@@ -258,114 +307,129 @@ func (m *members) prepare(ctx context.Context, state fwk.CycleState, pod *corev1
 	return nil
 }
 
-func (m *members) count(state fwk.CycleState, pod, other *corev1.Pod, node fwk.NodeInfo, by int) {
-	s := spreadOf(state)
-	group, _ := groupOf(pod)
-	if g, ok := groupOf(other); s == nil || !ok || g != group || other.UID == pod.UID {
+// updateSpread adds otherPod to the cycle's spread if delta is 1, and removes it if delta is -1. It only counts another active member of
+// the same group as pod.
+func (r *membersRole) updateSpread(state fwk.CycleState, pod, otherPod *corev1.Pod, nodeInfo fwk.NodeInfo, delta int) {
+	s := getSpread(state)
+	if s == nil {
 		return
 	}
-	if mem, stays := m.memberOf(group, other); stays {
-		m.place(s, node.Node(), mem, by)
+	group, _ := groupOf(pod)
+	if !isInGroup(otherPod, group) || otherPod.UID == pod.UID {
+		return
+	}
+	if m, isActive := r.memberOf(group, otherPod); isActive {
+		r.addToDomains(s, nodeInfo.Node(), m, delta)
 	}
 }
 
-// filter rejects nodes in domains that would exceed a limit. The status is Unschedulable, as preemption of another member can help.
-func (m *members) filter(state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo) *fwk.Status {
-	s := spreadOf(state)
+// filter rejects a node if one of its domains would exceed a limit. The status is Unschedulable, because preempting another member can help.
+func (r *membersRole) filter(state fwk.CycleState, pod *corev1.Pod, nodeInfo fwk.NodeInfo) *fwk.Status {
+	s := getSpread(state)
 	if s == nil {
 		return nil
 	}
-	for _, l := range m.limits {
-		if s.refused(l.key, domainOf(node.Node(), l.key), l.share) {
+	for _, limit := range r.limits {
+		domain := domainOf(nodeInfo.Node(), limit.topologyKey)
+		if s.exceedsLimit(limit.topologyKey, domain, limit.maxShare) {
 			group, _ := groupOf(pod)
+			percent := strconv.FormatFloat(100*limit.maxShare, 'f', -1, 64)
 			return fwk.NewStatus(fwk.Unschedulable, fmt.Sprintf(
 				"node(s) would put more than %s%% of the Virtual Nodes of WatchGroup %s into one %s (maxShareLostPerDomain)",
-				strconv.FormatFloat(100*l.share, 'f', -1, 64), group, l.key))
+				percent, group, limit.topologyKey))
 		}
 	}
 	return nil
 }
 
-func (m *members) preScore(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo) *fwk.Status {
-	return m.prepare(ctx, state, pod)
+func (r *membersRole) preScore(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo) *fwk.Status {
+	return r.ensureSpread(ctx, state, pod)
 }
 
-// score returns spread.lost for the most important key.
-func (m *members) score(state fwk.CycleState, _ *corev1.Pod, node fwk.NodeInfo) (int64, *fwk.Status) {
-	return spreadOf(state).lost(m.keys[0], domainOf(node.Node(), m.keys[0])), nil
+// score returns the share of Virtual Nodes that would be lost with the node's domain, for the most important topology key.
+func (r *membersRole) score(state fwk.CycleState, _ *corev1.Pod, nodeInfo fwk.NodeInfo) (int64, *fwk.Status) {
+	key := r.topologyKeys[0]
+	return getSpread(state).shareLost(key, domainOf(nodeInfo.Node(), key)), nil
 }
 
-// normalizeScore compares the nodes' domains for all keys.
-func (m *members) normalizeScore(state fwk.CycleState, _ *corev1.Pod, scores fwk.NodeScoreList) *fwk.Status {
-	s := spreadOf(state)
-	places := make([]place, len(scores))
+// normalizeScore replaces the results of score with scores from 0 to 100. Unlike score, it considers all topology keys.
+func (r *membersRole) normalizeScore(state fwk.CycleState, _ *corev1.Pod, scores fwk.NodeScoreList) *fwk.Status {
+	s := getSpread(state)
+	candidates := make([]candidateNode, len(scores))
 	for i := range scores {
-		info, err := m.handle.SnapshotSharedLister().NodeInfos().Get(scores[i].Name)
+		nodeInfo, err := r.handle.SnapshotSharedLister().NodeInfos().Get(scores[i].Name)
 		if err != nil {
 			return fwk.AsStatus(fmt.Errorf("getting node %s from the snapshot: %w", scores[i].Name, err))
 		}
-		for _, key := range m.keys {
-			domain := domainOf(info.Node(), key)
-			places[i].domains = append(places[i].domains, domain)
-			places[i].costs = append(places[i].costs, s.cost(key, domain))
+		for _, key := range r.topologyKeys {
+			domain := domainOf(nodeInfo.Node(), key)
+			candidates[i].domains = append(candidates[i].domains, domain)
+			candidates[i].costs = append(candidates[i].costs, s.cost(key, domain))
 		}
 	}
-	for i, score := range preferences(places) {
+	for i, score := range scoreCandidates(candidates) {
 		scores[i].Score = score
 	}
 	return nil
 }
 
-// events returns changes of the group's pods, as each member owns less if there are more, and new nodes and domains.
-func (m *members) events() []fwk.ClusterEventWithHint {
+// events returns the events after which a rejected member may fit. Changes of the group's pods matter, because each member owns fewer
+// Virtual Nodes if there are more members. Changes of nodes matter, because they can add a domain.
+func (r *membersRole) events() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
-		{Event: fwk.ClusterEvent{Resource: fwk.Pod, ActionType: fwk.Add | fwk.Delete | fwk.UpdatePodLabel}, QueueingHintFn: m.afterPod},
-		{Event: fwk.ClusterEvent{Resource: fwk.Node, ActionType: fwk.Add | fwk.UpdateNodeLabel}, QueueingHintFn: m.afterNode},
+		{
+			Event:          fwk.ClusterEvent{Resource: fwk.Pod, ActionType: fwk.Add | fwk.Delete | fwk.UpdatePodLabel},
+			QueueingHintFn: r.isSchedulableAfterPodChange,
+		},
+		{
+			Event:          fwk.ClusterEvent{Resource: fwk.Node, ActionType: fwk.Add | fwk.UpdateNodeLabel},
+			QueueingHintFn: r.isSchedulableAfterNodeChange,
+		},
 	}
 }
 
-// afterPod queues a member if a current or former pod of its group has changed.
-func (m *members) afterPod(_ klog.Logger, pod *corev1.Pod, before, after any) (fwk.QueueingHint, error) {
+// isSchedulableAfterPodChange queues the rejected pod if the changed pod belongs to the same group, or did before the change.
+func (r *membersRole) isSchedulableAfterPodChange(_ klog.Logger, pod *corev1.Pod, oldObj, newObj any) (fwk.QueueingHint, error) {
 	group, _ := groupOf(pod)
-	for _, obj := range []any{before, after} {
-		if other, ok := obj.(*corev1.Pod); ok {
-			if g, member := groupOf(other); member && g == group {
-				return fwk.Queue, nil
-			}
-		}
-	}
-	return fwk.QueueSkip, nil
-}
-
-// afterNode queues a member after a new node, and after a change of a node's domain for a key with a limit.
-func (m *members) afterNode(_ klog.Logger, _ *corev1.Pod, before, after any) (fwk.QueueingHint, error) {
-	then, ok := before.(*corev1.Node)
-	now, _ := after.(*corev1.Node)
-	if !ok || then == nil || now == nil {
-		return fwk.Queue, nil
-	}
-	for _, l := range m.limits {
-		if domainOf(then, l.key) != domainOf(now, l.key) {
+	for _, obj := range []any{oldObj, newObj} {
+		if changedPod, ok := obj.(*corev1.Pod); ok && isInGroup(changedPod, group) {
 			return fwk.Queue, nil
 		}
 	}
 	return fwk.QueueSkip, nil
 }
 
-// retry activates the group's pending pods after a change of its members' Virtual Nodes. An event of the scheduler would need a second
-// informer, which could be behind that of this plugin.
-func (m *members) retry(group types.NamespacedName) {
-	objs, err := m.pods.ByIndex(memberIndex, group.String())
+// isSchedulableAfterNodeChange queues the rejected pod if the node is new, or has moved to another domain of a topology key with a limit.
+func (r *membersRole) isSchedulableAfterNodeChange(_ klog.Logger, _ *corev1.Pod, oldObj, newObj any) (fwk.QueueingHint, error) {
+	oldNode, _ := oldObj.(*corev1.Node)
+	newNode, _ := newObj.(*corev1.Node)
+	if oldNode == nil || newNode == nil {
+		return fwk.Queue, nil
+	}
+	for _, limit := range r.limits {
+		if domainOf(oldNode, limit.topologyKey) != domainOf(newNode, limit.topologyKey) {
+			return fwk.Queue, nil
+		}
+	}
+	return fwk.QueueSkip, nil
+}
+
+// activatePendingPods makes the scheduler retry the group's pending pods, after the Virtual Nodes of its members have changed.
+//
+// The plugin does not register a cluster event for this. The scheduler would start a second informer for that event, which could lag behind
+// the plugin's informer.
+func (r *membersRole) activatePendingPods(group types.NamespacedName) {
+	objs, err := r.podIndexer.ByIndex(memberIndex, group.String())
 	if err != nil {
 		return
 	}
-	pods := map[string]*corev1.Pod{}
+	pendingPods := map[string]*corev1.Pod{}
 	for _, obj := range objs {
 		if pod := obj.(*corev1.Pod); pod.Spec.NodeName == "" && !hasEnded(pod) {
-			pods[pod.Namespace+"/"+pod.Name] = pod
+			pendingPods[pod.Namespace+"/"+pod.Name] = pod
 		}
 	}
-	if len(pods) > 0 {
-		m.handle.Activate(m.logger, pods)
+	if len(pendingPods) > 0 {
+		r.handle.Activate(r.logger, pendingPods)
 	}
 }

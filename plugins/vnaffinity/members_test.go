@@ -245,13 +245,13 @@ func TestQueueingHints(t *testing.T) {
 		before, after any
 		want          fwk.QueueingHint
 	}{
-		{"a member is deleted", m.afterPod, labelled, nil, fwk.Queue},
-		{"a member is created", m.afterPod, nil, labelled, fwk.Queue},
-		{"a pod stops being a member", m.afterPod, labelled, other, fwk.Queue},
-		{"another pod is deleted", m.afterPod, other, nil, fwk.QueueSkip},
-		{"a node is created", m.afterNode, nil, node, fwk.Queue},
-		{"a node gets another zone", m.afterNode, node, moved, fwk.Queue},
-		{"a node gets another label", m.afterNode, node, node.DeepCopy(), fwk.QueueSkip},
+		{"a member is deleted", m.isSchedulableAfterPodChange, labelled, nil, fwk.Queue},
+		{"a member is created", m.isSchedulableAfterPodChange, nil, labelled, fwk.Queue},
+		{"a pod stops being a member", m.isSchedulableAfterPodChange, labelled, other, fwk.Queue},
+		{"another pod is deleted", m.isSchedulableAfterPodChange, other, nil, fwk.QueueSkip},
+		{"a node is created", m.isSchedulableAfterNodeChange, nil, node, fwk.Queue},
+		{"a node gets another zone", m.isSchedulableAfterNodeChange, node, moved, fwk.Queue},
+		{"a node gets another label", m.isSchedulableAfterNodeChange, node, node.DeepCopy(), fwk.QueueSkip},
 	} {
 		if got, err := c.hint(r.logger, pod, c.before, c.after); err != nil || got != c.want {
 			t.Errorf("%s: %v, %v", c.name, got, err)
@@ -273,11 +273,11 @@ func TestInvalidSlices(t *testing.T) {
 	r.owns("ns", "g", "m0", "0-99")
 	r.owns("ns", "g", "m1", "200-399")
 	r.owns("ns", "g", "m1", "9-3")
-	if s, ok := r.groups.slice(groupKey("ns", "g"), "m1"); ok {
+	if s, ok := r.groups.sliceOfMember(groupKey("ns", "g"), "m1"); ok {
 		t.Errorf("m1 owns %v", s.owned)
 	}
-	if s, _ := r.groups.slice(groupKey("ns", "g"), "m0"); s.weight != 100 {
-		t.Errorf("m0 weighs %d", s.weight)
+	if s, _ := r.groups.sliceOfMember(groupKey("ns", "g"), "m0"); s.virtualNodeCount != 100 {
+		t.Errorf("m0 weighs %d", s.virtualNodeCount)
 	}
 	if scores, _ := r.cycle(memberPod("next").Obj()); len(best(scores)) != 2 {
 		t.Errorf("m1 should count like the average, which is that of m0: %v", scores)

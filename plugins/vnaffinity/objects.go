@@ -21,277 +21,343 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// objects is the role Objects. It ranks the domains for a pod.
-type objects struct {
-	handle  fwk.Handle
-	groups  *groups
-	indexer cache.Indexer
-	lister  corelisters.PodLister
+// objectsRole implements the role Objects. It ranks the domains for a pod that has a Virtual Node or a hash key.
+//
+// In mode Owners, the pod prefers the domain of the member that owns its Virtual Node. In mode Domains, a hash of the Virtual Node decides.
+type objectsRole struct {
+	handle     fwk.Handle
+	groups     *groupCache
+	podIndexer cache.Indexer
+	podLister  corelisters.PodLister
 
-	group        types.NamespacedName // of the owners; empty in mode Domains
-	virtualNodes int                  // their number, in mode Domains
-	nodes        labels.Selector      // in mode Domains
-	key          string
-	bound        bound
+	topologyKey string
+	bound       loadBound
+	// ownerGroup is the WatchGroup whose members own the Virtual Nodes. It is empty in mode Domains.
+	ownerGroup types.NamespacedName
+	// virtualNodes is the number of Virtual Nodes. It is only used in mode Domains.
+	virtualNodes int
+	// nodeSelector selects the nodes whose domains count. It is only used in mode Domains.
+	nodeSelector labels.Selector
 
-	mu      sync.Mutex
-	domains []string // in orders, sorted
-	orders  map[sharding.VirtualNode][]string
-	ranked  []sharding.VirtualNode // with pods, now or before, by rank
-	known   sets.Set[sharding.VirtualNode]
+	mu sync.Mutex
+	// hashOrders caches the result of domainsByHash for each Virtual Node.
+	hashOrders map[sharding.VirtualNode][]string
+	// hashedDomains is the sorted list of domains for which hashOrders is valid.
+	hashedDomains []string
+	// seenVNs holds every Virtual Node that has ever had a pod.
+	seenVNs sets.Set[sharding.VirtualNode]
+	// sortedVNs lists seenVNs in the order of sortByHash.
+	sortedVNs []sharding.VirtualNode
 }
 
-var _ scorer = &objects{}
+var _ role = &objectsRole{}
 
-func newObjects(args *configv1alpha1.VNAffinityObjects, handle fwk.Handle, groups *groups) (*objects, error) {
+func newObjectsRole(args *configv1alpha1.VNAffinityObjects, handle fwk.Handle, groups *groupCache) (*objectsRole, error) {
 	pods := handle.SharedInformerFactory().Core().V1().Pods()
-	informer := pods.Informer()
-	if err := addIndexer(informer, objectIndex, objectIndexFunc); err != nil {
+	if err := addIndexer(pods.Informer(), objectIndex, objectIndexFunc); err != nil {
 		return nil, err
 	}
-	o := &objects{
-		handle: handle, groups: groups, indexer: informer.GetIndexer(), lister: pods.Lister(),
-		virtualNodes: int(args.VirtualNodes), nodes: labels.SelectorFromSet(args.NodeSelector), key: args.TopologyKey,
-		bound: bound{factor: args.LoadFactor, least: int(*args.MinLoad)}, known: sets.New[sharding.VirtualNode](),
+	r := &objectsRole{
+		handle:       handle,
+		groups:       groups,
+		podIndexer:   pods.Informer().GetIndexer(),
+		podLister:    pods.Lister(),
+		topologyKey:  args.TopologyKey,
+		bound:        loadBound{factor: args.LoadFactor, minCapacity: int(*args.MinLoad)},
+		virtualNodes: int(args.VirtualNodes),
+		nodeSelector: labels.SelectorFromSet(args.NodeSelector),
+		seenVNs:      sets.New[sharding.VirtualNode](),
 	}
 	if args.Mode == configv1alpha1.ObjectsNearOwners {
-		o.group = types.NamespacedName{Namespace: args.Namespace, Name: args.WatchGroup}
+		r.ownerGroup = types.NamespacedName{Namespace: args.Namespace, Name: args.WatchGroup}
 	}
-	return o, nil
+	return r, nil
 }
 
-// objectIndex indexes running and pending pods with a Virtual Node or a hash key, by their scheduler name and these.
-const objectIndex = "vnaffinity.objects"
+// isOwnersMode reports whether the role is in mode Owners. Otherwise it is in mode Domains.
+func (r *objectsRole) isOwnersMode() bool { return r.ownerGroup.Name != "" }
+
+const (
+	// objectIndex is the name of an index of the running and pending pods that have a Virtual Node or a hash key. A value in the index has
+	// three parts: the pod's scheduler name, its hash key, and its Virtual Node label.
+	objectIndex = "vnaffinity.objects"
+	// indexSeparator separates the parts of a value in objectIndex. Names and labels cannot contain it.
+	indexSeparator = "\x00"
+)
 
 func objectIndexFunc(obj any) ([]string, error) {
-	if pod, ok := obj.(*corev1.Pod); ok && hasVirtualNode(pod) && !hasEnded(pod) {
-		return []string{strings.Join([]string{
-			pod.Spec.SchedulerName, pod.Annotations[sharding.AnnotationHashKey], pod.Labels[sharding.LabelVirtualNode],
-		}, separator)}, nil
+	pod, ok := obj.(*corev1.Pod)
+	if !ok || !countsAsLoad(pod) {
+		return nil, nil
 	}
-	return nil, nil
+	parts := []string{pod.Spec.SchedulerName, pod.Annotations[sharding.AnnotationHashKey], pod.Labels[sharding.LabelVirtualNode]}
+	return []string{strings.Join(parts, indexSeparator)}, nil
 }
-
-// separator is not allowed in names and labels.
-const separator = "\x00"
 
 // hasVirtualNode reports whether the pod has a Virtual Node or a hash key.
 func hasVirtualNode(pod *corev1.Pod) bool {
 	return pod.Labels[sharding.LabelVirtualNode] != "" || pod.Annotations[sharding.AnnotationHashKey] != ""
 }
 
-func (o *objects) serves(pod *corev1.Pod) bool { return hasVirtualNode(pod) }
+// countsAsLoad reports whether the pod counts against the capacity of the domains.
+func countsAsLoad(pod *corev1.Pod) bool { return hasVirtualNode(pod) && !hasEnded(pod) }
 
-// virtualNodeOf returns the pod's Virtual Node, of v. The hash key has precedence over the label.
-func virtualNodeOf(pod *corev1.Pod, v int) (sharding.VirtualNode, error) {
-	return virtualNodeBy(pod.Annotations[sharding.AnnotationHashKey], pod.Labels[sharding.LabelVirtualNode], v)
+func (r *objectsRole) appliesTo(pod *corev1.Pod) bool { return hasVirtualNode(pod) }
+
+// virtualNodeOf returns the pod's Virtual Node. vnCount is the total number of Virtual Nodes.
+func virtualNodeOf(pod *corev1.Pod, vnCount int) (sharding.VirtualNode, error) {
+	return resolveVirtualNode(pod.Annotations[sharding.AnnotationHashKey], pod.Labels[sharding.LabelVirtualNode], vnCount)
 }
 
-func virtualNodeBy(key, label string, v int) (sharding.VirtualNode, error) {
-	if key != "" {
-		return sharding.VirtualNodeOf(key, v), nil
+// resolveVirtualNode returns the Virtual Node for the hash key. If the hash key is empty, it parses the label instead.
+func resolveVirtualNode(hashKey, label string, vnCount int) (sharding.VirtualNode, error) {
+	if hashKey != "" {
+		return sharding.VirtualNodeOf(hashKey, vnCount), nil
 	}
-	return sharding.ParseVirtualNode(label, v)
+	return sharding.ParseVirtualNode(label, vnCount)
 }
 
+// objectsKey is the key of objectsState in CycleState.
 const objectsKey = "Objects" + Name
 
-// objectsState has the standings of a scheduling cycle.
-type objectsState struct{ standings map[string]int64 }
+// objectsState holds the rank of each domain for the pod during a scheduling cycle.
+type objectsState struct{ rankByDomain map[string]int64 }
 
 // Clone implements fwk.StateData. The state is immutable.
 func (s objectsState) Clone() fwk.StateData { return s }
 
-// preScore calculates the standings. It skips pods with an invalid Virtual Node, and if there are no domains.
-func (o *objects) preScore(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo) *fwk.Status {
+// preScore ranks the domains for the pod, and writes the ranks to the cycle's state. It returns Skip if the pod has no valid Virtual Node,
+// or if there are no domains.
+func (r *objectsRole) preScore(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo) *fwk.Status {
 	if !hasVirtualNode(pod) {
 		return fwk.NewStatus(fwk.Skip)
 	}
-	v := o.virtualNodes
-	if o.group.Name != "" {
-		v = o.groups.virtualNodesOf(o.group)
+	vnCount := r.virtualNodes
+	if r.isOwnersMode() {
+		vnCount = r.groups.virtualNodesOf(r.ownerGroup)
 	}
-	if v == 0 {
-		return fwk.NewStatus(fwk.Skip, "WatchGroup "+o.group.String()+" does not exist")
+	if vnCount == 0 {
+		return fwk.NewStatus(fwk.Skip, "WatchGroup "+r.ownerGroup.String()+" does not exist")
 	}
-	vn, err := virtualNodeOf(pod, v)
+	vn, err := virtualNodeOf(pod, vnCount)
 	if err != nil {
 		return fwk.NewStatus(fwk.Skip, err.Error())
 	}
-	nodes, err := o.handle.SnapshotSharedLister().NodeInfos().List()
+	nodes, err := r.handle.SnapshotSharedLister().NodeInfos().List()
 	if err != nil {
 		return fwk.AsStatus(fmt.Errorf("listing the snapshot's nodes: %w", err))
 	}
-	parts := o.domainParts(nodes)
-	if len(parts) == 0 {
+	weights := r.domainWeights(nodes)
+	if len(weights) == 0 {
 		return fwk.NewStatus(fwk.Skip, "there are no domains")
 	}
-	pods, total, err := o.countPods(pod, v)
+	ranks, err := r.computeRanks(ctx, objectPod{schedulerName: pod.Spec.SchedulerName, vn: vn, vnCount: vnCount}, nodes, weights)
 	if err != nil {
 		return fwk.AsStatus(err)
 	}
-	var whole int64
-	for _, part := range parts {
-		whole += part
-	}
-	capacity := func(domain string) int { return o.bound.capacity(total, parts[domain], whole) }
-	choices := o.choices(parts)
-	allotted := allot(vn, o.byRank(pods), pods, choices, capacity)
-	loads, sameVN := o.loads(ctx, nodes, pod, parts, vn, v)
-	state.Write(objectsKey, objectsState{standings: standings(choices(vn),
-		func(domain string) bool { return sameVN[domain] < allotted[domain] },
-		func(domain string) bool { return loads[domain] < capacity(domain) },
-	)})
+	state.Write(objectsKey, objectsState{rankByDomain: ranks})
 	return nil
 }
 
-// domainParts returns the domains with their share of the pods: the number of Virtual Nodes that the members there own, or one for each domain.
-func (o *objects) domainParts(nodes []fwk.NodeInfo) map[string]int64 {
-	parts := map[string]int64{}
-	if o.group.Name == "" {
-		for _, info := range nodes {
-			if domain, ok := info.Node().Labels[o.key]; ok && o.nodes.Matches(labels.Set(info.Node().Labels)) {
-				parts[domain] = 1
-			}
-		}
-		return parts
-	}
-	for member, owned := range o.groups.sharesOf(o.group) {
-		if domain, ok := o.domainOfMember(member); ok && owned > 0 {
-			parts[domain] += owned
-		}
-	}
-	return parts
+// objectPod describes the pod that is being scheduled.
+type objectPod struct {
+	schedulerName string
+	vn            sharding.VirtualNode
+	// vnCount is the total number of Virtual Nodes.
+	vnCount int
 }
 
-// domainOfMember returns the domain of a member. Its pod has the same name.
-func (o *objects) domainOfMember(member string) (string, bool) {
-	pod, err := o.lister.Pods(o.group.Namespace).Get(member)
+// computeRanks returns the rank of each domain for the pod. It compares where the pods of the pod's Virtual Node should run with where they
+// already run.
+func (r *objectsRole) computeRanks(
+	ctx context.Context, pod objectPod, nodes []fwk.NodeInfo, weights map[string]int64,
+) (map[string]int64, error) {
+	podCounts, totalPods, err := r.countPodsByVirtualNode(pod.schedulerName, pod.vnCount)
+	if err != nil {
+		return nil, err
+	}
+	var totalWeight int64
+	for _, weight := range weights {
+		totalWeight += weight
+	}
+	capacityOf := func(domain string) int { return r.bound.capacity(totalPods, weights[domain], totalWeight) }
+	preferredDomains := r.preferredDomainsFunc(slices.Sorted(maps.Keys(weights)))
+	allotted := allotPods(pod.vn, r.updateSortedVNs(podCounts), podCounts, preferredDomains, capacityOf)
+
+	allPods, podsOfSameVN := r.countPodsByDomain(ctx, pod, nodes, weights)
+	lacksAllottedPods := func(domain string) bool { return podsOfSameVN[domain] < allotted[domain] }
+	hasRoom := func(domain string) bool { return allPods[domain] < capacityOf(domain) }
+	return rankDomains(preferredDomains(pod.vn), lacksAllottedPods, hasRoom), nil
+}
+
+// domainWeights maps each domain to a weight, which decides the domain's fair share of the pods. In mode Owners, the weight is the number of
+// Virtual Nodes that the members in the domain own. In mode Domains, it is always 1.
+func (r *objectsRole) domainWeights(nodes []fwk.NodeInfo) map[string]int64 {
+	weights := map[string]int64{}
+	if r.isOwnersMode() {
+		for member, owned := range r.groups.virtualNodeCounts(r.ownerGroup) {
+			if domain, ok := r.domainOfMember(member); ok && owned > 0 {
+				weights[domain] += owned
+			}
+		}
+		return weights
+	}
+	for _, nodeInfo := range nodes {
+		nodeLabels := nodeInfo.Node().Labels
+		if domain, ok := nodeLabels[r.topologyKey]; ok && r.nodeSelector.Matches(labels.Set(nodeLabels)) {
+			weights[domain] = 1
+		}
+	}
+	return weights
+}
+
+// domainOfMember returns the domain in which a member runs, and whether that is known. A member has the same name as its pod.
+func (r *objectsRole) domainOfMember(member string) (string, bool) {
+	pod, err := r.podLister.Pods(r.ownerGroup.Namespace).Get(member)
 	if err != nil || pod.Spec.NodeName == "" {
 		return "", false
 	}
-	info, err := o.handle.SnapshotSharedLister().NodeInfos().Get(pod.Spec.NodeName)
+	nodeInfo, err := r.handle.SnapshotSharedLister().NodeInfos().Get(pod.Spec.NodeName)
 	if err != nil {
 		return "", false
 	}
-	domain, ok := info.Node().Labels[o.key]
+	domain, ok := nodeInfo.Node().Labels[r.topologyKey]
 	return domain, ok
 }
 
-// choices returns a function that returns the domains in a Virtual Node's order of preference: that of its owner, if any, then by hash.
-func (o *objects) choices(parts map[string]int64) func(sharding.VirtualNode) []string {
-	domains := slices.Sorted(maps.Keys(parts))
-	o.mu.Lock()
-	if !slices.Equal(o.domains, domains) {
-		o.domains = domains
-		o.orders = map[sharding.VirtualNode][]string{}
+// preferredDomainsFunc returns a function that lists the domains in the order in which a Virtual Node prefers them. In mode Owners, the
+// domain of the Virtual Node's owner comes first. All other domains are ordered by hash.
+func (r *objectsRole) preferredDomainsFunc(sortedDomains []string) func(sharding.VirtualNode) []string {
+	hashOrderOf := r.cachedHashOrderFunc(sortedDomains)
+	if !r.isOwnersMode() {
+		return hashOrderOf
 	}
-	orders := o.orders
-	o.mu.Unlock()
-	byHash := func(vn sharding.VirtualNode) []string {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		list, ok := orders[vn]
-		if !ok {
-			list = order(vn, domains)
-			orders[vn] = list
-		}
-		return list
-	}
-	if o.group.Name == "" {
-		return byHash
-	}
-	owners := o.groups.ownersOf(o.group)
-	of := map[string]string{}
+	owners := r.groups.ownersOf(r.ownerGroup)
+	domainByOwner := map[string]string{}
 	for _, owner := range owners {
-		if _, ok := of[owner]; !ok {
-			of[owner], _ = o.domainOfMember(owner)
+		if _, ok := domainByOwner[owner]; !ok {
+			domainByOwner[owner], _ = r.domainOfMember(owner)
 		}
 	}
 	return func(vn sharding.VirtualNode) []string {
-		list := byHash(vn)
-		if i := slices.Index(list, of[owners[vn]]); i > 0 {
-			list = slices.Concat(list[i:i+1], list[:i], list[i+1:])
-		}
-		return list
+		return withDomainFirst(hashOrderOf(vn), domainByOwner[owners[vn]])
 	}
 }
 
-// byRank returns all Virtual Nodes with pods, now or before, by rank.
-func (o *objects) byRank(pods map[sharding.VirtualNode]int) []sharding.VirtualNode {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	var added []sharding.VirtualNode
-	for vn := range pods {
-		if !o.known.Has(vn) {
-			o.known.Insert(vn)
-			added = append(added, vn)
-		}
+// withDomainFirst returns the domains with the given domain moved to the front, if it is among them. It does not modify its argument.
+func withDomainFirst(domains []string, first string) []string {
+	i := slices.Index(domains, first)
+	if i <= 0 {
+		return domains
 	}
-	if len(added) > 0 {
-		o.ranked = slices.Concat(o.ranked, added)
-		byRank(o.ranked)
-	}
-	return o.ranked
+	return slices.Concat(domains[i:i+1], domains[:i], domains[i+1:])
 }
 
-// countPods counts the pods with the same scheduler by Virtual Node, of v, and all together. Pending pods count, as otherwise the first
-// pods of a large number would exceed the bound.
-func (o *objects) countPods(pod *corev1.Pod, v int) (pods map[sharding.VirtualNode]int, total int, err error) {
-	pods = map[sharding.VirtualNode]int{}
-	for _, value := range o.indexer.ListIndexFuncValues(objectIndex) {
-		carried, ok := strings.CutPrefix(value, pod.Spec.SchedulerName+separator)
+// cachedHashOrderFunc returns a function that calls domainsByHash and caches the results. The cache is kept across scheduling cycles, until
+// the domains change.
+func (r *objectsRole) cachedHashOrderFunc(sortedDomains []string) func(sharding.VirtualNode) []string {
+	r.mu.Lock()
+	if !slices.Equal(r.hashedDomains, sortedDomains) {
+		r.hashedDomains = sortedDomains
+		r.hashOrders = map[sharding.VirtualNode][]string{}
+	}
+	hashOrders := r.hashOrders
+	r.mu.Unlock()
+
+	return func(vn sharding.VirtualNode) []string {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		order, ok := hashOrders[vn]
 		if !ok {
-			continue
+			order = domainsByHash(vn, sortedDomains)
+			hashOrders[vn] = order
 		}
-		names, err := o.indexer.IndexKeys(objectIndex, value)
+		return order
+	}
+}
+
+// updateSortedVNs adds the Virtual Nodes in podCounts to r.sortedVNs, and returns that list. It only sorts again if a Virtual Node is new.
+func (r *objectsRole) updateSortedVNs(podCounts map[sharding.VirtualNode]int) []sharding.VirtualNode {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var newVNs []sharding.VirtualNode
+	for vn := range podCounts {
+		if !r.seenVNs.Has(vn) {
+			r.seenVNs.Insert(vn)
+			newVNs = append(newVNs, vn)
+		}
+	}
+	if len(newVNs) > 0 {
+		r.sortedVNs = slices.Concat(r.sortedVNs, newVNs)
+		sortByHash(r.sortedVNs)
+	}
+	return r.sortedVNs
+}
+
+// countPodsByVirtualNode counts the scheduler's pods for each Virtual Node, and in total. The total is at least 1.
+//
+// Pending pods count too. Otherwise, when many pods are created at once, the capacities would be too small for the first pods.
+func (r *objectsRole) countPodsByVirtualNode(schedulerName string, vnCount int) (counts map[sharding.VirtualNode]int, total int, err error) {
+	counts = map[sharding.VirtualNode]int{}
+	for _, indexValue := range r.podIndexer.ListIndexFuncValues(objectIndex) {
+		hashKeyAndLabel, ok := strings.CutPrefix(indexValue, schedulerName+indexSeparator)
+		if !ok {
+			continue // these pods belong to another scheduler
+		}
+		podKeys, err := r.podIndexer.IndexKeys(objectIndex, indexValue)
 		if err != nil {
 			return nil, 0, fmt.Errorf("listing the pods with Virtual Nodes: %w", err)
 		}
-		total += len(names)
-		at := strings.LastIndex(carried, separator)
-		if vn, err := virtualNodeBy(carried[:at], carried[at+1:], v); err == nil {
-			pods[vn] += len(names)
+		total += len(podKeys)
+		// A hash key is an annotation, so it may contain the separator itself.
+		i := strings.LastIndex(hashKeyAndLabel, indexSeparator)
+		hashKey := hashKeyAndLabel[:i]
+		label := hashKeyAndLabel[i+1:]
+		if vn, err := resolveVirtualNode(hashKey, label, vnCount); err == nil {
+			counts[vn] += len(podKeys)
 		}
 	}
-	return pods, max(total, 1), nil
+	return counts, max(total, 1), nil
 }
 
-// loads counts the pods in each domain, including assumed ones: all, and those with the same Virtual Node vn, of v.
-func (o *objects) loads(
-	ctx context.Context, nodes []fwk.NodeInfo, pod *corev1.Pod, parts map[string]int64, vn sharding.VirtualNode, v int,
-) (all, sameVN map[string]int) {
-	type counter struct{ all, sameVN atomic.Int64 }
-	counters := make(map[string]*counter, len(parts))
-	for domain := range parts {
-		counters[domain] = &counter{}
+// countPodsByDomain counts the bound and assumed pods in each domain of weights. allPods counts the pods of the same scheduler that have any
+// Virtual Node. podsOfSameVN only counts the pods that have the same Virtual Node as pod.
+func (r *objectsRole) countPodsByDomain(
+	ctx context.Context, pod objectPod, nodes []fwk.NodeInfo, weights map[string]int64,
+) (allPods, podsOfSameVN map[string]int) {
+	type domainCounter struct{ all, sameVN atomic.Int64 }
+	counters := make(map[string]*domainCounter, len(weights))
+	for domain := range weights {
+		counters[domain] = &domainCounter{}
 	}
-	o.handle.Parallelizer().Until(ctx, len(nodes), func(i int) {
-		c := counters[nodes[i].Node().Labels[o.key]]
-		if c == nil {
+	processNode := func(i int) {
+		counter := counters[nodes[i].Node().Labels[r.topologyKey]]
+		if counter == nil {
 			return
 		}
-		for _, info := range nodes[i].GetPods() {
-			other := info.GetPod()
-			if other.Spec.SchedulerName != pod.Spec.SchedulerName || !hasVirtualNode(other) || hasEnded(other) {
+		for _, podInfo := range nodes[i].GetPods() {
+			other := podInfo.GetPod()
+			if other.Spec.SchedulerName != pod.schedulerName || !countsAsLoad(other) {
 				continue
 			}
-			c.all.Add(1)
-			if its, err := virtualNodeOf(other, v); err == nil && its == vn {
-				c.sameVN.Add(1)
+			counter.all.Add(1)
+			if otherVN, err := virtualNodeOf(other, pod.vnCount); err == nil && otherVN == pod.vn {
+				counter.sameVN.Add(1)
 			}
 		}
-	}, Name)
-	all = make(map[string]int, len(counters))
-	sameVN = make(map[string]int, len(counters))
-	for domain, c := range counters {
-		all[domain] = int(c.all.Load())
-		sameVN[domain] = int(c.sameVN.Load())
 	}
-	return all, sameVN
+	r.handle.Parallelizer().Until(ctx, len(nodes), processNode, Name)
+
+	allPods = make(map[string]int, len(counters))
+	podsOfSameVN = make(map[string]int, len(counters))
+	for domain, counter := range counters {
+		allPods[domain] = int(counter.all.Load())
+		podsOfSameVN[domain] = int(counter.sameVN.Load())
+	}
+	return allPods, podsOfSameVN
 }
 
-func objectsStateOf(state fwk.CycleState) (objectsState, *fwk.Status) {
+func getObjectsState(state fwk.CycleState) (objectsState, *fwk.Status) {
 	data, err := state.Read(objectsKey)
 	if err != nil {
 		return objectsState{}, fwk.AsStatus(fmt.Errorf("reading %q from the cycle's state: %w", objectsKey, err))
@@ -299,27 +365,27 @@ func objectsStateOf(state fwk.CycleState) (objectsState, *fwk.Status) {
 	return data.(objectsState), nil
 }
 
-// score returns the standing of the node's domain.
-func (o *objects) score(state fwk.CycleState, _ *corev1.Pod, node fwk.NodeInfo) (int64, *fwk.Status) {
-	s, status := objectsStateOf(state)
+// score returns the rank of the node's domain. A node outside all ranked domains is treated like a node in a full domain.
+func (r *objectsRole) score(state fwk.CycleState, _ *corev1.Pod, nodeInfo fwk.NodeInfo) (int64, *fwk.Status) {
+	s, status := getObjectsState(state)
 	if status != nil {
 		return 0, status
 	}
-	if domain, ok := node.Node().Labels[o.key]; ok {
-		if standing, ok := s.standings[domain]; ok {
-			return standing, nil
+	if domain, ok := nodeInfo.Node().Labels[r.topologyKey]; ok {
+		if rank, ok := s.rankByDomain[domain]; ok {
+			return rank, nil
 		}
 	}
-	return full, nil
+	return fullDomainRank, nil
 }
 
-// normalizeScore gives the best score to the best domain with a feasible node.
-func (o *objects) normalizeScore(_ fwk.CycleState, _ *corev1.Pod, scores fwk.NodeScoreList) *fwk.Status {
-	standings := make([]int64, len(scores))
+// normalizeScore converts the ranks to scores. The highest score goes to the best domain that has a feasible node.
+func (r *objectsRole) normalizeScore(_ fwk.CycleState, _ *corev1.Pod, scores fwk.NodeScoreList) *fwk.Status {
+	ranks := make([]int64, len(scores))
 	for i := range scores {
-		standings[i] = scores[i].Score
+		ranks[i] = scores[i].Score
 	}
-	for i, score := range nearness(standings) {
+	for i, score := range scoresFromRanks(ranks) {
 		scores[i].Score = score
 	}
 	return nil

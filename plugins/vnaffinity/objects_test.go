@@ -38,7 +38,7 @@ func ownersRig(t *testing.T) *rig {
 	group.Namespace = "ns"
 	group.Name = "g"
 	group.Spec.VirtualNodes = 900
-	r.groups.setGroup(group, true)
+	r.groups.setGroup(group)
 	for i, node := range []string{"a-0", "b-0", "c-0"} {
 		pod := memberPod(fmt.Sprint("m", i)).Obj()
 		r.put(pod, node)

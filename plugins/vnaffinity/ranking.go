@@ -10,144 +10,178 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// order returns the domains in a Virtual Node's order of preference, by rendezvous hashing. If a domain is added to n others, it becomes
-// the first choice of 1/(n+1) of the Virtual Nodes; the others do not move. If a domain is removed, only its Virtual Nodes move.
+// domainsByHash returns the domains in the order in which the Virtual Node prefers them. It uses rendezvous hashing, so few Virtual Nodes
+// move when the domains change. A domain that is added to n domains becomes the first choice of 1/(n+1) of the Virtual Nodes. When a domain
+// is removed, only its own Virtual Nodes move.
 //
-// With sharding.ConsistentHash, all Virtual Nodes of a full domain would move to the same next domain, and fill that, too. Here each has
-// its own second choice. Unlike sharding.Balanced, the result does not depend on the previous assignment.
-func order(vn sharding.VirtualNode, domains []string) []string {
-	type weighted struct {
-		domain string
-		weight uint64
+// The algorithms of package sharding do not fit here. ConsistentHash would move all Virtual Nodes of a full domain to the same next domain,
+// and fill that domain too. Balanced needs the previous assignment.
+func domainsByHash(vn sharding.VirtualNode, domains []string) []string {
+	type hashedDomain struct {
+		name string
+		hash uint64
 	}
-	list := make([]weighted, len(domains))
-	for i, d := range domains {
-		list[i] = weighted{domain: d, weight: xxhash.Sum64String(d + "\x00" + vn.LabelValue())}
+	hashed := make([]hashedDomain, len(domains))
+	for i, domain := range domains {
+		hashed[i] = hashedDomain{name: domain, hash: xxhash.Sum64String(domain + "\x00" + vn.LabelValue())}
 	}
-	slices.SortFunc(list, func(a, b weighted) int {
-		return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.domain, b.domain))
+	slices.SortFunc(hashed, func(a, b hashedDomain) int {
+		return cmp.Or(cmp.Compare(b.hash, a.hash), cmp.Compare(a.name, b.name))
 	})
-	out := make([]string, len(list))
-	for i, w := range list {
-		out[i] = w.domain
+	sorted := make([]string, len(hashed))
+	for i, domain := range hashed {
+		sorted[i] = domain.name
 	}
-	return out
+	return sorted
 }
 
-// bound limits the pods of a domain, as in consistent hashing with bounded loads.
-type bound struct {
-	// factor is the multiple of its fair share that a domain may have; at least 1.
+// loadBound limits the number of pods in a domain, like consistent hashing with bounded loads does.
+type loadBound struct {
+	// factor is how many times its fair share of the pods a domain may have. It is at least 1.
 	factor float64
-	// least is the smallest capacity of a domain.
-	least int
+	// minCapacity is the number of pods that every domain may have, regardless of its fair share.
+	minCapacity int
 }
 
-// capacity returns how many of total pods a domain may have. Its fair share is part/whole. The result is at least the fair share, rounded
-// up, so that never all domains are full. Otherwise it is factor times the fair share, rounded down.
-func (b bound) capacity(total int, part, whole int64) int {
-	if part <= 0 || whole <= 0 {
-		return b.least
+// capacity returns how many pods a domain may have. Normally that is factor times the domain's fair share of totalPods, rounded down. It
+// is never less than the fair share, rounded up, so that all pods fit into the domains.
+func (b loadBound) capacity(totalPods int, domainWeight, totalWeight int64) int {
+	if domainWeight <= 0 || totalWeight <= 0 {
+		return b.minCapacity
 	}
-	fair := float64(total) * float64(part) / float64(whole)
-	const tiny = 1e-9 // tolerance for rounding errors
-	return max(int(math.Ceil(fair-tiny)), int(math.Floor(b.factor*fair+tiny)), b.least)
+	const epsilon = 1e-9 // tolerates rounding errors
+	fairShare := float64(totalPods) * float64(domainWeight) / float64(totalWeight)
+	roundedFairShare := int(math.Ceil(fairShare - epsilon))
+	scaledShare := int(math.Floor(b.factor*fairShare + epsilon))
+	return max(roundedFairShare, scaledShare, b.minCapacity)
 }
 
-// allot returns how many pods of a Virtual Node each domain should have. pods is the number of pods by Virtual Node, pending ones included.
+// allotPods returns how many pods of the target Virtual Node each domain should have.
 //
-// The Virtual Nodes are assigned in a fixed order. All pods of one go to its first choice with enough free capacity; only if there is none,
-// they are divided. So the result does not depend on the order in which pods are created, and changes little when a domain is added.
+// It fills the domains with the pods of one Virtual Node after another, until it reaches the target. All pods of a Virtual Node go to the
+// most preferred domain that has room for all of them. They are only split if there is no such domain. So the result does not depend on the
+// order in which pods are created, and it changes little when a domain is added.
 //
-// vns are sorted by byRank, and include all Virtual Nodes with pods. choices returns a Virtual Node's domains in order of preference,
-// capacity the capacity of a domain.
-func allot(
-	vn sharding.VirtualNode, vns []sharding.VirtualNode, pods map[sharding.VirtualNode]int,
-	choices func(sharding.VirtualNode) []string, capacity func(domain string) int,
+// sortedVNs has to be sorted by sortByHash, and has to include all Virtual Nodes with pods. podCounts includes pending pods.
+func allotPods(
+	target sharding.VirtualNode, sortedVNs []sharding.VirtualNode, podCounts map[sharding.VirtualNode]int,
+	preferredDomains func(sharding.VirtualNode) []string, capacityOf func(domain string) int,
 ) map[string]int {
-	room := map[string]int{}
-	left := func(domain string) int {
-		n, ok := room[domain]
-		if !ok {
-			n = capacity(domain)
-			room[domain] = n
-		}
-		return n
-	}
-	got := map[string]int{}
-	for _, other := range vns {
-		n := pods[other]
-		list := choices(other)
-		if i := slices.IndexFunc(list, func(d string) bool { return left(d) >= n }); i >= 0 {
-			list = list[i:]
-		}
-		for _, d := range list {
-			if n == 0 {
+	room := domainRoom{capacityOf: capacityOf, freeByDomain: map[string]int{}}
+	allotted := map[string]int{}
+	for _, vn := range sortedVNs {
+		podsLeft := podCounts[vn]
+		for _, domain := range room.fromFirstThatFits(preferredDomains(vn), podsLeft) {
+			if podsLeft == 0 {
 				break
 			}
-			if part := min(n, left(d)); part > 0 {
-				room[d] -= part
-				n -= part
-				if other == vn {
-					got[d] = part
-				}
+			taken := room.take(domain, podsLeft)
+			podsLeft -= taken
+			if vn == target && taken > 0 {
+				allotted[domain] = taken
 			}
 		}
-		if other == vn {
+		if vn == target {
 			break
 		}
 	}
-	return got
+	return allotted
 }
 
-// byRank sorts Virtual Nodes for allot, by a hash.
-func byRank(vns []sharding.VirtualNode) {
-	rank := make(map[sharding.VirtualNode]uint64, len(vns))
+// domainRoom tracks how many more pods fit into each domain while allotPods fills the domains.
+type domainRoom struct {
+	capacityOf func(domain string) int
+	// freeByDomain gets an entry for a domain when the domain is first used.
+	freeByDomain map[string]int
+}
+
+// free returns how many more pods fit into the domain.
+func (r domainRoom) free(domain string) int {
+	free, ok := r.freeByDomain[domain]
+	if !ok {
+		free = r.capacityOf(domain)
+		r.freeByDomain[domain] = free
+	}
+	return free
+}
+
+// take puts up to podCount pods into the domain, and returns how many of them fit.
+func (r domainRoom) take(domain string, podCount int) int {
+	taken := min(podCount, r.free(domain))
+	if taken <= 0 {
+		return 0
+	}
+	r.freeByDomain[domain] -= taken
+	return taken
+}
+
+// fromFirstThatFits skips domains until one has room for all podCount pods, and returns the rest of the list. It returns the whole list if
+// no domain has that much room.
+func (r domainRoom) fromFirstThatFits(domains []string, podCount int) []string {
+	for i, domain := range domains {
+		if r.free(domain) >= podCount {
+			return domains[i:]
+		}
+	}
+	return domains
+}
+
+// sortByHash sorts Virtual Nodes by a hash, into the fixed order that allotPods needs.
+func sortByHash(vns []sharding.VirtualNode) {
+	hashes := make(map[sharding.VirtualNode]uint64, len(vns))
 	for _, vn := range vns {
-		rank[vn] = xxhash.Sum64String(vn.LabelValue())
+		hashes[vn] = xxhash.Sum64String(vn.LabelValue())
 	}
 	slices.SortFunc(vns, func(a, b sharding.VirtualNode) int {
-		return cmp.Or(cmp.Compare(rank[a], rank[b]), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(hashes[a], hashes[b]), cmp.Compare(a, b))
 	})
 }
 
-// full is added to the standing of a domain that has reached its capacity.
-const full = 1 << 40
+// fullDomainRank is added to the rank of a domain that has reached its capacity. It is larger than the rank of any other domain.
+const fullDomainRank = 1 << 40
 
-// standings returns the rank of each domain for a pod; 0 is the best. First come the domains where more pods of its Virtual Node are
-// planned, then others below their capacity, then full ones.
-func standings(choices []string, planned, hasRoom func(domain string) bool) map[string]int64 {
-	out := make(map[string]int64, len(choices))
-	for i, d := range choices {
-		out[d] = int64(i)
+// rankDomains returns the rank of each domain for a pod. A lower rank is better.
+//
+// The best domains still lack pods that allotPods has allotted to them for the pod's Virtual Node. The other domains with room come next,
+// and full domains come last. Within each of these classes, the order of preferredDomains decides.
+func rankDomains(preferredDomains []string, lacksAllottedPods, hasRoom func(domain string) bool) map[string]int64 {
+	ranks := make(map[string]int64, len(preferredDomains))
+	for i, domain := range preferredDomains {
+		ranks[domain] = int64(i)
 		switch {
-		case !hasRoom(d):
-			out[d] += full
-		case !planned(d):
-			out[d] += int64(len(choices))
+		case !hasRoom(domain):
+			ranks[domain] += fullDomainRank
+		case !lacksAllottedPods(domain):
+			ranks[domain] += int64(len(preferredDomains))
 		}
 	}
-	return out
+	return ranks
 }
 
-// nearness returns a score for each standing: 100 for the best one that is not full, from 1 to 50 for the others that are not full, and 0
-// for full ones.
-func nearness(standings []int64) []int64 {
-	best := int64(full)
+// scoresFromRanks converts the ranks of domains to scores. A full domain gets 0. Among the other domains, the best rank gets 100, and the
+// remaining ranks get from 1 to 50.
+func scoresFromRanks(ranks []int64) []int64 {
+	best := int64(fullDomainRank)
 	worst := int64(-1)
-	for _, s := range standings {
-		if s < full {
-			best = min(best, s)
-			worst = max(worst, s)
+	for _, rank := range ranks {
+		if rank < fullDomainRank {
+			best = min(best, rank)
+			worst = max(worst, rank)
 		}
 	}
-	scores := make([]int64, len(standings))
-	for i, s := range standings {
+	const (
+		minRunnerUpScore = 1
+		maxRunnerUpScore = maxScore / 2
+	)
+	scores := make([]int64, len(ranks))
+	for i, rank := range ranks {
 		switch {
-		case s >= full:
-		case s == best:
+		case rank >= fullDomainRank:
+			scores[i] = 0
+		case rank == best:
 			scores[i] = maxScore
 		default:
-			scores[i] = 1 + (maxScore/2-1)*(worst-s)/(worst-best)
+			scores[i] = minRunnerUpScore + (maxRunnerUpScore-minRunnerUpScore)*(worst-rank)/(worst-best)
 		}
 	}
 	return scores

@@ -23,15 +23,15 @@ func TestARemovedDomainDoesNotChangeTheOrderOfOthers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		domains := drawDomains(t)
 		vn := sharding.VirtualNode(rapid.IntRange(0, 99_999).Draw(t, "vn"))
-		all := order(vn, domains)
+		all := domainsByHash(vn, domains)
 		without := rapid.IntRange(0, len(domains)-1).Draw(t, "without")
 		rest := slices.Delete(slices.Clone(domains), without, without+1)
 		want := slices.DeleteFunc(slices.Clone(all), func(d string) bool { return d == domains[without] })
-		if got := order(vn, rest); !slices.Equal(got, want) {
+		if got := domainsByHash(vn, rest); !slices.Equal(got, want) {
 			t.Errorf("with %s: %v; without: %v", domains[without], all, got)
 		}
 		slices.Reverse(domains)
-		if got := order(vn, domains); !slices.Equal(got, all) {
+		if got := domainsByHash(vn, domains); !slices.Equal(got, all) {
 			t.Errorf("the order of the arguments matters: %v, %v", all, got)
 		}
 	})
@@ -46,7 +46,7 @@ func TestANewDomainTakesItsShare(t *testing.T) {
 		}
 		moved := 0
 		for vn := range sharding.VirtualNode(v) {
-			if order(vn, domains)[0] != order(vn, domains[:n])[0] {
+			if domainsByHash(vn, domains)[0] != domainsByHash(vn, domains[:n])[0] {
 				moved++
 			}
 		}
@@ -61,9 +61,9 @@ func TestANewDomainTakesItsShare(t *testing.T) {
 // minimum is larger.
 func TestCapacity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := bound{
-			factor: rapid.Float64Range(1, 3).Draw(t, "factor"),
-			least:  rapid.IntRange(0, 20).Draw(t, "least"),
+		b := loadBound{
+			factor:      rapid.Float64Range(1, 3).Draw(t, "factor"),
+			minCapacity: rapid.IntRange(0, 20).Draw(t, "least"),
 		}
 		total := rapid.IntRange(1, 10_000).Draw(t, "total")
 		parts := rapid.SliceOfN(rapid.Int64Range(1, 1000), 1, 20).Draw(t, "parts")
@@ -75,7 +75,7 @@ func TestCapacity(t *testing.T) {
 		for _, p := range parts {
 			c := b.capacity(total, p, whole)
 			fair := float64(total) * float64(p) / float64(whole)
-			if float64(c) > max(b.factor*fair+1e-6, math.Ceil(fair), float64(b.least)) {
+			if float64(c) > max(b.factor*fair+1e-6, math.Ceil(fair), float64(b.minCapacity)) {
 				t.Errorf("a part of %d of %d of %d pods may hold %d", p, whole, total, c)
 			}
 			room += c
@@ -87,26 +87,26 @@ func TestCapacity(t *testing.T) {
 	for _, c := range []struct{ total, domains, want int }{
 		{480, 12, 50}, {5000, 12, 520}, {5000, 13, 480}, {12, 12, 1}, {13, 12, 2}, {1, 3, 1},
 	} {
-		if got := (bound{factor: 1.25}).capacity(c.total, 1, int64(c.domains)); got != c.want {
+		if got := (loadBound{factor: 1.25}).capacity(c.total, 1, int64(c.domains)); got != c.want {
 			t.Errorf("%d pods in %d domains: %d in each, want %d", c.total, c.domains, got, c.want)
 		}
 	}
 }
 
-func TestNearness(t *testing.T) {
+func TestScoresFromRanks(t *testing.T) {
 	for _, c := range []struct {
-		name      string
-		standings []int64
-		want      []int64
+		name  string
+		ranks []int64
+		want  []int64
 	}{
 		{"first, second, third", []int64{0, 1, 2}, []int64{100, 25, 1}},
 		{"the first choice has no feasible node", []int64{3, 5}, []int64{100, 1}},
-		{"full domains get 0", []int64{full, 4, full + 7}, []int64{0, 100, 0}},
+		{"full domains get 0", []int64{fullDomainRank, 4, fullDomainRank + 7}, []int64{0, 100, 0}},
 		{"all equal", []int64{2, 2}, []int64{100, 100}},
-		{"all full", []int64{full, full + 1}, []int64{0, 0}},
+		{"all full", []int64{fullDomainRank, fullDomainRank + 1}, []int64{0, 0}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := nearness(c.standings); !slices.Equal(got, c.want) {
+			if got := scoresFromRanks(c.ranks); !slices.Equal(got, c.want) {
 				t.Errorf("%v, want %v", got, c.want)
 			}
 		})
@@ -115,7 +115,7 @@ func TestNearness(t *testing.T) {
 
 // All pods get a domain, no domain exceeds its capacity, and a Virtual Node is only divided if no domain has enough capacity for all of its
 // pods. The order of the arguments does not matter.
-func TestAllot(t *testing.T) {
+func TestAllotPods(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		domains := drawDomains(t)
 		pods := map[sharding.VirtualNode]int{}
@@ -126,13 +126,13 @@ func TestAllot(t *testing.T) {
 		for _, n := range pods {
 			total += n
 		}
-		capacity := bound{factor: rapid.Float64Range(1, 2).Draw(t, "factor")}.capacity(total, 1, int64(len(domains)))
-		choices := func(vn sharding.VirtualNode) []string { return order(vn, domains) }
+		capacity := loadBound{factor: rapid.Float64Range(1, 2).Draw(t, "factor")}.capacity(total, 1, int64(len(domains)))
+		choices := func(vn sharding.VirtualNode) []string { return domainsByHash(vn, domains) }
 		vns := slices.Collect(maps.Keys(pods))
-		byRank(vns)
+		sortByHash(vns)
 		again := slices.Clone(vns)
 		slices.Reverse(again)
-		byRank(again)
+		sortByHash(again)
 		if !slices.Equal(vns, again) {
 			t.Errorf("the rank is %v or %v", vns, again)
 		}
@@ -140,7 +140,7 @@ func TestAllot(t *testing.T) {
 		for _, vn := range vns {
 			sum := 0
 			before := maps.Clone(held)
-			got := allot(vn, vns, pods, choices, func(string) int { return capacity })
+			got := allotPods(vn, vns, pods, choices, func(string) int { return capacity })
 			for d, n := range got {
 				sum += n
 				held[d] += n
@@ -159,12 +159,12 @@ func TestAllot(t *testing.T) {
 	})
 }
 
-func TestStandings(t *testing.T) {
+func TestRankDomains(t *testing.T) {
 	in := func(domains ...string) func(string) bool {
 		return func(d string) bool { return slices.Contains(domains, d) }
 	}
-	got := standings([]string{"a", "b", "c", "d"}, in("a", "c"), in("b", "c", "d"))
-	if want := map[string]int64{"a": full, "b": 5, "c": 2, "d": 7}; !maps.Equal(got, want) {
+	got := rankDomains([]string{"a", "b", "c", "d"}, in("a", "c"), in("b", "c", "d"))
+	if want := map[string]int64{"a": fullDomainRank, "b": 5, "c": 2, "d": 7}; !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
@@ -173,7 +173,7 @@ func TestStandings(t *testing.T) {
 // previous one was scheduled.
 func arrive(pods, keys, n int, arrivals []int, trickle bool) []string {
 	domains := make([]string, n)
-	b := bound{factor: 1.25, least: 10}
+	b := loadBound{factor: 1.25, minCapacity: 10}
 	for i := range domains {
 		domains[i] = fmt.Sprintf("rack-%02d", i)
 	}
@@ -181,10 +181,10 @@ func arrive(pods, keys, n int, arrivals []int, trickle bool) []string {
 	orders := map[sharding.VirtualNode][]string{}
 	for i := range vnOf {
 		vnOf[i] = sharding.VirtualNodeOf(fmt.Sprintf("key-%03d", i), 1000)
-		orders[vnOf[i]] = order(vnOf[i], domains)
+		orders[vnOf[i]] = domainsByHash(vnOf[i], domains)
 	}
 	ranked := slices.Collect(maps.Keys(orders))
-	byRank(ranked)
+	sortByHash(ranked)
 	known := map[sharding.VirtualNode]int{}
 	load := map[string]int{}
 	of := map[sharding.VirtualNode]map[string]int{}
@@ -205,9 +205,9 @@ func arrive(pods, keys, n int, arrivals []int, trickle bool) []string {
 			of[vn] = map[string]int{}
 		}
 		capacity := b.capacity(total, 1, int64(n))
-		allotted := allot(vn, ranked, known,
+		allotted := allotPods(vn, ranked, known,
 			func(vn sharding.VirtualNode) []string { return orders[vn] }, func(string) int { return capacity })
-		stand := standings(orders[vn],
+		stand := rankDomains(orders[vn],
 			func(d string) bool { return of[vn][d] < allotted[d] }, func(d string) bool { return load[d] < capacity })
 		domain := slices.MinFunc(domains, func(a, b string) int { return int(stand[a] - stand[b]) })
 		load[domain]++

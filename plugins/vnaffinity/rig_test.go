@@ -34,7 +34,7 @@ type rig struct {
 	t         *testing.T
 	framework framework.Framework
 	plugin    *VNAffinity
-	groups    *groups
+	groups    *groupCache
 	cache     internalcache.Cache
 	snapshot  *internalcache.Snapshot
 	logger    klog.Logger
@@ -59,8 +59,8 @@ func newRig(t *testing.T, args string, nodes []*corev1.Node) *rig {
 	}
 	factory := informers.NewSharedInformerFactory(clientsetfake.NewClientset(), 0)
 	r := &rig{
-		t: t, logger: logger, groups: newGroups(logger), snapshot: internalcache.NewEmptySnapshot(),
-		cache: internalcache.New(ctx, nil, false), plugin: &VNAffinity{stop: cancel},
+		t: t, logger: logger, groups: newGroupCache(logger), snapshot: internalcache.NewEmptySnapshot(),
+		cache: internalcache.New(ctx, nil, false), plugin: &VNAffinity{cancel: cancel},
 	}
 	for _, n := range nodes {
 		r.cache.AddNode(logger, n)

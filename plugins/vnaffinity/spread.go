@@ -2,6 +2,7 @@ package vnaffinity
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
@@ -11,185 +12,218 @@ import (
 // member is a pod of a WatchGroup that is neither terminating nor leaving the group.
 type member struct {
 	id types.UID
-	// family is the pod's workload, and revision the version of its template; both may be empty.
-	family, revision string
-	// weight is that of the member in its WatchGroup; at least 1.
+	// workload identifies the pod's Deployment, StatefulSet or DaemonSet. revision is the hash of its pod template. Both are empty if the pod
+	// has no such owner.
+	workload, revision string
+	// weight is the member's weight in its WatchGroup. It is at least 1.
 	weight int64
-	// owned is the number of Virtual Nodes that it owns or is about to get; 0 for a new member.
+	// owned is the number of Virtual Nodes that the member owns or is about to get. It is 0 for a new member.
 	owned int64
 }
 
-// replaces reports whether the two members are of different revisions of the same workload. Then one of them will be deleted.
-func (m member) replaces(o member) bool {
-	return m.family != "" && m.family == o.family && m.revision != o.revision
+// isOtherRevisionOf reports whether the two members belong to different revisions of the same workload. A rolling update will then delete
+// one of them.
+func (m member) isOtherRevisionOf(other member) bool {
+	sameWorkload := m.workload != "" && m.workload == other.workload
+	return sameWorkload && m.revision != other.revision
 }
 
-// unit is one Virtual Node in the results of weigh.
-const unit = 1000
+// sizePerVirtualNode is the size of a member with one Virtual Node. Sizes are in thousandths of a Virtual Node, because the estimate for a
+// new member can be a fraction.
+const sizePerVirtualNode = 1000
 
-// weigh returns how many Virtual Nodes each member owns or is about to get, in thousandths, and the sum. For a new member, it is the
-// average of the others, by weight, as the next assignment will do that. If no member has any, it is by weight only.
-func weigh(members []member) (map[types.UID]int64, int64) {
-	var owned, weight int64
+// memberSizes returns the size of each member, and the sum of all sizes. The size is the number of Virtual Nodes that the member owns or
+// is about to get, in thousandths.
+//
+// A new member has no Virtual Nodes yet. The next assignment will give it as many per unit of weight as the other members have, so that is
+// its size. If no member has any Virtual Nodes, the sizes are proportional to the weights.
+func memberSizes(members []member) (sizes map[types.UID]int64, totalSize int64) {
+	var totalOwned, weightOfOwners int64
 	for _, m := range members {
 		if m.owned > 0 {
-			owned += m.owned
-			weight += m.weight
+			totalOwned += m.owned
+			weightOfOwners += m.weight
 		}
 	}
-	weights := make(map[types.UID]int64, len(members))
-	var total int64
+	sizes = make(map[types.UID]int64, len(members))
 	for _, m := range members {
-		w := m.weight * unit
+		var size int64
 		switch {
 		case m.owned > 0:
-			w = m.owned * unit
-		case owned > 0:
-			w = max(m.weight*unit*owned/weight, 1)
+			size = m.owned * sizePerVirtualNode
+		case totalOwned > 0:
+			size = max(m.weight*sizePerVirtualNode*totalOwned/weightOfOwners, 1)
+		default:
+			size = m.weight * sizePerVirtualNode
 		}
-		weights[m.id] = w
-		total += w
+		sizes[m.id] = size
+		totalSize += size
 	}
-	return weights, total
+	return sizes, totalSize
 }
 
-// load is the load of a failure domain.
-type load struct {
-	// staying is the sum of the members' Virtual Nodes, without members that the scheduled pod replaces, or that replace it.
-	staying int64
-	// all is the sum of all members' Virtual Nodes.
-	all int64
-	// members is the number of members in staying.
-	members int
+// domainLoad sums up the members in one failure domain.
+type domainLoad struct {
+	// totalSize is the sum of the sizes of all members in the domain.
+	totalSize int64
+	// stayingSize is like totalSize, but leaves out the members that belong to another revision of the scheduled pod's workload.
+	stayingSize int64
+	// stayingMembers is the number of members that count for stayingSize.
+	stayingMembers int
 }
 
-// spread is the distribution of a group's members over failure domains, for the scheduling of one of them.
+// spread describes how the members of a group are distributed over failure domains. It is built to schedule one of these members.
 //
-// During a rolling update there are pods of two revisions, and those of one will be deleted. Therefore the pods of the other revision only
-// matter between domains that are otherwise equal. If both revisions stay, like a canary, each is distributed separately.
+// During a rolling update, the workload has pods of two revisions, and the pods of one revision will be deleted. So the pods of the other
+// revision only break ties between domains. If both revisions stay, as with a canary, each revision is spread separately.
 type spread struct {
-	self    member
-	weights map[types.UID]int64
-	own     int64 // weight of self
-	total   int64 // weight of all members, pending ones included
-	loads   map[string]map[string]load
+	// self is the member that is being scheduled.
+	self     member
+	selfSize int64
+	// sizes maps each member to its size: see memberSizes. It includes pending members.
+	sizes map[types.UID]int64
+	// totalSize is the sum of sizes.
+	totalSize int64
+	// loads maps a topology key, and then a domain, to the domain's load.
+	loads map[string]map[string]domainLoad
 }
 
-// newSpread returns a spread without any placed members; see count. members has to include self.
+// newSpread returns a spread in which all domains are still empty. The caller fills them with addMember. members has to include self.
 func newSpread(self member, members []member) *spread {
-	s := &spread{self: self, loads: map[string]map[string]load{}}
-	s.weights, s.total = weigh(members)
-	s.own = s.weights[self.id]
+	s := &spread{self: self, loads: map[string]map[string]domainLoad{}}
+	s.sizes, s.totalSize = memberSizes(members)
+	s.selfSize = s.sizes[self.id]
 	return s
 }
 
-// count adds a member to a domain (by 1), or removes it (by -1).
-func (s *spread) count(key, domain string, m member, by int) {
-	domains := s.loads[key]
-	if domains == nil {
-		domains = map[string]load{}
-		s.loads[key] = domains
+// addMember adds the member to a domain if delta is 1, and removes it if delta is -1.
+func (s *spread) addMember(topologyKey, domain string, m member, delta int) {
+	loadByDomain := s.loads[topologyKey]
+	if loadByDomain == nil {
+		loadByDomain = map[string]domainLoad{}
+		s.loads[topologyKey] = loadByDomain
 	}
-	w, ok := s.weights[m.id]
+	size, ok := s.sizes[m.id]
 	if !ok {
-		w = s.own // it was created after newSpread
+		size = s.selfSize // the member was created after newSpread, so assume that it is like self
 	}
-	l := domains[domain]
-	l.all += int64(by) * w
-	if !s.self.replaces(m) {
-		l.staying += int64(by) * w
-		l.members += by
+	load := loadByDomain[domain]
+	load.totalSize += int64(delta) * size
+	if !s.self.isOtherRevisionOf(m) {
+		load.stayingSize += int64(delta) * size
+		load.stayingMembers += delta
 	}
-	domains[domain] = l
+	loadByDomain[domain] = load
 }
 
-// clone returns a deep copy.
+// clone returns a copy with its own loads. It shares the sizes, which never change.
 func (s *spread) clone() *spread {
-	c := *s
-	c.loads = make(map[string]map[string]load, len(s.loads))
-	for key, domains := range s.loads {
-		c.loads[key] = make(map[string]load, len(domains))
-		for domain, l := range domains {
-			c.loads[key][domain] = l
-		}
+	cloned := *s
+	cloned.loads = make(map[string]map[string]domainLoad, len(s.loads))
+	for topologyKey, loadByDomain := range s.loads {
+		cloned.loads[topologyKey] = maps.Clone(loadByDomain)
 	}
-	return &c
+	return &cloned
 }
 
-// million is the unit of shares.
-const million = 1_000_000
+const (
+	// million is the share of the whole group. Shares are in millionths.
+	million = 1_000_000
+	// shareBits is a number of bits that is enough to hold any share.
+	shareBits = 21
+)
 
-func (s *spread) share(weight int64) int64 { return weight * million / max(s.total, 1) }
+// share converts a size to a share of the group's Virtual Nodes, in millionths.
+func (s *spread) share(size int64) int64 { return size * million / max(s.totalSize, 1) }
 
-// lost returns the share of the group's Virtual Nodes, in millionths, that the loss of the domain would affect if the pod were there.
-func (s *spread) lost(key, domain string) int64 {
-	return s.share(s.loads[key][domain].staying + s.own)
+// shareLost returns the share of the group's Virtual Nodes, in millionths, that a failure of the domain would affect if the pod ran there.
+func (s *spread) shareLost(topologyKey, domain string) int64 {
+	return s.share(s.loads[topologyKey][domain].stayingSize + s.selfSize)
 }
 
-// cost returns the cost of a domain: lost, then the same with the members of both revisions.
-func (s *spread) cost(key, domain string) int64 {
-	l := s.loads[key][domain]
-	return s.share(l.staying+s.own)<<21 + s.share(l.all+s.own)
+// cost returns the cost of scheduling the pod in the domain. Costs are ordered by shareLost. The lower bits break ties: they hold the share
+// that also includes the members of other revisions.
+func (s *spread) cost(topologyKey, domain string) int64 {
+	load := s.loads[topologyKey][domain]
+	stayingShare := s.share(load.stayingSize + s.selfSize)
+	totalShare := s.share(load.totalSize + s.selfSize)
+	return (stayingShare << shareBits) + totalShare
 }
 
-// refused reports whether the domain would exceed the limit. A single member in a domain never does, as another domain would not be better.
-func (s *spread) refused(key, domain string, limit float64) bool {
-	l := s.loads[key][domain]
-	return l.members > 0 && float64(l.staying+s.own) > limit*float64(s.total)*(1+1e-9)
+// exceedsLimit reports whether, with the pod, the domain would hold more than maxShare of the group's Virtual Nodes. maxShare is a fraction
+// from 0 to 1.
+func (s *spread) exceedsLimit(topologyKey, domain string, maxShare float64) bool {
+	load := s.loads[topologyKey][domain]
+	if load.stayingMembers <= 0 {
+		return false // the first member is always allowed, because no other domain would be better
+	}
+	const epsilon = 1e-9 // tolerates rounding errors
+	maxSize := maxShare * float64(s.totalSize) * (1 + epsilon)
+	return float64(load.stayingSize+s.selfSize) > maxSize
 }
 
-// place is a node to be scored.
-type place struct {
-	// domains has the node's domain for each key, the most important key first.
+// candidateNode is a node to be scored.
+type candidateNode struct {
+	// domains lists the node's domain for each topology key. The most important key comes first.
 	domains []string
-	// costs has the costs of the domains.
+	// costs lists the cost of each of these domains.
 	costs []int64
 }
 
-// maxScore is the framework's highest score.
+// maxScore is the highest score that the scheduling framework allows.
 const maxScore = 100
 
-// preferences returns a score from 0 to 100 for each place. Places in the best domain of the first key always have higher scores than
-// others. Among places with the same domain, the next key decides in the same way. Each key has a number of points: the best domains get
-// all of them, the others up to a half, depending on their cost.
-func preferences(places []place) []int64 {
-	scores := make([]float64, len(places))
-	all := make([]int, len(places))
-	for i := range places {
-		all[i] = i
+// scoreCandidates returns a score from 0 to 100 for each node.
+//
+// The nodes in the cheapest domain of the first topology key always get higher scores than all other nodes. Among the nodes of one domain,
+// the next key decides in the same way.
+func scoreCandidates(nodes []candidateNode) []int64 {
+	allIndexes := make([]int, len(nodes))
+	for i := range nodes {
+		allIndexes[i] = i
 	}
-	prefer(places, all, 0, maxScore, scores)
-	out := make([]int64, len(places))
-	for i, score := range scores {
-		out[i] = int64(math.Round(score))
+	exactScores := make([]float64, len(nodes))
+	addPoints(exactScores, nodes, allIndexes, 0, maxScore)
+	scores := make([]int64, len(nodes))
+	for i, score := range exactScores {
+		scores[i] = int64(math.Round(score))
 	}
-	return out
+	return scores
 }
 
-// prefer distributes points among the places with these indexes. They have the same domains for all previous keys.
-func prefer(places []place, indexes []int, key int, points float64, scores []float64) {
-	if len(indexes) == 0 || key == len(places[indexes[0]].costs) {
+// addPoints adds up to maxPoints to the scores of the nodes with the given indexes. These nodes have the same domains for all topology keys
+// before keyIndex.
+//
+// The key at keyIndex awards three quarters of maxPoints, or all of them if it is the last key. The nodes in the cheapest domains get that
+// full amount, and the other nodes get up to half of it. Then addPoints calls itself for each domain, with the remaining points.
+func addPoints(scores []float64, nodes []candidateNode, indexes []int, keyIndex int, maxPoints float64) {
+	if len(indexes) == 0 {
 		return
 	}
-	own := points
-	if key+1 < len(places[indexes[0]].costs) {
-		own = points * 3 / 4
+	keyCount := len(nodes[indexes[0]].costs)
+	if keyIndex == keyCount {
+		return
 	}
-	cost := func(i int) int64 { return places[i].costs[key] }
-	byCost := func(a, b int) int { return cmp.Compare(cost(a), cost(b)) }
-	least := cost(slices.MinFunc(indexes, byCost))
-	most := cost(slices.MaxFunc(indexes, byCost))
-	inDomain := map[string][]int{}
+	keyPoints := maxPoints
+	if keyIndex+1 < keyCount {
+		keyPoints = maxPoints * 3 / 4
+	}
+	costOf := func(i int) int64 { return nodes[i].costs[keyIndex] }
+	byCost := func(a, b int) int { return cmp.Compare(costOf(a), costOf(b)) }
+	minCost := costOf(slices.MinFunc(indexes, byCost))
+	maxCost := costOf(slices.MaxFunc(indexes, byCost))
+
+	indexesByDomain := map[string][]int{}
 	for _, i := range indexes {
-		if cost(i) == least {
-			scores[i] += own
+		if costOf(i) == minCost {
+			scores[i] += keyPoints
 		} else {
-			scores[i] += own / 2 * float64(most-cost(i)) / float64(most-least)
+			scores[i] += keyPoints / 2 * float64(maxCost-costOf(i)) / float64(maxCost-minCost)
 		}
-		domain := places[i].domains[key]
-		inDomain[domain] = append(inDomain[domain], i)
+		domain := nodes[i].domains[keyIndex]
+		indexesByDomain[domain] = append(indexesByDomain[domain], i)
 	}
-	for _, same := range inDomain {
-		prefer(places, same, key+1, points-own, scores)
+	for _, domainIndexes := range indexesByDomain {
+		addPoints(scores, nodes, domainIndexes, keyIndex+1, maxPoints-keyPoints)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestWeigh(t *testing.T) {
+func TestMemberSizes(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		members []member
@@ -26,10 +26,10 @@ func TestWeigh(t *testing.T) {
 			for i := range c.members {
 				c.members[i].id = types.UID(fmt.Sprint(i))
 			}
-			weights, total := weigh(c.members)
+			weights, total := memberSizes(c.members)
 			var sum int64
 			for i, m := range c.members {
-				if weights[m.id] != c.want[i]*unit {
+				if weights[m.id] != c.want[i]*sizePerVirtualNode {
 					t.Errorf("member %d weighs %d thousandths, want %d Virtual Nodes", i, weights[m.id], c.want[i])
 				}
 				sum += weights[m.id]
@@ -65,17 +65,17 @@ func (w world) placeAll(members []member, draw func(n int) int) []string {
 	for i, m := range members {
 		s := newSpread(m, members)
 		for j := range i {
-			s.count("zone", w.zoneOf[placed[j]], members[j], 1)
-			s.count("node", placed[j], members[j], 1)
+			s.addMember("zone", w.zoneOf[placed[j]], members[j], 1)
+			s.addMember("node", placed[j], members[j], 1)
 		}
-		places := make([]place, len(w.nodes))
+		places := make([]candidateNode, len(w.nodes))
 		for n, node := range w.nodes {
-			places[n] = place{
+			places[n] = candidateNode{
 				domains: []string{w.zoneOf[node], node},
 				costs:   []int64{s.cost("zone", w.zoneOf[node]), s.cost("node", node)},
 			}
 		}
-		scores := preferences(places)
+		scores := scoreCandidates(places)
 		best := slices.Max(scores)
 		var candidates []string
 		for n, score := range scores {
@@ -92,7 +92,7 @@ func (w world) placeAll(members []member, draw func(n int) int) []string {
 func worst(members []member, domainOf func(i int) string) int64 {
 	loads := map[string]int64{}
 	most := int64(0)
-	weights, _ := weigh(members)
+	weights, _ := memberSizes(members)
 	for i, m := range members {
 		loads[domainOf(i)] += weights[m.id]
 		most = max(most, loads[domainOf(i)])
@@ -102,7 +102,7 @@ func worst(members []member, domainOf func(i int) string) int64 {
 
 // optimum returns the smallest possible worst load for n domains. It tries all distributions.
 func optimum(members []member, n int) int64 {
-	weights, _ := weigh(members)
+	weights, _ := memberSizes(members)
 	loads := make([]int64, n)
 	best := int64(math.MaxInt64)
 	var try func(i int, most int64)
@@ -146,7 +146,7 @@ func TestSpreadIsWithinOneMemberOfTheOptimum(t *testing.T) {
 		zones := rapid.SliceOfN(rapid.IntRange(1, 5), 2, 4).Draw(t, "nodes in zones")
 		w := newWorld(zones...)
 		placed := w.placeAll(members, func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "which") })
-		weights, total := weigh(members)
+		weights, total := memberSizes(members)
 		var heaviest int64
 		for _, weight := range weights {
 			heaviest = max(heaviest, weight)
@@ -171,11 +171,11 @@ func TestSpreadIsWithinOneMemberOfTheOptimum(t *testing.T) {
 	})
 }
 
-// Places in the best domain of the first key have much higher scores than others. Among these, the best of the second key gets 100.
+// Nodes in the best domain of the first key have much higher scores than others. Among these, the best of the second key gets 100.
 func TestPreferencesFollowTheOrderOfKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		keys := rapid.IntRange(1, 4).Draw(t, "keys")
-		places := make([]place, rapid.IntRange(1, 12).Draw(t, "places"))
+		places := make([]candidateNode, rapid.IntRange(1, 12).Draw(t, "places"))
 		costs := map[string]int64{}
 		for i := range places {
 			domain := ""
@@ -188,8 +188,8 @@ func TestPreferencesFollowTheOrderOfKeys(t *testing.T) {
 				places[i].costs = append(places[i].costs, costs[domain])
 			}
 		}
-		best := slices.MinFunc(places, func(a, b place) int { return slices.Compare(a.costs, b.costs) })
-		scores := preferences(places)
+		best := slices.MinFunc(places, func(a, b candidateNode) int { return slices.Compare(a.costs, b.costs) })
+		scores := scoreCandidates(places)
 		for i, p := range places {
 			switch {
 			case scores[i] < 0 || scores[i] > maxScore:
@@ -208,7 +208,7 @@ func TestPreferencesFollowTheOrderOfKeys(t *testing.T) {
 // Pods of the old revision only matter between domains that are otherwise equal.
 func TestOldRevisionsMatterLess(t *testing.T) {
 	pod := func(id, revision string) member {
-		return member{id: types.UID(id), family: "ReplicaSet/web", revision: revision, weight: 1}
+		return member{id: types.UID(id), workload: "ReplicaSet/web", revision: revision, weight: 1}
 	}
 	next := pod("next", "new")
 	old1 := pod("old-1", "old")
@@ -229,10 +229,10 @@ func TestOldRevisionsMatterLess(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newSpread(next, append(append([]member{next}, c.a...), c.b...))
 			for _, m := range c.a {
-				s.count("zone", "a", m, 1)
+				s.addMember("zone", "a", m, 1)
 			}
 			for _, m := range c.b {
-				s.count("zone", "b", m, 1)
+				s.addMember("zone", "b", m, 1)
 			}
 			a := s.cost("zone", "a")
 			b := s.cost("zone", "b")
@@ -269,12 +269,12 @@ func TestLimit(t *testing.T) {
 			members := pods(c.members)
 			s := newSpread(members[0], members)
 			for _, m := range members[1 : 1+c.there] {
-				s.count("zone", "a", m, 1)
+				s.addMember("zone", "a", m, 1)
 			}
-			if got := s.refused("zone", "a", c.limit); got != c.refused {
+			if got := s.exceedsLimit("zone", "a", c.limit); got != c.refused {
 				t.Errorf("refused: %t, want %t", got, c.refused)
 			}
-			if s.refused("zone", "b", c.limit) {
+			if s.exceedsLimit("zone", "b", c.limit) {
 				t.Error("an empty domain refuses")
 			}
 		})
@@ -294,17 +294,17 @@ func TestRollingUpdatesPassTheLimit(t *testing.T) {
 			s := newSpread(m, alive)
 			for _, o := range alive {
 				if zone, ok := at[o.id]; ok {
-					s.count("zone", zone, o, 1)
+					s.addMember("zone", zone, o, 1)
 				}
 			}
-			free := slices.DeleteFunc(slices.Clone(zones), func(z string) bool { return s.refused("zone", z, limit) })
+			free := slices.DeleteFunc(slices.Clone(zones), func(z string) bool { return s.exceedsLimit("zone", z, limit) })
 			if len(free) == 0 {
 				t.Fatalf("%s fits in no zone: %v", m.id, at)
 			}
 			at[m.id] = slices.MinFunc(free, func(x, y string) int { return cmp.Compare(s.cost("zone", x), s.cost("zone", y)) })
 		}
 		pod := func(revision string, i int) member {
-			return member{id: types.UID(fmt.Sprint(revision, i)), family: "ReplicaSet/web", revision: revision, weight: 1}
+			return member{id: types.UID(fmt.Sprint(revision, i)), workload: "ReplicaSet/web", revision: revision, weight: 1}
 		}
 		for i := range replicas {
 			alive = append(alive, pod("v1-", i))

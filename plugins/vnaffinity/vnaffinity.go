@@ -1,22 +1,26 @@
-// Package vnaffinity is the scheduler plugin VNAffinity. It schedules pods by Virtual Nodes, in two roles that the plugin's args enable
-// separately.
+// Package vnaffinity is the scheduler plugin VNAffinity. It schedules pods by Virtual Nodes. A Virtual Node is a part of the objects of a
+// sharded controller, and a member is the replica of that controller that owns it.
 //
-//   - Members distributes the pods of a WatchGroup so that the loss of a failure domain affects as few Virtual Nodes as possible.
-//   - Objects schedules pods with a Virtual Node or a hash key near the member that owns the Virtual Node, or into a domain of its own.
+// The plugin has two roles, which its args enable separately:
+//
+//   - Members spreads the pods of a WatchGroup, so that the loss of a failure domain affects as few Virtual Nodes as possible.
+//   - Objects handles pods that have a Virtual Node or a hash key. It schedules them near the member that owns the Virtual Node, or into a
+//     domain that it chooses for the Virtual Node by hash.
 //
 // # Extension points
 //
-//   - PreFilter, AddPod, RemovePod and Filter enforce the limits of Members. They are skipped for other pods.
-//   - PreScore reads the scheduler's snapshot once per pod. It is skipped for pods without a role.
-//   - Score returns a cost for each node: the share of Virtual Nodes that would be lost with it, or the rank of its domain. NormalizeScore
-//     compares the costs of all nodes.
-//   - SignPod excludes pods with a role from batches, as each of them changes the scores of the next one.
-//   - EventsToRegister returns the events after which a rejected pod may fit. The scheduler has no events of VirtualNodeSlices: the
-//     plugin's own informer activates the pods.
+//   - PreFilter, AddPod, RemovePod and Filter enforce the limits of the role Members. Other pods skip them.
+//   - PreScore reads the scheduler's snapshot once per pod. Pods without a role skip it.
+//   - Score returns a cost for each node. For Members, the cost is the share of Virtual Nodes that would be lost with the node's domain. For
+//     Objects, it is the rank of the node's domain. NormalizeScore converts the costs to scores.
+//   - SignPod excludes pods with a role from batches, because each of these pods changes the scores for the next one.
+//   - EventsToRegister returns the events after which a rejected pod may fit. The scheduler has no events for VirtualNodeSlices, so the
+//     plugin's own informer activates the pods when a slice changes.
 //
 // The plugin only reads caches.
 //
-// Start reading at spread and standings, which decide; members and objects provide their input.
+// Start reading at spread.go for Members, and at ranking.go for Objects. These files make the decisions. members.go and objects.go provide
+// their input.
 package vnaffinity
 
 import (
@@ -33,29 +37,30 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 )
 
-// Name of the plugin in the registry and in configurations.
+// Name is the name of the plugin used in the plugin registry and configurations.
 const Name = "VNAffinity"
 
 var decodeArgs = configv1alpha1.DecodeArgs[configv1alpha1.VNAffinityArgs]
 
 // VNAffinity is a plugin that places pods by Virtual Nodes.
 type VNAffinity struct {
-	members *members // nil: disabled
-	objects *objects // nil: disabled
+	members *membersRole // nil if the role is disabled
+	objects *objectsRole // nil if the role is disabled
+	// roles lists the enabled roles. The first role that does not skip a pod scores it.
+	roles []role
 
-	scorers []scorer
-
-	stopped sync.WaitGroup
-	stop    context.CancelFunc
+	// cancel stops the informers.
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup
 }
 
-// scorer is a role that prefers nodes. A pod is scored by the first role that does not skip it.
-type scorer interface {
+// role scores nodes for one kind of pods. It is implemented by membersRole and objectsRole.
+type role interface {
+	// appliesTo reports whether the role handles the pod.
+	appliesTo(*corev1.Pod) bool
 	preScore(context.Context, fwk.CycleState, *corev1.Pod, []fwk.NodeInfo) *fwk.Status
 	score(fwk.CycleState, *corev1.Pod, fwk.NodeInfo) (int64, *fwk.Status)
 	normalizeScore(fwk.CycleState, *corev1.Pod, fwk.NodeScoreList) *fwk.Status
-	// serves returns whether the pod has the role.
-	serves(*corev1.Pod) bool
 }
 
 var (
@@ -70,14 +75,18 @@ var (
 	_ io.Closer               = &VNAffinity{}
 )
 
-// Factory returns the plugin's factory. configFile returns the path of the scheduler's configuration, for errors; it may be nil.
+// Factory returns the plugin's factory. configFile returns the path of the scheduler's configuration file, which is added to error
+// messages. It may be nil.
 func Factory(configFile func() string) func(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) {
 	return func(ctx context.Context, obj runtime.Object, handle fwk.Handle) (fwk.Plugin, error) {
 		plugin, err := New(ctx, obj, handle)
-		if err != nil && configFile != nil && configFile() != "" {
-			return nil, fmt.Errorf("configuration file %s: pluginConfig %s: %w", configFile(), Name, err)
+		if err == nil {
+			return plugin, nil
 		}
-		return plugin, err
+		if configFile == nil || configFile() == "" {
+			return nil, err
+		}
+		return nil, fmt.Errorf("configuration file %s: pluginConfig %s: %w", configFile(), Name, err)
 	}
 }
 
@@ -89,39 +98,39 @@ func New(ctx context.Context, obj runtime.Object, handle fwk.Handle) (fwk.Plugin
 	}
 	logger := klog.LoggerWithName(klog.FromContext(ctx), Name)
 	p := &VNAffinity{}
-	ctx, p.stop = context.WithCancel(ctx)
+	ctx, p.cancel = context.WithCancel(ctx)
 	if args.Members == nil && args.Objects == nil {
 		return p, nil
 	}
-	groups := newGroups(logger)
+	groups := newGroupCache(logger)
 	if err := p.addRoles(args, handle, groups, logger); err != nil {
 		return nil, err
 	}
-	run, err := groups.watch(handle.KubeConfig(), args)
+	informers, err := groups.newInformers(handle.KubeConfig(), args)
 	if err != nil {
 		return nil, err
 	}
-	for _, informer := range run {
-		p.stopped.Go(func() { informer(ctx) })
+	for _, runInformer := range informers {
+		p.goroutines.Go(func() { runInformer(ctx) })
 	}
 	return p, nil
 }
 
 // addRoles adds the roles that the args enable.
 func (p *VNAffinity) addRoles(
-	args *configv1alpha1.VNAffinityArgs, handle fwk.Handle, groups *groups, logger klog.Logger,
+	args *configv1alpha1.VNAffinityArgs, handle fwk.Handle, groups *groupCache, logger klog.Logger,
 ) (err error) {
 	if args.Members != nil {
-		if p.members, err = newMembers(args.Members, handle, groups, logger); err != nil {
+		if p.members, err = newMembersRole(args.Members, handle, groups, logger); err != nil {
 			return err
 		}
-		p.scorers = append(p.scorers, p.members)
+		p.roles = append(p.roles, p.members)
 	}
 	if args.Objects != nil {
-		if p.objects, err = newObjects(args.Objects, handle, groups); err != nil {
+		if p.objects, err = newObjectsRole(args.Objects, handle, groups); err != nil {
 			return err
 		}
-		p.scorers = append(p.scorers, p.objects)
+		p.roles = append(p.roles, p.objects)
 	}
 	return nil
 }
@@ -133,52 +142,53 @@ func (p *VNAffinity) Name() string {
 
 // Close stops the plugin's informers.
 func (p *VNAffinity) Close() error {
-	p.stop()
-	p.stopped.Wait()
+	p.cancel()
+	p.goroutines.Wait()
 	return nil
 }
 
-// hasLimits returns whether the plugin can reject nodes.
+// hasLimits reports whether maxShareLostPerDomain is configured. Only then can the plugin reject nodes.
 func (p *VNAffinity) hasLimits() bool {
 	return p.members != nil && len(p.members.limits) > 0
 }
 
-// PreFilter reads the spread of a member's group. It skips other pods, and all pods if there are no limits.
+// PreFilter computes how the pod's WatchGroup is spread over the failure domains. It returns Skip if the pod is not a member of a group, or
+// if no limits are configured.
 func (p *VNAffinity) PreFilter(
 	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo,
 ) (*fwk.PreFilterResult, *fwk.Status) {
 	if !p.hasLimits() {
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
-	return nil, p.members.prepare(ctx, state, pod)
+	return nil, p.members.ensureSpread(ctx, state, pod)
 }
 
-// PreFilterExtensions returns AddPod and RemovePod.
+// PreFilterExtensions returns the plugin itself, which implements AddPod and RemovePod.
 func (p *VNAffinity) PreFilterExtensions() fwk.PreFilterExtensions {
 	return p
 }
 
-// AddPod adds a pod to the node, for a simulation by preemption.
+// AddPod updates the cycle's state when the scheduler simulates adding a pod to the node, for example during preemption.
 func (p *VNAffinity) AddPod(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, added fwk.PodInfo, node fwk.NodeInfo,
 ) *fwk.Status {
 	if p.hasLimits() {
-		p.members.count(state, pod, added.GetPod(), node, 1)
+		p.members.updateSpread(state, pod, added.GetPod(), node, 1)
 	}
 	return nil
 }
 
-// RemovePod removes a pod from the node, for a simulation by preemption.
+// RemovePod updates the cycle's state when preemption simulates removing a pod from the node.
 func (p *VNAffinity) RemovePod(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, removed fwk.PodInfo, node fwk.NodeInfo,
 ) *fwk.Status {
 	if p.hasLimits() {
-		p.members.count(state, pod, removed.GetPod(), node, -1)
+		p.members.updateSpread(state, pod, removed.GetPod(), node, -1)
 	}
 	return nil
 }
 
-// Filter rejects a node whose domain would exceed a limit.
+// Filter rejects a node if, with the pod, the node's domain would exceed maxShareLostPerDomain.
 func (p *VNAffinity) Filter(_ context.Context, state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo) *fwk.Status {
 	if p.hasLimits() {
 		return p.members.filter(state, pod, node)
@@ -186,47 +196,49 @@ func (p *VNAffinity) Filter(_ context.Context, state fwk.CycleState, pod *corev1
 	return nil
 }
 
-const scorerKey = "PreScore" + Name
+// roleKey is the key of roleState in CycleState.
+const roleKey = "PreScore" + Name
 
-// chosenScorer is the role that scores the pod of a scheduling cycle.
-type chosenScorer struct{ scorer }
+// roleState holds the role that scores the pod in this scheduling cycle.
+type roleState struct{ role role }
 
 // Clone implements fwk.StateData. The state is immutable.
-func (c chosenScorer) Clone() fwk.StateData { return c }
+func (s roleState) Clone() fwk.StateData { return s }
 
-// PreScore chooses the role that scores the pod. It skips if there is none.
+// PreScore chooses the role that scores the pod. It returns Skip if no role handles the pod.
 func (p *VNAffinity) PreScore(
 	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo,
 ) *fwk.Status {
-	for _, role := range p.scorers {
+	for _, role := range p.roles {
 		if status := role.preScore(ctx, state, pod, nodes); !status.IsSkip() {
-			state.Write(scorerKey, chosenScorer{scorer: role})
+			state.Write(roleKey, roleState{role: role})
 			return status
 		}
 	}
 	return fwk.NewStatus(fwk.Skip)
 }
 
-func scorerOf(state fwk.CycleState) (scorer, *fwk.Status) {
-	data, err := state.Read(scorerKey)
+// getRole returns the role that PreScore has chosen.
+func getRole(state fwk.CycleState) (role, *fwk.Status) {
+	data, err := state.Read(roleKey)
 	if err != nil {
-		return nil, fwk.AsStatus(fmt.Errorf("reading %q from the cycle's state: %w", scorerKey, err))
+		return nil, fwk.AsStatus(fmt.Errorf("reading %q from the cycle's state: %w", roleKey, err))
 	}
-	return data.(chosenScorer).scorer, nil
+	return data.(roleState).role, nil
 }
 
-// Score returns the cost of a node.
+// Score returns the cost of a node. Lower is better, until NormalizeScore converts the costs to scores.
 func (p *VNAffinity) Score(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo,
 ) (int64, *fwk.Status) {
-	role, status := scorerOf(state)
+	role, status := getRole(state)
 	if status != nil {
 		return 0, status
 	}
 	return role.score(state, pod, node)
 }
 
-// ScoreExtensions returns NormalizeScore.
+// ScoreExtensions returns the plugin itself, which implements NormalizeScore.
 func (p *VNAffinity) ScoreExtensions() fwk.ScoreExtensions {
 	return p
 }
@@ -235,17 +247,17 @@ func (p *VNAffinity) ScoreExtensions() fwk.ScoreExtensions {
 func (p *VNAffinity) NormalizeScore(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, scores fwk.NodeScoreList,
 ) *fwk.Status {
-	role, status := scorerOf(state)
+	role, status := getRole(state)
 	if status != nil {
 		return status
 	}
 	return role.normalizeScore(state, pod, scores)
 }
 
-// SignPod adds nothing to the signature of a pod without a role. A pod with a role gets none, which excludes it from batches.
+// SignPod refuses to sign a pod that a role handles, which excludes the pod from batches. It adds nothing to the signature of other pods.
 func (p *VNAffinity) SignPod(_ context.Context, pod *corev1.Pod) ([]fwk.SignFragment, *fwk.Status) {
-	for _, role := range p.scorers {
-		if role.serves(pod) {
+	for _, role := range p.roles {
+		if role.appliesTo(pod) {
 			return nil, fwk.NewStatus(fwk.Unschedulable, "the pod's node depends on those of other pods with Virtual Nodes")
 		}
 	}
