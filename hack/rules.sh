@@ -35,19 +35,19 @@ without() {
 
 status=0
 without 1-killed $engine/failures/node_health.go DownFor '!e.Before(now, start.Add(limit))'
-without 2-excess internal/removal/drain/rollout.go take true
-without 546 internal/removal/drain/succession.go pauses '""'          # the successor before further evictions
+without 2-excess internal/removal/drain/unavailable_budget.go take true
+without 546 internal/removal/drain/pauses.go pauseReason '""'         # the successor before further evictions
 without 548 $engine/failures/unused_launches.go slowDown ''                  # the budget for unused nodes
 without TestADelayedTerminationNeedsANodeThatIsStillDrained $engine/failures/node_health.go MayEnd true
 without 2-budget $engine/brakes_default.go hasDefaultBudget false
-without 3-placeless internal/removal/drain/spread.go forbids '""'
-without 4-evicted internal/removal/drain/width.go refuses '""'
+without 3-placeless internal/removal/drain/spread.go hardConstraintRefusal '""'
+without 4-evicted internal/removal/drain/width.go refusal '""'
 without 5-launches $engine/failures/unhealthy_pools.go Among nil
 without 6-closed $engine/brakes_default.go replacementsAtOnce unlimited
 without 404 internal/removal/drain/closer.go run ''                 # the closing of a node
-without 469 internal/removal/drain/closer_needs.go closedFor nil    # the reopening of a node
+without 469 internal/removal/drain/closer_needs.go hostToReopenFor nil    # the reopening of a node
 without 437 $engine/failures/unhealthy_pools.go Fail ''                      # the counting of failed launches
 without 479 $engine/failures/unhealthy_pools.go Fail ''
-without 480 internal/removal/drain/successors.go last true          # the successor before the last Ready pod
+without 480 internal/removal/drain/last_ready_pod.go mayEvictWithoutSuccessor true    # the successor before the last Ready pod
 without TestNothingIsLaunchedBeforeTheFirstList $engine/lifecycle/handover.go relist now
 exit $status

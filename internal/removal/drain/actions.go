@@ -11,94 +11,103 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// View reads the cluster. Lists may be in any order, and a step changes neither them nor their objects. Each step calls Tainted, Closed, Steered,
-// Released and Evictions, which must be cheap. The other methods are called only if there is an instruction, a node that is tainted or
-// to be closed, or an evicted pod without a successor.
-// The last three are called only in a pass, before evictions, and once in RetryPeriod for closed nodes.
+// View gives a step read access to the cluster. Lists may be in any order. A step changes neither the lists nor their objects.
+//
+// Tainted, Closed, Steered, Released and Evictions must be cheap, because every step calls them. A step calls the other methods only if
+// there is an instruction, a node that is tainted or has to be closed, or an evicted pod without a successor.
+//
+// Nodes, WithDevices and Fit may be expensive. They are called only in a pass, before evictions, and once per RetryPeriod for closed nodes.
 type View interface {
-	// Tainted returns the nodes whose ReclaimOf is not empty.
+	// Tainted returns the nodes that have the reclaim taint. See ReclaimOf.
 	Tainted() []*corev1.Node
-	// Closed returns the nodes for which the function Closed is true.
+	// Closed returns the nodes for which the function Closed returns true.
 	Closed() []*corev1.Node
-	// Steered returns the nodes for which the function Steered is true.
+	// Steered returns the nodes for which the function Steered returns true.
 	Steered() []*corev1.Node
-	// Node returns the node with a name; nil if there is none.
+	// Node returns the node with the given name, or nil if there is no such node.
 	Node(name string) *corev1.Node
-	// PodsOn returns the pods that are bound to a node, with their devices as requests.
+	// PodsOn returns the pods that are bound to a node. The requests of each pod include its devices.
 	PodsOn(node string) []*corev1.Pod
-	// Pending does the same for the pods without a node.
+	// Pending returns the pods that have no node. The requests of each pod include its devices.
 	Pending() []*corev1.Pod
-	// Released returns the pods for which the function Released is true.
+	// Released returns the pods for which the function Released returns true.
 	Released() []*corev1.Pod
-	// PodsOf returns the pods whose eviction.WorkloadOf is the workload.
+	// PodsOf returns the pods that belong to the workload, according to eviction.WorkloadOf.
 	PodsOf(workload eviction.Workload) []*corev1.Pod
+	// Evictions returns the lookups for other objects that affect an eviction, such as Deployments and PodDisruptionBudgets.
 	Evictions() eviction.Cluster
 	// Attached returns the names of the PersistentVolumes that are attached to a node.
 	Attached(node string) []string
+	// Nodes returns all nodes of the cluster.
 	Nodes() []*corev1.Node
-	// WithDevices returns the node with its devices as allocatable resources.
+	// WithDevices returns the node with its devices added to its allocatable resources.
 	WithDevices(node *corev1.Node) *corev1.Node
+	// Fit returns the information about the cluster that is needed to check whether a pod fits on a node.
 	Fit() fit.Cluster
 }
 
 // Output is what a step has decided.
 type Output struct {
-	// Actions may be carried out in any order, and concurrently. A later step has to get each of them back, with its Err. After Cordon
-	// and Uncordon, the View of that step has to show the change.
+	// Actions are the requests that the caller has to send, in any order or concurrently. The caller must pass each action back to a later
+	// step, with Err set. For a Cordon or an Uncordon, the View of that later step must already show the change.
 	Actions []*Action
-	// Reports are for the autoscaler. Later steps repeat those that are still true.
+	// Reports tell the autoscaler the state of the drains. Later steps repeat each report while it is still true.
 	Reports []Report
-	// Advice is for the owners of workloads. A workload gets it at most once an hour.
+	// Advice lists recommendations for the owners of workloads. A workload gets advice at most once an hour.
 	Advice []SpreadAdvice
-	// Pauses are for them, too.
+	// Pauses tell the owners of workloads why a drain has stopped evicting their pods.
 	Pauses []Pause
-	// Next is when to step again, even if nothing changes. It is zero if no rule waits for a time.
+	// Next is when the caller has to call Step again, even if nothing changes. It is zero if no rule waits for a time.
 	Next time.Time
 }
 
-// Verb is what an Action does.
+// Verb says what an Action does.
 type Verb int
 
-// Verbs of an action. An eviction of a pod that is gone counts as a success. No eviction starts after the node has lost the taint of the
-// action's instruction.
+// These are the verbs of an action. Two rules apply to all evictions. Evicting a pod that is already gone counts as a success. And the
+// caller must not start an eviction after the node has lost the reclaim taint of the action's instruction.
 const (
-	// Cordon makes a dry run of the evictions of Pods, and fails if one is forbidden. Otherwise it applies MarkCordoned to the node.
+	// Cordon evicts Pods in a dry run, and fails if an eviction is forbidden. Otherwise it applies MarkCordoned to the node.
 	Cordon Verb = iota
 	// Uncordon applies MarkUncordoned to the node.
 	Uncordon
-	// DryRun makes a dry run of the evictions of Pods, until one fails.
+	// DryRun evicts Pods in a dry run, and stops at the first failure.
 	DryRun
-	// EvictAll evicts Pods, until an eviction fails. It first reads Witnesses without a cache, and fails with ErrNotReady if one is not Ready.
+	// EvictAll evicts Pods, and stops at the first failure. Before that, it reads Witnesses directly from the API server, and fails with
+	// ErrNotReady if a witness is not Ready.
 	EvictAll
-	// EvictEach tries to evict each of Pods.
+	// EvictEach tries to evict every pod in Pods, even if some evictions fail.
 	EvictEach
-	// Confirm reads the node's pods without a cache, and fails with ErrNotEmpty if one is Evictable.
+	// Confirm reads the node's pods directly from the API server, and fails with ErrNotEmpty if any pod is Evictable.
 	Confirm
-	// Release applies MarkReleased to each of Pods, until that fails. It fails if a pod has changed.
+	// Release applies MarkReleased to each pod in Pods, and stops at the first failure. It fails if a pod has changed since the step.
 	Release
-	// Restore applies MarkRestored to the one pod in Pods. It belongs to no drain: Node has only a name, and Instruction is empty.
+	// Restore applies MarkRestored to the only pod in Pods. The action belongs to no drain, so Node has only a name and Instruction is empty.
 	Restore
-	// Discard is like Restore, but evicts the pod, as its ReplicaSet is deleted.
+	// Discard evicts the only pod in Pods, which is a released pod whose ReplicaSet has been deleted. Node has only a name, and Instruction
+	// is empty.
 	Discard
 	// Exclude applies MarkExcluded to the node.
 	Exclude
-	// Close applies MarkClosed to the node, and Reopen MarkUncordoned. They belong to no drain: Instruction is empty.
+	// Close applies MarkClosed to the node. The action belongs to no drain, so Instruction is empty.
 	Close
+	// Reopen applies MarkUncordoned to a closed node. Instruction is empty.
 	Reopen
-	// Steer applies MarkSteered to the node, and Unsteer MarkUnsteered. Instruction is empty.
+	// Steer applies MarkSteered to the node. Instruction is empty.
 	Steer
+	// Unsteer applies MarkUnsteered to the node. Instruction is empty.
 	Unsteer
 )
 
-// ErrNoSurge is the result of Release if the owner of the pod's ReplicaSet does not allow a further pod, or if the release would
+// ErrNoSurge is the result of Release if the owner of the pod's ReplicaSet does not allow an additional pod, or if the release would
 // break the pod's PodDisruptionBudget.
 var ErrNoSurge = errors.New("the owner of its ReplicaSet, or its PodDisruptionBudget, allows no further pod")
 
-// ErrWebhook is the result of an eviction that an admission webhook has denied, but not forbidden. Some operators then move the pod
-// themselves, unless it was a dry run.
+// ErrWebhook is the result of an eviction that an admission webhook has denied with a status other than Forbidden. Some operators deny
+// an eviction in this way and then move the pod themselves. They do not move the pod after a dry run.
 var ErrWebhook = errors.New("a webhook has denied the eviction")
 
-// PodError is the error of an action for one of its pods. ErrNoSurge and ErrWebhook have to be wrapped in it.
+// PodError says for which pod an action has failed. The caller must wrap ErrNoSurge and ErrWebhook in a PodError.
 type PodError struct {
 	Pod types.UID
 	Err error
@@ -108,49 +117,50 @@ func (e PodError) Error() string { return e.Err.Error() }
 
 func (e PodError) Unwrap() error { return e.Err }
 
-// ErrNotReady is the result of EvictAll if one of its Witnesses is not Ready any more.
+// ErrNotReady is the result of EvictAll if a pod in Witnesses is no longer Ready.
 var ErrNotReady = errors.New("the pod that takes over is not Ready")
 
-// ErrNotEmpty is the result of Confirm for a node with pods.
+// ErrNotEmpty is the result of Confirm if the node still has pods.
 var ErrNotEmpty = errors.New("the node is not empty")
 
-// Action is a request to the API server, or several for the pods of one node.
+// Action is one request to the API server, or several requests for the pods of one node.
 type Action struct {
 	Verb Verb
-	// Node is the version that the decision was based on.
+	// Node is the version of the node that the decision was based on.
 	Node        *corev1.Node
 	Pods        []*corev1.Pod
 	Instruction *Instruction
-	// Witnesses are Ready pods that keep the workloads of Pods available.
+	// Witnesses are other Ready pods of the same workloads as Pods. They keep these workloads available during the evictions.
 	Witnesses []*corev1.Pod
-	// Last: these evictions leave no running pod on the node. MarkExcluded is applied first, but they do not depend on its success.
+	// Last is true if these evictions leave no running pod on the node. The caller then applies MarkExcluded first, and evicts the pods
+	// even if that fails.
 	Last bool
-	// Refusal is why the node of an Uncordon cannot be drained. Without one, the autoscaler has withdrawn the node.
-	// For a Reopen, it is why the node cannot stay closed.
+	// Refusal explains an Uncordon or a Reopen: it says why the node cannot be drained, or cannot stay closed. It is empty for an Uncordon
+	// of a node that the autoscaler has withdrawn.
 	Refusal string
-	// Err is set by the caller. It is, or wraps, the error of the API server.
+	// Err is the result of the action, which the caller sets. It is the API server's error, or wraps that error.
 	Err error
 
-	drain *drain
+	drain *nodeDrain
 }
 
-// State is the state of a Report. The values are those of the protocol.
+// State is the state of a drain in a Report. The protocol uses the same values.
 type State string
 
-// States of a report.
+// These are the states of a report.
 const (
 	StateDraining State = "Draining"
 	StateDrained  State = "Drained"
 	StateKept     State = "Kept"
 )
 
-// Report is the answer to an instruction for one machine.
+// Report tells the autoscaler the state of one machine of an instruction.
 type Report struct {
 	State       State
 	Machine     string
 	Instruction *Instruction
-	// Node has no name if the machine has no node.
+	// Node is the machine's node. It is an empty object if the machine has no node.
 	Node *corev1.Node
-	// Refusal is why the node is kept.
+	// Refusal says why the node is kept.
 	Refusal string
 }

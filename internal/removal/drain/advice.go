@@ -14,22 +14,25 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// adviceInterval is the least time between two SpreadAdvices for a workload. By default the API server keeps an event for that long.
+// adviceInterval is the minimum time between two SpreadAdvices for the same workload. By default, the API server keeps an event for this long.
 const adviceInterval = time.Hour
 
-// SpreadAdvice tells the owner of a workload that a drain may spread its pods over more nodes, and that nodeTaintsPolicy Honor avoids that.
+// SpreadAdvice warns the owner of a workload that a drain may spread the workload's pods over more nodes. The owner can avoid that by
+// setting nodeTaintsPolicy to Honor in the spread constraint.
 type SpreadAdvice struct {
-	// Owner is the object in which a user sets the policy.
+	// Owner is the object in which a user can set nodeTaintsPolicy.
 	Owner corev1.ObjectReference
 	Node  string
-	// Pods is how many pods the constraint counts on the node. It is above MaxSkew.
-	Pods, MaxSkew int32
+	// Pods is the number of pods on the node that the constraint counts. It is greater than MaxSkew.
+	Pods    int32
+	MaxSkew int32
 }
 
-// advise adds the advice for pods whose eviction starts.
-func (s *step) advise(dr *drain, evicted []*corev1.Pod) {
+// addSpreadAdvice adds a SpreadAdvice to the step's output for each evicted pod that needs one. It skips workloads that have recently
+// received advice.
+func (s *step) addSpreadAdvice(dr *nodeDrain, evicted []*corev1.Pod) {
 	maps.DeleteFunc(s.advisedAt, func(_ eviction.Workload, at time.Time) bool { return s.now.Sub(at) >= adviceInterval })
-	running := dr.running()
+	running := dr.runningPods()
 	for _, pod := range evicted {
 		workload := eviction.WorkloadOf(pod)
 		if _, advised := s.advisedAt[workload]; advised {
@@ -42,11 +45,12 @@ func (s *step) advise(dr *drain, evicted []*corev1.Pod) {
 	}
 }
 
-// spreadAdviceFor returns the advice for a pod that is evicted from a node. running are the pods that still have to leave, with this one.
+// spreadAdviceFor returns the advice for a pod that is evicted from a node, and whether any advice applies. running lists the pods that
+// still have to leave the node, including this pod.
 //
-// The scheduler counts the drained node until it is gone, at last with no pod. Then no other node may get more than maxSkew pods. So one
-// new node can take the pods of the old one only if they are at most maxSkew, and only a node with more is a reason for advice.
-func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, running []*corev1.Pod, c eviction.Cluster) (_ SpreadAdvice, applies bool) {
+// The scheduler counts a drained node until the node is deleted. Once that node is empty, no other node may get more than maxSkew pods.
+// So if the old node has more than maxSkew pods, one new node cannot take them all. Only in that case does the advice apply.
+func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, running []*corev1.Pod, cluster eviction.Cluster) (_ SpreadAdvice, applies bool) {
 	if metav1.GetControllerOfNoCopy(pod) == nil || toleratesDrain(pod, node) {
 		return SpreadAdvice{}, false
 	}
@@ -55,33 +59,39 @@ func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, running []*corev1.Pod, 
 		if !countsDrainedNode(spread) {
 			continue
 		}
-		if count := countPeers(pod, spread, running); count > spread.MaxSkew {
-			return SpreadAdvice{Owner: ownerOf(pod, c), Node: node.Name, Pods: count, MaxSkew: spread.MaxSkew}, true
+		if count := countSelectedPods(pod, spread, running); count > spread.MaxSkew {
+			return SpreadAdvice{Owner: ownerOf(pod, cluster), Node: node.Name, Pods: count, MaxSkew: spread.MaxSkew}, true
 		}
 	}
 	return SpreadAdvice{}, false
 }
 
-// toleratesDrain reports whether the scheduler would count the drained node for the pod even with Honor. The taint of the cordon is not
-// read from the node, as kube-controller-manager adds it a little later.
+// toleratesDrain reports whether the pod tolerates the taints of a drained node. For such a pod, the scheduler counts the node even if
+// nodeTaintsPolicy is Honor.
 func toleratesDrain(pod *corev1.Pod, node *corev1.Node) bool {
-	cordon := corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
-	return capacity.Tolerates(pod.Spec.Tolerations, []corev1.Taint{reclaimTaint(node), cordon})
+	// The node may not have the cordon's taint yet, because kube-controller-manager adds it a little later.
+	cordonTaint := corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
+	return capacity.Tolerates(pod.Spec.Tolerations, []corev1.Taint{reclaimTaint(node), cordonTaint})
 }
 
-// CountsDrainedNodes reports whether a pod has a hard spread by host name that ignores taints.
+// CountsDrainedNodes reports whether the pod has a hard spread constraint by host name that ignores taints.
 func CountsDrainedNodes(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(spread corev1.TopologySpreadConstraint) bool { return countsDrainedNode(&spread) })
+	return slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(spread corev1.TopologySpreadConstraint) bool {
+		return countsDrainedNode(&spread)
+	})
 }
 
-// countsDrainedNode reports whether a constraint is hard, is by host name, and ignores taints.
+// countsDrainedNode reports whether the constraint is a hard spread by host name that ignores taints.
 func countsDrainedNode(spread *corev1.TopologySpreadConstraint) bool {
-	policy := ptr.Deref(spread.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore)
-	return spread.TopologyKey == corev1.LabelHostname && spread.WhenUnsatisfiable == corev1.DoNotSchedule && policy == corev1.NodeInclusionPolicyIgnore
+	isHard := spread.WhenUnsatisfiable == corev1.DoNotSchedule
+	isByHostname := spread.TopologyKey == corev1.LabelHostname
+	ignoresTaints := ptr.Deref(spread.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) == corev1.NodeInclusionPolicyIgnore
+	return isHard && isByHostname && ignoresTaints
 }
 
-// countPeers returns how many of the pods a constraint of pod counts. It is 0 unless the constraint selects pod itself.
-func countPeers(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint, pods []*corev1.Pod) (count int32) {
+// countSelectedPods returns how many of the pods are selected by a spread constraint of the given pod. It returns 0 if the constraint does
+// not select that pod itself.
+func countSelectedPods(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint, pods []*corev1.Pod) (count int32) {
 	selector := selectorOf(pod, spread)
 	if !selector.Matches(labels.Set(pod.Labels)) {
 		return 0
@@ -94,7 +104,8 @@ func countPeers(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint, pods [
 	return count
 }
 
-// selectorOf returns the selector of a pod's constraint, with its matchLabelKeys. As in the scheduler, an empty one selects no pod.
+// selectorOf returns the label selector of a pod's spread constraint, including its matchLabelKeys. An empty selector selects no pod,
+// as in the scheduler.
 func selectorOf(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint) labels.Selector {
 	if spread.LabelSelector == nil {
 		return labels.Nothing()
@@ -113,21 +124,31 @@ func selectorOf(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint) labels
 	return selector
 }
 
-// ownerOf returns the controller of a pod, or that of its ReplicaSet if it is known. kubectl describe finds events by the UID.
-func ownerOf(pod *corev1.Pod, c eviction.Cluster) corev1.ObjectReference {
+// ownerOf returns the object that should get the events about a pod's workload. That is the controller of the pod's ReplicaSet if it is
+// known, and otherwise the pod's own controller. The reference includes the UID, because kubectl describe finds events by UID.
+func ownerOf(pod *corev1.Pod, cluster eviction.Cluster) corev1.ObjectReference {
 	owner := metav1.GetControllerOfNoCopy(pod)
-	if set := releasedFrom(pod); set != nil { // its controller may be the Node
-		owner = set
+	if replicaSet := originalReplicaSet(pod); replicaSet != nil { // the controller of a released pod may be its Node
+		owner = replicaSet
 	}
-	switch w := eviction.WorkloadOf(pod); {
-	case w.Kind == "Deployment" && c.Deployment != nil:
-		if d := c.Deployment(w.Namespace, w.Name); d != nil {
-			owner = &metav1.OwnerReference{APIVersion: "apps/v1", Kind: w.Kind, Name: d.Name, UID: d.UID}
-		}
-	case w.Kind == "ReplicaSet" && c.ReplicaSet != nil:
-		if set := c.ReplicaSet(w.Namespace, w.Name); set != nil && metav1.GetControllerOfNoCopy(set) != nil {
-			owner = metav1.GetControllerOfNoCopy(set)
-		}
+	if controller := replicaSetControllerOf(eviction.WorkloadOf(pod), cluster); controller != nil {
+		owner = controller
 	}
 	return corev1.ObjectReference{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name, UID: owner.UID}
+}
+
+// replicaSetControllerOf returns the object that controls the ReplicaSets of a workload, such as a Deployment. It returns nil if the workload
+// has no such object, or if the object cannot be read.
+func replicaSetControllerOf(workload eviction.Workload, cluster eviction.Cluster) *metav1.OwnerReference {
+	switch {
+	case workload.Kind == "Deployment" && cluster.Deployment != nil:
+		if deployment := cluster.Deployment(workload.Namespace, workload.Name); deployment != nil {
+			return &metav1.OwnerReference{APIVersion: "apps/v1", Kind: workload.Kind, Name: deployment.Name, UID: deployment.UID}
+		}
+	case workload.Kind == "ReplicaSet" && cluster.ReplicaSet != nil:
+		if replicaSet := cluster.ReplicaSet(workload.Namespace, workload.Name); replicaSet != nil {
+			return metav1.GetControllerOfNoCopy(replicaSet)
+		}
+	}
+	return nil
 }

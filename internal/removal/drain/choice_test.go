@@ -554,8 +554,8 @@ func TestPodsAreCheckedOnTheirTargetsFirst(t *testing.T) {
 		from := hosting(worker("from").Allocatable("cpu", "8", "nvidia.com/gpu", "1", "pods", "10"), large, gpu)
 		a := hosting(worker("a").Allocatable("cpu", "4", "nvidia.com/gpu", "1", "pods", "10"))
 		b := hosting(worker("b"))
-		a.target = c.a
-		b.target = c.b
+		a.plannedPods = c.a
+		b.plannedPods = c.b
 		b.Closed = c.closed
 		if chosen, kept := Choose(1, []*Host{from}, Cluster{Hosts: func() []*Host { return []*Host{from, a, b} }}); names(chosen) != c.want {
 			t.Errorf("%s: chosen are %q, want %q; kept: %v", c.rule, names(chosen), c.want, kept)
@@ -574,10 +574,10 @@ func TestAnEmptyNodeGetsPodsOnlyForAReason(t *testing.T) {
 	}{
 		{rule: "not for a surplus", cause: capacity.RemovalSurplus},
 		{rule: "not for a consolidation that has no pods for it", cause: capacity.RemovalConsolidated},
-		{rule: "it is a target", cause: capacity.RemovalConsolidated, moves: true, change: func(to *Host) { to.target = target }},
+		{rule: "it is a target", cause: capacity.RemovalConsolidated, moves: true, change: func(to *Host) { to.plannedPods = target }},
 		{rule: "also in another domain of a spread", cause: capacity.RemovalConsolidated, moves: true,
 			change: func(to *Host) {
-				to.target = target
+				to.plannedPods = target
 				to.Labels[corev1.LabelTopologyZone] = "z2"
 			}},
 		{rule: "it is a static node", cause: capacity.RemovalSurplus, moves: true, change: func(to *Host) { to.Machine = "" }},

@@ -13,84 +13,98 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// reopenedFor is how long a node stays open after a pending pod has needed it. More such pods are likely to follow.
-const reopenedFor = 10 * time.Minute
+// reopenPeriod is how long a node stays open after a pending pod has needed it, because more such pods are likely to follow.
+const reopenPeriod = 10 * time.Minute
 
-// closer taints the nodes of Feed.Closed, except while that would harm a pod.
+// closer taints the nodes that Feed.Closed lists, so that they get no new pods. It leaves a node open while closing it would harm a pod.
 type closer struct {
-	// busy has the nodes whose action has no result yet.
-	busy map[string]bool
-	// openUntil has the nodes that pending pods have needed.
+	// inFlight is the set of nodes whose Close or Reopen action has no result yet.
+	inFlight map[string]bool
+	// openUntil maps the name of a node that a pending pod has needed to the time when the node may be closed again.
 	openUntil map[string]time.Time
-	// No node that the feed has dropped is opened before retryAt. The others are examined at checkAt.
-	retryAt, checkAt time.Time
+	// retryAt is set after a failed action. It is the earliest time to reopen nodes that the feed no longer lists.
+	retryAt time.Time
+	// nextCheckAt is when the closer next examines the nodes that the feed lists.
+	nextCheckAt time.Time
 }
 
-func newCloser() closer { return closer{busy: map[string]bool{}, openUntil: map[string]time.Time{}} }
+func newCloser() closer {
+	return closer{inFlight: map[string]bool{}, openUntil: map[string]time.Time{}}
+}
 
+// run reopens the closed nodes that the feed no longer lists. Once per RetryPeriod, it also examines the nodes that the feed does list.
 func (c *closer) run(s *step) {
-	unlisted := func(node *corev1.Node) bool {
-		_, listed := slices.BinarySearch(s.feed.Closed, machineOf(node))
-		return !listed || closedByCordon(node)
-	}
 	for _, node := range sortedNodes(s.view.Closed()) {
-		if unlisted(node) && s.reached(c.retryAt) {
-			c.act(s, Reopen, node, "")
+		if !s.isListedAsClosed(node) && s.reachedOrRequeue(c.retryAt) {
+			c.startAction(s, Reopen, node, "")
 		}
 	}
-	if len(s.feed.Closed) == 0 || !s.reached(c.checkAt) {
+	if len(s.feed.Closed) == 0 || !s.reachedOrRequeue(c.nextCheckAt) {
 		return
 	}
-	c.checkAt = s.now.Add(s.config.RetryPeriod.Duration)
-	s.reached(c.checkAt)
-	c.check(s, slices.DeleteFunc(sortedNodes(s.view.Nodes()), unlisted))
+	c.nextCheckAt = s.now.Add(s.config.RetryPeriod.Duration)
+	s.requeueAt(c.nextCheckAt)
+	c.checkListedNodes(s, filter(sortedNodes(s.view.Nodes()), s.isListedAsClosed))
 }
 
-// check closes or opens each of the nodes that the feed lists.
-func (c *closer) check(s *step, nodes []*corev1.Node) {
+// isListedAsClosed reports whether the feed asks to close the node. It returns false for a node that an older release has closed with a
+// cordon, so that the closer removes that cordon first.
+func (s *step) isListedAsClosed(node *corev1.Node) bool {
+	_, listed := slices.BinarySearch(s.feed.Closed, machineOf(node))
+	return listed && !isClosedByCordon(node)
+}
+
+// checkListedNodes closes each node that the feed lists, or reopens the node if it has to stay open.
+func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 	maps.DeleteFunc(c.openUntil, func(_ string, until time.Time) bool { return !s.now.Before(until) })
-	needed := neededNodes(s, nodes)
-	daemons := daemonsKeptOut(s.workloads.cluster)
+	pendingPodReasons := findNodesNeededByPendingPods(s, nodes)
+	daemonSets := daemonSetsBlockedByClosing(s.workloads.cluster)
 	for _, node := range nodes {
-		if needed[node.Name] != "" {
-			c.openUntil[node.Name] = s.now.Add(reopenedFor)
+		if pendingPodReasons[node.Name] != "" {
+			c.openUntil[node.Name] = s.now.Add(reopenPeriod)
 		}
 		pods := sortedPods(s.view.PodsOn(node.Name))
-		refusal := cmp.Or(needed[node.Name], staysAnyway(node, pods), lacksDaemon(node, pods, daemons))
-		_, reopened := c.openUntil[node.Name]
-		switch open := reopened || refusal != ""; {
-		case open && Closed(node):
-			c.act(s, Reopen, node, refusal)
-		case !open && !Closed(node):
-			c.act(s, Close, node, "")
+		refusal := cmp.Or(pendingPodReasons[node.Name], lastingProtectionReason(node, pods), missingDaemonReason(node, pods, daemonSets))
+		_, recentlyNeeded := c.openUntil[node.Name]
+		mustBeOpen := recentlyNeeded || refusal != ""
+		switch {
+		case mustBeOpen && Closed(node):
+			c.startAction(s, Reopen, node, refusal)
+		case !mustBeOpen && !Closed(node):
+			c.startAction(s, Close, node, "")
 		}
 	}
 }
 
-// staysAnyway returns why a node would not go if it were closed; empty if it might. An autoscaler of cc418e07 lists such nodes, too.
-func staysAnyway(node *corev1.Node, pods []*corev1.Pod) string {
+// lastingProtectionReason returns why the node could never be drained, even if it were closed. It returns "" if closing the node may help.
+// The manager has to check this, because the autoscaler of release cc418e07 also asks to close such nodes.
+func lastingProtectionReason(node *corev1.Node, pods []*corev1.Pod) string {
 	for _, pod := range pods {
-		if terms := eviction.Of(pod); Evictable(pod) && !terminating(pod) && terms.Protection != "" && !terms.EndsByItself() {
+		if !Evictable(pod) || isTerminating(pod) {
+			continue
+		}
+		terms := eviction.Of(pod)
+		if terms.Protection != "" && !terms.EndsByItself() {
 			return fmt.Sprintf("pod %s %s, and does not end by itself", nameOf(pod), terms.Protection)
 		}
 	}
 	return capacity.DoNotDrainReason(node)
 }
 
-func (c *closer) act(s *step, verb Verb, node *corev1.Node, refusal string) {
-	if !c.busy[node.Name] && s.drains[node.Name] == nil && !s.ending(node) {
-		c.busy[node.Name] = true
-		s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Node: node, Instruction: &Instruction{}, Refusal: refusal})
+// startAction starts a Close or Reopen action. It does nothing if the node has an action in flight, is being drained, or is going away.
+func (c *closer) startAction(s *step, verb Verb, node *corev1.Node, refusal string) {
+	isDraining := s.drains[node.Name] != nil
+	if c.inFlight[node.Name] || isDraining || s.isGoingAway(node) {
+		return
 	}
+	c.inFlight[node.Name] = true
+	s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Node: node, Instruction: &Instruction{}, Refusal: refusal})
 }
 
-func (c *closer) finish(a *Action, retryAt time.Time) {
-	delete(c.busy, a.Node.Name)
-	if a.Err != nil {
+// handleResult records the result of a Close or Reopen action.
+func (c *closer) handleResult(action *Action, retryAt time.Time) {
+	delete(c.inFlight, action.Node.Name)
+	if action.Err != nil {
 		c.retryAt = retryAt
 	}
-}
-
-func sortedNodes(nodes []*corev1.Node) []*corev1.Node {
-	return slices.SortedFunc(slices.Values(nodes), func(a, b *corev1.Node) int { return cmp.Compare(a.Name, b.Name) })
 }

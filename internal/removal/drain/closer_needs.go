@@ -17,141 +17,167 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// A pod waits beside a closed node for so long: until a machine is requested for it, until that is launched, and until it is Ready.
+// These timeouts limit how long an unschedulable pod waits for a new machine. After that, a closed node is reopened for the pod.
 const (
-	requestedWithin = 20 * time.Second
-	launchedWithin  = 2 * time.Minute
-	readyWithin     = 10 * time.Minute
+	// machineRequestTimeout is how long the pod waits for the autoscaler to request a machine.
+	machineRequestTimeout = 20 * time.Second
+	// machineLaunchTimeout is how long the pod waits for the provider to launch the requested machine.
+	machineLaunchTimeout = 2 * time.Minute
+	// machineReadyTimeout is how long the pod waits for the launched machine to become Ready.
+	machineReadyTimeout = 10 * time.Minute
 )
 
-// neededNodes returns those of the nodes that would take a pending pod which gets no other node, with the reason by name. It reads only pods, so it
-// also serves those without a CapacityRequest.
-func neededNodes(s *step, nodes []*corev1.Node) map[string]string {
-	waiting := slices.DeleteFunc(evictablePods(s.view.Pending()), func(pod *corev1.Pod) bool {
-		return terminating(pod) || !conditions.IsUnschedulable(pod) || waitOf(pod, s.now) < requestedWithin
+// findNodesNeededByPendingPods finds the nodes that must stay open, because a pending pod fits there and gets no other node. It maps the
+// name of each such node to the reason. It reads only pods, so it also works for pods without a CapacityRequest.
+func findNodesNeededByPendingPods(s *step, nodes []*corev1.Node) map[string]string {
+	waiting := filter(evictablePods(s.view.Pending()), func(pod *corev1.Pod) bool {
+		needsNode := !isTerminating(pod) && conditions.IsUnschedulable(pod)
+		return needsNode && unschedulableFor(pod, s.now) >= machineRequestTimeout
 	})
 	if len(waiting) == 0 || len(nodes) == 0 {
 		return nil
 	}
 	p := newPass(s)
 	room := newRoomForPending(p, nodes)
-	needed := map[string]string{}
+	reasons := map[string]string{}
 	for _, pod := range waiting {
-		if h := room.closedFor(p.describe(pod, p.fit(), s.now), waitOf(pod, s.now)); h != nil {
-			needed[h.Name] = cmp.Or(needed[h.Name], fmt.Sprintf("pod %s is pending and gets no other node", nameOf(pod)))
+		resident := p.describe(pod, p.fitCluster(), s.now)
+		if host := room.hostToReopenFor(resident, unschedulableFor(pod, s.now)); host != nil {
+			reasons[host.Name] = cmp.Or(reasons[host.Name], fmt.Sprintf("pod %s is pending and gets no other node", nameOf(pod)))
 		}
 	}
-	return needed
+	return reasons
 }
 
-// waitOf returns for how long a pod has been unschedulable. That leaves out the time behind a scheduling gate, if the condition shows it.
-func waitOf(pod *corev1.Pod, now time.Time) time.Duration {
+// unschedulableFor returns how long a pod has been unschedulable. If the pod's PodScheduled condition has changed since its creation, the
+// time counts from that change. That leaves out the time that the pod has spent behind a scheduling gate.
+func unschedulableFor(pod *corev1.Pod, now time.Time) time.Duration {
 	since := pod.CreationTimestamp.Time
-	if c := conditions.OfPod(pod, corev1.PodScheduled); c != nil {
-		since = timeutil.Latest(since, c.LastTransitionTime.Time)
+	if scheduled := conditions.OfPod(pod, corev1.PodScheduled); scheduled != nil {
+		since = timeutil.Latest(since, scheduled.LastTransitionTime.Time)
 	}
 	return now.Sub(since)
 }
 
-// roomForPending has the hosts that unschedulable pods can still get. The scheduler has ruled out all others.
+// roomForPending holds the hosts that unschedulable pods can still get. The scheduler has already ruled out all other hosts.
 type roomForPending struct {
-	requested, launched []*simulatedHost
-	// closed has those last that are open already. The scheduler has refused them, perhaps for a rule that is not checked here.
+	// requested lists the starting machines whose launch the provider has not confirmed yet.
+	requested []*simulatedHost
+	// launched lists the starting machines that the provider has launched.
+	launched []*simulatedHost
+	// closed lists the nodes that the feed asks to close. Nodes that are currently open come last, because the scheduler has already
+	// rejected them, perhaps for a rule that this package does not check.
 	closed []*simulatedHost
-	// unfit has the profiles that none of these takes.
-	unfit map[string]bool
+	// unfitProfiles is the set of profiles that fit on no host in closed.
+	unfitProfiles map[string]bool
 }
 
-func newRoomForPending(p *pass, closedNodes []*corev1.Node) (room roomForPending) {
-	const prefix = "~" // no node has such a name
+// startingHostPrefix precedes the ID of a starting machine to form a host name. No real node can have a name with this prefix.
+const startingHostPrefix = "~"
+
+func newRoomForPending(p *pass, closedNodes []*corev1.Node) roomForPending {
+	starting := p.step.feed.Starting
 	hosts := p.cluster.Hosts()
-	for _, m := range p.s.feed.Starting {
-		hosts = append(hosts, &Host{Node: fit.Cluster{}.New(prefix+m.ID, m.Labels, m.Taints, m.Allocatable)})
+	for _, machine := range starting {
+		node := fit.Cluster{}.New(startingHostPrefix+machine.ID, machine.Labels, machine.Taints, machine.Allocatable)
+		hosts = append(hosts, &Host{Node: node})
 	}
 	sim := newSimulation(hosts, nil)
-	for _, m := range p.s.feed.Starting {
-		if m.Launched {
-			room.launched = append(room.launched, sim.byName[prefix+m.ID])
+
+	room := roomForPending{unfitProfiles: map[string]bool{}}
+	for _, machine := range starting {
+		host := sim.hostByName[startingHostPrefix+machine.ID]
+		if machine.Launched {
+			room.launched = append(room.launched, host)
 		} else {
-			room.requested = append(room.requested, sim.byName[prefix+m.ID])
+			room.requested = append(room.requested, host)
 		}
 	}
 	for _, node := range closedNodes {
-		if h := sim.byName[node.Name]; h != nil && !node.Spec.Unschedulable && capacity.IsReady(node) {
-			h.closed = false
-			room.closed = append(room.closed, h)
+		usableIfReopened := !node.Spec.Unschedulable && capacity.IsReady(node)
+		if host := sim.hostByName[node.Name]; host != nil && usableIfReopened {
+			host.closedInSimulation = false
+			room.closed = append(room.closed, host)
 		}
 	}
 	slices.SortStableFunc(room.closed, func(a, b *simulatedHost) int { return capacity.CompareBools(b.Closed, a.Closed) })
-	room.unfit = map[string]bool{}
 	return room
 }
 
-// closedFor gives a pod a place on a machine that is on its way. If there is none in time, it returns a closed host for the pod, or nil.
-func (r roomForPending) closedFor(pod Resident, waited time.Duration) *simulatedHost {
-	if r.unfit[pod.ProfileID] {
+// hostToReopenFor returns the closed host that has to be reopened for a pending pod, and reserves room for the pod there. It returns nil if
+// the pod fits on no closed host, or if the pod can still wait for a starting machine. waited is how long the pod has been unschedulable.
+func (r roomForPending) hostToReopenFor(pod Resident, waited time.Duration) *simulatedHost {
+	if r.unfitProfiles[pod.ProfileID] {
 		return nil
 	}
-	i := slices.IndexFunc(r.closed, func(h *simulatedHost) bool { return h.takesByPreemption(pod) })
-	switch {
-	case i < 0:
-		r.unfit[pod.ProfileID] = true
-	case waited < readyWithin && putOnFirst(r.launched, pod):
-	case waited < launchedWithin && putOnFirst(r.requested, pod):
-	default:
-		r.closed[i].put(pod)
-		return r.closed[i]
+	i := slices.IndexFunc(r.closed, func(host *simulatedHost) bool { return host.fitsWithPreemption(pod) })
+	if i < 0 {
+		r.unfitProfiles[pod.ProfileID] = true
+		return nil
 	}
-	return nil
+	if waited < machineReadyTimeout && placeOnFirstFit(r.launched, pod) {
+		return nil
+	}
+	if waited < machineLaunchTimeout && placeOnFirstFit(r.requested, pod) {
+		return nil
+	}
+	r.closed[i].addPod(pod)
+	return r.closed[i]
 }
 
-// putOnFirst reports whether one of the hosts has taken a pending pod.
-func putOnFirst(hosts []*simulatedHost, pod Resident) bool {
-	i := slices.IndexFunc(hosts, func(h *simulatedHost) bool { return h.refuses(nil, pod) == "" })
-	if i >= 0 {
-		hosts[i].put(pod)
+// placeOnFirstFit adds a pending pod to the first host where it fits. It returns false if the pod fits on no host.
+func placeOnFirstFit(hosts []*simulatedHost, pod Resident) bool {
+	for _, host := range hosts {
+		if host.fitRefusal(nil, pod) == "" {
+			host.addPod(pod)
+			return true
+		}
 	}
-	return i >= 0
+	return false
 }
 
-// takesByPreemption reports whether a pending pod fits on a host, if need be without the pods that have a lower priority.
-func (r *simulatedHost) takesByPreemption(pod Resident) bool {
-	if r.refuses(nil, pod) == "" {
+// fitsWithPreemption reports whether a pending pod fits on the host, either at once or after preempting all pods with a lower priority.
+func (h *simulatedHost) fitsWithPreemption(pod Resident) bool {
+	if h.fitRefusal(nil, pod) == "" {
 		return true
 	}
-	if !slices.ContainsFunc(r.Residents, func(other Resident) bool { return other.Priority < pod.Priority }) {
+	hasLowerPriority := func(other Resident) bool { return other.Priority < pod.Priority }
+	if !slices.ContainsFunc(h.Residents, hasLowerPriority) {
 		return false
 	}
-	victims := slices.DeleteFunc(slices.Clone(r.Residents), func(other Resident) bool { return other.Priority >= pod.Priority })
+	victims := filter(h.Residents, hasLowerPriority)
 	for i := range victims {
-		r.node.Release(&victims[i].Pod, 1)
+		h.node.Release(&victims[i].Pod, 1)
 	}
-	refusal := r.refuses(nil, pod)
+	fits := h.fitRefusal(nil, pod) == ""
 	for i := range victims {
-		r.node.Take(&victims[i].Pod, 1)
+		h.node.Take(&victims[i].Pod, 1)
 	}
-	return refusal == ""
+	return fits
 }
 
-// daemonsKeptOut returns the DaemonSets that do not tolerate the taint of a closed node. Their controller creates no pod for such a node, also
-// after it has deleted one for an update. So no pending pod shows that the node is needed.
-func daemonsKeptOut(c eviction.Cluster) []*appsv1.DaemonSet {
-	if c.DaemonSets == nil {
+// daemonSetsBlockedByClosing returns the DaemonSets that do not tolerate the taint of a closed node.
+//
+// The DaemonSet controller creates no pod for a closed node, even after it has deleted the old pod during an update. So there is no pending
+// pod that would show that the DaemonSet needs the node.
+func daemonSetsBlockedByClosing(cluster eviction.Cluster) []*appsv1.DaemonSet {
+	if cluster.DaemonSets == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(c.DaemonSets()), func(set *appsv1.DaemonSet) bool {
-		return set.DeletionTimestamp != nil || capacity.Tolerates(capacity.DaemonOf(set).Tolerations, []corev1.Taint{closedTaint})
+	return filter(cluster.DaemonSets(), func(set *appsv1.DaemonSet) bool {
+		return set.DeletionTimestamp == nil && !capacity.Tolerates(capacity.DaemonOf(set).Tolerations, []corev1.Taint{closedTaint})
 	})
 }
 
-// lacksDaemon returns a reason if one of the DaemonSets has no pod on a node where it should run.
-func lacksDaemon(node *corev1.Node, pods []*corev1.Pod, sets []*appsv1.DaemonSet) string {
-	taints := slices.DeleteFunc(slices.Clone(node.Spec.Taints), OfReclaim)
-	for _, set := range sets {
-		runs := func(pod *corev1.Pod) bool {
-			return metav1.IsControlledBy(pod, set) && !terminating(pod) && !capacity.IsTerminal(pod)
-		}
-		if !slices.ContainsFunc(pods, runs) && capacity.DaemonOf(set).RunsOn(node.Labels, taints) {
+// missingDaemonReason returns a reason to keep the node open if one of the DaemonSets should run there, but has no pod there. Otherwise
+// it returns "".
+func missingDaemonReason(node *corev1.Node, pods []*corev1.Pod, daemonSets []*appsv1.DaemonSet) string {
+	taintsIfOpen := slices.DeleteFunc(slices.Clone(node.Spec.Taints), OfReclaim)
+	for _, set := range daemonSets {
+		hasRunningPod := slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
+			return metav1.IsControlledBy(pod, set) && !isTerminating(pod) && !capacity.IsTerminal(pod)
+		})
+		if !hasRunningPod && capacity.DaemonOf(set).RunsOn(node.Labels, taintsIfOpen) {
 			return fmt.Sprintf("DaemonSet %s/%s has to start a pod on it", set.Namespace, set.Name)
 		}
 	}

@@ -5,106 +5,82 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 const (
-	// startingFactor is how many deadlines a drain waits at least for a pod that has a node, and is starting.
-	startingFactor = 4
-	// longestStart is the longest time to become Ready that counts as a start. A pod that shows more has probably been Ready before.
-	longestStart = 4 * time.Hour
+	// startupDeadlineFactor extends the deadline of a drain while it waits for a pod that is starting on another node. The drain then waits
+	// for at least this multiple of DrainDeadline.
+	startupDeadlineFactor = 4
+	// maxStartupTime is the longest believable time from a pod's start until it is Ready. If a pod's status shows a longer time, the pod
+	// has probably been Ready before.
+	maxStartupTime = 4 * time.Hour
 )
 
-// stalled reports whether a drain has made no progress for its deadline. Progress is that a pod leaves the node, that one is within its grace period,
-// or that another drain evicts a pod of the same workload, as drains take turns.
-func (w *workloads) stalled(dr *drain) bool {
-	deadline := w.s.config.DrainDeadline.Duration
-	if !w.s.reached(dr.advancedAt.Add(deadline)) {
+// isStalled reports whether a drain has made no progress within its deadline. A drain makes progress:
+//
+//   - when a pod leaves the node;
+//   - while a pod on the node is within its grace period;
+//   - when another drain evicts a pod of the same workload, because drains take turns.
+//
+// The deadline is longer while a pod of the same workload is starting on another node.
+func (w *workloads) isStalled(dr *nodeDrain) bool {
+	deadline := w.step.config.DrainDeadline.Duration
+	if !w.step.reachedOrRequeue(dr.lastProgressAt.Add(deadline)) {
 		return false
 	}
-	advancedAt := dr.advancedAt
+	lastProgressAt := dr.lastProgressAt
 	for _, pod := range dr.pods {
-		if terminating(pod) {
-			advancedAt = timeutil.Latest(advancedAt, pod.DeletionTimestamp.Time)
+		if isTerminating(pod) {
+			lastProgressAt = timeutil.Latest(lastProgressAt, pod.DeletionTimestamp.Time)
 			continue
 		}
-		if dr.evictErr != nil && !w.cluster.HasBudget(pod) { // the drain does not wait for its workload
-			continue
+		if dr.evictErr != nil && !w.cluster.HasBudget(pod) {
+			continue // the eviction has failed, and no PodDisruptionBudget is the cause, so waiting for the workload would not help
 		}
 		workload := eviction.WorkloadOf(pod)
-		advancedAt = timeutil.Latest(advancedAt, w.s.history[workload].evictedAt)
-		limit := w.startLimit(pod) + w.cluster.RolloutOf(workload).MinReady
-		if limit > deadline && slices.ContainsFunc(w.podsOf(workload), func(other *corev1.Pod) bool { return w.starts(other, dr.node.Name, limit) }) {
-			deadline = limit
+		lastProgressAt = timeutil.Latest(lastProgressAt, w.step.history[workload].lastEvictionAt)
+		timeout := w.startupTimeout(pod) + w.cluster.RolloutOf(workload).MinReady
+		if timeout > deadline && w.hasPodStartingElsewhere(workload, dr.node.Name, timeout) {
+			deadline = timeout
 		}
 	}
-	return w.s.reached(advancedAt.Add(deadline))
+	return w.step.reachedOrRequeue(lastProgressAt.Add(deadline))
 }
 
-// startLimit returns how long another pod of a pod's workload may take to become Ready. It may be 50% slower than the pod was.
-func (w *workloads) startLimit(pod *corev1.Pod) time.Duration {
-	limit := startingFactor * w.s.config.DrainDeadline.Duration
+// startupTimeout returns how long a new pod of the same workload may take to become Ready. The new pod may be 50% slower than the given
+// pod was, and it always gets at least startupDeadlineFactor times DrainDeadline.
+func (w *workloads) startupTimeout(pod *corev1.Pod) time.Duration {
+	minTimeout := startupDeadlineFactor * w.step.config.DrainDeadline.Duration
 	if pod.Status.StartTime == nil || !eviction.IsReady(pod) {
-		return limit
+		return minTimeout
 	}
-	if took := eviction.ReadySince(pod).Sub(pod.Status.StartTime.Time); took > 0 && took <= longestStart {
-		return max(limit, took+took/2)
+	startupTime := eviction.ReadySince(pod).Sub(pod.Status.StartTime.Time)
+	if startupTime <= 0 || startupTime > maxStartupTime {
+		return minTimeout
 	}
-	return limit
+	return max(minTimeout, startupTime+startupTime/2)
 }
 
-// starts reports whether a pod that is younger than the limit is starting on another node than the drained one, or has only just become Ready.
-func (w *workloads) starts(pod *corev1.Pod, drained string, limit time.Duration) bool {
-	if pod.Spec.NodeName == "" || pod.Spec.NodeName == drained {
-		return false
-	}
-	if terminating(pod) { // its successor may start only afterwards
-		return w.s.now.Before(pod.DeletionTimestamp.Add(createdWithin))
-	}
-	if eviction.IsReady(pod) {
-		return w.s.now.Sub(eviction.ReadySince(pod)) < createdWithin+w.cluster.RolloutOf(eviction.WorkloadOf(pod)).MinReady
-	}
-	return w.s.now.Sub(pod.CreationTimestamp.Time) < limit
+// hasPodStartingElsewhere reports whether the workload has a starting pod on a node other than drainedNode.
+func (w *workloads) hasPodStartingElsewhere(workload eviction.Workload, drainedNode string, timeout time.Duration) bool {
+	return slices.ContainsFunc(w.podsOf(workload), func(pod *corev1.Pod) bool {
+		isOnOtherNode := pod.Spec.NodeName != "" && pod.Spec.NodeName != drainedNode
+		return isOnOtherNode && w.isStarting(pod, timeout)
+	})
 }
 
-// detachWithin bounds the wait for the volumes of an empty node. After six minutes, Kubernetes detaches them by force.
-const detachWithin = 6 * time.Minute
-
-// detaching reports whether an empty node still has to release the volumes or devices of evicted pods. If its machine were terminated now,
-// their successors would wait until its Node is gone.
-func (w *workloads) detaching(dr *drain) bool {
-	if dr.instruction.Forced || !capacity.IsReady(dr.node) {
-		return false
+// isStarting reports whether a drain should treat the pod as starting, and so wait for it.
+func (w *workloads) isStarting(pod *corev1.Pod, timeout time.Duration) bool {
+	now := w.step.now
+	if isTerminating(pod) { // its successor may be created only after the pod is gone
+		return now.Before(pod.DeletionTimestamp.Add(podCreationTimeout))
 	}
-	if !w.holdsVolumes(dr) && !slices.ContainsFunc(w.s.view.PodsOn(dr.node.Name), awaitsKubelet) {
-		return false
+	if eviction.IsReady(pod) { // it still counts if it has only just become available
+		minReady := w.cluster.RolloutOf(eviction.WorkloadOf(pod)).MinReady
+		return now.Sub(eviction.ReadySince(pod)) < podCreationTimeout+minReady
 	}
-	dr.detachingSince = timeutil.Earliest(dr.detachingSince, w.s.now)
-	return !w.s.reached(dr.detachingSince.Add(detachWithin))
-}
-
-// awaitsKubelet reports whether the containers of a deleted pod have stopped, but its kubelet has not removed it. That ends its grace
-// period, also if a finalizer keeps the pod.
-func awaitsKubelet(pod *corev1.Pod) bool {
-	return capacity.IsTerminal(pod) && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) > 0
-}
-
-func (w *workloads) holdsVolumes(dr *drain) bool {
-	attached := sets.New(w.s.view.Attached(dr.node.Name)...)
-	if attached.Len() == 0 {
-		return false
-	}
-	for _, pod := range w.s.view.PodsOn(dr.node.Name) { // the pods of DaemonSets keep theirs
-		for i := range pod.Spec.Volumes {
-			if name := capacity.ClaimOf(pod, &pod.Spec.Volumes[i]); name != "" && !capacity.IsTerminal(pod) {
-				attached.Delete(volumeNameOf(w.cluster, pod.Namespace, name))
-			}
-		}
-	}
-	return attached.Len() > 0
+	return now.Sub(pod.CreationTimestamp.Time) < timeout
 }

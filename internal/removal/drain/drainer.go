@@ -20,197 +20,259 @@ import (
 // DefaultHold is the default for how long a drained node stays cordoned after its instruction was withdrawn.
 const DefaultHold = time.Minute
 
-// shortPause is the wait for a cache to catch up, and the least time between two passes for unschedulable pods.
+// shortPause is how long the Drainer waits for a cache to catch up. It is also the minimum time between two passes that unschedulable
+// pods trigger.
 const shortPause = time.Second
 
-// Drainer is the state machine of a cluster's drains. What has to survive a restart is in the taints of the nodes, so a new Drainer
-// continues the drains of an earlier one. It is not safe for concurrent use.
+// Drainer is the state machine for all drains of a cluster. It is not safe for concurrent use.
+//
+// The state that has to survive a restart is stored in the taints of the nodes. So a new Drainer continues the drains of an earlier Drainer.
 type Drainer struct {
-	// Describe is ResidentOf. A caller that knows which pods are equal may replace it by a faster function with the same results.
-	Describe describer
+	// Describe converts a pod to a Resident. The default is ResidentOf. A caller that knows which pods are equal may set a faster function
+	// that returns the same results.
+	Describe describeFunc
 
 	config configv1alpha1.ReclaimConfig
-	hold   time.Duration
+	// hold is how long a drained node stays cordoned after its instruction was withdrawn.
+	hold time.Duration
 
 	feed Feed
-	// drains has the nodes that are tainted or are being cordoned, by name.
-	drains map[string]*drain
-	// refusedUntil has the nodes that could not be drained, with the time until which they are not chosen again.
+	// drains maps a node's name to its drain. It contains the nodes that have the reclaim taint or are being cordoned.
+	drains map[string]*nodeDrain
+	// refusedUntil maps the name of a node that could not be drained to the time from which the node may be chosen again.
 	refusedUntil map[string]time.Time
-	leaving      leaving
+	evictions    recentEvictions
 	restorer     restorer
 	closer       closer
 	steerer      steerer
-	// history has the workloads whose pods the running drains have evicted.
-	history     map[eviction.Workload]history
-	successions map[eviction.Workload]*evictionSeries
-	// advisedAt has the workloads that have recently got a SpreadAdvice.
+	// history has an entry for each workload whose pods the running drains are evicting, or have recently evicted.
+	history map[eviction.Workload]workloadHistory
+	// evictionSeries tracks, for each workload, whether its evicted pods have been replaced.
+	evictionSeries map[eviction.Workload]*evictionSeries
+	// advisedAt maps a workload to the time of its last SpreadAdvice. Entries expire after adviceInterval.
 	advisedAt map[eviction.Workload]time.Time
 
-	// A pass may pack the whole cluster, so it runs only when it is due. nextPass is zero if none is.
-	lastPass, nextPass time.Time
-	// nextPlaces is when places may be built again.
-	nextPlaces time.Time
-	// unschedulable has the pods that a pass was requested for. unchecked: that pass has not run yet.
-	unschedulable map[types.UID]bool
-	unchecked     bool
+	// lastPassAt is when the last pass ran.
+	lastPassAt time.Time
+	// nextPassAt is when the next pass is due, or zero if no pass is scheduled. Passes run only on demand, because a pass may have to
+	// simulate the whole cluster.
+	nextPassAt time.Time
+	// nextPlaceCheckAt is the earliest time at which a step may build a new placeCheck.
+	nextPlaceCheckAt time.Time
+	// unschedulablePods is the set of unschedulable pods that have already triggered a pass.
+	unschedulablePods map[types.UID]bool
+	// hasUncheckedPods is true if an unschedulable pod has triggered a pass, and that pass has not run yet.
+	hasUncheckedPods bool
 }
 
-// New returns a Drainer. config must have its defaults. For hold, see DefaultHold.
+// New returns a Drainer. The defaults of config must be filled in. hold is how long a drained node stays cordoned after its instruction
+// was withdrawn, usually DefaultHold.
 func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
-	return &Drainer{Describe: ResidentOf, config: config, hold: hold, drains: map[string]*drain{}, refusedUntil: map[string]time.Time{},
-		leaving: newLeaving(), restorer: newRestorer(), closer: newCloser(), steerer: steerer{busy: map[string]bool{}},
-		history: map[eviction.Workload]history{}, successions: map[eviction.Workload]*evictionSeries{}, advisedAt: map[eviction.Workload]time.Time{}}
+	return &Drainer{
+		Describe:       ResidentOf,
+		config:         config,
+		hold:           hold,
+		drains:         map[string]*nodeDrain{},
+		refusedUntil:   map[string]time.Time{},
+		evictions:      newRecentEvictions(),
+		restorer:       newRestorer(),
+		closer:         newCloser(),
+		steerer:        newSteerer(),
+		history:        map[eviction.Workload]workloadHistory{},
+		evictionSeries: map[eviction.Workload]*evictionSeries{},
+		advisedAt:      map[eviction.Workload]time.Time{},
+	}
 }
 
-// step is one call of Step.
+// step holds the state of one call of Step.
 type step struct {
 	*Drainer
 	now       time.Time
 	view      View
 	out       Output
 	workloads workloads
-	// places is nil until a pod is about to be evicted.
-	places *places
-	// expected has, by node, the unbound pods that wait for a volume there. It is nil until it is needed.
-	expected map[string][]*corev1.Pod
+	// placeCheck is nil until a pod is about to be evicted.
+	placeCheck *placeCheck
+	// expectedPods maps a node's name to the unbound pods that wait for a volume on that node. It is nil until expectedPodsOn fills it.
+	expectedPods map[string][]*corev1.Pod
 }
 
-// Step takes the actions that have ended, and decides what to do. Call it when the feed, a tainted node or one of its pods has changed,
-// when a pod is Unschedulable while a node is tainted, when a Released pod has changed, when an action has ended, and at Output.Next.
-// Further calls are cheap.
+// Step records the results of the actions in done, and decides what to do next. Call it:
+//
+//   - when the feed has changed;
+//   - when a node with the reclaim taint, or a pod on such a node, has changed;
+//   - when a pod is Unschedulable while any node has the reclaim taint;
+//   - when a Released pod has changed;
+//   - when an action has ended;
+//   - at the time in Output.Next.
+//
+// Additional calls are cheap.
 func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Output {
 	s := &step{Drainer: d, now: now, view: view}
-	s.workloads = workloads{s: s, cluster: view.Evictions(), pods: map[eviction.Workload][]*corev1.Pod{}, outcomes: map[eviction.Workload]outcome{}}
-	if !reflect.DeepEqual(feed.Instructions, d.feed.Instructions) || !maps.Equal(feed.Terminating, d.feed.Terminating) {
-		s.passIn(0)
+	s.workloads = newWorkloads(s)
+	s.setFeed(feed)
+	for _, action := range done {
+		s.handleResult(action)
 	}
-	if !slices.Equal(feed.Closed, d.feed.Closed) {
-		d.closer.checkAt = now
+	if !feed.Unknown {
+		s.runDrains()
 	}
-	d.feed = feed
-	for _, a := range done {
-		s.finish(a)
+	d.restorer.run(s)
+	d.closer.run(s)
+	d.steerer.run(s)
+	if !feed.Unknown {
+		s.requeueAt(d.nextPassAt)
 	}
-	if feed.Unknown {
-		d.restorer.run(s)
-		d.closer.run(s)
-		d.steerer.run(s)
-		return s.out
+	return s.out
+}
+
+// setFeed stores the feed, and schedules the checks that its changes require.
+func (s *step) setFeed(feed Feed) {
+	instructionsChanged := !reflect.DeepEqual(feed.Instructions, s.feed.Instructions)
+	if instructionsChanged || !maps.Equal(feed.Terminating, s.feed.Terminating) {
+		s.schedulePassIn(0)
 	}
-	drains := s.readNodes()
-	maps.DeleteFunc(d.history, func(_ eviction.Workload, h history) bool {
-		return now.Sub(h.neededAt) > leavingFor+d.config.EvictionRetry.Duration
-	})
-	s.workloads.forgetEvictionSeries()
+	if !slices.Equal(feed.Closed, s.feed.Closed) {
+		s.closer.nextCheckAt = s.now
+	}
+	s.feed = feed
+}
+
+// runDrains ends the drains that the autoscaler has withdrawn, runs a pass if one is due, and advances the remaining drains.
+func (s *step) runDrains() {
+	drains := s.syncDrains()
+	s.pruneHistory()
+	s.workloads.pruneEvictionSeries()
 	for _, dr := range drains {
 		if !dr.listed {
 			s.withdraw(dr)
 		}
 	}
-	s.readPending(drains)
-	// A pass needs a view that shows all cordons.
-	if !d.nextPass.IsZero() && !s.writing() && s.reached(d.nextPass) {
-		d.lastPass = now
-		d.nextPass = time.Time{}
-		d.unchecked = false
-		if len(feed.Instructions) > 0 {
-			newPass(s).run(drains)
-		}
-	}
-	writing := s.writing()
+	s.schedulePassForUnschedulablePods(drains)
+	s.runPassIfDue(drains)
+	cordonsInFlight := s.anyCordonInFlight()
 	for _, dr := range drains {
-		if dr.listed && !dr.writing {
-			s.advance(dr, writing)
+		if dr.listed && !dr.cordonInFlight {
+			s.advance(dr, cordonsInFlight)
 		}
 	}
-	d.restorer.run(s)
-	d.closer.run(s)
-	d.steerer.run(s)
-	if d.nextPass.After(now) {
-		s.out.Next = timeutil.Earliest(s.out.Next, d.nextPass)
-	}
-	return s.out
 }
 
-// readNodes updates the drains from the tainted nodes. It returns them by name, except those whose node is being written.
-func (s *step) readNodes() (drains []*drain) {
-	current := map[string]bool{}
+// syncDrains updates s.drains from the nodes that have the reclaim taint. It returns the drains sorted by node name, and leaves out
+// nodes that are being cordoned or uncordoned.
+func (s *step) syncDrains() (drains []*nodeDrain) {
+	tainted := map[string]bool{}
 	for _, node := range s.view.Tainted() {
-		if s.ending(node) {
+		if s.isGoingAway(node) {
 			continue
 		}
-		current[node.Name] = true
-		dr := s.drains[node.Name]
-		id := ReclaimOf(node)
-		if dr != nil && dr.writing {
-			continue
+		tainted[node.Name] = true
+		if dr := s.drains[node.Name]; dr == nil || !dr.cordonInFlight {
+			drains = append(drains, s.syncDrain(node))
 		}
-		if dr == nil || dr.instruction.ID != id {
-			dr = &drain{instruction: &Instruction{ID: id}, phase: found}
-			s.drains[node.Name] = dr
-			s.passIn(0)
-		}
-		dr.update(node, evictablePods(s.view.PodsOn(node.Name)), s.feed.Instructions, s.now)
-		if dr.listed && dr.phase == cordoned && len(dr.pods) > 0 {
-			s.passIn(0)
-		}
-		drains = append(drains, dr)
 	}
 	for name, dr := range s.drains {
-		if !current[name] && !dr.writing {
+		if !tainted[name] && !dr.cordonInFlight {
 			delete(s.drains, name)
-			s.passIn(0)
+			s.schedulePassIn(0)
 		}
 	}
-	slices.SortFunc(drains, func(a, b *drain) int { return cmp.Compare(a.node.Name, b.node.Name) })
+	slices.SortFunc(drains, func(a, b *nodeDrain) int { return cmp.Compare(a.node.Name, b.node.Name) })
 	return drains
 }
 
-// ending reports whether a node is being deleted, or its machine terminated.
-func (s *step) ending(node *corev1.Node) bool {
+// syncDrain updates and returns the drain of a node that has the reclaim taint. It creates the drain if this Drainer does not know it yet.
+func (s *step) syncDrain(node *corev1.Node) *nodeDrain {
+	instructionID := ReclaimOf(node)
+	dr := s.drains[node.Name]
+	if dr == nil || dr.instruction.ID != instructionID {
+		dr = &nodeDrain{instruction: &Instruction{ID: instructionID}, phase: phaseInherited}
+		s.drains[node.Name] = dr
+		s.schedulePassIn(0)
+	}
+	dr.update(node, evictablePods(s.view.PodsOn(node.Name)), s.feed.Instructions, s.now)
+	hasUnexaminedPods := dr.phase == phaseCordoned && len(dr.pods) > 0
+	if dr.listed && hasUnexaminedPods {
+		s.schedulePassIn(0)
+	}
+	return dr
+}
+
+// isGoingAway reports whether the node is being deleted, or its machine is being terminated.
+func (s *step) isGoingAway(node *corev1.Node) bool {
 	return node.DeletionTimestamp != nil || s.feed.Terminating[machineOf(node)]
 }
 
-// readPending requests a pass for pods that have become unschedulable, as they may need a node that is being drained.
-func (s *step) readPending(drains []*drain) {
-	before := s.unschedulable
-	s.unschedulable = nil
-	if !slices.ContainsFunc(drains, func(dr *drain) bool { return dr.reversible() && dr.instruction.Obeys(removal.Room) }) {
+// schedulePassForUnschedulablePods schedules a pass if a pod has become unschedulable since the last step, because the pod may need a node
+// that is being drained.
+func (s *step) schedulePassForUnschedulablePods(drains []*nodeDrain) {
+	alreadySeen := s.unschedulablePods
+	s.unschedulablePods = nil
+	yieldsToPendingPods := func(dr *nodeDrain) bool { return dr.isReversible() && dr.instruction.Obeys(removal.Room) }
+	if !slices.ContainsFunc(drains, yieldsToPendingPods) {
 		return
 	}
-	s.unschedulable = map[types.UID]bool{}
+	s.unschedulablePods = map[types.UID]bool{}
 	for _, pod := range s.view.Pending() {
 		if !conditions.IsUnschedulable(pod) || !waitsForRoom(pod, s.now) {
 			continue
 		}
-		s.unschedulable[pod.UID] = true
-		if !before[pod.UID] {
-			s.unchecked = true
-			s.passIn(max(0, shortPause-s.now.Sub(s.lastPass)))
+		s.unschedulablePods[pod.UID] = true
+		if !alreadySeen[pod.UID] {
+			s.hasUncheckedPods = true
+			s.schedulePassIn(max(0, shortPause-s.now.Sub(s.lastPassAt)))
 		}
 	}
 }
 
-// writing reports whether a Cordon or an Uncordon has no result yet.
-func (s *step) writing() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(s.drains)), func(dr *drain) bool { return dr.writing })
-}
-
-// passIn requests a pass, at the latest after the delay.
-func (s *step) passIn(delay time.Duration) {
-	s.nextPass = timeutil.Earliest(s.nextPass, s.now.Add(delay))
-}
-
-// reached reports whether it is t or later. If not, it requests a step at t. Every rule waits through it, so no deadline is forgotten.
-func (s *step) reached(t time.Time) bool {
-	if !s.now.Before(t) {
-		return true
+// runPassIfDue runs the scheduled pass once its time has come. It waits while any node is being cordoned or uncordoned, because a pass
+// needs a view that shows all cordons.
+func (s *step) runPassIfDue(drains []*nodeDrain) {
+	if s.nextPassAt.IsZero() || s.anyCordonInFlight() {
+		return
 	}
-	s.out.Next = timeutil.Earliest(s.out.Next, t)
+	if !s.reachedOrRequeue(s.nextPassAt) {
+		return
+	}
+	s.lastPassAt = s.now
+	s.nextPassAt = time.Time{}
+	s.hasUncheckedPods = false
+	if len(s.feed.Instructions) > 0 {
+		newPass(s).run(drains)
+	}
+}
+
+// anyCordonInFlight reports whether any Cordon or Uncordon action has no result yet.
+func (s *step) anyCordonInFlight() bool {
+	for _, dr := range s.drains {
+		if dr.cordonInFlight {
+			return true
+		}
+	}
 	return false
 }
 
+// schedulePassIn schedules a pass after the delay, unless an earlier pass is already scheduled.
+func (s *step) schedulePassIn(delay time.Duration) {
+	s.nextPassAt = timeutil.Earliest(s.nextPassAt, s.now.Add(delay))
+}
+
+// requeueAt asks the caller to call Step again at t. It does nothing unless t is in the future.
+func (s *step) requeueAt(t time.Time) {
+	if s.now.Before(t) {
+		s.out.Next = timeutil.Earliest(s.out.Next, t)
+	}
+}
+
+// reachedOrRequeue reports whether the time t has been reached. If t is still in the future, it also asks the caller to call Step again at t.
+// Rules that wait for a time use this method, so that the Drainer misses no deadline.
+func (s *step) reachedOrRequeue(t time.Time) bool {
+	s.requeueAt(t)
+	return !s.now.Before(t)
+}
+
+// report adds a Report about the node to the step's output.
 func (s *step) report(state State, node *corev1.Node, instruction *Instruction, refusal string) {
-	s.out.Reports = append(s.out.Reports, Report{State: state, Machine: machineOf(node), Node: node, Instruction: instruction, Refusal: refusal})
+	report := Report{State: state, Machine: machineOf(node), Node: node, Instruction: instruction, Refusal: refusal}
+	s.out.Reports = append(s.out.Reports, report)
 }

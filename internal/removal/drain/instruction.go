@@ -11,88 +11,97 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// Feed is the part of the autoscaler's feed that concerns drains. It must not be changed after a step has got it.
+// Feed is the part of the autoscaler's feed that concerns drains. The caller must not change a Feed after passing it to Step.
 type Feed struct {
-	// Instructions are fulfilled in this order.
+	// Instructions are the autoscaler's requests to drain nodes. The Drainer fulfils them in this order.
 	Instructions []*Instruction
-	// Upcoming has the machines whose nodes may not have registered yet.
+	// Upcoming is the set of machines whose nodes may not have registered yet.
 	Upcoming map[string]bool
-	// Starting describes those that have not failed.
+	// Starting describes the upcoming machines that have not failed.
 	Starting []Starting
-	// Terminating has the machines that are being terminated. Their nodes stay cordoned.
+	// Terminating is the set of machines that are being terminated. Their nodes stay cordoned.
 	Terminating map[string]bool
-	// Closed has the sorted machines whose nodes get no new pods, although they are not drained yet.
+	// Closed is the sorted list of machines whose nodes should get no new pods, although they are not being drained yet.
 	Closed []string
-	// Unknown: the autoscaler has sent nothing since the manager's start. Tainted nodes stay as they are, as their machines may be terminating.
+	// Unknown is true if the autoscaler has sent nothing since the manager started. The Drainer then leaves the nodes of earlier drains
+	// as they are, because their machines may be terminating.
 	Unknown bool
 }
 
-// Starting is a machine on its way.
+// Starting describes a machine that the autoscaler has requested, and whose node is not ready for pods yet.
 type Starting struct {
 	ID          string
 	Labels      map[string]string
 	Taints      []corev1.Taint
 	Allocatable capacity.Resources
-	// Launched: the provider has confirmed that it exists.
+	// Launched is true if the provider has confirmed that the machine exists.
 	Launched bool
 }
 
 const (
-	// firstFeedWithin is how long a new manager waits for the feed before it restores released pods.
-	firstFeedWithin = 15 * time.Second
-	// closedFor is how long nodes stay closed without a message. While the autoscaler is down, pods get no other nodes.
-	closedFor = 2 * time.Minute
+	// firstFeedTimeout is how long a new manager waits for the feed before it restores released pods.
+	firstFeedTimeout = 15 * time.Second
+	// closedNodesTimeout is how long nodes stay closed after the autoscaler's last message. The nodes must reopen, because nobody
+	// launches other nodes for pending pods while the autoscaler is down.
+	closedNodesTimeout = 2 * time.Minute
 )
 
-// InEffect returns the feed for a step, and when to ask again. last is nil if there was no message, and age is then that of the manager. The
-// result is nil while the first message may still come.
+// InEffect returns the feed to pass to Step, and how long that result is valid. It returns a nil feed while a new manager still waits
+// for its first message.
+//
+// last is the autoscaler's last message, and age is the time since that message. If there has been no message, last is nil and age is
+// the time since the manager started.
 func InEffect(last *Feed, age time.Duration) (_ *Feed, validFor time.Duration) {
 	switch {
-	case last == nil && age < firstFeedWithin:
-		return nil, firstFeedWithin - age
+	case last == nil && age < firstFeedTimeout:
+		return nil, firstFeedTimeout - age
 	case last == nil:
-		return &Feed{Unknown: true}, closedFor
-	case age < closedFor:
-		return last, closedFor - age
+		return &Feed{Unknown: true}, closedNodesTimeout
+	case age < closedNodesTimeout:
+		return last, closedNodesTimeout - age
 	}
 	feed := *last
 	feed.Closed = nil
-	return &feed, closedFor
+	return &feed, closedNodesTimeout
 }
 
-// Instruction is the autoscaler's request to drain the nodes of Count of the Candidates, which are sorted ids of machines.
+// Instruction is the autoscaler's request to drain a number of nodes. The Drainer chooses the nodes among the candidates.
 type Instruction struct {
-	ID         string
+	ID string
+	// Candidates are the sorted IDs of the machines whose nodes may be drained.
 	Candidates []string
-	Count      int
+	// Count is the number of nodes to drain.
+	Count int
 	removal.Removal
-	// Stated: the autoscaler has sent the cause. Otherwise it follows from Below.
+	// Stated is true if the autoscaler has sent the cause of the removal. Otherwise the cause is derived from Below.
 	Stated bool
-	// SparesJobs: a pod that runs to completion keeps its node.
+	// SparesJobs is true if a node must not be drained while it has a pod that runs to completion.
 	SparesJobs bool
-	// OnlyEmpty: no candidate is chosen that has pods.
+	// OnlyEmpty is true if only candidates without pods may be chosen.
 	OnlyEmpty bool
-	// Reason is for people.
+	// Reason explains the instruction to users.
 	Reason string
-	// Saving is for people, too: what the cluster costs less per hour for each node that is removed.
+	// Saving is the cost per hour that the cluster saves for each removed node. It is only shown to users.
 	Saving float64
-	// Below is the priority of the pods that get the stock of a preempted machine.
+	// Below is set for a preemption. It is the priority of the pods that get the stock of the preempted machine.
 	Below *int32
-	// Targets are the machines that get the evicted pods, each with all pods that the plan has there, by need.
+	// Targets lists the machines that should get the evicted pods. It maps each machine to the number of pods that the autoscaler plans
+	// there for each need. The numbers include the pods that already run on the machine.
 	Targets map[string]map[string]int32
 }
 
-// Lists reports whether the machine is a candidate.
+// Lists reports whether the machine is a candidate of the instruction.
 func (i *Instruction) Lists(machine string) bool {
 	_, found := slices.BinarySearch(i.Candidates, machine)
 	return found
 }
 
-// RemovalOf returns the removal that an instruction stands for. If its cause is missing, unknown or incomplete, the removal follows from
-// below, which is all that older autoscalers send.
+// RemovalOf returns the removal that an instruction asks for. That is the stated removal, if it is known and complete. Otherwise
+// RemovalOf derives the removal from the priority in below, which is the only information that older autoscalers send.
 func RemovalOf(stated removal.Removal, below *int32) removal.Removal {
+	lacksPriority := stated.Obeys(removal.Priority) && below == nil
 	switch {
-	case stated.Known() && (below != nil || !stated.Obeys(removal.Priority)):
+	case stated.Known() && !lacksPriority:
 		return stated
 	case below == nil:
 		return removal.Removal{Cause: capacity.RemovalSurplus}

@@ -17,226 +17,341 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// pass makes the decisions that depend on the whole cluster: which nodes are drained, which return to service, and which drains start.
-// It reads the pods of a node only when a decision needs them.
+// pass makes the decisions that depend on the whole cluster: which nodes to cordon, which nodes to return to service, and which drains to
+// start. It reads the pods of a node only when a decision needs them.
 type pass struct {
-	s         *step
-	byMachine map[string]*corev1.Node
-	hosts     map[string]*Host // by name; see host
-	fit       func() fit.Cluster
-	awaited   func() eviction.AwaitedClaims
-	cluster   Cluster
-	// withoutRoom has, by node, the DaemonSets whose pod has no room there. Other pods may use what is free.
-	withoutRoom map[string][]types.UID
+	step          *step
+	nodeByMachine map[string]*corev1.Node
+	// hosts caches the results of hostFor, by node name.
+	hosts map[string]*Host
+	// fitCluster returns View.Fit, and caches the result.
+	fitCluster func() fit.Cluster
+	// awaitedClaims returns the claims on local volumes that StatefulSets still need, and caches the result.
+	awaitedClaims func() eviction.AwaitedClaims
+	cluster       Cluster
+	// daemonsWithoutRoom maps a node's name to the DaemonSets whose pods do not fit on that node. The pass reserves no resources for these
+	// pods, so other pods may use what is free.
+	daemonsWithoutRoom map[string][]types.UID
 }
 
 func newPass(s *step) *pass {
-	p := &pass{s: s, byMachine: map[string]*corev1.Node{}, hosts: map[string]*Host{}, fit: sync.OnceValue(s.view.Fit)}
-	p.awaited = sync.OnceValue(s.workloads.cluster.AwaitedClaims)
+	p := &pass{
+		step:          s,
+		nodeByMachine: map[string]*corev1.Node{},
+		hosts:         map[string]*Host{},
+		fitCluster:    sync.OnceValue(s.view.Fit),
+		awaitedClaims: sync.OnceValue(s.workloads.cluster.AwaitedClaims),
+	}
 	nodes := sortedNodes(s.view.Nodes())
 	for _, node := range nodes {
 		if machine := machineOf(node); machine != "" {
-			p.byMachine[machine] = node
+			p.nodeByMachine[machine] = node
 		}
 	}
-	p.cluster.Hosts = func() []*Host {
-		hosts := make([]*Host, len(nodes))
-		for i, node := range nodes {
-			hosts[i] = p.host(node)
-		}
-		return hosts
-	}
-	unbound := s.view.Pending()
-	p.withoutRoom = map[string][]types.UID{}
-	for _, pod := range unbound {
-		if node := capacity.NodeWithoutRoom(pod); node != "" {
-			p.withoutRoom[node] = append(p.withoutRoom[node], metav1.GetControllerOfNoCopy(pod).UID)
-		}
-	}
-	for _, pod := range evictablePods(unbound) {
-		if waitsForRoom(pod, s.now) && s.awaitsVolume(pod) == "" {
-			pending := ResidentOf(pod, p.fit(), s.now)
-			pending.complete(pod, s.workloads.cluster)
-			pending.Pending = true
-			p.cluster.Pending = append(p.cluster.Pending, pending)
-		}
+	pending := s.view.Pending()
+	p.daemonsWithoutRoom = findDaemonsWithoutRoom(pending)
+	p.cluster = Cluster{
+		Pending: p.describePending(pending),
+		Hosts:   func() []*Host { return p.hostsFor(nodes) },
 	}
 	return p
 }
 
-// describe is a describer that also reads other objects.
+// findDaemonsWithoutRoom maps the name of each node to the DaemonSets whose pending pods do not fit on that node.
+func findDaemonsWithoutRoom(pending []*corev1.Pod) map[string][]types.UID {
+	daemonSets := map[string][]types.UID{}
+	for _, pod := range pending {
+		if node := capacity.NodeWithoutRoom(pod); node != "" {
+			daemonSets[node] = append(daemonSets[node], metav1.GetControllerOfNoCopy(pod).UID)
+		}
+	}
+	return daemonSets
+}
+
+// describePending returns a Resident for each pending pod that drains have to leave room for. It skips pods that wait for a volume,
+// because the scheduler has already chosen their nodes.
+func (p *pass) describePending(pending []*corev1.Pod) (residents []Resident) {
+	s := p.step
+	for _, pod := range evictablePods(pending) {
+		if !waitsForRoom(pod, s.now) || s.volumeWaitReason(pod) != "" {
+			continue
+		}
+		resident := ResidentOf(pod, p.fitCluster(), s.now)
+		resident.addDetails(pod, s.workloads.cluster)
+		resident.Pending = true
+		residents = append(residents, resident)
+	}
+	return residents
+}
+
+// describe returns the Resident for a pod. Unlike ResidentOf, it includes details from other objects, such as the pod's volumes.
 func (p *pass) describe(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
-	r := p.s.Describe(pod, in, now)
-	r.complete(pod, p.s.workloads.cluster)
-	r.Unmovable = cmp.Or(r.Unmovable, p.s.awaitsVolume(pod))
-	return r
+	resident := p.step.Describe(pod, in, now)
+	resident.addDetails(pod, p.step.workloads.cluster)
+	resident.Unmovable = cmp.Or(resident.Unmovable, p.step.volumeWaitReason(pod))
+	return resident
 }
 
-// host returns the Host of a node, with the decisions of this pass so far.
-func (p *pass) host(node *corev1.Node) *Host {
-	h := p.hosts[node.Name]
-	if h == nil {
-		in := p.fit()
-		if sets := p.withoutRoom[node.Name]; sets != nil {
-			in.Daemons = slices.DeleteFunc(slices.Clone(in.Daemons), func(d fit.Daemon) bool { return slices.Contains(sets, d.UID) })
-		}
-		pods := append(sortedPods(p.s.view.PodsOn(node.Name)), p.s.expectedOn(node.Name)...)
-		h = hostOf(p.s.view.WithDevices(node), pods, in, p.s.now, p.describe)
-		for _, instruction := range p.s.feed.Instructions {
-			if target, planned := instruction.Targets[h.Machine]; planned {
-				h.target = target
-			}
-		}
-		p.hosts[node.Name] = h
+func (p *pass) hostsFor(nodes []*corev1.Node) []*Host {
+	hosts := make([]*Host, len(nodes))
+	for i, node := range nodes {
+		hosts[i] = p.hostFor(node)
 	}
-	if dr := p.s.drains[node.Name]; dr != nil {
-		h.Closed = true
-		h.Reclaiming = dr.reversible()
-		h.instruction = dr.instruction
-		h.Below = dr.instruction.Below
-	}
-	return h
+	return hosts
 }
 
-func (p *pass) run(drains []*drain) {
-	maps.DeleteFunc(p.s.refusedUntil, func(_ string, until time.Time) bool { return !p.s.now.Before(until) })
-	if slices.ContainsFunc(drains, (*drain).reversible) {
+// hostFor returns the Host for a node. The Host reflects the decisions that this pass has made so far.
+func (p *pass) hostFor(node *corev1.Node) *Host {
+	host := p.hosts[node.Name]
+	if host == nil {
+		host = p.buildHost(node)
+		p.hosts[node.Name] = host
+	}
+	if dr := p.step.drains[node.Name]; dr != nil {
+		host.Closed = true
+		host.Reclaiming = dr.isReversible()
+		host.instruction = dr.instruction
+		host.Below = dr.instruction.Below
+	}
+	return host
+}
+
+// buildHost reads the pods of a node and returns a new Host for the node.
+func (p *pass) buildHost(node *corev1.Node) *Host {
+	s := p.step
+	fitCluster := p.fitCluster()
+	if withoutRoom := p.daemonsWithoutRoom[node.Name]; withoutRoom != nil {
+		fitCluster.Daemons = filter(fitCluster.Daemons, func(d fit.Daemon) bool { return !slices.Contains(withoutRoom, d.UID) })
+	}
+	pods := append(sortedPods(s.view.PodsOn(node.Name)), s.expectedPodsOn(node.Name)...)
+	host := newHost(s.view.WithDevices(node), pods, fitCluster, s.now, p.describe)
+	for _, instruction := range s.feed.Instructions {
+		if plannedPods, isTarget := instruction.Targets[host.Machine]; isTarget {
+			host.plannedPods = plannedPods
+		}
+	}
+	return host
+}
+
+// run uncordons the nodes that pending pods need, then cordons nodes for the instructions, and then starts the drains that may start.
+func (p *pass) run(drains []*nodeDrain) {
+	s := p.step
+	maps.DeleteFunc(s.refusedUntil, func(_ string, until time.Time) bool { return !s.now.Before(until) })
+	if slices.ContainsFunc(drains, (*nodeDrain).isReversible) {
 		p.returnToService(Needed(p.cluster))
 	}
-	for _, instruction := range p.s.feed.Instructions {
+	for _, instruction := range s.feed.Instructions {
 		p.fulfil(instruction)
 	}
-	p.start(drains)
+	p.startDrains(drains)
 }
 
 func (p *pass) returnToService(kept []Kept) {
 	for _, k := range kept {
-		p.s.uncordon(p.s.drains[k.Host.Name], k.Reason)
+		p.step.uncordon(p.step.drains[k.Host.Name], k.Reason)
 	}
 }
 
-// fulfil cordons or releases nodes until as many are drained for an instruction as it asks for. Candidates whose node is gone count, too.
+// fulfil cordons or uncordons nodes until the instruction has the number of drains that it asks for. A candidate whose node is gone
+// counts towards that number.
 func (p *pass) fulfil(instruction *Instruction) {
-	var free []*corev1.Node
-	var releasable []*drain
-	missing := instruction.Count
+	candidates := p.classifyCandidates(instruction)
+	p.reportMissingNodes(instruction, candidates.withoutNode)
+	missing := instruction.Count - candidates.tainted - len(candidates.withoutNode)
+	if missing > 0 {
+		p.cordonCandidates(instruction, candidates.free, missing)
+	} else {
+		p.cancelDrains(candidates.reversible, -missing)
+	}
+}
+
+// candidateStates groups the candidates of an instruction by their state.
+type candidateStates struct {
+	// withoutNode lists the machines that have no node, and are not expected to get one.
+	withoutNode []string
+	// tainted counts the nodes that already have the reclaim taint of the instruction.
+	tainted int
+	// reversible lists the drains of the instruction that can still be cancelled.
+	reversible []*nodeDrain
+	// free lists the nodes that may be chosen for a new drain.
+	free []*corev1.Node
+}
+
+func (p *pass) classifyCandidates(instruction *Instruction) (states candidateStates) {
 	for _, machine := range instruction.Candidates {
-		node := p.byMachine[machine]
-		ending := p.s.feed.Terminating[machine]
-		if node == nil && !p.s.feed.Upcoming[machine] {
-			missing--
-			// The node may have been deleted while there was no leader. Without a report, the autoscaler would wait for it forever. It is not
-			// reported as gone, as it may exist without its label.
-			if !ending {
-				p.s.out.Reports = append(p.s.out.Reports, Report{State: StateKept, Machine: machine, Node: &corev1.Node{}, Instruction: instruction,
-					Refusal: "the cluster has no node that is labelled as this machine"})
-			}
+		node := p.nodeByMachine[machine]
+		if node == nil && !p.step.feed.Upcoming[machine] {
+			states.withoutNode = append(states.withoutNode, machine)
 		}
 		if node == nil || node.DeletionTimestamp != nil {
 			continue
 		}
-		_, refused := p.s.refusedUntil[node.Name]
-		switch dr := p.s.drains[node.Name]; {
-		case dr != nil && dr.writing: // this pass has decided on it
-		case ReclaimOf(node) == instruction.ID:
-			missing--
-			if dr != nil && dr.reversible() {
-				releasable = append(releasable, dr)
+		dr := p.step.drains[node.Name]
+		if dr != nil && dr.cordonInFlight {
+			continue // this pass has already decided to cordon or uncordon the node
+		}
+		if ReclaimOf(node) == instruction.ID {
+			states.tainted++
+			if dr != nil && dr.isReversible() {
+				states.reversible = append(states.reversible, dr)
 			}
-		case dr == nil && ReclaimOf(node) == "" && !ending && (!refused || !instruction.Obeys(removal.FailedDrain)):
-			free = append(free, node)
+		} else if p.isFree(node, instruction) {
+			states.free = append(states.free, node)
 		}
 	}
-	if missing > 0 {
-		p.cordon(instruction, free, missing)
-		return
+	return states
+}
+
+// isFree reports whether the node may be chosen for a new drain of the instruction.
+func (p *pass) isFree(node *corev1.Node, instruction *Instruction) bool {
+	s := p.step
+	alreadyDraining := s.drains[node.Name] != nil || ReclaimOf(node) != ""
+	if alreadyDraining || s.feed.Terminating[machineOf(node)] {
+		return false
 	}
-	// The nodes with the most pods are released first.
-	slices.SortStableFunc(releasable, func(a, b *drain) int { return len(b.running()) - len(a.running()) })
-	for _, dr := range releasable[:min(-missing, len(releasable))] {
-		p.s.uncordon(dr, "")
+	_, recentlyRefused := s.refusedUntil[node.Name]
+	return !recentlyRefused || !instruction.Obeys(removal.FailedDrain)
+}
+
+// reportMissingNodes reports machines that have no node as kept, unless they are being terminated.
+//
+// Such a node may have been deleted while the manager had no leader. Without a report, the autoscaler would wait for its drain forever.
+// The report does not say that the node is gone, because the node may still exist without its machine label.
+func (p *pass) reportMissingNodes(instruction *Instruction, machines []string) {
+	for _, machine := range machines {
+		if p.step.feed.Terminating[machine] {
+			continue
+		}
+		p.step.out.Reports = append(p.step.out.Reports, Report{
+			State:       StateKept,
+			Machine:     machine,
+			Node:        &corev1.Node{},
+			Instruction: instruction,
+			Refusal:     "the cluster has no node that is labelled as this machine",
+		})
 	}
 }
 
-// hasGotPods reports whether a node has pods that a survey counts.
-func (p *pass) hasGotPods(node *corev1.Node) bool {
-	return slices.ContainsFunc(p.s.view.PodsOn(node.Name), func(pod *corev1.Pod) bool { return Evictable(pod) && !terminating(pod) && !Released(pod) })
+// cancelDrains uncordons the nodes of up to count drains. It prefers the nodes with the most running pods.
+func (p *pass) cancelDrains(drains []*nodeDrain, count int) {
+	slices.SortStableFunc(drains, func(a, b *nodeDrain) int { return len(b.runningPods()) - len(a.runningPods()) })
+	for _, dr := range drains[:min(count, len(drains))] {
+		p.step.uncordon(dr, "")
+	}
 }
 
-// cordon chooses count of the free candidates.
-func (p *pass) cordon(instruction *Instruction, free []*corev1.Node, count int) {
-	candidates := make([]*Host, len(free))
-	for i, node := range free {
-		candidates[i] = p.host(node)
-		candidates[i].instruction = instruction
-		candidates[i].Below = instruction.Below
-		candidates[i].stays = func() string {
-			if instruction.OnlyEmpty && p.hasGotPods(node) {
-				return "it was to go as an empty node, and has got pods"
-			}
-			if why := p.s.steerer.needs(node.Name); why != "" && instruction.Obeys(removal.Rollout) {
-				return why
-			}
-			if claim := p.awaited().On(node); claim != "" && instruction.Obeys(removal.Rollout) {
-				return "a StatefulSet needs its local volume, of the claim " + claim
-			}
-			return p.s.workloads.stays(instruction, evictablePods(p.s.view.PodsOn(node.Name)), false)
-		}
+// cordonCandidates chooses up to count of the nodes and cordons them. It reports the nodes that it has examined and cannot drain.
+func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, count int) {
+	s := p.step
+	candidates := make([]*Host, len(nodes))
+	for i, node := range nodes {
+		host := p.hostFor(node)
+		host.instruction = instruction
+		host.Below = instruction.Below
+		host.keepReason = func() string { return p.keepReason(node, instruction) }
+		candidates[i] = host
 	}
 	chosen, kept := Choose(count, candidates, p.cluster)
 	for _, host := range chosen {
-		dr := &drain{phase: cordoned, node: p.byMachine[host.Machine], instruction: instruction}
-		dr.pods = evictablePods(p.s.view.PodsOn(host.Name))
-		p.s.drains[host.Name] = dr
-		action := Action{Verb: Cordon}
-		if instruction.Obeys(removal.WholeNode) {
-			// One pod of each namespace is enough for the dry run, as admission policies see only a pod's name and namespace.
-			action.Pods = slices.CompactFunc(dr.running(), func(a, b *corev1.Pod) bool { return a.Namespace == b.Namespace })
-		}
-		p.s.act(dr, action)
+		p.cordon(host, instruction)
 	}
 	for _, k := range kept {
-		node := p.byMachine[k.Host.Machine]
-		p.s.refuse(node, shortPause) // the autoscaler answers the report by taking the node out of its instructions, also if it is being drained
-		p.s.report(StateKept, node, instruction, k.Reason)
+		node := p.nodeByMachine[k.Host.Machine]
+		// The autoscaler reacts to the report by removing the node from its instructions, even if a drain has started by then. So do not
+		// choose the node in the meantime.
+		s.refuseFor(node, shortPause)
+		s.report(StateKept, node, instruction, k.Reason)
 	}
 	if len(chosen) < count {
-		p.s.passIn(p.s.config.RetryPeriod.Duration) // then the pods of other candidates may fit elsewhere
+		s.schedulePassIn(s.config.RetryPeriod.Duration) // by then, the pods of other candidates may fit elsewhere
 	}
 }
 
-// start starts the drains of nodes that were cordoned before this pass, of a bounded number at a time. It checks again that their pods
-// fit elsewhere, next to those of the running drains.
-func (p *pass) start(drains []*drain) {
-	var waiting []*Host
-	running := 0
+// keepReason returns why a candidate must not be cordoned, even if its pods fit on other nodes. It returns "" if there is no such reason.
+func (p *pass) keepReason(node *corev1.Node, instruction *Instruction) string {
+	s := p.step
+	if instruction.OnlyEmpty && p.hasActivePods(node) {
+		return "it was to go as an empty node, and has got pods"
+	}
+	if reason := s.steerer.keepReason(node.Name); reason != "" && instruction.Obeys(removal.Rollout) {
+		return reason
+	}
+	if claim := p.awaitedClaims().On(node); claim != "" && instruction.Obeys(removal.Rollout) {
+		return "a StatefulSet needs its local volume, of the claim " + claim
+	}
+	return s.workloads.keepReasonBeforeCordon(instruction, evictablePods(s.view.PodsOn(node.Name)))
+}
+
+// hasActivePods reports whether the node has an evictable pod that is neither terminating nor released. The roll-up's survey counts the
+// same pods.
+func (p *pass) hasActivePods(node *corev1.Node) bool {
+	return slices.ContainsFunc(p.step.view.PodsOn(node.Name), func(pod *corev1.Pod) bool {
+		return Evictable(pod) && !isTerminating(pod) && !Released(pod)
+	})
+}
+
+// cordon creates the drain for a chosen host, and starts its Cordon action.
+func (p *pass) cordon(host *Host, instruction *Instruction) {
+	dr := &nodeDrain{
+		phase:       phaseCordoned,
+		node:        p.nodeByMachine[host.Machine],
+		pods:        evictablePods(p.step.view.PodsOn(host.Name)),
+		instruction: instruction,
+	}
+	p.step.drains[host.Name] = dr
+	action := Action{Verb: Cordon}
+	if instruction.Obeys(removal.WholeNode) {
+		// The dry run needs only one pod of each namespace, because admission policies see only a pod's name and namespace.
+		action.Pods = slices.CompactFunc(dr.runningPods(), func(a, b *corev1.Pod) bool { return a.Namespace == b.Namespace })
+	}
+	p.step.startAction(dr, action)
+}
+
+// startDrains starts the evictions on nodes that were cordoned before this pass, within the limit of MaxConcurrentDrains. It first checks
+// again that the pods of these nodes fit elsewhere, together with the pods of the running drains.
+func (p *pass) startDrains(drains []*nodeDrain) {
+	s := p.step
+	var queued []*Host
+	usedSlots := 0
 	cluster := p.cluster
 	cluster.Pending = slices.Clone(cluster.Pending)
 	for _, dr := range drains {
-		if !dr.reversible() || len(dr.pods) == 0 {
+		if !dr.isReversible() || len(dr.pods) == 0 {
 			continue
 		}
-		if dr.phase != evicting && dr.instruction.Obeys(removal.Concurrency) {
-			dr.phase = queued
-			waiting = append(waiting, p.host(dr.node))
+		if dr.phase != phaseEvicting && dr.instruction.Obeys(removal.Concurrency) {
+			dr.phase = phaseQueued
+			queued = append(queued, p.hostFor(dr.node))
 			continue
 		}
-		dr.start(p.s.now)
-		if len(dr.running()) > 0 || p.s.now.Sub(dr.advancedAt) < p.s.config.DrainDeadline.Duration { // long grace periods must not use up the slots
-			running++
+		dr.startEvicting(s.now)
+		if p.usesSlot(dr) {
+			usedSlots++
 		}
-		for _, pod := range dr.pods {
-			if needsPlace(pod, p.s.now) {
-				cluster.Pending = append(cluster.Pending, p.describe(pod, p.fit(), p.s.now).successor())
-			}
-		}
+		cluster.Pending = append(cluster.Pending, p.successorsToPlace(dr)...)
 	}
-	chosen, kept := Begin(int(p.s.config.MaxConcurrentDrains), running, waiting, cluster)
+	chosen, kept := Begin(int(s.config.MaxConcurrentDrains), usedSlots, queued, cluster)
 	for _, host := range chosen {
-		p.s.drains[host.Name].start(p.s.now)
+		s.drains[host.Name].startEvicting(s.now)
 	}
 	p.returnToService(kept)
-	if len(chosen)+len(kept) < len(waiting) {
-		p.s.passIn(p.s.config.RetryPeriod.Duration) // there may be room before a running drain ends
+	if len(chosen)+len(kept) < len(queued) {
+		s.schedulePassIn(s.config.RetryPeriod.Duration) // room may become free before a running drain ends
 	}
+}
+
+// usesSlot reports whether a running drain counts towards MaxConcurrentDrains. A drain that only waits for terminating pods stops
+// counting after DrainDeadline, so that long grace periods do not block other drains.
+func (p *pass) usesSlot(dr *nodeDrain) bool {
+	return len(dr.runningPods()) > 0 || p.step.now.Sub(dr.lastProgressAt) < p.step.config.DrainDeadline.Duration
+}
+
+// successorsToPlace returns the successor of each pod of a running drain that still needs a place on another node.
+func (p *pass) successorsToPlace(dr *nodeDrain) (successors []Resident) {
+	for _, pod := range dr.pods {
+		if needsPlace(pod, p.step.now) {
+			successors = append(successors, p.describe(pod, p.fitCluster(), p.step.now).successor())
+		}
+	}
+	return successors
 }

@@ -12,95 +12,129 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// MarkReleased takes a pod out of its ReplicaSet, which then creates a successor. The ReplicaSet ignores pods with another controller, so
-// no label has to change, and Services still select the pod. The ReplicaSet stays an owner, for MarkRestored.
+// MarkReleased takes a pod out of its ReplicaSet, so that the ReplicaSet creates a successor while the pod keeps running. setOwner is the
+// controller of the ReplicaSet, or nil if it has none.
 //
-// The new controller is the Deployment or Rollout, which keeps the numbers of a PodDisruptionBudget right, and takes the pod with it when it is
-// deleted. Without one it is the node. setOwner is the controller of the ReplicaSet; nil if it has none.
+// MarkReleased gives the pod another controller, because a ReplicaSet ignores such pods. The labels do not change, so Services still select
+// the pod. The ReplicaSet remains an ordinary owner, so that MarkRestored can find it.
+//
+// The new controller is the ReplicaSet's Deployment or Rollout. That keeps the counts of a PodDisruptionBudget correct, and the pod is
+// deleted together with that object. If the ReplicaSet has no such owner, the new controller is the node.
 func MarkReleased(pod *corev1.Pod, setOwner *metav1.OwnerReference, node *corev1.Node) {
-	holder := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: ptr.To(true)}
-	if setOwner != nil && (setOwner.Kind == "Deployment" || setOwner.Kind == "Rollout") {
-		holder.APIVersion = setOwner.APIVersion
-		holder.Kind = setOwner.Kind
-		holder.Name = setOwner.Name
-		holder.UID = setOwner.UID
+	controller := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: ptr.To(true)}
+	if setOwner != nil && isDeploymentOrRollout(setOwner.Kind) {
+		controller.APIVersion = setOwner.APIVersion
+		controller.Kind = setOwner.Kind
+		controller.Name = setOwner.Name
+		controller.UID = setOwner.UID
 	}
-	set := metav1.GetControllerOfNoCopy(pod)
-	set.Controller = ptr.To(false)
-	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, fleetv1alpha1.AnnotationReleased, set.Name)
-	pod.OwnerReferences = append(pod.OwnerReferences, holder)
+	replicaSet := metav1.GetControllerOfNoCopy(pod)
+	replicaSet.Controller = ptr.To(false)
+	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, fleetv1alpha1.AnnotationReleased, replicaSet.Name)
+	pod.OwnerReferences = append(pod.OwnerReferences, controller)
 }
 
-// MarkRestored undoes MarkReleased. If the ReplicaSet then has a pod too many, it deletes one that is not Ready first.
+// MarkRestored undoes MarkReleased. If the ReplicaSet then has too many pods, it prefers to delete a pod that is not Ready.
 func MarkRestored(pod *corev1.Pod) {
-	pod.OwnerReferences = slices.DeleteFunc(pod.OwnerReferences, holds)
-	if set := releasedFrom(pod); set != nil && metav1.GetControllerOfNoCopy(pod) == nil {
-		set.Controller = ptr.To(true)
+	pod.OwnerReferences = slices.DeleteFunc(pod.OwnerReferences, isTemporaryController)
+	if replicaSet := originalReplicaSet(pod); replicaSet != nil && metav1.GetControllerOfNoCopy(pod) == nil {
+		replicaSet.Controller = ptr.To(true)
 	}
 	delete(pod.Annotations, fleetv1alpha1.AnnotationReleased)
 }
 
-// releasedFrom returns the reference to the ReplicaSet of a released pod. It is nil after the ReplicaSet was deleted: the garbage
-// collector then removes only the reference, as long as the pod's other owner exists.
-func releasedFrom(pod *corev1.Pod) *metav1.OwnerReference {
-	for i, o := range pod.OwnerReferences {
-		if o.Kind == "ReplicaSet" && o.Name == pod.Annotations[fleetv1alpha1.AnnotationReleased] {
+// Released reports whether MarkReleased has taken the pod out of its ReplicaSet.
+func Released(pod *corev1.Pod) bool { return pod.Annotations[fleetv1alpha1.AnnotationReleased] != "" }
+
+// originalReplicaSet returns a released pod's owner reference to its ReplicaSet. It returns nil if the ReplicaSet has been deleted. In that
+// case the garbage collector removes the reference, but keeps the pod as long as its other owner exists.
+func originalReplicaSet(pod *corev1.Pod) *metav1.OwnerReference {
+	for i, owner := range pod.OwnerReferences {
+		if owner.Kind == "ReplicaSet" && owner.Name == pod.Annotations[fleetv1alpha1.AnnotationReleased] {
 			return &pod.OwnerReferences[i]
 		}
 	}
 	return nil
 }
 
-// Released reports whether the pod has the marks of MarkReleased.
-func Released(pod *corev1.Pod) bool { return pod.Annotations[fleetv1alpha1.AnnotationReleased] != "" }
-
-// holds reports whether an owner is a controller that MarkReleased sets.
-func holds(o metav1.OwnerReference) bool {
-	return ptr.Deref(o.Controller, false) && (o.Kind == "Deployment" || o.Kind == "Rollout" || o.Kind == "Node")
+// isTemporaryController reports whether the owner is a controller of a kind that MarkReleased sets.
+func isTemporaryController(owner metav1.OwnerReference) bool {
+	hasTemporaryKind := isDeploymentOrRollout(owner.Kind) || owner.Kind == "Node"
+	return hasTemporaryKind && ptr.Deref(owner.Controller, false)
 }
 
-// restorer gives released pods back to their ReplicaSets. It goes by the pods and not by the drains, so that it also finds a pod whose
-// node has lost its taint, also if another program has removed it.
+func isDeploymentOrRollout(kind string) bool { return kind == "Deployment" || kind == "Rollout" }
+
+// restorer gives released pods back to their ReplicaSets. It looks at all released pods instead of the pods of the drains. So it also finds
+// a pod whose node has lost its reclaim taint, even if another program has removed the taint.
 type restorer struct {
-	// busy has the pods whose Restore has no result yet. retryAt has those whose last one has ended.
-	busy    map[types.UID]bool
+	// inFlight is the set of pods whose Restore or Discard action has no result yet.
+	inFlight map[types.UID]bool
+	// retryAt maps a pod whose last action has ended to the earliest time for its next action.
 	retryAt map[types.UID]time.Time
 }
 
 func newRestorer() restorer {
-	return restorer{busy: map[types.UID]bool{}, retryAt: map[types.UID]time.Time{}}
+	return restorer{inFlight: map[types.UID]bool{}, retryAt: map[types.UID]time.Time{}}
 }
 
 // run restores the released pods that no drain is going to evict.
 func (r *restorer) run(s *step) {
-	before := r.retryAt
+	previousRetryAt := r.retryAt
 	r.retryAt = map[types.UID]time.Time{}
 	for _, pod := range sortedPods(s.view.Released()) {
-		dr := s.drains[pod.Spec.NodeName]
-		awaitsSuccessor := dr != nil && dr.listed && !dr.unsucceeded(pod, s.now) && !s.workloads.scaledToZero(pod)
-		if terminating(pod) || r.busy[pod.UID] || awaitsSuccessor {
+		if r.inFlight[pod.UID] || !s.needsRestore(pod) {
 			continue
 		}
-		// If a pod is restored while it is evicted, its ReplicaSet may delete the successor, too.
-		if s.leaving.running[pod.UID] || !s.reached(s.leaving.until[pod.UID]) {
+		if retryAt := previousRetryAt[pod.UID]; !s.reachedOrRequeue(retryAt) {
+			r.retryAt[pod.UID] = retryAt
 			continue
 		}
-		if at := before[pod.UID]; !s.reached(at) {
-			r.retryAt[pod.UID] = at
-			continue
-		}
-		r.busy[pod.UID] = true
-		verb := Restore
-		if releasedFrom(pod) == nil && slices.ContainsFunc(pod.OwnerReferences, holds) { // a copy of the annotation gets no pod evicted
-			verb = Discard
-		}
-		s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Pods: []*corev1.Pod{pod}, Instruction: &Instruction{},
-			Node: &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: pod.Spec.NodeName}}})
+		r.startAction(s, pod)
 	}
 }
 
-// finish takes the result of an action. The pause also follows a success, as the view may not show it yet.
-func (r *restorer) finish(a *Action, retryAt time.Time) {
-	delete(r.busy, a.Pods[0].UID)
-	r.retryAt[a.Pods[0].UID] = retryAt
+// needsRestore reports whether a released pod should be given back to its ReplicaSet now.
+func (s *step) needsRestore(pod *corev1.Pod) bool {
+	if isTerminating(pod) || s.drainAwaitsSuccessorOf(pod) {
+		return false
+	}
+	// Wait for a recent eviction to take effect. If a pod is restored while it is being evicted, its ReplicaSet may also delete the successor.
+	if s.evictions.inFlight[pod.UID] {
+		return false
+	}
+	return s.reachedOrRequeue(s.evictions.expiresAt[pod.UID])
+}
+
+// drainAwaitsSuccessorOf reports whether the node of a released pod is being drained, and that drain still expects the pod's successor.
+func (s *step) drainAwaitsSuccessorOf(pod *corev1.Pod) bool {
+	dr := s.drains[pod.Spec.NodeName]
+	if dr == nil || !dr.listed {
+		return false
+	}
+	return !dr.successorCreationTimedOut(pod, s.now) && !s.workloads.isScaledToZero(pod)
+}
+
+// startAction starts a Restore action for a released pod. If the pod's ReplicaSet has been deleted, it starts a Discard action instead.
+func (r *restorer) startAction(s *step, pod *corev1.Pod) {
+	r.inFlight[pod.UID] = true
+	verb := Restore
+	// Check the controller too, so that a pod is not evicted only because someone has copied the annotation to it.
+	if originalReplicaSet(pod) == nil && slices.ContainsFunc(pod.OwnerReferences, isTemporaryController) {
+		verb = Discard
+	}
+	s.out.Actions = append(s.out.Actions, &Action{
+		Verb:        verb,
+		Node:        &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: pod.Spec.NodeName}},
+		Pods:        []*corev1.Pod{pod},
+		Instruction: &Instruction{},
+	})
+}
+
+// handleResult records the result of a Restore or Discard action. The restorer waits until retryAt even after a success, because the view
+// may not show the change yet.
+func (r *restorer) handleResult(action *Action, retryAt time.Time) {
+	uid := action.Pods[0].UID
+	delete(r.inFlight, uid)
+	r.retryAt[uid] = retryAt
 }

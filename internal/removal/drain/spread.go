@@ -9,75 +9,116 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// spreadCheck checks the spread of a pod that leaves a host.
+// spreadCheck decides to which hosts a pod may move without breaking its spread constraints or narrowing its workload.
 type spreadCheck struct {
+	// from is the host that the pod leaves. It is nil for a pending pod.
 	from  *simulatedHost
 	pod   Resident
 	width widthCheck
-	wait  wait
-	// allowed has, by topology key, the domains that a hard constraint allows. An entry is nil for a pod that was not read from its object.
-	allowed map[string]map[string]bool
+	wait  waitOptions
+	// allowedDomains maps the topology key of each hard spread constraint to the set of domains that the constraint allows. The set is nil
+	// if the Resident was not built from a Pod object.
+	allowedDomains map[string]map[string]bool
 }
 
-// wait says for which drained nodes a pod with a hard spread by host name may wait. The scheduler counts them until they are gone.
-// forLaunches: it may stay until the plan has launched more nodes.
-type wait struct{ forOwn, forOthers, forLaunches bool }
+// waitOptions says what a pod with a hard spread by host name may wait for. The scheduler counts a drained node until the node is deleted,
+// so such a pod may become schedulable only after that.
+type waitOptions struct {
+	// forOwnNode is true if the successor may wait until the pod's own node is deleted.
+	forOwnNode bool
+	// forOtherNodes is true if the successor may wait until other drained nodes are deleted.
+	forOtherNodes bool
+	// forLaunches is true if the pod may stay on its node until the autoscaler has launched more nodes.
+	forLaunches bool
+}
 
-// newSpreadCheck returns the check for a pod that its host has released. from is nil for a pending pod, which passes.
-func newSpreadCheck(sim *simulation, from *simulatedHost, pod Resident, w wait) *spreadCheck {
-	c := &spreadCheck{from: from, pod: pod, wait: w, width: newWidthCheck(sim, from, pod), allowed: map[string]map[string]bool{}}
-	for _, s := range pod.Spread {
-		if from != nil && s.WhenUnsatisfiable == corev1.DoNotSchedule {
-			c.allowed[s.TopologyKey] = from.node.SpreadDomains(&pod.Pod, s, func(node string) bool { return c.ignores(s, sim.byName[node]) })
+// newSpreadCheck returns the check for a pod that leaves the host from. The caller must already have removed the pod from from.node.
+// For a pending pod, from is nil, and the check allows every host.
+func newSpreadCheck(sim *simulation, from *simulatedHost, pod Resident, wait waitOptions) *spreadCheck {
+	c := &spreadCheck{
+		from:           from,
+		pod:            pod,
+		width:          newWidthCheck(sim, from, pod),
+		wait:           wait,
+		allowedDomains: map[string]map[string]bool{},
+	}
+	if from == nil {
+		return c
+	}
+	for _, constraint := range pod.Spread {
+		if constraint.WhenUnsatisfiable != corev1.DoNotSchedule {
+			continue
 		}
+		isIgnored := func(node string) bool { return c.ignoresHost(constraint, sim.hostByName[node]) }
+		c.allowedDomains[constraint.TopologyKey] = from.node.SpreadDomains(&pod.Pod, constraint, isIgnored)
 	}
 	return c
 }
 
-// ignores reports whether a host is not counted. In a careful drain, only the last pod of its workload on a node waits for that node to go, and only
-// if the plan has exchanged the node for a cheaper one: any other way would take a node for each pod.
-func (c *spreadCheck) ignores(s capacity.Spread, h *simulatedHost) bool {
-	drained := h.closed && (h.Reclaiming || h.tainted || !h.Closed)
-	switch {
-	case s.HonorTaints && h.closed:
+// ignoresHost reports whether the host is left out when the skew of a constraint is computed. A host is left out if the scheduler does not
+// count it, or if it is being drained and the pod may wait until it is deleted.
+func (c *spreadCheck) ignoresHost(constraint capacity.Spread, host *simulatedHost) bool {
+	if constraint.HonorTaints && host.closedInSimulation {
 		return true
-	case s.TopologyKey != corev1.LabelHostname || !drained:
+	}
+	if constraint.TopologyKey != corev1.LabelHostname || !host.isBeingDrained() {
 		return false
-	case h != c.from:
-		// A node with only other pods might wait for this one in turn.
-		ends := len(h.Residents) == 0 || slices.ContainsFunc(h.Residents, func(r Resident) bool { return r.workload == c.pod.workload })
-		return c.wait.forOthers && (ends || !c.from.careful())
-	case !h.careful(), c.wait.forLaunches && c.movesInSteps():
+	}
+	if host == c.from {
+		return c.mayWaitForOwnNode()
+	}
+	return c.mayWaitForOtherNode(host)
+}
+
+// mayWaitForOwnNode reports whether the check may assume that the pod's own node has been deleted.
+func (c *spreadCheck) mayWaitForOwnNode() bool {
+	if !c.from.hasRolloutBrake() {
 		return true
 	}
-	return c.wait.forOwn && h.savesCost() && len(h.instruction.Targets) > 0 && !c.width.hosts.Has(h)
-}
-
-// movesInSteps reports whether the plan launches nodes for the pod's workload during the drain.
-func (c *spreadCheck) movesInSteps() bool {
-	pods := int32(0)
-	for _, r := range c.from.Residents {
-		if r.ProfileID == c.pod.ProfileID {
-			pods++
-		}
+	if c.wait.forLaunches && c.getsNodesDuringDrain() {
+		return true
 	}
-	return !c.from.savesCost() && pods > 1
+	// With the Rollout brake, only the workload's last pod on the node may wait, and only if the autoscaler exchanges the node for a cheaper
+	// one. Without that wait, the exchange would need a separate node for each pod.
+	isLastPodOnNode := !c.width.siblingHosts.Has(c.from)
+	isExchangedForCheaperNode := c.from.isRemovedToSaveCost() && len(c.from.instruction.Targets) > 0
+	return c.wait.forOwnNode && isLastPodOnNode && isExchangedForCheaperNode
 }
 
-// refuses returns why the pod must not move to r; empty if it may.
-func (c *spreadCheck) refuses(r *simulatedHost) string {
-	return cmp.Or(c.forbids(r), c.width.refuses(r))
+// mayWaitForOtherNode reports whether the check may assume that another host that is being drained has been deleted.
+func (c *spreadCheck) mayWaitForOtherNode(host *simulatedHost) bool {
+	if !c.wait.forOtherNodes {
+		return false
+	}
+	if !c.from.hasRolloutBrake() || len(host.Residents) == 0 {
+		return true
+	}
+	// If the host has only pods of other workloads, its drain might in turn wait for this pod's node. Both drains would then be stuck.
+	return slices.ContainsFunc(host.Residents, func(other Resident) bool { return other.workload == c.pod.workload })
 }
 
-// forbids is the part of refuses for hard constraints. A pod that has to leave may also make a move that cannot raise the skew.
-func (c *spreadCheck) forbids(r *simulatedHost) string {
-	for _, s := range c.pod.Spread {
-		key := s.TopologyKey
-		switch allowed, hard := c.allowed[key]; {
-		case !hard || allowed[r.domain(key)] || (!c.from.careful() && c.keepsSkew(key, r)):
+// getsNodesDuringDrain reports whether the autoscaler launches more nodes for the pod's workload while the drain runs. It does so if the
+// host has several pods with this profile, and is not removed to save cost.
+func (c *spreadCheck) getsNodesDuringDrain() bool {
+	return !c.from.isRemovedToSaveCost() && countProfile(c.from.Residents, c.pod.ProfileID) > 1
+}
+
+// refusal returns why the pod must not move to the host, or "" if it may. It checks the hard constraints and the width of the workload.
+func (c *spreadCheck) refusal(host *simulatedHost) string {
+	return cmp.Or(c.hardConstraintRefusal(host), c.width.refusal(host))
+}
+
+// hardConstraintRefusal returns why a hard spread constraint forbids the pod to move to the host. It returns "" if no constraint does.
+func (c *spreadCheck) hardConstraintRefusal(host *simulatedHost) string {
+	for _, constraint := range c.pod.Spread {
+		key := constraint.TopologyKey
+		if c.constraintAllows(key, host) {
+			continue
+		}
+		switch {
 		case key == corev1.LabelHostname:
 			return "would carry too many pods of its spread"
-		case c.keepsSkew(key, r):
+		case c.keepsSkew(key, host):
 			return "are in a " + key + " that has too many pods of its spread"
 		default:
 			return "are in another " + key + ", which could break its spread"
@@ -86,27 +127,31 @@ func (c *spreadCheck) forbids(r *simulatedHost) string {
 	return ""
 }
 
-// keepsSkew reports whether r is in the pod's domain. By host name, it must get no more of these pods than the pod's host had.
-func (c *spreadCheck) keepsSkew(key string, r *simulatedHost) bool {
-	if key == corev1.LabelHostname {
-		return countProfile(r, c.pod) < countProfile(c.from, c.pod)
+// constraintAllows reports whether the pod's spread constraint for a topology key allows the pod to move to the host.
+func (c *spreadCheck) constraintAllows(topologyKey string, host *simulatedHost) bool {
+	allowed, isHard := c.allowedDomains[topologyKey]
+	if !isHard || allowed[host.domain(topologyKey)] {
+		return true
 	}
-	return r.Labels[key] == c.from.Labels[key]
+	// Without the Rollout brake the pod has to leave, so any move that cannot raise the skew is good enough.
+	return !c.from.hasRolloutBrake() && c.keepsSkew(topologyKey, host)
 }
 
-// keepsSkews is keepsSkew for all hard constraints.
-func (c *spreadCheck) keepsSkews(r *simulatedHost) bool {
-	for key := range c.allowed {
-		if !c.keepsSkew(key, r) {
+// keepsSkew reports whether a move to the host cannot raise the skew for a topology key. For the host name, the host must have fewer pods
+// with this profile than the pod's current host. For any other key, the host must be in the pod's current domain.
+func (c *spreadCheck) keepsSkew(topologyKey string, host *simulatedHost) bool {
+	if topologyKey == corev1.LabelHostname {
+		return countProfile(host.pods, c.pod.ProfileID) < countProfile(c.from.pods, c.pod.ProfileID)
+	}
+	return host.Labels[topologyKey] == c.from.Labels[topologyKey]
+}
+
+// keepsAllSkews reports whether a move to the host cannot raise the skew of any hard spread constraint of the pod.
+func (c *spreadCheck) keepsAllSkews(host *simulatedHost) bool {
+	for topologyKey := range c.allowedDomains {
+		if !c.keepsSkew(topologyKey, host) {
 			return false
 		}
 	}
 	return true
-}
-
-func (h *Host) domain(key string) string {
-	if key == corev1.LabelHostname {
-		return h.Name
-	}
-	return h.Labels[key]
 }

@@ -13,87 +13,100 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
-// unsteeredFor is how long no pod is steered after a taint was forbidden.
-const unsteeredFor = 10 * time.Minute
+// steeringForbiddenBackoff is how long the Drainer steers no pod after the API server has rejected a steering taint.
+const steeringForbiddenBackoff = 10 * time.Minute
 
-// steerer taints the nodes that would narrow a workload, from before a pod's eviction until its successor has a node. A bad node for one pod
-// may be the only good one for another, so such pods take turns.
+// steerer keeps successors away from nodes where they would narrow their workloads. It taints these nodes before a pod's eviction, and
+// removes the taints when the successor has a node.
+//
+// A bad node for one pod may be the only good node for another pod. Such pods are steered one after the other.
 type steerer struct {
-	// running has the steerings by the name of their pod. It is nil before the first step.
-	running map[string]*steering
-	// next has waited for longest. No steering starts that would delay it.
-	next *steering
-	// advancedAt is when a steered pod was last seen on its way.
-	advancedAt time.Time
-	// busy has the nodes whose action has no result yet.
-	busy map[string]bool
-	// No node is written before retryAt, and no pod is steered before failedUntil.
-	retryAt, failedUntil time.Time
+	// active maps a pod's namespace/name to its steering. It is nil before the first step.
+	active map[string]*steering
+	// longestWaiting is the steering that has waited longest for its turn, or nil. No new steering starts if it would delay this steering.
+	longestWaiting *steering
+	// lastProgressAt is the last time that a steered pod was seen terminating, or that its successor was seen pending.
+	lastProgressAt time.Time
+	// inFlight is the set of nodes whose Steer or Unsteer action has no result yet.
+	inFlight map[string]bool
+	// retryAt is the earliest time for the next action, after an action has failed.
+	retryAt time.Time
+	// forbiddenUntil is set when the API server rejects a steering taint. No pod is steered before this time.
+	forbiddenUntil time.Time
 }
 
-// inherit keeps the taints of an earlier Drainer for the pods that are still on their way.
-func (t *steerer) inherit(s *step) {
-	if t.running != nil {
+func newSteerer() steerer { return steerer{inFlight: map[string]bool{}} }
+
+// ensureInitialized takes over the steering taints of an earlier Drainer, on its first call. It does not know which pods these taints were
+// for. So it starts a steering for each pending pod, and for each terminating pod on a node that is being drained.
+func (st *steerer) ensureInitialized(s *step) {
+	if st.active != nil {
 		return
 	}
-	t.running = map[string]*steering{}
-	tainted := steeredNodes(s)
+	st.active = map[string]*steering{}
+	tainted := steeredNodeNames(s)
 	if tainted.Len() == 0 {
 		return
 	}
 	pods := slices.Clone(s.view.Pending())
 	for _, node := range s.view.Tainted() {
-		for _, pod := range s.view.PodsOn(node.Name) {
-			if terminating(pod) {
-				pods = append(pods, pod)
-			}
-		}
+		pods = append(pods, filter(s.view.PodsOn(node.Name), isTerminating)...)
 	}
 	for _, pod := range pods {
-		t.running[nameOf(pod)] = newSteering(s, pod, tainted, nil)
+		st.active[nameOf(pod)] = newSteering(s, pod, tainted, nil)
 	}
 }
 
-// start reports whether it is the turn of a steering, and if so, asks for its taints.
-func (t *steerer) start(s *step, c *steering) bool {
-	t.inherit(s)
-	name := nameOf(c.pod)
-	_, begun := t.running[name]
-	delete(t.running, name)
-	if t.next != nil && (nameOf(t.next.pod) == name || s.now.Sub(t.next.startedAt) > createdWithin) {
-		t.next = nil
+// tryStart makes the steering active, so that run adds its taints. It returns false if the steering has to wait for its turn.
+func (st *steerer) tryStart(s *step, request *steering) bool {
+	st.ensureInitialized(s)
+	podName := nameOf(request.pod)
+	_, wasActive := st.active[podName]
+	delete(st.active, podName)
+	if waiting := st.longestWaiting; waiting != nil {
+		isSamePod := nameOf(waiting.pod) == podName
+		isStale := s.now.Sub(waiting.startedAt) > podCreationTimeout
+		if isSamePod || isStale {
+			st.longestWaiting = nil
+		}
 	}
-	all := append(slices.Collect(maps.Values(t.running)), c)
-	if !compatible(all...) || (!begun && t.next != nil && !compatible(c, t.next)) {
-		t.next = cmp.Or(t.next, c)
+	conflictsWithActive := !canRunTogether(append(st.activeSteerings(), request)...)
+	delaysWaiting := st.longestWaiting != nil && !canRunTogether(request, st.longestWaiting)
+	if conflictsWithActive || (delaysWaiting && !wasActive) {
+		st.longestWaiting = cmp.Or(st.longestWaiting, request)
 		return false
 	}
-	t.running[name] = c
+	st.active[podName] = request
 	return true
 }
 
-// inEffect reports whether the view shows the taints that a steering needs, and none of ended ones on its good nodes.
-func (t *steerer) inEffect(s *step, c *steering) bool {
-	tainted := steeredNodes(s)
-	for name := range t.busy {
-		if c.bad.Has(name) {
+func (st *steerer) activeSteerings() []*steering { return slices.Collect(maps.Values(st.active)) }
+
+// isInEffect reports whether the pod of a steering may be evicted now. The view has to show the taint on all of its bad nodes. And taints
+// that remain from other steerings must leave enough room on its good nodes.
+func (st *steerer) isInEffect(s *step, request *steering) bool {
+	tainted := steeredNodeNames(s)
+	for node := range st.inFlight {
+		if request.badNodes.Has(node) {
 			return false
 		}
 	}
-	return tainted.IsSuperset(c.bad) && c.survives(tainted, len(t.running))
+	return tainted.IsSuperset(request.badNodes) && request.keepsGoodNode(tainted, len(st.active))
 }
 
-// needs returns a reason if a node is the only good one for a successor.
-func (t *steerer) needs(node string) string {
-	for _, name := range slices.Sorted(maps.Keys(t.running)) {
-		if good := t.running[name].good; len(good) == 1 && good[node] > 0 {
-			return "the successor of pod " + name + " needs it to keep its spread"
+// keepReason returns a reason not to drain the node if it is the only good node for a steered successor. Otherwise it returns "".
+func (st *steerer) keepReason(node string) string {
+	for _, podName := range slices.Sorted(maps.Keys(st.active)) {
+		goodNodeSlots := st.active[podName].goodNodeSlots
+		if len(goodNodeSlots) == 1 && goodNodeSlots[node] > 0 {
+			return "the successor of pod " + podName + " needs it to keep its spread"
 		}
 	}
 	return ""
 }
 
-func steeredNodes(s *step) sets.Set[string] {
+// steeredNodeNames returns the names of the nodes that have the steering taint in the view.
+func steeredNodeNames(s *step) sets.Set[string] {
 	names := sets.New[string]()
 	for _, node := range s.view.Steered() {
 		names.Insert(node.Name)
@@ -101,46 +114,55 @@ func steeredNodes(s *step) sets.Set[string] {
 	return names
 }
 
-// run writes the taints.
-func (t *steerer) run(s *step) {
-	t.inherit(s)
-	maps.DeleteFunc(t.running, func(_ string, c *steering) bool { return c.ended(s) })
-	for _, c := range t.running {
-		t.advancedAt = timeutil.Latest(t.advancedAt, c.seenAt)
+// run drops the steerings that have ended. Then it adds and removes steering taints, so that exactly the bad nodes of the active steerings
+// are tainted.
+func (st *steerer) run(s *step) {
+	st.ensureInitialized(s)
+	maps.DeleteFunc(st.active, func(_ string, active *steering) bool { return active.hasEnded(s) })
+	for _, active := range st.active {
+		st.lastProgressAt = timeutil.Latest(st.lastProgressAt, active.lastSeenAt)
 	}
-	wanted := badNodes(slices.Collect(maps.Values(t.running)))
-	if wanted.Len() > 0 {
-		s.reached(s.now.Add(shortPause)) // Step is not called when a pod is bound to another node
+	toTaint := allBadNodes(st.activeSteerings())
+	if toTaint.Len() > 0 {
+		s.requeueAt(s.now.Add(shortPause)) // poll, because Step is not called when a pod is bound to another node
 	}
 	for _, node := range sortedNodes(s.view.Steered()) {
-		if !wanted.Has(node.Name) {
-			t.act(s, Unsteer, node)
+		if !toTaint.Has(node.Name) {
+			st.startAction(s, Unsteer, node)
 		}
 	}
-	for _, name := range sets.List(wanted) {
+	for _, name := range sets.List(toTaint) {
 		if node := s.view.Node(name); node != nil && !Steered(node) {
-			t.act(s, Steer, node)
+			st.startAction(s, Steer, node)
 		}
 	}
 }
 
-func (t *steerer) act(s *step, verb Verb, node *corev1.Node) {
-	if !t.busy[node.Name] && s.reached(t.retryAt) {
-		t.busy[node.Name] = true
-		s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Node: node, Instruction: &Instruction{}})
+// startAction starts a Steer or Unsteer action. It does nothing if the node has an action in flight, or if it is too early for a retry.
+func (st *steerer) startAction(s *step, verb Verb, node *corev1.Node) {
+	if st.inFlight[node.Name] || !s.reachedOrRequeue(st.retryAt) {
+		return
 	}
+	st.inFlight[node.Name] = true
+	s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Node: node, Instruction: &Instruction{}})
 }
 
-func (t *steerer) finish(s *step, a *Action) {
-	delete(t.busy, a.Node.Name)
+// handleResult records the result of a Steer or Unsteer action. If the API server has rejected the taint, it drops the steerings that need it.
+func (st *steerer) handleResult(s *step, action *Action) {
+	delete(st.inFlight, action.Node.Name)
+	err := action.Err
+	if err == nil {
+		return
+	}
+	viewWasStale := apierrors.IsConflict(err) || apierrors.IsNotFound(err)
+	wasRejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 	switch {
-	case a.Err == nil:
-	case apierrors.IsConflict(a.Err), apierrors.IsNotFound(a.Err):
-		t.retryAt = s.now.Add(shortPause)
-	case a.Verb == Steer && (apierrors.IsForbidden(a.Err) || apierrors.IsInvalid(a.Err) || apierrors.IsBadRequest(a.Err)):
-		maps.DeleteFunc(t.running, func(_ string, c *steering) bool { return c.bad.Has(a.Node.Name) })
-		t.failedUntil = s.now.Add(unsteeredFor)
+	case viewWasStale:
+		st.retryAt = s.now.Add(shortPause)
+	case wasRejected && action.Verb == Steer:
+		maps.DeleteFunc(st.active, func(_ string, active *steering) bool { return active.badNodes.Has(action.Node.Name) })
+		st.forbiddenUntil = s.now.Add(steeringForbiddenBackoff)
 	default:
-		t.retryAt = s.now.Add(s.config.EvictionRetry.Duration)
+		st.retryAt = s.now.Add(s.config.EvictionRetry.Duration)
 	}
 }

@@ -1,0 +1,177 @@
+package drain
+
+import (
+	"maps"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/model/eviction"
+)
+
+// This file tracks whether evicted pods have been replaced. It looks only at pods, so it does not need to know why a successor does not run.
+
+// unknownReplicasTimeout limits how long the Drainer waits for successors if it cannot read the desired replicas of a workload. Such a
+// workload may have been scaled down.
+const unknownReplicasTimeout = 24 * time.Hour
+
+// evictionSeries records consecutive evictions from one workload. The Drainer keeps a series as long as successors are missing, even after
+// the drains have ended. Otherwise the workload would lose another pod with each new drain.
+type evictionSeries struct {
+	// originalPods are the pods that the workload had when the series began.
+	originalPods sets.Set[types.UID]
+	// evictedAt maps each original pod that has been evicted to the time of its eviction.
+	evictedAt map[types.UID]time.Time
+	// lastEvictionAt is the time of the latest eviction in the series.
+	lastEvictionAt time.Time
+	// originalReplicas is how many pods the workload wanted when the series began. If that is unknown, it is how many pods the workload had.
+	originalReplicas int
+	// originallyUnavailable is how many replicas were already unavailable when the series began.
+	originallyUnavailable int
+}
+
+// addToEvictionSeries records that the evictions of these pods are starting, so that the Drainer expects their successors.
+func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
+	s := w.step
+	for _, pod := range pods {
+		terms := eviction.Of(pod)
+		if !terms.Serves() {
+			continue
+		}
+		series := s.evictionSeries[terms.Workload]
+		if series == nil {
+			series = w.newEvictionSeries(terms.Workload)
+			s.evictionSeries[terms.Workload] = series
+		}
+		series.lastEvictionAt = s.now
+		// A newer pod needs no entry. It is a successor, and after its eviction it no longer counts as available.
+		if series.originalPods.Has(pod.UID) {
+			series.evictedAt[pod.UID] = s.now
+		}
+		delete(w.statuses, terms.Workload)
+	}
+}
+
+// newEvictionSeries returns a series that begins with the current pods of the workload.
+func (w *workloads) newEvictionSeries(workload eviction.Workload) *evictionSeries {
+	series := &evictionSeries{originalPods: sets.New[types.UID](), evictedAt: map[types.UID]time.Time{}}
+	rollout := w.cluster.RolloutOf(workload)
+	staying := int32(0)
+	available := 0
+	for _, pod := range w.podsOf(workload) {
+		series.originalPods.Insert(pod.UID)
+		if !isTerminating(pod) && !Released(pod) {
+			staying++
+		}
+		if w.isAvailable(pod, rollout) {
+			available++
+		}
+	}
+	series.originalReplicas = int(ptr.Deref(rollout.Replicas, staying))
+	series.originallyUnavailable = max(0, series.originalReplicas-available)
+	return series
+}
+
+// pruneEvictionSeries removes each series that no drain needs and that no longer waits for a successor.
+func (w *workloads) pruneEvictionSeries() {
+	s := w.step
+	maps.DeleteFunc(s.evictionSeries, func(workload eviction.Workload, series *evictionSeries) bool {
+		neededByDrain := !s.history[workload].lastDrainingAt.IsZero()
+		if neededByDrain {
+			return false
+		}
+		replicasUnknown := w.cluster.RolloutOf(workload).Replicas == nil
+		if replicasUnknown && s.now.Sub(series.lastEvictionAt) >= unknownReplicasTimeout {
+			return true
+		}
+		return len(w.podsOf(workload)) == 0 || w.replacementStatusOf(workload).missingSuccessors <= 0
+	})
+	clear(w.statuses)
+}
+
+// replacementStatus says how well a workload has replaced its evicted pods.
+type replacementStatus struct {
+	// availableSuccessors counts the available pods that were created after the workload's evictionSeries began.
+	availableSuccessors int
+	// missingSuccessors counts the evicted pods that have no available successor yet. It can be negative.
+	missingSuccessors int
+	// lacksPods is true if the workload has fewer pods than it wants. It does not depend on an evictionSeries, so it survives a restart.
+	lacksPods bool
+	// brokenNewPodNodes lists the node of each broken pod that is newer than all available pods. It does not depend on an evictionSeries,
+	// so it survives a restart.
+	brokenNewPodNodes []string
+}
+
+// replacementStatusOf returns the status of a workload, and caches it for the step.
+func (w *workloads) replacementStatusOf(workload eviction.Workload) replacementStatus {
+	status, cached := w.statuses[workload]
+	if !cached {
+		status = w.computeReplacementStatus(workload)
+		w.statuses[workload] = status
+	}
+	return status
+}
+
+func (w *workloads) computeReplacementStatus(workload eviction.Workload) replacementStatus {
+	rollout := w.cluster.RolloutOf(workload)
+	existing := int32(0)
+	available := sets.New[types.UID]()
+	for _, pod := range w.podsOf(workload) {
+		// A terminating pod still counts as a replica, except in a ReplicaSet, which replaces such a pod at once.
+		if !isTerminating(pod) || !workload.Replicated() {
+			existing++
+		}
+		if w.isAvailable(pod, rollout) {
+			available.Insert(pod.UID)
+		}
+	}
+	status := replacementStatus{
+		lacksPods:         existing < ptr.Deref(rollout.Replicas, 0),
+		brokenNewPodNodes: w.findBrokenNewPodNodes(workload, available),
+	}
+	if series := w.step.evictionSeries[workload]; series != nil {
+		status.availableSuccessors, status.missingSuccessors = series.countSuccessors(available, rollout)
+	}
+	return status
+}
+
+// countSuccessors returns how many successors are available, and how many are still missing.
+func (s *evictionSeries) countSuccessors(availablePods sets.Set[types.UID], rollout eviction.Rollout) (available, missing int) {
+	available = availablePods.Difference(s.originalPods).Len()
+	// A pod that is still available needs no successor, because its eviction has failed.
+	evicted := sets.KeySet(s.evictedAt).Difference(availablePods).Len()
+	// If the workload has been scaled down, it needs fewer successors than it has lost pods.
+	replicas := int(ptr.Deref(rollout.Replicas, int32(s.originalReplicas)))
+	newlyUnavailable := replicas - availablePods.Len() - s.originallyUnavailable
+	return available, min(evicted-available, newlyUnavailable)
+}
+
+// findBrokenNewPodNodes returns the node of each broken pod of the workload that is newer than all of its available pods.
+func (w *workloads) findBrokenNewPodNodes(workload eviction.Workload, available sets.Set[types.UID]) (nodes []string) {
+	var newestAvailable time.Time
+	for _, pod := range w.podsOf(workload) {
+		if available.Has(pod.UID) {
+			newestAvailable = timeutil.Latest(newestAvailable, pod.CreationTimestamp.Time)
+		}
+	}
+	for _, pod := range w.podsOf(workload) {
+		if pod.Spec.NodeName == "" || isTerminating(pod) {
+			continue
+		}
+		if pod.CreationTimestamp.After(newestAvailable) && w.isBroken(pod) {
+			nodes = append(nodes, pod.Spec.NodeName)
+		}
+	}
+	return nodes
+}
+
+// newPodsFail reports whether at least two of the workload's newest pods are broken. A single broken pod may be an accident. Pods on
+// drainedNode do not count, because the drain replaces them anyway.
+func (s replacementStatus) newPodsFail(drainedNode string) bool {
+	onOtherNodes := filter(s.brokenNewPodNodes, func(node string) bool { return node != drainedNode })
+	return len(onOtherNodes) > 1
+}

@@ -1,0 +1,94 @@
+package drain
+
+import (
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// giveUpReason returns why the drain has to be given up. It returns "" if the drain can continue.
+func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
+	if dr.instruction.Obeys(removal.Protection) {
+		if reason := s.protectedPodReason(dr); reason != "" {
+			return reason
+		}
+		if reason := s.expectedPodReason(dr); reason != "" {
+			return reason
+		}
+	}
+	if reason := s.workloads.keepReasonAfterCordon(dr.instruction, dr.pods); reason != "" {
+		return reason
+	}
+	hasPodsToEvict := dr.phase == phaseEvicting && len(dr.pods) > 0
+	if !hasPodsToEvict || !dr.instruction.Obeys(removal.WholeNode) {
+		return ""
+	}
+	if pod := dr.trackReturnedPods(); pod != nil {
+		return fmt.Sprintf("pods like %s tolerate the cordon, and keep returning to the node", nameOf(pod))
+	}
+	if apierrors.IsForbidden(dr.evictErr) {
+		return dr.evictErr.Error() // the pod or the admission policy was created after the node was chosen
+	}
+	if s.workloads.isStalled(dr) {
+		return s.explainStall(dr, batch)
+	}
+	return ""
+}
+
+// protectedPodReason returns a reason to give up the drain if the node has a pod that must not be evicted. Such a pod was bound or
+// annotated after the node was chosen.
+func (s *step) protectedPodReason(dr *nodeDrain) string {
+	for _, pod := range dr.pods {
+		if reason := UnmovableReason(pod, s.now); reason != "" && !isTerminating(pod) {
+			return fmt.Sprintf("pod %s %s", nameOf(pod), reason)
+		}
+	}
+	return ""
+}
+
+// maxReturnedPods is how many new pods may be bound to a cordoned node before its drain is given up. A few such pods can arrive by chance.
+const maxReturnedPods = 10
+
+// trackReturnedPods records the node's pods that were created after the evictions began. Such pods tolerate the cordon. If there have been
+// more than maxReturnedPods, it returns one of these pods as an example. Otherwise it returns nil.
+func (dr *nodeDrain) trackReturnedPods() *corev1.Pod {
+	for _, pod := range dr.pods {
+		if !pod.CreationTimestamp.After(dr.startedAt) {
+			continue
+		}
+		dr.returnedPods.Insert(pod.UID)
+		if dr.returnedPods.Len() > maxReturnedPods {
+			return pod
+		}
+	}
+	return nil
+}
+
+// explainStall returns a message that tells users why a drain has made no progress.
+func (s *step) explainStall(dr *nodeDrain, batch evictionBatch) string {
+	deadline := s.config.DrainDeadline.Duration
+	evictionFailed := dr.evictErr != nil
+	switch {
+	case dr.noPlaceReason != "":
+		return dr.noPlaceReason
+	case errors.Is(dr.evictErr, ErrWebhook):
+		return dr.evictErr.Error()
+	case !evictionFailed && batch.waitingPod != nil:
+		waited := s.now.Sub(dr.lastProgressAt).Truncate(deadline)
+		return fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor became Ready within %s", nameOf(batch.waitingPod), waited)
+	case !evictionFailed && len(batch.paused) > 0:
+		return batch.paused[0].String()
+	case !evictionFailed && batch.heldPod != nil:
+		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(batch.heldPod), deadline)
+	}
+	cause := "a PodDisruptionBudget or a finalizer holds them"
+	if !capacity.IsReady(dr.node) && len(dr.runningPods()) == 0 {
+		cause = "the node is not Ready"
+	}
+	return fmt.Sprintf("%d pods did not leave within %s, among them %s: %s", len(dr.pods), deadline, nameOf(dr.pods[0]), cause)
+}

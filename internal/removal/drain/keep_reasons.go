@@ -1,0 +1,98 @@
+package drain
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// keepReasonBeforeCordon returns why one of a node's pods keeps the node from being cordoned. It returns "" if all pods may be evicted.
+// It applies the Rollout and Stay brakes, and Instruction.SparesJobs.
+func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*corev1.Pod) string {
+	for _, pod := range pods {
+		terms := w.cluster.Of(pod)
+		if isTerminating(pod) || terms.Protection != "" { // the Protection brake handles protected pods
+			continue
+		}
+		if instruction.Obeys(removal.Rollout) {
+			if reason := w.unhealthyWorkloadReason(pod, &terms); reason != "" {
+				return reason
+			}
+		}
+		if !w.stayRulesApply(instruction, &terms) {
+			continue
+		}
+		if reason := terms.Stays(w.cluster, w.isIrreplaceableLastReadyPod(pod, &terms)); reason != "" {
+			return fmt.Sprintf("pod %s %s", nameOf(pod), reason)
+		}
+	}
+	return ""
+}
+
+// keepReasonAfterCordon returns why one of the pods on a cordoned node must not be evicted. It returns "" if all pods may be evicted.
+// It applies the Stay brake and Instruction.SparesJobs.
+func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*corev1.Pod) string {
+	// A pod may be the last Ready pod only because another drain has just evicted its sibling. So nextBatch handles last Ready pods.
+	const isLastReady = false
+	for _, pod := range pods {
+		terms := w.cluster.Of(pod)
+		if isTerminating(pod) || terms.Protection != "" { // the Protection brake handles protected pods
+			continue
+		}
+		if !w.stayRulesApply(instruction, &terms) {
+			continue
+		}
+		if reason := terms.Stays(w.cluster, isLastReady); reason != "" {
+			return fmt.Sprintf("pod %s %s", nameOf(pod), reason)
+		}
+	}
+	return ""
+}
+
+// stayRulesApply reports whether the instruction has to respect eviction.Pod.Stays for a pod. With the Stay brake, that is true for all
+// pods. With SparesJobs, it is true for pods that must run to completion.
+func (w *workloads) stayRulesApply(instruction *Instruction, terms *eviction.Pod) bool {
+	if instruction.Obeys(removal.Stay) {
+		return true
+	}
+	return instruction.SparesJobs && terms.MustComplete(w.cluster)
+}
+
+// isIrreplaceableLastReadyPod reports whether the pod is the last Ready pod of its workload, and no successor can start while it runs.
+func (w *workloads) isIrreplaceableLastReadyPod(pod *corev1.Pod, terms *eviction.Pod) bool {
+	if !w.step.history[terms.Workload].lastEvictionAt.IsZero() {
+		return false // a drain has recently evicted a sibling, so the workload is expected to recover
+	}
+	if !terms.Serves() || terms.NoSuccessor(w.cluster) == "" {
+		return false
+	}
+	return !slices.ContainsFunc(w.siblingsOf(pod, terms), w.isReadyOnHealthyNode)
+}
+
+// unhealthyWorkloadReason returns a reason to keep the pod's node if a drain would wait in vain for the pod's workload. The node's other
+// pods would then move for nothing. It returns "" if the drain may succeed.
+func (w *workloads) unhealthyWorkloadReason(pod *corev1.Pod, terms *eviction.Pod) string {
+	if terms.Serves() && w.hasTooManyBrokenPods(pod, terms.Workload) {
+		return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
+	}
+	if reason := w.lastingPauseReason(pod, terms); reason != "" {
+		return pausedPod{pod: pod, reason: reason}.String()
+	}
+	return ""
+}
+
+// hasTooManyBrokenPods reports whether so many pods of the workload are broken that it cannot spare the given pod.
+func (w *workloads) hasTooManyBrokenPods(pod *corev1.Pod, workload eviction.Workload) bool {
+	pods := w.podsOf(workload)
+	health := eviction.Health{Rollout: w.cluster.RolloutOf(workload), Budget: w.cluster.BudgetOf(pod), Pods: len(pods)}
+	for _, other := range pods {
+		if w.isBroken(other) {
+			health.AddBroken(other.Spec.NodeName)
+		}
+	}
+	return health.Keeps(pod.Spec.NodeName)
+}

@@ -1,0 +1,215 @@
+package drain
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/model/podspread"
+)
+
+// movingPods describes a number of equal pods that need a node, and the slots where they can go. A slot is the room for one such pod.
+type movingPods struct {
+	Resident
+	// count is the number of pods.
+	count int64
+	// slotsByHost maps each host that the pods may move to, to the number of these pods that fit there.
+	slotsByHost map[*simulatedHost]int64
+	// totalSlots is the sum of slotsByHost.
+	totalSlots int64
+	// slotsAtRisk is how many of the slots other moving pods may use up.
+	slotsAtRisk int64
+	// needsSteering is true if the pods also fit on a host where they would narrow their workload.
+	needsSteering bool
+	// nodesToTaint lists the nodes that would narrow the workload, and that the scheduler might choose unless they are tainted.
+	nodesToTaint []string
+	// noSlotReason explains why the pods fit nowhere, if totalSlots is zero.
+	noSlotReason string
+}
+
+// movingPodsFor returns the entry of c.moving that the pod's successor belongs to. If there is no such entry, it returns a new movingPods
+// with a count of zero. from is the pod's current host, or nil if the pod is pending.
+func (c *placeCheck) movingPodsFor(from *simulatedHost, pod Resident, wait waitOptions) *movingPods {
+	successor := pod.successor()
+	for _, moving := range c.moving {
+		if moving.hasSamePlacesAs(successor) {
+			return moving
+		}
+	}
+	if from == nil {
+		return c.newMovingPods(nil, successor, wait)
+	}
+	if domain := c.findUpcomingDomain(pod); domain != "" {
+		return &movingPods{Resident: successor, noSlotReason: "a first node in " + domain + " is on its way, and will count for its spread"}
+	}
+	// Search as if the pod had already left its host.
+	if slices.ContainsFunc(from.pods, func(other Resident) bool { return other.Name == pod.Name }) {
+		from.node.Release(&pod.Pod, 1)
+		defer from.node.Take(&pod.Pod, 1)
+	}
+	return c.newMovingPods(from, successor, wait)
+}
+
+// newMovingPods finds the slots for a successor, and checks that the scheduler can be steered to these slots.
+func (c *placeCheck) newMovingPods(from *simulatedHost, successor Resident, wait waitOptions) *movingPods {
+	moving := &movingPods{Resident: successor, slotsByHost: map[*simulatedHost]int64{}}
+	spread := newSpreadCheck(c.sim, from, successor, wait)
+	options := spread.width.Options(successor.Tolerations)
+	refusals := map[string]int{}
+	for _, host := range c.sim.hosts {
+		refusal := host.schedulerRefusal(from, successor, spread)
+		if refusal == "" {
+			refusal = moving.addSchedulableHost(host, spread.width, &options)
+		}
+		if refusal != "" && host != from {
+			refusals[refusal]++
+		}
+	}
+	moving.noSlotReason = summarizeRefusals(refusals)
+
+	obstacle := c.steeringObstacle(moving, &options)
+	if obstacle == "" || moving.totalSlots == 0 {
+		return moving
+	}
+	if from.isRemovedToSaveCost() {
+		return &movingPods{Resident: successor, noSlotReason: "the scheduler may choose one that narrows its spread, and " + obstacle}
+	}
+	// The node has to be replaced, and cannot wait until the narrowing nodes are full. So the pod moves without steering taints.
+	moving.nodesToTaint = nil
+	return moving
+}
+
+// addSchedulableHost examines a host on which the scheduler could put the pods. If the host keeps the workload's width, it adds the host's
+// slots and returns "". Otherwise it returns the refusal, and records whether the host needs a steering taint.
+func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, options *podspread.Options) (refusal string) {
+	isUnmanaged := host.Machine == ""
+	if width.needsSteeringTaint(host) {
+		m.nodesToTaint = append(m.nodesToTaint, host.Name)
+		options.Add(width.placeOf(host), host.Taints, isUnmanaged)
+	}
+	if refusal := width.refusal(host); refusal != "" {
+		m.needsSteering = true
+		return refusal
+	}
+	if refusal := width.retiringRefusal(host); refusal != "" {
+		return refusal
+	}
+	slots, _ := host.node.Fits(&m.Pod)
+	m.slotsByHost[host] = int64(slots)
+	m.totalSlots += int64(slots)
+	options.Add(width.placeOf(host), host.Taints, isUnmanaged)
+	return ""
+}
+
+// steeringObstacle returns why taints cannot keep the pods off the nodes that would narrow their workload. It returns "" if taints can do
+// that, or if no taints are needed.
+func (c *placeCheck) steeringObstacle(moving *movingPods, options *podspread.Options) string {
+	s := c.pass.step
+	if len(moving.nodesToTaint) > 0 && s.now.Before(s.steerer.forbiddenUntil) {
+		return "the manager may not set the taint " + podspread.Steering.Key
+	}
+	return options.Obstacle()
+}
+
+// schedulerRefusal returns why the scheduler would not put the successor on the host now. It returns "" if the scheduler could do so.
+func (h *simulatedHost) schedulerRefusal(from *simulatedHost, successor Resident, spread *spreadCheck) string {
+	if refusal := h.fitRefusal(from, successor); refusal != "" {
+		return refusal
+	}
+	return cmp.Or(h.affinityRefusal(successor), h.terminatingPodRefusal(successor), spread.hardConstraintRefusal(h))
+}
+
+// terminatingPodRefusal returns a refusal if a terminating pod keeps the given pod off the host, through an anti-affinity or a host port.
+// That can last for the whole grace period of the terminating pod. Otherwise terminatingPodRefusal returns "".
+func (h *Host) terminatingPodRefusal(pod Resident) string {
+	if len(h.terminatingPods) == 0 || pod.Pending {
+		return ""
+	}
+	// Check the pod against a node that has only the terminating pods, and ignore resources.
+	node := fit.Cluster{}.New(h.Name, h.Labels, nil, nil)
+	node.TakeEach(h.terminatingPods)
+	pod.Resources = nil
+	_, refusal := node.Fits(&pod.Pod)
+	return refusal
+}
+
+// findUpcomingDomain returns a domain of one of the pod's hard spread constraints that is about to get its first node. It returns "" if there
+// is no such domain, or if the pod is not tied to its zone by a volume.
+//
+// If that first node registers before the successor exists, the scheduler counts an empty domain that the successor cannot use. The skew can
+// then keep the successor pending forever.
+func (c *placeCheck) findUpcomingDomain(pod Resident) string {
+	if !pod.Zonal {
+		return ""
+	}
+	for _, constraint := range pod.Spread {
+		key := constraint.TopologyKey
+		if constraint.WhenUnsatisfiable != corev1.DoNotSchedule || key == corev1.LabelHostname {
+			continue
+		}
+		for _, machine := range c.pass.step.feed.Starting {
+			if domain := machine.Labels[key]; domain != "" && !c.sim.hasHostIn(key, domain) {
+				return domain
+			}
+		}
+	}
+	return ""
+}
+
+// hasHostIn reports whether any host is in the given domain of a topology key.
+func (s *simulation) hasHostIn(topologyKey, domain string) bool {
+	return slices.ContainsFunc(s.hosts, func(host *simulatedHost) bool { return host.domain(topologyKey) == domain })
+}
+
+// hasSamePlacesAs reports whether the pod can go to the same hosts as the pods of m.
+func (m *movingPods) hasSamePlacesAs(pod Resident) bool {
+	isSameKind := m.ProfileID == pod.ProfileID && m.workload == pod.workload
+	if !isSameKind || m.Pending != pod.Pending {
+		return false
+	}
+	dependsOnCurrentHost := pod.Zonal || pod.Group != nil
+	return pod.Pending || !dependsOnCurrentHost
+}
+
+// couldCrowdOut reports whether one more pod of m could leave too few slots for the pods of other.
+func (m *movingPods) couldCrowdOut(other *movingPods) bool {
+	taken := m.slotsTakenFrom(other)
+	return taken > 0 && other.count+other.slotsAtRisk+taken > other.totalSlots
+}
+
+// slotsTakenFrom returns how many slots of other can be used up by one pod of m, in the worst case.
+func (m *movingPods) slotsTakenFrom(other *movingPods) (slots int64) {
+	usesDevices := m.Devices != nil || other.Devices != nil
+	for host := range m.slotsByHost {
+		if _, shared := other.slotsByHost[host]; !shared {
+			continue
+		}
+		slots = max(slots, 1, m.deviceSlotsTakenFrom(other, host))
+		if !usesDevices {
+			break // without devices, all shared hosts give the same result
+		}
+	}
+	if slots == 0 {
+		return 0 // the pods share no host
+	}
+	for resource, otherRequest := range other.Resources {
+		if otherRequest > 0 {
+			ratioRoundedUp := (m.Resources[resource]-1)/otherRequest + 1
+			slots = max(slots, ratioRoundedUp)
+		}
+	}
+	return min(slots, other.totalSlots)
+}
+
+// deviceSlotsTakenFrom returns how many slots other loses on the host when one pod of m gets its devices there.
+func (m *movingPods) deviceSlotsTakenFrom(other *movingPods, host *simulatedHost) int64 {
+	freeDevices := host.node.Devices
+	if freeDevices == nil {
+		return 0
+	}
+	slotsBefore := other.slotsByHost[host]
+	slotsAfter := freeDevices.With(&m.Profile, 1).Room(&other.Profile, int32(slotsBefore))
+	return slotsBefore - int64(slotsAfter)
+}

@@ -1,0 +1,155 @@
+package drain
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+// phase says how far the drain of a node has come. A node without pods goes directly from phaseCordoned to phaseDrained.
+type phase int
+
+const (
+	// phaseInherited means that an earlier Drainer has tainted the node. That Drainer may already have reported the node as drained.
+	phaseInherited phase = iota
+	// phaseCordoned means that the node is cordoned, and no pass has examined its pods since then.
+	phaseCordoned
+	// phaseQueued means that the node waits for other drains to end.
+	phaseQueued
+	// phaseEvicting means that the node's pods are being evicted, or are terminating.
+	phaseEvicting
+	// phaseDrained means that the node is reported as drained, so its machine may be terminated at any time.
+	phaseDrained
+)
+
+// nodeDrain is the state of the drain of one node.
+type nodeDrain struct {
+	phase phase
+	node  *corev1.Node
+	// pods are the pods that still have to leave the node, including terminating pods.
+	pods []*corev1.Pod
+	// departedPods are pods that have left the node, and whose successors may not exist yet.
+	departedPods []*corev1.Pod
+	// instruction is the last instruction that listed the node as a candidate.
+	instruction *Instruction
+	// listed is true if the current feed still lists the node as a candidate of that instruction.
+	listed bool
+
+	// cordonInFlight is true while a Cordon or Uncordon action for the node has no result yet.
+	cordonInFlight bool
+	// actionInFlight is true while an action other than Cordon or Uncordon has no result yet.
+	actionInFlight bool
+	// dryRunPassed lists the pods whose eviction has just succeeded in a dry run.
+	dryRunPassed []*corev1.Pod
+	// evictErr is the error of the last eviction, dry run or release.
+	evictErr error
+	// podErrs maps a pod to the ErrWebhook or ErrNoSurge that actions have returned for it.
+	podErrs       map[types.UID]error
+	initialWidths workloadWidths
+	// noPlaceReason says why a pod had no place on another node at the last attempt to evict it.
+	noPlaceReason string
+	// returnedPods are the pods that were created after the evictions began, and were bound to the node despite its cordon.
+	returnedPods sets.Set[types.UID]
+	// excludeAttempts counts the Exclude actions that have failed. A success sets it to maxExcludeAttempts, which ends the attempts.
+	excludeAttempts int
+	// aloneSince maps the only pod of a workload to the time when it began to wait for its controller to create a second pod.
+	aloneSince map[types.UID]time.Time
+	// pausedSince maps each current pause to the time when it began.
+	pausedSince map[Pause]time.Time
+	// reportedPauses lists the pauses that this drain has already reported.
+	reportedPauses []Pause
+
+	// startedAt is when the drain entered phaseEvicting.
+	startedAt time.Time
+	// lastProgressAt is when the drain last made progress, for example because it started or because a pod left the node.
+	lastProgressAt time.Time
+	// detachingSince is when the empty node began to wait for its volumes to detach.
+	detachingSince time.Time
+	// withdrawnAt is when the instruction stopped listing the node. It is zero while the node is listed.
+	withdrawnAt time.Time
+	// nextPlaceSearchAt is the earliest time to search again for places for the node's pods.
+	nextPlaceSearchAt time.Time
+	// nextEvictionAt is the earliest time to repeat an eviction, a dry run or a release.
+	nextEvictionAt time.Time
+	// retryAt is the earliest time for the next Uncordon, Exclude or Confirm action.
+	retryAt time.Time
+}
+
+// update records the current state of the node and its pods, and checks whether the drain's instruction still lists the node.
+func (dr *nodeDrain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction, now time.Time) {
+	if len(pods) < len(dr.pods) {
+		dr.lastProgressAt = now
+		departed := filter(dr.pods, func(pod *corev1.Pod) bool { return !containsPod(pods, pod) })
+		dr.departedPods = append(dr.departedPods, departed...)
+	}
+	dr.node = node
+	dr.pods = pods
+	index := slices.IndexFunc(instructions, func(i *Instruction) bool { return i.ID == dr.instruction.ID && i.Lists(machineOf(node)) })
+	dr.listed = index >= 0
+	if !dr.listed {
+		return
+	}
+	dr.instruction = instructions[index]
+	dr.withdrawnAt = time.Time{}
+	gotPodsAfterDrain := dr.phase == phaseDrained && len(pods) > 0
+	if dr.phase == phaseInherited || gotPodsAfterDrain {
+		dr.phase = phaseCordoned
+	}
+}
+
+// startEvicting moves the drain to phaseEvicting. It does nothing if the drain is already in that phase.
+func (dr *nodeDrain) startEvicting(now time.Time) {
+	if dr.phase == phaseEvicting {
+		return
+	}
+	dr.phase = phaseEvicting
+	dr.initialWidths = workloadWidths{}
+	dr.returnedPods = sets.New[types.UID]()
+	dr.startedAt = now
+	dr.lastProgressAt = now
+}
+
+// runningPods returns the node's pods that are not terminating yet.
+func (dr *nodeDrain) runningPods() []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(dr.pods), isTerminating)
+}
+
+// isReversible reports whether the node is being drained and can still return to service.
+func (dr *nodeDrain) isReversible() bool {
+	return dr.listed && dr.phase != phaseDrained && !dr.cordonInFlight
+}
+
+// isDeniedByWebhook reports whether a webhook has denied the pod's eviction.
+func (dr *nodeDrain) isDeniedByWebhook(pod *corev1.Pod) bool {
+	return errors.Is(dr.podErrs[pod.UID], ErrWebhook)
+}
+
+func (dr *nodeDrain) addPodError(err PodError) {
+	if dr.podErrs == nil {
+		dr.podErrs = map[types.UID]error{}
+	}
+	dr.podErrs[err.Pod] = errors.Join(dr.podErrs[err.Pod], err)
+}
+
+// successorCreationTimedOut reports whether a released pod has waited too long for its ReplicaSet to create a successor.
+func (dr *nodeDrain) successorCreationTimedOut(pod *corev1.Pod, now time.Time) bool {
+	since, isAlone := dr.aloneSince[pod.UID]
+	return isAlone && now.Sub(since) >= podCreationTimeout
+}
+
+// maxExcludeAttempts limits the attempts to exclude a node from the load balancers. Without a limit, an admission policy that forbids the
+// label would block the drain.
+const maxExcludeAttempts = 3
+
+// needsExclusion reports whether the node still has to be excluded from the load balancers.
+//
+// The node is excluded just before its last evictions, or else after them. It is not excluded earlier, because the load balancers may
+// need the node to reach the pods that still run there.
+func (dr *nodeDrain) needsExclusion() bool {
+	return dr.excludeAttempts < maxExcludeAttempts && !metav1.HasLabel(dr.node.ObjectMeta, corev1.LabelNodeExcludeBalancers)
+}

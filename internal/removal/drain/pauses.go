@@ -1,0 +1,173 @@
+package drain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/model/eviction"
+)
+
+// These are reasons to pause the evictions of a workload.
+const (
+	reasonReplicasMissing      = "its controller has not created all replicas, and a quota or an admission policy may forbid them"
+	reasonSuccessorUnavailable = "the successor of an evicted pod is not available"
+	reasonNewPodsFail          = "its newest pods do not become Ready"
+)
+
+// reasonOutOfOrder returns the reason to pause the evictions of an ordered StatefulSet while one of its pods is unavailable.
+func reasonOutOfOrder(unavailable *corev1.Pod) string {
+	return fmt.Sprintf("it creates its pods in order, and pod %s is not available", unavailable.Name)
+}
+
+// Pause tells the owner of a workload why a drain has stopped evicting the workload's pods.
+type Pause struct {
+	Owner  corev1.ObjectReference
+	Node   string
+	Reason string
+}
+
+// pausedPod is a pod that is not evicted because the evictions of its workload are paused.
+type pausedPod struct {
+	pod    *corev1.Pod
+	reason string
+}
+
+func (p pausedPod) String() string {
+	return fmt.Sprintf("the workload of pod %s may lose no further pod: %s", nameOf(p.pod), p.reason)
+}
+
+// pauseReason returns why the drain must not evict a Ready pod now, even if the workload's limit would allow it. It returns "" if the
+// evictions of the workload are not paused.
+func (w *workloads) pauseReason(dr *nodeDrain, pod *corev1.Pod, workload eviction.Workload) string {
+	status := w.replacementStatusOf(workload)
+	if status.lacksPods {
+		return reasonReplicasMissing
+	}
+	if status.newPodsFail(pod.Spec.NodeName) {
+		return reasonNewPodsFail
+	}
+	if status.missingSuccessors <= 0 {
+		return ""
+	}
+	if status.missingSuccessors > w.countUnawaitedEvictions(dr, pod, workload) {
+		return reasonSuccessorUnavailable
+	}
+	return ""
+}
+
+// countUnawaitedEvictions counts the workload's evictions whose successors the drain does not wait for before it evicts the pod. There are
+// two kinds:
+//
+//   - a recent attempt to evict the same pod;
+//   - all evictions since the drain started, once any successor is available.
+func (w *workloads) countUnawaitedEvictions(dr *nodeDrain, pod *corev1.Pod, workload eviction.Workload) (count int) {
+	s := w.step
+	hasAvailableSuccessor := w.replacementStatusOf(workload).availableSuccessors > 0
+	for uid, evictedAt := range s.evictionSeries[workload].evictedAt {
+		isRetry := uid == pod.UID && s.evictions.wasAttempted(pod, s.now)
+		sinceDrainStarted := !evictedAt.Before(dr.startedAt)
+		if isRetry || (hasAvailableSuccessor && sinceDrainStarted) {
+			count++
+		}
+	}
+	return count
+}
+
+// lastingPauseReason returns why the evictions of the pod's workload are paused, if that pause is not expected to end. A drain of the pod's
+// node would then wait in vain. It returns "" if there is no such pause.
+func (w *workloads) lastingPauseReason(pod *corev1.Pod, terms *eviction.Pod) string {
+	rollout := w.cluster.RolloutOf(terms.Workload)
+	if rollout.Ordered {
+		if predecessor := w.findBrokenPredecessor(pod, terms.Workload, rollout); predecessor != nil {
+			return reasonOutOfOrder(predecessor)
+		}
+	}
+	if !terms.Serves() {
+		return ""
+	}
+	reason := w.replacementFailureReason(pod, terms.Workload, rollout)
+	if reason == "" {
+		return ""
+	}
+	timeout := w.startupTimeout(pod) + rollout.MinReady
+	if w.hasPodStartingElsewhere(terms.Workload, pod.Spec.NodeName, timeout) {
+		return "" // the workload may still recover
+	}
+	return reason
+}
+
+// findBrokenPredecessor returns a broken pod on another node that has a lower ordinal than the given pod in an ordered StatefulSet.
+// It returns nil if there is no such pod.
+func (w *workloads) findBrokenPredecessor(pod *corev1.Pod, workload eviction.Workload, rollout eviction.Rollout) *corev1.Pod {
+	for _, other := range w.podsOf(workload) {
+		isOnOtherNode := other.Spec.NodeName != pod.Spec.NodeName
+		if isOnOtherNode && rollout.Precedes(other, pod) && w.isBroken(other) {
+			return other
+		}
+	}
+	return nil
+}
+
+// replacementFailureReason returns a reason if the pod's workload is failing to replace its pods. Otherwise it returns "".
+func (w *workloads) replacementFailureReason(pod *corev1.Pod, workload eviction.Workload, rollout eviction.Rollout) string {
+	s := w.step
+	status := w.replacementStatusOf(workload)
+	// An ordered StatefulSet may lack pods only because it waits for a pod that the drain would replace.
+	if status.lacksPods && !rollout.Ordered {
+		return reasonReplicasMissing
+	}
+	if status.newPodsFail(pod.Spec.NodeName) {
+		return reasonNewPodsFail
+	}
+	if status.missingSuccessors > 0 {
+		waited := s.now.Sub(s.evictionSeries[workload].lastEvictionAt)
+		if waited >= s.config.DrainDeadline.Duration {
+			return reasonSuccessorUnavailable
+		}
+	}
+	return ""
+}
+
+// orderedSetPauseReason returns why a pod of an ordered StatefulSet must not be evicted now. It returns "" if the StatefulSet would recreate
+// the pod, or if the workload is not ordered. selected is the set of pods that are about to be evicted.
+//
+// An ordered StatefulSet creates a pod only while all pods with lower ordinals are available. So two of its pods must not leave together:
+// the second pod would depend on the successor of the first.
+func (w *workloads) orderedSetPauseReason(pod *corev1.Pod, terms *eviction.Pod, selected map[types.UID]bool) string {
+	rollout := w.cluster.RolloutOf(terms.Workload)
+	if !rollout.Ordered {
+		return ""
+	}
+	for _, sibling := range w.siblingsOf(pod, terms) {
+		isBeingEvicted := selected[sibling.UID] || w.step.evictions.isEvicted(sibling, w.step.now)
+		isShuttingDown := isTerminating(sibling) && !w.isBroken(sibling)
+		if isBeingEvicted || isShuttingDown {
+			return reasonOutOfOrder(sibling)
+		}
+		if rollout.Precedes(sibling, pod) && !w.isAvailable(sibling, rollout) {
+			return reasonOutOfOrder(sibling)
+		}
+	}
+	return ""
+}
+
+// reportPauses adds the pauses of a drain to the step's output. It reports each pause only once per drain, and only after the workload's
+// controller has had time to create a pod.
+func (s *step) reportPauses(dr *nodeDrain, pausedPods []pausedPod) {
+	previouslyPausedSince := dr.pausedSince
+	dr.pausedSince = map[Pause]time.Time{}
+	for _, paused := range pausedPods {
+		pause := Pause{Owner: ownerOf(paused.pod, s.workloads.cluster), Node: dr.node.Name, Reason: paused.reason}
+		since := timeutil.Earliest(previouslyPausedSince[pause], s.now)
+		dr.pausedSince[pause] = since
+		if s.reachedOrRequeue(since.Add(podCreationTimeout)) && !slices.Contains(dr.reportedPauses, pause) {
+			dr.reportedPauses = append(dr.reportedPauses, pause)
+			s.out.Pauses = append(s.out.Pauses, pause)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package drain
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
+// Evictable reports whether a drain has to evict the pod. A drain ignores DaemonSet pods, mirror pods and pods that have terminated.
+func Evictable(pod *corev1.Pod) bool {
+	return !capacity.IsDaemonPod(pod) && !capacity.IsMirrorPod(pod) && !capacity.IsTerminal(pod)
+}
+
+// UnmovableReason returns why the pod must not be evicted now. It returns "" if the pod may be evicted.
+func UnmovableReason(pod *corev1.Pod, now time.Time) string {
+	if reason := capacity.DoNotEvictReason(pod); reason != "" {
+		return reason
+	}
+	if !now.Before(capacity.ProtectedUntil(pod)) {
+		return ""
+	}
+	return "carries " + capacity.AnnotationDoNotDisrupt + ": " + pod.Annotations[capacity.AnnotationDoNotDisrupt]
+}
+
+func isTerminating(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil }
+
+func nameOf(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
+
+// sortedPods returns a copy of the list, sorted by namespace and name.
+func sortedPods(pods []*corev1.Pod) []*corev1.Pod {
+	return slices.SortedFunc(slices.Values(pods), func(a, b *corev1.Pod) int {
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+// evictablePods returns the pods that a drain has to evict, sorted by namespace and name.
+func evictablePods(pods []*corev1.Pod) []*corev1.Pod {
+	return filter(sortedPods(pods), Evictable)
+}
+
+// containsPod reports whether the list has a pod with the same UID as the given pod.
+func containsPod(pods []*corev1.Pod, pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pods, func(other *corev1.Pod) bool { return other.UID == pod.UID })
+}
+
+// filter returns a new list with the items for which keep returns true.
+func filter[T any](items []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
+}
+
+const (
+	// maxPendingAge is how long drains leave room on the existing nodes for a pending pod. An older pod is probably not waiting for room.
+	maxPendingAge = 2 * time.Minute
+	// maxUntriedAge replaces maxPendingAge for a pod without conditions. If such a pod gets older, its scheduler is not running.
+	maxUntriedAge = 15 * time.Second
+	// replacementDelay is how long a controller may take to replace an evicted pod.
+	replacementDelay = 2 * time.Second
+)
+
+// waitsForRoom reports whether drains have to leave room for a pending pod on the existing nodes.
+func waitsForRoom(pod *corev1.Pod, now time.Time) bool {
+	if isTerminating(pod) || len(pod.Spec.SchedulingGates) > 0 {
+		return false
+	}
+	maxAge := maxPendingAge
+	if len(pod.Status.Conditions) == 0 {
+		maxAge = maxUntriedAge
+	}
+	return now.Sub(pod.CreationTimestamp.Time) < maxAge
+}
+
+// needsPlace reports whether a pod on a draining node still needs a place on another node.
+//
+// Most controllers replace a pod as soon as it is terminating. From then on its successor counts as a pending pod, so the old pod needs
+// no place. A StatefulSet replaces a pod only after the pod is gone.
+func needsPlace(pod *corev1.Pod, now time.Time) bool {
+	if !isTerminating(pod) {
+		return true
+	}
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "StatefulSet" {
+		return true
+	}
+	gracePeriod := time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second
+	evictedAt := pod.DeletionTimestamp.Add(-gracePeriod)
+	return now.Sub(evictedAt) < replacementDelay
+}

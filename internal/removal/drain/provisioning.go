@@ -1,0 +1,42 @@
+package drain
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// expectedPodsOn returns the unbound pods that the scheduler has assigned to the node, and that wait there for a volume to be provisioned.
+// These pods use room on the node, and they keep the node from being drained.
+func (s *step) expectedPodsOn(node string) []*corev1.Pod {
+	if s.expectedPods == nil {
+		s.expectedPods = map[string][]*corev1.Pod{}
+		for _, pod := range s.view.Pending() {
+			_, selectedNode := s.workloads.cluster.Provisioning(pod)
+			if selectedNode != "" && Evictable(pod) {
+				s.expectedPods[selectedNode] = append(s.expectedPods[selectedNode], pod)
+			}
+		}
+	}
+	return sortedPods(s.expectedPods[node])
+}
+
+// volumeWaitReason returns a reason to keep a node if the pod waits there for a volume to be provisioned. It returns "" for other pods.
+func (s *step) volumeWaitReason(pod *corev1.Pod) string {
+	if claim, _ := s.workloads.cluster.Provisioning(pod); claim != "" {
+		return "waits there for the volume of its claim " + claim
+	}
+	return ""
+}
+
+// expectedPodReason returns a reason to give up the drain of an empty node if an unbound pod waits for a volume there. That happens if the
+// scheduler chose the node for the pod just before the cordon.
+func (s *step) expectedPodReason(dr *nodeDrain) string {
+	if len(dr.pods) > 0 || dr.phase == phaseDrained {
+		return ""
+	}
+	if pods := s.expectedPodsOn(dr.node.Name); len(pods) > 0 {
+		return fmt.Sprintf("pod %s %s", nameOf(pods[0]), s.volumeWaitReason(pods[0]))
+	}
+	return ""
+}

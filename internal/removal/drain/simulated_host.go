@@ -1,0 +1,112 @@
+package drain
+
+import (
+	"github.com/drover-sh/drover/capacity/fit"
+)
+
+// simulatedHost is the state of a host in a simulation. The simulation never changes the embedded Host.
+//
+// The methods whose names end in Refusal return why a pod cannot move to the host, or "" if it can. A refusal is worded to follow a
+// number of nodes, as in "3 are closed to pods".
+type simulatedHost struct {
+	*Host
+	// node tracks the host's free resources in the simulation.
+	node *fit.Node
+	// pods are the host's Residents, plus the pods that the simulation has placed there.
+	pods []Resident
+	// closedInSimulation is true if the host takes no pods. It starts as Host.Closed, and changes when the simulation drains or reopens the host.
+	closedInSimulation bool
+	initialWidths      workloadWidths
+}
+
+func (h *simulatedHost) addPod(pod Resident) {
+	h.node.Take(&pod.Pod, 1)
+	h.pods = append(h.pods, pod)
+}
+
+// removeLastPod undoes the last call of addPod.
+func (h *simulatedHost) removeLastPod() {
+	last := len(h.pods) - 1
+	h.node.Release(&h.pods[last].Pod, 1)
+	h.pods = h.pods[:last]
+}
+
+// isBeingDrained reports whether the host is closed for a drain, either in the real cluster or only in the simulation.
+func (h *simulatedHost) isBeingDrained() bool {
+	if !h.closedInSimulation {
+		return false
+	}
+	drainedBySimulation := !h.Closed
+	return drainedBySimulation || h.Reclaiming || h.hasReclaimTaint
+}
+
+// awaitsPlannedPod reports whether the autoscaler plans more pods with this pod's profile on the host than the host has.
+func (h *simulatedHost) awaitsPlannedPod(pod Resident) bool {
+	planned := int(h.plannedPods[pod.ProfileID])
+	return planned > 0 && planned > countProfile(h.pods, pod.ProfileID)
+}
+
+// fitRefusal returns why the pod does not fit on the host, or "" if it fits. from is the pod's current host, or nil if the pod is pending.
+func (h *simulatedHost) fitRefusal(from *simulatedHost, pod Resident) string {
+	if h.closedInSimulation {
+		return "are closed to pods"
+	}
+	if _, refusal := h.node.Fits(&pod.Pod); refusal != "" {
+		return refusal
+	}
+	volumesKnown := pod.profileWithVolumes != nil
+	if volumesKnown && !pod.profileWithVolumes.MatchesLabels(h.Labels) {
+		return "cannot use its volumes"
+	}
+	if from == nil {
+		return h.affinityRefusal(pod)
+	}
+	mustStayInZone := pod.Zonal && !volumesKnown
+	if mustStayInZone && h.zone() != from.zone() {
+		return "are in another zone than its volumes"
+	}
+	if pod.Group != nil {
+		if key := pod.Group.TopologyKey; key != "" && h.Labels[key] != from.Labels[key] {
+			return "are in another " + key + " than its group"
+		}
+	}
+	return ""
+}
+
+// affinityRefusal returns a refusal if the host does not satisfy the pod's required pod affinity. Otherwise it returns "".
+func (h *simulatedHost) affinityRefusal(pod Resident) string {
+	if h.node.MeetsAffinity(&pod.Pod) {
+		return ""
+	}
+	return "are not near a pod that its affinity selects"
+}
+
+// unplannedMoveRefusal applies the additional rules for a move that the autoscaler has not planned. It returns why the pod must not move to
+// the host, or "" if it may. from is the pod's current host, or nil if the pod is pending.
+func (h *simulatedHost) unplannedMoveRefusal(from *simulatedHost, pod Resident) string {
+	if from == nil {
+		return ""
+	}
+	if from.isRemovedToSaveCost() && h.isUnusedMachine() {
+		return "are empty and should go first"
+	}
+	if len(pod.Joins) > 0 {
+		return h.affinityRefusal(pod)
+	}
+	return ""
+}
+
+// isUnusedMachine reports whether the autoscaler manages the host, and the host has no pods and is not planned to get any.
+func (h *Host) isUnusedMachine() bool {
+	return h.Machine != "" && len(h.Residents) == 0 && h.plannedPods == nil
+}
+
+// countProfile returns how many of the pods have the given profile.
+func countProfile(pods []Resident, profileID string) (count int) {
+	for _, pod := range pods {
+		if pod.ProfileID == profileID {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,279 @@
+package drain
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// simulation is a copy of the cluster in which pending pods and the pods of drained hosts are placed on other hosts.
+type simulation struct {
+	// hosts lists all hosts in the order in which a pod tries them. Candidates for a drain come last, and the candidate that would be
+	// drained first is at the very end.
+	hosts      []*simulatedHost
+	hostByName map[string]*simulatedHost
+	// targets lists the hosts on which the autoscaler plans to put evicted pods.
+	targets []*simulatedHost
+	// spreadPodHosts maps a workload and a pod's name to the pod's host. It contains only pods that have a spread or an anti-affinity.
+	spreadPodHosts map[eviction.Workload]map[string]*simulatedHost
+}
+
+// newSimulation returns a simulation of the hosts. candidates lists the hosts that may be drained, in the order of their drains.
+func newSimulation(hosts, candidates []*Host) *simulation {
+	s := &simulation{
+		hostByName:     make(map[string]*simulatedHost, len(hosts)),
+		spreadPodHosts: map[eviction.Workload]map[string]*simulatedHost{},
+	}
+	nodes := make([]fit.Node, len(hosts))
+	for i, host := range hosts {
+		nodes[i] = host.Node
+	}
+	for i, node := range fit.Together(nodes) {
+		s.addHost(hosts[i], node)
+	}
+	// Hosts with a lower rank are tried first. A host that is no candidate has rank 0.
+	rank := make(map[string]int, len(candidates))
+	for i, candidate := range candidates {
+		rank[candidate.Name] = len(candidates) - i
+	}
+	slices.SortStableFunc(s.hosts, func(a, b *simulatedHost) int {
+		return cmp.Or(cmp.Compare(rank[a.Name], rank[b.Name]), cmp.Compare(a.Name, b.Name))
+	})
+	return s
+}
+
+func (s *simulation) addHost(original *Host, node *fit.Node) {
+	host := &simulatedHost{
+		Host:               original,
+		node:               node,
+		pods:               slices.Clone(original.Residents),
+		closedInSimulation: original.Closed,
+		initialWidths:      workloadWidths{},
+	}
+	s.hostByName[host.Name] = host
+	s.hosts = append(s.hosts, host)
+	for i := range host.pods {
+		s.recordHostOf(&host.pods[i], host)
+	}
+	if host.plannedPods != nil {
+		s.targets = append(s.targets, host)
+	}
+}
+
+// recordHostOf records in spreadPodHosts that the pod is on the host. It ignores pods without a spread or an anti-affinity.
+func (s *simulation) recordHostOf(pod *Resident, host *simulatedHost) {
+	if !pod.spreadRules.Nodes {
+		return
+	}
+	if s.spreadPodHosts[pod.workload] == nil {
+		s.spreadPodHosts[pod.workload] = map[string]*simulatedHost{}
+	}
+	s.spreadPodHosts[pod.workload][pod.Name] = host
+}
+
+// placePending places the pending pods, the largest first. If a pod fits only on a host that is being drained, placePending reopens that
+// host and returns it as needed. It ignores pods that fit nowhere, because no drain affects them.
+func (s *simulation) placePending(pending []Resident) (needed []Kept) {
+	// If one pod fits nowhere, other pods with the same profile do not fit either.
+	unfitProfiles := map[string]bool{}
+	for _, pod := range largestFirst(pending) {
+		if unfitProfiles[pod.ProfileID] {
+			continue
+		}
+		if host, _ := s.placePod(nil, pod); host != nil {
+			continue
+		}
+		host := s.reopenDrainingHostFor(pod)
+		if host == nil {
+			unfitProfiles[pod.ProfileID] = true
+			continue
+		}
+		host.addPod(pod)
+		clear(unfitProfiles) // other pods may fit on the reopened host
+		needed = append(needed, Kept{Host: host.Host, Reason: neededByPendingPodReason(pod)})
+	}
+	return needed
+}
+
+// reopenDrainingHostFor finds a host that is being drained and that has room for a pending pod. It reopens and returns the first such host,
+// or returns nil if there is none. It considers only hosts with the Room brake.
+func (s *simulation) reopenDrainingHostFor(pod Resident) *simulatedHost {
+	for _, host := range s.hosts {
+		closedForDrain := host.Reclaiming && host.closedInSimulation
+		if !closedForDrain || !host.obeys(removal.Room) {
+			continue
+		}
+		host.closedInSimulation = false
+		if host.fitRefusal(nil, pod) == "" {
+			return host
+		}
+		host.closedInSimulation = true
+	}
+	return nil
+}
+
+func neededByPendingPodReason(pod Resident) string {
+	return fmt.Sprintf("pod %s is pending and fits on no other node", pod.Name)
+}
+
+// largestFirst returns the pods sorted by decreasing size, because large pods fit on the fewest hosts. Pods with a required affinity to
+// other pods come last.
+func largestFirst(pods []Resident) []Resident {
+	return slices.SortedStableFunc(slices.Values(pods), func(a, b Resident) int {
+		return cmp.Or(
+			capacity.CompareBools(len(a.Joins) > 0, len(b.Joins) > 0),
+			cmp.Compare(b.Resources[corev1.ResourceCPU], a.Resources[corev1.ResourceCPU]),
+			cmp.Compare(b.Resources[corev1.ResourceMemory], a.Resources[corev1.ResourceMemory]),
+			cmp.Compare(a.Name, b.Name),
+		)
+	})
+}
+
+// tryDrain closes the host and moves all of its pods to other hosts. If that is not possible, it returns the reason and leaves the
+// simulation unchanged.
+func (s *simulation) tryDrain(host *Host) (reason string) {
+	from := s.hostByName[host.Name]
+	if from == nil {
+		return "the node does not exist"
+	}
+	if reason := unmovablePodsReason(host, from.pods); reason != "" {
+		return reason
+	}
+	wasClosed := from.closedInSimulation
+	from.closedInSimulation = true
+	var moves []simulatedMove
+	for _, pod := range largestFirst(from.pods) {
+		from.node.Release(&pod.Pod, 1)
+		to, refusals := s.placePod(from, pod.successor())
+		if to != nil {
+			s.recordHostOf(&pod, to)
+			moves = append(moves, simulatedMove{pod: pod, to: to})
+			continue
+		}
+		if !host.obeys(removal.Room) {
+			continue // without the Room brake, the pod is evicted even if it has no place
+		}
+		from.node.Take(&pod.Pod, 1)
+		s.undoMoves(from, moves)
+		from.closedInSimulation = wasClosed
+		if pod.Pending {
+			return neededByPendingPodReason(pod)
+		}
+		return fmt.Sprintf("pod %s fits on no other node: %s", pod.Name, refusals)
+	}
+	from.pods = nil
+	return ""
+}
+
+// simulatedMove records that the simulation has moved a pod to another host.
+type simulatedMove struct {
+	pod Resident
+	to  *simulatedHost
+}
+
+// undoMoves moves pods back to the host that they came from, in reverse order.
+func (s *simulation) undoMoves(from *simulatedHost, moves []simulatedMove) {
+	for _, move := range slices.Backward(moves) {
+		move.to.removeLastPod()
+		s.recordHostOf(&move.pod, from)
+		from.node.Take(&move.pod.Pod, 1)
+	}
+}
+
+// unmovablePodsReason returns why the pods must not leave the host, however much room other hosts have. It returns "" if they may leave.
+func unmovablePodsReason(host *Host, pods []Resident) string {
+	// If pods share a ResourceClaim, none of their successors can start until all of these pods have ended.
+	if host.sharedClaim != "" && host.isRemovedToSaveCost() {
+		return "several pods share the devices of the ResourceClaim " + host.sharedClaim
+	}
+	for _, pod := range pods {
+		if pod.Unmovable != "" && host.obeys(removal.Protection) {
+			return fmt.Sprintf("pod %s %s", pod.Name, pod.Unmovable)
+		}
+		isTiedToHost := !pod.Pending && eviction.TiedToNode(pod.Group)
+		if isTiedToHost && host.obeys(removal.Room) {
+			return fmt.Sprintf("pod %s fits on no other node: its required affinity or topology ties it to the node of its group", pod.Name)
+		}
+		if host.obeys(removal.Priority) && pod.Priority >= *host.Below {
+			return fmt.Sprintf("pod %s has priority %d", pod.Name, pod.Priority)
+		}
+	}
+	return ""
+}
+
+// placePod adds the pod to another host and returns that host. It prefers a host where the autoscaler has planned the pod. If the pod fits
+// nowhere, placePod returns nil and a summary of the refusals. from is the pod's current host, or nil if the pod is pending.
+func (s *simulation) placePod(from *simulatedHost, pod Resident) (to *simulatedHost, refusalSummary string) {
+	spread := newSpreadCheck(s, from, pod, waitOptions{forOwnNode: true, forOtherNodes: true, forLaunches: true})
+	if target := s.findPlannedHost(from, pod, spread); target != nil {
+		target.addPod(pod)
+		return target, ""
+	}
+	to, refusals := s.findAnyHost(from, pod, spread)
+	if to == nil {
+		return nil, summarizeRefusals(refusals)
+	}
+	to.addPod(pod)
+	return to, ""
+}
+
+// findPlannedHost returns a host where the autoscaler has planned another pod with this profile, and where the pod fits. It returns nil if
+// there is no such host.
+func (s *simulation) findPlannedHost(from *simulatedHost, pod Resident, spread *spreadCheck) *simulatedHost {
+	// The autoscaler's plan respects affinities and spreads once all pods have moved. But with the Rollout brake, pods move one after
+	// the other, so the spread has to be checked for each move.
+	mustCheckSpread := from != nil && from.hasRolloutBrake()
+	for _, host := range s.targets {
+		if !host.awaitsPlannedPod(pod) || host.fitRefusal(from, pod) != "" {
+			continue
+		}
+		if !mustCheckSpread || spread.refusal(host) == "" {
+			return host
+		}
+	}
+	return nil
+}
+
+// findAnyHost returns the first host that the pod can move to. If there is no such host, it returns nil and the number of hosts for each
+// reason of refusal.
+//
+// It prefers a host that keeps the skew of the pod's spread constraints. That leaves the room in other domains to pods that have to run there.
+func (s *simulation) findAnyHost(from *simulatedHost, pod Resident, spread *spreadCheck) (_ *simulatedHost, refusals map[string]int) {
+	refusals = map[string]int{}
+	var fallback *simulatedHost
+	for _, host := range s.hosts {
+		if host == from {
+			continue
+		}
+		refusal := cmp.Or(host.fitRefusal(from, pod), host.unplannedMoveRefusal(from, pod), spread.refusal(host))
+		if refusal != "" {
+			refusals[refusal]++
+			continue
+		}
+		if spread.keepsAllSkews(host) {
+			return host, nil
+		}
+		if fallback == nil {
+			fallback = host
+		}
+	}
+	return fallback, refusals
+}
+
+// summarizeRefusals formats the number of hosts for each reason, for example "2 are closed to pods, 1 have too little free cpu".
+func summarizeRefusals(refusals map[string]int) string {
+	var reasons []string
+	for _, refusal := range slices.Sorted(maps.Keys(refusals)) {
+		reasons = append(reasons, fmt.Sprintf("%d %s", refusals[refusal], refusal))
+	}
+	return cmp.Or(strings.Join(reasons, ", "), "there is none")
+}

@@ -1,0 +1,117 @@
+package drain
+
+import (
+	"maps"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/eviction"
+)
+
+// workloads answers questions about workloads and their pods. It caches what it reads, and is valid for one step.
+type workloads struct {
+	step    *step
+	cluster eviction.Cluster
+	// pods caches the results of podsOf.
+	pods map[eviction.Workload][]*corev1.Pod
+	// statuses caches the results of replacementStatusOf.
+	statuses map[eviction.Workload]replacementStatus
+}
+
+func newWorkloads(s *step) workloads {
+	return workloads{
+		step:     s,
+		cluster:  s.view.Evictions(),
+		pods:     map[eviction.Workload][]*corev1.Pod{},
+		statuses: map[eviction.Workload]replacementStatus{},
+	}
+}
+
+// podsOf returns the evictable pods of a workload, sorted by name.
+func (w *workloads) podsOf(workload eviction.Workload) []*corev1.Pod {
+	if _, cached := w.pods[workload]; !cached {
+		w.pods[workload] = evictablePods(w.step.view.PodsOf(workload))
+	}
+	return w.pods[workload]
+}
+
+// siblingsOf returns the other pods of the pod's workload, including terminating pods. It leaves out pods that can run only on the same node
+// as the pod, because they share a volume with it.
+func (w *workloads) siblingsOf(pod *corev1.Pod, terms *eviction.Pod) []*corev1.Pod {
+	return filter(w.podsOf(terms.Workload), func(other *corev1.Pod) bool {
+		return other.UID != pod.UID && !terms.TiedTo(other, w.cluster)
+	})
+}
+
+// isReadyOnHealthyNode reports whether the pod is Ready, and its node is Ready and not going away. It checks the node because the pod's
+// status shows a problem of the node only after a delay.
+func (w *workloads) isReadyOnHealthyNode(pod *corev1.Pod) bool {
+	if !eviction.IsReady(pod) {
+		return false
+	}
+	node := w.step.view.Node(pod.Spec.NodeName)
+	return node != nil && capacity.IsReady(node) && !w.step.isGoingAway(node)
+}
+
+// isAvailable reports whether the pod has been Ready for minReadySeconds on a healthy node, and the Drainer has not just tried to evict it.
+func (w *workloads) isAvailable(pod *corev1.Pod, rollout eviction.Rollout) bool {
+	now := w.step.now
+	if !w.isReadyOnHealthyNode(pod) || w.step.evictions.wasAttempted(pod, now) {
+		return false
+	}
+	return rollout.ReadyLongEnough(pod, now)
+}
+
+// isBroken reports whether the pod has been pending, not Ready or terminating for so long that a drain should not wait for it.
+func (w *workloads) isBroken(pod *corev1.Pod) bool {
+	brokenAt := eviction.BrokenAt(pod)
+	return !brokenAt.IsZero() && !w.step.now.Before(brokenAt)
+}
+
+// isScaledToZero reports whether the pod's workload is known to want no replicas.
+func (w *workloads) isScaledToZero(pod *corev1.Pod) bool {
+	replicas := w.cluster.RolloutOf(eviction.WorkloadOf(pod)).Replicas
+	return ptr.Deref(replicas, 1) == 0
+}
+
+// workloadHistory is what the Drainer remembers about a workload while it evicts the workload's pods.
+type workloadHistory struct {
+	// peakReplicas is the highest number of pods that the workload has had. It is used as the desired number of replicas if Drover cannot
+	// read the workload's controller, for example an operator.
+	peakReplicas int
+	// lastEvictionAt is when a pod of the workload was last evicted.
+	lastEvictionAt time.Time
+	// lastDrainingAt is the last time that a running drain had a pod of the workload on its node.
+	lastDrainingAt time.Time
+}
+
+// recordDraining records in the history that a drain is working on the workloads of these pods.
+func (s *step) recordDraining(pods []*corev1.Pod) {
+	for _, pod := range pods {
+		workload := eviction.WorkloadOf(pod)
+		history := s.history[workload]
+		history.lastDrainingAt = s.now
+		s.history[workload] = history
+	}
+}
+
+// recordEvicted records in the history of each pod's workload that the pod has been evicted.
+func (s *step) recordEvicted(pods []*corev1.Pod) {
+	for _, pod := range pods {
+		workload := eviction.WorkloadOf(pod)
+		history := s.history[workload]
+		history.lastEvictionAt = s.now
+		s.history[workload] = history
+	}
+}
+
+// pruneHistory forgets the workloads that no drain has worked on recently.
+func (s *step) pruneHistory() {
+	retention := assumeEvictedFor + s.config.EvictionRetry.Duration
+	maps.DeleteFunc(s.history, func(_ eviction.Workload, history workloadHistory) bool {
+		return s.now.Sub(history.lastDrainingAt) > retention
+	})
+}
