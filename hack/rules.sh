@@ -34,7 +34,7 @@ without() {
 }
 
 status=0
-without 1-killed $engine/failures/node_health.go DownFor '!e.Before(now, start.Add(limit))'
+without 1-killed $engine/failures/node_health.go DownFor '!e.RequeueIfBefore(now, start.Add(limit))'
 without 2-excess internal/removal/drain/unavailable_budget.go take true
 without 546 internal/removal/drain/pauses.go pauseReason '""'         # the successor before further evictions
 without 548 $engine/failures/unused_launches.go slowDown ''                  # the budget for unused nodes
