@@ -15,7 +15,7 @@ import (
 // few needs, or one of the replica that has freed them. Its pools are sources.
 type stockArbiter struct {
 	fleet        *scope.Shared
-	own          map[string]*cluster
+	ownClusters  map[string]*cluster
 	peerClusters map[string]*peerCluster
 	// contended are the pools with free machines for which clusters wait.
 	contended map[inventory.Pool]contendedStock
@@ -27,19 +27,19 @@ type contendedStock struct {
 	until time.Time
 }
 
-// prizeTime is how long a cluster has to use its share of machines that have become free. It is enough for two exchanges between replicas
+// shareHoldTime is how long a cluster has to use its share of machines that have become free. It is enough for two exchanges between replicas
 // and a large plan. After it others get the machines, as a want is only an estimate.
-const prizeTime = 15 * time.Second
+const shareHoldTime = 15 * time.Second
 
 // rivals returns the clusters whose shares of the free machines a plan has to leave. Their pools have the names that they have in offered.
 func (s *stockArbiter) rivals(now time.Time, offered *inventory.Stock) (out []plan.Rival) {
 	last := s.contended
 	s.contended = map[inventory.Pool]contendedStock{}
-	for _, r := range s.waiting() {
+	for _, r := range s.waitingRivals() {
 		at := inventory.Pool{Offering: r.Offering, Domain: r.Domain}
 		p := contendedStock{free: s.fleet.StockOf(r.ID).Free(at), until: last[at].until}
 		if p.free > last[at].free {
-			p.until = now.Add(prizeTime)
+			p.until = now.Add(shareHoldTime)
 		}
 		s.contended[at] = p
 		r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.StockOf(r.ID).Total(at))
@@ -56,22 +56,22 @@ func (s *stockArbiter) rivals(now time.Time, offered *inventory.Stock) (out []pl
 	return out
 }
 
-// owed returns the free machines that no dispatcher may reserve for a cluster: those that other clusters wait for and are guaranteed, or
+// owedToOthers returns the free machines that no dispatcher may reserve for a cluster: those that other clusters wait for and are guaranteed, or
 // have preempted.
-func (s *stockArbiter) owed(cluster string) map[inventory.Pool]int32 {
+func (s *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 	type key struct {
 		cluster string
 		at      inventory.Pool
 	}
 	each := map[key]int32{}
 	out := map[inventory.Pool]int32{}
-	for _, r := range s.waiting() {
+	for _, r := range s.waitingRivals() {
 		k := key{cluster: r.ID, at: inventory.Pool{Offering: r.Offering, Domain: r.Domain}}
 		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.StockOf(r.ID).Total(k.at)) {
 			each[k] = max(each[k], min(r.Machines, r.Guaranteed-r.Has))
 		}
-		if c := s.own[r.ID]; c != nil { // the claims of other replicas are subtracted from the stock already
-			each[k] = max(each[k], machinesIn(c.claims.elsewhere, k.at))
+		if c := s.ownClusters[r.ID]; c != nil { // the claims of other replicas are subtracted from the stock already
+			each[k] = max(each[k], machinesIn(c.claims.remote, k.at))
 		}
 	}
 	for k, n := range each {
@@ -87,7 +87,7 @@ func (s *stockArbiter) othersWant(cluster string, at inventory.Pool) bool {
 	at = s.fleet.Stock.Source(at)
 	inPool := func(w plan.Want) bool { return inventory.Pool{Offering: w.Offering, Domain: w.Domain} == at }
 	for id := range s.fleet.PlanQueue.Short {
-		if c := s.own[id]; c != nil && id != cluster && slices.ContainsFunc(c.verdicts.wants, inPool) {
+		if c := s.ownClusters[id]; c != nil && id != cluster && slices.ContainsFunc(c.verdicts.wants, inPool) {
 			return true
 		}
 	}
@@ -118,8 +118,8 @@ func wantsBySource(wants []plan.Want, usage *inventory.Usage) (out []plan.Want) 
 	return out
 }
 
-// waiting returns the wants of all clusters for pools that have free machines.
-func (s *stockArbiter) waiting() (out []plan.Rival) {
+// waitingRivals returns the wants of all clusters for pools that have free machines.
+func (s *stockArbiter) waitingRivals() (out []plan.Rival) {
 	add := func(id string, since time.Time, wants []plan.Want, has func(inventory.Pool) int32) {
 		for _, w := range wants {
 			if at := (inventory.Pool{Offering: w.Offering, Domain: w.Domain}); s.fleet.StockOf(id).Free(at) > 0 {
@@ -129,14 +129,14 @@ func (s *stockArbiter) waiting() (out []plan.Rival) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.fleet.PlanQueue.Short)) {
-		if c := s.own[id]; c != nil && c.halted == nil {
+		if c := s.ownClusters[id]; c != nil && c.halted == nil {
 			add(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.Staying)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.peerClusters)) {
 		f := s.peerClusters[id]
 		// What it claims is subtracted from the stock already.
-		add(id, f.ShortSince, f.Wants, func(at inventory.Pool) int32 { return f.staying(at) + machinesIn(f.Claims, at) })
+		add(id, f.ShortSince, f.Wants, func(at inventory.Pool) int32 { return f.stayingMachines(at) + machinesIn(f.Claims, at) })
 	}
 	return out
 }

@@ -11,15 +11,15 @@ import (
 type Batch struct {
 	Offerings []capacity.Offering
 	Clusters  []*plan.Cluster
-	// alone: the offerings are those of its only cluster.
-	alone bool
+	// ownOfferings: the offerings are those of its only cluster.
+	ownOfferings bool
 }
 
-// many is the number of needs or machines from which a cluster is planned separately, as its plan may take a second.
-const many = 1000
+// largeClusterSize is the number of needs or machines from which a cluster is planned separately, as its plan may take a second.
+const largeClusterSize = 1000
 
 // IsLarge reports whether a cluster is planned separately.
-func IsLarge(c *plan.Cluster) bool { return max(len(c.Needs), len(c.Machines)) >= many }
+func IsLarge(c *plan.Cluster) bool { return max(len(c.Needs), len(c.Machines)) >= largeClusterSize }
 
 // MaxDue bounds the clusters in one call of Begin or Finish, as the engine is locked meanwhile.
 const MaxDue = 16
@@ -33,11 +33,11 @@ func Batches(begin func() (Batch, bool)) (out []Batch) {
 	for more := true; more; {
 		var next Batch
 		next, more = begin()
-		if !next.alone {
+		if !next.ownOfferings {
 			common.Offerings = next.Offerings
 		}
 		for _, c := range next.Clusters {
-			if !IsLarge(c) && !next.alone {
+			if !IsLarge(c) && !next.ownOfferings {
 				common.Clusters = append(common.Clusters, c)
 			} else {
 				out = append(out, Batch{Offerings: next.Offerings, Clusters: []*plan.Cluster{c}})

@@ -22,13 +22,13 @@ func (b *brakes) hasDefaultBudget(m *machine.Machine, r removal.Removal) bool {
 	return !configured && b.demand.HasPods(m)
 }
 
-// mayStandIn reports whether the cluster may drain a machine in place of a surplus one. That may be empty, and so outside the default budget.
-func (b *brakes) mayStandIn(m *machine.Machine) bool {
+// maySubstitute reports whether the cluster may drain a machine in place of a surplus one. That may be empty, and so outside the default budget.
+func (b *brakes) maySubstitute(m *machine.Machine) bool {
 	return len(b.demand.Last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
 }
 
-// noteStopping updates StoppingSince of all machines.
-func (b *brakes) noteStopping(now time.Time) {
+// updateStoppingSince updates StoppingSince of all machines.
+func (b *brakes) updateStoppingSince(now time.Time) {
 	for _, m := range b.machines.Sorted() {
 		if m.State != machine.Reclaiming || b.demand.HasPods(m) {
 			m.StoppingSince = time.Time{}
@@ -38,9 +38,9 @@ func (b *brakes) noteStopping(now time.Time) {
 	}
 }
 
-// defaultBudget returns how many more machines with pods it allows to drain. The drain of a dead node disrupts nothing, and may never end.
+// allowedByDefaultBudget returns how many more machines with pods it allows to drain. The drain of a dead node disrupts nothing, and may never end.
 // Nor does one count whose pods have only been stopping for long.
-func (b *brakes) defaultBudget(now time.Time) int32 {
+func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 	withPods := 0
 	draining := 0
 	for _, m := range b.machines.Sorted() {
@@ -74,14 +74,14 @@ func (b *brakes) defaultStep() int32 {
 	return int32(max(size, least))
 }
 
-// everAllow reports whether a machine may be replaced as soon as others have been.
-func (b *brakes) everAllow(now time.Time, m *machine.Machine) bool {
-	return b.replacementsAtOnce(now) > 0 && (m.NodeGroup == nil || b.groups.size(now, m.NodeGroup, replacement.Cause) > 0)
+// mayEverReplace reports whether a machine may be replaced as soon as others have been.
+func (b *brakes) mayEverReplace(now time.Time, m *machine.Machine) bool {
+	return b.replacementsAtOnce(now) > 0 && (m.NodeGroup == nil || b.groups.budgetSize(now, m.NodeGroup, replacement.Cause) > 0)
 }
 
 // replacementsAtOnce returns how many machines the policy allows to replace at a time, whatever is in progress.
 func (b *brakes) replacementsAtOnce(now time.Time) int32 {
-	if b.disabled() != "" {
+	if b.disabledReason() != "" {
 		return 0
 	}
 	limit, _ := b.maxReplacements()

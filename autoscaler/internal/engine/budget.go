@@ -17,7 +17,7 @@ const unlimited = math.MaxInt32
 // budgetSize returns how many of some machines a budget allows to remove at a time. An invalid one allows none.
 func budgetSize(now time.Time, s *scope.Scope, budget configv1alpha1.DisruptionBudget, machines int) int32 {
 	if budget.Schedule != "" {
-		schedule, valid := scheduleOf(budget)
+		schedule, valid := parseSchedule(budget)
 		if !valid {
 			return 0
 		}
@@ -31,7 +31,7 @@ func budgetSize(now time.Time, s *scope.Scope, budget configv1alpha1.DisruptionB
 	return int32(max(n, 0))
 }
 
-func scheduleOf(budget configv1alpha1.DisruptionBudget) (_ cron.Schedule, valid bool) {
+func parseSchedule(budget configv1alpha1.DisruptionBudget) (_ cron.Schedule, valid bool) {
 	schedule, err := cron.ParseStandard(budget.Schedule)
 	return schedule, err == nil && budget.Duration != nil
 }
@@ -39,10 +39,10 @@ func scheduleOf(budget configv1alpha1.DisruptionBudget) (_ cron.Schedule, valid 
 // mergeTime is how long the drains of a merge may take.
 const mergeTime = 30 * time.Minute
 
-// endsMerges reports whether a scheduled budget of 0 begins too soon for a merge, whose new nodes would then stay empty. That is so in the
+// blocksMergesSoon reports whether a scheduled budget of 0 begins too soon for a merge, whose new nodes would then stay empty. That is so in the
 // last mergeTime before it, or in the second half of a shorter window.
-func endsMerges(now time.Time, budget configv1alpha1.DisruptionBudget) bool {
-	schedule, valid := scheduleOf(budget)
+func blocksMergesSoon(now time.Time, budget configv1alpha1.DisruptionBudget) bool {
+	schedule, valid := parseSchedule(budget)
 	if size, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, 1, true); !valid || size > 0 {
 		return false
 	}

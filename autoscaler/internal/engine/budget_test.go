@@ -46,7 +46,7 @@ func TestBudget(t *testing.T) {
 				c.machines.Add(m)
 			}
 			c.reclaims.all = []*instruction{{Want: 1}}
-			if got, changes := c.brakes.budget(test.now, surplusRemoval), c.QueueEntry.Deadline; got != test.want || !changes.Equal(test.changes) {
+			if got, changes := c.brakes.allowedByBudgets(test.now, surplusRemoval), c.QueueEntry.Deadline; got != test.want || !changes.Equal(test.changes) {
 				t.Errorf("got %d until %s, want %d until %s", got, changes, test.want, test.changes)
 			}
 		})
@@ -70,7 +70,7 @@ func TestMergesEndBeforeABudgetOfZero(t *testing.T) {
 		hourly := configv1alpha1.DisruptionBudget{
 			Nodes: intstr.FromInt32(test.nodes), Schedule: "0 * * * *", Duration: &metav1.Duration{Duration: test.duration},
 		}
-		if got := endsMerges(time.Date(2026, 4, 14, 10, test.minute, 0, 0, time.UTC), hourly); got != test.want {
+		if got := blocksMergesSoon(time.Date(2026, 4, 14, 10, test.minute, 0, 0, time.UTC), hourly); got != test.want {
 			t.Errorf("%s: got %t", test.rule, got)
 		}
 	}

@@ -10,14 +10,14 @@ import (
 // claims are the machines that other clusters give up for one cluster.
 type claims struct {
 	claimant string
-	// here are the instructions to clusters of this replica, and elsewhere the machines that it claims from those of other replicas.
-	here      []claimed
-	elsewhere []plan.Occupied
+	// local are the instructions to clusters of this replica, and elsewhere the machines that it claims from those of other replicas.
+	local  []reclaimRef
+	remote []plan.Occupied
 }
 
-type claimed struct{ cluster, reclaim string }
+type reclaimRef struct{ cluster, reclaim string }
 
-// drains reports whether a machine is being drained for the claimant.
-func (c *claims) drains(m *machine.Machine) bool {
-	return m.State == machine.Reclaiming && slices.Contains(c.here, claimed{cluster: m.Cluster, reclaim: m.Reclaim})
+// isDraining reports whether a machine is being drained for the claimant.
+func (c *claims) isDraining(m *machine.Machine) bool {
+	return m.State == machine.Reclaiming && slices.Contains(c.local, reclaimRef{cluster: m.Cluster, reclaim: m.Reclaim})
 }

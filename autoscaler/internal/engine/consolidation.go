@@ -11,23 +11,23 @@ import (
 )
 
 const (
-	// reviewPeriod is the least time between two searches for savings, unless twice consolidationDelay is less. mergePeriod is that for merges.
-	reviewPeriod = time.Minute
+	// searchPeriod is the least time between two searches for savings, unless twice consolidationDelay is less. mergePeriod is that for merges.
+	searchPeriod = time.Minute
 	mergePeriod  = 10 * time.Minute
 	// A cluster grows from when growthShare of its machines are new, and at least fewestNew, until restShare are. Savings wait meanwhile, for at
 	// most longestGrowth: pods move only once, so an early merge would leave out the later machines for good.
-	growthShare   = 0.1
-	restShare     = 0.02
-	fewestNew     = 3
-	longestGrowth = 15 * time.Minute
+	growthStartShare = 0.1
+	growthEndShare   = 0.02
+	minNewMachines   = 3
+	maxGrowthWait    = 15 * time.Minute
 )
 
 // consolidationSchedule decides when the plans of a cluster search for savings, and when they may move pods.
 type consolidationSchedule struct {
 	*scope.Scope
 	brakes *brakes
-	// reviewedAt and mergedAt are the times of the last search, and of the last one for merges that found none.
-	reviewedAt, mergedAt time.Time
+	// searchedAt and mergedAt are the times of the last search, and of the last one for merges that found none.
+	searchedAt, mergeSearchedAt time.Time
 	// wastefulSince is since when moving pods would save enough; zero: it would not.
 	wastefulSince time.Time
 	// needsSurvey: the last search that was due needed one.
@@ -41,34 +41,34 @@ type consolidationSchedule struct {
 // describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
 func (r *consolidationSchedule) describe(now time.Time, in *plan.Cluster, wait bool) {
 	wasteful := !r.wastefulSince.IsZero()
-	grows := r.followGrowth(now, in)
+	grows := r.waitsForGrowth(now, in)
 	in.Consolidate = wasteful && !in.Held && !wait && !grows && !r.RequeueIfBefore(now, r.wastefulSince.Add(r.Policy.ConsolidationDelay))
-	if moves := r.brakes.budget(now, consolidation); moves != unlimited {
+	if moves := r.brakes.allowedByBudgets(now, consolidation); moves != unlimited {
 		in.Consolidate = in.Consolidate && moves > 0
 		in.MaxMoves = moves
 	}
 	in.Review = &plan.Review{EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep()}
 	in.Review.MaxLoads = r.throttle.Begin(in, IsLarge(in))
-	skip := !in.Consolidate && r.RequeueIfBefore(now, r.reviewedAt.Add(r.period()))
+	skip := !in.Consolidate && r.RequeueIfBefore(now, r.searchedAt.Add(r.period()))
 	if skip {
 		r.throttle.NotDue()
 	} else {
 		skip = r.RequeueIfBefore(now, r.throttle.WaitsUntil(now, in, r.Stock.Remaining(), r.QueueEntry.Woken))
 		in.Consolidate = in.Consolidate && !skip
 	}
-	mergeDue := wasteful || now.Sub(r.mergedAt) >= mergePeriod
-	closes := slices.ContainsFunc(r.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return endsMerges(now, b) })
+	mergeDue := wasteful || now.Sub(r.mergeSearchedAt) >= mergePeriod
+	closes := slices.ContainsFunc(r.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return blocksMergesSoon(now, b) })
 	in.Review.Skip = skip
 	in.Review.Merge = !skip && mergeDue && !grows && !closes
 }
 
-// yields reports whether a plan is made only for a step that can be taken later.
-func (r *consolidationSchedule) yields(now time.Time, in *plan.Cluster) bool {
+// mayYield reports whether a plan is made only for a step that can be taken later.
+func (r *consolidationSchedule) mayYield(now time.Time, in *plan.Cluster) bool {
 	return !in.Review.Skip && r.throttle.MayWait(now)
 }
 
 func (r *consolidationSchedule) period() time.Duration {
-	return max(min(reviewPeriod, 2*r.Policy.ConsolidationDelay), r.throttle.Pause())
+	return max(min(searchPeriod, 2*r.Policy.ConsolidationDelay), r.throttle.Pause())
 }
 
 // record takes the result of a plan.
@@ -83,12 +83,12 @@ func (r *consolidationSchedule) record(now time.Time, in *plan.Cluster, p *plan.
 	if !p.Reviewed {
 		return
 	}
-	r.reviewedAt = now
+	r.searchedAt = now
 	switch {
 	case !p.Wasteful || in.Consolidate:
 		r.wastefulSince = (time.Time{})
 		if in.Review.Merge {
-			r.mergedAt = now
+			r.mergeSearchedAt = now
 		}
 	case r.wastefulSince.IsZero():
 		r.wastefulSince = now
@@ -96,9 +96,9 @@ func (r *consolidationSchedule) record(now time.Time, in *plan.Cluster, p *plan.
 	}
 }
 
-// followGrowth updates growingSince, and reports whether savings wait. A machine is new until the scheduler has had time to fill it, unless it was
+// waitsForGrowth updates growingSince, and reports whether savings wait. A machine is new until the scheduler has had time to fill it, unless it was
 // launched for a saving or a trial.
-func (r *consolidationSchedule) followGrowth(now time.Time, in *plan.Cluster) bool {
+func (r *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) bool {
 	recent := 0
 	for i := range in.Machines {
 		if m := &in.Machines[i]; !m.Settled && !m.Reused && m.Allotment.Keeps == 0 && len(m.Trial) == 0 {
@@ -107,10 +107,10 @@ func (r *consolidationSchedule) followGrowth(now time.Time, in *plan.Cluster) bo
 	}
 	share := float64(recent) / float64(max(1, len(in.Machines)))
 	switch {
-	case share <= restShare:
+	case share <= growthEndShare:
 		r.growingSince = time.Time{}
-	case r.growingSince.IsZero() && recent >= fewestNew && share >= growthShare:
+	case r.growingSince.IsZero() && recent >= minNewMachines && share >= growthStartShare:
 		r.growingSince = now
 	}
-	return !r.growingSince.IsZero() && r.RequeueIfBefore(now, r.growingSince.Add(longestGrowth))
+	return !r.growingSince.IsZero() && r.RequeueIfBefore(now, r.growingSince.Add(maxGrowthWait))
 }

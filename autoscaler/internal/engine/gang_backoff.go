@@ -13,19 +13,19 @@ import (
 // gang would launch a part of its machines after each pause of the brake Refusal.
 type gangClaimBackoff struct {
 	*scope.Scope
-	// claiming: the last plan had claims.
-	claiming bool
+	// hadClaims: the last plan had claims.
+	hadClaims bool
 	// failures is how often in a row the claims for the needs in short were given up. They are not made again before retryAt.
-	failures int
-	short    []string
-	retryAt  time.Time
+	failures   int
+	shortNeeds []string
+	retryAt    time.Time
 }
 
 // maxClaimFailures bounds how often the pause is doubled: one minute becomes 32.
 const maxClaimFailures = 5
 
-// follow records a plan.
-func (a *gangClaimBackoff) follow(now time.Time, p *plan.Plan) {
+// update records a plan.
+func (a *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
 	var short []string
 	for _, v := range p.Verdicts {
 		if isShort(v) {
@@ -33,19 +33,19 @@ func (a *gangClaimBackoff) follow(now time.Time, p *plan.Plan) {
 		}
 	}
 	switch onlyGangs := len(p.Wants) > 0 && !slices.ContainsFunc(p.Wants, func(w plan.Want) bool { return w.AtOnce == 1 }); {
-	case !onlyGangs || !slices.Equal(short, a.short):
+	case !onlyGangs || !slices.Equal(short, a.shortNeeds):
 		if now.Before(a.retryAt) {
 			a.Wake(now)
 		}
 		a.failures = 0
 		a.retryAt = time.Time{}
-	case a.claiming && len(p.Claims) == 0:
+	case a.hadClaims && len(p.Claims) == 0:
 		a.failures = min(a.failures+1, maxClaimFailures)
 		a.retryAt = a.RequeueAfter(now, backoff.Doubled(a.Policy.KeptBackoff, a.failures, backoff.NoLimit))
 	}
-	a.claiming = len(p.Claims) > 0
-	a.short = short
+	a.hadClaims = len(p.Claims) > 0
+	a.shortNeeds = short
 }
 
-// paused reports whether the cluster may claim no machines now.
-func (a *gangClaimBackoff) paused(now time.Time) bool { return a.RequeueIfBefore(now, a.retryAt) }
+// isPaused reports whether the cluster may claim no machines now.
+func (a *gangClaimBackoff) isPaused(now time.Time) bool { return a.RequeueIfBefore(now, a.retryAt) }

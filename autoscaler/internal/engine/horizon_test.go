@@ -36,7 +36,7 @@ func TestHowLongASavingLasts(t *testing.T) {
 		m.Allotment.Pods = map[string]int32{"web": step.machine}
 		m.Retiring = &plan.Retiring{Fits: step.fits}
 		var in plan.Machine
-		o.follow(start.Add(step.at))
+		o.update(start.Add(step.at))
 		o.describe(start.Add(step.at), m, &in)
 		if in.SavingLasts != step.want {
 			t.Errorf("%s: %s, want %s", step.rule, in.SavingLasts, step.want)

@@ -17,8 +17,8 @@ func machinesIn(rows []plan.Occupied, at inventory.Pool) (n int32) {
 	return n
 }
 
-// inPools returns the rows with other names for their pools.
-func inPools(rows []plan.Occupied, name func(inventory.Pool) inventory.Pool) (out []plan.Occupied) {
+// renamePools returns the rows with other names for their pools.
+func renamePools(rows []plan.Occupied, name func(inventory.Pool) inventory.Pool) (out []plan.Occupied) {
 	for _, o := range rows {
 		at := name(inventory.Pool{Offering: o.Offering, Domain: o.Domain})
 		o.Offering = at.Offering

@@ -73,7 +73,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 	if c.Pending.Working || c.QueueEntry.Phase.Begun() {
 		return false
 	}
-	e.ownToForeign(now, c)
+	e.handOverToPeer(now, c)
 	if c.summary != nil {
 		c.dropSummary()
 	}

@@ -9,20 +9,20 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// carryOut carries out the plan for the input of begin.
-func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
+// applyPlan carries out the plan for the input of begin.
+func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	c.memory = p.Memory
 	c.consolidation.record(now, in, p)
 	if !c.Policy.DryRun {
-		c.launcher.allot(now, p)
+		c.launcher.storeAllotments(now, p)
 	}
 	c.setbacks.Add(now, p.Setbacks)
 	c.unmanagedPods.Explain(p.Verdicts)
 	c.devices.Explain(p.Verdicts)
 	p.Verdicts = c.deviceLearner.Explain(now, p.Verdicts)
-	c.groups.restrict(now, p)
+	c.groups.restrictReclaims(now, p)
 	c.verdicts.set(now, p.Verdicts)
-	c.gangBackoff.follow(now, p)
+	c.gangBackoff.update(now, p)
 	_, drains := c.unmanagedPods.LastDrain()
 	survey := p.NeedsStanding || c.consolidation.needsSurvey || c.replacer.needsSurvey() || c.setbacks.NeedsSurvey() || c.groups.needsSurvey ||
 		c.machines.Handover.NeedsSurvey(now, c.Scope) || drains || c.machines.NodeHealth.MissesNodes(now, c.machines.Sorted()) ||
@@ -30,29 +30,29 @@ func (c *cluster) carryOut(now time.Time, offerings []capacity.Offering, in *pla
 		c.machines.Count(func(m *machine.Machine) bool { return m.Unproven }) > 0
 	if !c.Policy.DryRun {
 		c.launcher.launch(now, offerings, c.expectedSizes, p)
-		c.machines.RecheckLaunches(c.current)
+		c.machines.RecheckLaunches(c.demandIsCurrent)
 		markPartial(c.demand, c.machines, p.Verdicts)
 		c.flapping.Remember(now, p.Verdicts)
-		if !c.brakes.stop(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
+		if !c.brakes.stops(surplusRemoval) && !c.launcher.cancel(now, p.Cancel) {
 			survey = true
 		}
 		c.reclaims.withdrawNeeded(now, in, p.Allotments)
 	}
 	c.demand.SetSurvey(now, survey)
-	if why := c.brakes.disabled(); why != "" {
+	if why := c.brakes.disabledReason(); why != "" {
 		c.reclaims.withdrawAll(now, why)
 		c.surplus.track(now, nil)
 		c.retiring.set(now, nil)
 		return
 	}
 	c.retiring.set(now, p.Retiring)
-	if !c.brakes.stop(surplusRemoval) {
+	if !c.brakes.stops(surplusRemoval) {
 		c.surplus.reclaim(now, p)
 	} else if c.demand.Reported { // the surplus gets older, and drains in progress continue
 		c.surplus.track(now, p.Withheld)
 	}
 	c.reclaims.update(now)
-	c.replacer.instruct(now)
+	c.replacer.requestDrains(now)
 	c.terminateDrained(now)
 	c.reclaims.update(now)
 }
@@ -61,7 +61,7 @@ func (c *cluster) terminateDrained(now time.Time) {
 	for _, m := range c.machines.Sorted() {
 		switch {
 		case m.State != machine.Reclaiming || !m.Drained:
-		case c.brakes.stop(removalOf(m.Cause)):
+		case c.brakes.stops(removalOf(m.Cause)):
 			m.Delay(now)
 		default:
 			c.machines.Terminate(now, m, "drained")
@@ -78,9 +78,9 @@ func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering,
 		return
 	}
 	part := *p
-	part.Launches = affordable(p.Launches, in.Needs, c.Stock.Source, c.reservations.launchable)
+	part.Launches = affordableLaunches(p.Launches, in.Needs, c.Stock.Source, c.reservations.launchable)
 	c.launcher.launch(now, offerings, c.expectedSizes, &part)
-	if !c.current { // only a whole plan confirms a launch
+	if !c.demandIsCurrent { // only a whole plan confirms a launch
 		c.machines.RecheckLaunches(false)
 	}
 }

@@ -27,18 +27,18 @@ func (c *cluster) awaitsHandover(now time.Time) bool {
 	return until.After(now)
 }
 
-// begin applies the rules that depend only on time, and returns the input for the planner.
-func (c *cluster) begin(now time.Time) *plan.Cluster {
-	c.QueueEntry.Slack = c.slack()
+// buildPlanInput applies the rules that depend only on time, and returns the input for the planner.
+func (c *cluster) buildPlanInput(now time.Time) *plan.Cluster {
+	c.QueueEntry.Slack = c.timerSlack()
 	planned := c.demand.TakePlanned()
 	c.retiring.rememberSpreads(now, planned, c.demand.Needs)
 	c.setbacks.Inherit(planned)
-	carryPlans(planned, c.demand.Last.Needs, c.machines)
+	migrateAllotments(planned, c.demand.Last.Needs, c.machines)
 	if c.demand.FallsSilent(now) {
-		c.replacer.cancel("the cluster is silent")
+		c.replacer.cancelAll("the cluster is silent")
 	}
-	c.current = c.demand.Reported && !c.demand.Silent
-	if c.current {
+	c.demandIsCurrent = c.demand.Reported && !c.demand.Silent
+	if c.demandIsCurrent {
 		c.machines.DropStalePlans(now)
 	}
 	c.groups.update(now)
@@ -56,11 +56,11 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	c.flapping.Expire(now)
 	c.idleRetention.Expire(now)
 	c.brakes.updateHold(now)
-	c.brakes.noteStopping(now)
+	c.brakes.updateStoppingSince(now)
 	c.replacer.start(now)
 
-	in := &plan.Cluster{ID: c.ID, Held: c.brakes.held != "", HeldReason: c.brakes.held,
-		Closed: c.machines.Backoffs.Closed(now), Limits: limits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.Current(now),
+	in := &plan.Cluster{ID: c.ID, Held: c.brakes.holdReason != "", HeldReason: c.brakes.holdReason,
+		Closed: c.machines.Backoffs.Closed(now), Limits: remainingLimits(now, c.machines, c.demand.Last.Quotas), Setbacks: c.setbacks.Current(now),
 		ShortSince: c.verdicts.shortSince, NodeCost: c.Policy.NodeCostPerHour, PreferenceShare: c.Policy.PreferenceShare, SecondNode: c.Policy.SecondNode}
 	in.Memory = c.memory
 	in.Barred = c.Barred()
@@ -69,8 +69,8 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	in.Avoided = c.machines.Interruptions.Avoided(now)
 	c.machines.UnhealthyPools.Describe(now, in, c.machines.Sorted(), c.machines.Backoffs)
 	in.Allocatable, in.Labels = c.machines.Corrections.ForPlan(c.demand.Last)
-	c.horizon.follow(now)
-	c.horizon.trend.noteUnmovable(c.demand.Last.Standing, c.demand.Needs)
+	c.horizon.update(now)
+	c.horizon.trend.markUnmovable(c.demand.Last.Standing, c.demand.Needs)
 	in.Growth = c.horizon.trend.growth()
 	share := c.ShareOf(c.ID)
 	in.Weight = share.Weight
@@ -97,8 +97,8 @@ func (c *cluster) begin(now time.Time) *plan.Cluster {
 	return in
 }
 
-// slack returns PlanQueueEntry.Slack. It is 0 while there are pending pods, requests or headroom, or machines are to be drained.
-func (c *cluster) slack() time.Duration {
+// timerSlack returns PlanQueueEntry.Slack. It is 0 while there are pending pods, requests or headroom, or machines are to be drained.
+func (c *cluster) timerSlack() time.Duration {
 	delay := rollups.RoutineDelay(len(c.machines.ByID))
 	departs := func(m *machine.Machine) bool { return m.Leaving() || m.Allotment.Leaving }
 	if delay == 0 || !c.demand.LocatesAll() || len(c.reclaims.all) > 0 || slices.ContainsFunc(c.machines.Sorted(), departs) {
@@ -123,7 +123,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 		next := plan.Machine{ID: m.ID, Offering: m.Offering, Domain: m.Domain, State: state, Labels: m.KnownLabels(),
 			Allocatable: c.machines.Corrections.PlannedSize(m), Taints: m.Taints, Cost: m.Cost, Allotment: m.Allotment, Trial: m.Trial,
 			Settled: m.State == machine.Reclaiming, Unschedulable: c.machines.NodeHealth.Unschedulable(now, m)}
-		c.horizon.noteKeeps(m)
+		c.horizon.recordKeeps(m)
 		if m.State == machine.Active {
 			next.Settled, next.Reused = c.demand.Settling(now, m, untried[m])
 			next.ReclaimRefused = c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil) || c.machines.NodeHealth.Dead(now, m)

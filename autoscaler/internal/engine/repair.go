@@ -43,27 +43,27 @@ func (s *repairs) run(now time.Time) {
 	}
 	s.outage = len(unready) > limit
 	s.held = s.outage
-	running := s.machines.Count(func(m *machine.Machine) bool { return beingRepaired(now, s.Scope, m) })
+	running := s.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, s.Scope, m) })
 	for _, m := range unready {
 		allowed := !s.outage
-		if s.outlastsHold(now, m) {
+		if s.outageHoldIsOver(now, m) {
 			s.held = true
 			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
 			allowed = anyReady && running == 0 && !s.RequeueIfBefore(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
 		}
 		allowed = allowed && s.brakes.groups.allowsRepair(now, m.NodeGroup)
-		if allowed && running < limit && !s.brakes.stop(repair) && s.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
+		if allowed && running < limit && !s.brakes.stops(repair) && s.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
 	}
 }
 
-// outlastsHold records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,
+// outageHoldIsOver records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,
 // so that an earlier release can read the record.
-func (s *repairs) outlastsHold(now time.Time, m *machine.Machine) bool {
+func (s *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
 	switch {
-	case s.brakes.disabled() != "":
+	case s.brakes.disabledReason() != "":
 		s.machines.EndOutage(m)
 	case s.outage && m.Downtime.Get().OutageSince.IsZero():
 		m.Downtime.Edit().OutageSince = m.Downtime.Get().UnreadySince

@@ -21,11 +21,11 @@ func (s replacer) forcedAt(m *machine.Machine) time.Time {
 	return at
 }
 
-// instruct asks the cluster to drain the machines that are replaced or interrupted. It does so once their pods have another place, and for an
+// requestDrains asks the cluster to drain the machines that are replaced or interrupted. It does so once their pods have another place, and for an
 // interrupted machine in any case before it ends.
-func (s replacer) instruct(now time.Time) {
+func (s replacer) requestDrains(now time.Time) {
 	for _, m := range s.machines.Sorted() {
-		s.force(now, m)
+		s.terminateIfBlocked(now, m)
 		want := removalOf(m.Cause)
 		reason := m.ReplacedText()
 		switch {
@@ -38,7 +38,7 @@ func (s replacer) instruct(now time.Time) {
 		case isRenewed(m):
 			want = renewal
 		}
-		if reason == "" || !m.Up() || m.Drained || s.brakes.stop(want) {
+		if reason == "" || !m.Up() || m.Drained || s.brakes.stops(want) {
 			continue
 		}
 		// The cluster has refused the drain while the new machines were missing.
@@ -50,7 +50,7 @@ func (s replacer) instruct(now time.Time) {
 			s.reclaims.withdraw(now, m, "it may end before the drain does")
 		}
 		switch r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); {
-		case r == nil && m.State == machine.Active && !s.reclaims.kept(now, want, m):
+		case r == nil && m.State == machine.Active && !s.reclaims.isRefused(now, want, m):
 			s.reclaims.add(&instruction{Removal: want, Reason: reason, pool: m.Pool(), Machine: m.ID, Want: 1}, m.ID)
 		case r != nil && r.Removal != want && !r.Forced: // a restart begins the notice time again
 			r.Removal = want

@@ -19,7 +19,7 @@ import (
 // postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other
 // clusters must not give up machines for that. Prepaid machines are renewed instead. It reports whether it has cancelled any.
 func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
-	if s.renewals.finish(verdicts) {
+	if s.renewals.closeGaps(verdicts) {
 		s.Wake(now)
 	}
 	if s.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
@@ -51,16 +51,16 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 		for id, n := range pods {
 			homeless[id] -= n
 		}
-		s.keep(m, "there is no other place for its pods")
+		s.cancel(m, "there is no other place for its pods")
 		m.Pauses.Edit().PostponedAt = now
 		cancelled = true
 	}
 	return cancelled
 }
 
-// triedAnywayAfter is how long after a machine became due, or was refused, the cluster is asked although the plan narrows a spread.
+// maxNarrowingWait is how long after a machine became due, or was refused, the cluster is asked although the plan narrows a spread.
 // Pods on static nodes may keep it, and the autoscaler does not know those.
-const triedAnywayAfter = 24 * time.Hour
+const maxNarrowingWait = 24 * time.Hour
 
 // postponeNarrowing cancels the replacements for which the plan would launch in vain: the cluster refuses a drain that leaves pods with a
 // spread in fewer zones. It reports whether it has cancelled any.
@@ -70,11 +70,11 @@ func (s replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool
 	}
 	for _, m := range s.machines.Sorted() {
 		waitsSince := timeutil.Latest(m.DueState.Get().DueSince, m.Pauses.Get().DoNotMoveUntil)
-		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted || now.Sub(waitsSince) >= triedAnywayAfter {
+		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted || now.Sub(waitsSince) >= maxNarrowingWait {
 			continue
 		}
 		if s.demand.NeedOf(s.demand.Last.Standing[m.ID], func(n *capacity.Need) bool { return s.losesZone(n, zoneOf(m), p) }) != nil {
-			s.keep(m, "no other place keeps the zones of its pods")
+			s.cancel(m, "no other place keeps the zones of its pods")
 			m.Pauses.Edit().PostponedAt = now
 			cancelled = true
 		}

@@ -17,13 +17,13 @@ func (s replacer) start(now time.Time) {
 	withoutRoom := s.daemons.Due(now)
 	var expired []*machine.Machine
 	for _, m := range s.machines.Sorted() {
-		s.reconsider(m)
+		s.cancelIfObsolete(m)
 		_, lacksRoom := withoutRoom[m]
-		s.examine(now, m, lacksRoom)
+		s.updateDueState(now, m, lacksRoom)
 		if !m.Due() || m.DueState.Get().Held || m.Leaving() {
 			continue
 		}
-		if m.State == machine.Reclaiming && !m.WasEmpty && s.brakes.everAllow(now, m) {
+		if m.State == machine.Reclaiming && !m.WasEmpty && s.brakes.mayEverReplace(now, m) {
 			m.Replaced = m.DueState.Get().DueFor // so new demand does not end its drain
 			s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 		}
@@ -38,19 +38,19 @@ func (s replacer) start(now time.Time) {
 	}
 	// Closed machines come first, and those that were tried in vain last. Of the others, empty ones come first.
 	groups := s.brakes.groups
-	noStock := s.brakes.noStock(now, replacement)
+	noStock := s.brakes.groupsWithoutStock(now, replacement)
 	slices.SortStableFunc(expired, func(a, b *machine.Machine) int {
 		ofA := a.Pauses.Get()
 		ofB := b.Pauses.Get()
 		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), ofA.PostponedAt.Compare(ofB.PostponedAt), cmp.Compare(ofA.Refusals, ofB.Refusals),
-			capacity.CompareBools(groups.empty(b), groups.empty(a)))
+			capacity.CompareBools(groups.isEmpty(b), groups.isEmpty(a)))
 	})
-	allowed := s.brakes.allow(now, replacement)
-	budget := groups.budgets(now)
+	allowed := s.brakes.allowed(now, replacement)
+	budget := groups.cachedBudgets(now)
 	started := map[*provider.NodeGroup]int32{}
-	drains := s.brakes.defaultBudget(now)
+	drains := s.brakes.allowedByDefaultBudget(now)
 	for _, m := range expired {
-		forEmpty := min(groups.queued[m.GroupName()], budget(m, capacity.RemovalSurplus))
+		forEmpty := min(groups.queuedEmpty[m.GroupName()], budget(m, capacity.RemovalSurplus))
 		if allowed == 0 || started[m.NodeGroup]+forEmpty >= budget(m, replacement.Cause) || noStock[m.GroupName()] || s.renewals.delays(m) {
 			continue
 		}
@@ -72,15 +72,15 @@ func (s replacer) start(now time.Time) {
 	}
 }
 
-// reconsider cancels a replacement whose drain has not started, if its reason is gone or pods forbid it now.
-func (s replacer) reconsider(m *machine.Machine) {
+// cancelIfObsolete cancels a replacement whose drain has not started, if its reason is gone or pods forbid it now.
+func (s replacer) cancelIfObsolete(m *machine.Machine) {
 	switch kind := m.Replaced.Kind; {
 	case !m.AwaitsReplacement():
 	case kind == machine.ReplacedNoRoom && s.demand.Reported && !s.daemons.WaitFor(m):
-		s.keep(m, "no pod of a DaemonSet waits for room on it")
+		s.cancel(m, "no pod of a DaemonSet waits for room on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":
-		s.keep(m, "it is no longer outdated")
+		s.cancel(m, "it is no longer outdated")
 	case s.heldByPods(m, kind):
-		s.keep(m, "it has protected pods")
+		s.cancel(m, "it has protected pods")
 	}
 }

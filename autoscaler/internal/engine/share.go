@@ -36,8 +36,8 @@ type clusterShare struct {
 	ShortSince time.Time   `json:"shortSince,omitzero"`
 }
 
-// staying counts the machines of a pool that are not known to be removed.
-func (s *clusterShare) staying(at inventory.Pool) int32 {
+// stayingMachines counts the machines of a pool that are not known to be removed.
+func (s *clusterShare) stayingMachines(at inventory.Pool) int32 {
 	ending := slices.DeleteFunc(slices.Clone(s.Offers), func(o plan.Occupied) bool { return o.Priority != machine.PriorityEnding })
 	n := machinesIn(s.Used, at) - machinesIn(ending, at)
 	for _, given := range s.Given {

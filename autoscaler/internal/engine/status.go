@@ -41,9 +41,9 @@ type Status struct {
 // Status returns the state of a known cluster.
 func (e Control) Status(id string) Status {
 	c := e.clusters[id]
-	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.held != "", Silent: c.demand.Silent,
-		Halted: c.halted != nil && !e.Summarized(id), Reclaims: c.reclaims.wanted(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
-		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.ids()), UnmatchedNodes: c.machines.NodeHealth.UnmatchedNodes(),
+	s := Status{Machines: map[machine.State]int{}, Pods: map[plan.VerdictState]int64{}, Held: c.brakes.holdReason != "", Silent: c.demand.Silent,
+		Halted: c.halted != nil && !e.Summarized(id), Reclaims: c.reclaims.totalToDrain(), Needs: c.devices.BoundNeeds(), Barred: c.Barred(),
+		RepairsHeld: c.replacer.repairs.held, Closed: len(c.replacer.closing.closedIDs()), UnmatchedNodes: c.machines.NodeHealth.UnmatchedNodes(),
 		UnusedNodes: c.unusedLaunches.Nodes(), Slowed: c.unusedLaunches.Slowed(c.demand.HeardAt), Unreachable: c.Unreachable}
 	if c.Stock != e.shared.Stock {
 		s.OwnOfferings = c.Stock.Remaining()

@@ -11,7 +11,7 @@ import (
 var errSummarized = errors.New("its state is not loaded yet")
 
 // TakesSummaries reports whether RestoreSummary may be used. A preemption has to know the pods of all clusters to choose its victims.
-func (e Control) TakesSummaries() bool { return len(e.clusters) == 0 && !e.preempts() }
+func (e Control) TakesSummaries() bool { return len(e.clusters) == 0 && !e.preemptionEnabled() }
 
 // RestoreSummary adds a cluster, and holds it until Restore gets its state. Meanwhile its machines use their stock, and no other
 // cluster adopts them.

@@ -15,8 +15,8 @@ import (
 // The managers of earlier releases ignored some rules of pods. After its upgrade, a manager reports these pods under other needs. A new plan
 // for them may take more nodes than they run on.
 
-// carryPlans gives the places of pods that a need has lost to new needs that differ from it only in those rules.
-func carryPlans(before, after []capacity.Need, s *lifecycle.Machines) {
+// migrateAllotments gives the places of pods that a need has lost to new needs that differ from it only in those rules.
+func migrateAllotments(before, after []capacity.Need, s *lifecycle.Machines) {
 	if len(before) == 0 {
 		return
 	}

@@ -16,14 +16,14 @@ import (
 
 // preemption moves stock between clusters: the cause Preempted. It also knows the clusters of other replicas. Its pools are sources.
 type preemption struct {
-	fleet *scope.Shared
-	own   map[string]*cluster
+	fleet       *scope.Shared
+	ownClusters map[string]*cluster
 	// peers are the last shares of the other replicas, and foreign their clusters by ID.
 	peers        map[string]Share
 	peerClusters map[string]*peerCluster
 }
 
-func (p *preemption) preempts() bool {
+func (p *preemption) preemptionEnabled() bool {
 	return p.fleet.Policy.Preemption && !p.fleet.Policy.DryRun && !p.fleet.Policy.DisableReclaim
 }
 
@@ -50,8 +50,8 @@ func (v victim) occupied() plan.Occupied {
 // pods have a lower priority. Machines that are being launched are left out, as they may have pods before their cluster reports it.
 // So are those of a reservation.
 func (p *preemption) victims(now time.Time, c *claims, priority int32) (out []victim) {
-	for _, id := range slices.Sorted(maps.Keys(p.own)) {
-		out = append(out, victimsIn(now, p.own[id], c, priority)...)
+	for _, id := range slices.Sorted(maps.Keys(p.ownClusters)) {
+		out = append(out, victimsIn(now, p.ownClusters[id], c, priority)...)
 	}
 	return out
 }
@@ -60,12 +60,12 @@ func victimsIn(now time.Time, v *cluster, c *claims, priority int32) (out []vict
 	if v.Unreachable { // not even those that are terminated become free
 		return nil
 	}
-	spared := v.ID == c.claimant || v.halted != nil || v.brakes.stop(preempted)
+	spared := v.ID == c.claimant || v.halted != nil || v.brakes.stops(preemptedRemoval)
 	for _, m := range v.machines.Sorted() {
 		switch {
-		case m.State == machine.Terminating, c.drains(m):
+		case m.State == machine.Terminating, c.isDraining(m):
 			out = append(out, victim{cluster: v, machine: m, priority: machine.PriorityEnding})
-		case spared || m.Leaving() || m.Reserved() || v.reclaims.kept(now, preempted, m):
+		case spared || m.Leaving() || m.Reserved() || v.reclaims.isRefused(now, preemptedRemoval, m):
 		case m.State == machine.Requested || m.State == machine.Active:
 			if p := v.demand.Priority(m); p < priority {
 				out = append(out, victim{cluster: v, machine: m, priority: p})
@@ -90,23 +90,23 @@ func (c *claims) preempt(now time.Time, victim victim, owed bool) bool {
 	if owed {
 		reason = owedReason
 	}
-	if v.brakes.rate(now, preempted) == 0 ||
-		(m.State != machine.Requested && min(v.brakes.allow(now, preempted), v.groups.budget(now, m.NodeGroup, preempted.Cause)) == 0) {
+	if v.brakes.allowedByRate(now, preemptedRemoval) == 0 ||
+		(m.State != machine.Requested && min(v.brakes.allowed(now, preemptedRemoval), v.groups.remainingBudget(now, m.NodeGroup, preemptedRemoval.Cause)) == 0) {
 		return false
 	}
-	v.brakes.started(now, preempted, 1)
+	v.brakes.recordStart(now, preemptedRemoval, 1)
 	if m.State == machine.Requested {
-		v.verdicts.lost(m, preempted.Cause, owed)
+		v.verdicts.recordRemoval(m, preemptedRemoval.Cause, owed)
 		v.machines.Terminate(now, m, reason)
 		return true
 	}
 	r := v.reclaims.find(func(r *instruction) bool {
-		return r.Below == below && r.owed == owed && r.pool == m.Pool() && slices.Contains(c.here, claimed{cluster: v.ID, reclaim: r.ID})
+		return r.Below == below && r.owed == owed && r.pool == m.Pool() && slices.Contains(c.local, reclaimRef{cluster: v.ID, reclaim: r.ID})
 	})
 	if r == nil {
-		r = &instruction{Removal: preempted, Reason: reason, pool: m.Pool(), Below: below, owed: owed}
+		r = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), Below: below, owed: owed}
 		v.reclaims.add(r, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
-		c.here = append(c.here, claimed{cluster: v.ID, reclaim: r.ID})
+		c.local = append(c.local, reclaimRef{cluster: v.ID, reclaim: r.ID})
 	}
 	r.Want++
 	return true
