@@ -1,11 +1,10 @@
 package engine
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -16,16 +15,21 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-func staysOf(feed *fleetpb.FeedState) string {
-	var rows []string
+// stay is a row of FeedState.Staying.
+type stay struct {
+	Machine, Reason, Message string
+	Until                    time.Time
+}
+
+func staysOf(feed *fleetpb.FeedState) (stays []stay) {
 	for _, row := range feed.GetStaying() {
-		text := strings.TrimSpace(fmt.Sprint(row.Id, " ", row.Reason, " ", row.Message))
+		s := stay{Machine: row.Id, Reason: row.Reason, Message: row.Message}
 		if row.Until != nil {
-			text += " " + row.Until.AsTime().Sub(epoch).String()
+			s.Until = row.Until.AsTime()
 		}
-		rows = append(rows, text)
+		stays = append(stays, s)
 	}
-	return strings.Join(rows, "; ")
+	return stays
 }
 
 // emptying returns a plan that needs none of the machines.
@@ -47,27 +51,31 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 		rule   string
 		plan   plan.Plan
 		change func(*scripted)
-		want   string
+		want   []stay
 	}{
-		{"machines that are needed have no entry", plan.Plan{}, budget(0), ""},
-		{"nor has one that the cluster is asked to drain", emptying("a"), budget(1), ""},
-		{"the delay", emptying("b"), func(s *scripted) { s.shared.Policy.ConsolidationDelay = time.Minute }, "b Delay 1m0s"},
-		{"the rate", emptying("a", "b"), func(s *scripted) { s.shared.Policy.MaxReclaimsPerMinute = 1 }, "b Rate"},
-		{"the budget", emptying("a", "b"), budget(1), "b Budget"},
-		{"the budget also keeps a machine with pods", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}}, budget(0), "a Budget"},
+		{"machines that are needed have no entry", plan.Plan{}, budget(0), nil},
+		{"nor has one that the cluster is asked to drain", emptying("a"), budget(1), nil},
+		{"the delay", emptying("b"), func(s *scripted) { s.shared.Policy.ConsolidationDelay = time.Minute },
+			[]stay{{Machine: "b", Reason: "Delay", Until: epoch.Add(time.Minute)}}},
+		{"the rate", emptying("a", "b"), func(s *scripted) { s.shared.Policy.MaxReclaimsPerMinute = 1 },
+			[]stay{{Machine: "b", Reason: "Rate"}}},
+		{"the budget", emptying("a", "b"), budget(1), []stay{{Machine: "b", Reason: "Budget"}}},
+		{"the budget also keeps a machine with pods", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}}, budget(0),
+			[]stay{{Machine: "a", Reason: "Budget"}}},
 		{"all machines show that reclaims are disabled", emptying("a"), func(s *scripted) { s.shared.Policy.DisableReclaim = true },
-			"a Disabled reclaim is disabled; b Disabled reclaim is disabled"},
+			[]stay{{Machine: "a", Reason: "Disabled", Message: "reclaim is disabled"}, {Machine: "b", Reason: "Disabled", Message: "reclaim is disabled"}}},
 		{"only those that it keeps show a hold", plan.Plan{Retiring: []plan.Retiring{{Machine: "a"}}},
-			func(s *scripted) { s.clusters["east"].demand.Block(epoch, "planning failed") }, "a Hold planning failed"},
+			func(s *scripted) { s.clusters["east"].demand.Block(epoch, "planning failed") },
+			[]stay{{Machine: "a", Reason: "Hold", Message: "planning failed"}}},
 		{"a refusal", plan.Plan{}, func(s *scripted) {
 			s.clusters["east"].machines.ByID["b"].Pauses.Edit().DoNotMoveUntil = epoch.Add(time.Hour)
-		}, "b Refusal 1h0m0s"},
+		}, []stay{{Machine: "b", Reason: "Refusal", Until: epoch.Add(time.Hour)}}},
 		{"a consolidation that waits", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Leaving: true}}}, func(*scripted) {},
-			"a Leaving cause Consolidated"},
+			[]stay{{Machine: "a", Reason: "Leaving", Message: "cause Consolidated"}}},
 		{"headroom", plan.Plan{Allotments: map[string]plan.Allotment{"a": {Pods: map[string]int32{"web": 1}}, "b": {Pods: map[string]int32{"spare": 1}}}},
 			func(s *scripted) {
 				s.needs = []capacity.Need{{ID: "spare", Count: 1, Headroom: 1}, {ID: "web", Count: 1}}
-			}, "b Headroom"},
+			}, []stay{{Machine: "b", Reason: "Headroom"}}},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
 			policy := testPolicy()
@@ -75,11 +83,11 @@ func TestTheFeedSaysWhyMachinesStay(t *testing.T) {
 			s := newScripted(policy)
 			s.plan = c.plan
 			c.change(s)
-			if got := staysOf(s.pass(epoch)); got != c.want {
-				t.Errorf("got %q, want %q", got, c.want)
+			if diff := cmp.Diff(c.want, staysOf(s.pass(epoch))); diff != "" {
+				t.Errorf("staying machines (-want +got):\n%s", diff)
 			}
-			if feed := s.pass(epoch.Add(time.Second)); feed != nil && (c.plan.Reclaims == nil || staysOf(feed) != c.want) {
-				t.Errorf("the same plan publishes another feed, with %q", staysOf(feed))
+			if feed := s.pass(epoch.Add(time.Second)); feed != nil && (c.plan.Reclaims == nil || !cmp.Equal(c.want, staysOf(feed))) {
+				t.Errorf("the same plan publishes another feed, with %+v", staysOf(feed))
 			}
 		})
 	}
@@ -93,8 +101,12 @@ func TestAnEmptyMachineKeepsItsTime(t *testing.T) {
 	s.plan = emptying("b")
 	s.pass(epoch)
 	s.plan = emptying("a", "b")
-	if got, want := staysOf(s.pass(epoch.Add(10*time.Second))), "a Delay 1m10s; b Delay 1m0s"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+	want := []stay{
+		{Machine: "a", Reason: "Delay", Until: epoch.Add(70 * time.Second)},
+		{Machine: "b", Reason: "Delay", Until: epoch.Add(time.Minute)},
+	}
+	if diff := cmp.Diff(want, staysOf(s.pass(epoch.Add(10*time.Second)))); diff != "" {
+		t.Errorf("staying machines (-want +got):\n%s", diff)
 	}
 }
 
