@@ -11,121 +11,147 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// stockArbiter names the clusters that wait for free machines. Without it, the cluster that is planned first would get all of them: one with
-// few needs, or one of the replica that has freed them. Its pools are sources.
+// stockArbiter tells the planner which clusters wait for free machines, so that each plan leaves them their share. Without it, the cluster that is
+// planned first would get all free machines. That is usually a cluster with few needs, or a cluster of the replica that has freed the machines.
+//
+// All pools in this file are sources: the names that all clusters use for a stock. See inventory.Usage.Source.
 type stockArbiter struct {
 	fleet        *scope.Shared
 	ownClusters  map[string]*cluster
 	peerClusters map[string]*peerCluster
-	// contended are the pools with free machines for which clusters wait.
+	// contended has an entry for each pool that has free machines and waiting clusters.
 	contended map[inventory.Pool]contendedStock
 }
 
-// contendedStock is the number of free machines of a pool, and until when the shares of waiting clusters are kept for them.
+// contendedStock describes the free machines of a pool for which clusters wait.
 type contendedStock struct {
-	free  int32
+	free int32
+	// until is the time until which each waiting cluster's share of the free machines is kept for it.
 	until time.Time
 }
 
 // shareHoldTime is how long a cluster has to use its share of machines that have become free. It is enough for two exchanges between replicas
-// and a large plan. After it others get the machines, as a want is only an estimate.
+// and one large plan. After this time, other clusters may take the machines, because a want is only an estimate.
 const shareHoldTime = 15 * time.Second
 
-// rivals returns the clusters whose shares of the free machines a plan has to leave. Their pools have the names that they have in offered.
-func (s *stockArbiter) rivals(now time.Time, offered *inventory.Stock) (out []plan.Rival) {
-	last := s.contended
+// rivals returns the waiting clusters for which a plan has to leave a share of the free machines. The result uses the
+// pool names of the given stock.
+func (s *stockArbiter) rivals(now time.Time, offered *inventory.Stock) (rivals []plan.Rival) {
+	previous := s.contended
 	s.contended = map[inventory.Pool]contendedStock{}
 	for _, r := range s.waitingRivals() {
-		at := inventory.Pool{Offering: r.Offering, Domain: r.Domain}
-		p := contendedStock{free: s.fleet.StockOf(r.ID).Free(at), until: last[at].until}
-		if p.free > last[at].free {
-			p.until = now.Add(shareHoldTime)
+		source := poolOfWant(r.Want)
+		stock := contendedStock{free: s.fleet.StockOf(r.ID).Free(source), until: previous[source].until}
+		if stock.free > previous[source].free {
+			stock.until = now.Add(shareHoldTime)
 		}
-		s.contended[at] = p
-		r.Collects = r.AtOnce > 1 && r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.StockOf(r.ID).Total(at))
+		s.contended[source] = stock
+		// A gang within its cluster's guarantee collects machines as they become free, without a time limit.
+		r.Collects = r.AtOnce > 1 && s.fitsGuarantee(r)
 		if r.Collects {
 			r.Machines = min(r.Machines, r.Guaranteed-r.Has)
 		}
-		if r.Collects || (r.AtOnce <= p.free && now.Before(p.until)) {
-			own := offered.PoolOf(at)
-			r.Offering = own.Offering
-			r.Domain = own.Domain
-			out = append(out, r)
+		shareIsHeld := r.AtOnce <= stock.free && now.Before(stock.until)
+		if r.Collects || shareIsHeld {
+			pool := offered.PoolOf(source)
+			r.Offering = pool.Offering
+			r.Domain = pool.Domain
+			rivals = append(rivals, r)
 		}
 	}
-	return out
+	return rivals
 }
 
-// owedToOthers returns the free machines that no dispatcher may reserve for a cluster: those that other clusters wait for and are guaranteed, or
-// have preempted.
+// fitsGuarantee reports whether a rival can get the smallest useful number of machines within its guarantee and the pool's total stock.
+func (s *stockArbiter) fitsGuarantee(r plan.Rival) bool {
+	total := s.fleet.StockOf(r.ID).Total(poolOfWant(r.Want))
+	return r.Has+r.AtOnce <= min(r.Guaranteed, total)
+}
+
+// owedToOthers returns how many free machines of each pool a dispatcher must not reserve for a cluster. Other clusters wait for these machines,
+// and either have a guarantee for them or have preempted them.
 func (s *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
-	type key struct {
+	type clusterPool struct {
 		cluster string
-		at      inventory.Pool
+		pool    inventory.Pool
 	}
-	each := map[key]int32{}
-	out := map[inventory.Pool]int32{}
+	owed := map[clusterPool]int32{}
 	for _, r := range s.waitingRivals() {
-		k := key{cluster: r.ID, at: inventory.Pool{Offering: r.Offering, Domain: r.Domain}}
-		if r.Has+r.AtOnce <= min(r.Guaranteed, s.fleet.StockOf(r.ID).Total(k.at)) {
-			each[k] = max(each[k], min(r.Machines, r.Guaranteed-r.Has))
+		key := clusterPool{cluster: r.ID, pool: poolOfWant(r.Want)}
+		if s.fitsGuarantee(r) {
+			owed[key] = max(owed[key], min(r.Machines, r.Guaranteed-r.Has))
 		}
-		if c := s.ownClusters[r.ID]; c != nil { // the claims of other replicas are subtracted from the stock already
-			each[k] = max(each[k], machinesIn(c.claims.remote, k.at))
-		}
-	}
-	for k, n := range each {
-		if k.cluster != cluster {
-			out[k.at] += n
+		// The claims of other replicas' clusters are already subtracted from the stock.
+		if c := s.ownClusters[r.ID]; c != nil {
+			owed[key] = max(owed[key], machinesIn(c.claims.remote, key.pool))
 		}
 	}
-	return out
+	byPool := map[inventory.Pool]int32{}
+	for key, machines := range owed {
+		if key.cluster != cluster {
+			byPool[key.pool] += machines
+		}
+	}
+	return byPool
 }
 
-// othersWant reports whether another cluster than this one waits for machines of a pool.
-func (s *stockArbiter) othersWant(cluster string, at inventory.Pool) bool {
-	at = s.fleet.Stock.Source(at)
-	inPool := func(w plan.Want) bool { return inventory.Pool{Offering: w.Offering, Domain: w.Domain} == at }
+// othersWant reports whether any cluster except the given one waits for machines of a pool.
+func (s *stockArbiter) othersWant(cluster string, pool inventory.Pool) bool {
+	source := s.fleet.Stock.Source(pool)
+	isForSource := func(w plan.Want) bool { return poolOfWant(w) == source }
 	for id := range s.fleet.PlanQueue.Short {
-		if c := s.ownClusters[id]; c != nil && id != cluster && slices.ContainsFunc(c.verdicts.wants, inPool) {
+		other := s.ownClusters[id]
+		if other == nil || id == cluster {
+			continue
+		}
+		if slices.ContainsFunc(other.verdicts.wants, isForSource) {
 			return true
 		}
 	}
-	for _, f := range s.peerClusters {
-		if slices.ContainsFunc(f.Wants, inPool) {
+	for _, peer := range s.peerClusters {
+		if slices.ContainsFunc(peer.Wants, isForSource) {
 			return true
 		}
 	}
 	return false
 }
 
-// wantsBySource names the sources in place of the pools, and adds up the wants for the same one.
-func wantsBySource(wants []plan.Want, usage *inventory.Usage) (out []plan.Want) {
+// wantsBySource replaces the pool of each want by its source, and adds up the wants with the same source and priority.
+func wantsBySource(wants []plan.Want, usage *inventory.Usage) (merged []plan.Want) {
 	positions := map[plan.Want]int{}
 	for _, w := range wants {
-		source := usage.Source(inventory.Pool{Offering: w.Offering, Domain: w.Domain})
+		source := usage.Source(poolOfWant(w))
 		w.Offering = source.Offering
 		w.Domain = source.Domain
 		key := plan.Want{Offering: w.Offering, Domain: w.Domain, Priority: w.Priority}
 		if i, known := positions[key]; known {
-			out[i].Machines += min(w.Machines, math.MaxInt32-out[i].Machines)
-			out[i].AtOnce = min(out[i].AtOnce, w.AtOnce)
+			merged[i].Machines += min(w.Machines, math.MaxInt32-merged[i].Machines) // the sum must not overflow
+			merged[i].AtOnce = min(merged[i].AtOnce, w.AtOnce)
 			continue
 		}
-		positions[key] = len(out)
-		out = append(out, w)
+		positions[key] = len(merged)
+		merged = append(merged, w)
 	}
-	return out
+	return merged
 }
 
-// waitingRivals returns the wants of all clusters for pools that have free machines.
-func (s *stockArbiter) waitingRivals() (out []plan.Rival) {
-	add := func(id string, since time.Time, wants []plan.Want, has func(inventory.Pool) int32) {
+// waitingRivals returns a rival for each want, of any replica's clusters, whose pool has free machines.
+func (s *stockArbiter) waitingRivals() (rivals []plan.Rival) {
+	add := func(id string, shortSince time.Time, wants []plan.Want, countMachines func(inventory.Pool) int32) {
 		for _, w := range wants {
-			if at := (inventory.Pool{Offering: w.Offering, Domain: w.Domain}); s.fleet.StockOf(id).Free(at) > 0 {
-				share := s.fleet.ShareOf(id)
-				out = append(out, plan.Rival{ID: id, Weight: share.Weight, Guaranteed: share.Guaranteed, ShortSince: since, Want: w, Has: has(at)})
+			pool := poolOfWant(w)
+			if s.fleet.StockOf(id).Free(pool) <= 0 {
+				continue
 			}
+			share := s.fleet.ShareOf(id)
+			rivals = append(rivals, plan.Rival{
+				ID:         id,
+				Weight:     share.Weight,
+				Guaranteed: share.Guaranteed,
+				ShortSince: shortSince,
+				Want:       w,
+				Has:        countMachines(pool),
+			})
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.fleet.PlanQueue.Short)) {
@@ -134,9 +160,10 @@ func (s *stockArbiter) waitingRivals() (out []plan.Rival) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.peerClusters)) {
-		f := s.peerClusters[id]
-		// What it claims is subtracted from the stock already.
-		add(id, f.ShortSince, f.Wants, func(at inventory.Pool) int32 { return f.stayingMachines(at) + machinesIn(f.Claims, at) })
+		peer := s.peerClusters[id]
+		// The machines that a peer claims are already subtracted from the stock, so they count as the peer's machines.
+		countMachines := func(pool inventory.Pool) int32 { return peer.stayingMachines(pool) + machinesIn(peer.Claims, pool) }
+		add(id, peer.ShortSince, peer.Wants, countMachines)
 	}
-	return out
+	return rivals
 }

@@ -11,23 +11,28 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// defaultBudget is the part of a cluster's machines with pods that are drained at a time, unless the user has said how many.
+// defaultBudget is the share of a cluster's machines with pods that may be drained at a time, if the user has configured no budget.
 var defaultBudget = intstr.FromString("10%")
 
-// hasDefaultBudget reports whether the default budget applies to the removal of a machine. Another replacement.maxNodes than its default
-// is the user's budget for replacements.
+// hasDefaultBudget reports whether the default budget applies to the removal of a machine. It applies to machines with pods for which the user
+// has configured no budget. For a replacement, a value of replacement.maxNodes other than the default counts as a configured budget.
 func (b *brakes) hasDefaultBudget(m *machine.Machine, r removal.Removal) bool {
-	configured := len(b.Policy.DisruptionBudgets) > 0 || (m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0) ||
-		(r.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget)
-	return !configured && b.demand.HasPods(m)
+	hasPolicyBudget := len(b.Policy.DisruptionBudgets) > 0
+	hasGroupBudget := m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0
+	hasReplacementBudget := r.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
+	if hasPolicyBudget || hasGroupBudget || hasReplacementBudget {
+		return false
+	}
+	return b.demand.HasPods(m)
 }
 
-// maySubstitute reports whether the cluster may drain a machine in place of a surplus one. That may be empty, and so outside the default budget.
+// maySubstitute reports whether the cluster may drain a machine in place of a surplus machine. It may not if the drain would evict pods under
+// the default budget, because the surplus machine may be empty and so exempt from that budget.
 func (b *brakes) maySubstitute(m *machine.Machine) bool {
 	return len(b.demand.Last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
 }
 
-// updateStoppingSince updates StoppingSince of all machines.
+// updateStoppingSince records, for each machine that is being drained, since when all its pods are evicted.
 func (b *brakes) updateStoppingSince(now time.Time) {
 	for _, m := range b.machines.Sorted() {
 		if m.State != machine.Reclaiming || b.demand.HasPods(m) {
@@ -38,8 +43,7 @@ func (b *brakes) updateStoppingSince(now time.Time) {
 	}
 }
 
-// allowedByDefaultBudget returns how many more machines with pods it allows to drain. The drain of a dead node disrupts nothing, and may never end.
-// Nor does one count whose pods have only been stopping for long.
+// allowedByDefaultBudget returns how many more machines with pods the default budget allows to drain.
 func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 	withPods := 0
 	draining := 0
@@ -47,9 +51,7 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 		if m.Up() && b.demand.HasPods(m) {
 			withPods++
 		}
-		drains := (m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained) || (m.AwaitsReplacement() && b.demand.HasPods(m))
-		lingers := drains && !m.StoppingSince.IsZero() && !b.RequeueIfBefore(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
-		if drains && !lingers && !m.Unready(now) {
+		if b.usesDefaultBudget(now, m) {
 			draining++
 		}
 	}
@@ -62,24 +64,42 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 	return int32(max(size-draining, 0))
 }
 
-// defaultStep returns for how many machines a saving has new nodes at a time: as many as the default budget drains, and at least
-// one for each of three zones. It is 0 if that budget applies to none.
+// usesDefaultBudget reports whether the drain of a machine counts against the default budget.
+func (b *brakes) usesDefaultBudget(now time.Time, m *machine.Machine) bool {
+	evictsPods := m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained
+	willEvictPods := m.AwaitsReplacement() && b.demand.HasPods(m)
+	if !evictsPods && !willEvictPods {
+		return false
+	}
+	// A drain no longer counts if its evicted pods have been stopping for a long time.
+	if !m.StoppingSince.IsZero() && !b.RequeueIfBefore(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline)) {
+		return false
+	}
+	// The drain of a Node that is not Ready disrupts nothing, and may never end.
+	return !m.Unready(now)
+}
+
+// defaultStep returns for how many machines at a time a consolidation may launch new nodes. That is the size of the default budget, but at
+// least 3. It returns 0, which means no limit, if the default budget applies to no machine.
 func (b *brakes) defaultStep() int32 {
-	const least = 3
+	const minStep = 3 // one machine for each of three zones
 	machines := b.machines.Count(func(m *machine.Machine) bool { return m.Up() && b.hasDefaultBudget(m, consolidation) })
 	if machines == 0 {
 		return 0
 	}
 	size, _ := intstr.GetScaledValueFromIntOrPercent(&defaultBudget, machines, true)
-	return int32(max(size, least))
+	return int32(max(size, minStep))
 }
 
-// mayEverReplace reports whether a machine may be replaced as soon as others have been.
+// mayEverReplace reports whether the budgets would allow replacing a machine if no other removal were in progress.
 func (b *brakes) mayEverReplace(now time.Time, m *machine.Machine) bool {
-	return b.replacementsAtOnce(now) > 0 && (m.NodeGroup == nil || b.groups.budgetSize(now, m.NodeGroup, replacement.Cause) > 0)
+	if b.replacementsAtOnce(now) <= 0 {
+		return false
+	}
+	return m.NodeGroup == nil || b.groups.budgetSize(now, m.NodeGroup, replacement.Cause) > 0
 }
 
-// replacementsAtOnce returns how many machines the policy allows to replace at a time, whatever is in progress.
+// replacementsAtOnce returns how many machines the policy allows to replace at a time. It does not subtract the removals in progress.
 func (b *brakes) replacementsAtOnce(now time.Time) int32 {
 	if b.disabledReason() != "" {
 		return 0

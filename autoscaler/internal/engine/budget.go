@@ -11,24 +11,27 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/scope"
 )
 
-// unlimited is how many machines a brake allows if it does not apply.
+// unlimited is the number of removals that a brake or a budget allows if it does not apply.
 const unlimited = math.MaxInt32
 
-// budgetSize returns how many of some machines a budget allows to remove at a time. An invalid one allows none.
-func budgetSize(now time.Time, s *scope.Scope, budget configv1alpha1.DisruptionBudget, machines int) int32 {
+// budgetSize returns how many machines a budget allows to remove at a time. A percentage refers to totalMachines. The result is
+// unlimited outside the budget's schedule, and 0 if the budget is invalid. The cluster is planned again when the budget starts or ends.
+func budgetSize(now time.Time, s *scope.Scope, budget configv1alpha1.DisruptionBudget, totalMachines int) int32 {
 	if budget.Schedule != "" {
 		schedule, valid := parseSchedule(budget)
 		if !valid {
 			return 0
 		}
 		s.RequeueIfBefore(now, schedule.Next(now.UTC()))
-		began := schedule.Next(now.UTC().Add(-budget.Duration.Duration))
-		if began.IsZero() || began.After(now) || !s.RequeueIfBefore(now, began.Add(budget.Duration.Duration)) {
+		start := schedule.Next(now.UTC().Add(-budget.Duration.Duration))
+		hasStarted := !start.IsZero() && !start.After(now)
+		isActive := hasStarted && s.RequeueIfBefore(now, start.Add(budget.Duration.Duration))
+		if !isActive {
 			return unlimited
 		}
 	}
-	n, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, machines, true)
-	return int32(max(n, 0))
+	size, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, totalMachines, true)
+	return int32(max(size, 0))
 }
 
 func parseSchedule(budget configv1alpha1.DisruptionBudget) (_ cron.Schedule, valid bool) {
@@ -39,18 +42,22 @@ func parseSchedule(budget configv1alpha1.DisruptionBudget) (_ cron.Schedule, val
 // mergeTime is how long the drains of a merge may take.
 const mergeTime = 30 * time.Minute
 
-// blocksMergesSoon reports whether a scheduled budget of 0 begins too soon for a merge, whose new nodes would then stay empty. That is so in the
-// last mergeTime before it, or in the second half of a shorter window.
+// blocksMergesSoon reports whether a scheduled budget of 0 starts too soon for a merge to finish. The new nodes of the merge would stay empty.
+//
+// That is the case during the last mergeTime before the budget starts. If the budget is inactive only for a short window, merges are
+// still allowed in the first half of that window.
 func blocksMergesSoon(now time.Time, budget configv1alpha1.DisruptionBudget) bool {
 	schedule, valid := parseSchedule(budget)
-	if size, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, 1, true); !valid || size > 0 {
+	size, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, 1, true)
+	if !valid || size > 0 {
 		return false
 	}
-	closes := schedule.Next(now.UTC())
-	left := closes.Sub(now)
-	if closes.IsZero() || left >= mergeTime {
+	nextStart := schedule.Next(now.UTC())
+	timeLeft := nextStart.Sub(now)
+	if nextStart.IsZero() || timeLeft >= mergeTime {
 		return false
 	}
-	// The window is in its first half if the budget was in force less than the same time ago.
-	return schedule.Next(now.UTC().Add(-left - budget.Duration.Duration)).After(now)
+	// The window is in its second half if the budget has been inactive for at least timeLeft.
+	inSecondHalf := schedule.Next(now.UTC().Add(-timeLeft - budget.Duration.Duration)).After(now)
+	return inSecondHalf
 }

@@ -7,14 +7,17 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// claims are the machines that other clusters give up for one cluster.
+// claims tracks the machines that other clusters give up for one cluster, which is called the claimant.
 type claims struct {
+	// claimant is the ID of the cluster that gets the machines.
 	claimant string
-	// local are the instructions to clusters of this replica, and elsewhere the machines that it claims from those of other replicas.
-	local  []reclaimRef
+	// local lists the drain instructions that clusters of this replica have got on behalf of the claimant.
+	local []reclaimRef
+	// remote lists the machines that the claimant asks for from clusters of other replicas.
 	remote []plan.Occupied
 }
 
+// reclaimRef identifies an instruction by the ID of its cluster and its own ID.
 type reclaimRef struct{ cluster, reclaim string }
 
 // isDraining reports whether a machine is being drained for the claimant.

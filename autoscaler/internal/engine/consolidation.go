@@ -11,106 +11,127 @@ import (
 )
 
 const (
-	// searchPeriod is the least time between two searches for savings, unless twice consolidationDelay is less. mergePeriod is that for merges.
+	// searchPeriod is the minimum time between two searches for savings. If twice Policy.ConsolidationDelay is shorter, that time applies instead.
 	searchPeriod = time.Minute
-	mergePeriod  = 10 * time.Minute
-	// A cluster grows from when growthShare of its machines are new, and at least fewestNew, until restShare are. Savings wait meanwhile, for at
-	// most longestGrowth: pods move only once, so an early merge would leave out the later machines for good.
+	// mergePeriod is the minimum time between two searches for merges.
+	mergePeriod = 10 * time.Minute
+)
+
+// Savings wait while a cluster grows. Pods are moved only once, so an early merge would never include the machines that come later.
+const (
+	// Growth starts when at least growthStartShare of the machines, and at least minNewMachines, are new.
 	growthStartShare = 0.1
-	growthEndShare   = 0.02
 	minNewMachines   = 3
-	maxGrowthWait    = 15 * time.Minute
+	// Growth ends when at most growthEndShare of the machines are new.
+	growthEndShare = 0.02
+	// maxGrowthWait is the longest time that savings wait for the growth to end.
+	maxGrowthWait = 15 * time.Minute
 )
 
 // consolidationSchedule decides when the plans of a cluster search for savings, and when they may move pods.
 type consolidationSchedule struct {
 	*scope.Scope
 	brakes *brakes
-	// searchedAt and mergedAt are the times of the last search, and of the last one for merges that found none.
-	searchedAt, mergeSearchedAt time.Time
-	// wastefulSince is since when moving pods would save enough; zero: it would not.
+	// searchedAt is the time of the last search for savings.
+	searchedAt time.Time
+	// mergeSearchedAt is the time of the last search for merges that left no saving waiting.
+	mergeSearchedAt time.Time
+	// wastefulSince is when a search first found that moving pods would save enough. It is zero if moving pods would not save enough.
 	wastefulSince time.Time
-	// needsSurvey: the last search that was due needed one.
+	// needsSurvey is true if the last search that was due needed a survey.
 	needsSurvey bool
-	// growingSince is when many machines were new; zero if few still are.
+	// growingSince is when the cluster started to grow. It is zero if the cluster does not grow.
 	growingSince time.Time
-	// throttle can skip further searches of a cluster that takes several steps.
+	// throttle can skip searches in a cluster that is so large that its search takes several steps.
 	throttle scaledown.SearchThrottle
 }
 
-// describe sets Review, Consolidate and MaxMoves. With wait, no pods move.
-func (r *consolidationSchedule) describe(now time.Time, in *plan.Cluster, wait bool) {
-	wasteful := !r.wastefulSince.IsZero()
-	grows := r.waitsForGrowth(now, in)
-	in.Consolidate = wasteful && !in.Held && !wait && !grows && !r.RequeueIfBefore(now, r.wastefulSince.Add(r.Policy.ConsolidationDelay))
-	if moves := r.brakes.allowedByBudgets(now, consolidation); moves != unlimited {
+// describe sets Review, Consolidate and MaxMoves in the planner's input. If mustWait is true, the plan moves no pods.
+func (s *consolidationSchedule) describe(now time.Time, in *plan.Cluster, mustWait bool) {
+	wasteful := !s.wastefulSince.IsZero()
+	growing := s.waitsForGrowth(now, in)
+	paused := in.Held || mustWait || growing
+	in.Consolidate = wasteful && !paused && !s.RequeueIfBefore(now, s.wastefulSince.Add(s.Policy.ConsolidationDelay))
+	if moves := s.brakes.allowedByBudgets(now, consolidation); moves != unlimited {
 		in.Consolidate = in.Consolidate && moves > 0
 		in.MaxMoves = moves
 	}
-	in.Review = &plan.Review{EvictionPrice: r.Policy.EvictionPrice, Step: r.brakes.defaultStep()}
-	in.Review.MaxLoads = r.throttle.Begin(in, IsLarge(in))
-	skip := !in.Consolidate && r.RequeueIfBefore(now, r.searchedAt.Add(r.period()))
-	if skip {
-		r.throttle.NotDue()
-	} else {
-		skip = r.RequeueIfBefore(now, r.throttle.WaitsUntil(now, in, r.Stock.Remaining(), r.QueueEntry.Woken))
-		in.Consolidate = in.Consolidate && !skip
+	in.Review = &plan.Review{EvictionPrice: s.Policy.EvictionPrice, Step: s.brakes.defaultStep()}
+	in.Review.MaxLoads = s.throttle.Begin(in, IsLarge(in))
+	if s.skipsSearch(now, in) {
+		in.Review.Skip = true
+		in.Consolidate = false
+		return
 	}
-	mergeDue := wasteful || now.Sub(r.mergeSearchedAt) >= mergePeriod
-	closes := slices.ContainsFunc(r.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return blocksMergesSoon(now, b) })
-	in.Review.Skip = skip
-	in.Review.Merge = !skip && mergeDue && !grows && !closes
+	mergeIsDue := wasteful || now.Sub(s.mergeSearchedAt) >= mergePeriod
+	blockedSoon := slices.ContainsFunc(s.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return blocksMergesSoon(now, b) })
+	in.Review.Merge = mergeIsDue && !growing && !blockedSoon
 }
 
-// mayYield reports whether a plan is made only for a step that can be taken later.
-func (r *consolidationSchedule) mayYield(now time.Time, in *plan.Cluster) bool {
-	return !in.Review.Skip && r.throttle.MayWait(now)
+// skipsSearch reports whether the next plan skips the search for savings, because no search is due or because the throttle delays it.
+// A search is always due if the plan may move pods.
+func (s *consolidationSchedule) skipsSearch(now time.Time, in *plan.Cluster) bool {
+	if !in.Consolidate && s.RequeueIfBefore(now, s.searchedAt.Add(s.period())) {
+		s.throttle.NotDue()
+		return true
+	}
+	throttledUntil := s.throttle.WaitsUntil(now, in, s.Stock.Remaining(), s.QueueEntry.Woken)
+	return s.RequeueIfBefore(now, throttledUntil)
 }
 
-func (r *consolidationSchedule) period() time.Duration {
-	return max(min(searchPeriod, 2*r.Policy.ConsolidationDelay), r.throttle.Pause())
+// mayYield reports whether a plan may be dropped for a new input, because it only takes a step of the search that can be taken later.
+func (s *consolidationSchedule) mayYield(now time.Time, in *plan.Cluster) bool {
+	return !in.Review.Skip && s.throttle.MayWait(now)
 }
 
-// record takes the result of a plan.
-func (r *consolidationSchedule) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
-	if r.throttle.Record(now, in, p) {
-		r.RequeueAfter(now, r.period())
+// period returns the minimum time between two searches.
+func (s *consolidationSchedule) period() time.Duration {
+	return max(min(searchPeriod, 2*s.Policy.ConsolidationDelay), s.throttle.Pause())
+}
+
+// record updates the schedule with the result of a plan.
+func (s *consolidationSchedule) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
+	if hasMoreSteps := s.throttle.Record(now, in, p); hasMoreSteps {
+		s.RequeueAfter(now, s.period())
 	}
 	if in.Review.Skip {
 		return
 	}
-	r.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful)
+	s.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful)
 	if !p.Reviewed {
 		return
 	}
-	r.searchedAt = now
-	switch {
-	case !p.Wasteful || in.Consolidate:
-		r.wastefulSince = (time.Time{})
+	s.searchedAt = now
+	savingWaits := p.Wasteful && !in.Consolidate
+	if !savingWaits {
+		s.wastefulSince = time.Time{}
 		if in.Review.Merge {
-			r.mergeSearchedAt = now
+			s.mergeSearchedAt = now
 		}
-	case r.wastefulSince.IsZero():
-		r.wastefulSince = now
-		r.RequeueAfter(now, r.Policy.ConsolidationDelay)
+	} else if s.wastefulSince.IsZero() {
+		s.wastefulSince = now
+		s.RequeueAfter(now, s.Policy.ConsolidationDelay)
 	}
 }
 
-// waitsForGrowth updates growingSince, and reports whether savings wait. A machine is new until the scheduler has had time to fill it, unless it was
-// launched for a saving or a trial.
-func (r *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) bool {
-	recent := 0
+// waitsForGrowth updates growingSince, and reports whether savings have to wait because the cluster grows. A machine counts as new until the
+// scheduler has had time to fill it. Machines for a consolidation or a trial never count as new.
+func (s *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) bool {
+	newMachines := 0
 	for i := range in.Machines {
-		if m := &in.Machines[i]; !m.Settled && !m.Reused && m.Allotment.Keeps == 0 && len(m.Trial) == 0 {
-			recent++
+		m := &in.Machines[i]
+		isFilling := !m.Settled && !m.Reused
+		isForDemand := m.Allotment.Keeps == 0 && len(m.Trial) == 0
+		if isFilling && isForDemand {
+			newMachines++
 		}
 	}
-	share := float64(recent) / float64(max(1, len(in.Machines)))
-	switch {
-	case share <= growthEndShare:
-		r.growingSince = time.Time{}
-	case r.growingSince.IsZero() && recent >= minNewMachines && share >= growthStartShare:
-		r.growingSince = now
+	share := float64(newMachines) / float64(max(1, len(in.Machines)))
+	manyAreNew := newMachines >= minNewMachines && share >= growthStartShare
+	if share <= growthEndShare {
+		s.growingSince = time.Time{}
+	} else if manyAreNew && s.growingSince.IsZero() {
+		s.growingSince = now
 	}
-	return !r.growingSince.IsZero() && r.RequeueIfBefore(now, r.growingSince.Add(maxGrowthWait))
+	return !s.growingSince.IsZero() && s.RequeueIfBefore(now, s.growingSince.Add(maxGrowthWait))
 }

@@ -74,7 +74,7 @@
 //
 // # Packages
 //
-// The packages in the subfolders never import this package. Each uses only the packages that are listed before it, which a test checks too.
+// The packages in the subfolders never import this package. Each uses only the packages that are listed before it. A test checks that too.
 //
 //   - inventory: what the provider offers, and how much of it is used
 //   - machine: what is known about a machine

@@ -9,43 +9,50 @@ import (
 	"github.com/drover-sh/drover/internal/base/backoff"
 )
 
-// gangClaimBackoff pauses the claims of gangs that have had to give them up, usually as the other cluster could not drain enough machines. Otherwise such a
-// gang would launch a part of its machines after each pause of the brake Refusal.
+// gangClaimBackoff stops a cluster from claiming machines for a while after it had to give up its claims for gangs. That usually happens
+// because the other cluster could not drain enough machines. Without this pause, a gang would launch some of its machines each time
+// the other cluster may try the refused drains again.
 type gangClaimBackoff struct {
 	*scope.Scope
-	// hadClaims: the last plan had claims.
+	// hadClaims is true if the last plan had claims.
 	hadClaims bool
-	// failures is how often in a row the claims for the needs in short were given up. They are not made again before retryAt.
-	failures   int
+	// failures counts how often in a row the claims for shortNeeds were given up.
+	failures int
+	// shortNeeds lists the IDs of the needs that were short in the last plan.
 	shortNeeds []string
-	retryAt    time.Time
+	// retryAt is when the cluster may claim machines again.
+	retryAt time.Time
 }
 
-// maxClaimFailures bounds how often the pause is doubled: one minute becomes 32.
+// maxClaimFailures limits how often the pause is doubled. A pause of one minute grows to at most 32 minutes.
 const maxClaimFailures = 5
 
-// update records a plan.
-func (a *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
-	var short []string
+// update starts a pause if a plan has given up the claims for gangs. It ends the pause if different needs are short, or if the
+// cluster wants machines for other pods than gangs.
+func (b *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
+	var shortNeeds []string
 	for _, v := range p.Verdicts {
 		if isShort(v) {
-			short = append(short, v.NeedID)
+			shortNeeds = append(shortNeeds, v.NeedID)
 		}
 	}
-	switch onlyGangs := len(p.Wants) > 0 && !slices.ContainsFunc(p.Wants, func(w plan.Want) bool { return w.AtOnce == 1 }); {
-	case !onlyGangs || !slices.Equal(short, a.shortNeeds):
-		if now.Before(a.retryAt) {
-			a.Wake(now)
+	isForSinglePods := func(w plan.Want) bool { return w.AtOnce == 1 }
+	onlyGangsWait := len(p.Wants) > 0 && !slices.ContainsFunc(p.Wants, isForSinglePods)
+	gaveUpClaims := b.hadClaims && len(p.Claims) == 0
+	switch {
+	case !onlyGangsWait || !slices.Equal(shortNeeds, b.shortNeeds):
+		if now.Before(b.retryAt) {
+			b.Wake(now)
 		}
-		a.failures = 0
-		a.retryAt = time.Time{}
-	case a.hadClaims && len(p.Claims) == 0:
-		a.failures = min(a.failures+1, maxClaimFailures)
-		a.retryAt = a.RequeueAfter(now, backoff.Doubled(a.Policy.KeptBackoff, a.failures, backoff.NoLimit))
+		b.failures = 0
+		b.retryAt = time.Time{}
+	case gaveUpClaims:
+		b.failures = min(b.failures+1, maxClaimFailures)
+		b.retryAt = b.RequeueAfter(now, backoff.Doubled(b.Policy.KeptBackoff, b.failures, backoff.NoLimit))
 	}
-	a.hadClaims = len(p.Claims) > 0
-	a.shortNeeds = short
+	b.hadClaims = len(p.Claims) > 0
+	b.shortNeeds = shortNeeds
 }
 
-// isPaused reports whether the cluster may claim no machines now.
-func (a *gangClaimBackoff) isPaused(now time.Time) bool { return a.RequeueIfBefore(now, a.retryAt) }
+// isPaused reports whether the cluster has to wait before it claims machines.
+func (b *gangClaimBackoff) isPaused(now time.Time) bool { return b.RequeueIfBefore(now, b.retryAt) }

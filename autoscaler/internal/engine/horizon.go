@@ -13,146 +13,184 @@ import (
 )
 
 const (
-	// longestSaving is the most that a saving is expected to last.
+	// longestSaving is the longest time that a saving is expected to last.
 	longestSaving = scaledown.LongestSaving
-	// maxFallCredit is the most that it is expected to last because the demand falls. The same pods may have to move again before the fall ends.
+	// maxFallCredit is the longest time that a saving is expected to last because the demand falls. It is limited because the same pods
+	// may have to move again before the fall ends.
 	maxFallCredit = 80 * time.Minute
-	// steadyShare is the part of its pods that a machine may gain or lose and still count as unchanged.
+	// steadyShare is the fraction of its pods that a machine may gain or lose and still count as unchanged.
 	steadyShare = 0.25
-	// turnoverFactor divides the expected time of a saving that takes new machines, if the machine's needs return: the new machines suit only
-	// the present pods. It does not apply to a machine that has lost half of its pods.
+	// turnoverFactor shortens the expected time of a saving that needs new machines, if the demand of the machine's needs has returned
+	// before. The new machines would suit only the present pods. The factor does not apply to a machine that has lost half of its pods.
 	turnoverFactor = 10
-	// keepsDuration is how long pods that a consolidation has moved stay where they are. If the demand does not change, they stay for
-	// ever, except on a machine that the scheduler has left so empty that they fit on others: there they stay twice as long.
+	// keepsDuration is how long pods stay on a machine after a consolidation has moved them there. See keepsHasExpired.
 	keepsDuration = time.Hour
+	// historyRetention is how long the history of a need without pods is kept.
+	historyRetention = time.Hour
 )
 
-// savingHorizon estimates how long a saving would last: as long as its cause has lasted. That is the longest of three times: for which a machine has
-// been as it is, since demand that had fallen last returned, and for which the demand has been falling. So a machine never wastes much more than
-// the eviction of its pods would have cost. The outlook is not stored, so a restart counts as a return.
+// savingHorizon estimates how long a saving would last. It assumes that the saving lasts as long as its cause has lasted so far, and
+// uses the longest of three times:
+//
+//   - how long the machine has been unchanged,
+//   - how long ago demand last returned after a fall,
+//   - how long the demand has been falling.
+//
+// With this estimate, a machine never wastes much more money than the eviction of its pods would have cost. The state is not stored,
+// so a restart counts as a return of the demand.
 type savingHorizon struct {
 	demand *rollups.Demand
 	trend  trend
-	// returnedAt is zero if no demand has returned.
+	// returnedAt is when any need last grew after a fall. It is zero if that has never happened.
 	returnedAt time.Time
 	// changedAt is when a need last grew or shrank.
 	changedAt time.Time
-	// totalPods is the sum of all needs.
+	// totalPods is the number of pods in all needs.
 	totalPods int64
 	needs     map[string]needHistory
-	// returned has the needs that have returned within longestSaving.
+	// returned is the set of needs that have grown after a fall, within the last longestSaving.
 	returned map[string]bool
 	prunedAt time.Time
 }
 
-// needHistory is the number of a need's pods in the last plan, and since when it is below an earlier one.
+// needHistory records how the size of a need has changed.
 type needHistory struct {
-	startup    needStartup
+	startup needStartup
+	// pods is the need's size in the last plan, and peak is its largest size so far.
 	pods, peak int32
-	fellAt     time.Time
-	// returnedAt is when it last grew after a fall.
+	// fellAt is when the need fell below its peak. It is zero while the need is at its peak.
+	fellAt time.Time
+	// returnedAt is when the need last grew after a fall.
 	returnedAt time.Time
 }
 
-// update compares the demand with that of the last plan.
-func (o *savingHorizon) update(now time.Time) {
-	o.trend.advance(now, o.totalPods)
-	for id, c := range o.needs {
-		if c.pods > 0 && o.demand.Needs[id] == nil {
-			o.needs[id] = o.withPodCount(now, id, 0)
+// update records how the demand has changed since the last plan.
+func (h *savingHorizon) update(now time.Time) {
+	h.trend.advance(now, h.totalPods)
+	for id, history := range h.needs {
+		if history.pods > 0 && h.demand.Needs[id] == nil {
+			h.needs[id] = h.withPodCount(now, id, 0)
 		}
 	}
-	o.totalPods = 0
-	for id, n := range o.demand.Needs {
-		o.totalPods += int64(n.Count)
-		if c := o.needs[id]; !c.startup.finished {
-			c.startup.update(now, c.pods, n)
-			o.needs[id] = c
+	h.totalPods = 0
+	for id, need := range h.demand.Needs {
+		h.totalPods += int64(need.Count)
+		if history := h.needs[id]; !history.startup.finished {
+			history.startup.update(now, history.pods, need)
+			h.needs[id] = history
 		}
-		if o.needs[id].pods != n.Count {
-			o.needs[id] = o.withPodCount(now, id, n.Count)
+		if h.needs[id].pods != need.Count {
+			h.needs[id] = h.withPodCount(now, id, need.Count)
 		}
 	}
-	if now.Sub(o.prunedAt) > time.Hour {
-		o.prunedAt = now
-		maps.DeleteFunc(o.needs, func(_ string, c needHistory) bool { return c.pods == 0 && now.Sub(c.fellAt) > time.Hour })
-	}
-	o.returned = map[string]bool{}
-	for id, c := range o.needs {
-		if !c.returnedAt.IsZero() && now.Sub(c.returnedAt) < longestSaving {
-			o.returned[id] = true
+	h.prune(now)
+	h.returned = map[string]bool{}
+	for id, history := range h.needs {
+		if !history.returnedAt.IsZero() && now.Sub(history.returnedAt) < longestSaving {
+			h.returned[id] = true
 		}
 	}
 }
 
-func (o *savingHorizon) withPodCount(now time.Time, need string, pods int32) needHistory {
-	c := o.needs[need]
-	if c.startup.finished {
-		o.trend.recordChange(need, c.pods, pods)
+// prune removes the old histories of needs without pods. It runs at most once per historyRetention.
+func (h *savingHorizon) prune(now time.Time) {
+	if now.Sub(h.prunedAt) <= historyRetention {
+		return
 	}
-	if pods > c.pods && !c.fellAt.IsZero() && now.Sub(c.fellAt) >= minDipDuration {
-		o.returnedAt = now
-		c.returnedAt = now
-	}
-	c.pods = pods
-	o.changedAt = now
-	if pods >= c.peak {
-		c.peak = pods
-		c.fellAt = time.Time{}
-	} else if c.fellAt.IsZero() {
-		c.fellAt = now
-	}
-	return c
+	h.prunedAt = now
+	maps.DeleteFunc(h.needs, func(_ string, history needHistory) bool {
+		return history.pods == 0 && now.Sub(history.fellAt) > historyRetention
+	})
 }
 
-// recordKeeps records the demand for which a consolidation has chosen a machine.
-func (o *savingHorizon) recordKeeps(m *machine.Machine) {
+// withPodCount records that a need has a new number of pods, and returns the need's updated history.
+func (h *savingHorizon) withPodCount(now time.Time, need string, pods int32) needHistory {
+	history := h.needs[need]
+	if history.startup.finished {
+		h.trend.recordChange(need, history.pods, pods)
+	}
+	wasInDip := !history.fellAt.IsZero() && now.Sub(history.fellAt) >= minDipDuration
+	if wasInDip && pods > history.pods {
+		h.returnedAt = now
+		history.returnedAt = now
+	}
+	history.pods = pods
+	h.changedAt = now
+	if pods >= history.peak {
+		history.peak = pods
+		history.fellAt = time.Time{}
+	} else if history.fellAt.IsZero() {
+		history.fellAt = now
+	}
+	return history
+}
+
+// recordKeeps remembers how many pods the cluster had when a consolidation moved pods to the machine.
+func (h *savingHorizon) recordKeeps(m *machine.Machine) {
 	if m.Allotment.Keeps == 0 {
 		m.Steady.KeptFor = 0
 	} else if m.Steady.KeptFor == 0 {
-		m.Steady.KeptFor = o.totalPods
+		m.Steady.KeptFor = h.totalPods
 	}
 }
 
-// describe sets Retiring and SavingLasts of an Active machine, and ends its Keeps after keepsFor.
-func (o *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
+// describe sets Retiring and SavingLasts in the planner's input for an Active machine. It clears Allotment.Keeps once the machine's pods
+// may be moved again.
+func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
 	in.Retiring = m.Retiring
-	s := &m.Steady
-	retires := in.Retiring != nil && in.Retiring.Fits
-	in.SavingLasts = min(max(o.updateSteadyTime(now, m, retires), o.fallCredit(), now.Sub(o.returnedAt)), longestSaving)
-	// The drains of a consolidation change the demand for a moment, so an early change counts only if it lasts.
-	demandChanged := o.changedAt.Sub(s.KeepsSince) > keepsDuration/4 || o.totalPods != s.KeptFor
+	podsFitElsewhere := in.Retiring != nil && in.Retiring.Fits
+	steadyTime := h.updateSteadyTime(now, m, podsFitElsewhere)
+	in.SavingLasts = min(max(steadyTime, h.fallCredit(), now.Sub(h.returnedAt)), longestSaving)
 	switch {
 	case m.Allotment.Keeps == 0:
-		s.KeepsSince = time.Time{}
-	case s.KeepsSince.IsZero():
-		s.KeepsSince = now
-	case now.Sub(s.KeepsSince) >= keepsDuration && demandChanged, now.Sub(s.KeepsSince) >= 2*keepsDuration && retires:
+		m.Steady.KeepsSince = time.Time{}
+	case m.Steady.KeepsSince.IsZero():
+		m.Steady.KeepsSince = now
+	case h.keepsHasExpired(now, &m.Steady, podsFitElsewhere):
 		in.Allotment.Keeps = 0
 	}
 }
 
-// fallCredit returns how much of the present fall counts. kube-scheduler sends evicted pods to the emptiest nodes, which are drained next.
-func (o *savingHorizon) fallCredit() time.Duration {
-	if o.demand.IgnoresPlans {
-		return min(o.trend.fallDuration, maxFallCredit/2)
+// keepsHasExpired reports whether pods that a consolidation has moved to a machine may be moved again.
+//
+// They may move after keepsDuration if the demand has changed. At constant demand, they may move after twice that time, and only if
+// the scheduler has left the machine so empty that they fit on other machines.
+func (h *savingHorizon) keepsHasExpired(now time.Time, steady *machine.Steadiness, podsFitElsewhere bool) bool {
+	// The drains of the consolidation change the demand for a moment. So a change during drainTime counts only if it has lasted.
+	const drainTime = keepsDuration / 4
+	demandChanged := h.changedAt.Sub(steady.KeepsSince) > drainTime || h.totalPods != steady.KeptFor
+	age := now.Sub(steady.KeepsSince)
+	if demandChanged {
+		return age >= keepsDuration
 	}
-	return min(o.trend.fallDuration, maxFallCredit)
+	return podsFitElsewhere && age >= 2*keepsDuration
 }
 
-// updateSteadyTime updates since when a machine has been as it is, and returns how much of that time counts.
-func (o *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, retires bool) time.Duration {
-	s := &m.Steady
+// fallCredit returns how long a saving is expected to last because the demand is falling. The limit is lower for a scheduler that
+// ignores plans: kube-scheduler sends evicted pods to the emptiest nodes, and those nodes are drained next.
+func (h *savingHorizon) fallCredit() time.Duration {
+	if h.demand.IgnoresPlans {
+		return min(h.trend.fallDuration, maxFallCredit/2)
+	}
+	return min(h.trend.fallDuration, maxFallCredit)
+}
+
+// updateSteadyTime records whether a machine has changed. It returns how long a saving is expected to last because the machine has
+// been unchanged.
+func (h *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, podsFitElsewhere bool) time.Duration {
+	steady := &m.Steady
 	pods := m.PlannedPods()
-	changed := math.Abs(float64(pods-s.Pods)) > steadyShare*float64(s.Pods)
-	if s.Since.IsZero() || changed || (retires && !s.Retiring) {
-		s.Since = now
-		s.Pods = pods
+	podsChanged := math.Abs(float64(pods-steady.Pods)) > steadyShare*float64(steady.Pods)
+	startsRetiring := podsFitElsewhere && !steady.Retiring
+	if steady.Since.IsZero() || podsChanged || startsRetiring {
+		steady.Since = now
+		steady.Pods = pods
 	}
-	s.Retiring = retires
-	s.Most = max(s.Most, pods)
-	if !retires && pods > s.Most/2 && maputil.Overlap(m.Allotment.Pods, o.returned) {
-		return now.Sub(s.Since) / turnoverFactor
+	steady.Retiring = podsFitElsewhere
+	steady.Most = max(steady.Most, pods)
+	hasMostOfItsPods := pods > steady.Most/2
+	if !podsFitElsewhere && hasMostOfItsPods && maputil.Overlap(m.Allotment.Pods, h.returned) {
+		return now.Sub(steady.Since) / turnoverFactor
 	}
-	return now.Sub(s.Since)
+	return now.Sub(steady.Since)
 }

@@ -14,7 +14,7 @@ func TestHowLongASavingLasts(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	m := &machine.Machine{}
 	m.ID = "m"
-	o := &savingHorizon{demand: &rollups.Demand{}, needs: map[string]needHistory{}}
+	horizon := &savingHorizon{demand: &rollups.Demand{}, needs: map[string]needHistory{}}
 	for _, step := range []struct {
 		rule          string
 		at            time.Duration
@@ -32,12 +32,12 @@ func TestHowLongASavingLasts(t *testing.T) {
 		{"they still do, although demand returns", 3 * time.Hour, 13, 7, true, 2 * time.Hour},
 		{"the machine is running empty", 4 * time.Hour, 14, 5, true, 0},
 	} {
-		o.demand.Needs = map[string]*capacity.Need{"web": {Count: step.need}}
+		horizon.demand.Needs = map[string]*capacity.Need{"web": {Count: step.need}}
 		m.Allotment.Pods = map[string]int32{"web": step.machine}
 		m.Retiring = &plan.Retiring{Fits: step.fits}
 		var in plan.Machine
-		o.update(start.Add(step.at))
-		o.describe(start.Add(step.at), m, &in)
+		horizon.update(start.Add(step.at))
+		horizon.describe(start.Add(step.at), m, &in)
 		if in.SavingLasts != step.want {
 			t.Errorf("%s: %s, want %s", step.rule, in.SavingLasts, step.want)
 		}

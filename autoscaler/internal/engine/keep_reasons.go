@@ -9,7 +9,6 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/failures"
-	"github.com/drover-sh/drover/autoscaler/internal/engine/inventory"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/nodetemplate"
@@ -21,7 +20,7 @@ import (
 	"github.com/drover-sh/drover/internal/removal/keepreason"
 )
 
-// keepReasons tells the cluster why machines are not reclaimed. It only reports what the other parts have decided, and schedules no plan.
+// keepReasons tells the cluster why machines are not removed. It only reports what the other parts have decided.
 type keepReasons struct {
 	*scope.Scope
 	demand         *rollups.Demand
@@ -31,60 +30,85 @@ type keepReasons struct {
 	surplus        *surplus
 	unusedLaunches *failures.UnusedLaunchBudget
 	all            []keptMachine
-	// surplusMachines has the surplus machines of the last plan.
+	// surplusMachines maps the ID of each surplus machine in the last plan to its state.
 	surplusMachines map[string]surplusMachine
 }
 
-// surplusMachine is a surplus machine. Either an instruction asks for it, or it waits, with the end of its brake Delay.
+// surplusMachine is the state of a machine that the plan does not need.
 type surplusMachine struct {
+	// instructed is true if an instruction asks the cluster to drain the machine.
 	instructed bool
-	delayEnd   time.Time
+	// delayEnd is when the brake Delay ends for the machine.
+	delayEnd time.Time
 }
 
+// keptMachine is one reason why a machine stays. A machine may have several reasons.
 type keptMachine struct {
 	machine string
 	keepreason.Stay
 }
 
-// update follows a plan that has been carried out.
+// update computes the reasons after a plan has been applied, and schedules a feed if they have changed.
 func (s *keepReasons) update(now time.Time, p *plan.Plan) {
 	s.surplusMachines = s.matchSurplus(p.Reclaims)
-	// A brake of the whole cluster is shown only on the machines that it keeps. Otherwise each restart would cause two writes for each Node.
-	retiring := p.Retiring // sorted like the machines
 	noBudget := s.brakes.allowedByBudgets(now, surplusRemoval) == 0
 	groupBudget := s.brakes.groups.cachedBudgets(now)
 	noDefaultBudget := s.brakes.allowedByDefaultBudget(now) == 0
 	var all []keptMachine
+	add := func(m *machine.Machine, reason keepreason.Stay) {
+		all = append(all, keptMachine{machine: m.ID, Stay: reason})
+	}
+	retiring := p.Retiring // sorted by ID, like the machines
 	for _, m := range s.machines.Sorted() {
 		if m.State != machine.Active {
 			continue
 		}
-		if m.Leaving() || m.Allotment.Leaving {
-			all = append(all, keptMachine{machine: m.ID, Stay: keepreason.Stay{Reason: keepreason.Leaving, Message: leavingText(m)}})
-		} else if m.Outdated != "" {
-			all = append(all, keptMachine{machine: m.ID, Stay: keepreason.Stay{Reason: keepreason.Outdated, Message: m.Outdated}})
-		} else if m.DueState.Get().Held || (m.Due() && m.Pauses.Get().Refusals > 0) { // not for all that are due: a new template would cause a write for each Node
-			all = append(all, keptMachine{machine: m.ID, Stay: keepreason.Stay{Reason: keepreason.Outdated, Message: m.DueState.Get().DueFor.Detail}})
+		if reason, found := departureReason(m); found {
+			add(m, reason)
 		}
 		for len(retiring) > 0 && retiring[0].Machine < m.ID {
 			retiring = retiring[1:]
 		}
-		unneeded := len(retiring) > 0 && retiring[0].Machine == m.ID
-		waits := noBudget || (noDefaultBudget && m.Allotment.Leaving && s.brakes.hasDefaultBudget(m, consolidation))
-		if brake, applies := s.firstBrake(now, m, unneeded, waits, groupBudget(m, s.brakes.groups.savingCause(m)) == 0); applies {
-			all = append(all, keptMachine{machine: m.ID, Stay: brake})
+		waitsForDefaultBudget := noDefaultBudget && m.Allotment.Leaving && s.brakes.hasDefaultBudget(m, consolidation)
+		facts := brakeFacts{
+			retiring:      len(retiring) > 0 && retiring[0].Machine == m.ID,
+			noBudget:      noBudget || waitsForDefaultBudget,
+			noGroupBudget: groupBudget(m, s.brakes.groups.savingCause(m)) == 0,
+		}
+		if brake, applies := s.firstBrake(now, m, facts); applies {
+			add(m, brake)
 		}
 		if s.demand.Last.Devices() != nil && nodetemplate.Learns(m) {
-			all = append(all, keptMachine{machine: m.ID, Stay: keepreason.Stay{Reason: keepreason.Learning}})
+			add(m, keepreason.Stay{Reason: keepreason.Learning})
 		}
-		if s.demand.HasHeadroom && s.demand.NeedOf(m.Allotment.Pods, func(n *capacity.Need) bool { return n.Headroom > 0 }) != nil {
-			all = append(all, keptMachine{machine: m.ID, Stay: keepreason.Stay{Reason: keepreason.Headroom}})
+		if s.holdsHeadroom(m) {
+			add(m, keepreason.Stay{Reason: keepreason.Headroom})
 		}
 	}
 	if !slices.Equal(s.all, all) {
 		s.all = all
 		s.SchedulePublish()
 	}
+}
+
+// departureReason returns the reason to show for a machine that is leaving, or that has to be replaced.
+func departureReason(m *machine.Machine) (reason keepreason.Stay, found bool) {
+	// A machine that is due gets a reason only if its replacement is stuck. Otherwise a new template would cause a write to every Node.
+	wasRefused := m.Due() && m.Pauses.Get().Refusals > 0
+	switch {
+	case m.Leaving() || m.Allotment.Leaving:
+		return keepreason.Stay{Reason: keepreason.Leaving, Message: leavingText(m)}, true
+	case m.Outdated != "":
+		return keepreason.Stay{Reason: keepreason.Outdated, Message: m.Outdated}, true
+	case m.DueState.Get().Held || wasRefused:
+		return keepreason.Stay{Reason: keepreason.Outdated, Message: m.DueState.Get().DueFor.Detail}, true
+	}
+	return keepreason.Stay{}, false
+}
+
+func (s *keepReasons) holdsHeadroom(m *machine.Machine) bool {
+	isHeadroom := func(n *capacity.Need) bool { return n.Headroom > 0 }
+	return s.demand.HasHeadroom && s.demand.NeedOf(m.Allotment.Pods, isHeadroom) != nil
 }
 
 func leavingText(m *machine.Machine) string {
@@ -95,60 +119,83 @@ func leavingText(m *machine.Machine) string {
 	return text
 }
 
-// firstBrake returns the first brake that keeps a machine.
-func (s *keepReasons) firstBrake(now time.Time, m *machine.Machine, unneeded, noBudget, noGroupBudget bool) (brake keepreason.Stay, applies bool) {
-	spare, surplus := s.surplusMachines[m.ID]
-	rule, kept := s.brakes.groups.keepReason(now, m)
-	switch refusedUntil := timeutil.Latest(m.Pauses.Get().KeptUntil, m.Pauses.Get().DoNotMoveUntil); {
+// brakeFacts is what update has found out about one machine, as input for firstBrake.
+type brakeFacts struct {
+	// retiring is true if the plan wants the machine to run empty.
+	retiring bool
+	// noBudget is true if the policy's budgets, or the default budget, do not allow the machine's removal now.
+	noBudget bool
+	// noGroupBudget is true if the budgets of the machine's node group do not allow its removal now.
+	noGroupBudget bool
+}
+
+// firstBrake returns the first brake that keeps a machine. A hold or a budget is shown only on the machines that would otherwise be removed.
+// If it were shown on all machines, each restart of the autoscaler would cause two writes to every Node.
+func (s *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeFacts) (brake keepreason.Stay, applies bool) {
+	state, isSurplus := s.surplusMachines[m.ID]
+	wouldBeRemoved := facts.retiring || isSurplus
+	groupRule, keptByGroup := s.brakes.groups.keepReason(now, m)
+	showsGroupRule := keptByGroup && (facts.retiring || m.NodeGroup.NeverConsolidate || m.NodeGroup.OnlyEmpty)
+	refusedUntil := timeutil.Latest(m.Pauses.Get().KeptUntil, m.Pauses.Get().DoNotMoveUntil)
+	switch {
 	case s.brakes.disabledReason() != "":
 		return keepreason.Stay{Reason: keepreason.Disabled, Message: s.brakes.disabledReason()}, true
 	case m.Unready(now) && m.NoRepair != "":
-		return keepreason.Stay{Reason: keepreason.Group, Message: "it is not repaired: " + m.NoRepair}, true
+		return groupReason("it is not repaired: " + m.NoRepair), true
 	case m.Unready(now) && !s.brakes.groups.allowsRepair(now, m.NodeGroup):
-		return keepreason.Stay{Reason: keepreason.Group, Message: "the budgets of " + m.GroupName() + " allow no repair now"}, true
-	case unneeded && s.brakes.holdReason != "":
+		return groupReason("the budgets of " + m.GroupName() + " allow no repair now"), true
+	case facts.retiring && s.brakes.holdReason != "":
 		return keepreason.Stay{Reason: keepreason.Hold, Message: s.brakes.holdReason}, true
-	case kept && (unneeded || m.NodeGroup.NeverConsolidate || m.NodeGroup.OnlyEmpty):
-		return rule, true
+	case showsGroupRule:
+		return groupRule, true
 	case now.Before(s.unusedLaunches.KeptUntil(m)):
 		return keepreason.Stay{Reason: keepreason.Unused, Until: refusedUntil}, true
 	case now.Before(refusedUntil):
 		return keepreason.Stay{Reason: keepreason.Refusal, Until: refusedUntil}, true
-	case spare.instructed:
+	case state.instructed:
 		return keepreason.Stay{}, false
-	case now.Before(spare.delayEnd):
-		return keepreason.Stay{Reason: keepreason.Delay, Until: spare.delayEnd}, true
-	case (unneeded || surplus) && noBudget:
+	case now.Before(state.delayEnd):
+		return keepreason.Stay{Reason: keepreason.Delay, Until: state.delayEnd}, true
+	case wouldBeRemoved && facts.noBudget:
 		return keepreason.Stay{Reason: keepreason.Budget}, true
-	case (unneeded || surplus) && noGroupBudget:
+	case wouldBeRemoved && facts.noGroupBudget:
 		return noBudgetReason(m.NodeGroup), true
 	}
-	return keepreason.Stay{Reason: keepreason.Rate}, surplus // no other brake is left
+	// Rate is the only remaining brake that can keep a surplus machine.
+	return keepreason.Stay{Reason: keepreason.Rate}, isSurplus
 }
 
-// matchSurplus assigns the instructions and the delays of each pool to its surplus machines. Both only count machines, and do not tell them apart.
-// Here the machines keep their order from plan to plan, so that their Nodes are not written again.
+// matchSurplus assigns the instruction and the delays of each pool to particular surplus machines. Instructions and delays only count machines,
+// and do not name them. The machines keep their order from the last plan, so that their Nodes are not written again.
 func (s *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMachine {
-	spare := map[string]surplusMachine{}
+	matched := map[string]surplusMachine{}
 	for _, set := range sets {
-		at := inventory.Pool{Offering: set.Offering, Domain: set.Domain}
+		pool := poolOfSet(set)
 		instructed := 0
-		if r := s.reclaims.find(func(r *instruction) bool { return r.fromPlan() && r.pool == at }); r != nil {
+		if r := s.reclaims.forSurplusIn(pool); r != nil {
 			instructed = int(r.Want)
 		}
-		ids := slices.SortedStableFunc(slices.Values(set.Surplus), func(idA, idB string) int {
-			a, knownA := s.surplusMachines[idA]
-			b, knownB := s.surplusMachines[idB]
-			return cmp.Or(capacity.CompareBools(knownB, knownA), capacity.CompareBools(b.instructed, a.instructed), a.delayEnd.Compare(b.delayEnd))
-		})
-		ends := s.surplus.keptUntil(at)
-		for i := range min(len(ids), len(ends)) {
-			spare[ids[i]] = surplusMachine{instructed: i < instructed, delayEnd: ends[i]}
+		ids := slices.SortedStableFunc(slices.Values(set.Surplus), s.compareByLastPlan)
+		delayEnds := s.surplus.delayEnds[pool]
+		for i := range min(len(ids), len(delayEnds)) {
+			matched[ids[i]] = surplusMachine{instructed: i < instructed, delayEnd: delayEnds[i]}
 		}
 	}
-	return spare
+	return matched
 }
 
+// compareByLastPlan orders machines as in the last plan: instructed machines first, then by the end of the delay. Newly surplus machines come last.
+func (s *keepReasons) compareByLastPlan(idA, idB string) int {
+	a, wasSurplusA := s.surplusMachines[idA]
+	b, wasSurplusB := s.surplusMachines[idB]
+	return cmp.Or(
+		capacity.CompareBools(wasSurplusB, wasSurplusA),
+		capacity.CompareBools(b.instructed, a.instructed),
+		a.delayEnd.Compare(b.delayEnd),
+	)
+}
+
+// rows returns the reasons as rows of the feed.
 func (s *keepReasons) rows() (rows []*fleetpb.StayingMachine) {
 	for _, m := range s.all {
 		row := &fleetpb.StayingMachine{Id: m.machine, Reason: string(m.Reason), Message: m.Message}

@@ -12,43 +12,30 @@ import (
 type Saved struct {
 	RollUps []*rollups.RollUp
 	Records []*checkpoint.Record
-	// Corrupt has the errors of clusters with an unreadable object.
+	// Corrupt maps the ID of each cluster with an unreadable object to the error.
 	Corrupt map[string]error
-	// Own selects the clusters that were loaded; nil: all.
+	// Own reports whether a cluster was loaded. If it is nil, all clusters were loaded.
 	Own func(cluster string) bool
 }
 
-// Restore loads the state that an earlier process has stored. Calls that the provider had not accepted are still in the
-// queue. Times in the future, from a clock that was wrong, are replaced by now, so that they delay no deadline.
+// Restore loads the state that an earlier process has stored. Calls that the provider had not accepted are still in the queue. A stored time in
+// the future comes from a wrong clock, and is replaced by now so that it delays no deadline.
 //
-// A cluster with unreadable state is held, as continuing without it could launch all of its machines again. Once the objects
-// are restored or removed, Restore may be called again. It does not change the other clusters.
+// A cluster with unreadable state is held, because continuing without its state could launch all its machines again. Call Restore again after its
+// objects are repaired or removed. Such a call does not change the clusters that are not held.
 func (e *Engine) Restore(now time.Time, saved Saved) {
-	skip := map[string]bool{}
-	for id, c := range e.clusters {
-		skip[id] = c.halted == nil || (saved.Own != nil && !saved.Own(id))
-		if !skip[id] {
-			c.halted = nil
-			e.shared.Touched[id] = true
-		}
-	}
-	for id, err := range saved.Corrupt {
-		if !skip[id] {
-			e.cluster(id, now).halted = err
-			skip[id] = true
-		}
-	}
+	skip := e.selectForRestore(now, saved)
 	for _, c := range e.clusters {
 		if c.summary != nil && !skip[c.ID] {
 			c.dropSummary()
-			c.machines.Handover.ListFirst(now, c.Scope) // it has missed the provider's events
+			c.machines.Handover.ListFirst(now, c.Scope) // the cluster has missed the provider's events
 		}
 	}
 	for _, r := range saved.RollUps {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
 			c.demand.Restore(now, rollups.Detailed{RollUp: r})
-			c.demand.Survey = c.awaitsOmittedSurvey() // or else the next roll-up may have none either
+			c.demand.Survey = c.awaitsOmittedSurvey() // ask for a survey, or the next roll-up may have none either
 			c.SchedulePublish()
 			c.Wake(now)
 		}
@@ -60,10 +47,32 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	}
 }
 
-// ErrNotOwned is the error of calls for a cluster that this replica does not own or has not loaded yet. The caller retries.
+// selectForRestore releases the halted clusters that were loaded, and halts the clusters whose state is corrupt. It returns the set of
+// clusters that Restore must not change.
+func (e *Engine) selectForRestore(now time.Time, saved Saved) (skip map[string]bool) {
+	wasLoaded := func(id string) bool { return saved.Own == nil || saved.Own(id) }
+	skip = map[string]bool{}
+	for id, c := range e.clusters {
+		if c.halted != nil && wasLoaded(id) {
+			c.halted = nil
+			e.shared.Touched[id] = true
+		} else {
+			skip[id] = true
+		}
+	}
+	for id, err := range saved.Corrupt {
+		if !skip[id] {
+			e.cluster(id, now).halted = err
+			skip[id] = true
+		}
+	}
+	return skip
+}
+
+// ErrNotOwned is returned for a cluster that this replica does not own, or has not loaded yet. The caller should retry.
 var ErrNotOwned = errors.New("the cluster is moving between replicas of the autoscaler")
 
-// Forget starts no more work for a cluster. It returns true once all work for the cluster has ended and its state is removed.
+// Forget stops starting new work for a cluster. It removes the cluster's state and returns true once all work in progress has ended.
 func (e *Engine) Forget(now time.Time, id string) bool {
 	c := e.clusters[id]
 	if c == nil {

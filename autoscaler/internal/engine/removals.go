@@ -11,6 +11,7 @@ import (
 
 func removalOf(cause capacity.RemovalCause) removal.Removal { return removal.Removal{Cause: cause} }
 
+// These are the kinds of removals. Package removal says which brakes apply to each kind.
 var (
 	surplusRemoval   = removalOf(capacity.RemovalSurplus)
 	consolidation    = removalOf(capacity.RemovalConsolidated)
@@ -21,15 +22,18 @@ var (
 	repair = removal.Removal{Cause: capacity.RemovalReplaced, Forced: true}
 )
 
-// repairTimeout is for how long a repair counts as running. The provider may never finish it.
+// repairTimeout is how long a repair counts as running. It is limited because the provider may never finish the repair.
 const repairTimeout = 20 * time.Minute
 
+// isBeingRepaired reports whether a repair of the machine has started less than repairTimeout ago.
 func isBeingRepaired(now time.Time, s *scope.Scope, m *machine.Machine) bool {
 	return m.Replaced.Kind == machine.ReplacedUnready && s.RequeueIfBefore(now, m.Since.Add(repairTimeout))
 }
 
+// isBeingRemoved reports whether a machine is being drained, waits for a drain, or is in its termination grace period.
 func isBeingRemoved(m *machine.Machine) bool {
-	return m.State == machine.Reclaiming || (m.State == machine.Active && m.Leaving()) || m.InGracePeriod()
+	waitsForDrain := m.State == machine.Active && m.Leaving()
+	return m.State == machine.Reclaiming || waitsForDrain || m.InGracePeriod()
 }
 
 func isRenewed(m *machine.Machine) bool { return m.Renewed }

@@ -11,56 +11,77 @@ import (
 )
 
 const (
-	// outageHold is how long repairs wait if too many Nodes are not Ready. outagePause is then the least time between two of them.
-	outageHold  = 90 * time.Minute
+	// outageHold is how long repairs wait if too many Nodes are not Ready.
+	outageHold = 90 * time.Minute
+	// outagePause is the minimum time between two repairs after the outageHold.
 	outagePause = 5 * time.Minute
 )
 
-// repairs terminates the machines whose Nodes have not been Ready for too long. They wait for no drain, as they end no Ready pod.
+// repairs terminates the machines whose Nodes have not been Ready for too long. It does not drain them first, because they have no Ready pods.
 //
-// If more Nodes are not Ready than may be replaced, the cause is probably the network or the control plane, and they may come back. In such an
-// outage, they are repaired late, one at a time, and only while another Node is Ready.
+// If more Nodes are not Ready than may be replaced at a time, there is an outage. The cause is then probably the network or the control plane,
+// and the Nodes may come back. So the Nodes of an outage are repaired late, one at a time, and only while another Node is Ready.
 type repairs struct {
 	*scope.Scope
 	machines *lifecycle.Machines
 	brakes   *brakes
-	// outage: too many Nodes were not Ready in the last pass.
+	// outage is true if too many Nodes were not Ready in the last pass.
 	outage bool
-	// held: that is so, or some Nodes of an outage are left.
+	// held is true during an outage, and while Nodes of an earlier outage are still repaired one at a time.
 	held bool
 	// lastAt is the time of the last repair.
 	lastAt time.Time
 }
 
+// run starts the repairs that are due and allowed.
 func (s *repairs) run(now time.Time) {
 	unready := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
 	anyReady := s.machines.Count((*machine.Machine).Up) > len(unready)
-	// A Node that is kept on purpose would turn each later failure into an outage.
+	// Nodes that must not be repaired do not count. Otherwise they would turn each later failure into an outage.
 	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.NoRepair != "" })
 	limit, _ := s.brakes.maxReplacements()
-	if len(unready) > limit && !s.outage {
-		s.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", len(unready), limit))
-	}
-	s.outage = len(unready) > limit
-	s.held = s.outage
+	s.updateOutage(len(unready), limit)
 	running := s.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, s.Scope, m) })
 	for _, m := range unready {
 		allowed := !s.outage
 		if s.outageHoldIsOver(now, m) {
 			s.held = true
-			// The pods of a local volume can run nowhere else, so a repair would only destroy their data.
-			allowed = anyReady && running == 0 && !s.RequeueIfBefore(now, s.lastAt.Add(outagePause)) && s.brakes.demand.Last.Local()[m.ID] == 0
+			allowed = anyReady && running == 0 && s.mayRepairAfterOutage(now, m)
 		}
-		allowed = allowed && s.brakes.groups.allowsRepair(now, m.NodeGroup)
-		if allowed && running < limit && !s.brakes.stops(repair) && s.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
+		if !allowed || !s.brakes.groups.allowsRepair(now, m.NodeGroup) {
+			continue
+		}
+		if running >= limit || s.brakes.stops(repair) {
+			continue
+		}
+		if s.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
 			running++
 			s.start(now, m)
 		}
 	}
 }
 
-// outageHoldIsOver records since when a Node is part of an outage, and reports whether the hold is over. With reclaims disabled it records nothing,
-// so that an earlier release can read the record.
+// updateOutage records whether more Nodes are not Ready than the limit allows, and logs the start of an outage.
+func (s *repairs) updateOutage(unready, limit int) {
+	outage := unready > limit
+	if outage && !s.outage {
+		s.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", unready, limit))
+	}
+	s.outage = outage
+	s.held = outage
+}
+
+// mayRepairAfterOutage reports whether the outagePause is over, and the machine has no pods with a local volume. Such pods can run nowhere else,
+// so a repair would only destroy their data.
+func (s *repairs) mayRepairAfterOutage(now time.Time, m *machine.Machine) bool {
+	if s.RequeueIfBefore(now, s.lastAt.Add(outagePause)) {
+		return false
+	}
+	return s.brakes.demand.Last.Local()[m.ID] == 0
+}
+
+// outageHoldIsOver records since when a Node has been part of an outage, and reports whether that was at least outageHold ago. While removals
+// are disabled, it clears that time instead, so that an earlier release can read the record.
 func (s *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
 	switch {
 	case s.brakes.disabledReason() != "":
@@ -69,9 +90,11 @@ func (s *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
 		m.Downtime.Edit().OutageSince = m.Downtime.Get().UnreadySince
 		s.ScheduleSave()
 	}
-	return !m.Downtime.Get().OutageSince.IsZero() && !s.RequeueIfBefore(now, m.Downtime.Get().OutageSince.Add(outageHold))
+	since := m.Downtime.Get().OutageSince
+	return !since.IsZero() && !s.RequeueIfBefore(now, since.Add(outageHold))
 }
 
+// start terminates a machine for its repair.
 func (s *repairs) start(now time.Time, m *machine.Machine) {
 	waited := s.Policy.UnreadyAfter
 	if !m.Downtime.Get().OutageSince.IsZero() {

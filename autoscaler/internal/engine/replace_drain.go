@@ -9,75 +9,115 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/lifecycle"
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/removal"
 )
 
-// forcedAt returns from when the pods of an interrupted machine no longer wait. If the end of its offering is the cause, they have half of the time.
+// forcedAt returns when the drain of an interrupted machine stops waiting for other places for its pods. Normally that is after the noticeTime.
+// If the machine is interrupted because its offering ends, the drain waits until half of inventory.DrainAhead is left.
 func (s replacer) forcedAt(m *machine.Machine) time.Time {
-	at := m.CausedAt.Add(noticeTime)
-	if o := s.Stock.Offering(m.Offering); o != nil && !m.CausedAt.Before(o.EndsAt.Add(-inventory.DrainAhead)) {
-		return timeutil.Latest(at, o.EndsAt.Add(-inventory.DrainAhead/2))
+	noticeEnd := m.CausedAt.Add(noticeTime)
+	o := s.Stock.Offering(m.Offering)
+	if o == nil || m.CausedAt.Before(o.EndsAt.Add(-inventory.DrainAhead)) {
+		return noticeEnd
 	}
-	return at
+	return timeutil.Latest(noticeEnd, o.EndsAt.Add(-inventory.DrainAhead/2))
 }
 
-// requestDrains asks the cluster to drain the machines that are replaced or interrupted. It does so once their pods have another place, and for an
-// interrupted machine in any case before it ends.
+// requestDrains asks the cluster to drain the machines that are replaced or interrupted. The cluster drains a machine once its pods have another
+// place. It drains an interrupted machine in any case before the machine ends.
 func (s replacer) requestDrains(now time.Time) {
 	for _, m := range s.machines.Sorted() {
 		s.terminateIfBlocked(now, m)
-		want := removalOf(m.Cause)
-		reason := m.ReplacedText()
-		switch {
-		case m.ProviderDrains, s.demand.BlocksReplacement(m): // a drain that has begun goes on, and is never forced
+		if m.ProviderDrains || s.demand.BlocksReplacement(m) {
+			// No new drain starts. A drain that has begun goes on, and is never forced.
 			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == machine.Active })
 			continue
-		case m.Cause == capacity.RemovalInterrupted:
-			want.Forced = !s.RequeueIfBefore(now, s.forcedAt(m))
-			reason = lifecycle.InterruptedReason
-		case isRenewed(m):
-			want = renewal
 		}
-		if reason == "" || !m.Up() || m.Drained || s.brakes.stops(want) {
-			continue
-		}
-		// The cluster has refused the drain while the new machines were missing.
-		if m.AwaitsReplacement() && now.Before(m.Pauses.Get().KeptUntil) && s.daemons.Prepared(m, m.Pauses.Get().KeptUntil.Add(-s.Policy.KeptBackoff)) {
-			m.Pauses.Edit().KeptUntil = now
-		}
-		// An instruction for several machines cannot be forced.
-		if r := s.reclaims.byID(m.Reclaim); want.Forced && m.State == machine.Reclaiming && (r == nil || r.Machine == "") {
-			s.reclaims.withdraw(now, m, "it may end before the drain does")
-		}
-		switch r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); {
-		case r == nil && m.State == machine.Active && !s.reclaims.isRefused(now, want, m):
-			s.reclaims.add(&instruction{Removal: want, Reason: reason, pool: m.Pool(), Machine: m.ID, Want: 1}, m.ID)
-		case r != nil && r.Removal != want && !r.Forced: // a restart begins the notice time again
-			r.Removal = want
-			r.Reason = reason
-			s.Note(r.ID, "reclaiming "+m.ID+": "+reason)
-			s.ScheduleSaveAndPublish()
-		}
-		if r := s.reclaims.find(func(r *instruction) bool { return r.Machine == m.ID }); r != nil && m.State == machine.Active {
-			if targets := s.targets(m); !reflect.DeepEqual(targets, r.targets) {
-				r.targets = targets
-				s.SchedulePublish()
-			}
+		kind, reason := s.removalFor(now, m)
+		needsDrain := reason != "" && m.Up() && !m.Drained
+		if needsDrain && !s.brakes.stops(kind) {
+			s.endRefusalIfPrepared(now, m)
+			s.ensureInstruction(now, m, kind, reason)
+			s.updateTargets(m)
 		}
 	}
 }
 
-// targets returns the planned pods of the machines that have a free place for a pod of m. The manager may not find the plan's packing by
-// itself. There are none without a survey.
+// removalFor returns the kind of removal for a machine, and its reason. The reason is empty if the machine is neither replaced nor interrupted.
+func (s replacer) removalFor(now time.Time, m *machine.Machine) (kind removal.Removal, reason string) {
+	if m.Cause == capacity.RemovalInterrupted {
+		forced := !s.RequeueIfBefore(now, s.forcedAt(m))
+		return removal.Removal{Cause: m.Cause, Forced: forced}, lifecycle.InterruptedReason
+	}
+	if isRenewed(m) {
+		return renewal, m.ReplacedText()
+	}
+	return removalOf(m.Cause), m.ReplacedText()
+}
+
+// endRefusalIfPrepared ends the pause after a refused drain if the new machines have become Ready since the refusal. The cluster has then
+// refused only because they were missing.
+func (s replacer) endRefusalIfPrepared(now time.Time, m *machine.Machine) {
+	pauseEnd := m.Pauses.Get().KeptUntil
+	if !m.AwaitsReplacement() || !now.Before(pauseEnd) {
+		return
+	}
+	refusedAt := pauseEnd.Add(-s.Policy.KeptBackoff)
+	if s.daemons.Prepared(m, refusedAt) {
+		m.Pauses.Edit().KeptUntil = now
+	}
+}
+
+// ensureInstruction adds an instruction for a machine, or changes the machine's instruction to the given kind of removal.
+func (s replacer) ensureInstruction(now time.Time, m *machine.Machine, kind removal.Removal, reason string) {
+	// An instruction for several machines cannot be forced, so the machine leaves that instruction and gets its own.
+	if kind.Forced && m.State == machine.Reclaiming {
+		if current := s.reclaims.byID(m.Reclaim); current == nil || current.Machine == "" {
+			s.reclaims.withdraw(now, m, "it may end before the drain does")
+		}
+	}
+	r := s.reclaims.forMachine(m.ID)
+	if r == nil {
+		if m.State == machine.Active && !s.reclaims.isRefused(now, kind, m) {
+			s.reclaims.add(&instruction{Removal: kind, Reason: reason, pool: m.Pool(), Machine: m.ID, Want: 1}, m.ID)
+		}
+		return
+	}
+	// A forced instruction stays forced, although a restart of the autoscaler starts the noticeTime again.
+	if r.Removal != kind && !r.Forced {
+		r.Removal = kind
+		r.Reason = reason
+		s.Note(r.ID, "reclaiming "+m.ID+": "+reason)
+		s.ScheduleSaveAndPublish()
+	}
+}
+
+// updateTargets updates the targets in a machine's instruction, as long as the drain has not started.
+func (s replacer) updateTargets(m *machine.Machine) {
+	r := s.reclaims.forMachine(m.ID)
+	if r == nil || m.State != machine.Active {
+		return
+	}
+	if targets := s.targets(m); !reflect.DeepEqual(targets, r.targets) {
+		r.targets = targets
+		s.SchedulePublish()
+	}
+}
+
+// targets maps each machine that has a free planned place for a pod of m to all its planned pods. The manager needs them because it may not
+// find the plan's packing by itself. Without a survey, targets returns nil.
 func (s replacer) targets(m *machine.Machine) (targets map[string]map[string]int32) {
-	standing := s.demand.Last.Standing
-	for need := range standing[m.ID] {
-		for _, to := range s.machines.Sorted() {
-			if to.State == machine.Active && !to.Leaving() && targets[to.ID] == nil && to.Allotment.Pods[need] > standing[to.ID][need] {
-				if targets == nil {
-					targets = map[string]map[string]int32{}
-				}
-				targets[to.ID] = maps.Clone(to.Allotment.Pods)
+	running := s.demand.Last.Standing
+	for need := range running[m.ID] {
+		for _, other := range s.machines.Sorted() {
+			stays := other.State == machine.Active && !other.Leaving()
+			if !stays || targets[other.ID] != nil {
+				continue
+			}
+			if other.Allotment.Pods[need] > running[other.ID][need] {
+				maputil.Put(&targets, other.ID, maps.Clone(other.Allotment.Pods))
 			}
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/drover-sh/drover/internal/model/podspread"
 )
 
-// postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other
-// clusters must not give up machines for that. Prepaid machines are renewed instead. It reports whether it has cancelled any.
+// postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other clusters must
+// not give up machines for a replacement. A prepaid machine is renewed instead. postpone reports whether it has cancelled any replacement.
 func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
 	if s.renewals.closeGaps(verdicts) {
 		s.Wake(now)
@@ -25,31 +25,21 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	if s.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
 		return false
 	}
-	pending := map[string]int32{}
-	for i := range needs {
-		if n := &needs[i]; n.Headroom == 0 {
-			pending[n.ID] = n.Pending
-		}
-	}
-	homeless := map[string]int32{}
-	for _, v := range verdicts {
-		if n, known := pending[v.NeedID]; known {
-			homeless[v.NeedID] = v.Short - n
-		}
-	}
-	s.renewals.start(homeless)
-	// The latest are cancelled first, as the others may have their new machines already.
+	unplaced := unplacedRunningPods(needs, verdicts)
+	s.renewals.start(unplaced)
+	// The newest replacements are cancelled first, because the older replacements may already have their new machines.
 	waiting := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.AwaitsReplacement() || isRenewed(m) })
 	slices.SortStableFunc(waiting, func(a, b *machine.Machine) int { return b.CausedAt.Compare(a.CausedAt) })
+	isUnplaced := func(n *capacity.Need) bool { return unplaced[n.ID] > 0 }
 	for _, m := range waiting {
 		pods := map[string]int32{}
 		maps.Copy(pods, s.demand.Last.Standing[m.ID])
 		maps.Copy(pods, m.Allotment.Pods)
-		if s.demand.NeedOf(pods, func(n *capacity.Need) bool { return homeless[n.ID] > 0 }) == nil {
+		if s.demand.NeedOf(pods, isUnplaced) == nil {
 			continue
 		}
-		for id, n := range pods {
-			homeless[id] -= n
+		for id, count := range pods {
+			unplaced[id] -= count
 		}
 		s.cancel(m, "there is no other place for its pods")
 		m.Pauses.Edit().PostponedAt = now
@@ -58,22 +48,44 @@ func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	return cancelled
 }
 
-// maxNarrowingWait is how long after a machine became due, or was refused, the cluster is asked although the plan narrows a spread.
-// Pods on static nodes may keep it, and the autoscaler does not know those.
+// unplacedRunningPods maps the ID of a need to the number of its running pods that have no place in the plan. That is how many more pods
+// are short than pending, so it may be negative. Needs with headroom are left out.
+func unplacedRunningPods(needs []capacity.Need, verdicts []plan.Verdict) map[string]int32 {
+	pendingPods := map[string]int32{}
+	for i := range needs {
+		if need := &needs[i]; need.Headroom == 0 {
+			pendingPods[need.ID] = need.Pending
+		}
+	}
+	unplaced := map[string]int32{}
+	for _, v := range verdicts {
+		if pending, known := pendingPods[v.NeedID]; known {
+			unplaced[v.NeedID] = v.Short - pending
+		}
+	}
+	return unplaced
+}
+
+// maxNarrowingWait is how long postponeNarrowing delays a replacement after the machine became due, or after its drain was refused. Then the drain
+// is tried anyway, because pods on static nodes, which the autoscaler does not know, may keep the spread intact.
 const maxNarrowingWait = 24 * time.Hour
 
-// postponeNarrowing cancels the replacements for which the plan would launch in vain: the cluster refuses a drain that leaves pods with a
-// spread in fewer zones. It reports whether it has cancelled any.
+// postponeNarrowing cancels the replacements that would leave pods with a spread in fewer zones. The cluster would refuse such a drain, so the
+// new machines would be wasted. It reports whether it has cancelled any replacement.
 func (s replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool) {
 	if len(p.Launches) == 0 {
 		return false
 	}
 	for _, m := range s.machines.Sorted() {
-		waitsSince := timeutil.Latest(m.DueState.Get().DueSince, m.Pauses.Get().DoNotMoveUntil)
-		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted || now.Sub(waitsSince) >= maxNarrowingWait {
+		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted {
 			continue
 		}
-		if s.demand.NeedOf(s.demand.Last.Standing[m.ID], func(n *capacity.Need) bool { return s.losesZone(n, zoneOf(m), p) }) != nil {
+		waitingSince := timeutil.Latest(m.DueState.Get().DueSince, m.Pauses.Get().DoNotMoveUntil)
+		if now.Sub(waitingSince) >= maxNarrowingWait {
+			continue
+		}
+		losesThisZone := func(n *capacity.Need) bool { return s.losesZone(n, zoneOf(m), p) }
+		if s.demand.NeedOf(s.demand.Last.Standing[m.ID], losesThisZone) != nil {
 			s.cancel(m, "no other place keeps the zones of its pods")
 			m.Pauses.Edit().PostponedAt = now
 			cancelled = true
@@ -84,28 +96,29 @@ func (s replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool
 
 func zoneOf(m *machine.Machine) string { return m.KnownLabels()[corev1.LabelTopologyZone] }
 
-// losesZone reports whether the plan launches for pods that ask for a spread over zones, and has them in fewer than they run in, without this one.
-func (s replacer) losesZone(n *capacity.Need, zone string, p *plan.Plan) bool {
-	if !podspread.RulesOf(n.Profile.Spread, n.Profile.AntiAffinity).Zones {
+// losesZone reports whether a plan narrows the zone spread of a need: the plan has no pods of the need in the given zone, and uses fewer zones than
+// the pods run in now. It returns false if the need has no zone spread, or if the plan launches nothing for it.
+func (s replacer) losesZone(need *capacity.Need, zone string, p *plan.Plan) bool {
+	if !podspread.RulesOf(need.Profile.Spread, need.Profile.AntiAffinity).Zones {
 		return false
 	}
-	running := sets.New[string]()
-	planned := sets.New[string]()
+	plannedZones := sets.New[string]()
 	for _, l := range p.Launches {
-		if o := s.Offering(l.Offering); o != nil && l.Allotment.Pods[n.ID] > 0 {
-			planned.Insert(inventory.ZoneIn(&o.Offering, inventory.DomainOf(&o.Offering, l.Domain)))
+		if o := s.Offering(l.Offering); o != nil && l.Allotment.Pods[need.ID] > 0 {
+			plannedZones.Insert(inventory.ZoneIn(&o.Offering, inventory.DomainOf(&o.Offering, l.Domain)))
 		}
 	}
-	if planned.Len() == 0 {
+	if plannedZones.Len() == 0 {
 		return false
 	}
+	currentZones := sets.New[string]()
 	for _, m := range s.machines.Sorted() {
-		if pods, _ := s.demand.PodsOn(m); pods[n.ID] > 0 && m.Up() {
-			running.Insert(zoneOf(m))
+		if pods, _ := s.demand.PodsOn(m); pods[need.ID] > 0 && m.Up() {
+			currentZones.Insert(zoneOf(m))
 		}
-		if p.Allotments[m.ID].Pods[n.ID] > 0 {
-			planned.Insert(zoneOf(m))
+		if p.Allotments[m.ID].Pods[need.ID] > 0 {
+			plannedZones.Insert(zoneOf(m))
 		}
 	}
-	return !planned.Has(zone) && planned.Len() < running.Len()
+	return !plannedZones.Has(zone) && plannedZones.Len() < currentZones.Len()
 }

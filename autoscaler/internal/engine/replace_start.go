@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/machine"
+	"github.com/drover-sh/drover/autoscaler/internal/engine/nodetemplate"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 )
 
-// start selects the machines to replace. Machines whose Node is not Ready are terminated. The others get no more pods, and are drained
-// once their pods fit elsewhere.
+// start selects the machines to replace. A machine whose Node is not Ready is terminated. Any other selected machine gets no more planned pods,
+// and is drained once its pods fit elsewhere.
 func (s replacer) start(now time.Time) {
 	s.daemons.Update(now)
 	withoutRoom := s.daemons.Due(now)
-	var expired []*machine.Machine
+	var candidates []*machine.Machine
 	for _, m := range s.machines.Sorted() {
 		s.cancelIfObsolete(m)
 		_, lacksRoom := withoutRoom[m]
@@ -23,49 +24,81 @@ func (s replacer) start(now time.Time) {
 		if !m.Due() || m.DueState.Get().Held || m.Leaving() {
 			continue
 		}
-		if m.State == machine.Reclaiming && !m.WasEmpty && s.brakes.mayEverReplace(now, m) {
-			m.Replaced = m.DueState.Get().DueFor // so new demand does not end its drain
-			s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
-		}
-		if m.State == machine.Active && s.knowsPods(now, m, m.DueState.Get().DueFor.Kind) && !s.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil) {
-			expired = append(expired, m)
+		s.takeOverDrain(now, m)
+		if s.isCandidate(now, m) {
+			candidates = append(candidates, m)
 		}
 	}
 	s.closing.update(now)
 	s.repairs.run(now)
-	if len(expired) == 0 {
-		return
+	if len(candidates) > 0 {
+		s.sortCandidates(candidates)
+		s.startWithinBudgets(now, candidates, withoutRoom)
 	}
-	// Closed machines come first, and those that were tried in vain last. Of the others, empty ones come first.
+}
+
+// takeOverDrain turns the running drain of a machine that is due into a replacement, so that new demand does not cancel the drain.
+func (s replacer) takeOverDrain(now time.Time, m *machine.Machine) {
+	evictsPods := m.State == machine.Reclaiming && !m.WasEmpty
+	if evictsPods && s.brakes.mayEverReplace(now, m) {
+		m.Replaced = m.DueState.Get().DueFor
+		s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
+	}
+}
+
+// isCandidate reports whether the replacement of a machine that is due could start now, apart from the budgets.
+func (s replacer) isCandidate(now time.Time, m *machine.Machine) bool {
+	if m.State != machine.Active || !s.knowsPods(now, m, m.DueState.Get().DueFor.Kind) {
+		return false
+	}
+	return !s.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
+}
+
+// sortCandidates puts closed machines first. Machines whose replacement was postponed or refused come last. Among equal machines, the empty
+// machines come first.
+func (s replacer) sortCandidates(candidates []*machine.Machine) {
 	groups := s.brakes.groups
-	noStock := s.brakes.groupsWithoutStock(now, replacement)
-	slices.SortStableFunc(expired, func(a, b *machine.Machine) int {
-		ofA := a.Pauses.Get()
-		ofB := b.Pauses.Get()
-		return cmp.Or(capacity.CompareBools(b.Closed, a.Closed), ofA.PostponedAt.Compare(ofB.PostponedAt), cmp.Compare(ofA.Refusals, ofB.Refusals),
-			capacity.CompareBools(groups.isEmpty(b), groups.isEmpty(a)))
+	slices.SortStableFunc(candidates, func(a, b *machine.Machine) int {
+		pausesA := a.Pauses.Get()
+		pausesB := b.Pauses.Get()
+		return cmp.Or(
+			capacity.CompareBools(b.Closed, a.Closed),
+			pausesA.PostponedAt.Compare(pausesB.PostponedAt),
+			cmp.Compare(pausesA.Refusals, pausesB.Refusals),
+			capacity.CompareBools(groups.isEmpty(b), groups.isEmpty(a)),
+		)
 	})
+}
+
+// startWithinBudgets starts to replace as many candidates as the brakes and the budgets of their groups allow. withoutRoom maps a machine to the
+// DaemonSet whose pod has no room on it.
+func (s replacer) startWithinBudgets(now time.Time, candidates []*machine.Machine, withoutRoom map[*machine.Machine]nodetemplate.Daemon) {
+	groups := s.brakes.groups
+	withoutStock := s.brakes.groupsWithoutStock(now, replacement)
 	allowed := s.brakes.allowed(now, replacement)
-	budget := groups.cachedBudgets(now)
-	started := map[*provider.NodeGroup]int32{}
-	drains := s.brakes.allowedByDefaultBudget(now)
-	for _, m := range expired {
-		forEmpty := min(groups.queuedEmpty[m.GroupName()], budget(m, capacity.RemovalSurplus))
-		if allowed == 0 || started[m.NodeGroup]+forEmpty >= budget(m, replacement.Cause) || noStock[m.GroupName()] || s.renewals.delays(m) {
+	groupBudget := groups.cachedBudgets(now)
+	startedInGroup := map[*provider.NodeGroup]int32{}
+	defaultBudgetLeft := s.brakes.allowedByDefaultBudget(now)
+	for _, m := range candidates {
+		keptForEmpty := min(groups.queuedEmpty[m.GroupName()], groupBudget(m, capacity.RemovalSurplus))
+		if allowed == 0 || startedInGroup[m.NodeGroup]+keptForEmpty >= groupBudget(m, replacement.Cause) {
+			continue
+		}
+		if withoutStock[m.GroupName()] || s.renewals.delays(m) {
 			continue
 		}
 		if s.brakes.hasDefaultBudget(m, replacement) {
-			if drains == 0 {
+			if defaultBudgetLeft == 0 {
 				continue
 			}
-			drains--
+			defaultBudgetLeft--
 		}
 		allowed--
-		started[m.NodeGroup]++
+		startedInGroup[m.NodeGroup]++
 		m.Replaced = m.DueState.Get().DueFor
 		if m.Replaced.Kind == machine.ReplacedNoRoom {
 			s.daemons.Started(now, withoutRoom[m])
-			// The scheduler may have placed pods elsewhere than planned, and the new nodes have to suit those that really leave.
+			// The scheduler may have placed pods differently from the plan. The new nodes have to suit the pods that really leave.
 			s.machines.FollowSurvey(s.demand.Last.Standing)
 		}
 		s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
@@ -74,8 +107,11 @@ func (s replacer) start(now time.Time) {
 
 // cancelIfObsolete cancels a replacement whose drain has not started, if its reason is gone or pods forbid it now.
 func (s replacer) cancelIfObsolete(m *machine.Machine) {
-	switch kind := m.Replaced.Kind; {
-	case !m.AwaitsReplacement():
+	if !m.AwaitsReplacement() {
+		return
+	}
+	kind := m.Replaced.Kind
+	switch {
 	case kind == machine.ReplacedNoRoom && s.demand.Reported && !s.daemons.WaitFor(m):
 		s.cancel(m, "no pod of a DaemonSet waits for room on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":

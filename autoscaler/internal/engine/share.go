@@ -9,48 +9,52 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// PeerLife is how long the clusters of a replica count after its last share. After that, other replicas own them.
+// PeerLife is how long the clusters of another replica count after that replica's last Share. After this time, they have a new owner.
 const PeerLife = 15 * time.Second
 
-// Share is what a replica's clusters use of the stock that all replicas share, and which machines they give up for clusters
-// of other replicas.
+// Share is what one replica tells the other replicas: how much of the common stock its clusters use, and which machines they
+// give up for clusters of other replicas.
 type Share struct {
 	Replica string `json:"replica"`
-	// Renewal is a new text each time the share is written.
+	// Renewal changes each time the share is written.
 	Renewal  string                  `json:"renewal"`
 	Clusters map[string]clusterShare `json:"clusters,omitempty"`
 }
 
-// clusterShare is the share of one cluster.
+// clusterShare is the part of a Share that describes one cluster.
 type clusterShare struct {
-	// Used are machines that use the stock, or that a dispatcher has reserved. Their priorities are not set.
+	// Used counts the machines that use the stock, or that a dispatcher has reserved. The rows have no priority.
 	Used []plan.Occupied `json:"used,omitempty"`
-	// Offers are those of Used that clusters of other replicas may claim. Given are those that are being drained for other
-	// clusters, by cluster.
-	Offers []plan.Occupied            `json:"offers,omitempty"`
-	Given  map[string][]plan.Occupied `json:"given,omitempty"`
-	// Claims are machines of other replicas' clusters that it needs.
+	// Offers counts the used machines that clusters of other replicas may claim.
+	Offers []plan.Occupied `json:"offers,omitempty"`
+	// Given maps the ID of another cluster to the used machines that are being drained for that cluster.
+	Given map[string][]plan.Occupied `json:"given,omitempty"`
+	// Claims counts the machines that this cluster needs from clusters of other replicas.
 	Claims []plan.Occupied `json:"claims,omitempty"`
-	// Wants are those of its last plan. ShortSince lets all replicas choose the same one of equal clusters.
-	Wants      []plan.Want `json:"wants,omitempty"`
-	ShortSince time.Time   `json:"shortSince,omitzero"`
+	// Wants is copied from the cluster's last plan.
+	Wants []plan.Want `json:"wants,omitempty"`
+	// ShortSince is when the cluster became short of machines. All replicas use it to break ties between clusters in the same way.
+	ShortSince time.Time `json:"shortSince,omitzero"`
 }
 
-// stayingMachines counts the machines of a pool that are not known to be removed.
-func (s *clusterShare) stayingMachines(at inventory.Pool) int32 {
+// stayingMachines counts the cluster's machines in a pool, without the machines that are ending or are given to other clusters.
+func (s *clusterShare) stayingMachines(pool inventory.Pool) int32 {
 	ending := slices.DeleteFunc(slices.Clone(s.Offers), func(o plan.Occupied) bool { return o.Priority != machine.PriorityEnding })
-	n := machinesIn(s.Used, at) - machinesIn(ending, at)
+	staying := machinesIn(s.Used, pool) - machinesIn(ending, pool)
 	for _, given := range s.Given {
-		n -= machinesIn(given, at)
+		staying -= machinesIn(given, pool)
 	}
-	return n
+	return staying
 }
 
-// peerCluster is a cluster of another replica. It counts until its next owner reports it, or until PeerLife after the last report.
+// peerCluster is a cluster that another replica owns. The entry stays until a new owner reports the cluster, or until there has been
+// no report for PeerLife.
 type peerCluster struct {
 	clusterShare
 	replica string
-	// seenAt is when it was last reported, and claimedAt when its claims were last processed.
-	seenAt, claimedAt time.Time
-	claims            claims
+	// seenAt is when a Share last included the cluster.
+	seenAt time.Time
+	// claimedAt is when this replica last processed the cluster's claims.
+	claimedAt time.Time
+	claims    claims
 }

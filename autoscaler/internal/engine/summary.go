@@ -7,20 +7,21 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/checkpoint"
 )
 
-// errSummarized holds a cluster of which the engine has only a summary.
+// errSummarized is the reason why a cluster is halted while the engine has only its summary.
 var errSummarized = errors.New("its state is not loaded yet")
 
-// TakesSummaries reports whether RestoreSummary may be used. A preemption has to know the pods of all clusters to choose its victims.
+// TakesSummaries reports whether RestoreSummary may be used. The engine must have no clusters yet, and preemption must be off, because it has to
+// know the pods of all clusters to choose its victims.
 func (e Control) TakesSummaries() bool { return len(e.clusters) == 0 && !e.preemptionEnabled() }
 
-// RestoreSummary adds a cluster, and holds it until Restore gets its state. Meanwhile its machines use their stock, and no other
-// cluster adopts them.
+// RestoreSummary adds a cluster, and holds it until Restore gets its state. Until then, the cluster's machines count against the stock, and no
+// other cluster adopts them.
 func (e Control) RestoreSummary(now time.Time, s *checkpoint.Summary) {
 	c := e.cluster(s.Cluster, now)
 	c.halted = errSummarized
 	c.summary = s
-	for at, n := range s.Used {
-		c.Stock.Use(at, n)
+	for pool, n := range s.Used {
+		c.Stock.Use(pool, n)
 	}
 	for _, id := range s.Machines {
 		if c.Owner[id] == "" {
@@ -29,7 +30,7 @@ func (e Control) RestoreSummary(now time.Time, s *checkpoint.Summary) {
 	}
 }
 
-// Summarized reports whether a cluster waits for the first Restore after RestoreSummary.
+// Summarized reports whether a cluster was added by RestoreSummary, and still waits for Restore.
 func (e Control) Summarized(id string) bool {
 	c := e.clusters[id]
 	return c != nil && errors.Is(c.halted, errSummarized)

@@ -12,51 +12,54 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// The managers of earlier releases ignored some rules of pods. After its upgrade, a manager reports these pods under other needs. A new plan
-// for them may take more nodes than they run on.
+// The managers of earlier releases ignored some scheduling rules of pods. After its upgrade, a manager reports such pods under new need IDs.
+// A plan that starts from scratch for these needs could take more nodes than the pods run on.
 
-// migrateAllotments gives the places of pods that a need has lost to new needs that differ from it only in those rules.
-func migrateAllotments(before, after []capacity.Need, s *lifecycle.Machines) {
+// migrateAllotments moves planned pods from a need that has shrunk to the new needs that differ from it only in those rules.
+// before and after are the needs of the last plan and of the current roll-up.
+func migrateAllotments(before, after []capacity.Need, machines *lifecycle.Machines) {
 	if len(before) == 0 {
 		return
 	}
-	lost := make(map[string]int32, len(before))
+	lostPods := make(map[string]int32, len(before))
 	for i := range before {
-		lost[before[i].ID] = before[i].Count
+		lostPods[before[i].ID] = before[i].Count
 	}
-	var added []*capacity.Need
+	newNeedsByEarlierID := map[string][]*capacity.Need{}
 	for i := range after {
-		n := &after[i]
-		if _, known := lost[n.ID]; known {
-			lost[n.ID] -= n.Count
-		} else if n.Headroom == 0 {
-			added = append(added, n)
-		}
-	}
-	heirs := map[string][]*capacity.Need{}
-	for _, n := range added {
-		for _, id := range earlierIDs(n.Profile) {
-			heirs[id] = append(heirs[id], n)
-		}
-	}
-	moved := map[string]int32{}
-	for i := 0; i < len(before) && len(heirs) > 0; i++ {
-		if old := &before[i]; lost[old.ID] > 0 && old.Headroom == 0 {
-			for _, n := range heirs[old.Profile.ID()] {
-				pods := movePlaces(s, old.ID, n.ID, min(lost[old.ID], n.Count-moved[n.ID]))
-				lost[old.ID] -= pods
-				moved[n.ID] += pods
+		need := &after[i]
+		if _, existed := lostPods[need.ID]; existed {
+			lostPods[need.ID] -= need.Count
+		} else if need.Headroom == 0 {
+			for _, id := range earlierIDs(need.Profile) {
+				newNeedsByEarlierID[id] = append(newNeedsByEarlierID[id], need)
 			}
+		}
+	}
+	if len(newNeedsByEarlierID) == 0 {
+		return
+	}
+	receivedPods := map[string]int32{}
+	for i := range before {
+		oldNeed := &before[i]
+		if lostPods[oldNeed.ID] <= 0 || oldNeed.Headroom != 0 {
+			continue
+		}
+		for _, newNeed := range newNeedsByEarlierID[oldNeed.Profile.ID()] {
+			limit := min(lostPods[oldNeed.ID], newNeed.Count-receivedPods[newNeed.ID])
+			moved := movePlaces(machines, oldNeed.ID, newNeed.ID, limit)
+			lostPods[oldNeed.ID] -= moved
+			receivedPods[newNeed.ID] += moved
 		}
 	}
 }
 
-// earlierIDs returns the other IDs that the profile's pods may have had.
+// earlierIDs returns the IDs that earlier releases may have computed for the profile's pods. It leaves out the current ID.
 func earlierIDs(p capacity.Profile) []string {
-	own := p.ID()
+	currentID := p.ID()
 	// Release cc418e07 only counted the devices of claims.
 	p.Devices = nil
-	counted := p.ID()
+	idWithoutDevices := p.ID()
 	// Release afa68fa ignored selectors of spread constraints, nodeAffinityPolicy, and terms against other pods.
 	p.Joins = nil
 	p.Avoids = nil
@@ -74,39 +77,44 @@ func earlierIDs(p capacity.Profile) []string {
 	for i := range p.Spread {
 		p.Spread[i].HonorTaints = false
 	}
-	for _, id := range append(idsWithFewerSpreads(p), counted) {
+	for _, id := range append(idsWithFewerSpreads(p), idWithoutDevices) {
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
-	return slices.DeleteFunc(ids, func(id string) bool { return id == own })
+	return slices.DeleteFunc(ids, func(id string) bool { return id == currentID })
 }
 
-// idsWithFewerSpreads returns the IDs of the profile with and without preferred anti-affinity. A profile does not say which of its soft
-// spread constraints come from that, so there is an ID for each subset of the first four.
+// idsWithFewerSpreads returns the IDs that a profile has with and without its preferred anti-affinity. A profile stores that rule as a soft
+// spread constraint, and does not mark it. So the result has one ID for each subset of the first four constraints that could be such a rule.
 func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
-	spreads := [][]capacity.Spread{nil}
-	for _, s := range p.Spread {
-		optional := s.WhenUnsatisfiable == corev1.ScheduleAnyway && s.MaxSkew == 1 && len(spreads) < 1<<4
-		for i, without := range spreads {
-			spreads[i] = append(slices.Clone(without), s)
+	const maxSubsets = 1 << 4
+	subsets := [][]capacity.Spread{nil}
+	for _, spread := range p.Spread {
+		mayBeAntiAffinity := spread.WhenUnsatisfiable == corev1.ScheduleAnyway && spread.MaxSkew == 1
+		optional := mayBeAntiAffinity && len(subsets) < maxSubsets
+		for i, without := range subsets {
+			subsets[i] = append(slices.Clone(without), spread)
 			if optional {
-				spreads = append(spreads, without)
+				subsets = append(subsets, without)
 			}
 		}
 	}
-	for _, p.Spread = range spreads {
+	for _, subset := range subsets {
+		p.Spread = subset
 		ids = append(ids, p.ID())
 	}
 	return ids
 }
 
-// movePlaces gives up to want places of a need to another, and returns how many. It takes one of each machine in turn, as pods with a
-// host port run on different nodes.
-func movePlaces(s *lifecycle.Machines, from, to string, want int32) (moved int32) {
-	for machines := slices.Clone(s.Sorted()); moved < want && len(machines) > 0; {
-		machines = slices.DeleteFunc(machines, func(m *machine.Machine) bool { return m.Allotment.Pods[from] <= 0 })
-		for _, m := range machines[:min(len(machines), int(want-moved))] {
+// movePlaces reassigns up to limit planned pods from one need to another, and returns how many it has moved. It moves one pod per machine
+// in each round, because pods with a host port run on different nodes.
+func movePlaces(machines *lifecycle.Machines, from, to string, limit int32) (moved int32) {
+	candidates := slices.Clone(machines.Sorted())
+	for moved < limit && len(candidates) > 0 {
+		candidates = slices.DeleteFunc(candidates, func(m *machine.Machine) bool { return m.Allotment.Pods[from] <= 0 })
+		inThisRound := min(len(candidates), int(limit-moved))
+		for _, m := range candidates[:inThisRound] {
 			pods := maps.Clone(m.Allotment.Pods) // a record that is being saved may share the map
 			pods[to]++
 			pods[from]--
@@ -114,7 +122,7 @@ func movePlaces(s *lifecycle.Machines, from, to string, want int32) (moved int32
 				delete(pods, from)
 			}
 			m.Allotment.Pods = pods
-			s.ScheduleSave()
+			machines.ScheduleSave()
 			moved++
 		}
 	}
