@@ -32,7 +32,6 @@ func newDeployment(w *workload) *deployment {
 	object.Spec.Replicas = &w.replicas
 	object.Spec.Strategy.Type = w.Strategy
 	w.store(object)
-	w.c.rollup.UpsertDeployment(object)
 	// A scenario may describe a single ReplicaSet, and select its pods by this label.
 	d.add(cmp.Or(w.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey], revisionHash(w.Name, 0)))
 	return d

@@ -51,7 +51,6 @@ func (c *cluster) selectNode(p *pod) {
 			metav1.SetMetaDataAnnotation(&claim.ObjectMeta, volume.AnnSelectedNode, p.chosen.Name)
 		}
 		c.objects.set(claim)
-		c.rollup.UpsertVolumeClaim(claim)
 	}
 	c.reschedule()
 }

@@ -55,7 +55,6 @@ func (m *marks) step() {
 		n.Node = w.Result()
 		c.scheduler.cache.UpdateNode(c.scheduler.logger, w.Node, n.Node)
 		c.objects.set(n.Node)
-		c.rollup.UpsertNode(n.Node)
 	}
 	for _, w := range out.Pods {
 		p := c.pod(client.ObjectKeyFromObject(w.Pod))

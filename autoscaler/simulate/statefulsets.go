@@ -32,7 +32,7 @@ func newStatefulSet(w *workload) *statefulSet {
 
 // sync creates missing pods from the lowest ordinal. Then it deletes surplus ones, and then outdated ones, from the highest ordinal.
 func (s *statefulSet) sync() {
-	s.w.c.rollup.UpsertStatefulSet(s.object) // its replicas may have changed
+	s.w.c.rollup.UpsertStatefulSet(s.object) // its replicas change in place, without an event
 	maps.DeleteFunc(s.pods, func(_ int, p *pod) bool { return isGone(p) })
 	ordered := s.w.PodManagementPolicy != appsv1.ParallelPodManagement
 	hash := revisionHash(s.w.Name, s.w.rollouts)

@@ -87,7 +87,7 @@ func removeVolumeClaims(o *objects, p *pod) {
 }
 
 // provisionVolumes creates the missing volumes of a pod in the zone of its node, or in the domain of the parameter topologyKey of their class.
-func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
+func provisionVolumes(o *objects, p *pod) {
 	for _, claim := range volumeClaimsOf(o, p) {
 		if claim.Spec.VolumeName != "" {
 			continue
@@ -113,9 +113,6 @@ func provisionVolumes(o *objects, rollup *capacity.Rollup, p *pod) {
 		claim.Status.Phase = corev1.ClaimBound
 		metav1.SetMetaDataAnnotation(&claim.ObjectMeta, "pv.kubernetes.io/bind-completed", "yes")
 		o.set(volume)
-		if !metav1.IsControlledBy(claim, p) {
-			volumes.Upsert(rollup, volume)
-		}
 		o.set(claim)
 	}
 }

@@ -86,8 +86,6 @@ func (ws *workloads) delete(name string) {
 	for _, object := range w.objects {
 		ws.c.objects.remove(object)
 	}
-	ws.c.rollup.DeleteDeployment(client.ObjectKey{Namespace: w.namespace(), Name: name})
-	ws.c.rollup.DeleteStatefulSet(client.ObjectKey{Namespace: w.namespace(), Name: name})
 	ws.c.dropDeleted()
 }
 

@@ -168,6 +168,20 @@ func TestDecisionsCanNameTheWorkloadOfAPodWithAVolume(t *testing.T) {
 	}
 }
 
+func TestTheRollUpKnowsTheClaimsOfAStatefulSet(t *testing.T) {
+	for mode, want := range map[string]int32{"ReadWriteOnce": 1, "ReadWriteMany": 0} {
+		r := newRig(t, "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: ebs}, provisioner: ebs, volumeBindingMode: WaitForFirstConsumer}")
+		for _, n := range r.sortedNodes() {
+			r.changeNode(n, func(n *corev1.Node) { n.Labels[fleetv1alpha1.LabelMachine] = n.Name })
+		}
+		r.create("kind: StatefulSet, volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: ebs, accessModes: [" + mode + "]}}]")
+		r.run(time.Minute)
+		if needs := r.rollup.Snapshot().Needs; len(needs) != 1 || needs[0].Volumes != want {
+			t.Errorf("%s: got the needs %+v, want one with %d volumes that only one node can use", mode, needs, want)
+		}
+	}
+}
+
 func TestThePodOfAStatefulSetStaysInTheZoneOfItsVolume(t *testing.T) {
 	r := newRig(t, "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: ebs}, provisioner: ebs, volumeBindingMode: WaitForFirstConsumer}")
 	r.create("kind: StatefulSet, volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: ebs}}]")

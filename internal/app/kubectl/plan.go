@@ -192,7 +192,7 @@ func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	var offered []capacity.Offering
 	for again := true; again; again = c.keepUnserved() {
 		c.Plan = Plan{Prices: p.title, Needs: []PlanNeed{}, Now: Fleet{Nodes: []NodeGroup{}}, Drover: Fleet{Nodes: []NodeGroup{}}}
-		c.rollup = capacity.NewRollup(capacity.DemandRequestsOnly) // the pods of kept nodes get no request
+		c.rollup = o.newRollup(capacity.DemandRequestsOnly) // the pods of kept nodes get no request
 		c.rollUp()
 		c.countPods()
 		offered = c.repack()
@@ -300,11 +300,8 @@ func (g *NodeGroup) isLittleUsed() bool {
 // round removes rounding errors of sums.
 func round(x float64) float64 { return math.Round(x*1e6) / 1e6 }
 
-// rollUp computes the demand, like Drover's manager.
+// rollUp adds the nodes and the pods to the roll-up.
 func (c *planBuilder) rollUp() {
-	for _, set := range all[*appsv1.DaemonSet](c.objects) {
-		_ = c.rollup.UpsertDaemonSet(set) // the manager also ignores DaemonSets beyond the limits of a roll-up
-	}
 	for _, node := range c.nodes {
 		if c.takesPods(node) {
 			c.rollup.UpsertNode(node)

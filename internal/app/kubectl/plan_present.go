@@ -106,7 +106,7 @@ func (p *present) roleOf(node *corev1.Node) role {
 // rollUp computes the demand of all pods, except those of static nodes.
 func (p *present) rollUp() {
 	p.Unplaced = nil
-	p.rollup = managerRollup(p.objects, func(node string) bool { return p.roles[node] == roleStatic })
+	p.rollup = managerRollup(p.objects, p.judge.Devices, func(node string) bool { return p.roles[node] == roleStatic })
 	for _, node := range slices.Concat(p.nodes, []*corev1.Node{{}}) { // the last one is for pending pods
 		for _, pod := range p.pods[node.Name] {
 			if isPerNode(pod) || p.roles[node.Name] == roleStatic {
@@ -117,7 +117,7 @@ func (p *present) rollUp() {
 			case err != nil && node.Name == "":
 				p.addUnplaced(1, []string{workloadOf(pod)}, err.Error())
 			case node.Name != "":
-				_ = p.rollup.UpsertPod(pod) // an invalid pod keeps its node
+				_ = p.rollup.UpsertPod(p.judge.Devices.WithDevices(pod)) // an invalid pod keeps its node
 			}
 		}
 	}

@@ -3,11 +3,12 @@ package kubectl
 import (
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/volumes"
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -19,7 +20,8 @@ type moveSurvey struct {
 }
 
 func surveyMoves(o *objects, unmanaged map[string]string, now time.Time) moveSurvey {
-	rollup := managerRollup(o, func(node string) bool { return unmanaged[node] != "" })
+	devices := read.Judge(o, metav1.NamespaceAll).Devices
+	rollup := managerRollup(o, devices, func(node string) bool { return unmanaged[node] != "" })
 	o.gangs.Apply(rollup)
 	rollup.Snapshot() // a pod that this leaves out keeps its node, too
 	s := moveSurvey{byNode: rollup.SurveyAt(now)}
@@ -28,7 +30,7 @@ func surveyMoves(o *objects, unmanaged map[string]string, now time.Time) moveSur
 			continue
 		}
 		for _, pod := range pods {
-			alone := *pod
+			alone := *devices.WithDevices(pod)
 			alone.Spec.NodeName = podName(pod)
 			node := asMachine(find[*corev1.Node](o, "", name), alone.Spec.NodeName)
 			node.Annotations = nil // the node's protection is not the pod's
@@ -53,9 +55,9 @@ func (s *moveSurvey) protects(pod *corev1.Pod) bool {
 	return s.stays(pod) && s.byPod.Unprotected[podName(pod)] == 0
 }
 
-// managerRollup returns a roll-up with the objects on which the manager's survey depends.
-func managerRollup(o *objects, static func(node string) bool) *capacity.Rollup {
-	r := capacity.NewRollup(capacity.DemandTotal)
+// managerRollup returns the roll-up that the manager would have if Drover managed all nodes that are not static.
+func managerRollup(o *objects, devices demand.Devices, static func(node string) bool) *capacity.Rollup {
+	r := o.newRollup(capacity.DemandTotal)
 	each(o, func(node *corev1.Node) {
 		if static(node.Name) {
 			r.UpsertNode(asStatic(node))
@@ -63,14 +65,7 @@ func managerRollup(o *objects, static func(node string) bool) *capacity.Rollup {
 			r.UpsertNode(asMachine(node, node.Name))
 		}
 	})
-	each(o, r.UpsertNamespace)
-	each(o, r.UpsertDeployment)
-	each(o, r.UpsertStatefulSet)
-	each(o, r.UpsertBudget)
-	each(o, r.UpsertVolumeClaim)
-	each(o, func(v *corev1.PersistentVolume) { volumes.Upsert(r, v) })
-	each(o, func(set *appsv1.DaemonSet) { _ = r.UpsertDaemonSet(set) })
-	each(o, func(pod *corev1.Pod) { _ = r.UpsertPod(pod) }) // an invalid pod keeps its node
+	each(o, func(pod *corev1.Pod) { _ = r.UpsertPod(devices.WithDevices(pod)) }) // an invalid pod keeps its node
 	return r
 }
 

@@ -64,24 +64,11 @@ type clusterSnapshot struct {
 }
 
 func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
-	s := &clusterSnapshot{objects: o, now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: capacity.NewRollup(capacity.DemandTotal),
+	s := &clusterSnapshot{objects: o, now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: o.newRollup(capacity.DemandTotal),
 		workloads: map[string][]string{}, short: map[string]string{}, upcoming: all[*fleetv1alpha1.UpcomingNode](o)}
 	s.judge.Clock = clock
 	s.devices = devicesOf(o)
-	// The manager ignores invalid objects, and reports them in events.
-	for _, node := range all[*corev1.Node](o) {
-		s.rollup.UpsertNode(node)
-	}
-	for _, quota := range all[*corev1.ResourceQuota](o) {
-		s.rollup.UpsertQuota(quota)
-	}
-	for _, set := range all[*appsv1.DaemonSet](o) {
-		_ = s.rollup.UpsertDaemonSet(set)
-	}
-	each(o, s.rollup.UpsertVolumeClaim)
-	for _, request := range all[*fleetv1alpha1.CapacityRequest](o) {
-		_ = s.rollup.UpsertRequest(request)
-	}
+	each(o, s.rollup.UpsertNode)
 	for _, pod := range all[*corev1.Pod](o) {
 		_ = s.rollup.UpsertPod(s.judge.Devices.WithDevices(pod))
 	}
