@@ -121,6 +121,22 @@ func daemonSetOf(cores int) string {
   spec: {template: {spec: {containers: [{name: c, resources: {requests: {cpu: "%d"}}}]}}}}`, cores)
 }
 
+func TestTheEvictionRulesSeeReplicaSetsAndTheSameBudgetEachTime(t *testing.T) {
+	r := newRig(t, budgetOf("c", "minAvailable: 1"), budgetOf("a", "minAvailable: 1"), budgetOf("b", "minAvailable: 1"))
+	r.create("replicas: 1")
+	r.run(time.Minute)
+	p := r.in(ready)[0]
+	cluster := r.drains.Evictions()
+	for range 20 {
+		if b := cluster.BudgetOf(p.Pod); b.Name != "a" || b.Status.ExpectedPods != 1 {
+			t.Fatalf("got the budget %s with the status %+v, want a with one expected pod", b.Name, b.Status)
+		}
+	}
+	if name := p.OwnerReferences[0].Name; cluster.ReplicaSet == nil || cluster.ReplicaSet(p.Namespace, name) == nil {
+		t.Errorf("the ReplicaSet %s is unknown", name)
+	}
+}
+
 func TestAnEvictedPodKeepsItsRoomUntilItHasStopped(t *testing.T) {
 	r := newRig(t)
 	r.create("replicas: 16")

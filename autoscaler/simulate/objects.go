@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -14,8 +15,10 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/informers"
@@ -188,10 +191,39 @@ func list[T client.Object](o *objects) []T {
 	for _, object := range o.kinds[reflect.TypeFor[T]()].indexer.List() {
 		out = append(out, object.(T))
 	}
-	slices.SortFunc(out, func(a, b T) int {
-		return cmp.Or(cmp.Compare(a.GetName(), b.GetName()), cmp.Compare(a.GetNamespace(), b.GetNamespace()))
-	})
+	slices.SortFunc(out, func(a, b T) int { return compareNames(a, b) })
 	return out
+}
+
+func compareNames(a, b client.Object) int {
+	return cmp.Or(cmp.Compare(a.GetName(), b.GetName()), cmp.Compare(a.GetNamespace(), b.GetNamespace()))
+}
+
+// Get implements client.Reader. The result is a shallow copy.
+func (o *objects) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	kind := reflect.TypeOf(into)
+	stored, exists, _ := o.kinds[kind].indexer.GetByKey(cache.NewObjectName(key.Namespace, key.Name).String())
+	if !exists {
+		return apierrors.NewNotFound(schema.GroupResource{Resource: kind.Elem().Name()}, key.Name)
+	}
+	reflect.ValueOf(into).Elem().Set(reflect.ValueOf(stored).Elem())
+	return nil
+}
+
+// List implements client.Reader. It supports only the option InNamespace. The items are shallow copies, sorted by name.
+func (o *objects) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
+	var options client.ListOptions
+	options.ApplyOptions(opts)
+	items := reflect.ValueOf(into).Elem().FieldByName("Items")
+	var found []client.Object
+	indexer := o.kinds[reflect.PointerTo(items.Type().Elem())].indexer
+	err := cache.ListAllByNamespace(indexer, options.Namespace, labels.Everything(), func(object any) { found = append(found, object.(client.Object)) })
+	slices.SortFunc(found, compareNames)
+	items.Set(reflect.MakeSlice(items.Type(), len(found), len(found)))
+	for i, object := range found {
+		items.Index(i).Set(reflect.ValueOf(object).Elem())
+	}
+	return err
 }
 
 // informer is a SharedIndexInformer without an API server.

@@ -1,11 +1,11 @@
 package kubectl
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,6 +16,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/scheduling/clusterstate"
 )
 
 // labelAllowEviction is the label of kube-system that the admission policy drover-manager-evictions asks for.
@@ -147,23 +148,13 @@ func values[T any, P interface {
 	return out
 }
 
+// forEvictions ignores the errors of kinds that were not read. The output names the forbidden kinds.
 func (o *objects) forEvictions() eviction.Cluster {
-	return eviction.Cluster{
-		InGang:    o.gangs.InGang,
-		Namespace: func(name string) *corev1.Namespace { return find[*corev1.Namespace](o, "", name) },
-		Deployment: func(namespace, name string) *appsv1.Deployment {
-			return find[*appsv1.Deployment](o, namespace, name)
-		},
-		StatefulSet: func(namespace, name string) *appsv1.StatefulSet {
-			return find[*appsv1.StatefulSet](o, namespace, name)
-		},
-		Volumes: func() []*corev1.PersistentVolume { return all[*corev1.PersistentVolume](o) },
-		Volume:  func(name string) *corev1.PersistentVolume { return find[*corev1.PersistentVolume](o, "", name) },
-		Claim: func(namespace, name string) *corev1.PersistentVolumeClaim {
-			if o.unread[reflect.TypeFor[*corev1.PersistentVolumeClaim]()] != nil { // do not blame a claim that may be shared
-				return &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}}}
-			}
-			return find[*corev1.PersistentVolumeClaim](o, namespace, name)
-		},
+	cluster := clusterstate.ForEvictions(context.Background(), o, o.gangs.InGang, func(error) {})
+	if o.unread[reflect.TypeFor[*corev1.PersistentVolumeClaim]()] != nil { // do not blame a claim that may be shared
+		cluster.Claim = func(_, _ string) *corev1.PersistentVolumeClaim {
+			return &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}}}
+		}
 	}
+	return cluster
 }
