@@ -1,6 +1,6 @@
 // Package kubectl is the plugin `kubectl drover`. It only reads objects: plan compares the nodes of any cluster with those that Drover would launch,
 // why explains why a pod is pending or a node stays, and status shows cost, demand and machines. Start reading at Command, then makePlan,
-// newSurvey and explainNode.
+// newClusterSnapshot and explainNode.
 package kubectl
 
 import (

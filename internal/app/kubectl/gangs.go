@@ -70,35 +70,35 @@ func (s *clusterSnapshot) gangStops(pod *corev1.Pod, tried bool) bool {
 }
 
 // countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.
-func (c *planBuilder) countPods() {
-	c.workloads = map[string]map[string]bool{}
-	c.waiting = map[string]int32{}
-	result := c.objects.gangs.Apply(c.rollup)
-	for _, pod := range all[*corev1.Pod](c.objects) {
+func (pb *planBuilder) countPods() {
+	pb.workloads = map[string]map[string]bool{}
+	pb.waiting = map[string]int32{}
+	result := pb.objects.gangs.Apply(pb.rollup)
+	for _, pod := range all[*corev1.Pod](pb.objects) {
 		key := client.ObjectKeyFromObject(pod)
-		if !c.rollup.DemandOf(key).Requested {
+		if !pb.rollup.DemandOf(key).Requested {
 			continue
 		}
 		if warning := result.Warnings[pod]; warning != "" {
-			c.noteOnce("Warning: " + warning + ".")
+			pb.noteOnce("Warning: " + warning + ".")
 		}
 		if hold, held := result.Held[pod]; held {
-			c.addUnplaced(1, []string{workloadOf(pod)}, hold.Message)
+			pb.addUnplaced(1, []string{workloadOf(pod)}, hold.Message)
 			continue
 		}
-		id, _ := c.rollup.NeedOf(key)
-		if c.workloads[id] == nil {
-			c.workloads[id] = map[string]bool{}
+		id, _ := pb.rollup.NeedOf(key)
+		if pb.workloads[id] == nil {
+			pb.workloads[id] = map[string]bool{}
 		}
-		c.workloads[id][workloadOf(pod)] = true
+		pb.workloads[id][workloadOf(pod)] = true
 		if pod.Spec.NodeName == "" {
-			c.waiting[id]++
+			pb.waiting[id]++
 		}
 	}
 }
 
-func (c *planBuilder) noteOnce(note string) {
-	if !slices.Contains(c.Notes, note) {
-		c.Notes = append(c.Notes, note)
+func (pb *planBuilder) noteOnce(note string) {
+	if !slices.Contains(pb.Notes, note) {
+		pb.Notes = append(pb.Notes, note)
 	}
 }

@@ -42,35 +42,35 @@ func hasPrefix(prefixes []string) func(string) bool {
 }
 
 // offerings returns those of the NodePools, or else each instance type of the price list for each pool of the example nodes.
-func (c *planBuilder) offerings(demand *capacity.Snapshot) []capacity.Offering {
-	if c.prices.nodePools != nil {
-		return c.nodePoolOfferings()
+func (pb *planBuilder) offerings(demand *capacity.Snapshot) []capacity.Offering {
+	if pb.prices.nodePools != nil {
+		return pb.nodePoolOfferings()
 	}
 	var nodes []*corev1.Node
 	examples := map[string]*corev1.Node{}
 	architectures := map[string]bool{} // container images may not support others
-	for _, node := range c.nodes {
+	for _, node := range pb.nodes {
 		if arch := node.Labels[corev1.LabelArchStable]; arch != "" {
 			architectures[arch] = true
 		}
-		if c.isExample(node) {
+		if pb.isExample(node) {
 			nodes = append(nodes, node)
 			examples[node.Labels[corev1.LabelInstanceTypeStable]] = node
 		}
 	}
-	pools := poolsOf(nodes, keysOf(demand), c.devices)
+	pools := poolsOf(nodes, keysOf(demand), pb.devices)
 	zones := domainsOf(nodes)
-	devices := c.prices.devices()
+	devices := pb.prices.devices()
 	var out []capacity.Offering
-	for i := range c.prices.types {
-		t := &c.prices.types[i]
+	for i := range pb.prices.types {
+		t := &pb.prices.types[i]
 		for _, p := range pools {
 			if t.priced || (!architectures[t.Labels[corev1.LabelArchStable]] && len(architectures) > 0) || !p.accepts(t, devices, pools) {
 				continue
 			}
 			o := t.Offering
 			o.Name = t.name + p.suffix(len(pools))
-			o.Labels, o.Allocatable = p.complete(t, examples[t.name], c.prices)
+			o.Labels, o.Allocatable = p.complete(t, examples[t.name], pb.prices)
 			o.Taints = slices.Concat(t.Taints, p.taints)
 			if len(zones) > 0 {
 				o.Domains = zones

@@ -17,20 +17,20 @@ import (
 const labelReservation = "karpenter.k8s.aws/capacity-reservation-id"
 
 // nodePoolOfferings returns the offerings of the NodePools.
-func (c *planBuilder) nodePoolOfferings() (out []capacity.Offering) {
+func (pb *planBuilder) nodePoolOfferings() (out []capacity.Offering) {
 	kind := func(labels map[string]string) [2]string {
 		return [2]string{labels[nodepool.LabelNodePool], labels[corev1.LabelInstanceTypeStable]}
 	}
 	running := map[[2]string][]*corev1.Node{}
-	for _, node := range c.nodes {
+	for _, node := range pb.nodes {
 		running[kind(node.Labels)] = append(running[kind(node.Labels)], node)
 	}
-	for i := range c.prices.types {
-		o := c.prices.types[i].Offering
-		if c.prices.nodePools[o.Labels[nodepool.LabelNodePool]] == nil {
+	for i := range pb.prices.types {
+		o := pb.prices.types[i].Offering
+		if pb.prices.nodePools[o.Labels[nodepool.LabelNodePool]] == nil {
 			continue
 		}
-		if nodes := running[kind(o.Labels)]; len(nodes) > 1 && !c.prices.editedClasses {
+		if nodes := running[kind(o.Labels)]; len(nodes) > 1 && !pb.prices.editedClasses {
 			correct(&o, nodes)
 		}
 		if o.Labels[labelReservation] != "" {
@@ -43,15 +43,15 @@ func (c *planBuilder) nodePoolOfferings() (out []capacity.Offering) {
 }
 
 // limits returns what some running nodes leave of the reservations, and of the limits of the NodePools.
-func (c *planBuilder) limits(running []*corev1.Node) (limits []plan.Limit) {
-	for i := range c.prices.types {
-		o := &c.prices.types[i].Offering
-		if c.prices.nodePools[o.Labels[nodepool.LabelNodePool]] != nil && o.Labels[labelReservation] != "" {
-			limits = append(limits, c.reservationLimit(o, running))
+func (pb *planBuilder) limits(running []*corev1.Node) (limits []plan.Limit) {
+	for i := range pb.prices.types {
+		o := &pb.prices.types[i].Offering
+		if pb.prices.nodePools[o.Labels[nodepool.LabelNodePool]] != nil && o.Labels[labelReservation] != "" {
+			limits = append(limits, pb.reservationLimit(o, running))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.prices.nodePools)) {
-		limits = append(limits, c.nodePoolLimits(name, running)...)
+	for _, name := range slices.Sorted(maps.Keys(pb.prices.nodePools)) {
+		limits = append(limits, pb.nodePoolLimits(name, running)...)
 	}
 	return limits
 }
@@ -79,11 +79,11 @@ func correct(o *capacity.Offering, nodes []*corev1.Node) {
 }
 
 // reservationLimit is what is left of a reservation. It is known to hold its present nodes, and one more unless it is full.
-func (c *planBuilder) reservationLimit(o *capacity.Offering, running []*corev1.Node) plan.Limit {
+func (pb *planBuilder) reservationLimit(o *capacity.Offering, running []*corev1.Node) plan.Limit {
 	id := o.Labels[labelReservation]
 	limit := plan.Limit{Text: "the known size of the reservation " + id, Unit: plan.UnitMachines, Left: float64(min(o.Domains[0].Available, 1)),
 		Requirements: []capacity.Requirement{{Key: labelReservation, Operator: capacity.OperatorIn, Values: []string{id}}}}
-	for _, node := range c.nodes {
+	for _, node := range pb.nodes {
 		if node.Labels[labelReservation] == id {
 			limit.Left++
 		}
@@ -96,8 +96,8 @@ func (c *planBuilder) reservationLimit(o *capacity.Offering, running []*corev1.N
 	return limit
 }
 
-func (c *planBuilder) nodePoolLimits(name string, running []*corev1.Node) (limits []plan.Limit) {
-	group := c.prices.nodePools[name]
+func (pb *planBuilder) nodePoolLimits(name string, running []*corev1.Node) (limits []plan.Limit) {
+	group := pb.prices.nodePools[name]
 	used := capacity.Resources{}
 	for _, node := range running {
 		if node.Labels[nodepool.LabelNodePool] == name {
@@ -123,14 +123,14 @@ func countedInLimits(node *corev1.Node) capacity.Resources {
 }
 
 // keptByNodePool returns why an installation would not replace a node, or "" if it may.
-func (c *planBuilder) keptByNodePool(node *corev1.Node) string {
-	group := c.prices.nodePools[node.Labels[nodepool.LabelNodePool]]
+func (pb *planBuilder) keptByNodePool(node *corev1.Node) string {
+	group := pb.prices.nodePools[node.Labels[nodepool.LabelNodePool]]
 	cause := capacity.RemovalSurplus
-	if slices.ContainsFunc(c.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) }) {
+	if slices.ContainsFunc(pb.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) }) {
 		cause = capacity.RemovalConsolidated
 	}
 	switch {
-	case group == nil || c.prices.replacesAll || c.drifts(node):
+	case group == nil || pb.prices.replacesAll || pb.drifts(node):
 		return ""
 	case group.NeverConsolidate:
 		return "its NodePool never consolidates"
@@ -143,16 +143,16 @@ func (c *planBuilder) keptByNodePool(node *corev1.Node) string {
 }
 
 // drifts reports whether a node does not meet the requirements of its NodePool, and the budgets allow its replacement.
-func (c *planBuilder) drifts(node *corev1.Node) bool {
+func (pb *planBuilder) drifts(node *corev1.Node) bool {
 	name := node.Labels[nodepool.LabelNodePool]
-	pool := c.prices.parsed[name]
+	pool := pb.prices.parsed[name]
 	if pool == nil {
 		return false
 	}
-	if slices.ContainsFunc(c.prices.nodePools[name].Budgets, func(b provider.Budget) bool { return neverAllows(b, capacity.RemovalReplaced) }) {
+	if slices.ContainsFunc(pb.prices.nodePools[name].Budgets, func(b provider.Budget) bool { return neverAllows(b, capacity.RemovalReplaced) }) {
 		return false
 	}
-	t := c.prices.find(node)
+	t := pb.prices.find(node)
 	return t != nil && pool.Forbids(with(node.Labels, nodepool.LabelCapacityType, capacityTypeOf(node)), t.Labels)
 }
 

@@ -112,7 +112,7 @@ type Unplaced struct {
 	Reason    string   `json:"reason"`
 }
 
-// planBuilder is a Plan in the making.
+// planBuilder builds a Plan from the objects of a cluster and a price list.
 type planBuilder struct {
 	Plan
 	objects *objects
@@ -163,52 +163,52 @@ func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 // planFrom first plans as if the pods were pending, except on nodes that are kept. That also shows for which pods there is no new node.
 // Then it plans from the present nodes, unless none has a price by which the planner could judge a saving.
 func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
-	c := &planBuilder{
+	pb := &planBuilder{
 		objects: o, prices: p, judge: read.Judge(o, metav1.NamespaceAll),
 		pods: map[string][]*corev1.Pod{}, members: map[string]int32{}, kept: map[string]string{}, extra: map[*corev1.Pod][]capacity.Requirement{},
 	}
-	c.judge.Clock = clock.RealClock{}
-	c.judge.Groups = o.groups
+	pb.judge.Clock = clock.RealClock{}
+	pb.judge.Groups = o.groups
 	for _, node := range all[*corev1.Node](o) {
 		// Pods with affinity to each other can move together if all nodes are the autoscaler's.
 		node = asMachine(node, node.Name)
 		o.found[kindOf(&corev1.NodeList{})][client.ObjectKeyFromObject(node)] = node
-		c.nodes = append(c.nodes, node)
+		pb.nodes = append(pb.nodes, node)
 	}
 	inNamespace := map[string][]*corev1.Pod{}
-	c.judge.Pods = func(namespace string) ([]*corev1.Pod, error) { return inNamespace[namespace], nil }
-	c.judge.Devices.Pods = c.judge.Pods
+	pb.judge.Pods = func(namespace string) ([]*corev1.Pod, error) { return inNamespace[namespace], nil }
+	pb.judge.Devices.Pods = pb.judge.Pods
 	for _, pod := range all[*corev1.Pod](o) {
 		inNamespace[pod.Namespace] = append(inNamespace[pod.Namespace], pod)
 		if !capacity.IsTerminal(pod) && pod.DeletionTimestamp == nil {
-			c.pods[pod.Spec.NodeName] = append(c.pods[pod.Spec.NodeName], pod)
-			c.members[podgroups.KeyOf(pod)]++
+			pb.pods[pod.Spec.NodeName] = append(pb.pods[pod.Spec.NodeName], pod)
+			pb.members[podgroups.KeyOf(pod)]++
 		}
 	}
-	c.devices = devicesOf(o)
-	c.typeDevices = newTypeDevices(p, c.nodes, c.devices)
-	c.unmanaged = unmanagedNodes(c.nodes, p)
-	c.findKept(blocked)
+	pb.devices = devicesOf(o)
+	pb.typeDevices = newTypeDevices(p, pb.nodes, pb.devices)
+	pb.unmanaged = unmanagedNodes(pb.nodes, p)
+	pb.findKept(blocked)
 	var offered []capacity.Offering
-	for again := true; again; again = c.keepUnserved() {
-		c.Plan = Plan{Prices: p.title, Needs: []PlanNeed{}, Now: Fleet{Nodes: []NodeGroup{}}, Drover: Fleet{Nodes: []NodeGroup{}}}
-		c.rollup = o.newRollup(capacity.DemandRequestsOnly) // the pods of kept nodes get no request
-		c.rollUp()
-		c.countPods()
-		offered = c.repack()
+	for again := true; again; again = pb.keepUnserved() {
+		pb.Plan = Plan{Prices: p.title, Needs: []PlanNeed{}, Now: Fleet{Nodes: []NodeGroup{}}, Drover: Fleet{Nodes: []NodeGroup{}}}
+		pb.rollup = o.newRollup(capacity.DemandRequestsOnly) // the pods of kept nodes get no request
+		pb.rollUp()
+		pb.countPods()
+		offered = pb.repack()
 	}
-	if slices.ContainsFunc(c.nodes, func(node *corev1.Node) bool { return p.find(node) != nil }) {
-		repacked := c.Plan
-		c.planFromPresent(offered, now)
-		if repacked.Drover.Total.CostPerHour < c.Drover.Total.CostPerHour && repacked.Waiting >= c.Waiting {
-			c.Repacked = &repacked.Drover
+	if slices.ContainsFunc(pb.nodes, func(node *corev1.Node) bool { return p.find(node) != nil }) {
+		repacked := pb.Plan
+		pb.planFromPresent(offered, now)
+		if repacked.Drover.Total.CostPerHour < pb.Drover.Total.CostPerHour && repacked.Waiting >= pb.Waiting {
+			pb.Repacked = &repacked.Drover
 		}
 	}
-	slices.SortStableFunc(c.Unplaced, func(a, b Unplaced) int { return cmp.Compare(b.Pods, a.Pods) })
-	c.addBlockers(blocked)
-	c.addNotes()
-	c.noteTied(blocked)
-	return &c.Plan
+	slices.SortStableFunc(pb.Unplaced, func(a, b Unplaced) int { return cmp.Compare(b.Pods, a.Pods) })
+	pb.addBlockers(blocked)
+	pb.addNotes()
+	pb.noteTied(blocked)
+	return &pb.Plan
 }
 
 func with(labels map[string]string, key, value string) map[string]string {
@@ -232,21 +232,21 @@ func unbound(pod *corev1.Pod) *corev1.Pod {
 }
 
 // addCurrentNodes adds the cluster's nodes to the fleets. arriving has the pods that the plan moves to each kept node.
-func (c *planBuilder) addCurrentNodes(arriving map[string]plan.Allotment, needs map[string]capacity.Need) {
-	for _, node := range c.nodes {
-		group := c.groupOf(node)
-		c.Now.add(group)
+func (pb *planBuilder) addCurrentNodes(arriving map[string]plan.Allotment, needs map[string]capacity.Need) {
+	for _, node := range pb.nodes {
+		group := pb.groupOf(node)
+		pb.Now.add(group)
 		if group.Kept != "" {
 			group.free = group.free.Sub(requestsOf(arriving[node.Name], needs))
-			c.Drover.add(group)
+			pb.Drover.add(group)
 		}
 	}
 }
 
-func (c *planBuilder) groupOf(node *corev1.Node) NodeGroup {
-	group := NodeGroup{InstanceType: instanceTypeOf(node.Labels), Nodes: 1, Kept: c.kept[node.Name], CostPerHour: c.priceOf(node),
-		allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, c.pods[node.Name]).Free}
-	if c.prices.nodePools != nil {
+func (pb *planBuilder) groupOf(node *corev1.Node) NodeGroup {
+	group := NodeGroup{InstanceType: instanceTypeOf(node.Labels), Nodes: 1, Kept: pb.kept[node.Name], CostPerHour: pb.priceOf(node),
+		allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, pb.pods[node.Name]).Free}
+	if pb.prices.nodePools != nil {
 		group.NodePool = node.Labels[nodepool.LabelNodePool]
 		group.CapacityType = capacityTypeOf(node)
 	}
@@ -254,8 +254,8 @@ func (c *planBuilder) groupOf(node *corev1.Node) NodeGroup {
 }
 
 // priceOf returns 0 for a node without a price.
-func (c *planBuilder) priceOf(node *corev1.Node) float64 {
-	t := c.prices.find(node)
+func (pb *planBuilder) priceOf(node *corev1.Node) float64 {
+	t := pb.prices.find(node)
 	if t == nil {
 		return 0
 	}
@@ -301,22 +301,22 @@ func (g *NodeGroup) isLittleUsed() bool {
 func round(x float64) float64 { return math.Round(x*1e6) / 1e6 }
 
 // rollUp adds the nodes and the pods to the roll-up.
-func (c *planBuilder) rollUp() {
-	for _, node := range c.nodes {
-		if c.takesPods(node) {
-			c.rollup.UpsertNode(node)
-		} else if c.kept[node.Name] != "" {
-			c.rollup.UpsertNode(asStatic(node))
+func (pb *planBuilder) rollUp() {
+	for _, node := range pb.nodes {
+		if pb.takesPods(node) {
+			pb.rollup.UpsertNode(node)
+		} else if pb.kept[node.Name] != "" {
+			pb.rollup.UpsertNode(asStatic(node))
 		}
 	}
-	for _, node := range slices.Concat(c.nodes, []*corev1.Node{{}}) { // the last one is for pending pods
-		for _, pod := range c.pods[node.Name] {
-			if isPerNode(pod) || c.kept[node.Name] != "" {
-				_ = c.rollup.UpsertPod(pod)
+	for _, node := range slices.Concat(pb.nodes, []*corev1.Node{{}}) { // the last one is for pending pods
+		for _, pod := range pb.pods[node.Name] {
+			if isPerNode(pod) || pb.kept[node.Name] != "" {
+				_ = pb.rollup.UpsertPod(pod)
 				continue
 			}
-			if err := c.addPod(pod, node); err != nil {
-				c.addUnplaced(1, []string{workloadOf(pod)}, err.Error())
+			if err := pb.addPod(pod, node); err != nil {
+				pb.addUnplaced(1, []string{workloadOf(pod)}, err.Error())
 			}
 		}
 	}
@@ -340,34 +340,34 @@ func asMachine(node *corev1.Node, name string) *corev1.Node {
 }
 
 // addPod adds a pod for which the plan needs room. The node is empty if the pod is pending.
-func (c *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
-	extra := c.extra[pod]
+func (pb *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
+	extra := pb.extra[pod]
 	if pod.Spec.NodeName == "" {
-		d := c.judge.Decide(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
+		d := pb.judge.Decide(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
 		if !d.Request {
 			if !d.Silent {
-				c.addUnplaced(1, []string{workloadOf(pod)}, d.Message)
+				pb.addUnplaced(1, []string{workloadOf(pod)}, d.Message)
 			}
 			return nil
 		}
 		extra = d.ExtraRequirements
 	}
-	if c.devices.lacksClaim(pod) {
+	if pb.devices.lacksClaim(pod) {
 		return errors.New("their ResourceClaims were not read, so their devices are unknown")
 	}
 	free := unbound(pod)
-	profile := c.judge.Profile(free).WithRequirements(extra...).WithRequirements(c.sameHardware(pod, node)...)
+	profile := pb.judge.Profile(free).WithRequirements(extra...).WithRequirements(pb.sameHardware(pod, node)...)
 	if eviction.MayBeResized(pod) {
-		template := c.objects.forEvictions().RolloutOf(eviction.WorkloadOf(pod)).Template
+		template := pb.objects.forEvictions().RolloutOf(eviction.WorkloadOf(pod)).Template
 		profile.Resources = eviction.Resize(profile.Resources, profile.Resources, capacity.RequestsOf(cmp.Or(template, &pod.Spec)))
 	}
 	g := profile.Group
-	members := c.members[podgroups.KeyOf(pod)]
+	members := pb.members[podgroups.KeyOf(pod)]
 	if pod.Spec.NodeName == "" && g != nil && members < g.MinCount {
-		c.addUnplaced(1, []string{workloadOf(pod)}, fmt.Sprintf("the gang %s starts with %d pods, and has %d", g.Name, g.MinCount, members))
+		pb.addUnplaced(1, []string{workloadOf(pod)}, fmt.Sprintf("the gang %s starts with %d pods, and has %d", g.Name, g.MinCount, members))
 		return nil
 	}
-	return cmp.Or(c.rollup.UpsertPod(free), c.rollup.UpsertRequest(demand.RequestFor(free, profile)))
+	return cmp.Or(pb.rollup.UpsertPod(free), pb.rollup.UpsertRequest(demand.RequestFor(free, profile)))
 }
 
 // Labels with the model of a node's GPUs, as NVIDIA's feature discovery and Karpenter set them.
@@ -377,29 +377,29 @@ const (
 )
 
 // sameHardware returns requirements for the architecture and the GPU model of a running pod's node: the pod may not run with others.
-func (c *planBuilder) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []capacity.Requirement) {
+func (pb *planBuilder) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []capacity.Requirement) {
 	same := func(key, value string) {
 		if value != "" {
 			reqs = append(reqs, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: []string{value}})
 		}
 	}
 	same(corev1.LabelArchStable, node.Labels[corev1.LabelArchStable])
-	if pod.Spec.NodeName == "" || !c.usesDevice(pod) {
+	if pod.Spec.NodeName == "" || !pb.usesDevice(pod) {
 		return reqs
 	}
-	switch t := c.prices.find(node); {
+	switch t := pb.prices.find(node); {
 	case t != nil && t.Labels[gpuName] != "":
 		same(gpuName, t.Labels[gpuName])
 	case t != nil && cmp.Or(node.Labels[gpuModel], t.Labels[gpuModel]) != "":
 		same(gpuModel, cmp.Or(node.Labels[gpuModel], t.Labels[gpuModel]))
 	case hasClaims(pod):
-		reqs = append(reqs, capacity.Requirement{Key: corev1.LabelInstanceTypeStable, Operator: capacity.OperatorIn, Values: c.typesLike(node)})
+		reqs = append(reqs, capacity.Requirement{Key: corev1.LabelInstanceTypeStable, Operator: capacity.OperatorIn, Values: pb.typesLike(node)})
 	}
 	return reqs
 }
 
-func (c *planBuilder) usesDevice(pod *corev1.Pod) bool {
-	return hasDevice(capacity.RequestsOf(&c.judge.Devices.WithDevices(pod).Spec))
+func (pb *planBuilder) usesDevice(pod *corev1.Pod) bool {
+	return hasDevice(capacity.RequestsOf(&pb.judge.Devices.WithDevices(pod).Spec))
 }
 
 func hasDevice(r capacity.Resources) bool {
@@ -428,41 +428,41 @@ func ownerOf(pod *corev1.Pod) (kind, name string) {
 	return owner.Kind, owner.Name
 }
 
-func (c *planBuilder) addUnplaced(pods int32, workloads []string, reason string) {
-	i := slices.IndexFunc(c.Unplaced, func(u Unplaced) bool { return u.Reason == reason })
+func (pb *planBuilder) addUnplaced(pods int32, workloads []string, reason string) {
+	i := slices.IndexFunc(pb.Unplaced, func(u Unplaced) bool { return u.Reason == reason })
 	if i < 0 {
-		i = len(c.Unplaced)
-		c.Unplaced = append(c.Unplaced, Unplaced{Reason: reason})
+		i = len(pb.Unplaced)
+		pb.Unplaced = append(pb.Unplaced, Unplaced{Reason: reason})
 	}
-	u := &c.Unplaced[i]
+	u := &pb.Unplaced[i]
 	u.Pods += pods
 	u.Workloads = slices.Compact(slices.Sorted(slices.Values(slices.Concat(u.Workloads, workloads))))
 }
 
 // repack plans new nodes for the pods of the roll-up, and returns the offerings.
-func (c *planBuilder) repack() []capacity.Offering {
-	snapshot := c.rollup.Snapshot()
-	c.barUsedPorts(snapshot.Needs)
+func (pb *planBuilder) repack() []capacity.Offering {
+	snapshot := pb.rollup.Snapshot()
+	pb.barUsedPorts(snapshot.Needs)
 	needs := needsByID(snapshot.Needs)
 	for _, need := range snapshot.Needs {
-		c.Needs = append(c.Needs, PlanNeed{Pods: need.Count, Requests: need.Profile.Resources.Strings(), Workloads: c.workloadsOf(need.ID)})
+		pb.Needs = append(pb.Needs, PlanNeed{Pods: need.Count, Requests: need.Profile.Resources.Strings(), Workloads: pb.workloadsOf(need.ID)})
 	}
-	slices.SortStableFunc(c.Needs, func(a, b PlanNeed) int { return cmp.Compare(b.cpu(), a.cpu()) })
+	slices.SortStableFunc(pb.Needs, func(a, b PlanNeed) int { return cmp.Compare(b.cpu(), a.cpu()) })
 	for namespace, rows := range snapshot.Omitted {
-		c.Notes = append(c.Notes, fmt.Sprintf("Namespace %s has more kinds of pods than Drover plans for: %d are left out.", namespace, rows))
+		pb.Notes = append(pb.Notes, fmt.Sprintf("Namespace %s has more kinds of pods than Drover plans for: %d are left out.", namespace, rows))
 	}
-	slices.Sort(c.Notes)
+	slices.Sort(pb.Notes)
 
-	offered := c.offerings(&snapshot)
-	in, daemons := c.plannerInput(&snapshot)
-	in.Machines = c.keptMachines(daemons)
-	in.Limits = c.limits(slices.DeleteFunc(slices.Clone(c.nodes), func(node *corev1.Node) bool { return c.kept[node.Name] == "" }))
-	answers := c.applyDevices(in, offered, func(node string) *fleetpb.DeviceSupply { return c.freeSupply(node, snapshot.Needs) })
+	offered := pb.offerings(&snapshot)
+	in, daemons := pb.plannerInput(&snapshot)
+	in.Machines = pb.keptMachines(daemons)
+	in.Limits = pb.limits(slices.DeleteFunc(slices.Clone(pb.nodes), func(node *corev1.Node) bool { return pb.kept[node.Name] == "" }))
+	answers := pb.applyDevices(in, offered, func(node string) *fleetpb.DeviceSupply { return pb.freeSupply(node, snapshot.Needs) })
 	made := plan.Make(offered, in)
-	c.noteCounted(answers, made.Launches, needs)
-	c.addCurrentNodes(made.Allotments, needs)
-	c.addLaunches(made.Launches, offered, daemons, needs)
-	c.addVerdicts(made.Verdicts, answers, needs)
+	pb.noteCounted(answers, made.Launches, needs)
+	pb.addCurrentNodes(made.Allotments, needs)
+	pb.addLaunches(made.Launches, offered, daemons, needs)
+	pb.addVerdicts(made.Verdicts, answers, needs)
 	return offered
 }
 
@@ -475,9 +475,9 @@ func needsByID(list []capacity.Need) map[string]capacity.Need {
 }
 
 // plannerInput returns the demand with the chart's default settings, and what runs on each node.
-func (c *planBuilder) plannerInput(snapshot *capacity.Snapshot) (*plan.Cluster, fit.Cluster) {
+func (pb *planBuilder) plannerInput(snapshot *capacity.Snapshot) (*plan.Cluster, fit.Cluster) {
 	snapshot.Daemons = append(snapshot.Daemons, capacity.Daemon{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
-		Resources: c.staticPods()})
+		Resources: pb.staticPods()})
 
 	var daemons fit.Cluster
 	for _, d := range snapshot.Daemons {
@@ -486,7 +486,7 @@ func (c *planBuilder) plannerInput(snapshot *capacity.Snapshot) (*plan.Cluster, 
 	var policy configv1alpha1.AutoscalerConfiguration
 	policy.Default()
 	return &plan.Cluster{ID: "cluster", Needs: snapshot.Needs, Daemons: snapshot.Daemons, NodeCost: policy.Policy.NodeCostPerHour,
-		PreferenceShare: *policy.Policy.PreferenceShare, SecondNode: len(c.prices.nodePools) > 0}, daemons
+		PreferenceShare: *policy.Policy.PreferenceShare, SecondNode: len(pb.prices.nodePools) > 0}, daemons
 }
 
 func offeringNamed(offered []capacity.Offering, name string) *capacity.Offering {
@@ -505,7 +505,7 @@ func labelsOf(o *capacity.Offering, launch *plan.Launch) map[string]string {
 	return labels
 }
 
-func (c *planBuilder) addLaunches(launches []plan.Launch, offered []capacity.Offering, daemons fit.Cluster, needs map[string]capacity.Need) {
+func (pb *planBuilder) addLaunches(launches []plan.Launch, offered []capacity.Offering, daemons fit.Cluster, needs map[string]capacity.Need) {
 	for _, launch := range launches {
 		o := offeringNamed(offered, launch.Offering)
 		domain := domainOf(o, launch.Domain)
@@ -515,23 +515,23 @@ func (c *planBuilder) addLaunches(launches []plan.Launch, offered []capacity.Off
 			node.Take(&fit.Pod{Profile: capacity.Profile{Resources: needs[id].Profile.Resources}}, pods)
 		}
 		group := NodeGroup{InstanceType: instanceTypeOf(labels), Nodes: 1, CostPerHour: domain.Cost, allocatable: o.Allocatable, free: node.Free}
-		if c.prices.nodePools != nil {
+		if pb.prices.nodePools != nil {
 			group.NodePool = labels[nodepool.LabelNodePool]
 			group.CapacityType = labels[nodepool.LabelCapacityType]
 		}
-		c.Drover.add(group)
+		pb.Drover.add(group)
 	}
 }
 
-func (c *planBuilder) addVerdicts(verdicts []plan.Verdict, answers *deviceAnswers, needs map[string]capacity.Need) {
-	c.Waiting = 0
-	c.served = map[string]bool{}
+func (pb *planBuilder) addVerdicts(verdicts []plan.Verdict, answers *deviceAnswers, needs map[string]capacity.Need) {
+	pb.Waiting = 0
+	pb.served = map[string]bool{}
 	for _, v := range verdicts {
-		c.served[v.NeedID] = v.Short == 0
-		c.Waiting += max(0, c.waiting[v.NeedID]-v.Short)
+		pb.served[v.NeedID] = v.Short == 0
+		pb.Waiting += max(0, pb.waiting[v.NeedID]-v.Short)
 		if v.Short > 0 {
 			profile := needs[v.NeedID].Profile
-			c.addUnplaced(v.Short, c.workloadsOf(v.NeedID), answers.explain(v.Reason, &profile))
+			pb.addUnplaced(v.Short, pb.workloadsOf(v.NeedID), answers.explain(v.Reason, &profile))
 		}
 	}
 }
@@ -547,13 +547,13 @@ func requestsOf(allotment plan.Allotment, needs map[string]capacity.Need) (reque
 }
 
 // staticPods returns the requests of static pods that all example nodes have, such as kube-proxy on GKE. New nodes will have them, too.
-func (c *planBuilder) staticPods() (least capacity.Resources) {
-	for _, node := range c.nodes {
-		if !c.isExample(node) {
+func (pb *planBuilder) staticPods() (least capacity.Resources) {
+	for _, node := range pb.nodes {
+		if !pb.isExample(node) {
 			continue
 		}
 		requests := capacity.Resources{}
-		for _, pod := range c.pods[node.Name] {
+		for _, pod := range pb.pods[node.Name] {
 			if capacity.IsMirrorPod(pod) {
 				requests = requests.Add(capacity.RequestsOf(&pod.Spec))
 			}
@@ -568,8 +568,8 @@ func (c *planBuilder) staticPods() (least capacity.Resources) {
 	return least
 }
 
-func (c *planBuilder) workloadsOf(need string) []string {
-	return slices.Sorted(maps.Keys(c.workloads[need]))
+func (pb *planBuilder) workloadsOf(need string) []string {
+	return slices.Sorted(maps.Keys(pb.workloads[need]))
 }
 
 func (n *PlanNeed) cpu() int64 {

@@ -125,21 +125,21 @@ func (s *blockerSearch) otherReason(pod *corev1.Pod) (why, remedy string) {
 }
 
 // addBlockers groups the blockers by their reason. It leaves out nodes that their NodePool or their reservation keeps in any case.
-func (c *planBuilder) addBlockers(blocked blockers) {
+func (pb *planBuilder) addBlockers(blocked blockers) {
 	index := map[string]int{}
-	for _, node := range c.nodes {
-		if c.keptByNodePool(node) != "" || c.kept[node.Name] == keptReserved {
+	for _, node := range pb.nodes {
+		if pb.keptByNodePool(node) != "" || pb.kept[node.Name] == keptReserved {
 			continue
 		}
 		for _, b := range blocked[node.Name] {
 			if _, known := index[b.why]; !known {
-				index[b.why] = len(c.Blockers)
-				c.Blockers = append(c.Blockers, Blocker{Reason: b.why, Remedy: b.remedy})
+				index[b.why] = len(pb.Blockers)
+				pb.Blockers = append(pb.Blockers, Blocker{Reason: b.why, Remedy: b.remedy})
 			}
-			c.Blockers[index[b.why]].add(node, b.pod)
+			pb.Blockers[index[b.why]].add(node, b.pod)
 		}
 	}
-	slices.SortStableFunc(c.Blockers, func(a, b Blocker) int { return cmp.Compare(len(b.Nodes), len(a.Nodes)) })
+	slices.SortStableFunc(pb.Blockers, func(a, b Blocker) int { return cmp.Compare(len(b.Nodes), len(a.Nodes)) })
 }
 
 func (b *Blocker) add(node *corev1.Node, pod *corev1.Pod) {

@@ -30,16 +30,16 @@ type deviceAnswers struct {
 }
 
 // applyDevices replaces the claims in the planner's input by amounts.
-func (c *planBuilder) applyDevices(in *plan.Cluster, offerings []capacity.Offering, ofNode func(string) *fleetpb.DeviceSupply) *deviceAnswers {
-	a := &deviceAnswers{offerings: offerings, byOffering: map[string]*fleetpb.DeviceSupply{}, devices: c.devices}
+func (pb *planBuilder) applyDevices(in *plan.Cluster, offerings []capacity.Offering, ofNode func(string) *fleetpb.DeviceSupply) *deviceAnswers {
+	a := &deviceAnswers{offerings: offerings, byOffering: map[string]*fleetpb.DeviceSupply{}, devices: pb.devices}
 	templates := map[string]*fleetpb.DeviceTemplate{}
 	for i := range offerings {
-		if set, known := c.typeDevices.of(offerings[i].Labels); known && set.template() != nil {
+		if set, known := pb.typeDevices.of(offerings[i].Labels); known && set.template() != nil {
 			templates[offerings[i].Name] = set.template()
 		}
 	}
 	needs := in.Needs
-	a.reported = allocation.Supplies(c.devices.classes, needs, slices.Collect(maps.Values(templates)), allocation.Machines{})
+	a.reported = allocation.Supplies(pb.devices.classes, needs, slices.Collect(maps.Values(templates)), allocation.Machines{})
 	unknown := amounts.OfNewNode(nil, a.reported.GetTaintedClaims())
 	for _, supply := range a.reported.GetSupplies() {
 		usable := amounts.OfNewNode(supply, a.reported.GetTaintedClaims())
@@ -57,17 +57,17 @@ func (c *planBuilder) applyDevices(in *plan.Cluster, offerings []capacity.Offeri
 }
 
 // wholeSupplies returns a function with all devices of each node, also those in use.
-func (c *planBuilder) wholeSupplies(needs []capacity.Need) func(node string) *fleetpb.DeviceSupply {
+func (pb *planBuilder) wholeSupplies(needs []capacity.Need) func(node string) *fleetpb.DeviceSupply {
 	machines := allocation.Machines{Hardware: map[string]*allocation.Hardware{}, Nodes: map[string]*corev1.Node{},
-		Claims: all[*resourcev1.ResourceClaim](c.objects)}
-	for _, node := range c.nodes {
-		if hardware := allocation.HardwareOf(c.devices.byNode[node.Name]); hardware != nil {
+		Claims: all[*resourcev1.ResourceClaim](pb.objects)}
+	for _, node := range pb.nodes {
+		if hardware := allocation.HardwareOf(pb.devices.byNode[node.Name]); hardware != nil {
 			machines.Hardware[node.Name] = hardware
 			machines.Nodes[node.Name] = node
 		}
 	}
 	byNode := map[string]*fleetpb.DeviceSupply{}
-	for _, untainted := range allocation.Supplies(c.devices.classes, needs, nil, machines).GetSupplies() {
+	for _, untainted := range allocation.Supplies(pb.devices.classes, needs, nil, machines).GetSupplies() {
 		for _, supply := range append([]*fleetpb.DeviceSupply{untainted}, untainted.GetTaintedMachines()...) {
 			for _, node := range supply.GetMachines() {
 				byNode[node] = supply
@@ -80,12 +80,12 @@ func (c *planBuilder) wholeSupplies(needs []capacity.Need) func(node string) *fl
 
 // freeSupply returns the free devices of a kept node. It gives them to the one need that fills the most places, as the allocator's
 // answers for different needs may count the same devices.
-func (c *planBuilder) freeSupply(name string, needs []capacity.Need) *fleetpb.DeviceSupply {
+func (pb *planBuilder) freeSupply(name string, needs []capacity.Need) *fleetpb.DeviceSupply {
 	supply := amounts.None(needs)
-	if c.devices.classes == nil || len(c.devices.byNode[name]) == 0 {
+	if pb.devices.classes == nil || len(pb.devices.byNode[name]) == 0 {
 		return supply
 	}
-	host := c.devices.host(find[*corev1.Node](c.objects, "", name), c.pods[name], c.judge.Devices)
+	host := pb.devices.host(find[*corev1.Node](pb.objects, "", name), pb.pods[name], pb.judge.Devices)
 	var best *capacity.Profile
 	var most int32
 	for i := range needs {
@@ -151,7 +151,7 @@ func admits(o *capacity.Offering, p *capacity.Profile) bool {
 }
 
 // noteCounted names the instance types that get pods with claims although only the number of their devices is known.
-func (c *planBuilder) noteCounted(a *deviceAnswers, launches []plan.Launch, needs map[string]capacity.Need) {
+func (pb *planBuilder) noteCounted(a *deviceAnswers, launches []plan.Launch, needs map[string]capacity.Need) {
 	types := map[string]bool{}
 	for _, launch := range launches {
 		for id := range launch.Allotment.Pods {
@@ -162,7 +162,7 @@ func (c *planBuilder) noteCounted(a *deviceAnswers, launches []plan.Launch, need
 		}
 	}
 	if len(types) > 0 {
-		c.noteOnce(fmt.Sprintf("The devices of %s are unknown, so the plan only counts them for ResourceClaims. To have them checked, %s.",
+		pb.noteOnce(fmt.Sprintf("The devices of %s are unknown, so the plan only counts them for ResourceClaims. To have them checked, %s.",
 			firstOf(slices.Sorted(maps.Keys(types)), 3), remedyDevices))
 	}
 }

@@ -78,22 +78,22 @@ func (t typeDevices) of(labels map[string]string) (deviceSet, bool) {
 }
 
 // typesLike returns the node's instance type, and those whose devices are known to be of the same models.
-func (c *planBuilder) typesLike(node *corev1.Node) []string {
-	if c.typeDevices.alike[node.Name] == nil {
-		c.typeDevices.alike[node.Name] = c.findTypesLike(node)
+func (pb *planBuilder) typesLike(node *corev1.Node) []string {
+	if pb.typeDevices.alike[node.Name] == nil {
+		pb.typeDevices.alike[node.Name] = pb.findTypesLike(node)
 	}
-	return c.typeDevices.alike[node.Name]
+	return pb.typeDevices.alike[node.Name]
 }
 
-func (c *planBuilder) findTypesLike(node *corev1.Node) []string {
+func (pb *planBuilder) findTypesLike(node *corev1.Node) []string {
 	types := []string{node.Labels[corev1.LabelInstanceTypeStable]}
-	models := attributeValues(devices.PoolsOf(c.devices.byNode[node.Name]), modelAttributes...)
+	models := attributeValues(devices.PoolsOf(pb.devices.byNode[node.Name]), modelAttributes...)
 	if len(models) == 0 {
 		return types
 	}
-	for i := range c.prices.types {
-		t := &c.prices.types[i]
-		if set, known := c.typeDevices.of(t.Labels); known && slices.Equal(attributeValues(set.pools, modelAttributes...), models) {
+	for i := range pb.prices.types {
+		t := &pb.prices.types[i]
+		if set, known := pb.typeDevices.of(t.Labels); known && slices.Equal(attributeValues(set.pools, modelAttributes...), models) {
 			types = append(types, t.name)
 		}
 	}

@@ -52,23 +52,23 @@ func unmanagedNodes(nodes []*corev1.Node, p *prices) map[string]string {
 }
 
 // findKept finds the nodes that are not replaced.
-func (c *planBuilder) findKept(blocked blockers) {
-	for _, node := range c.nodes {
-		byNodePool := c.keptByNodePool(node)
+func (pb *planBuilder) findKept(blocked blockers) {
+	for _, node := range pb.nodes {
+		byNodePool := pb.keptByNodePool(node)
 		switch {
-		case c.unmanaged[node.Name] != "":
-			c.kept[node.Name] = c.unmanaged[node.Name]
-		case c.prices.lacksReservation(node):
-			c.kept[node.Name] = keptReserved
+		case pb.unmanaged[node.Name] != "":
+			pb.kept[node.Name] = pb.unmanaged[node.Name]
+		case pb.prices.lacksReservation(node):
+			pb.kept[node.Name] = keptReserved
 		case byNodePool != "":
-			c.kept[node.Name] = byNodePool
-		case slices.ContainsFunc(c.pods[node.Name], c.tied):
-			c.kept[node.Name] = keptTied
+			pb.kept[node.Name] = byNodePool
+		case slices.ContainsFunc(pb.pods[node.Name], pb.tied):
+			pb.kept[node.Name] = keptTied
 		case len(blocked[node.Name]) == 0:
 		case capacity.DoNotDrainReason(node) != "":
-			c.kept[node.Name] = keptProtected
+			pb.kept[node.Name] = keptProtected
 		default:
-			c.kept[node.Name] = keptBlocked
+			pb.kept[node.Name] = keptBlocked
 		}
 	}
 }
@@ -81,44 +81,44 @@ func runsControlPlane(node *corev1.Node) bool {
 }
 
 // tied reports whether a running pod cannot run on another node, for example because of a local volume.
-func (c *planBuilder) tied(pod *corev1.Pod) bool {
+func (pb *planBuilder) tied(pod *corev1.Pod) bool {
 	if isPerNode(pod) {
 		return false
 	}
-	d := c.judge.Decide(unbound(pod), nil)
-	c.extra[pod] = d.ExtraRequirements
+	d := pb.judge.Decide(unbound(pod), nil)
+	pb.extra[pod] = d.ExtraRequirements
 	return d.Reason == capacity.ReasonTiedToNode || d.Reason == capacity.ReasonTiedToPods
 }
 
 // keepUnserved keeps the nodes of running pods for which the plan has no node: else the plan would seem cheaper than it is. If there are any, it
 // returns true, and the plan has to be made again.
-func (c *planBuilder) keepUnserved() (again bool) {
-	for _, node := range c.nodes {
-		at := slices.IndexFunc(c.pods[node.Name], func(pod *corev1.Pod) bool {
-			need, _ := c.rollup.NeedOf(client.ObjectKeyFromObject(pod))
-			return !isPerNode(pod) && !c.served[need]
+func (pb *planBuilder) keepUnserved() (again bool) {
+	for _, node := range pb.nodes {
+		at := slices.IndexFunc(pb.pods[node.Name], func(pod *corev1.Pod) bool {
+			need, _ := pb.rollup.NeedOf(client.ObjectKeyFromObject(pod))
+			return !isPerNode(pod) && !pb.served[need]
 		})
-		if c.kept[node.Name] != "" || at < 0 {
+		if pb.kept[node.Name] != "" || at < 0 {
 			continue
 		}
 		again = true
-		c.kept[node.Name] = keptUnserved
-		if hasClaims(c.pods[node.Name][at]) {
-			c.kept[node.Name] = keptClaims
+		pb.kept[node.Name] = keptUnserved
+		if hasClaims(pb.pods[node.Name][at]) {
+			pb.kept[node.Name] = keptClaims
 		}
 	}
 	return again
 }
 
 // isExample reports whether new nodes may be like this one, with its zone, labels, taints and static pods.
-func (c *planBuilder) isExample(node *corev1.Node) bool {
-	reason := c.kept[node.Name]
+func (pb *planBuilder) isExample(node *corev1.Node) bool {
+	reason := pb.kept[node.Name]
 	return reason == "" || reason == keptProtected || reason == keptBlocked || reason == keptReserved
 }
 
 // takesPods reports whether a node is kept, and the plan may move other pods there.
-func (c *planBuilder) takesPods(node *corev1.Node) bool {
-	if c.kept[node.Name] == "" || c.unmanaged[node.Name] != "" {
+func (pb *planBuilder) takesPods(node *corev1.Node) bool {
+	if pb.kept[node.Name] == "" || pb.unmanaged[node.Name] != "" {
 		return false
 	}
 	return isOpen(node)
@@ -129,12 +129,12 @@ func isOpen(node *corev1.Node) bool {
 }
 
 // keptMachines returns the free room of the nodes that take pods. It costs nothing, as these nodes run in any case.
-func (c *planBuilder) keptMachines(daemons fit.Cluster) (machines []plan.Machine) {
+func (pb *planBuilder) keptMachines(daemons fit.Cluster) (machines []plan.Machine) {
 	// The planner subtracts only a part of the expected DaemonSets, so their room must not be added.
 	daemons.Daemons = slices.DeleteFunc(slices.Clone(daemons.Daemons), func(d fit.Daemon) bool { return d.Expected })
-	for _, node := range c.nodes {
-		if c.takesPods(node) {
-			machines = append(machines, machineBeside(node, c.pods[node.Name], daemons))
+	for _, node := range pb.nodes {
+		if pb.takesPods(node) {
+			machines = append(machines, machineBeside(node, pb.pods[node.Name], daemons))
 		}
 	}
 	return machines
@@ -155,12 +155,12 @@ func machineBeside(node *corev1.Node, pods []*corev1.Pod, daemons fit.Cluster) p
 }
 
 // barUsedPorts keeps pods off the kept nodes on which their host ports are in use. The planner knows only the ports of the pods that it places.
-func (c *planBuilder) barUsedPorts(needs []capacity.Need) {
-	for _, node := range c.nodes {
-		if !c.takesPods(node) {
+func (pb *planBuilder) barUsedPorts(needs []capacity.Need) {
+	for _, node := range pb.nodes {
+		if !pb.takesPods(node) {
 			continue
 		}
-		host := c.devices.host(node, c.pods[node.Name], c.judge.Devices)
+		host := pb.devices.host(node, pb.pods[node.Name], pb.judge.Devices)
 		for i := range needs {
 			need := &needs[i]
 			if len(need.Profile.AntiAffinity) == 0 { // a profile has its host ports there

@@ -11,24 +11,24 @@ import (
 )
 
 // addNotes explains limitations of the figures.
-func (c *planBuilder) addNotes() {
+func (pb *planBuilder) addNotes() {
 	var bare, spot, unpriced, devices int
-	for _, pod := range c.pods[""] {
-		if c.usesDevice(pod) {
+	for _, pod := range pb.pods[""] {
+		if pb.usesDevice(pod) {
 			devices++
 		}
 	}
-	for _, node := range c.nodes {
-		if c.prices.find(node) == nil {
+	for _, node := range pb.nodes {
+		if pb.prices.find(node) == nil {
 			unpriced++
 		}
-		if !c.isExample(node) {
+		if !pb.isExample(node) {
 			continue
 		}
-		if c.prices.lacksSpotPrice(node) {
+		if pb.prices.lacksSpotPrice(node) {
 			spot++
 		}
-		for _, pod := range c.pods[node.Name] {
+		for _, pod := range pb.pods[node.Name] {
 			if r := capacity.RequestsOf(&pod.Spec); !isPerNode(pod) && (r[corev1.ResourceCPU] == 0 || r[corev1.ResourceMemory] == 0) {
 				bare++
 			}
@@ -36,11 +36,11 @@ func (c *planBuilder) addNotes() {
 	}
 	note := func(n int, format string, args ...any) {
 		if n > 0 {
-			c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
+			pb.Notes = append(pb.Notes, fmt.Sprintf(format, args...))
 		}
 	}
 	note(bare, "%s no CPU or no memory. The plan has no room for what they really use, and costs too little.", count(bare, "pod requests", "pods request"))
-	if c.Now.Total.CostPerHour > 0 {
+	if pb.Now.Total.CostPerHour > 0 {
 		note(unpriced, "%s without a price in the list, and counted as 0 in both sums.", count(unpriced, "node is", "nodes are"))
 	} else {
 		note(unpriced, "No node has a price in the list, so the plan shows a start on new nodes, and no saving. Nodes that stay count as 0.")
@@ -49,31 +49,31 @@ func (c *planBuilder) addNotes() {
 	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",
 		"pods without a node request"))
 	isFree := func(g NodeGroup) bool { return g.CapacityType == "reserved" && g.Kept != keptReserved }
-	if !c.prices.onDemandOnly && slices.ContainsFunc(c.Drover.Nodes, isFree) {
-		c.Notes = append(c.Notes, "Reserved nodes count as free. The size of a reservation is unknown, so the plan adds at most one node to each.")
+	if !pb.prices.onDemandOnly && slices.ContainsFunc(pb.Drover.Nodes, isFree) {
+		pb.Notes = append(pb.Notes, "Reserved nodes count as free. The size of a reservation is unknown, so the plan adds at most one node to each.")
 	}
-	if names := c.objects.forbidden(); len(names) > 0 {
-		c.Notes = append(c.Notes, fmt.Sprintf("You may not read %s. The plan ignores them.", strings.Join(names, ", ")))
+	if names := pb.objects.forbidden(); len(names) > 0 {
+		pb.Notes = append(pb.Notes, fmt.Sprintf("You may not read %s. The plan ignores them.", strings.Join(names, ", ")))
 	}
-	if unknown := unknownBlockers(c.objects); len(unknown) > 0 {
-		c.Notes = append(c.Notes, fmt.Sprintf("The saving may be too high. It is unknown whether these keep nodes: %s.", strings.Join(unknown, ", ")))
+	if unknown := unknownBlockers(pb.objects); len(unknown) > 0 {
+		pb.Notes = append(pb.Notes, fmt.Sprintf("The saving may be too high. It is unknown whether these keep nodes: %s.", strings.Join(unknown, ", ")))
 	}
 }
 
 // noteTied names the pods that keep their nodes because they can run nowhere else, unless a blocker explains the node.
-func (c *planBuilder) noteTied(blocked blockers) {
+func (pb *planBuilder) noteTied(blocked blockers) {
 	var pods []string
-	for _, node := range c.nodes {
-		if c.kept[node.Name] != keptTied || len(blocked[node.Name]) > 0 {
+	for _, node := range pb.nodes {
+		if pb.kept[node.Name] != keptTied || len(blocked[node.Name]) > 0 {
 			continue
 		}
-		for _, pod := range c.pods[node.Name] {
-			if c.tied(pod) {
+		for _, pod := range pb.pods[node.Name] {
+			if pb.tied(pod) {
 				pods = append(pods, podName(pod))
 			}
 		}
 	}
 	if len(pods) > 0 {
-		c.Notes = append(c.Notes, fmt.Sprintf("These pods can run only on their present node: %s. Widen their node selector or affinity.", firstOf(pods, 3)))
+		pb.Notes = append(pb.Notes, fmt.Sprintf("These pods can run only on their present node: %s. Widen their node selector or affinity.", firstOf(pods, 3)))
 	}
 }

@@ -40,9 +40,9 @@ type present struct {
 }
 
 // planFromPresent replaces Drover, Waiting and Unplaced by what an installation reaches.
-func (c *planBuilder) planFromPresent(offered []capacity.Offering, now time.Time) {
-	p := &present{planBuilder: c, now: now, offered: offered, roles: map[string]role{}, offering: map[string]string{}}
-	for _, node := range c.nodes {
+func (pb *planBuilder) planFromPresent(offered []capacity.Offering, now time.Time) {
+	p := &present{planBuilder: pb, now: now, offered: offered, roles: map[string]role{}, offering: map[string]string{}}
+	for _, node := range pb.nodes {
 		p.offering[node.Name] = p.offeringOf(node)
 		p.roles[node.Name] = p.roleOf(node)
 	}
