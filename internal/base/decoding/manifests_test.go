@@ -37,6 +37,7 @@ func TestAllFormsOfAFileGiveTheSameObject(t *testing.T) {
 		"an array":                     {text: "[" + classJSON + "]"},
 		"empty documents and comments": {text: "---\n# a\n---\n\n---\nnull\n---\n" + class + "---\n# b\n"},
 		"Helm's messages":              {text: "Pulled: example.com/a:1\nDigest: sha256:0\n---\n" + class},
+		"directives":                   {text: "%YAML 1.1\n%TAG ! tag:example.com,2000:\n---\n" + class},
 		"a byte order mark":            {text: "\ufeff" + classJSON},
 		"CRLF":                         {text: strings.ReplaceAll(pool+"---\n"+class, "\n", "\r\n")},
 		"UTF-16LE":                     {text: utf16(binary.LittleEndian, pool+"---\n"+class)},
