@@ -1,7 +1,6 @@
 package sharded
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,96 +11,114 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// pollPeriod is how often a transfer looks into the member's cache while it waits.
+// pollPeriod is how often a waiting transfer checks the member's cache.
 const pollPeriod = 10 * time.Millisecond
 
-var errCancelled = fmt.Errorf("%w: its owner has cancelled the transfer, and has logged the reason", errStays)
+var errTransferCancelled = fmt.Errorf("%w: its owner has cancelled the transfer, and has logged the reason", errNotTransferable)
 
-// An adoption is what adopt has found or done.
+// An adoption is the result of prepareAdoption. It decides in which Virtual Node the write is sent.
 type adoption int
 
 const (
-	inPlace adoption = iota // the write goes by the label of its object
-	arrived                 // the child is in the Virtual Node of the reconcile, whichever label the write has
-	fetched                 // also, it has just been transferred there
+	// notTransferred means that the write is sent in the Virtual Node that the label of the written object names.
+	notTransferred adoption = iota
+	// transferredEarlier means that the child is already in the Virtual Node of the reconcile, even if the written copy has another label.
+	transferredEarlier
+	// transferredNow means that the child has just been transferred to the Virtual Node of the reconcile.
+	transferredNow
 )
 
-// adopt prepares a write by which a reconcile makes its object the controller of child. If the child is in another Virtual
-// Node, adopt requests its transfer, and waits for it.
-func (t *transfers) adopt(ctx context.Context, j *job, k *kind, child client.Object) (adoption, error) {
-	if !j.isParentOf(child) || t.isHere(j, k, child) {
-		return inPlace, nil
+// prepareAdoption is called before a write of child. If the write makes the reconciled object the controller of child, and child is in
+// another Virtual Node, prepareAdoption requests the transfer of child and waits for it.
+func (t *transfers) prepareAdoption(ctx context.Context, j *job, k *kind, child client.Object) (adoption, error) {
+	if !j.reconcilesParentOf(child) || t.isInVirtualNodeOfJob(j, k, child) {
+		return notTransferred, nil
 	}
-	current, err := t.read(ctx, k, client.ObjectKeyFromObject(child))
+	current, err := t.readLive(ctx, k, client.ObjectKeyFromObject(child))
 	if err != nil || current == nil {
-		return inPlace, err
+		return notTransferred, err
 	}
 	if current.vn == j.Ticket.VN {
-		return arrived, nil
+		return transferredEarlier, nil
 	}
-	err = t.fetch(ctx, j, current, metav1.GetControllerOfNoCopy(child))
-	switch {
-	case !errors.Is(err, errStays):
-		return fetched, err
-	case !t.mayWriteInPlace(child):
-		return inPlace, fmt.Errorf("%w: %w", ErrNotOwned, err)
-	case errors.Is(err, errCancelled):
-		_ = t.noteRefusal(current, err) // later writes do not wait again
+	err = t.requestAndWait(ctx, j, current, metav1.GetControllerOfNoCopy(child))
+	if !errors.Is(err, errNotTransferable) {
+		return transferredNow, err
 	}
-	return inPlace, nil
+	if !t.mayWriteWithoutTransfer(child) {
+		return notTransferred, fmt.Errorf("%w: %w", ErrNotOwned, err)
+	}
+	if errors.Is(err, errTransferCancelled) {
+		_ = t.rememberRefusal(current, err) // so that later writes do not wait for a transfer again
+	}
+	return notTransferred, nil
 }
 
-// isParentOf reports whether the job reconciles the controller of an object.
-func (j *job) isParentOf(obj client.Object) bool {
-	if !j.reconciles() {
+// reconcilesParentOf reports whether the job reconciles the controller owner of obj.
+func (j *job) reconcilesParentOf(obj client.Object) bool {
+	if !j.reconcilesObject() {
 		return false
 	}
-	k, key := j.caches.parentOf(obj)
-	return j.isOf(k, nameOf(key))
+	parentKind, parentKey := j.caches.parentOf(obj)
+	return j.isReconcileOf(parentKind, storeKey(parentKey))
 }
 
-// isHere reports whether an object is in the Virtual Node of a job: by its label, or by the cache if it has none.
-func (t *transfers) isHere(j *job, k *kind, obj client.Object) bool {
-	if vn, err := t.caches.mapping.of(obj); err == nil {
+// isInVirtualNodeOfJob reports whether obj is in the job's Virtual Node. It uses the label of obj, or the cache if obj has no label.
+func (t *transfers) isInVirtualNodeOfJob(j *job, k *kind, obj client.Object) bool {
+	if vn, err := t.caches.mapping.virtualNodeOf(obj); err == nil {
 		return vn == j.Ticket.VN
 	}
-	return t.caches.cachedIn(k, keyOf(obj), j.Ticket.VN)
+	return t.caches.isSettledIn(k, storeKeyOf(obj), j.Ticket.VN)
 }
 
-// mayWriteInPlace reports whether the guard accepts a write of a child that stays in another Virtual Node.
-func (t *transfers) mayWriteInPlace(child client.Object) bool {
-	vn, err := t.caches.mapping.of(child)
-	return err != nil || t.caches.holdsVN(vn)
+// mayWriteWithoutTransfer reports whether the guard accepts a write of a child that stays in another Virtual Node than its parent.
+// The guard accepts the write if the written copy has no label, or if this member also holds the child's Virtual Node.
+func (t *transfers) mayWriteWithoutTransfer(child client.Object) bool {
+	vn, err := t.caches.mapping.virtualNodeOf(child)
+	unlabelled := err != nil
+	return unlabelled || t.caches.holdsVirtualNode(vn)
 }
 
-// fetch requests the transfer of a child to the Virtual Node of a job, and waits until it is in the cache.
-func (t *transfers) fetch(ctx context.Context, j *job, child *located, parent *metav1.OwnerReference) error {
-	if err := available(child, parent); err != nil {
+// requestAndWait requests the transfer of a child to the job's Virtual Node, and waits until the cache has the child there.
+func (t *transfers) requestAndWait(ctx context.Context, j *job, child *liveObject, parent *metav1.OwnerReference) error {
+	if err := checkAdoptable(child, parent); err != nil {
 		return err
 	}
-	if err := t.permitted(ctx, child); err != nil {
+	if err := t.checkTransferable(ctx, child); err != nil {
 		return err
 	}
-	if err := t.request(ctx, j, child, j.Ticket.VN); err != nil {
-		return t.noteRefusal(child, err)
+	if err := t.requestTransfer(ctx, j, child, j.Ticket.VN); err != nil {
+		return t.rememberRefusal(child, err)
 	}
-	err := wait.PollUntilContextTimeout(ctx, pollPeriod, t.caches.Policy.RequestTimeout, false, func(context.Context) (bool, error) {
-		return t.caches.cachedIn(child.kind, keyOf(child), j.Ticket.VN), nil
-	})
-	if err == nil {
-		return nil
+	hasArrived := func(context.Context) (bool, error) {
+		return t.caches.isSettledIn(child.kind, storeKeyOf(child), j.Ticket.VN), nil
 	}
-	now, err := t.read(ctx, child.kind, client.ObjectKeyFromObject(child))
-	if err != nil || now == nil || now.vn != child.vn {
+	if err := wait.PollUntilContextTimeout(ctx, pollPeriod, t.caches.Policy.RequestTimeout, false, hasArrived); err != nil {
+		return t.explainTimeout(ctx, child, parent)
+	}
+	return nil
+}
+
+// explainTimeout reads a child again whose transfer has not ended in time, and returns the reason as an error.
+func (t *transfers) explainTimeout(ctx context.Context, child *liveObject, parent *metav1.OwnerReference) error {
+	current, err := t.readLive(ctx, child.kind, client.ObjectKeyFromObject(child))
+	if err != nil || current == nil {
 		return errInTransit
 	}
-	return cmp.Or(available(now, parent), errCancelled)
+	if current.vn != child.vn {
+		return errInTransit
+	}
+	if err := checkAdoptable(current, parent); err != nil {
+		return err
+	}
+	return errTransferCancelled // the child has not moved, and its transfer request is gone
 }
 
-// available returns why a parent cannot request a child now, nil if it can.
-func available(child *located, parent *metav1.OwnerReference) error {
-	if other := metav1.GetControllerOfNoCopy(child); other != nil && other.UID != parent.UID {
-		return fmt.Errorf("%w: its controller is %s %s", errStays, other.Kind, other.Name)
+// checkAdoptable returns an error if child has another controller than parent, or if child is in transit.
+func checkAdoptable(child *liveObject, parent *metav1.OwnerReference) error {
+	controller := metav1.GetControllerOfNoCopy(child)
+	if controller != nil && controller.UID != parent.UID {
+		return fmt.Errorf("%w: its controller is %s %s", errNotTransferable, controller.Kind, controller.Name)
 	}
 	if child.inTransit() {
 		return errInTransit

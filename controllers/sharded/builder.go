@@ -9,7 +9,6 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
@@ -21,175 +20,187 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// A Builder builds a controller as controller-runtime's Builder does, with the same methods. If the manager's cache is
-// not that of a Group, or the kind of For is not in the WatchGroup, the result is an ordinary controller, which cannot
-// watch kinds of the group. Controllers may be built before and after the manager starts.
+// A Builder builds a controller. It has the same methods as the Builder of controller-runtime. Controllers may be built before and
+// after the manager starts.
+//
+// The result is an ordinary controller if the manager's cache was not created by a Group, or if the kind passed to For is not in the
+// WatchGroup. An ordinary controller cannot watch kinds of the group.
 type Builder struct {
-	inner   *builder.Builder
-	mgr     manager.Manager
-	root    client.Object
-	owned   []client.Object
-	watched []client.Object
-	keys    *Keys
-	options controller.Options
-	// byObject is set by Build if the kind of For is in the group.
-	byObject bool
+	inner     *builder.Builder
+	mgr       manager.Manager
+	forObject client.Object   // the argument of For
+	owned     []client.Object // the arguments of Owns
+	watched   []client.Object // the arguments of Watches and WatchesMetadata
+	keys      *Keys           // the argument of ByKey, or nil
+	options   controller.Options
+	// shardedByObject is true if the kind passed to For is in the group. Build sets it.
+	shardedByObject bool
 }
 
-// ControllerManagedBy replaces controller-runtime's function of that name.
+// ControllerManagedBy returns a Builder. Use it instead of the function of controller-runtime with the same name.
 func ControllerManagedBy(m manager.Manager) *Builder {
 	return &Builder{inner: builder.ControllerManagedBy(m), mgr: m}
 }
 
-// For is builder.Builder.For. For a kind of the group, the reconciler is called on the one member that owns the object.
+// For works like builder.Builder.For. For a kind of the group, the reconciler is called only on the member that owns the object.
 func (b *Builder) For(obj client.Object, opts ...builder.ForOption) *Builder {
-	b.root = obj
+	b.forObject = obj
 	b.inner.For(obj, opts...)
 	return b
 }
 
-// Owns is builder.Builder.Owns. In a group with spec.shardKey UID, Build returns an error: an object and its children
-// have different UIDs, so different members may own them.
+// Owns works like builder.Builder.Owns. It cannot be used in a group with spec.shardKey UID, where Build returns an error. The reason
+// is that an object and its children have different UIDs, so different members may own them.
 func (b *Builder) Owns(obj client.Object, opts ...builder.OwnsOption) *Builder {
 	b.owned = append(b.owned, obj)
 	b.inner.Owns(obj, opts...)
 	return b
 }
 
-// Watches is builder.Builder.Watches. For a kind of the group, the handler is called for objects that this member
-// owns. If the kind of For is in the group, requests for objects of other members are dropped, so the handler's lists
-// return only objects that this member owns.
+// Watches works like builder.Builder.Watches. For a kind of the group, the handler is called only for objects that this member owns.
+//
+// If the kind passed to For is in the group, a List in the handler returns only objects that this member owns, because requests for
+// objects of other members are dropped anyway.
 func (b *Builder) Watches(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
 	b.watched = append(b.watched, obj)
-	b.inner.Watches(obj, localHandler{inner: h, builder: b}, opts...)
+	b.inner.Watches(obj, ownedOnlyHandler{inner: h, builder: b}, opts...)
 	return b
 }
 
-// WatchesMetadata is builder.Builder.WatchesMetadata.
+// WatchesMetadata works like builder.Builder.WatchesMetadata.
 func (b *Builder) WatchesMetadata(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
 	b.watched = append(b.watched, obj)
-	b.inner.WatchesMetadata(obj, localHandler{inner: h, builder: b}, opts...)
+	b.inner.WatchesMetadata(obj, ownedOnlyHandler{inner: h, builder: b}, opts...)
 	return b
 }
 
-// A localHandler calls a handler with a context in which lists return the objects that this member owns, if the kind of
-// For is in the group.
-type localHandler struct {
+// An ownedOnlyHandler wraps an event handler, so that a List in the handler returns only the objects that this member owns.
+// It changes nothing unless the kind passed to For is in the group.
+type ownedOnlyHandler struct {
 	inner   handler.EventHandler
 	builder *Builder
 }
 
-type localKey struct{}
+// listOwnedOnlyKey marks a context in which a List returns only the objects that this member owns.
+type listOwnedOnlyKey struct{}
 
-func (h localHandler) local(ctx context.Context) context.Context {
-	if !h.builder.byObject {
+func (h ownedOnlyHandler) markContext(ctx context.Context) context.Context {
+	if !h.builder.shardedByObject {
 		return ctx
 	}
-	return context.WithValue(ctx, localKey{}, true)
+	return context.WithValue(ctx, listOwnedOnlyKey{}, true)
 }
 
-func (h localHandler) Create(ctx context.Context, e event.CreateEvent, q requestQueue) {
-	h.inner.Create(h.local(ctx), e, q)
+func (h ownedOnlyHandler) Create(ctx context.Context, e event.CreateEvent, q requestQueue) {
+	h.inner.Create(h.markContext(ctx), e, q)
 }
 
-func (h localHandler) Update(ctx context.Context, e event.UpdateEvent, q requestQueue) {
-	h.inner.Update(h.local(ctx), e, q)
+func (h ownedOnlyHandler) Update(ctx context.Context, e event.UpdateEvent, q requestQueue) {
+	h.inner.Update(h.markContext(ctx), e, q)
 }
 
-func (h localHandler) Delete(ctx context.Context, e event.DeleteEvent, q requestQueue) {
-	h.inner.Delete(h.local(ctx), e, q)
+func (h ownedOnlyHandler) Delete(ctx context.Context, e event.DeleteEvent, q requestQueue) {
+	h.inner.Delete(h.markContext(ctx), e, q)
 }
 
-func (h localHandler) Generic(ctx context.Context, e event.GenericEvent, q requestQueue) {
-	h.inner.Generic(h.local(ctx), e, q)
+func (h ownedOnlyHandler) Generic(ctx context.Context, e event.GenericEvent, q requestQueue) {
+	h.inner.Generic(h.markContext(ctx), e, q)
 }
 
-// WatchesRawSource is builder.Builder.WatchesRawSource. Lists of its handlers return all objects.
+// WatchesRawSource works like builder.Builder.WatchesRawSource. A List in the source's handlers returns the objects of all members.
 func (b *Builder) WatchesRawSource(src source.Source) *Builder {
 	b.inner.WatchesRawSource(src)
 	return b
 }
 
-// WithEventFilter is builder.Builder.WithEventFilter.
+// WithEventFilter works like builder.Builder.WithEventFilter.
 func (b *Builder) WithEventFilter(p predicate.Predicate) *Builder {
 	b.inner.WithEventFilter(p)
 	return b
 }
 
-// WithOptions is builder.Builder.WithOptions. A sharded controller ignores NeedLeaderElection: it runs on every
-// member.
+// WithOptions works like builder.Builder.WithOptions. A sharded controller ignores NeedLeaderElection, because it runs on every member.
 func (b *Builder) WithOptions(o controller.Options) *Builder {
 	b.options = o
 	return b
 }
 
-// WithLogConstructor is builder.Builder.WithLogConstructor.
+// WithLogConstructor works like builder.Builder.WithLogConstructor.
 func (b *Builder) WithLogConstructor(f func(*reconcile.Request) logr.Logger) *Builder {
 	b.options.LogConstructor = f
 	return b
 }
 
-// Named is builder.Builder.Named.
+// Named works like builder.Builder.Named.
 func (b *Builder) Named(name string) *Builder {
 	b.inner.Named(name)
 	return b
 }
 
-// Complete is builder.Builder.Complete.
+// Complete works like builder.Builder.Complete.
 func (b *Builder) Complete(r reconcile.Reconciler) error {
 	_, err := b.Build(r)
 	return err
 }
 
-// Build is builder.Builder.Build.
+// Build works like builder.Builder.Build.
 func (b *Builder) Build(r reconcile.Reconciler) (controller.Controller, error) {
-	if r != nil { // otherwise the inner Build returns an error
-		guarded, err := b.guard(r)
+	if r != nil { // the inner Build returns the error for a nil reconciler
+		wrapped, err := b.wrapIfSharded(r)
 		if err != nil {
 			return nil, err
 		}
-		if guarded != nil {
-			r = guarded
+		if wrapped != nil {
+			r = wrapped
 			b.options.NeedLeaderElection = ptr.To(false)
 		}
 	}
 	return b.inner.WithOptions(b.options).Build(r)
 }
 
-// guard returns the reconciler of a sharded controller, nil if the controller is not sharded.
-func (b *Builder) guard(r reconcile.Reconciler) (reconcile.Reconciler, error) {
-	c, ok := b.mgr.GetCache().(*groupCache)
-	switch {
-	case !ok:
+// wrapIfSharded returns a reconciler that calls r only for the requests that this member owns. It returns nil if the controller is
+// not sharded.
+func (b *Builder) wrapIfSharded(r reconcile.Reconciler) (reconcile.Reconciler, error) {
+	c, inGroup := b.mgr.GetCache().(*groupCache)
+	if !inGroup {
 		return nil, nil
-	case b.keys != nil:
-		return b.buildByKey(c, r)
-	case b.root == nil:
-		return nil, b.checkWatches(c)
 	}
-	k, err := c.kindOf(b.root)
-	switch {
-	case err != nil:
+	if b.keys != nil {
+		return b.wrapByKey(c, r)
+	}
+	if b.forObject == nil {
+		return nil, b.checkNoGroupKindWatched(c)
+	}
+	k, err := c.kindOf(b.forObject)
+	if err != nil {
 		return nil, err
-	case k == nil:
-		return nil, b.checkWatches(c)
-	case k.caches.mapping.byUID() && len(b.owned) > 0:
+	}
+	if k == nil {
+		return nil, b.checkNoGroupKindWatched(c)
+	}
+	return b.wrapByObject(c, k, r)
+}
+
+// wrapByObject returns a reconciler that calls r only for the objects of kind k that this member owns.
+func (b *Builder) wrapByObject(c *groupCache, k *kind, r reconcile.Reconciler) (reconcile.Reconciler, error) {
+	if k.caches.mapping.usesUID() && len(b.owned) > 0 {
 		return nil, fmt.Errorf("controller of %s: Owns(%T): WatchGroup %s has spec.shardKey %q, so a parent and its children can "+
 			"belong to different members: use %q, or labels", k.resource, b.owned[0], c.caches.Group(), sharding.ShardByUID,
 			sharding.ShardByNamespace)
 	}
-	b.byObject = true
+	b.shardedByObject = true
 	guarded := &guardedReconciler{inner: r, kind: k}
+	// This source has no events. It is the way to get the controller's queue.
 	b.inner.WatchesRawSource(source.Func(func(_ context.Context, q requestQueue) error {
-		c.caches.track(&guarded.progress, k, q)
+		c.caches.trackProgress(&guarded.progress, k, q)
 		return nil
 	}))
 	return guarded, nil
 }
 
-// checkWatches returns an error if the controller watches a kind of the group. It is for controllers whose kind of For is
-// not in the group.
-func (b *Builder) checkWatches(c *groupCache) error {
+// checkNoGroupKindWatched returns an error if the controller watches a kind of the group. It is called for controllers whose own kind,
+// the one passed to For, is not in the group.
+func (b *Builder) checkNoGroupKindWatched(c *groupCache) error {
 	for _, obj := range slices.Concat(b.owned, b.watched) {
 		k, err := c.kindOf(obj)
 		if err != nil {
@@ -197,17 +208,8 @@ func (b *Builder) checkWatches(c *groupCache) error {
 		}
 		if k != nil {
 			return fmt.Errorf("the controller watches %s, and would miss the events of other members of WatchGroup %s: "+
-				"it needs For with a kind of the group, and has For(%T)", k.resource, c.caches.Group(), b.root)
+				"it needs For with a kind of the group, and has For(%T)", k.resource, c.caches.Group(), b.forObject)
 		}
 	}
 	return nil
-}
-
-// kindOf returns the kind of an object, nil if it is not in the group.
-func (c *groupCache) kindOf(obj client.Object) (*kind, error) {
-	gvk, err := apiutil.GVKForObject(obj, c.scheme)
-	if err != nil {
-		return nil, err
-	}
-	return c.kindFor(gvk)
 }

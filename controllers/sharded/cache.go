@@ -16,7 +16,8 @@ import (
 
 var _ cache.Cache = (*groupCache)(nil)
 
-// A groupCache is the stock cache with the group's kinds added.
+// A groupCache is the cache that the manager uses. It handles the kinds of the group itself, and passes all other kinds on to the
+// standard cache of controller-runtime, which it embeds.
 type groupCache struct {
 	cache.Cache
 	caches *caches
@@ -25,9 +26,18 @@ type groupCache struct {
 	reader *reader
 }
 
-// kindFor returns the kind of gvk, nil if it is not in the group.
-func (c *groupCache) kindFor(gvk schema.GroupVersionKind) (*kind, error) {
-	k := c.caches.byKind[gvk.GroupKind()]
+// kindOf returns the kind of an object. It returns nil if the kind is not in the group.
+func (c *groupCache) kindOf(obj client.Object) (*kind, error) {
+	gvk, err := apiutil.GVKForObject(obj, c.scheme)
+	if err != nil {
+		return nil, err
+	}
+	return c.kindForGVK(gvk)
+}
+
+// kindForGVK returns the kind for gvk. It returns nil if the kind is not in the group, and an error if it is cached in another version.
+func (c *groupCache) kindForGVK(gvk schema.GroupVersionKind) (*kind, error) {
+	k := c.caches.byGroupKind[gvk.GroupKind()]
 	if k != nil && k.gvk.Version != gvk.Version {
 		return nil, fmt.Errorf("%s is in WatchGroup %s and cached in version %s: it cannot be used in version %s too",
 			gvk.GroupKind(), c.caches.Group(), k.gvk.Version, gvk.Version)
@@ -38,14 +48,13 @@ func (c *groupCache) kindFor(gvk schema.GroupVersionKind) (*kind, error) {
 // Get implements client.Reader.
 func (c *groupCache) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
 	k, err := c.kindOf(obj)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case k == nil:
-		return c.Cache.Get(ctx, key, obj, opts...)
-	default:
-		return c.reader.get(ctx, k, key, obj, opts...)
 	}
+	if k == nil {
+		return c.Cache.Get(ctx, key, obj, opts...)
+	}
+	return c.reader.get(ctx, k, key, obj, opts...)
 }
 
 // List implements client.Reader.
@@ -55,18 +64,17 @@ func (c *groupCache) List(ctx context.Context, list client.ObjectList, opts ...c
 		return err
 	}
 	gvk.Kind = strings.TrimSuffix(gvk.Kind, "List")
-	k, err := c.kindFor(gvk)
-	switch {
-	case err != nil:
+	k, err := c.kindForGVK(gvk)
+	if err != nil {
 		return err
-	case k == nil:
-		return c.Cache.List(ctx, list, opts...)
-	default:
-		return c.reader.list(ctx, k, list, opts...)
 	}
+	if k == nil {
+		return c.Cache.List(ctx, list, opts...)
+	}
+	return c.reader.list(ctx, k, list, opts...)
 }
 
-// GetInformer implements cache.Informers. Handlers are called for objects that this member owns.
+// GetInformer implements cache.Informers. For a kind of the group, handlers are called only for objects that this member owns.
 func (c *groupCache) GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (
 	cache.Informer, error) {
 	k, err := c.kindOf(obj)
@@ -82,15 +90,14 @@ func (c *groupCache) GetInformer(ctx context.Context, obj client.Object, opts ..
 // GetInformerForKind implements cache.Informers.
 func (c *groupCache) GetInformerForKind(ctx context.Context, gvk schema.GroupVersionKind, opts ...cache.InformerGetOption) (
 	cache.Informer, error) {
-	k, err := c.kindFor(gvk)
-	switch {
-	case err != nil:
+	k, err := c.kindForGVK(gvk)
+	if err != nil {
 		return nil, err
-	case k == nil:
-		return c.Cache.GetInformerForKind(ctx, gvk, opts...)
-	default:
-		return informer{notifier: k.notifier, convert: k.conversionTo(nil)}, nil
 	}
+	if k == nil {
+		return c.Cache.GetInformerForKind(ctx, gvk, opts...)
+	}
+	return informer{notifier: k.notifier, convert: k.conversionTo(nil)}, nil
 }
 
 // RemoveInformer implements cache.Informers. Informers of the group's kinds cannot be removed.
@@ -114,49 +121,35 @@ func (c *groupCache) IndexField(ctx context.Context, obj client.Object, field st
 	if k == nil {
 		return c.Cache.IndexField(ctx, obj, field, extract)
 	}
-	convert := k.conversionTo(obj)
-	return k.addIndexers(toolscache.Indexers{fieldIndex(field): func(cached any) ([]string, error) {
-		o, err := convert(cached.(client.Object))
-		if err != nil {
-			return nil, err
-		}
-		var values []string
-		for _, v := range extract(o) {
-			values = append(values, fieldValue("", v))
-			if ns := o.GetNamespace(); ns != "" {
-				values = append(values, fieldValue(ns, v))
-			}
-		}
-		return values, nil
-	}})
+	return k.addIndexers(toolscache.Indexers{fieldIndexName(field): fieldIndexFunc(k.conversionTo(obj), extract)})
 }
 
 // Start implements cache.Informers. It returns when the member has left the group.
 func (c *groupCache) Start(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stock := make(chan error, 1)
+	standardCacheErr := make(chan error, 1)
 	go func() {
 		err := c.Cache.Start(ctx)
 		if err != nil {
-			cancel() // otherwise, reads of stock kinds would block forever
+			cancel() // otherwise, reads of kinds outside the group would block forever
 		}
-		stock <- err
+		standardCacheErr <- err
 	}()
-	go c.caches.resync(ctx, c.resync)
-	if t := c.caches.transfers; t != nil {
-		go t.run(ctx)
+	go c.caches.runResync(ctx, c.resync)
+	if c.caches.transfers != nil {
+		go c.caches.transfers.run(ctx)
 	}
 	err := c.caches.Run(ctx)
 	for _, k := range c.caches.kinds {
 		k.notifier.stop()
 	}
 	cancel()
-	return errors.Join(err, <-stock)
+	return errors.Join(err, <-standardCacheErr)
 }
 
-// WaitForCacheSync implements cache.Informers. It does not wait for kinds of the group: the member gets objects
-// later, and reads go to the API server until then.
+// WaitForCacheSync implements cache.Informers. It does not wait for the objects of the group's kinds, because the member gets its
+// Virtual Nodes only later. Until then, reads of these kinds go to the API server.
 func (c *groupCache) WaitForCacheSync(ctx context.Context) bool {
 	select {
 	case <-c.caches.Started():

@@ -1,32 +1,41 @@
-// Package sharded runs a controller-runtime controller on all replicas at the same time. Each object has one owner among
-// them at any time, and a reconcile sees at least what the previous owner has read and written.
+// Package sharded runs a controller-runtime controller on all replicas at the same time. At any time, each object is owned by one
+// replica, which is called a member. A reconcile sees at least what the previous owner of its object has read and written.
 //
-// A controller needs five changed lines: the import, New, its NewCache and NewClient in ctrl.Options, and
-// ControllerManagedBy in place of the builder's. Kinds that are not in the WatchGroup use the stock cache and client.
-// Without a WatchGroup in the Options, all kinds do.
+// A controller needs five changed lines: import this package, call New, put the Group's NewCache and NewClient into ctrl.Options, and
+// call ControllerManagedBy instead of the builder of controller-runtime. Kinds that are not in the WatchGroup use the standard cache
+// and client of controller-runtime. If the Options name no WatchGroup, all kinds use the standard cache and client.
 //
 // What changes for a reconciler:
 //
 //   - It is called only for objects that this member owns.
-//   - Get reads objects that this member owns from the cache, and all others from the API server, also if the cache
-//     does not have the object. So NotFound means that the object does not exist.
-//   - List in a reconcile returns the objects that this member owns, and waits while caches are incomplete. Outside of
-//     a reconcile, as in a webhook, it returns all objects, from the API server.
+//   - Get reads objects that this member owns from the cache. It reads from the API server if another member owns the object, or if
+//     the cache does not have the object. So NotFound means that the object does not exist.
+//   - In a reconcile, List returns the objects that this member owns, and waits while the caches are incomplete. Outside of a
+//     reconcile, such as in a webhook, List returns all objects, from the API server.
 //   - A write fails with ErrFenced or ErrNotOwned once the member may not write any more. Writes need the context that
 //     Reconcile was called with.
-//   - A write that adopts an existing child first brings the child to this member. An Update then fails once with a conflict,
+//   - A write that adopts an existing child first transfers the child to this member. An Update then fails once with a conflict,
 //     and the reconcile is repeated.
 //
-// A controller whose objects are not labelled divides keys instead: see Keys.
+// If the objects of a controller are not labelled, the members can divide its requests by keys instead: see Keys.
 //
-// The package does not assign Virtual Nodes and does not label objects: controllers/watchgroup does. When an object
-// goes to another member, no event handler is called.
+// The package does not assign Virtual Nodes and does not label objects: controllers/watchgroup does both. No event handler is called
+// when an object moves to another member.
 //
 // # Where to start
 //
-// Read sharding.Member first: it decides what to list, watch, reconcile and write. Package membership renews the Lease,
-// exchanges the slice with the coordinator, and handles the Member's Ready. In this package, caches.go and watch.go fill
-// the caches of kind.go, informer.go calls event handlers, handled.go sets the priority of objects that have moved,
-// reconcile.go drops requests for objects of other members, read.go handles reads, and client.go checks writes.
-// transfer.go explains how a child gets to the Virtual Node of its parent.
+// Read sharding.Member first: it decides what to list, watch, reconcile and write. Package membership renews the Lease, exchanges the
+// VirtualNodeSlice with the coordinator, and carries out what the sharding.Member decides. In this package:
+//
+//   - member_caches.go and watch.go fill the cache of each kind, which is in kind.go.
+//   - informer.go calls the event handlers. progress.go tracks which events were handled, which sets the priority of objects after a handoff.
+//   - reconcile.go drops the requests for objects of other members.
+//   - get.go and list.go handle reads, and guard.go checks writes.
+//   - transfer.go explains how a child gets to the Virtual Node of its parent.
+//
+// # Terms in the comments
+//
+// A member "serves" a Virtual Node if it owns the Virtual Node and its caches are complete for it. A member "drains" a Virtual Node
+// while it finishes its work there, before the next owner starts. The "member's lock" is the lock that the methods Do, DoWork and Look
+// of membership.Member hold while they call their argument.
 package sharded

@@ -20,28 +20,29 @@ import (
 	"github.com/drover-sh/drover/sharding/history"
 )
 
-// A Group makes one manager a member of a WatchGroup: NewCache and NewClient go into the manager's
-// options, and ControllerManagedBy builds its controllers. With a nil Group, or without
-// Options.WatchGroup, the manager is an ordinary one.
+// A Group makes one manager a member of a WatchGroup. Put its NewCache and NewClient into the manager's options, and build the
+// controllers with ControllerManagedBy. If the Group is nil, or if Options.WatchGroup is empty, the manager is not sharded.
 type Group struct {
 	options Options
 
-	// What NewCache makes.
+	// caches and limiter are nil until NewCache has been called.
 	caches  *caches
 	limiter flowcontrol.RateLimiter
 }
 
-// New returns the group of a process. Errors in the options, and a WatchGroup that does not exist, are returned
-// by NewCache, and so by ctrl.NewManager.
+// New returns the Group for this process. It does not check the options. If they are invalid, or if the WatchGroup does not exist,
+// NewCache returns the error, and therefore ctrl.NewManager does too.
 func New(o Options) *Group { return &Group{options: o.withDefaults()} }
 
-// off reports whether the manager is an ordinary one.
-func (g *Group) off() bool { return g == nil || g.options.WatchGroup == "" }
+// isDisabled reports whether the manager is not sharded.
+func (g *Group) isDisabled() bool { return g == nil || g.options.WatchGroup == "" }
 
-// NewCache is for ctrl.Options. It reads the WatchGroup once. For the group's kinds, only the transforms in opts
-// apply, and options that would hide objects are errors.
+// NewCache creates the manager's cache. Set it as NewCache in ctrl.Options. It reads the WatchGroup once.
+//
+// Only the transforms in opts apply to the kinds of the group. NewCache returns an error for options that would hide objects of
+// these kinds.
 func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, error) {
-	if g.off() {
+	if g.isDisabled() {
 		return cache.New(config, opts)
 	}
 	if err := g.options.validate(); err != nil {
@@ -50,58 +51,75 @@ func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, 
 	if g.caches != nil {
 		return nil, errors.New("a sharded.Group serves one manager only")
 	}
+	if err := completeCacheOptions(config, &opts); err != nil {
+		return nil, err
+	}
+	member, err := membership.New(g.options.membershipOptions(), config, opts.HTTPClient, opts.Mapper, ctrl.Log.WithName("sharded"), false)
+	if err != nil {
+		return nil, err
+	}
+	return g.newGroupCache(config, opts, member)
+}
+
+// completeCacheOptions checks that opts has a scheme, and creates the HTTP client and the REST mapper if they are missing.
+func completeCacheOptions(config *rest.Config, opts *cache.Options) error {
 	if opts.Scheme == nil {
-		return nil, errors.New("sharded cache: Options.Scheme is nil")
+		return errors.New("sharded cache: Options.Scheme is nil")
 	}
 	var err error
 	if opts.HTTPClient == nil {
 		if opts.HTTPClient, err = rest.HTTPClientFor(config); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if opts.Mapper == nil {
 		if opts.Mapper, err = apiutil.NewDynamicRESTMapper(config, opts.HTTPClient); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	m, err := membership.New(g.options.membership(), config, opts.HTTPClient, opts.Mapper, ctrl.Log.WithName("sharded"), false)
+	return nil
+}
+
+// newGroupCache creates the cache of a member. It also sets g.limiter and g.caches.
+func (g *Group) newGroupCache(config *rest.Config, opts cache.Options, member *membership.Member) (cache.Cache, error) {
+	vnMapping, err := newMapping(member.Spec)
+	if err != nil {
+		return nil, fmt.Errorf("WatchGroup %s: %w", member.Group(), err)
+	}
+	kinds, err := newKinds(config, member, vnMapping, opts)
 	if err != nil {
 		return nil, err
 	}
-	by, err := mappingOf(m.Spec)
-	if err != nil {
-		return nil, fmt.Errorf("WatchGroup %s: %w", m.Group(), err)
-	}
-	kinds, err := kindsOf(config, m, by, opts)
-	if err != nil {
-		return nil, err
-	}
-	g.limiter = limiterOf(config)
-	limited := rest.CopyConfig(config)
-	limited.RateLimiter = g.limiter
+	g.limiter = rateLimiterFor(config)
+	limitedConfig := rest.CopyConfig(config)
+	limitedConfig.RateLimiter = g.limiter
 	clientOptions := client.Options{HTTPClient: opts.HTTPClient, Scheme: opts.Scheme, Mapper: opts.Mapper}
-	live, err := client.New(limited, clientOptions)
+	apiReader, err := client.New(limitedConfig, clientOptions)
 	if err != nil {
 		return nil, fmt.Errorf("client for live reads: %w", err)
 	}
-	stock, err := cache.New(config, opts)
+	standardCache, err := cache.New(config, opts)
 	if err != nil {
 		return nil, err
 	}
-	g.caches = newCaches(m, by, kinds)
-	if labelled, ok := by.(byLabel); ok {
-		g.caches.transfers, err = newTransfers(g.caches, labelled.buckets, limited, clientOptions)
+	g.caches = newCaches(member, vnMapping, kinds)
+	if byLabel, ok := vnMapping.(labelMapping); ok {
+		g.caches.transfers, err = newTransfers(g.caches, byLabel.buckets, limitedConfig, clientOptions)
 		if err != nil {
 			return nil, fmt.Errorf("client for transfers: %w", err)
 		}
 	}
-	return &groupCache{Cache: stock, caches: g.caches, scheme: opts.Scheme, resync: g.options.Resync, reader: &reader{
-		caches: g.caches, live: live, slots: make(chan struct{}, g.options.MaxLiveReads), refuse: g.options.UnownedReads == RefuseRead,
-	}}, nil
+	groupReader := &reader{
+		caches:        g.caches,
+		apiReader:     apiReader,
+		liveReadSlots: make(chan struct{}, g.options.MaxLiveReads),
+		refuseUnowned: g.options.UnownedReads == RefuseRead,
+	}
+	return &groupCache{Cache: standardCache, caches: g.caches, scheme: opts.Scheme, resync: g.options.Resync, reader: groupReader}, nil
 }
 
-// limiterOf returns the rate limiter of a configuration. All clients of the configuration share it.
-func limiterOf(config *rest.Config) flowcontrol.RateLimiter {
+// rateLimiterFor returns the rate limiter that config asks for. The rate-limited clients of a Group all share this one limiter.
+func rateLimiterFor(config *rest.Config) flowcontrol.RateLimiter {
 	switch {
 	case config.RateLimiter != nil:
 		return config.RateLimiter
@@ -112,24 +130,24 @@ func limiterOf(config *rest.Config) flowcontrol.RateLimiter {
 	}
 }
 
-// NewClient is for ctrl.Options, together with NewCache. The client's writes fail with ErrFenced or
-// ErrNotOwned once the member may not write.
+// NewClient creates the manager's client. Set it as NewClient in ctrl.Options, and set NewCache too. The client's writes fail with
+// ErrFenced or ErrNotOwned once the member may not write.
 func (g *Group) NewClient(config *rest.Config, opts client.Options) (client.Client, error) {
-	if g.off() {
+	if g.isDisabled() {
 		return client.New(config, opts)
 	}
 	if g.caches == nil {
 		return nil, errors.New("sharded.Group: ctrl.Options has its NewClient without its NewCache")
 	}
-	limited := rest.CopyConfig(config)
-	limited.RateLimiter = g.limiter
+	limitedConfig := rest.CopyConfig(config)
+	limitedConfig.RateLimiter = g.limiter
 	if opts.HTTPClient == nil {
 		var err error
 		if opts.HTTPClient, err = rest.HTTPClientFor(config); err != nil {
 			return nil, err
 		}
 	}
-	reads, err := client.NewWithWatch(limited, opts)
+	readClient, err := client.NewWithWatch(limitedConfig, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -137,26 +155,27 @@ func (g *Group) NewClient(config *rest.Config, opts client.Options) (client.Clie
 	if err != nil {
 		return nil, err
 	}
-	return (&guard{caches: g.caches, writer: writer, limiter: g.limiter}).guarded(reads), nil
+	writeGuard := &guard{caches: g.caches, writer: writer, limiter: g.limiter}
+	return writeGuard.wrap(readClient), nil
 }
 
-// newWriter returns a client without a rate limiter. Each request has its timeout as a parameter, so that the API server
-// also stops at the timeout. Otherwise, with a slow admission webhook, a write could succeed after another member has
+// newWriter returns a client for writes, without a rate limiter. The client sends the timeout as a parameter of each request, so that
+// the API server also stops at the timeout. Otherwise, a slow admission webhook could let a write succeed after another member has
 // become the owner.
 func newWriter(config *rest.Config, opts client.Options, timeout time.Duration) (client.Client, error) {
-	unlimited := rest.CopyConfig(config)
-	unlimited.RateLimiter = flowcontrol.NewFakeAlwaysRateLimiter()
-	bounded := *opts.HTTPClient
-	bounded.Timeout = timeout
-	opts.HTTPClient = &bounded
-	return client.New(unlimited, opts)
+	unlimitedConfig := rest.CopyConfig(config)
+	unlimitedConfig.RateLimiter = flowcontrol.NewFakeAlwaysRateLimiter()
+	httpClient := *opts.HTTPClient
+	httpClient.Timeout = timeout
+	opts.HTTPClient = &httpClient
+	return client.New(unlimitedConfig, opts)
 }
 
-// Ready is a healthz.Checker. It fails until the member holds its Lease and has served all of its first slice, while it
-// has lost the Lease, and while it leaves.
+// Ready is a healthz.Checker. It fails until the member holds its Lease and has served all Virtual Nodes of its first VirtualNodeSlice.
+// It also fails while the member has lost its Lease, and while the member leaves the group.
 func (g *Group) Ready(*http.Request) error {
 	switch {
-	case g.off():
+	case g.isDisabled():
 		return nil
 	case g.caches == nil:
 		return errors.New("the manager has not been built")
@@ -165,14 +184,15 @@ func (g *Group) Ready(*http.Request) error {
 	}
 }
 
-// LeaveOn returns a context for Manager.Start that ends when ctx has ended and the member has left the group. Until
-// then, the manager's controllers continue. Without LeaveOn, the controllers stop first, and their objects are not
-// reconciled until other members own them.
+// LeaveOn makes the member leave the group when ctx ends. It returns a context for Manager.Start, which ends once the member has left.
+// So the manager's controllers keep running until other members have taken over.
+//
+// Without LeaveOn, the controllers stop first, and their objects are not reconciled until other members own them.
 func (g *Group) LeaveOn(ctx context.Context) context.Context {
-	if g.off() {
+	if g.isDisabled() {
 		return ctx
 	}
-	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	managerCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
 		defer cancel()
 		<-ctx.Done()
@@ -182,30 +202,33 @@ func (g *Group) LeaveOn(ctx context.Context) context.Context {
 		select {
 		case <-g.caches.Started():
 			<-g.caches.Leave() // takes no longer than Options.LeaveTimeout
-		default:
+		default: // the member has not started, so it has nothing to hand off
 		}
 	}()
-	return out
+	return managerCtx
 }
 
-// Owns reports whether this member may work on a key now. It is for work that does not write. In an ordinary manager
-// it is always true.
+// Owns reports whether this member may work on a key now. Use it for work that does not write. If the manager is not sharded, Owns
+// always returns true.
 func (g *Group) Owns(key string) bool {
-	return g.off() || (g.caches != nil && g.caches.Owns(key))
+	if g.isDisabled() {
+		return true
+	}
+	return g.caches != nil && g.caches.Owns(key)
 }
 
-// RecordSnapshots passes the content of the caches to Options.Record, for tests: history.Check compares it with what
-// the member owns.
+// RecordSnapshots passes the content of the caches to Options.Record. It is meant for tests: history.Check compares the snapshots with
+// what the member owns.
 func (g *Group) RecordSnapshots() {
 	if g.caches == nil {
 		return
 	}
 	for _, k := range g.caches.kinds {
-		rec := history.Record{Kind: history.Snapshot, Resource: k.resource}
-		for _, obj := range k.store.indexer.List() {
-			o := obj.(client.Object)
-			rec.Objects = append(rec.Objects, keyOf(o)+"@"+o.GetResourceVersion())
+		record := history.Record{Kind: history.Snapshot, Resource: k.resource}
+		for _, item := range k.store.indexer.List() {
+			obj := item.(client.Object)
+			record.Objects = append(record.Objects, storeKeyOf(obj)+"@"+obj.GetResourceVersion())
 		}
-		g.caches.DoWork(func(*sharding.Member) { g.caches.Record(rec) })
+		g.caches.DoWork(func(*sharding.Member) { g.caches.Record(record) })
 	}
 }

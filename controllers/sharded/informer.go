@@ -15,15 +15,16 @@ import (
 
 var _ cache.Informer = informer{}
 
-// An informer calls event handlers for the objects that the member serves. When the member starts to serve a Virtual
-// Node, handlers are called for all objects there, as for an initial list, and then for every change. No handler is
+// An informer calls event handlers for the objects that the member serves. When the member starts to serve a Virtual Node, the handlers
+// are called for all objects of that Virtual Node, as for an initial list. After that, they are called for every change. No handler is
 // called when a Virtual Node moves to another member.
 type informer struct {
 	*notifier
-	convert conversion // to the type of the informer
+	// convert converts a cached object to the Go type that the handlers expect.
+	convert conversion
 }
 
-// A notifier has the event handlers of a kind.
+// A notifier passes the events of one kind to all event handlers of that kind.
 type notifier struct {
 	kind *kind
 
@@ -32,21 +33,27 @@ type notifier struct {
 	stopped   bool
 }
 
-// A notice is one call of an event handler: old is nil for an object that is new here, object for a deleted one.
-type notice struct {
-	old, object client.Object
-	vn          sharding.VirtualNode
-	version     sharding.Version // of the change
-	initial     bool             // as in an initial list: controllers queue the object at low priority
-	unseen      bool             // the deletion of old was missed: a later list did not have it
+// A notification describes one call of an event handler. A notification without any object marks the end of the initial list.
+type notification struct {
+	// oldObj is nil if the object is new to this member.
+	oldObj client.Object
+	// newObj is nil if the object was deleted.
+	newObj client.Object
+	vn     sharding.VirtualNode
+	// version is the resourceVersion of the change.
+	version sharding.Version
+	// inInitialList is true if the object is reported as part of an initial list. Controllers queue such objects at low priority.
+	inInitialList bool
+	// finalStateUnknown is true if the watch has missed the deletion, and a later list did not have the object.
+	finalStateUnknown bool
 }
 
-// notify queues notices for every handler. It does not block, as the member's lock is held.
-func (n *notifier) notify(next []notice) {
+// notify queues the notifications for every handler. It must not block, because the caller holds the member's lock.
+func (n *notifier) notify(notifications []notification) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for l := range n.listeners {
-		l.queue.Add(&next)
+		l.queue.Add(&notifications)
 	}
 }
 
@@ -60,36 +67,42 @@ func (n *notifier) stop() {
 	clear(n.listeners)
 }
 
-// AddEventHandler implements cache.Informer. The handler is also called for all objects that are already served.
+// AddEventHandler implements cache.Informer. The handler is also called for all objects that the member already serves.
 func (i informer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
-	l := &listener{informer: i, handler: h, queue: workqueue.NewTyped[*[]notice](), synced: make(chan struct{})}
+	l := &listener{informer: i, handler: h, queue: workqueue.NewTyped[*[]notification](), synced: make(chan struct{})}
 	var err error
-	i.kind.caches.Look(func(m *sharding.Member) { // no object changes meanwhile
-		i.mu.Lock()
-		defer i.mu.Unlock()
-		if i.stopped {
-			err = fmt.Errorf("informer of %s has stopped", i.kind.resource)
-			return
-		}
-		i.listeners[l] = true
-		var notices []notice
-		for _, obj := range i.kind.store.within(m.Served()) {
-			notices = append(notices, notice{object: obj, initial: i.kind.initial(obj)})
-		}
-		notices = append(notices, notice{}) // marks the end of the initial notices
-		l.queue.Add(&notices)
-		go l.run()
-	})
+	// The member's lock keeps the objects from changing while the listener is added.
+	i.kind.caches.Look(func(m *sharding.Member) { err = i.startListener(l, m.Served()) })
 	return l, err
 }
 
-// AddEventHandlerWithResyncPeriod implements cache.Informer. The period is ignored: see Options.Resync.
+// startListener registers a listener, queues the objects of the served Virtual Nodes for it, and starts its goroutine. The caller holds
+// the member's lock.
+func (n *notifier) startListener(l *listener, served sharding.Set) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.stopped {
+		return fmt.Errorf("informer of %s has stopped", n.kind.resource)
+	}
+	n.listeners[l] = true
+	var notifications []notification
+	for _, obj := range n.kind.store.objectsIn(served) {
+		notifications = append(notifications, notification{newObj: obj, inInitialList: n.kind.wasHandled(obj)})
+	}
+	endOfInitialList := notification{}
+	notifications = append(notifications, endOfInitialList)
+	l.queue.Add(&notifications)
+	go l.run()
+	return nil
+}
+
+// AddEventHandlerWithResyncPeriod implements cache.Informer. It ignores the period: see Options.Resync.
 func (i informer) AddEventHandlerWithResyncPeriod(h toolscache.ResourceEventHandler, _ time.Duration) (
 	toolscache.ResourceEventHandlerRegistration, error) {
 	return i.AddEventHandler(h)
 }
 
-// AddEventHandlerWithOptions implements cache.Informer. The resync period is ignored: see Options.Resync.
+// AddEventHandlerWithOptions implements cache.Informer. It ignores the resync period: see Options.Resync.
 func (i informer) AddEventHandlerWithOptions(h toolscache.ResourceEventHandler, _ toolscache.HandlerOptions) (
 	toolscache.ResourceEventHandlerRegistration, error) {
 	return i.AddEventHandler(h)
@@ -113,13 +126,13 @@ func (i informer) AddIndexers(indexers toolscache.Indexers) error {
 	return i.kind.addIndexers(indexers)
 }
 
-// HasSynced implements cache.Informer. It is true once the cache has started. The member owns nothing before, and
-// gets objects at any time later.
+// HasSynced implements cache.Informer. It returns true as soon as the cache has started. There is no initial list to wait for: the
+// member owns nothing before the start, and may get objects at any later time.
 func (i informer) HasSynced() bool { return toolscache.IsDone(i.HasSyncedChecker()) }
 
 // HasSyncedChecker implements cache.Informer.
 func (i informer) HasSyncedChecker() toolscache.DoneChecker {
-	return done{name: "sharded cache of " + string(i.kind.resource), ch: i.kind.caches.Started()}
+	return doneChecker{name: "sharded cache of " + string(i.kind.resource), done: i.kind.caches.Started()}
 }
 
 // IsStopped implements cache.Informer.
@@ -129,55 +142,59 @@ func (i informer) IsStopped() bool {
 	return i.stopped
 }
 
-type done struct {
+// doneChecker implements toolscache.DoneChecker for a channel.
+type doneChecker struct {
 	name string
-	ch   <-chan struct{}
+	done <-chan struct{}
 }
 
-func (d done) Name() string          { return d.name }
-func (d done) Done() <-chan struct{} { return d.ch }
+func (d doneChecker) Name() string          { return d.name }
+func (d doneChecker) Done() <-chan struct{} { return d.done }
 
-// A listener calls one handler for one notice at a time. Its queue is unbounded, as the member must not wait for a
-// handler, and a handler may read from the cache.
+// A listener calls one event handler, for one notification at a time. Its queue is unbounded, because the member must not wait for the
+// handler: the handler may read from the cache, which needs the member's lock.
 type listener struct {
 	informer informer
 	handler  toolscache.ResourceEventHandler
-	queue    workqueue.TypedInterface[*[]notice]
-	synced   chan struct{}
+	queue    workqueue.TypedInterface[*[]notification]
+	// synced is closed when the handler has been called for all objects of the initial list.
+	synced chan struct{}
 }
 
+// run waits until the member has started. It then calls the handler for each queued notification, until the queue is shut down.
 func (l *listener) run() {
 	<-l.informer.kind.caches.Started()
 	for {
-		notices, _ := l.queue.Get()
+		batch, _ := l.queue.Get()
 		if l.queue.ShuttingDown() {
 			return
 		}
-		for _, n := range *notices {
+		for _, n := range *batch {
 			if l.queue.ShuttingDown() {
 				return
 			}
-			l.call(n)
+			l.callHandler(n)
 		}
-		l.queue.Done(notices)
+		l.queue.Done(batch)
 	}
 }
 
-func (l *listener) call(n notice) {
+func (l *listener) callHandler(n notification) {
 	switch {
-	case n.old == nil && n.object == nil:
+	case n.oldObj == nil && n.newObj == nil: // the end of the initial list
 		close(l.synced)
-	case n.old == nil:
-		l.handler.OnAdd(l.convert(n.object), n.initial)
-	case n.object != nil:
-		l.handler.OnUpdate(l.convert(n.old), l.convert(n.object))
-	case n.unseen:
-		l.handler.OnDelete(toolscache.DeletedFinalStateUnknown{Key: keyOf(n.old), Obj: l.convert(n.old)})
+	case n.oldObj == nil:
+		l.handler.OnAdd(l.convert(n.newObj), n.inInitialList)
+	case n.newObj != nil:
+		l.handler.OnUpdate(l.convert(n.oldObj), l.convert(n.newObj))
+	case n.finalStateUnknown:
+		l.handler.OnDelete(toolscache.DeletedFinalStateUnknown{Key: storeKeyOf(n.oldObj), Obj: l.convert(n.oldObj)})
 	default:
-		l.handler.OnDelete(l.convert(n.old))
+		l.handler.OnDelete(l.convert(n.oldObj))
 	}
 }
 
+// convert converts obj to the Go type that the handler expects. If the conversion fails, it logs the error and returns obj.
 func (l *listener) convert(obj client.Object) client.Object {
 	converted, err := l.informer.convert(obj)
 	if err != nil {
@@ -187,11 +204,11 @@ func (l *listener) convert(obj client.Object) client.Object {
 	return converted
 }
 
-// HasSynced implements toolscache.ResourceEventHandlerRegistration: the handler was called for all objects that were
-// served when it was added.
+// HasSynced implements toolscache.ResourceEventHandlerRegistration. It returns true once the handler has been called for all objects
+// that the member served when the handler was added.
 func (l *listener) HasSynced() bool { return toolscache.IsDone(l.HasSyncedChecker()) }
 
 // HasSyncedChecker implements toolscache.ResourceEventHandlerRegistration.
 func (l *listener) HasSyncedChecker() toolscache.DoneChecker {
-	return done{name: "event handler of " + string(l.informer.kind.resource), ch: l.synced}
+	return doneChecker{name: "event handler of " + string(l.informer.kind.resource), done: l.synced}
 }

@@ -19,170 +19,203 @@ type kind struct {
 	gvk        schema.GroupVersionKind
 	namespaced bool
 	newList    func() client.ObjectList
-	transform  toolscache.TransformFunc // nil for none
+	// transform is nil if the cache's options have no transform for the kind.
+	transform toolscache.TransformFunc
 
 	caches    *caches
 	listWatch *listWatch
 	store     *store
 	notifier  *notifier
 
-	// The holds on single objects by key, and on all objects of a Virtual Node. The member's lock guards them.
-	held    holds[string]
-	allHeld holds[sharding.VirtualNode]
+	// The member's lock guards the fields below.
 
-	// handled: at the last list, all members had handled all events up to this version; "" if unknown. The member's lock guards it.
-	handled sharding.Version
+	// holdsByKey counts the holds on single objects. See hold.go.
+	holdsByKey holdCounts[string]
+	// holdsByVN counts the holds that cover all objects of a Virtual Node.
+	holdsByVN holdCounts[sharding.VirtualNode]
+	// handledByAll is the version up to which all members had handled all events, at the time of the last list. It is empty if unknown.
+	handledByAll sharding.Version
 }
 
-// put caches an object, unless a newer one is cached, and calls event handlers if it is served.
+// put adds obj to the cache or updates it there. It calls the event handlers if the member serves vn. It does nothing if the cache
+// already has this version of the object, or a newer version.
 func (k *kind) put(m *sharding.Member, vn sharding.VirtualNode, obj client.Object) {
-	version := sharding.Version(obj.GetResourceVersion())
-	old, had := k.store.get(keyOf(obj))
-	if had && !older(sharding.Version(old.GetResourceVersion()), version) {
+	version := versionOf(obj)
+	old, wasCached := k.store.get(storeKeyOf(obj))
+	if wasCached && !isOlder(versionOf(old), version) {
 		return
 	}
-	if had && k.store.byVN[vn][keyOf(obj)] == nil {
-		k.caches.transfers.considerChildren(k, keyOf(obj))
+	changedVirtualNode := wasCached && !k.store.hasIn(vn, storeKeyOf(obj))
+	if changedVirtualNode {
+		k.caches.transfers.enqueueChildren(k, storeKeyOf(obj))
 	}
-	request := requestOf(obj) // a transform may remove annotations
-	obj = k.transformed(obj)
+	hasTransferRequest := transferRequestOf(obj) != "" // read before the transform, which may remove annotations
+	obj = k.applyTransform(obj)
 	k.store.put(obj, vn)
-	if request != "" && k.caches.transfers != nil {
-		k.store.transit[keyOf(obj)] = requested
+	if hasTransferRequest && k.caches.transfers != nil {
+		k.store.transferStages[storeKeyOf(obj)] = transferRequested
 	}
 	if obj.GetDeletionTimestamp() != nil {
-		m.Deleted(k.resource, keyOf(obj), version)
+		m.Deleted(k.resource, storeKeyOf(obj), version)
 	}
 	if m.Served().Has(vn) {
-		k.notify(notice{old: old, object: obj, vn: vn, version: version})
-		k.caches.transfers.consider(k, obj, vn)
+		k.notify(notification{oldObj: old, newObj: obj, vn: vn, version: version})
+		k.caches.transfers.enqueueIfNeeded(k, obj, vn)
 	}
 }
 
-// transformed applies the transform of the cache's options. If that fails, it returns obj.
-func (k *kind) transformed(obj client.Object) client.Object {
+// applyTransform applies the transform from the cache's options. If the transform fails, it logs the error and returns obj.
+func (k *kind) applyTransform(obj client.Object) client.Object {
 	if k.transform == nil {
 		return obj
 	}
-	out, err := k.transform(obj)
-	if transformed, ok := out.(client.Object); ok && err == nil {
-		return transformed
+	result, err := k.transform(obj)
+	transformed, isObject := result.(client.Object)
+	if err != nil || !isObject {
+		k.caches.Log.Error(err, "object not transformed", "resource", k.resource, "object", storeKeyOf(obj), "type", fmt.Sprintf("%T", result))
+		return obj
 	}
-	k.caches.Log.Error(err, "object not transformed", "resource", k.resource, "object", keyOf(obj), "type", fmt.Sprintf("%T", out))
-	return obj
+	return transformed
 }
 
-// remove removes a deleted object from the cache. obj is its last state, and version that of the
-// deletion or of a list without it.
-func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Version, unseen bool) {
-	old, had := k.store.get(keyOf(obj))
-	if !had || !older(sharding.Version(old.GetResourceVersion()), version) {
+// remove removes a deleted object from the cache, and calls the event handlers if the member serves the object. obj is the last state of
+// the object. version is the version of the deletion. If the watch has missed the deletion, finalStateUnknown is true, and version is
+// the version of the list that lacks the object.
+func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Version, finalStateUnknown bool) {
+	old, wasCached := k.store.get(storeKeyOf(obj))
+	if !wasCached || !isOlder(versionOf(old), version) {
 		return
 	}
-	vn, err := k.caches.mapping.of(old)
+	vn, err := k.caches.mapping.virtualNodeOf(old)
 	if err != nil {
 		return
 	}
-	m.Deleted(k.resource, keyOf(obj), version)
-	if k.wasTransferred(m, keyOf(old), vn) {
-		k.left(old, vn)
+	m.Deleted(k.resource, storeKeyOf(obj), version)
+	if k.mayHaveBeenTransferred(m, storeKeyOf(old), vn) {
+		k.removeTransferred(old, vn)
 		return
 	}
-	k.store.remove(old, vn)
+	k.store.removeDeleted(old, vn)
 	if m.Served().Has(vn) {
-		k.notify(notice{old: obj, vn: vn, version: version, unseen: unseen})
+		k.notify(notification{oldObj: obj, vn: vn, version: version, finalStateUnknown: finalStateUnknown})
 	}
 }
 
-// wasTransferred reports whether an object that the watch reports as deleted may have gone to another Virtual Node.
-func (k *kind) wasTransferred(m *sharding.Member, key string, vn sharding.VirtualNode) bool {
+// replace makes the cached objects of vns equal to the result of a list. version is the version of that list.
+func (k *kind) replace(m *sharding.Member, vns sharding.Set, listed []client.Object, version sharding.Version) {
+	listedKeys := make(map[string]bool, len(listed))
+	for _, obj := range listed {
+		vn, err := k.caches.mapping.virtualNodeOf(obj)
+		if err == nil && vns.Has(vn) {
+			listedKeys[storeKeyOf(obj)] = true
+			k.put(m, vn, obj)
+		}
+	}
+	const finalStateUnknown = true
+	for _, cached := range k.store.objectsIn(vns) {
+		if !listedKeys[storeKeyOf(cached)] {
+			k.remove(m, cached, version, finalStateUnknown)
+		}
+	}
+}
+
+// mayHaveBeenTransferred reports whether an object that the watch reports as deleted may instead have moved to another Virtual Node.
+// A watch reports both cases in the same way.
+func (k *kind) mayHaveBeenTransferred(m *sharding.Member, key string, vn sharding.VirtualNode) bool {
 	if m.Held().Has(vn) {
-		return k.store.transit[key] == relabelling
+		return k.store.transferStages[key] == relabelStarted // no other member changes the labels
 	}
 	return k.store.inTransit(key)
 }
 
-// seenIn handles an object in a Virtual Node that the watch selects, but the member does not cache. The object may have
-// been transferred there.
-func (k *kind) seenIn(vn sharding.VirtualNode, obj client.Object) {
-	old, had := k.store.get(keyOf(obj))
-	if !had || old.GetUID() != obj.GetUID() {
+// removeIfTransferredTo handles an event for a Virtual Node that the watch selects, but that the member does not cache. If the cache has
+// an older version of obj in another Virtual Node, the object was transferred to vn, and is removed from the cache.
+func (k *kind) removeIfTransferredTo(vn sharding.VirtualNode, obj client.Object) {
+	old, wasCached := k.store.get(storeKeyOf(obj))
+	if !wasCached || old.GetUID() != obj.GetUID() {
 		return
 	}
-	if !older(sharding.Version(old.GetResourceVersion()), sharding.Version(obj.GetResourceVersion())) {
+	if !isOlder(versionOf(old), versionOf(obj)) {
 		return
 	}
-	if before, err := k.caches.mapping.of(old); err == nil && before != vn {
-		k.left(old, before)
+	oldVN, err := k.caches.mapping.virtualNodeOf(old)
+	if err == nil && oldVN != vn {
+		k.removeTransferred(old, oldVN)
 	}
 }
 
-// left removes an object that has left vn from the cache.
-func (k *kind) left(obj client.Object, vn sharding.VirtualNode) {
-	k.store.drop(obj, vn)
-	k.caches.transfers.considerChildren(k, keyOf(obj))
+// removeTransferred removes an object that has left vn from the cache. It queues the object's children, which may have to follow.
+func (k *kind) removeTransferred(obj client.Object, vn sharding.VirtualNode) {
+	k.store.remove(obj, vn)
+	k.caches.transfers.enqueueChildren(k, storeKeyOf(obj))
 }
 
-// notify calls the event handlers of the kind.
-func (k *kind) notify(notices ...notice) {
-	k.notifier.notify(notices)
+// notify queues calls of the kind's event handlers, and passes a record of each notification to Options.Record.
+func (k *kind) notify(notifications ...notification) {
+	k.notifier.notify(notifications)
 	if !k.caches.Recording() {
 		return
 	}
-	for _, n := range notices {
-		obj := n.object
+	for _, n := range notifications {
+		obj := n.newObj
 		if obj == nil {
-			obj = n.old
+			obj = n.oldObj
 		}
-		k.caches.Record(history.Record{Kind: history.Delivered, Resource: k.resource, Object: keyOf(obj), VN: n.vn, Version: n.version})
+		k.caches.Record(history.Record{Kind: history.Delivered, Resource: k.resource, Object: storeKeyOf(obj), VN: n.vn, Version: n.version})
 	}
 }
 
-// initial reports whether to report a newly served object as one of an initial list. Controllers queue these at low
-// priority, so objects that the previous owner has not handled are not initial.
-func (k *kind) initial(obj client.Object) bool {
-	return k.handled != "" && !older(k.handled, sharding.Version(obj.GetResourceVersion()))
+// wasHandled reports whether the previous owner of obj is known to have handled its last change. Only such objects are reported as part
+// of an initial list, because controllers queue the objects of an initial list at low priority.
+func (k *kind) wasHandled(obj client.Object) bool {
+	return k.handledByAll != "" && !isOlder(k.handledByAll, versionOf(obj))
 }
 
-// locate returns the Virtual Node of an object: from the object, from its key if that is enough, from its last state
-// before a deletion, or from its children, which are in the same Virtual Node.
-func (k *kind) locate(key client.ObjectKey) (client.Object, sharding.VirtualNode, bool) {
-	name := nameOf(key)
+// locate finds the Virtual Node of the object with this key, without asking the API server. cached is nil if the object itself is not in
+// the cache. locate tries these sources in order:
+//
+//  1. the cached object
+//  2. the key, if the group shards by namespace
+//  3. the Virtual Node that the object had before it was deleted
+//  4. the object's cached children, which are in the same Virtual Node
+func (k *kind) locate(key client.ObjectKey) (cached client.Object, vn sharding.VirtualNode, found bool) {
+	name := storeKey(key)
 	if obj, ok := k.store.get(name); ok {
-		vn, err := k.caches.mapping.of(obj)
+		vn, err := k.caches.mapping.virtualNodeOf(obj)
 		return obj, vn, err == nil
 	}
-	if vn, ok := k.caches.mapping.at(key); ok {
+	if vn, ok := k.caches.mapping.virtualNodeOfKey(key); ok {
 		return nil, vn, true
 	}
 	if vn, ok := k.store.deleted.Get(name); ok {
 		return nil, vn.(sharding.VirtualNode), true
 	}
 	for _, child := range k.cachedChildren(name) {
-		if vn, err := k.caches.mapping.of(child); err == nil {
+		if vn, err := k.caches.mapping.virtualNodeOf(child); err == nil {
 			return nil, vn, true
 		}
 	}
 	return nil, 0, false
 }
 
-// knownOnlyByChildren reports whether the cache has children of an object, but has not seen the object itself.
-func (k *kind) knownOnlyByChildren(key client.ObjectKey) bool {
-	cached, _, located := k.locate(key)
-	if cached != nil || !located {
+// isKnownOnlyByChildren reports whether the cache has children of an object, but has not seen the object itself.
+func (k *kind) isKnownOnlyByChildren(key client.ObjectKey) bool {
+	cached, _, found := k.locate(key)
+	if cached != nil || !found {
 		return false
 	}
-	_, deleted := k.store.deleted.Get(nameOf(key))
-	return !deleted
+	_, wasDeleted := k.store.deleted.Get(storeKey(key))
+	return !wasDeleted
 }
 
-// cachedChildren returns the cached objects whose controller has this name, with their kinds.
-func (k *kind) cachedChildren(name string) iter.Seq2[*kind, client.Object] {
+// cachedChildren iterates over the cached objects whose controller owner is the object of kind k with the key parentKey. It yields each
+// child together with the child's kind.
+func (k *kind) cachedChildren(parentKey string) iter.Seq2[*kind, client.Object] {
 	return func(yield func(*kind, client.Object) bool) {
 		for _, childKind := range k.caches.kinds {
-			objs, _ := childKind.store.indexer.ByIndex(ownerIndex, k.ownerKey(name))
-			for _, obj := range objs {
-				if !yield(childKind, obj.(client.Object)) {
+			children, _ := childKind.store.indexer.ByIndex(ownerIndex, k.ownerIndexValue(parentKey))
+			for _, child := range children {
+				if !yield(childKind, child.(client.Object)) {
 					return
 				}
 			}
@@ -190,16 +223,19 @@ func (k *kind) cachedChildren(name string) iter.Seq2[*kind, client.Object] {
 	}
 }
 
-// ownerKey is the value of ownerIndex for an owner of this kind.
-func (k *kind) ownerKey(name string) string { return string(k.resource) + "/" + name }
+// ownerIndexValue returns the value under which ownerIndex has the children of the object with this key.
+func (k *kind) ownerIndexValue(key string) string { return string(k.resource) + "/" + key }
 
-// addIndexers adds indexes. It locks the member, as reads copy the indexers.
+// addIndexers adds indexes to the store. It takes the member's lock, because a List may be copying the indexers at the same time.
 func (k *kind) addIndexers(indexers toolscache.Indexers) (err error) {
 	k.caches.DoWork(func(*sharding.Member) { err = k.store.indexer.AddIndexers(indexers) })
 	return err
 }
 
-func older(a, b sharding.Version) bool {
-	n, err := membership.Compare(a, b)
-	return err != nil || n < 0
+func versionOf(obj client.Object) sharding.Version { return sharding.Version(obj.GetResourceVersion()) }
+
+// isOlder reports whether version a is older than version b. It also returns true if the versions cannot be compared.
+func isOlder(a, b sharding.Version) bool {
+	order, err := membership.Compare(a, b)
+	return err != nil || order < 0
 }

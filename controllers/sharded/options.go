@@ -10,38 +10,44 @@ import (
 	"github.com/drover-sh/drover/sharding/history"
 )
 
-// UnownedReads is how Get handles objects that another member owns.
+// UnownedReads says how Get handles an object that another member owns.
 type UnownedReads string
 
 const (
-	// ReadLive reads the object from the API server.
+	// ReadLive makes Get read the object from the API server.
 	ReadLive UnownedReads = "Live"
-	// RefuseRead fails with ErrNotOwned.
+	// RefuseRead makes Get fail with ErrNotOwned.
 	RefuseRead UnownedReads = "Refuse"
 )
 
-// Options name the WatchGroup and the member. Only WatchGroup is needed in a Pod that has POD_NAME,
-// POD_NAMESPACE and POD_UID in its environment.
+// Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, only WatchGroup has to be set.
+// The fields from WatchGroup to Record are described in full in membership.Options.
 type Options struct {
-	// The fields up to Record are described in membership.Options.
+	// WatchGroup is the name of the WatchGroup. If it is empty, the manager is not sharded.
+	WatchGroup string
+	// Namespace is the namespace of the WatchGroup. It defaults to the namespace of the Pod.
+	Namespace string
+	// Member is the name of this process in the group. It defaults to the name of the Pod.
+	Member string
+	// Pod identifies the Pod in which this process runs. By default, it is read from the environment.
+	Pod Pod
+	// Weight is this member's share of the Virtual Nodes, relative to the weights of the other members.
+	Weight int
+	// LeaveTimeout is how long a leaving member waits for other members to take over. It has to be shorter than the manager's
+	// GracefulShutdownTimeout. It defaults to 10 seconds.
+	LeaveTimeout time.Duration
+	// Record, if set, receives a record of what the member does, for the checks of sharding/history.
+	Record func(history.Record)
 
-	WatchGroup   string        // without it, the manager is an ordinary one
-	Namespace    string        // the WatchGroup's namespace; by default the Pod's
-	Member       string        // the name of this process in the group; by default the Pod's
-	Pod          Pod           // by default from the environment
-	Weight       int           // the member's share relative to the others
-	LeaveTimeout time.Duration // shorter than the manager's GracefulShutdownTimeout; by default 10 s
-	Record       func(history.Record)
-
-	// UnownedReads is ReadLive by default.
+	// UnownedReads says how Get handles an object that another member owns. It defaults to ReadLive.
 	UnownedReads UnownedReads
-	// MaxLiveReads limits the concurrent reads of the group's kinds from the API server; zero means 16.
+	// MaxLiveReads limits how many reads of the group's kinds go to the API server at the same time. Zero means 16.
 	MaxLiveReads int
 	// Resync replaces cache.Options.SyncPeriod for the group's kinds.
 	Resync Resync
 }
 
-// A Pod is where a member runs.
+// A Pod identifies the Pod in which a member runs.
 type Pod = membership.Pod
 
 const defaultMaxLiveReads = 16
@@ -53,12 +59,19 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-func (o Options) membership() membership.Options {
-	return membership.Options{WatchGroup: o.WatchGroup, Namespace: o.Namespace, Member: o.Member, Pod: o.Pod, Weight: o.Weight,
-		LeaveTimeout: o.LeaveTimeout, Record: o.Record}
+func (o Options) membershipOptions() membership.Options {
+	return membership.Options{
+		WatchGroup:   o.WatchGroup,
+		Namespace:    o.Namespace,
+		Member:       o.Member,
+		Pod:          o.Pod,
+		Weight:       o.Weight,
+		LeaveTimeout: o.LeaveTimeout,
+		Record:       o.Record,
+	}
 }
 
-// validate returns all errors, joined.
+// validate returns the errors of all invalid options, joined into one error.
 func (o Options) validate() error {
 	var errs []error
 	if o.UnownedReads != ReadLive && o.UnownedReads != RefuseRead {
@@ -67,5 +80,7 @@ func (o Options) validate() error {
 	if o.MaxLiveReads < 0 {
 		errs = append(errs, fmt.Errorf("MaxLiveReads: %d is negative", o.MaxLiveReads))
 	}
-	return errors.Join(append(errs, o.Resync.validate("Resync"), o.membership().WithDefaults().Validate())...)
+	errs = append(errs, o.Resync.validate("Resync"))
+	errs = append(errs, o.membershipOptions().WithDefaults().Validate())
+	return errors.Join(errs...)
 }

@@ -12,15 +12,16 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// Resync configures when objects are reconciled without an event. Each object has its own time in the period, so that
-// they are not all enqueued at once.
+// Resync configures when objects are reconciled without an event. Each object has its own time within the period, so that the objects
+// are not all enqueued at once.
 type Resync struct {
-	// Period is the time between two resyncs of an object, a multiple of Slice. Zero means 10 hours, as in
-	// controller-runtime; a negative value disables resyncs.
+	// Period is the time between two resyncs of an object. It has to be a multiple of Slice. Zero means 10 hours, as in
+	// controller-runtime. A negative value disables resyncs.
 	Period time.Duration
 	// Tick is the time between two checks for objects that are due. Zero means a minute, or Slice if that is shorter.
 	Tick time.Duration
-	// Slice is the part of the period in which objects are due together, in whole seconds. Zero means a minute.
+	// Slice is the length of the parts into which the period is divided. The objects in one part are due together. It has to be a
+	// whole number of seconds. Zero means a minute.
 	Slice time.Duration
 }
 
@@ -28,57 +29,67 @@ const (
 	defaultResyncPeriod = 10 * time.Hour
 	defaultResyncTick   = time.Minute
 	defaultResyncSlice  = time.Minute
+	// minDefaultResyncTick keeps the default Tick positive if Slice is invalid.
+	minDefaultResyncTick = time.Second
 )
 
 func (r Resync) withDefaults() Resync {
 	r.Period = cmp.Or(r.Period, defaultResyncPeriod)
 	r.Slice = cmp.Or(r.Slice, defaultResyncSlice)
-	r.Tick = cmp.Or(r.Tick, min(defaultResyncTick, max(r.Slice, time.Second)))
+	if r.Tick == 0 {
+		r.Tick = min(defaultResyncTick, max(r.Slice, minDefaultResyncTick))
+	}
 	return r
 }
 
+func (r Resync) isDisabled() bool { return r.Period < 0 }
+
 func (r Resync) validate(field string) error {
-	if r.Period < 0 {
+	if r.isDisabled() {
 		return nil
 	}
 	if r.Tick < 0 {
 		return fmt.Errorf("%s.tick: %s is negative", field, r.Tick)
 	}
-	return r.slicing().Validate(field)
+	return r.schedule().Validate(field)
 }
 
-func (r Resync) slicing() sharding.Resync { return sharding.Resync{Period: r.Period, Slice: r.Slice} }
+func (r Resync) schedule() sharding.Resync { return sharding.Resync{Period: r.Period, Slice: r.Slice} }
 
-// resync calls event handlers for objects that are due, until ctx ends. Every member computes the same times, so an object keeps its
-// time when it moves to another member.
-func (c *caches) resync(ctx context.Context, when Resync) {
-	if when.Period < 0 {
+// runResync calls the event handlers for the objects whose resync is due, until ctx ends. Every member computes the same times, so an
+// object keeps its resync time when it moves to another member.
+func (c *caches) runResync(ctx context.Context, config Resync) {
+	if config.isDisabled() {
 		return
 	}
-	var last time.Time
+	var doneUntil time.Time
 	wait.UntilWithContext(ctx, func(context.Context) {
-		due := when.slicing().Tick(last, time.Now())
+		due := config.schedule().Tick(doneUntil, time.Now())
 		for _, k := range c.kinds {
-			keys := slices.DeleteFunc(k.store.indexer.ListKeys(), func(key string) bool { return !due.Has(key) })
-			c.Look(func(m *sharding.Member) { k.resync(keys, m.Served()) })
+			dueKeys := slices.DeleteFunc(k.store.indexer.ListKeys(), func(key string) bool { return !due.Has(key) })
+			c.Look(func(m *sharding.Member) { k.resync(dueKeys, m.Served()) })
 		}
-		last = due.Done(last)
-	}, when.Tick)
+		doneUntil = due.Done(doneUntil)
+	}, config.Tick)
 }
 
-// resync reports objects as updated without a change, as an informer does. Controllers apply their predicates, and queue
-// the requests at low priority. Kinds without a controller are skipped, so that children do not enqueue their parents again.
+// resync sends an update event without a change for each key whose object is served, as an informer does. Controllers apply their
+// predicates to these events, and queue the requests at low priority.
 func (k *kind) resync(keys []string, served sharding.Set) {
-	if !slices.ContainsFunc(k.caches.progress, func(p *progress) bool { return p.kind == k }) {
-		return
+	if !k.hasController() {
+		return // otherwise the resync of each child would enqueue its parent again
 	}
-	var notices []notice
+	var notifications []notification
 	for _, key := range keys {
-		if obj, ok := k.store.get(key); ok {
-			if vn, err := k.caches.mapping.of(obj); err == nil && served.Has(vn) {
-				notices = append(notices, notice{old: obj, object: obj})
-			}
+		obj, ok := k.store.get(key)
+		if ok && k.caches.isInAny(obj, served) {
+			notifications = append(notifications, notification{oldObj: obj, newObj: obj})
 		}
 	}
-	k.notifier.notify(notices)
+	k.notifier.notify(notifications)
+}
+
+// hasController reports whether some controller has passed this kind to For. The caller holds the member's lock.
+func (k *kind) hasController() bool {
+	return slices.ContainsFunc(k.caches.progress, func(p *queueProgress) bool { return p.kind == k })
 }

@@ -12,58 +12,64 @@ import (
 )
 
 const (
-	// ownerIndex finds objects by their controller owner, if its kind is in the group.
+	// ownerIndex is the index of objects by their controller owner. It has only objects whose owner is of a kind of the group.
 	ownerIndex = "drover.sh/owner"
-	// deletedFor is how long the store keeps the Virtual Node of a deleted object, because controllers may still
-	// reconcile the object. It is longer than the longest back-off of a queue.
-	deletedFor = time.Hour
+	// deletedTTL is how long the store remembers the Virtual Node of a deleted object, because controllers may still reconcile the
+	// object. It is longer than the longest back-off of a queue.
+	deletedTTL = time.Hour
 )
 
-// A stage is how far the transfer of a cached object has come.
-type stage int
+// A transferStage says how far the transfer of a cached object has come.
+type transferStage int
 
 const (
-	atRest      stage = iota
-	requested         // the object has a request
-	relabelling       // also, this member may have changed its labels
+	notInTransit transferStage = iota
+	// transferRequested means that the object has the annotation that requests a transfer.
+	transferRequested
+	// relabelStarted means that the transfer is requested, and that this member may already have changed the object's labels.
+	relabelStarted
 )
 
-// A store has the objects of one kind in the Virtual Nodes that this member owns or is about to own. Reads of the
-// indexer need no lock. Everything else holds the member's lock, so that the store is consistent with the sharding.Member.
+// A store has the objects of one kind, for the Virtual Nodes that this member owns or is about to own. Reads of the indexer need no lock.
+// Every other access needs the member's lock, so that the store stays consistent with the sharding.Member.
 type store struct {
 	mapping mapping
 	indexer toolscache.Indexer
-	// byVN has the same objects by Virtual Node and key. Handoffs read it, because it is faster than an index.
-	byVN    map[sharding.VirtualNode]map[string]client.Object
-	deleted *expiring.Expiring // the Virtual Nodes of deleted objects, by key
-	transit map[string]stage   // of the objects in transit, by key
+	// byVN has the same objects as the indexer, by Virtual Node and key. Handoffs use it, because it is faster than an index.
+	byVN map[sharding.VirtualNode]map[string]client.Object
+	// deleted maps the key of a recently deleted object to the Virtual Node that the object was in.
+	deleted *expiring.Expiring
+	// transferStages maps the key of each object in transit to the stage of its transfer.
+	transferStages map[string]transferStage
 }
 
 func newStore(c *caches) *store {
-	s := &store{mapping: c.mapping, byVN: make(map[sharding.VirtualNode]map[string]client.Object), deleted: expiring.NewExpiring(),
-		transit: make(map[string]stage)}
-	s.indexer = toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, toolscache.Indexers{
-		toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc,
-		ownerIndex: func(obj any) ([]string, error) {
-			k, key := c.parentOf(obj.(client.Object))
-			if k == nil {
-				return nil, nil
-			}
-			return []string{k.ownerKey(nameOf(key))}, nil
-		},
-	})
-	return s
+	indexByOwner := func(obj any) ([]string, error) {
+		parentKind, parentKey := c.parentOf(obj.(client.Object))
+		if parentKind == nil {
+			return nil, nil
+		}
+		return []string{parentKind.ownerIndexValue(storeKey(parentKey))}, nil
+	}
+	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc, ownerIndex: indexByOwner}
+	return &store{
+		mapping:        c.mapping,
+		indexer:        toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers),
+		byVN:           make(map[sharding.VirtualNode]map[string]client.Object),
+		deleted:        expiring.NewExpiring(),
+		transferStages: make(map[string]transferStage),
+	}
 }
 
-// nameOf returns the store's key: "namespace/name", or "name" of a cluster-scoped object.
-func nameOf(key client.ObjectKey) string {
+// storeKey returns the key of an object in a store. It is "namespace/name", or "name" for a cluster-scoped object.
+func storeKey(key client.ObjectKey) string {
 	if key.Namespace == "" {
 		return key.Name
 	}
 	return key.Namespace + "/" + key.Name
 }
 
-func keyOf(obj client.Object) string { return nameOf(client.ObjectKeyFromObject(obj)) }
+func storeKeyOf(obj client.Object) string { return storeKey(client.ObjectKeyFromObject(obj)) }
 
 func (s *store) get(key string) (client.Object, bool) {
 	obj, ok, err := s.indexer.GetByKey(key)
@@ -73,11 +79,17 @@ func (s *store) get(key string) (client.Object, bool) {
 	return obj.(client.Object), true
 }
 
+// hasIn reports whether the store has the object with this key in vn.
+func (s *store) hasIn(vn sharding.VirtualNode, key string) bool { return s.byVN[vn][key] != nil }
+
+// put stores obj in vn. It replaces an earlier version of the object, even if that version is in another Virtual Node. It also resets the
+// object's transfer stage.
 func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
-	key := keyOf(obj)
+	key := storeKeyOf(obj)
 	if old, ok := s.get(key); ok {
-		if before, err := s.mapping.of(old); err == nil && before != vn {
-			s.removeFromVN(before, key)
+		oldVN, err := s.mapping.virtualNodeOf(old)
+		if err == nil && oldVN != vn {
+			s.removeFromVN(oldVN, key)
 		}
 	}
 	if s.byVN[vn] == nil {
@@ -86,30 +98,31 @@ func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
 	s.byVN[vn][key] = obj
 	_ = s.indexer.Update(obj) // fails only for objects without metadata
 	s.deleted.Delete(key)
-	delete(s.transit, key)
+	delete(s.transferStages, key)
 }
 
-// relabelling records that the labels of an object in transit are about to be changed, if it is cached in this version.
-func (s *store) relabelling(obj client.Object) {
-	cached, ok := s.get(keyOf(obj))
+// markRelabelStarted records that the member is about to change the labels of an object in transit. It does nothing if the store has
+// another version of the object.
+func (s *store) markRelabelStarted(obj client.Object) {
+	cached, ok := s.get(storeKeyOf(obj))
 	if ok && cached.GetResourceVersion() == obj.GetResourceVersion() {
-		s.transit[keyOf(obj)] = relabelling
+		s.transferStages[storeKeyOf(obj)] = relabelStarted
 	}
 }
 
-func (s *store) inTransit(key string) bool { return s.transit[key] != atRest }
+func (s *store) inTransit(key string) bool { return s.transferStages[key] != notInTransit }
 
-// remove removes a deleted object.
-func (s *store) remove(obj client.Object, vn sharding.VirtualNode) {
-	s.drop(obj, vn)
-	s.deleted.Set(keyOf(obj), vn, deletedFor)
+// removeDeleted removes a deleted object, and remembers its Virtual Node for deletedTTL.
+func (s *store) removeDeleted(obj client.Object, vn sharding.VirtualNode) {
+	s.remove(obj, vn)
+	s.deleted.Set(storeKeyOf(obj), vn, deletedTTL)
 }
 
-// drop removes an object that may still exist.
-func (s *store) drop(obj client.Object, vn sharding.VirtualNode) {
-	s.removeFromVN(vn, keyOf(obj))
+// remove removes an object from the store. The object may still exist in the API server.
+func (s *store) remove(obj client.Object, vn sharding.VirtualNode) {
+	s.removeFromVN(vn, storeKeyOf(obj))
 	_ = s.indexer.Delete(obj)
-	delete(s.transit, keyOf(obj))
+	delete(s.transferStages, storeKeyOf(obj))
 }
 
 func (s *store) removeFromVN(vn sharding.VirtualNode, key string) {
@@ -119,12 +132,12 @@ func (s *store) removeFromVN(vn sharding.VirtualNode, key string) {
 	}
 }
 
-// forget removes the objects of vns from the store. They were not deleted.
+// forget removes all objects of vns from the store, without remembering them as deleted.
 func (s *store) forget(vns sharding.Set) {
 	for vn := range vns.All() {
 		for key, obj := range s.byVN[vn] {
 			_ = s.indexer.Delete(obj)
-			delete(s.transit, key)
+			delete(s.transferStages, key)
 		}
 		delete(s.byVN, vn)
 	}
@@ -132,20 +145,20 @@ func (s *store) forget(vns sharding.Set) {
 
 func (s *store) clear() {
 	clear(s.byVN)
-	clear(s.transit)
+	clear(s.transferStages)
 	_ = s.indexer.Replace(nil, "")
 }
 
-// count returns the number of objects in vns.
-func (s *store) count(vns sharding.Set) (n int) {
+// countIn returns the number of objects in vns.
+func (s *store) countIn(vns sharding.Set) (count int) {
 	for vn := range vns.All() {
-		n += len(s.byVN[vn])
+		count += len(s.byVN[vn])
 	}
-	return n
+	return count
 }
 
-// within returns the objects of vns, with their Virtual Nodes. The caller may remove objects while it iterates.
-func (s *store) within(vns sharding.Set) iter.Seq2[sharding.VirtualNode, client.Object] {
+// objectsIn iterates over the objects in vns, and yields each object with its Virtual Node. The caller may remove objects while it iterates.
+func (s *store) objectsIn(vns sharding.Set) iter.Seq2[sharding.VirtualNode, client.Object] {
 	return func(yield func(sharding.VirtualNode, client.Object) bool) {
 		for vn := range vns.All() {
 			for _, obj := range s.byVN[vn] {

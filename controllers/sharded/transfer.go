@@ -25,50 +25,54 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// A transfer takes an object to the Virtual Node of its parent, in three writes:
+// A transfer moves an object to the Virtual Node of its parent. It takes three writes:
 //
-//  1. A member requests it, with the annotation sharding.AnnotationTransferTo (adopt.go). The object is now in transit: no
-//     member starts a reconcile of it, or a write (hold.go).
-//  2. When running ones have ended and the object's children have left, its owner changes the labels (transit.go).
-//  3. When the new owner has the children in its cache, it removes the annotation.
+//  1. A member requests the transfer by setting the annotation sharding.AnnotationTransferTo (adopt.go). From then on, the object is
+//     "in transit": no member starts a reconcile or a write of the object (hold.go).
+//  2. The owner of the object waits until the running reconciles and writes have ended, and until the object's children have left.
+//     It then changes the object's labels (transfer_worker.go).
+//  3. The new owner waits until it has the children in its cache. It then removes the annotation.
 //
-// Only the owner gives an object away, so there is one owner at every moment. A member that does not know transfers keeps
-// the object. The request is stored in the object, so that the next owner continues after a crash. See
-// docs/design/sharding-labels.md.
+// Only the owner gives an object away, so the object has one owner at every moment. If the owner runs a release without transfers, it
+// keeps the object. The request is stored in the object, so that the next owner can continue the transfer after a crash.
+// See docs/design/sharding-labels.md.
 
 const (
-	// fieldManager names transfers in managedFields.
+	// fieldManager is the name under which the writes of transfers appear in managedFields.
 	fieldManager = "drover-sharded"
-	// refusedFor is how long a member does not try again to transfer an object whose transfer has failed.
-	refusedFor = 10 * time.Minute
+	// refusalTTL is how long a member waits after a refused transfer before it tries to transfer the same object again.
+	refusalTTL = 10 * time.Minute
 )
 
 var (
-	// errInTransit is the error of work on an object whose transfer has been requested.
+	// errInTransit is returned for a reconcile or a write of an object whose transfer has been requested.
 	errInTransit = fmt.Errorf("the object is being transferred to another Virtual Node: %w", ErrNotOwned)
-	// errStays is wrapped by the reasons why an object cannot be transferred.
-	errStays = errors.New("the object cannot be transferred to the Virtual Node of its parent")
+	// errNotTransferable means that an object has to stay in its Virtual Node. The errors that give the reason wrap it.
+	errNotTransferable = errors.New("the object cannot be transferred to the Virtual Node of its parent")
 )
 
-// transfers requests transfers, and carries out those of the member's objects. Only groups with selector Labels have it.
+// transfers requests the transfers of objects, and carries out the transfers of the objects that this member owns. It exists only in
+// groups with the selector Labels.
 type transfers struct {
-	caches  *caches
-	buckets sharding.Buckets
-	reader  client.Reader // of the API server
-	writer  client.Writer // without a rate limiter
+	caches    *caches
+	buckets   sharding.Buckets
+	apiReader client.Reader
+	// writer has no rate limiter of its own. Each write waits for limiter first.
+	writer  client.Writer
 	limiter flowcontrol.RateLimiter
 
-	queue   workqueue.TypedRateLimitingInterface[candidate]
-	refused *expiring.Expiring // errors that wrap errStays, by UID
+	queue workqueue.TypedRateLimitingInterface[transferCandidate]
+	// refusals maps the UID of an object to the reason why its transfer was refused. Each reason is an error that wraps errNotTransferable.
+	refusals *expiring.Expiring
 }
 
-// newTransfers returns the transfers of a member. The configuration has the member's rate limiter.
+// newTransfers returns the transfers of a member. config must have the member's rate limiter.
 func newTransfers(c *caches, buckets sharding.Buckets, config *rest.Config, opts client.Options) (*transfers, error) {
 	opts.Scheme = runtime.NewScheme()
 	if err := lbv1alpha1.AddToScheme(opts.Scheme); err != nil {
 		return nil, err
 	}
-	reader, err := client.New(config, opts)
+	apiReader, err := client.New(config, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -77,112 +81,127 @@ func newTransfers(c *caches, buckets sharding.Buckets, config *rest.Config, opts
 		return nil, err
 	}
 	return &transfers{
-		caches: c, buckets: buckets, reader: reader, writer: writer, limiter: config.RateLimiter,
-		queue:   workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedItemBasedRateLimiter[candidate]()),
-		refused: expiring.NewExpiring(),
+		caches:    c,
+		buckets:   buckets,
+		apiReader: apiReader,
+		writer:    writer,
+		limiter:   config.RateLimiter,
+		queue:     workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedItemBasedRateLimiter[transferCandidate]()),
+		refusals:  expiring.NewExpiring(),
 	}, nil
 }
 
-// A located is an object of the group, as the API server has it.
-type located struct {
+// A liveObject is the metadata of a labelled object, as read from the API server, together with its kind and its Virtual Node.
+type liveObject struct {
 	*metav1.PartialObjectMetadata
 	kind *kind
 	vn   sharding.VirtualNode
 }
 
-func requestOf(obj client.Object) string { return obj.GetAnnotations()[sharding.AnnotationTransferTo] }
+// transferRequestOf returns the value of the annotation that requests the transfer of obj, or "" if obj is not in transit.
+func transferRequestOf(obj client.Object) string {
+	return obj.GetAnnotations()[sharding.AnnotationTransferTo]
+}
 
-func (o *located) inTransit() bool { return requestOf(o) != "" }
+func (o *liveObject) inTransit() bool { return transferRequestOf(o) != "" }
 
-// hasHashKey reports whether the user has chosen the object's Virtual Node. It then does not follow its parent.
+// hasHashKey reports whether the user has chosen the object's Virtual Node with a hash key. Such an object does not follow its parent.
 func hasHashKey(obj client.Object) bool {
 	return obj.GetAnnotations()[sharding.AnnotationHashKey] != ""
 }
 
-// read reads an object from the API server. It returns nil if the object does not exist, or has no label.
-func (t *transfers) read(ctx context.Context, k *kind, key client.ObjectKey) (*located, error) {
+// readLive reads an object from the API server. It returns nil if the object does not exist, or has no valid Virtual Node label.
+func (t *transfers) readLive(ctx context.Context, k *kind, key client.ObjectKey) (*liveObject, error) {
 	obj := &metav1.PartialObjectMetadata{}
 	obj.SetGroupVersionKind(k.gvk)
 	t.caches.metrics.liveReads("transfer").Inc()
-	if err := t.reader.Get(ctx, key, obj); err != nil {
+	if err := t.apiReader.Get(ctx, key, obj); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
-	vn, err := t.caches.mapping.of(obj)
+	vn, err := t.caches.mapping.virtualNodeOf(obj)
 	if err != nil {
 		return nil, nil
 	}
-	return &located{PartialObjectMetadata: obj, kind: k, vn: vn}, nil
+	return &liveObject{PartialObjectMetadata: obj, kind: k, vn: vn}, nil
 }
 
-// requestPrefix begins each request of this group. The label policy takes the namespace from it, to check that the writer
-// is a member.
+// requestPrefix returns "<namespace>/<name>/" of the WatchGroup, with which each transfer request of this group begins. The admission
+// policy for the labels reads the namespace from the request, to check that the writer is a member.
 func (t *transfers) requestPrefix() string { return t.caches.Group().String() + "/" }
 
-// destination returns the Virtual Node that an object in transit is requested for.
-func (t *transfers) destination(o *located) (sharding.VirtualNode, error) {
-	number, ours := strings.CutPrefix(requestOf(o), t.requestPrefix())
+// destinationOf returns the Virtual Node that the transfer request of an object names. It returns an error that wraps errNotTransferable
+// if the request is invalid, or comes from another group.
+func (t *transfers) destinationOf(obj *liveObject) (sharding.VirtualNode, error) {
+	number, fromThisGroup := strings.CutPrefix(transferRequestOf(obj), t.requestPrefix())
 	vn, err := sharding.ParseVirtualNode(number, t.buckets.V)
-	if !ours || err != nil {
-		return 0, fmt.Errorf("%w: annotation %s: %q is not %q and a Virtual Node", errStays, sharding.AnnotationTransferTo,
-			requestOf(o), t.requestPrefix())
+	if !fromThisGroup || err != nil {
+		return 0, fmt.Errorf("%w: annotation %s: %q is not %q and a Virtual Node", errNotTransferable, sharding.AnnotationTransferTo,
+			transferRequestOf(obj), t.requestPrefix())
 	}
 	return vn, nil
 }
 
-// permitted returns an error that wraps errStays if the object must keep its Virtual Node.
-func (t *transfers) permitted(ctx context.Context, o *located) error {
-	if hasHashKey(o) {
-		return fmt.Errorf("%w: it has the annotation %s", errStays, sharding.AnnotationHashKey)
+// checkTransferable returns an error that wraps errNotTransferable if the object must stay in its Virtual Node.
+func (t *transfers) checkTransferable(ctx context.Context, obj *liveObject) error {
+	if hasHashKey(obj) {
+		return fmt.Errorf("%w: it has the annotation %s", errNotTransferable, sharding.AnnotationHashKey)
 	}
-	if why, ok := t.refused.Get(o.UID); ok {
-		return why.(error)
+	if reason, refused := t.refusals.Get(obj.UID); refused {
+		return reason.(error)
 	}
 	var group lbv1alpha1.WatchGroup
-	if err := t.reader.Get(ctx, t.caches.Group(), &group); err != nil {
+	if err := t.apiReader.Get(ctx, t.caches.Group(), &group); err != nil {
 		return fmt.Errorf("read WatchGroup %s: %w", t.caches.Group(), err)
 	}
-	if !slices.Contains(group.Status.TransferableResources, string(o.kind.resource)) {
+	if !slices.Contains(group.Status.TransferableResources, string(obj.kind.resource)) {
 		return fmt.Errorf("%w: status.transferableResources of WatchGroup %s lacks %q, as another group has that resource, too, "+
-			"or the coordinator is older than the members", errStays, t.caches.Group(), o.kind.resource)
+			"or the coordinator is older than the members", errNotTransferable, t.caches.Group(), obj.kind.resource)
 	}
 	return nil
 }
 
-// noteRefusal returns the result of a step of a transfer. If the API server has rejected it, the error wraps errStays. The
-// member remembers why an object stays, as the next request would otherwise follow at once.
-func (t *transfers) noteRefusal(o *located, err error) error {
-	if _, known := t.refused.Get(o.UID); known {
+// rememberRefusal takes the error of a step of a transfer, which may be nil, and returns it. If the API server has rejected the step,
+// the returned error wraps errNotTransferable. The member remembers such errors for refusalTTL, because it would otherwise request the
+// same transfer again at once.
+func (t *transfers) rememberRefusal(obj *liveObject, err error) error {
+	if _, known := t.refusals.Get(obj.UID); known {
 		return err
 	}
-	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-		err = fmt.Errorf("%w: %w", errStays, err)
+	if isRejection(err) {
+		err = fmt.Errorf("%w: %w", errNotTransferable, err)
 	}
-	if errors.Is(err, errStays) {
-		t.refused.Set(o.UID, err, refusedFor)
+	if errors.Is(err, errNotTransferable) {
+		t.refusals.Set(obj.UID, err, refusalTTL)
 	}
 	return err
 }
 
-// request requests the transfer of an object.
-func (t *transfers) request(ctx context.Context, j *job, o *located, to sharding.VirtualNode) error {
-	return t.patch(ctx, j, o, annotationsField, map[string]any{sharding.AnnotationTransferTo: t.requestPrefix() + to.LabelValue()})
+// isRejection reports whether the API server has rejected a request, so that the same request would fail again.
+func isRejection(err error) bool {
+	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 }
 
-// relabel puts an object into another Virtual Node.
-func (t *transfers) relabel(ctx context.Context, j *job, o *located, to sharding.VirtualNode) error {
-	t.caches.DoWork(func(*sharding.Member) { o.kind.store.relabelling(o) })
-	return t.patch(ctx, j, o, labelsField, map[string]any{
-		sharding.LabelVirtualNode: to.LabelValue(),
-		sharding.LabelBucket:      strconv.Itoa(t.buckets.Of(to)),
+// requestTransfer sets the annotation that requests the transfer of obj to destination.
+func (t *transfers) requestTransfer(ctx context.Context, j *job, obj *liveObject, destination sharding.VirtualNode) error {
+	request := t.requestPrefix() + destination.LabelValue()
+	return t.patchMetadata(ctx, j, obj, annotationsField, map[string]any{sharding.AnnotationTransferTo: request})
+}
+
+// relabel changes the labels of obj, which moves obj to destination.
+func (t *transfers) relabel(ctx context.Context, j *job, obj *liveObject, destination sharding.VirtualNode) error {
+	t.caches.DoWork(func(*sharding.Member) { obj.kind.store.markRelabelStarted(obj) })
+	return t.patchMetadata(ctx, j, obj, labelsField, map[string]any{
+		sharding.LabelVirtualNode: destination.LabelValue(),
+		sharding.LabelBucket:      strconv.Itoa(t.buckets.Of(destination)),
 	})
 }
 
-// end removes the request of an object.
-func (t *transfers) end(ctx context.Context, j *job, o *located) error {
-	return t.patch(ctx, j, o, annotationsField, map[string]any{sharding.AnnotationTransferTo: nil})
+// removeRequest removes the annotation that requests the transfer of obj. That completes or cancels the transfer.
+func (t *transfers) removeRequest(ctx context.Context, j *job, obj *liveObject) error {
+	return t.patchMetadata(ctx, j, obj, annotationsField, map[string]any{sharding.AnnotationTransferTo: nil})
 }
 
-// A metadataField is a map in the metadata of an object.
+// A metadataField is the JSON name of a map in the metadata of an object.
 type metadataField string
 
 const (
@@ -190,24 +209,25 @@ const (
 	labelsField      metadataField = "labels"
 )
 
-// patch merges values into a field of an object, unless the object has changed since it was read.
-func (t *transfers) patch(ctx context.Context, j *job, o *located, field metadataField, values map[string]any) error {
-	metadata := map[string]any{"uid": o.UID, "resourceVersion": o.ResourceVersion, string(field): values}
+// patchMetadata merges values into the labels or the annotations of obj. It fails if the object has changed since it was read.
+func (t *transfers) patchMetadata(ctx context.Context, j *job, obj *liveObject, field metadataField, values map[string]any) error {
+	metadata := map[string]any{"uid": obj.UID, "resourceVersion": obj.ResourceVersion, string(field): values}
 	data, err := json.Marshal(map[string]any{"metadata": metadata})
 	if err != nil {
 		return err
 	}
-	obj := &unstructured.Unstructured{}
-	obj.SetGroupVersionKind(o.kind.gvk)
-	obj.SetNamespace(o.Namespace)
-	obj.SetName(o.Name)
+	target := &unstructured.Unstructured{}
+	target.SetGroupVersionKind(obj.kind.gvk)
+	target.SetNamespace(obj.Namespace)
+	target.SetName(obj.Name)
 	if err := t.limiter.Wait(ctx); err != nil {
 		return err
 	}
-	// After a change of the labels, the next owner of the old Virtual Node has to list it. If it is of a release without
-	// transfers, its watch may not remove the object from its cache.
-	w := write{object: of(obj), noVersion: field == labelsField, send: func(ctx context.Context) error {
-		return t.writer.Patch(ctx, obj, client.RawPatch(types.MergePatchType, data), client.FieldOwner(fieldManager))
-	}}
-	return j.send(ctx, o.kind, obj, w)
+	send := func(ctx context.Context) error {
+		return t.writer.Patch(ctx, target, client.RawPatch(types.MergePatchType, data), client.FieldOwner(fieldManager))
+	}
+	// A change of the labels is reported without a version, which makes the next owner of the old Virtual Node list it again. That is
+	// needed if the next owner runs a release without transfers, whose watch may not remove the object from the cache.
+	changesLabels := field == labelsField
+	return j.send(ctx, obj.kind, target, write{send: send, object: getterFor(target), noVersion: changesLabels})
 }

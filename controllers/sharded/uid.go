@@ -4,43 +4,50 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// With shardKey UID, an object that is deleted and created again with the same name is in another Virtual Node. The
-// owner of the first object may still have a request for the name, and must not write to the second object.
+// With shardKey UID, an object that is deleted and created again with the same name is in another Virtual Node. The owner of the first
+// object may still have a request for that name, and must not write to the second object. So patches and deletions carry the UID.
 
-// guardsUID reports whether a write of obj must fail for another object with the same name.
-func (g *guard) guardsUID(ctx context.Context, obj client.Object) bool {
-	return g.caches.mapping.byUID() && obj.GetUID() != "" && ctx.Value(unguardedKey{}) == nil && g.kindOf(obj) != nil
-}
-
-// sameObject makes a patch of obj fail for another object with the same name.
-func (g *guard) sameObject(ctx context.Context, obj client.Object, p client.Patch) client.Patch {
-	if !g.guardsUID(ctx, obj) {
-		return p
+// needsUIDCheck reports whether a write of obj must fail if the name belongs to an object with another UID by then.
+func (g *guard) needsUIDCheck(ctx context.Context, obj client.Object) bool {
+	if !g.caches.mapping.usesUID() || obj.GetUID() == "" {
+		return false
 	}
-	return uidPatch{Patch: p}
+	return !isUnguarded(ctx) && g.kindOf(obj) != nil
 }
 
-// sameDeletion adds the UID to the preconditions of a deletion of obj, unless there is one.
-func (g *guard) sameDeletion(ctx context.Context, obj client.Object, opts []client.DeleteOption) []client.DeleteOption {
-	var o client.DeleteOptions
-	o.ApplyOptions(opts)
-	if !g.guardsUID(ctx, obj) || (o.Preconditions != nil && o.Preconditions.UID != nil) {
+// withUIDCheck returns a patch that fails if the stored object has another UID than obj. If no check is needed, it returns patch unchanged.
+func (g *guard) withUIDCheck(ctx context.Context, obj client.Object, patch client.Patch) client.Patch {
+	if !g.needsUIDCheck(ctx, obj) {
+		return patch
+	}
+	return uidPatch{Patch: patch}
+}
+
+// withUIDPrecondition adds the UID of obj to the preconditions of a deletion. It returns opts unchanged if no check is needed, or if the
+// preconditions already have a UID.
+func (g *guard) withUIDPrecondition(ctx context.Context, obj client.Object, opts []client.DeleteOption) []client.DeleteOption {
+	var options client.DeleteOptions
+	options.ApplyOptions(opts)
+	hasUID := options.Preconditions != nil && options.Preconditions.UID != nil
+	if !g.needsUIDCheck(ctx, obj) || hasUID {
 		return opts
 	}
 	uid := obj.GetUID()
-	p := client.Preconditions{UID: &uid}
-	if o.Preconditions != nil {
-		p.ResourceVersion = o.Preconditions.ResourceVersion
+	preconditions := client.Preconditions{UID: &uid}
+	if options.Preconditions != nil {
+		preconditions.ResourceVersion = options.Preconditions.ResourceVersion
 	}
-	return append(opts[:len(opts):len(opts)], p)
+	return append(slices.Clip(opts), preconditions)
 }
 
-// A uidPatch is a patch that fails for an object with another UID. An apply has the UID already.
+// A uidPatch adds the object's UID to a patch, so that the patch fails for an object with another UID. It leaves an apply patch
+// unchanged, because an apply patch contains the UID already.
 type uidPatch struct {
 	client.Patch
 }
@@ -53,37 +60,47 @@ func (p uidPatch) Data(obj client.Object) ([]byte, error) {
 	}
 	switch p.Type() {
 	case types.JSONPatchType:
-		var ops []any
-		if err := json.Unmarshal(data, &ops); err != nil {
-			return nil, fmt.Errorf("JSON patch of %s: %w", client.ObjectKeyFromObject(obj), err)
-		}
-		test := map[string]any{"op": "test", "path": "/metadata/uid", "value": obj.GetUID()}
-		return json.Marshal(append([]any{test}, ops...))
+		return addUIDToJSONPatch(data, obj)
 	case types.MergePatchType, types.StrategicMergePatchType:
-		var fields map[string]json.RawMessage
-		if err := json.Unmarshal(data, &fields); err != nil {
-			return nil, fmt.Errorf("patch of %s: %w", client.ObjectKeyFromObject(obj), err)
-		}
-		metadata := make(map[string]any)
-		if m, ok := fields["metadata"]; ok && string(m) != "null" {
-			if err := json.Unmarshal(m, &metadata); err != nil {
-				return nil, fmt.Errorf("patch of %s: metadata: %w", client.ObjectKeyFromObject(obj), err)
-			}
-		}
-		if _, ok := metadata["uid"]; ok {
-			return data, nil
-		}
-		metadata["uid"] = obj.GetUID()
-		changed, err := json.Marshal(metadata)
-		if err != nil {
-			return nil, err
-		}
-		if fields == nil {
-			fields = make(map[string]json.RawMessage)
-		}
-		fields["metadata"] = changed
-		return json.Marshal(fields)
+		return addUIDToMergePatch(data, obj)
 	default:
 		return data, nil
 	}
+}
+
+// addUIDToJSONPatch puts a test of the UID of obj before the operations of a JSON patch.
+func addUIDToJSONPatch(data []byte, obj client.Object) ([]byte, error) {
+	var operations []any
+	if err := json.Unmarshal(data, &operations); err != nil {
+		return nil, fmt.Errorf("JSON patch of %s: %w", client.ObjectKeyFromObject(obj), err)
+	}
+	testUID := map[string]any{"op": "test", "path": "/metadata/uid", "value": obj.GetUID()}
+	return json.Marshal(append([]any{testUID}, operations...))
+}
+
+// addUIDToMergePatch sets metadata.uid in a merge patch to the UID of obj, unless the patch already has that field.
+func addUIDToMergePatch(data []byte, obj client.Object) ([]byte, error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(data, &fields); err != nil {
+		return nil, fmt.Errorf("patch of %s: %w", client.ObjectKeyFromObject(obj), err)
+	}
+	metadata := make(map[string]any)
+	if raw, ok := fields["metadata"]; ok && string(raw) != "null" {
+		if err := json.Unmarshal(raw, &metadata); err != nil {
+			return nil, fmt.Errorf("patch of %s: metadata: %w", client.ObjectKeyFromObject(obj), err)
+		}
+	}
+	if _, ok := metadata["uid"]; ok {
+		return data, nil
+	}
+	metadata["uid"] = obj.GetUID()
+	encoded, err := json.Marshal(metadata)
+	if err != nil {
+		return nil, err
+	}
+	if fields == nil {
+		fields = make(map[string]json.RawMessage)
+	}
+	fields["metadata"] = encoded
+	return json.Marshal(fields)
 }

@@ -16,21 +16,29 @@ import (
 	"github.com/drover-sh/drover/sharding/history"
 )
 
-// pageSize limits the responses of a list, to save memory.
-const pageSize = 5000
+const (
+	// pageSize is the maximum number of objects in one response of a list. The limit saves memory.
+	pageSize = 5000
+	// noVirtualNode is passed to sharding.Member.Event for a bookmark, and for an object without a Virtual Node.
+	noVirtualNode sharding.VirtualNode = -1
+)
 
-// A listWatch lists and watches the objects of a kind, and passes them to the kind.
+// A listWatch lists and watches the objects of a kind, and puts them into the kind's cache.
 type listWatch struct {
 	kind   *kind
-	source client.WithWatch
+	client client.WithWatch
 
 	// The member's lock guards the fields below.
-	endWatch  context.CancelFunc // of the running one
-	listDelay time.Duration      // after failed lists
+
+	// stopWatch stops the running watch.
+	stopWatch context.CancelFunc
+	// listDelay is how long the next list waits before it starts. It is zero unless the last list has failed.
+	listDelay time.Duration
 }
 
-// fill lists some Virtual Nodes into the cache.
-func (lw *listWatch) fill(session context.Context, l sharding.List) {
+// listIntoCache lists the objects of the Virtual Nodes in l, and replaces the cached objects of these Virtual Nodes with the result.
+// It drops the result if the session has ended.
+func (lw *listWatch) listIntoCache(session context.Context, l sharding.List) {
 	k := lw.kind
 	c := lw.kind.caches
 	var delay time.Duration
@@ -38,85 +46,87 @@ func (lw *listWatch) fill(session context.Context, l sharding.List) {
 	if !membership.Sleep(session, delay) {
 		return
 	}
-	c.metrics.lists(string(k.resource)).Inc()
+	c.metrics.lists(k.resource).Inc()
 	c.DoWork(func(*sharding.Member) {
 		if session.Err() == nil {
 			c.Record(history.Record{Kind: history.Listed, Resource: k.resource, VNs: l.VNs})
 		}
 	})
-	handled, unknown := c.HandledByAll(session, k.resource)
-	if unknown != nil {
-		c.LogRetry(unknown, "pending objects are not known, so all are queued at normal priority", "resource", k.resource)
+	handled, err := c.HandledByAll(session, k.resource)
+	if err != nil {
+		c.LogRetry(err, "pending objects are not known, so all are queued at normal priority", "resource", k.resource)
 	}
-	objs, version, err := lw.list(session, l.VNs)
+	groupIsNew := err == nil && handled == ""
+	objs, version, listErr := lw.list(session, l.VNs)
+	if groupIsNew {
+		handled = version
+	}
 	c.Do(func(m *sharding.Member) {
 		if session.Err() != nil {
 			return
 		}
-		if unknown == nil && handled == "" {
-			handled = version // the group is new
-		}
-		k.handled = handled
-		var vns sharding.Set
-		if err == nil {
-			vns, err = m.Listed(l, version)
-		} else {
+		k.handledByAll = handled
+		if listErr != nil {
 			m.ListFailed(l)
-		}
-		if err != nil {
-			c.LogRetry(err, "list failed", "resource", k.resource)
-			c.Record(history.Record{Kind: history.Lost, Resource: k.resource, VNs: l.VNs})
-			lw.listDelay = membership.Longer(lw.listDelay)
+			lw.backOffAfterFailedList(l, listErr)
 			return
 		}
-		lw.listDelay = 0
-		found := make(map[string]bool, len(objs))
-		for _, obj := range objs {
-			if vn, err := c.mapping.of(obj); err == nil && vns.Has(vn) {
-				found[keyOf(obj)] = true
-				k.put(m, vn, obj)
-			}
-		}
-		for _, old := range k.store.within(vns) {
-			if !found[keyOf(old)] {
-				k.remove(m, old, version, true)
-			}
-		}
-		if !vns.Empty() {
-			c.Record(history.Record{Kind: history.Filled, Resource: k.resource, VNs: vns})
-		}
+		lw.applyList(m, l, objs, version)
 	})
 }
 
-// list returns all objects of some Virtual Nodes. The list is consistent: a response from a watch cache could miss
-// the last writes of the previous owner.
+// applyList reports a complete list to the member, and puts the listed objects into the cache. The caller holds the member's lock.
+func (lw *listWatch) applyList(m *sharding.Member, l sharding.List, objs []client.Object, version sharding.Version) {
+	vns, err := m.Listed(l, version)
+	if err != nil {
+		lw.backOffAfterFailedList(l, err)
+		return
+	}
+	lw.listDelay = 0
+	lw.kind.replace(m, vns, objs, version)
+	if !vns.Empty() {
+		lw.kind.caches.Record(history.Record{Kind: history.Filled, Resource: lw.kind.resource, VNs: vns})
+	}
+}
+
+// backOffAfterFailedList logs a failed list, and increases the delay before the next list. The caller holds the member's lock.
+func (lw *listWatch) backOffAfterFailedList(l sharding.List, err error) {
+	k := lw.kind
+	k.caches.LogRetry(err, "list failed", "resource", k.resource)
+	k.caches.Record(history.Record{Kind: history.Lost, Resource: k.resource, VNs: l.VNs})
+	lw.listDelay = membership.Longer(lw.listDelay)
+}
+
+// list returns all objects of vns, and the resourceVersion of the list. It asks for a consistent list, because a response from the
+// API server's watch cache could miss the last writes of the previous owner.
 func (lw *listWatch) list(ctx context.Context, vns sharding.Set) (all []client.Object, version sharding.Version, err error) {
-	q, err := lw.kind.caches.mapping.query(vns)
+	q, err := lw.kind.caches.mapping.queryFor(vns)
 	if err != nil {
 		return nil, "", err
 	}
-	for token := ""; ; {
-		list := lw.kind.newList()
-		if err := lw.source.List(ctx, list, q.options(metav1.ListOptions{Limit: pageSize, Continue: token})); err != nil {
+	continueToken := ""
+	for {
+		page := lw.kind.newList()
+		if err := lw.client.List(ctx, page, q.listOptions(metav1.ListOptions{Limit: pageSize, Continue: continueToken})); err != nil {
 			return nil, "", err
 		}
-		if err := checkShard(q, list); err != nil {
+		if err := checkShardSelector(q, page); err != nil {
 			return nil, "", err
 		}
-		items, err := objectsOf(list)
+		items, err := itemsOf(page)
 		if err != nil {
 			return nil, "", err
 		}
 		all = append(all, items...)
-		token = list.GetContinue()
-		if token == "" {
-			return all, sharding.Version(list.GetResourceVersion()), nil
+		continueToken = page.GetContinue()
+		if continueToken == "" {
+			return all, sharding.Version(page.GetResourceVersion()), nil
 		}
 	}
 }
 
-// objectsOf returns the items of a list.
-func objectsOf(list client.ObjectList) ([]client.Object, error) {
+// itemsOf returns the items of a list.
+func itemsOf(list client.ObjectList) ([]client.Object, error) {
 	items, err := meta.ExtractListWithAlloc(list)
 	if err != nil {
 		return nil, err
@@ -132,107 +142,121 @@ func objectsOf(list client.ObjectList) ([]client.Object, error) {
 	return objs, nil
 }
 
-// rewatch replaces the running watch. The caller holds the member's lock.
-func (lw *listWatch) rewatch(w sharding.Watch) {
+// restartWatch stops the running watch, and starts w unless w has no Virtual Nodes. The caller holds the member's lock.
+func (lw *listWatch) restartWatch(w sharding.Watch) {
 	c := lw.kind.caches
-	lw.endWatch()
+	lw.stopWatch()
 	if !w.VNs.Empty() {
 		ctx, cancel := context.WithCancel(c.Session())
-		lw.endWatch = cancel
-		go lw.watch(ctx, w)
+		lw.stopWatch = cancel
+		go lw.runWatch(ctx, w)
 	}
-	c.metrics.watched(string(w.Resource)).Set(float64(w.VNs.Len()))
+	c.metrics.watched(w.Resource).Set(float64(w.VNs.Len()))
 }
 
-// watch watches the objects of some Virtual Nodes until ctx ends, or until the watch cannot continue. client-go's
-// RetryWatcher would reconnect for us, but does not return bookmarks.
-func (lw *listWatch) watch(ctx context.Context, w sharding.Watch) {
+// runWatch watches the objects of the Virtual Nodes in w, and reconnects with back-off. It returns when ctx ends, or when the watch's
+// resourceVersion has expired. The RetryWatcher of client-go also reconnects, but cannot be used because it does not return bookmarks.
+func (lw *listWatch) runWatch(ctx context.Context, w sharding.Watch) {
 	k := lw.kind
-	c := lw.kind.caches
-	q, err := c.mapping.query(w.VNs)
+	q, err := k.caches.mapping.queryFor(w.VNs)
 	if err != nil {
-		c.Log.Error(err, "cannot watch", "resource", k.resource)
+		k.caches.Log.Error(err, "cannot watch", "resource", k.resource)
 		return
 	}
 	from := w.From
-	for delay := time.Duration(0); membership.Sleep(ctx, delay); {
-		probing, stopProbing := context.WithCancel(ctx)
-		if !lw.probe(probing) {
-			go lw.probeAgain(probing)
+	var delay time.Duration
+	for membership.Sleep(ctx, delay) {
+		probeCtx, stopProbing := context.WithCancel(ctx)
+		if !lw.probeShardSelector(probeCtx) {
+			go lw.retryProbe(probeCtx)
 		}
-		began := from
-		err := lw.follow(ctx, w, q, &from)
+		last, err := lw.watchOnce(ctx, w, q, from)
 		stopProbing()
 		switch {
 		case ctx.Err() != nil:
 			return
 		case apierrors.IsGone(err) || apierrors.IsResourceExpired(err):
-			c.Do(func(m *sharding.Member) {
-				if ctx.Err() == nil {
-					c.Record(history.Record{Kind: history.Lost, Resource: k.resource, VNs: w.VNs})
-					m.Lost(w)
-				}
-			})
+			lw.reportWatchLost(ctx, w)
 			return
 		case err != nil:
-			c.LogRetry(err, "watch failed", "resource", k.resource)
+			k.caches.LogRetry(err, "watch failed", "resource", k.resource)
 		}
 		delay = membership.Longer(delay)
-		if from != began {
-			delay = 0
+		if last != from {
+			delay = 0 // the watch has made progress, so reconnect at once
 		}
+		from = last
 	}
 }
 
-// follow opens one watch and reports its events until it ends. from is the version of the last one.
-func (lw *listWatch) follow(ctx context.Context, w sharding.Watch, q query, from *sharding.Version) error {
+// reportWatchLost tells the member that a watch cannot continue. The member then lists the Virtual Nodes of the watch again.
+func (lw *listWatch) reportWatchLost(ctx context.Context, w sharding.Watch) {
+	c := lw.kind.caches
+	c.Do(func(m *sharding.Member) {
+		if ctx.Err() == nil {
+			c.Record(history.Record{Kind: history.Lost, Resource: lw.kind.resource, VNs: w.VNs})
+			m.Lost(w)
+		}
+	})
+}
+
+// watchOnce opens one watch that starts after the version from, and handles its events until the watch ends. It returns the version of
+// the last event that it has handled, or from if there was no event.
+func (lw *listWatch) watchOnce(ctx context.Context, w sharding.Watch, q query, from sharding.Version) (last sharding.Version, err error) {
 	k := lw.kind
-	stream, err := lw.source.Watch(ctx, k.newList(), q.options(metav1.ListOptions{ResourceVersion: string(*from), AllowWatchBookmarks: true}))
+	last = from
+	options := q.listOptions(metav1.ListOptions{ResourceVersion: string(from), AllowWatchBookmarks: true})
+	stream, err := lw.client.Watch(ctx, k.newList(), options)
 	if err != nil {
-		return err
+		return last, err
 	}
 	defer stream.Stop()
 	for event := range stream.ResultChan() {
 		if event.Type == watch.Error {
-			return apierrors.FromObject(event.Object)
+			return last, apierrors.FromObject(event.Object)
 		}
 		obj, ok := event.Object.(client.Object)
 		if !ok {
-			return fmt.Errorf("watch of %s has a %T", k.resource, event.Object)
+			return last, fmt.Errorf("watch of %s has a %T", k.resource, event.Object)
 		}
 		k.caches.DoWork(func(m *sharding.Member) {
 			if ctx.Err() == nil {
-				err = lw.event(m, w, q, event.Type, obj)
+				err = lw.handleEvent(m, w, q, event.Type, obj)
 			}
 		})
 		if err != nil {
-			// The version cannot be compared, so list again.
+			// The version of the event cannot be compared. Report the watch as expired, so that the member lists again.
 			k.caches.Log.Error(err, "event refused, listing again", "resource", k.resource)
-			return apierrors.NewResourceExpired(err.Error())
+			return last, apierrors.NewResourceExpired(err.Error())
 		}
-		*from = sharding.Version(obj.GetResourceVersion())
+		last = versionOf(obj)
 	}
-	return nil
+	return last, nil
 }
 
-func (lw *listWatch) event(m *sharding.Member, w sharding.Watch, q query, event watch.EventType, obj client.Object) error {
-	vn := sharding.VirtualNode(-1)
-	version := sharding.Version(obj.GetResourceVersion())
-	if event != watch.Bookmark {
-		if found, err := lw.kind.caches.mapping.of(obj); err == nil {
-			vn = found
-			lw.sawObject(m, q, vn)
+// handleEvent reports a watch event to the member, and applies the event to the cache. The caller holds the member's lock.
+func (lw *listWatch) handleEvent(m *sharding.Member, w sharding.Watch, q query, eventType watch.EventType, obj client.Object) error {
+	k := lw.kind
+	version := versionOf(obj)
+	vn := noVirtualNode
+	if eventType != watch.Bookmark {
+		if objectVN, err := k.caches.mapping.virtualNodeOf(obj); err == nil {
+			vn = objectVN
+			lw.detectUnfiltered(m, q, vn)
 		}
 	}
-	news, err := m.Event(w, vn, version)
-	switch {
-	case err != nil || vn < 0:
-	case !news:
-		lw.kind.seenIn(vn, obj)
-	case event == watch.Deleted:
-		lw.kind.remove(m, lw.kind.transformed(obj), version, false)
-	default:
-		lw.kind.put(m, vn, obj)
+	updatesCache, err := m.Event(w, vn, version)
+	if err != nil || vn == noVirtualNode {
+		return err
 	}
-	return err
+	switch {
+	case !updatesCache:
+		k.removeIfTransferredTo(vn, obj)
+	case eventType == watch.Deleted:
+		const finalStateUnknown = false
+		k.remove(m, k.applyTransform(obj), version, finalStateUnknown)
+	default:
+		k.put(m, vn, obj)
+	}
+	return nil
 }

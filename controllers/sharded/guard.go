@@ -1,0 +1,252 @@
+package sharded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/util/flowcontrol"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/controllers/membership"
+	"github.com/drover-sh/drover/sharding"
+)
+
+// A guard sends writes only while the member may write. It checks every write of a reconcile, and every write of a kind of the group.
+type guard struct {
+	caches *caches
+	// writer has no rate limiter of its own. The guard waits for limiter before it checks a write.
+	writer  client.Client
+	limiter flowcontrol.RateLimiter
+}
+
+type unguardedKey struct{}
+
+// Unguarded returns a context in which the group's client writes without a check. Use it for writes that do not belong to one member,
+// such as the creation of a default object. Several members may send such a write at the same time.
+func Unguarded(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unguardedKey{}, true)
+}
+
+func isUnguarded(ctx context.Context) bool { return ctx.Value(unguardedKey{}) != nil }
+
+// A write is one request to the API server that changes an object.
+type write struct {
+	// verb describes the request in error messages.
+	verb string
+	send func(context.Context) error
+	// object returns the object that is written. After the request, the object contains the response.
+	object objectGetter
+	// noVersion is true if the write is reported without a resourceVersion, usually because the response has none.
+	noVersion bool
+	// isCreate is true if the write creates an object.
+	isCreate bool
+	// isDelete is true if the write deletes a single object. The watch then reports the resourceVersion of the deletion.
+	isDelete bool
+	// isDeleteAllOf is true if the write deletes a collection of objects.
+	isDeleteAllOf bool
+	// hasVN is true if the write is sent in the Virtual Node vn. Otherwise it is sent in the Virtual Node of its object.
+	hasVN bool
+	vn    sharding.VirtualNode
+}
+
+// An objectGetter returns the object of a write.
+type objectGetter func() (client.Object, error)
+
+// getterFor returns the objectGetter for a write that decodes its response into obj.
+func getterFor(obj client.Object) objectGetter {
+	return func() (client.Object, error) { return obj, nil }
+}
+
+// getterForApply returns the objectGetter for a server-side apply. The getter converts config to an unstructured object.
+func getterForApply(config runtime.ApplyConfiguration) objectGetter {
+	return func() (client.Object, error) {
+		content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(config)
+		return &unstructured.Unstructured{Object: content}, err
+	}
+}
+
+// send sends a write if the member may write, and reports the new resourceVersion to the member. The next owner of the Virtual Node
+// waits until its caches have that version.
+func (g *guard) send(ctx context.Context, w write) error {
+	obj, err := w.object()
+	if err != nil {
+		return fmt.Errorf("%s: %w", w.verb, err)
+	}
+	// Wait for the limiter first, because the permission to write is valid only briefly.
+	if err := g.limiter.Wait(ctx); err != nil {
+		return err
+	}
+	k := g.kindOf(obj)
+	j := jobFrom(ctx)
+	needsCheck := j != nil || k != nil
+	if isUnguarded(ctx) || !needsCheck {
+		return w.send(ctx)
+	}
+	err = g.sendChecked(ctx, j, k, obj, w)
+	if isOwnershipError(err) {
+		return fmt.Errorf("%s %T %s: %w", w.verb, obj, client.ObjectKeyFromObject(obj), err)
+	}
+	return err
+}
+
+// isOwnershipError reports whether err is one of the reasons why a member may not write now.
+func isOwnershipError(err error) bool {
+	return errors.Is(err, ErrFenced) || errors.Is(err, ErrNotOwned) || errors.Is(err, ErrBlocked)
+}
+
+// sendChecked sends a write if the member may write in the Virtual Node of obj. j is nil outside of a reconcile. k is nil if the kind
+// of obj is not in the group.
+func (g *guard) sendChecked(ctx context.Context, j *job, k *kind, obj client.Object, w write) error {
+	t := g.caches.transfers
+	kindHasTransfers := t != nil && k != nil
+	mayBeTransferred := kindHasTransfers && !w.isCreate
+	adopted := notTransferred
+	if mayBeTransferred && !w.isDeleteAllOf {
+		var err error
+		adopted, err = t.prepareAdoption(ctx, j, k, obj)
+		if err != nil {
+			return err
+		}
+	}
+	if adopted != notTransferred {
+		w.vn = j.Ticket.VN
+		w.hasVN = true
+	}
+	writeJob, done, err := g.jobForWrite(j, k, obj, w)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if !mayBeTransferred {
+		return writeJob.send(ctx, k, obj, w)
+	}
+	err = t.sendWithHold(ctx, writeJob, k, obj, w)
+	if adopted == transferredNow && apierrors.IsConflict(err) {
+		writeJob.repeat.Store(true)
+	}
+	return err
+}
+
+// jobForWrite returns the job in which a write is sent, and a function to call after the write. Usually this is j, the job of the
+// reconcile. If there is no reconcile, or if obj is in another Virtual Node, jobForWrite begins a new job in the Virtual Node of obj.
+// That fails unless the member owns this Virtual Node.
+func (g *guard) jobForWrite(j *job, k *kind, obj client.Object, w write) (writeJob *job, done func(), err error) {
+	if k == nil {
+		return j, func() {}, nil
+	}
+	vn, vnKnown := g.virtualNodeOfWrite(obj, w)
+	if j != nil {
+		inOtherVN := vnKnown && vn != j.Ticket.VN
+		if !inOtherVN {
+			return j, func() {}, nil
+		}
+	}
+	if !vnKnown {
+		return nil, nil, fmt.Errorf("a write of a kind of the group needs the context of Reconcile, or an object with its %s: %w",
+			g.caches.mapping.fieldName(), ErrNotOwned)
+	}
+	g.caches.DoWork(func(*sharding.Member) { writeJob, err = g.caches.beginWriteJob(vn) })
+	if err != nil {
+		return nil, nil, err
+	}
+	return writeJob, writeJob.end, nil
+}
+
+// virtualNodeOfWrite returns the Virtual Node that the write names, or else the Virtual Node of its object.
+func (g *guard) virtualNodeOfWrite(obj client.Object, w write) (vn sharding.VirtualNode, known bool) {
+	if w.hasVN {
+		return w.vn, true
+	}
+	vn, err := g.caches.mapping.virtualNodeOf(obj)
+	return vn, err == nil
+}
+
+// kindOf returns the kind of an object. It returns nil if the kind is not in the group.
+func (g *guard) kindOf(obj client.Object) *kind {
+	gvk, err := g.writer.GroupVersionKindFor(obj)
+	if err != nil {
+		return nil
+	}
+	return g.caches.byGroupKind[gvk.GroupKind()]
+}
+
+// send sends a write in the job's Virtual Node, and reports the result to the member. k is nil if the kind of obj is not in the group.
+func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) error {
+	ctx = context.WithValue(ctx, jobKey{}, j)
+	// Keep the Virtual Node until the write has ended. If a goroutine sends the write, the reconciler may return first.
+	j.caches.DoWork(func(m *sharding.Member) { m.Retain(j.Ticket) })
+	defer j.End()
+	if k == nil {
+		return j.Send(ctx, w.send)
+	}
+	key := storeKeyOf(obj)
+	cached, wasCached := k.store.get(key)
+	if w.isDelete {
+		watchWillReportDeletion := wasCached && cached.GetDeletionTimestamp() == nil
+		if watchWillReportDeletion {
+			return j.sendDeletion(ctx, k, key, w)
+		}
+	}
+	if err := j.Send(ctx, w.send); err != nil {
+		return err
+	}
+	response, err := w.object()
+	if err != nil || w.noVersion {
+		j.reportUnknownVersion(k)
+		return nil
+	}
+	if isFinalized(response) && !isSameObject(cached, response) {
+		j.reportUnknownVersion(k) // the response lacks the version of the deletion, and the cache cannot show the deletion either
+		return nil
+	}
+	j.requeueIfUnlabelled(response)
+	j.reportResponse(k, key, response)
+	return nil
+}
+
+// sendDeletion sends the deletion of a cached object. The member then keeps the Virtual Node until the watch reports the deletion.
+func (j *job) sendDeletion(ctx context.Context, k *kind, key string, w write) error {
+	j.caches.DoWork(func(m *sharding.Member) { m.Deleting(j.Ticket, k.resource, key) })
+	err := j.Send(ctx, w.send)
+	succeeded := err == nil
+	j.caches.DoWork(func(m *sharding.Member) { m.DeletionAnswered(j.Ticket, k.resource, key, succeeded, membership.Now()) })
+	return err
+}
+
+// reportUnknownVersion tells the member that a write has succeeded, but that its resourceVersion is not known.
+func (j *job) reportUnknownVersion(k *kind) {
+	j.caches.DoWork(func(m *sharding.Member) { m.Wrote(j.Ticket, k.resource, "") })
+}
+
+// reportResponse tells the member the resourceVersion of a successful write. If the write has deleted an object that is still cached,
+// the member also keeps the Virtual Node until the watch reports the deletion.
+func (j *job) reportResponse(k *kind, key string, response client.Object) {
+	j.caches.DoWork(func(m *sharding.Member) {
+		m.Wrote(j.Ticket, k.resource, versionOf(response))
+		cached, _ := k.store.get(key)
+		if isFinalized(response) && isSameObject(cached, response) {
+			m.Deleting(j.Ticket, k.resource, key)
+			m.DeletionAnswered(j.Ticket, k.resource, key, true, membership.Now())
+		}
+	})
+}
+
+// isSameObject reports whether cached has the same UID as obj. cached may be nil.
+func isSameObject(cached, obj client.Object) bool {
+	return cached != nil && cached.GetUID() == obj.GetUID()
+}
+
+// isFinalized reports whether a write has deleted an object by removing its last finalizer. The response to such a write has the
+// resourceVersion from before the write.
+func isFinalized(response client.Object) bool {
+	if response.GetDeletionTimestamp() == nil {
+		return false
+	}
+	gracePeriodSeconds := ptr.Deref(response.GetDeletionGracePeriodSeconds(), 0)
+	return len(response.GetFinalizers()) == 0 && gracePeriodSeconds == 0
+}

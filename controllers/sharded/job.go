@@ -1,0 +1,198 @@
+package sharded
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/drover-sh/drover/controllers/membership"
+	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/sharding/history"
+)
+
+// These errors say why a member may not read or write now. The errors of reads and writes wrap them.
+var (
+	// ErrNotOwned means that another member owns the object.
+	ErrNotOwned = sharding.ErrNotOwned
+	// ErrFenced means that this member does not hold its Lease, so another member may own the object. The context of the reconcile
+	// has ended.
+	ErrFenced = sharding.ErrFenced
+	// ErrBlocked means that the member has just become the owner, and that its caches are still incomplete.
+	ErrBlocked = sharding.ErrBlocked
+)
+
+// A job is work in one Virtual Node: a reconcile, a single write, or a step of a transfer. The context that is passed to Reconcile
+// carries the job of the reconcile.
+type job struct {
+	*membership.Work
+	caches *caches
+	// kind is the kind of the reconciled object. It is nil if the controller is sharded by keys, or if the job is not a reconcile.
+	kind *kind
+	// key is the store key of the reconciled object.
+	key string
+	// repeat is true if the reconcile has to run again at once. It is set when an adoption fails with a conflict, because the transfer
+	// of the child has changed the child's resourceVersion.
+	repeat atomic.Bool
+
+	// The member's lock guards the fields below.
+
+	// abandoned is true if the reconciled object has turned out to be in another Virtual Node than the job.
+	abandoned bool
+	// requeueAfter is the delay after which the request is requeued because the job has seen an unlabelled object. Zero means no requeue.
+	requeueAfter time.Duration
+	// progress tracks the queue of the controller. It is nil if kind is nil.
+	progress *queueProgress
+	// markersAtStart is the value that progress.markersDequeued had when the job began.
+	markersAtStart int
+}
+
+type jobKey struct{}
+
+// jobFrom returns the job that ctx carries, or nil.
+func jobFrom(ctx context.Context) *job {
+	j, _ := ctx.Value(jobKey{}).(*job)
+	return j
+}
+
+// SessionOf returns the name of the member's session in which the reconcile or the single write of ctx runs. It returns "" for any other
+// context. The context of every checked request has a session, so a RoundTripper can use SessionOf to record it.
+func SessionOf(ctx context.Context) string {
+	if j := jobFrom(ctx); j != nil {
+		return j.SessionName
+	}
+	return ""
+}
+
+// beginWriteJob begins a job for writes in vn that are not part of a reconcile there. The caller holds the member's lock.
+func (c *caches) beginWriteJob(vn sharding.VirtualNode) (*job, error) {
+	work, err := c.BeginIn(vn)
+	if err != nil {
+		return nil, err
+	}
+	return &job{Work: work, caches: c}, nil
+}
+
+// reconcilesObject reports whether the job is a reconcile of an object of the group. j may be nil.
+func (j *job) reconcilesObject() bool { return j != nil && j.kind != nil }
+
+// isReconcileOf reports whether the job reconciles the object with this kind and key. j may be nil.
+func (j *job) isReconcileOf(k *kind, key string) bool {
+	if !j.reconcilesObject() {
+		return false
+	}
+	return j.kind == k && j.key == key
+}
+
+// sessionEnded reports whether the member's session, in which the job began, has ended.
+func (j *job) sessionEnded() bool { return j.Session.Err() != nil }
+
+// checkStillOwner returns an error if the job reconciles an object, and the member has lost the job's Virtual Node. j may be nil.
+func (j *job) checkStillOwner(m *sharding.Member) error {
+	switch {
+	case !j.reconcilesObject():
+		return nil
+	case j.sessionEnded():
+		return ErrFenced
+	case !m.Held().Has(j.Ticket.VN):
+		return ErrNotOwned
+	default:
+		return nil
+	}
+}
+
+// run calls reconciler, and then ends the job. The reconciler's context carries the job, and is cancelled when the member's session ends.
+func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconcile.Result, error)) (reconcile.Result, error) {
+	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, jobKey{}, j))
+	defer cancel(nil)
+	stopWatchingSession := context.AfterFunc(j.Session, func() { cancel(context.Cause(j.Session)) })
+	defer stopWatchingSession()
+	defer j.end() // deferred, so that the job also ends if the reconciler panics
+	result, err := reconciler(ctx)
+	return j.adjustResult(ctx, result, err)
+}
+
+// adjustResult returns the result of a reconcile for the controller. It drops the error if another member owns the object by now.
+// After a success, it requeues the request if the reconcile has seen an unlabelled object.
+func (j *job) adjustResult(ctx context.Context, result reconcile.Result, err error) (reconcile.Result, error) {
+	var requeueAfter time.Duration
+	var abandoned bool
+	j.caches.Look(func(*sharding.Member) {
+		requeueAfter = j.requeueAfter
+		abandoned = j.abandoned
+	})
+	if err != nil {
+		if abandoned || j.sessionEnded() {
+			// No retry is needed here, because the new owner of the object has its own request for it.
+			ctrllog.FromContext(ctx).V(1).Info("reconcile ended", "reason", err.Error())
+			return reconcile.Result{}, nil
+		}
+		return result, err
+	}
+	isSooner := result.RequeueAfter == 0 || requeueAfter < result.RequeueAfter
+	if requeueAfter > 0 && isSooner {
+		result.RequeueAfter = requeueAfter
+	}
+	return result, nil
+}
+
+// end ends the job, so that it no longer keeps its object from being transferred, or its Virtual Node from being handed off.
+func (j *job) end() {
+	j.caches.DoWork(func(m *sharding.Member) {
+		if j.reconcilesObject() {
+			j.kind.holdsByKey.remove(j.key)
+			if !j.sessionEnded() {
+				j.caches.Record(history.Record{Kind: history.Finished, Resource: j.kind.resource, Object: j.key, VN: j.Ticket.VN})
+			}
+		}
+		if p := j.progress; p != nil {
+			p.running[j.markersAtStart]--
+			if p.running[j.markersAtStart] == 0 {
+				delete(p.running, j.markersAtStart)
+			}
+		}
+		m.End(j.Ticket)
+	})
+}
+
+// isInWrongVirtualNode reports whether the job reconciles the object with this key, but runs in another Virtual Node than the object,
+// which is in vn. j may be nil. There are two ways in which that happens:
+//
+//   - The job began for a deleted object, and a new object has taken its name.
+//   - The job got its Virtual Node from a child, and that child is not in the Virtual Node of its parent.
+func (j *job) isInWrongVirtualNode(k *kind, key client.ObjectKey, vn sharding.VirtualNode) bool {
+	return j.isReconcileOf(k, storeKey(key)) && vn != j.Ticket.VN
+}
+
+// abandon gives up a reconcile that runs in the wrong Virtual Node, and returns the error for the reconciler. The request is not retried,
+// because the owner of the right Virtual Node has the same request.
+func (j *job) abandon() error {
+	j.caches.DoWork(func(*sharding.Member) {
+		j.abandoned = true
+		j.kind.store.deleted.Delete(j.key)
+	})
+	return fmt.Errorf("the object is in another Virtual Node: %w", ErrNotOwned)
+}
+
+// requeueIfUnlabelled requeues the job's request if obj, which the API server has returned, has no Virtual Node label yet. Such an object
+// is in no cache, so the controller would get no event if the object were deleted. The delay is the age of obj, and at least the retry
+// period. j may be nil.
+func (j *job) requeueIfUnlabelled(obj client.Object) {
+	if !j.reconcilesObject() {
+		return
+	}
+	if _, err := j.caches.mapping.virtualNodeOf(obj); err == nil {
+		return
+	}
+	age := time.Since(obj.GetCreationTimestamp().Time)
+	delay := max(age, j.caches.Policy.RetryPeriod)
+	j.caches.DoWork(func(*sharding.Member) {
+		if j.requeueAfter == 0 || delay < j.requeueAfter {
+			j.requeueAfter = delay
+		}
+	})
+}

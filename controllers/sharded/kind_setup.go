@@ -1,0 +1,119 @@
+package sharded
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
+
+	"github.com/drover-sh/drover/controllers/membership"
+	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/sharding/wire"
+)
+
+// newKinds returns a kind for each resource in the spec of the WatchGroup.
+func newKinds(config *rest.Config, m *membership.Member, vnMapping mapping, opts cache.Options) ([]*kind, error) {
+	hasDefaultSelector := opts.DefaultLabelSelector != nil || opts.DefaultFieldSelector != nil
+	if len(opts.DefaultNamespaces) > 0 || hasDefaultSelector {
+		return nil, errors.New("sharded cache: DefaultNamespaces, DefaultLabelSelector and DefaultFieldSelector would hide " +
+			"objects of the WatchGroup from its members: set them by kind, for other kinds")
+	}
+	watchClient, err := newWatchClient(config, opts)
+	if err != nil {
+		return nil, fmt.Errorf("client for lists and watches: %w", err)
+	}
+	byHash, usesHash := vnMapping.(hashMapping)
+	shardsByNamespace := usesHash && byHash.ranges.Key == sharding.ShardByNamespace
+	var kinds []*kind
+	for i, r := range m.Spec.Resources {
+		resource := schema.GroupResource{Group: r.Group, Resource: r.Resource}
+		k, err := newKind(resource, opts)
+		if err != nil {
+			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q: %w", m.Group(), i, resource, err)
+		}
+		if shardsByNamespace && !k.namespaced {
+			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q is cluster-scoped: its objects have no namespace, as "+
+				"spec.shardKey %q needs", m.Group(), i, resource, byHash.ranges.Key)
+		}
+		k.listWatch = &listWatch{kind: k, client: watchClient, stopWatch: func() {}}
+		k.newList = newListFunc(opts.Scheme, k.gvk)
+		kinds = append(kinds, k)
+	}
+	return kinds, nil
+}
+
+// newWatchClient returns the client for the lists and watches that fill the caches. It has no rate limiter.
+func newWatchClient(config *rest.Config, opts cache.Options) (client.WithWatch, error) {
+	unlimitedConfig := rest.CopyConfig(config)
+	unlimitedConfig.RateLimiter = nil
+	unlimitedConfig.QPS = -1
+	return client.NewWithWatch(unlimitedConfig, client.Options{HTTPClient: opts.HTTPClient, Scheme: opts.Scheme, Mapper: opts.Mapper})
+}
+
+// newKind returns the kind for a resource. It uses an API version that the scheme knows. If the scheme knows none, it uses the version
+// that the API server prefers.
+func newKind(resource schema.GroupResource, opts cache.Options) (*kind, error) {
+	served, err := opts.Mapper.KindsFor(resource.WithVersion(""))
+	if err != nil {
+		return nil, err
+	}
+	gvk := served[0]
+	if i := slices.IndexFunc(served, opts.Scheme.Recognizes); i >= 0 {
+		gvk = served[i]
+	}
+	restMapping, err := opts.Mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
+	if err != nil {
+		return nil, err
+	}
+	transform, err := transformFor(gvk.GroupKind(), opts)
+	if err != nil {
+		return nil, err
+	}
+	namespaced := restMapping.Scope.Name() == meta.RESTScopeNameNamespace
+	return &kind{resource: wire.Resource(resource), gvk: gvk, namespaced: namespaced, transform: transform}, nil
+}
+
+// transformFor returns the transform that opts.ByObject sets for a kind, or else the default transform. It returns an error if
+// opts.ByObject restricts the kind to some namespaces or by a selector.
+func transformFor(groupKind schema.GroupKind, opts cache.Options) (toolscache.TransformFunc, error) {
+	transform := opts.DefaultTransform
+	for obj, objOpts := range opts.ByObject {
+		gvk, err := apiutil.GVKForObject(obj, opts.Scheme)
+		if err != nil || gvk.GroupKind() != groupKind {
+			continue
+		}
+		hasSelector := objOpts.Label != nil || objOpts.Field != nil
+		if len(objOpts.Namespaces) > 0 || hasSelector {
+			return nil, fmt.Errorf("cache.Options.ByObject[%T]: namespaces and selectors would hide objects from the members", obj)
+		}
+		if objOpts.Transform != nil {
+			transform = objOpts.Transform
+		}
+	}
+	return transform, nil
+}
+
+// newListFunc returns a function that creates an empty list for a kind. The list is typed if the scheme knows the kind, and unstructured
+// otherwise.
+func newListFunc(scheme *runtime.Scheme, gvk schema.GroupVersionKind) func() client.ObjectList {
+	gvk.Kind += "List"
+	return func() client.ObjectList {
+		if typed, err := scheme.New(gvk); err == nil {
+			if list, ok := typed.(client.ObjectList); ok {
+				return list
+			}
+		}
+		list := &unstructured.UnstructuredList{}
+		list.SetGroupVersionKind(gvk)
+		return list
+	}
+}

@@ -1,0 +1,194 @@
+package sharded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/selection"
+	toolscache "k8s.io/client-go/tools/cache"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/sharding"
+)
+
+// list implements client.Reader.List for a kind of the group.
+func (r *reader) list(ctx context.Context, k *kind, out client.ObjectList, opts ...client.ListOption) error {
+	var options client.ListOptions
+	options.ApplyOptions(opts)
+	if options.Continue != "" {
+		return fmt.Errorf("list %s: the cache does not support continue", k.resource)
+	}
+	objs, err := r.listObjects(ctx, k, &options)
+	if err != nil {
+		return fmt.Errorf("list %s: %w", k.resource, err)
+	}
+	convert := k.conversionTo(out)
+	items := make([]runtime.Object, 0, len(objs))
+	for _, obj := range objs {
+		if options.Limit > 0 && int64(len(items)) >= options.Limit {
+			break
+		}
+		if !ptr.Deref(options.UnsafeDisableDeepCopy, false) {
+			obj = obj.DeepCopyObject().(client.Object)
+			obj.GetObjectKind().SetGroupVersionKind(k.gvk)
+		}
+		item, err := convert(obj)
+		if err != nil {
+			return err
+		}
+		items = append(items, item)
+	}
+	if err := meta.SetList(out, items); err != nil {
+		return err
+	}
+	// The cache of controller-runtime sets the same token. A caller that pages through the list then gets an error for the next page,
+	// and does not mistake a limited list for a complete list.
+	out.SetContinue("continue-not-supported")
+	return nil
+}
+
+// listObjects returns the objects that match options. In a reconcile or an event handler, it returns only objects that the member owns.
+// Elsewhere, such as in a webhook, it returns the objects of all members.
+func (r *reader) listObjects(ctx context.Context, k *kind, options *client.ListOptions) ([]client.Object, error) {
+	j := jobFrom(ctx)
+	inEventHandler := ctx.Value(listOwnedOnlyKey{}) != nil
+	if j.reconcilesObject() || inEventHandler {
+		return r.listOwned(ctx, j, k, options)
+	}
+	return r.listLive(ctx, k, options)
+}
+
+// listOwned waits until the cache of a kind is complete, and then returns the matching objects that the member owns or is draining.
+// j is nil outside of a reconcile.
+func (r *reader) listOwned(ctx context.Context, j *job, k *kind, options *client.ListOptions) (found []client.Object, err error) {
+	waitErr := r.waitUntil(ctx, func(m *sharding.Member) (done bool) {
+		// The cache drops the objects of a lost Virtual Node. Fail in that case, so that these objects do not look deleted.
+		if err = j.checkStillOwner(m); err != nil {
+			return true
+		}
+		if !m.Missing(k.resource).Empty() {
+			return false
+		}
+		held := m.Held()
+		found, err = selectObjects(k.store.indexer, options, func(obj client.Object) bool { return r.caches.isInAny(obj, held) })
+		return true
+	})
+	return found, errors.Join(waitErr, err)
+}
+
+// listLive returns the matching objects of all members, from the API server.
+func (r *reader) listLive(ctx context.Context, k *kind, options *client.ListOptions) ([]client.Object, error) {
+	release, err := r.acquireLiveReadSlot(ctx, "list")
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	list := k.newList()
+	if err := r.apiReader.List(ctx, list, &client.ListOptions{Namespace: options.Namespace, LabelSelector: options.LabelSelector}); err != nil {
+		return nil, err
+	}
+	objs, err := itemsOf(list)
+	if err != nil {
+		return nil, err
+	}
+	// The API server does not know the indexes of IndexField, so apply the field selector with a temporary indexer.
+	var indexers toolscache.Indexers
+	r.caches.Look(func(*sharding.Member) { indexers = maps.Clone(k.store.indexer.GetIndexers()) })
+	indexer := toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers)
+	for _, obj := range objs {
+		_ = indexer.Add(k.applyTransform(obj)) // fails only for objects without metadata
+	}
+	return selectObjects(indexer, options, func(client.Object) bool { return true })
+}
+
+// selectObjects returns the objects in indexer that match options, and for which accept returns true.
+func selectObjects(indexer toolscache.Indexer, options *client.ListOptions, accept func(client.Object) bool) ([]client.Object, error) {
+	var items []any
+	var err error
+	switch {
+	case options.FieldSelector != nil && !options.FieldSelector.Empty():
+		items, err = selectByFields(indexer, options.FieldSelector.Requirements(), options.Namespace)
+	case options.Namespace != "":
+		items, err = indexer.ByIndex(toolscache.NamespaceIndex, options.Namespace)
+	default:
+		items = indexer.List()
+	}
+	selected := make([]client.Object, 0, len(items))
+	for _, item := range items {
+		obj := item.(client.Object)
+		labelsMatch := options.LabelSelector == nil || options.LabelSelector.Matches(labels.Set(obj.GetLabels()))
+		if labelsMatch && accept(obj) {
+			selected = append(selected, obj)
+		}
+	}
+	return selected, err
+}
+
+// selectByFields returns the objects that match all requirements of a field selector. It uses the indexes that IndexField has added.
+func selectByFields(indexer toolscache.Indexer, requirements fields.Requirements, namespace string) ([]any, error) {
+	var selected []any
+	for i, req := range requirements {
+		if req.Operator != selection.Equals && req.Operator != selection.DoubleEquals {
+			return nil, fmt.Errorf("field selector %s%s%s: the cache supports = only", req.Field, req.Operator, req.Value)
+		}
+		matches, err := indexer.ByIndex(fieldIndexName(req.Field), fieldIndexValue(namespace, req.Value))
+		if err != nil {
+			return nil, err
+		}
+		if i == 0 {
+			selected = matches
+		} else {
+			selected = intersect(selected, matches)
+		}
+	}
+	return selected, nil
+}
+
+// intersect returns the items of a that are also in b.
+func intersect(a, b []any) []any {
+	inB := make(map[any]bool, len(b))
+	for _, item := range b {
+		inB[item] = true
+	}
+	return slices.DeleteFunc(slices.Clone(a), func(item any) bool { return !inB[item] })
+}
+
+// fieldIndexFunc returns the index function for IndexField. It indexes each value of a namespaced object twice: once for lists in the
+// object's namespace, and once for lists in all namespaces.
+func fieldIndexFunc(convert conversion, extract client.IndexerFunc) toolscache.IndexFunc {
+	return func(cached any) ([]string, error) {
+		obj, err := convert(cached.(client.Object))
+		if err != nil {
+			return nil, err
+		}
+		var values []string
+		for _, value := range extract(obj) {
+			values = append(values, fieldIndexValue(metav1.NamespaceAll, value))
+			if namespace := obj.GetNamespace(); namespace != "" {
+				values = append(values, fieldIndexValue(namespace, value))
+			}
+		}
+		return values, nil
+	}
+}
+
+// fieldIndexName returns the name of the index for a field. The cache of controller-runtime uses the same name, and callers may rely on it.
+func fieldIndexName(field string) string { return "field:" + field }
+
+// fieldIndexValue returns the index value for a field's value in a namespace. An empty namespace means all namespaces. The cache of
+// controller-runtime uses the same format, and callers may rely on it.
+func fieldIndexValue(namespace, value string) string {
+	if namespace == metav1.NamespaceAll {
+		namespace = "__all_namespaces"
+	}
+	return namespace + "/" + value
+}

@@ -1,0 +1,117 @@
+package sharded
+
+import (
+	"errors"
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/selection"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/sharding/wire"
+)
+
+// A mapping maps objects to Virtual Nodes, and Virtual Nodes to the selector for their objects. Selectors only save traffic: the member
+// also filters the objects that it receives, and drops the objects of other Virtual Nodes.
+type mapping interface {
+	// virtualNodeOf returns the Virtual Node of an object. It returns an error if the field that decides this is missing or invalid.
+	virtualNodeOf(obj client.Object) (sharding.VirtualNode, error)
+	// virtualNodeOfKey returns the Virtual Node of the object with this key. It returns false if the key is not enough to compute that.
+	virtualNodeOfKey(key client.ObjectKey) (sharding.VirtualNode, bool)
+	// fieldName names the field that decides the Virtual Node of an object, for error messages.
+	fieldName() string
+	// usesUID reports whether the UID of an object decides its Virtual Node.
+	usesUID() bool
+	// queryFor returns a query that selects the objects of vns.
+	queryFor(vns sharding.Set) (query, error)
+}
+
+func newMapping(spec lbv1alpha1.WatchGroupSpec) (mapping, error) {
+	ranges, usesShardRange, err := wire.ShardRanges(spec)
+	if err != nil {
+		return nil, err
+	}
+	if usesShardRange {
+		return hashMapping{ranges: ranges}, nil
+	}
+	return labelMapping{buckets: wire.Buckets(spec)}, nil
+}
+
+// A query has the selectors of a list or a watch.
+type query struct {
+	// labelSelector is nil if the query does not filter by labels.
+	labelSelector labels.Selector
+	// shardSelector is empty if the query does not filter by hash ranges.
+	shardSelector string
+	// shardVNs are the Virtual Nodes that shardSelector selects.
+	shardVNs sharding.Set
+}
+
+// listOptions adds the query's selectors to raw, and returns the result as options for the client.
+func (q query) listOptions(raw metav1.ListOptions) *client.ListOptions {
+	raw.ShardSelector = q.shardSelector
+	return &client.ListOptions{LabelSelector: q.labelSelector, Limit: raw.Limit, Continue: raw.Continue, Raw: &raw}
+}
+
+// labelMapping is the mapping of a group with the selector Labels. It reads the Virtual Node of an object from a label.
+type labelMapping struct {
+	buckets sharding.Buckets
+}
+
+func (m labelMapping) virtualNodeOf(obj client.Object) (sharding.VirtualNode, error) {
+	return sharding.ParseVirtualNode(obj.GetLabels()[sharding.LabelVirtualNode], m.buckets.V)
+}
+
+func (labelMapping) virtualNodeOfKey(client.ObjectKey) (sharding.VirtualNode, bool) { return 0, false }
+
+func (labelMapping) fieldName() string { return "label " + sharding.LabelVirtualNode }
+
+func (labelMapping) usesUID() bool { return false }
+
+func (m labelMapping) queryFor(vns sharding.Set) (query, error) {
+	selector, _ := m.buckets.Selector(vns)
+	requirement, err := labels.NewRequirement(selector.Label, selection.In, selector.Values)
+	if err != nil {
+		return query{}, fmt.Errorf("selector for Virtual Nodes %s: %w", vns, err)
+	}
+	return query{labelSelector: labels.NewSelector().Add(*requirement)}, nil
+}
+
+// hashMapping is the mapping of a group with the selector ShardRange. It computes the Virtual Node of an object from the hash of its
+// namespace or UID.
+type hashMapping struct {
+	ranges sharding.HashRanges
+}
+
+func (m hashMapping) virtualNodeOf(obj client.Object) (sharding.VirtualNode, error) {
+	value := obj.GetNamespace()
+	if m.usesUID() {
+		value = string(obj.GetUID())
+	}
+	if value == "" {
+		return 0, fmt.Errorf("object %s has no %s", client.ObjectKeyFromObject(obj), m.ranges.Key)
+	}
+	return m.ranges.Of(value), nil
+}
+
+func (m hashMapping) virtualNodeOfKey(key client.ObjectKey) (sharding.VirtualNode, bool) {
+	if m.ranges.Key != sharding.ShardByNamespace || key.Namespace == "" {
+		return 0, false
+	}
+	return m.ranges.Of(key.Namespace), true
+}
+
+func (m hashMapping) fieldName() string { return string(m.ranges.Key) }
+
+func (m hashMapping) usesUID() bool { return m.ranges.Key == sharding.ShardByUID }
+
+func (m hashMapping) queryFor(vns sharding.Set) (query, error) {
+	if vns.Empty() {
+		return query{}, errors.New("shard selector for no Virtual Nodes")
+	}
+	selector, selectedVNs := m.ranges.Selector(vns)
+	return query{shardSelector: selector, shardVNs: selectedVNs}, nil
+}

@@ -1,0 +1,100 @@
+package sharded
+
+import (
+	"context"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/controllers/membership"
+	"github.com/drover-sh/drover/sharding"
+)
+
+// An API server ignores shard selectors if it does not support them, or if their feature gate is off. It then sends all objects. That
+// only costs traffic, so the member keeps working. This file detects the case, and reports it to the operator.
+
+// probeShardSelector checks whether the API server supports shard selectors. It lists with a selector that should match no object.
+// It returns false if the request has failed.
+func (lw *listWatch) probeShardSelector(ctx context.Context) (answered bool) {
+	byHash, usesHash := lw.kind.caches.mapping.(hashMapping)
+	if !usesHash {
+		return true
+	}
+	selectNothing, _ := byHash.ranges.Selector(nil)
+	q := query{shardSelector: selectNothing}
+	list := lw.kind.newList()
+	if err := lw.client.List(ctx, list, q.listOptions(metav1.ListOptions{Limit: 1})); err != nil {
+		return false
+	}
+	lw.kind.caches.Do(func(m *sharding.Member) {
+		if ctx.Err() == nil {
+			lw.setUnfiltered(m, meta.LenList(list) > 0)
+		}
+	})
+	return true
+}
+
+// retryProbe repeats a failed probe with back-off, until the API server answers or ctx ends. The probe cannot be left to the next watch:
+// the current watch may have reached an API server that has just started, and may last for an hour.
+func (lw *listWatch) retryProbe(ctx context.Context) {
+	delay := membership.Longer(0)
+	for membership.Sleep(ctx, delay) {
+		if lw.probeShardSelector(ctx) {
+			return
+		}
+		delay = membership.Longer(delay)
+	}
+}
+
+// detectUnfiltered is called when the API server has sent an object of vn. If the query does not select vn, detectUnfiltered records
+// that the server ignores shard selectors.
+func (lw *listWatch) detectUnfiltered(m *sharding.Member, q query, vn sharding.VirtualNode) {
+	if q.shardSelector != "" && !q.shardVNs.Has(vn) {
+		lw.setUnfiltered(m, true)
+	}
+}
+
+// setUnfiltered records whether the API server ignores shard selectors. After a change, it updates the metric, and logs if the server
+// ignores them.
+func (lw *listWatch) setUnfiltered(m *sharding.Member, isUnfiltered bool) {
+	changed := m.SetUnfiltered(lw.kind.resource, isUnfiltered)
+	if !changed {
+		return
+	}
+	value := 0.0
+	if isUnfiltered {
+		value = 1
+		lw.kind.caches.Log.Info("the API server sends objects that were not selected: its feature gate ShardedListAndWatch is off, or it has none",
+			"resource", lw.kind.resource)
+	}
+	lw.kind.caches.metrics.unfiltered(lw.kind.resource).Set(value)
+}
+
+// checkShardSelector returns an error if a list says that the API server has applied another shard selector than the query has.
+func checkShardSelector(q query, list client.ObjectList) error {
+	applied := appliedShardSelector(list)
+	if q.shardSelector == "" || applied == "" {
+		return nil
+	}
+	if applied != q.shardSelector {
+		return fmt.Errorf("the API server has selected %q and was asked for %q", applied, q.shardSelector)
+	}
+	return nil
+}
+
+// appliedShardSelector returns metadata.shardInfo.selector of a list, or "" if the list has none.
+func appliedShardSelector(list client.ObjectList) string {
+	switch l := list.(type) {
+	case *unstructured.UnstructuredList:
+		selector, _, _ := unstructured.NestedString(l.Object, "metadata", "shardInfo", "selector")
+		return selector
+	case metav1.ShardedListInterface:
+		if info := l.GetShardInfo(); info != nil {
+			return info.Selector
+		}
+	}
+	return ""
+}
