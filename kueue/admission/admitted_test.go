@@ -234,7 +234,7 @@ func TestAJobWithManyCompletionsKeepsItsMachine(t *testing.T) {
 	l.remove(pods[0])
 	l.submit(reservedFor("later", 1, 0))
 	l.is("later", ReasonCapacityShort, 0, keepsQuota)
-	if held, err := l.held(t.Context(), l.inCluster()); len(held) != 1 || err != nil {
+	if held, err := l.heldRoom(t.Context(), l.inCluster()); len(held) != 1 || err != nil {
 		t.Errorf("other holders see %v (%v), want the lost pod", held, err)
 	}
 }

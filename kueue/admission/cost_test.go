@@ -133,7 +133,7 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 		client: c, recorder: &events.FakeRecorder{}, metrics: metrics, namespace: "fleet-system", claims: booking.NewClaims(),
 		clock: clocktesting.NewFakePassiveClock(now), random: func() float64 { return 0 },
 	}
-	p.claim()
+	p.registerWithClaims()
 	timePass(b, p)
 	for i := range waiting {
 		wl := reservedFor(fmt.Sprint("waiting-", i), int32(1+i%8), time.Duration(i%4)*2*time.Minute)

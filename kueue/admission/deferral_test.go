@@ -273,7 +273,7 @@ func TestAWorkloadIsNotDeferredWhileItsCheckIsInactive(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.pass()
-	if held, err := r.held(t.Context(), r.inCluster()); err != nil || len(held) != 1 {
+	if held, err := r.heldRoom(t.Context(), r.inCluster()); err != nil || len(held) != 1 {
 		t.Errorf("the check holds %+v (%v), want only the pods of the gang", held, err)
 	}
 }

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -20,27 +19,29 @@ import (
 
 // This file is kept for compatibility only. The admission check does not run any of it: see Pass.
 
-// Decision is the state of the check for one workload.
+// Decision is the state that the check has for one workload.
 //
 // Deprecated: No program of Drover uses it. It is the result of Decide.
 type Decision struct {
 	State   kueue.CheckState
 	Reason  string
 	Message string
-	// RequeueAfter is the back-off of a Retry.
+	// RequeueAfter is how long the workload waits before it is queued again, if State is Retry.
 	RequeueAfter time.Duration
-	// Nodes are the promised nodes by hint, for Ready in mode Hint.
+	// Nodes maps the name of a hint to the number of its nodes that are promised. It is set if State is Ready in mode Hint.
 	Nodes map[string]int32
-	// Updates are what the pods need in addition to their flavors to run on these nodes.
+	// Updates are the changes that the pods need, in addition to their flavors, to run on the promised nodes.
 	Updates []kueue.PodSetUpdate
 }
 
-// Decide returns the state of the check for a workload of mode Hint that has no launch. It uses free room on Ready nodes first, then the
-// hints. A Ready takes its room from world.Room. The caller has to record the promise before writing the state.
+// Decide returns the state of the check for one workload in mode Hint, for which no nodes are being launched. It looks for free room on
+// Ready nodes first, and then at the hints. The state is one of these:
 //
-// A workload is Rejected only if a pod can never fit on a node of its flavor, or if the configuration rejects its gang. If its nodes
-// are not certain, it is Pending with ReasonProvisioning, and the caller has to launch them. Otherwise it waits with its quota (Pending)
-// until the configured timeout, and then releases the quota (Retry).
+//   - Ready, if there is capacity. Decide subtracts the workload's room from world.Room. The caller has to record the promise before it
+//     writes the state.
+//   - Rejected, only if a pod can never fit on a node of its flavor, or if the configuration rejects the workload's gang.
+//   - Pending with ReasonProvisioning, if it is not certain that the nodes can be launched. The caller has to launch them.
+//   - Otherwise Pending, so that the workload keeps its quota. After the configured timeout, the state is Retry, which releases the quota.
 //
 // Deprecated: No program of Drover calls it. It is not the admission check. SetupWithManager runs the check, which decides for all
 // workloads together, in kueue/internal/pass.
@@ -49,8 +50,8 @@ func Decide(w *Workload, world World) Decision {
 	return Decision{State: d.State, Reason: d.Reason, Message: d.Message, RequeueAfter: d.RequeueAfter, Nodes: d.Nodes, Updates: d.Updates}
 }
 
-// Backoff returns the pause before a workload is queued again. It is doubled with each retry, up to the configured maximum,
-// with a jitter of up to a fifth.
+// Backoff returns the delay before a workload is queued again. The delay doubles with each retry, up to the configured maximum.
+// It has a random jitter of up to 20%.
 //
 // Deprecated: No program of Drover calls it. The check computes the back-off itself, in kueue/internal/pass.
 func Backoff(config fleetv1alpha1.CapacityCheckConfigSpec, retries int32, random func() float64) time.Duration {
@@ -67,22 +68,22 @@ type Hint struct {
 	Availability fleetv1alpha1.Availability
 	Cost         float64
 	Atomic       bool
-	// Ready is the usual time from a request to a Ready node; 0: unknown.
+	// Ready is the usual time from a request until the node is Ready. It is zero if unknown.
 	Ready time.Duration
-	// Observed is when the autoscaler last confirmed the hint; zero: never.
+	// Observed is when the autoscaler last confirmed the hint. It is zero if the hint was never confirmed.
 	Observed time.Time
 	// Created is when the AvailableCapacity was created.
 	Created time.Time
-	// Daemons are the DaemonSets on each node.
+	// Daemons are the DaemonSets that run a pod on each node.
 	Daemons []fit.Daemon
-	// Labels are the template's labels without its requirements.
+	// Labels are the labels of the node template. The template's requirements are not included.
 	Labels map[string]string
 
-	// stock says what Count means; empty: it is exact.
+	// stock says what Count means. If stock is empty, Count is exact.
 	stock fleetv1alpha1.Stock
 }
 
-// HintOf reads an AvailableCapacity.
+// HintOf converts an AvailableCapacity to a Hint.
 //
 // Deprecated: No program of Drover calls it. The check reads each AvailableCapacity itself, with kueue/internal/assess.
 func HintOf(ac *fleetv1alpha1.AvailableCapacity, daemons []fit.Daemon) Hint {
@@ -111,7 +112,7 @@ func internalHints(hints []Hint) (out []assess.Hint) {
 	return out
 }
 
-// PodSet is what a pod set of a workload needs, including its flavors.
+// PodSet describes what one pod set of a workload needs, including the requirements of its flavors.
 //
 // Deprecated: No program of Drover uses it. It is an input of Decide. The check uses the PodSet of kueue/internal/assess.
 type PodSet struct {
@@ -119,11 +120,12 @@ type PodSet struct {
 	Count int32
 	// Profile has the pod's own needs, and the labels and tolerations of its flavors.
 	Profile capacity.Profile
-	// Flavor is the flavor for messages: that of the dominant resource.
+	// Flavor is the flavor of the pod set's dominant resource. It is used in messages.
 	Flavor string
-	// Selected: a flavor has node labels. The pods then get tolerations for the taints of these nodes, if they need them.
+	// Selected is true if a flavor has node labels. The pods then get tolerations for the taints of the selected nodes, if they need any.
 	Selected bool
-	// Own are the requests of the template itself, without resources that only the quota has. A rejection depends only on these.
+	// Own has the resource requests of the pod template itself, without the resources that exist only in the quota. Only these
+	// requests can lead to a rejection.
 	Own capacity.Resources
 	// Extra are the tolerations that the check may add.
 	Extra []corev1.Toleration
@@ -131,7 +133,7 @@ type PodSet struct {
 	Pinned map[string]string
 	// Annotated are the annotations that the pod has, or gets from other checks.
 	Annotated map[string]string
-	// Concerned is false if the check does not apply to any flavor of the pod set (onFlavors).
+	// Concerned is true if the check applies to some flavor of the pod set. The ClusterQueue can restrict that with onFlavors.
 	Concerned bool
 }
 
@@ -156,10 +158,11 @@ type Workload struct {
 	Reserved time.Time
 	// Retries is how often the check has returned Retry for the workload.
 	Retries int32
-	// Running: the workload was admitted before the check was added.
+	// Running is true if the workload was admitted before the check was added.
 	Running bool
 	PodSets []PodSet
-	Config  fleetv1alpha1.CapacityCheckConfigSpec // with defaults
+	// Config is the configuration of the check, with its defaults filled in.
+	Config fleetv1alpha1.CapacityCheckConfigSpec
 }
 
 func (w *Workload) internal() *assess.Workload {
@@ -182,11 +185,11 @@ func (w *Workload) internal() *assess.Workload {
 // Deprecated: No program of Drover uses it. It is an input of Decide. The check uses the World of kueue/internal/assess.
 type World struct {
 	Hints []Hint
-	// Shrunk is when a hint was last deleted; zero: never.
+	// Shrunk is when a hint was last deleted. It is zero if no hint was deleted.
 	Shrunk time.Time
 	// Nodes are the existing nodes. They are used only to avoid a wrong rejection.
 	Nodes []capacity.Template
-	// Room is the free room on Ready nodes, without what others hold; nil: none.
+	// Room is the free room on Ready nodes, minus the room that is promised to other workloads. Nil means that there is no room.
 	Room   *nodefit.Room
 	Ledger *Ledger
 	Now    time.Time
@@ -194,14 +197,19 @@ type World struct {
 	Random func() float64
 }
 
+// internal converts w to the World of kueue/internal/assess.
 func (w World) internal() assess.World {
 	var nodes ledger.Nodes
 	if w.Room != nil {
 		nodes.Ready = nodefit.Members(w.Room)
 	}
+	promises := w.Ledger
+	if promises == nil {
+		promises = NewLedger()
+	}
 	return assess.World{
 		Hints: internalHints(w.Hints), Shrunk: w.Shrunk, Nodes: w.Nodes, Now: w.Now, Random: w.Random,
-		Taken: cmp.Or(w.Ledger, NewLedger()).book.Begin(nodes, w.Now),
+		Taken: promises.book.Begin(nodes, w.Now),
 	}
 }
 
@@ -210,17 +218,17 @@ func (w World) internal() assess.World {
 // Deprecated: No program of Drover uses it. It is an entry of a Ledger.
 type Promise struct {
 	Key string
-	// Nodes is the number of promised nodes by hint.
+	// Nodes maps the name of a hint to the number of its nodes that are promised.
 	Nodes map[string]int32
 	Since time.Time
-	// Admitted: Kueue has admitted the workload, so its pods request the nodes themselves.
+	// Admitted is true if Kueue has admitted the workload. The workload's pods then request the nodes themselves.
 	Admitted bool
 }
 
-// Ledger has the promised nodes that are not on their way yet. It is not safe for concurrent use.
+// Ledger records the promised nodes that are not on their way yet. It is not safe for concurrent use.
 //
 // A promise ends when its workload is evicted, finished or deleted, when its pods have their nodes, or at its timeout.
-// Observe ends it earlier.
+// Observe can end a promise earlier.
 //
 // Deprecated: No program of Drover uses it. It is an input of Decide. The check records its promises in kueue/internal/ledger.
 type Ledger struct{ book ledger.Ledger }
@@ -230,18 +238,21 @@ type Ledger struct{ book ledger.Ledger }
 // Deprecated: No program of Drover calls it. The check has its own ledger, in kueue/internal/ledger.
 func NewLedger() *Ledger { return &Ledger{book: *ledger.New()} }
 
-// Promise records p, and replaces the last promise with the same key.
+// Promise records p. It replaces any earlier promise with the same key.
 //
 // Deprecated: No program of Drover calls it. See Ledger.
 func (l *Ledger) Promise(p Promise) { l.book.Promise(ledger.Promise(p)) }
 
-// Release ends the promise under the key.
+// Release ends the promise with this key.
 //
 // Deprecated: No program of Drover calls it. See Ledger.
 func (l *Ledger) Release(key string) { l.book.Release(key) }
 
-// Follow replaces the promises by those of the workloads that have passed the check. The number of nodes of a known promise stays reduced.
-// All other promises end, except those of waiting workloads: the write of their state may have succeeded in spite of an error.
+// Follow updates the ledger to promises, which has the promises of all workloads that have passed the check. If Observe has reduced the
+// nodes of a promise, they stay reduced.
+//
+// A promise that is not in promises ends, unless its key is in waiting. A waiting workload keeps its promise, because the write of its
+// state may have succeeded in spite of an error.
 //
 // Deprecated: No program of Drover calls it. See Ledger.
 func (l *Ledger) Follow(promises []Promise, waiting map[string]bool) {
@@ -252,30 +263,30 @@ func (l *Ledger) Follow(promises []Promise, waiting map[string]bool) {
 	l.book.Follow(converted, waiting)
 }
 
-// Promised returns how many nodes of the hint are promised to others than except.
+// Promised returns how many nodes of the hint are promised. It does not count the promise with the key except.
 //
 // Deprecated: No program of Drover calls it. See Ledger.
 func (l *Ledger) Promised(hint, except string) int32 { return l.book.Promised(hint, except) }
 
-// Keys returns the keys of promises with nodes, sorted.
+// Keys returns the sorted keys of the promises that have nodes.
 //
 // Deprecated: No program of Drover calls it. See Ledger.
 func (l *Ledger) Keys() []string { return l.book.Keys() }
 
-// Totals returns how many nodes are promised, by hint.
+// Totals maps the name of each hint to the number of its nodes that are promised.
 //
 // Deprecated: No program of Drover calls it. See Ledger.
 func (l *Ledger) Totals() map[string]int32 { return l.book.Totals() }
 
-// Observe processes the current hints and the nodes on their way. If nodes of a hint are on their way and its count has
-// decreased, it reduces the admitted promises on the hint, the oldest first. It reports whether a hint was deleted.
+// Observe updates the ledger from the current hints and upcoming nodes. If a hint has upcoming nodes and its count has decreased, Observe
+// reduces the promises of admitted workloads for that hint, the oldest promise first. It reports whether a hint was deleted.
 //
 // Deprecated: No program of Drover calls it. See Ledger.
 func (l *Ledger) Observe(hints []Hint, upcoming []fleetv1alpha1.UpcomingNode) (gone bool) {
 	return assess.Observe(&l.book, internalHints(hints), upcoming)
 }
 
-// NodeShape has the labels and the allocatable resources of a node that exists.
+// NodeShape has the labels and the allocatable resources of an existing node.
 //
 // Deprecated: Use capacity.Template.
 type NodeShape = capacity.Template
@@ -288,16 +299,16 @@ func (l *Ledger) Get(key string) (Promise, bool) {
 	return Promise(p), known
 }
 
-// End takes the nodes from a promise, and keeps the promise.
+// End removes all nodes from a promise. The promise itself stays in the ledger.
 //
-// Deprecated: Use Follow with a promise without nodes, or Release.
+// Deprecated: Use Release, or pass Follow a promise that has no nodes.
 func (l *Ledger) End(key string) {
 	if p, known := l.book.Get(key); known {
 		l.Promise(Promise{Key: key, Nodes: map[string]int32{}, Since: p.Since, Admitted: p.Admitted})
 	}
 }
 
-// Keep releases all promises except those with the keys.
+// Keep releases every promise whose key is not in live.
 //
 // Deprecated: Use Follow.
 func (l *Ledger) Keep(live map[string]bool) {
@@ -314,7 +325,7 @@ func (l *Ledger) Admitted(key string) {
 	}
 }
 
-// PromisedNodes returns how many nodes are promised, by offering.
+// PromisedNodes maps each offering to the number of its nodes that are promised.
 //
 // Deprecated: Use the metric drover_kueue_promised_nodes.
 func (p *Pass) PromisedNodes() map[string]int32 {

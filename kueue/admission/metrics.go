@@ -7,30 +7,44 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/ledger"
 )
 
-// Metrics of the check. Their names begin with drover_kueue_.
+// Metrics are the metrics of the check. Their names begin with drover_kueue_.
 type Metrics struct {
-	Decisions *prometheus.CounterVec   // check, state, reason
-	Wait      *prometheus.HistogramVec // check
-	Promised  *prometheus.GaugeVec     // offering
-	Promises  prometheus.Gauge
-	Waiting   *prometheus.GaugeVec // check
+	// Decisions counts the states that the check has written to workloads. Its labels are check, state and reason.
+	Decisions *prometheus.CounterVec
+	// Wait measures the seconds from a workload's quota reservation until its check is Ready. Its label is check.
+	Wait *prometheus.HistogramVec
+	// Promised is the number of nodes that are promised to workloads, and are not on their way yet. Its label is offering.
+	Promised *prometheus.GaugeVec
+	// Promises is the number of workloads that hold a promise.
+	Promises prometheus.Gauge
+	// Waiting is the number of workloads that hold quota and wait for the check. Its label is check.
+	Waiting *prometheus.GaugeVec
 }
 
-// NewMetrics registers the metrics with reg.
+// NewMetrics creates the metrics, and registers them with reg.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
-		Decisions: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "drover_kueue_decisions_total",
-			Help: "States written to the admission check of a workload, by check, state and reason."},
-			[]string{"check", "state", "reason"}),
-		Wait: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "drover_kueue_wait_seconds",
+		Decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "drover_kueue_decisions_total",
+			Help: "States written to the admission check of a workload, by check, state and reason.",
+		}, []string{"check", "state", "reason"}),
+		Wait: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "drover_kueue_wait_seconds",
 			Help:    "Time from the reservation of quota until the check was Ready.",
-			Buckets: prometheus.ExponentialBuckets(0.1, 3, 11)}, []string{"check"}),
-		Promised: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "drover_kueue_promised_nodes",
-			Help: "Nodes promised to workloads that are not on their way yet, by offering."}, []string{"offering"}),
-		Promises: prometheus.NewGauge(prometheus.GaugeOpts{Name: "drover_kueue_promises",
-			Help: "Workloads that hold a promise."}),
-		Waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "drover_kueue_waiting_workloads",
-			Help: "Workloads that hold quota and wait for the check."}, []string{"check"}),
+			Buckets: prometheus.ExponentialBuckets(0.1, 3, 11), // from 0.1 seconds to about 100 minutes
+		}, []string{"check"}),
+		Promised: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "drover_kueue_promised_nodes",
+			Help: "Nodes promised to workloads that are not on their way yet, by offering.",
+		}, []string{"offering"}),
+		Promises: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "drover_kueue_promises",
+			Help: "Workloads that hold a promise.",
+		}),
+		Waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "drover_kueue_waiting_workloads",
+			Help: "Workloads that hold quota and wait for the check.",
+		}, []string{"check"}),
 	}
 	for _, c := range []prometheus.Collector{m.Decisions, m.Wait, m.Promised, m.Promises, m.Waiting} {
 		if err := reg.Register(c); err != nil {
@@ -40,7 +54,9 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	return m, nil
 }
 
-func (m *Metrics) show(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waiting map[string]int) {
+// updateGauges sets the gauges to the state after a pass. waiting maps the name of a check to its number of waiting workloads.
+// An offering that has a hint but no promise is reported as zero.
+func (m *Metrics) updateGauges(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waiting map[string]int) {
 	m.Promises.Set(float64(len(promises.Keys())))
 	m.Promised.Reset()
 	for i := range hints {

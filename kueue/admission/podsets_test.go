@@ -100,7 +100,7 @@ func (l *fleetOverTime) submitStages(sets ...kueue.PodSet) {
 		"apiVersion": "jobset.x-k8s.io/v1alpha2", "kind": "JobSet",
 		"metadata": map[string]any{"namespace": "w", "name": "run"}, "spec": map[string]any{"replicatedJobs": jobs},
 	}})
-	l.live = l.client
+	l.apiReader = l.client
 	wl := withParts("w", sets...)
 	wl.OwnerReferences = []metav1.OwnerReference{{Kind: "JobSet", Name: "run", Controller: new(true)}}
 	l.submit(wl)

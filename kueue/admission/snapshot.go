@@ -12,55 +12,75 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/pass"
 )
 
-// snapshot reads the input of a pass, except for the class and the other holders.
-func (p *Pass) snapshot(ctx context.Context, in *booking.Cluster) (s *pass.Snapshot, err error) {
-	var (
-		all        kueue.AdmissionCheckList
-		flavorList kueue.ResourceFlavorList
-		queues     kueue.ClusterQueueList
-		priorities schedulingv1.PriorityClassList
-	)
-	if err := booking.List(ctx, p.client, []client.ObjectList{&all, &flavorList, &queues, &priorities}); err != nil {
-		return nil, err
-	}
-	s = &pass.Snapshot{
-		Cluster: in, Now: p.clock.Now(), Random: p.random,
-		Flavors: flavorList.Items, Queues: queues.Items, PriorityClasses: priorities.Items, References: booking.ReferencesOf(p.client),
-	}
-	for i := range all.Items {
-		switch object := &all.Items[i]; object.Spec.ControllerName {
-		case kueue.ProvisioningRequestControllerName:
-			s.ClassChecks = append(s.ClassChecks, object.Name)
-		case ControllerName:
-			check, err := checks.Read(ctx, p.client, object)
-			if err != nil {
-				return nil, err
-			}
-			s.Checks = append(s.Checks, check)
-		}
-	}
-	if s.Workloads, err = p.workloads.All(ctx); err != nil {
-		return nil, err
-	}
-	s.Stages = p.stages.Read(ctx, p.live, s.Workloads, s.Now)
-	return s, nil
-}
-
-// read returns the whole input of a pass. The class is nil if it does not run.
-func (p *Pass) read(ctx context.Context) (s *pass.Snapshot, class booking.Class, err error) {
-	in, err := booking.ReadCluster(ctx, p.client, p.namespace, p.devices, p.claims)
+// readFullSnapshot reads the whole input of a pass. class is nil if the controller of the ProvisioningRequest class does not run.
+func (p *Pass) readFullSnapshot(ctx context.Context) (snapshot *pass.Snapshot, class booking.Class, err error) {
+	cluster, err := booking.ReadCluster(ctx, p.client, p.namespace, p.devices, p.claims)
 	if err != nil {
 		return nil, nil, err
 	}
-	if s, err = p.snapshot(ctx, in); err != nil {
+	snapshot, err = p.readCheckSnapshot(ctx, cluster)
+	if err != nil {
 		return nil, nil, err
 	}
-	if s.Held, err = booking.HeldExcept(ctx, p.claims, in, claimant, booking.ClassHolder); err != nil {
+	snapshot.Held, err = booking.HeldExcept(ctx, p.claims, cluster, holderName, booking.ClassHolder)
+	if err != nil {
 		return nil, nil, err
 	}
 	if readClass := booking.ControllersOf(p.claims).ReadClass; readClass != nil {
-		class, err = readClass(ctx, in)
-		s.Class = class
+		class, err = readClass(ctx, cluster)
+		snapshot.Class = class
 	}
-	return s, class, err
+	return snapshot, class, err
+}
+
+// readCheckSnapshot reads the part of the snapshot that belongs to the check. It leaves out the ProvisioningRequests, and the room that
+// other controllers hold.
+func (p *Pass) readCheckSnapshot(ctx context.Context, cluster *booking.Cluster) (*pass.Snapshot, error) {
+	var (
+		admissionChecks kueue.AdmissionCheckList
+		flavors         kueue.ResourceFlavorList
+		queues          kueue.ClusterQueueList
+		priorityClasses schedulingv1.PriorityClassList
+	)
+	if err := booking.List(ctx, p.client, []client.ObjectList{&admissionChecks, &flavors, &queues, &priorityClasses}); err != nil {
+		return nil, err
+	}
+	snapshot := &pass.Snapshot{
+		Cluster:         cluster,
+		Now:             p.clock.Now(),
+		Random:          p.random,
+		Flavors:         flavors.Items,
+		Queues:          queues.Items,
+		PriorityClasses: priorityClasses.Items,
+		References:      booking.ReferencesOf(p.client),
+	}
+	if err := p.addChecks(ctx, snapshot, admissionChecks.Items); err != nil {
+		return nil, err
+	}
+	var err error
+	snapshot.Workloads, err = p.workloads.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	snapshot.Stages = p.stages.Read(ctx, p.apiReader, snapshot.Workloads, snapshot.Now)
+	return snapshot, nil
+}
+
+// addChecks adds the AdmissionChecks of this controller to the snapshot, with their configurations. It also adds the names of Kueue's
+// ProvisioningRequest checks.
+func (p *Pass) addChecks(ctx context.Context, snapshot *pass.Snapshot, admissionChecks []kueue.AdmissionCheck) error {
+	for i := range admissionChecks {
+		admissionCheck := &admissionChecks[i]
+		switch admissionCheck.Spec.ControllerName {
+		case kueue.ProvisioningRequestControllerName:
+			snapshot.ClassChecks = append(snapshot.ClassChecks, admissionCheck.Name)
+		case ControllerName:
+			check, err := checks.Read(ctx, p.client, admissionCheck)
+			if err != nil {
+				return err
+			}
+			snapshot.Checks = append(snapshot.Checks, check)
+		}
+	}
+	return nil
 }
