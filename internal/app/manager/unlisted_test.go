@@ -3,37 +3,30 @@ package manager
 import (
 	"bytes"
 	"context"
+	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/envtest"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/kueue/admission"
 )
 
-func crdOf(group, version, kind string) *apiextensionsv1.CustomResourceDefinition {
-	plural := strings.ToLower(kind) + "s"
-	return &apiextensionsv1.CustomResourceDefinition{ObjectMeta: metav1.ObjectMeta{Name: plural + "." + group},
-		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
-			Group: group, Scope: apiextensionsv1.NamespaceScoped, Names: apiextensionsv1.CustomResourceDefinitionNames{Kind: kind, Plural: plural},
-			Versions: []apiextensionsv1.CustomResourceDefinitionVersion{{Name: version, Served: true, Storage: true,
-				Schema: &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{Type: "object"}}}},
-		}}
-}
-
-// The manager sends the demand although it cannot list two kinds that are served. When it can list Workloads, it ends, to be restarted with
-// the controllers for Kueue.
+// The manager sends the demand although it cannot list two kinds that are served, and Kueue's other kinds are missing. When it can list all of
+// Kueue's kinds, it starts the controllers for Kueue without a restart.
 func runsWithoutForbiddenKinds(t *testing.T, cp *controlplane.ControlPlane, c client.Client) {
-	if _, err := envtest.InstallCRDs(cp.Config(), envtest.CRDInstallOptions{MaxTime: time.Minute, CRDs: []*apiextensionsv1.CustomResourceDefinition{
-		crdOf("kueue.x-k8s.io", "v1beta2", "Workload"), crdOf("scheduling.x-k8s.io", "v1alpha1", "PodGroup")}}); err != nil {
+	kueueKind := kueue.SchemeGroupVersion.WithKind
+	podGroup := schema.GroupVersionKind{Group: "scheduling.x-k8s.io", Version: "v1alpha1", Kind: "PodGroup"}
+	if err := cp.InstallSchemalessCRDs(apiextensionsv1.NamespaceScoped, kueueKind("Workload"), podGroup); err != nil {
 		t.Fatal(err)
 	}
 	const user = "manager"
@@ -61,21 +54,40 @@ func runsWithoutForbiddenKinds(t *testing.T, cp *controlplane.ControlPlane, c cl
 	}
 	ended, markEnded := context.WithCancel(context.Background())
 	go func() { _ = manager.Wait(); markEnded() }()
-	t.Cleanup(func() {
+	stop := func() {
 		_ = manager.Process.Kill()
 		<-ended.Done()
+	}
+	t.Cleanup(func() {
+		stop()
 		if t.Failed() {
 			t.Log(log.String())
 		}
 	})
 	eventually(t, "the request is sent", func() bool { return autoscaler.has("7") })
 
-	role.Rules[0].APIGroups = append(role.Rules[0].APIGroups, "kueue.x-k8s.io")
-	if err := c.Update(t.Context(), role); err != nil {
+	role.Rules[0].APIGroups = append(role.Rules[0].APIGroups, "kueue.x-k8s.io", "scheduling.k8s.io", "node.k8s.io")
+	clusterKinds := []schema.GroupVersionKind{kueueKind("AdmissionCheck"), kueueKind("ResourceFlavor"), kueueKind("ClusterQueue"), kueueKind("Cohort")}
+	check := &kueue.AdmissionCheck{
+		ObjectMeta: metav1.ObjectMeta{Name: "capacity"},
+		Spec:       kueue.AdmissionCheckSpec{ControllerName: admission.ControllerName},
+	}
+	if err := errors.Join(
+		c.Update(t.Context(), role),
+		cp.InstallSchemalessCRDs(apiextensionsv1.NamespaceScoped, kueueKind("LocalQueue")),
+		cp.InstallSchemalessCRDs(apiextensionsv1.ClusterScoped, clusterKinds...),
+		c.Create(t.Context(), check),
+	); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the manager ends", func() bool { return ended.Err() != nil })
-	for _, want := range []string{"workloads.kueue.x-k8s.io is forbidden", "Workload can be listed again"} {
+	eventually(t, "the AdmissionCheck gets a condition", func() bool {
+		if ended.Err() != nil {
+			t.Fatal("the manager has ended")
+		}
+		return c.Get(t.Context(), client.ObjectKeyFromObject(check), check) == nil && len(check.Status.Conditions) > 0
+	})
+	stop()
+	for _, want := range []string{"workloads.kueue.x-k8s.io is forbidden", "podgroups.scheduling.x-k8s.io is forbidden"} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log does not have %q", want)
 		}
