@@ -12,19 +12,15 @@ package podgroups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
@@ -32,6 +28,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/base/optionalapi"
 )
 
 // +kubebuilder:rbac:groups=scheduling.x-k8s.io,resources=podgroups,verbs=list;watch
@@ -74,7 +71,7 @@ func KeyOfGroup(group *unstructured.Unstructured) string {
 // Cache watches the PodGroups of a cluster. It is empty until Run is called.
 type Cache struct {
 	// informers maps an API group to the informer for its PodGroups.
-	informers map[string]cache.SharedIndexInformer
+	informers map[string]*optionalapi.Informer
 	// onChange is the function that was passed to OnChange. It may be nil.
 	onChange func(key string)
 }
@@ -98,49 +95,15 @@ func New(cfg *rest.Config) (*Cache, error) {
 
 // NewForClient returns a Cache that uses the given client.
 func NewForClient(client dynamic.Interface) (*Cache, error) {
-	c := &Cache{informers: map[string]cache.SharedIndexInformer{}}
+	c := &Cache{informers: map[string]*optionalapi.Informer{}}
 	for _, versions := range [][]schema.GroupVersionResource{{Coscheduling}, InTree} {
-		group := versions[0].Group
-		informer := cache.NewSharedIndexInformer(listWatch(client, versions), &unstructured.Unstructured{}, 0, cache.Indexers{})
-		_, err := informer.AddEventHandler(c.handler())
-		if err := errors.Join(err, informer.SetTransform(stripUnusedFields), informer.SetWatchErrorHandlerWithContext(logUnlessMissing)); err != nil {
-			return nil, fmt.Errorf("preparing to watch PodGroups of %s: %w", group, err)
+		informer, err := optionalapi.NewInformer(client, optionalapi.Options{Versions: versions, Transform: stripUnusedFields, Handler: c.handler()})
+		if err != nil {
+			return nil, err
 		}
-		c.informers[group] = informer
+		c.informers[versions[0].Group] = informer
 	}
 	return c, nil
-}
-
-// listWatch reads the first of the versions that the API server has. It checks that each time, as an upgrade can change the versions.
-func listWatch(client dynamic.Interface, versions []schema.GroupVersionResource) cache.ListerWatcher {
-	return cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-			return firstServed(versions, func(v schema.GroupVersionResource) (runtime.Object, error) {
-				return client.Resource(v).List(ctx, options)
-			})
-		},
-		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
-			return firstServed(versions, func(v schema.GroupVersionResource) (watch.Interface, error) {
-				return client.Resource(v).Watch(ctx, options)
-			})
-		},
-	}, client)
-}
-
-func firstServed[T any](versions []schema.GroupVersionResource, read func(schema.GroupVersionResource) (T, error)) (found T, err error) {
-	for _, version := range versions {
-		if found, err = read(version); !apierrors.IsNotFound(err) {
-			break
-		}
-	}
-	return found, err
-}
-
-// logUnlessMissing logs the error of a watch, unless the API does not exist.
-func logUnlessMissing(ctx context.Context, r *cache.Reflector, err error) {
-	if !apierrors.IsNotFound(err) {
-		cache.DefaultWatchErrorHandler(ctx, r, err)
-	}
 }
 
 // OnChange sets a function that is called when a PodGroup is created, or when its constraints change. The function gets the key of the
@@ -151,7 +114,7 @@ func (c *Cache) OnChange(changed func(key string)) { c.onChange = changed }
 func (c *Cache) Run(ctx context.Context) {
 	var watchers wait.Group
 	for _, informer := range c.informers {
-		watchers.StartWithContext(ctx, informer.RunWithContext)
+		watchers.StartWithContext(ctx, informer.Run)
 	}
 	watchers.Wait()
 }
@@ -183,7 +146,7 @@ func (c *Cache) GroupOf(pod *corev1.Pod) demand.GroupFacts {
 	if informer == nil {
 		return demand.GroupFacts{}
 	}
-	obj, _, _ := informer.GetStore().GetByKey(namespacedName)
+	obj, _, _ := informer.Store().GetByKey(namespacedName)
 	group, found := obj.(*unstructured.Unstructured)
 	if !found {
 		return demand.GroupFacts{}

@@ -6,14 +6,13 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
+	"github.com/drover-sh/drover/internal/base/optionalapi"
 )
 
 // groups implements demand.Groups. It maps the key of a PodGroup (see podgroups.KeyOf) to its constraints.
@@ -28,7 +27,7 @@ func Groups(ctx context.Context, reader client.Reader) (demand.Groups, error) {
 		var podGroups unstructured.UnstructuredList
 		podGroups.SetGroupVersionKind(resource.GroupVersion().WithKind("PodGroupList"))
 		err := reader.List(ctx, &podGroups)
-		if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
+		if optionalapi.IsMissing(err) {
 			continue
 		}
 		if err != nil {

@@ -2,18 +2,17 @@ package booking
 
 import (
 	"context"
-	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/base/optionalapi"
 	"github.com/drover-sh/drover/kueue/internal/podsets"
 )
 
@@ -22,11 +21,9 @@ import (
 // NewDevices returns Devices that read ResourceClaims and their templates from the manager's cache. It is empty if the
 // cluster does not have this API.
 func NewDevices(mgr manager.Manager) (demand.Devices, error) {
-	kind := resourcev1.SchemeGroupVersion.WithKind("ResourceClaimTemplate")
-	if _, err := mgr.GetRESTMapper().RESTMapping(kind.GroupKind(), kind.Version); meta.IsNoMatchError(err) {
-		return demand.Devices{}, nil
-	} else if err != nil {
-		return demand.Devices{}, fmt.Errorf("finding %s: %w", kind, err)
+	served, err := optionalapi.IsServed(mgr.GetRESTMapper(), resourcev1.SchemeGroupVersion.WithKind("ResourceClaimTemplate"))
+	if err != nil || !served {
+		return demand.Devices{}, err
 	}
 	return DevicesOf(mgr.GetClient()), nil
 }
