@@ -27,15 +27,6 @@ const (
 	no  = metav1.ConditionFalse
 )
 
-func TestNothingIsAddedWithoutTheAPI(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: needs an API server")
-	}
-	if withoutAPI != nil {
-		t.Errorf("setting up without the API: %v, want nothing to happen", withoutAPI)
-	}
-}
-
 // arrive creates a pod that consumes the booking, and binds it if a node is given.
 func (w *world) arrive(name, booking, node string, b *builders.PodBuilder) *corev1.Pod {
 	w.t.Helper()

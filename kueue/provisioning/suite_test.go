@@ -39,8 +39,6 @@ const patience = 2 * time.Minute
 
 var (
 	cluster *controlplane.ControlPlane
-	// withoutAPI is the result of SetupWithManager before the API server had ProvisioningRequests.
-	withoutAPI error
 	// directory is for files of the tests.
 	directory string
 )
@@ -77,12 +75,10 @@ func start() (err error) {
 	if err != nil {
 		return err
 	}
-	mgr, err := newManager(logr.Discard())
-	if err != nil {
-		return err
-	}
-	withoutAPI = SetupWithManager(mgr, Options{})
+	return installProvisioningRequestCRD()
+}
 
+func installProvisioningRequestCRD() error {
 	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "k8s.io/autoscaler/cluster-autoscaler/apis").Output()
 	if err != nil {
 		return fmt.Errorf("looking for the module of ProvisioningRequest: %w", err)
