@@ -201,9 +201,6 @@ func TestWriteRandomClusters(t *testing.T) {
 		t.Skip("only hack/compare runs it")
 	}
 	for _, p := range properties {
-		if p == &succession || p == &outcomes { // v0.4.0 does not know their faults
-			continue
-		}
 		for seed, file := range p.clusters(t, 1) {
 			if err := os.WriteFile(filepath.Join(dir, p.name+"-"+seed+".yaml"), []byte(file), 0o600); err != nil {
 				t.Fatal(err)
