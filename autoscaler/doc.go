@@ -11,5 +11,5 @@
 // The package never reads pods or nodes, never evicts pods, and never selects the nodes to reclaim: it sends candidates
 // and a count, and the manager in the cluster selects.
 //
-// The code is in the packages engine, store, replica, runner and server under internal/, each of which uses only earlier ones. Start reading at engine.
+// The code is in the packages engine, store, ownership, runner and server under internal/, each of which uses only earlier ones. Start reading at engine.
 package autoscaler

@@ -25,8 +25,9 @@ func (t *planTracker) expirePlans(now time.Time) {
 	}
 }
 
-// extendPlan postpones the expiry of a plan for pods that still run on other nodes. The reservation time starts again when the number of
-// open places changes, and while no pod is pending for them. So the plan only runs out while a pending pod does not take its place.
+// extendPlan keeps a plan alive while its pods still have to be evicted from other nodes. It restarts the reservation time if the number
+// of open places has changed, or if no pending pod could fill an open place. So the plan only expires if a pod is pending and is not
+// scheduled to this machine.
 func (t *planTracker) extendPlan(m *machine, now time.Time) {
 	if m.expiresAt.IsZero() {
 		t.recordPendingPods(m) // the Node is not ready yet
