@@ -30,20 +30,20 @@ type contendedStock struct {
 	until time.Time
 }
 
-// shareHoldTime is how long a cluster has to use its share of machines that have become free. It is enough for two exchanges between replicas
+// freeMachineHoldTime is how long a cluster has to use its share of machines that have become free. It is enough for two exchanges between replicas
 // and one large plan. After this time, other clusters may take the machines, because a want is only an estimate.
-const shareHoldTime = 15 * time.Second
+const freeMachineHoldTime = 15 * time.Second
 
-// rivals returns the waiting clusters for which a plan has to leave a share of the free machines. The result uses the
+// waitingClusters returns the waiting clusters for which a plan has to leave a share of the free machines. The result uses the
 // pool names of the given stock.
-func (s *stockArbiter) rivals(now time.Time, offered *inventory.Stock) (rivals []plan.Rival) {
+func (s *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) (rivals []plan.Rival) {
 	previous := s.contended
 	s.contended = map[inventory.Pool]contendedStock{}
-	for _, r := range s.waitingRivals() {
+	for _, r := range s.listShortages() {
 		source := poolOfWant(r.Want)
 		stock := contendedStock{free: s.fleet.StockOf(r.ID).Free(source), until: previous[source].until}
 		if stock.free > previous[source].free {
-			stock.until = now.Add(shareHoldTime)
+			stock.until = now.Add(freeMachineHoldTime)
 		}
 		s.contended[source] = stock
 		// A gang within its cluster's guarantee collects machines as they become free, without a time limit.
@@ -76,7 +76,7 @@ func (s *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 		pool    inventory.Pool
 	}
 	owed := map[clusterPool]int32{}
-	for _, r := range s.waitingRivals() {
+	for _, r := range s.listShortages() {
 		key := clusterPool{cluster: r.ID, pool: poolOfWant(r.Want)}
 		if s.fitsGuarantee(r) {
 			owed[key] = max(owed[key], min(r.Machines, r.Guaranteed-r.Has))
@@ -95,8 +95,8 @@ func (s *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 	return byPool
 }
 
-// othersWant reports whether any cluster except the given one waits for machines of a pool.
-func (s *stockArbiter) othersWant(cluster string, pool inventory.Pool) bool {
+// othersWaitFor reports whether any cluster except the given one waits for machines of a pool.
+func (s *stockArbiter) othersWaitFor(cluster string, pool inventory.Pool) bool {
 	source := s.fleet.Stock.Source(pool)
 	isForSource := func(w plan.Want) bool { return poolOfWant(w) == source }
 	for id := range s.fleet.PlanQueue.Short {
@@ -135,8 +135,8 @@ func wantsBySource(wants []plan.Want, usage *inventory.Usage) (merged []plan.Wan
 	return merged
 }
 
-// waitingRivals returns a rival for each want, of any replica's clusters, whose pool has free machines.
-func (s *stockArbiter) waitingRivals() (rivals []plan.Rival) {
+// listShortages returns a rival for each want, of any replica's clusters, whose pool has free machines.
+func (s *stockArbiter) listShortages() (rivals []plan.Rival) {
 	add := func(id string, shortSince time.Time, wants []plan.Want, countMachines func(inventory.Pool) int32) {
 		for _, w := range wants {
 			pool := poolOfWant(w)

@@ -56,8 +56,8 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 		}
 	}
 	for _, r := range b.reclaims.all {
-		if r.fromPlan() {
-			draining += int(max(r.Want-r.exempt, 0))
+		if r.isSaving() {
+			draining += int(max(r.LeftToSelect-r.exemptCandidates, 0))
 		}
 	}
 	size, _ := intstr.GetScaledValueFromIntOrPercent(&defaultBudget, max(withPods, 1), true)
@@ -79,9 +79,9 @@ func (b *brakes) usesDefaultBudget(now time.Time, m *machine.Machine) bool {
 	return !m.Unready(now)
 }
 
-// defaultStep returns for how many machines at a time a consolidation may launch new nodes. That is the size of the default budget, but at
+// consolidationStep returns for how many machines at a time a consolidation may launch new nodes. That is the size of the default budget, but at
 // least 3. It returns 0, which means no limit, if the default budget applies to no machine.
-func (b *brakes) defaultStep() int32 {
+func (b *brakes) consolidationStep() int32 {
 	const minStep = 3 // one machine for each of three zones
 	machines := b.machines.Count(func(m *machine.Machine) bool { return m.Up() && b.hasDefaultBudget(m, consolidation) })
 	if machines == 0 {
@@ -91,8 +91,8 @@ func (b *brakes) defaultStep() int32 {
 	return int32(max(size, minStep))
 }
 
-// mayEverReplace reports whether the budgets would allow replacing a machine if no other removal were in progress.
-func (b *brakes) mayEverReplace(now time.Time, m *machine.Machine) bool {
+// hasNonZeroReplacementBudget reports whether the budgets would allow replacing a machine if no other removal were in progress.
+func (b *brakes) hasNonZeroReplacementBudget(now time.Time, m *machine.Machine) bool {
 	if b.replacementsAtOnce(now) <= 0 {
 		return false
 	}

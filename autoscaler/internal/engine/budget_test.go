@@ -45,7 +45,7 @@ func TestBudget(t *testing.T) {
 				}
 				c.machines.Add(m)
 			}
-			c.reclaims.all = []*instruction{{Want: 1}}
+			c.reclaims.all = []*instruction{{LeftToSelect: 1}}
 			if got, changes := c.brakes.allowedByBudgets(test.now, surplusRemoval), c.QueueEntry.Deadline; got != test.want || !changes.Equal(test.changes) {
 				t.Errorf("got %d until %s, want %d until %s", got, changes, test.want, test.changes)
 			}
@@ -88,8 +88,8 @@ func TestTheBudgetOfAGroupEndsOnlyItsOwnMerges(t *testing.T) {
 		in.Machines = append(in.Machines, plan.Machine{ID: m.ID})
 	}
 	c.groups.update(now)
-	c.groups.describe(now, in)
-	c.consolidation.describe(now, in, false)
+	c.groups.addToPlanInput(now, in)
+	c.consolidation.addToPlanInput(now, in, false)
 	if !in.Review.Merge || !in.Machines[0].NoMerge || in.Machines[1].NoMerge {
 		t.Errorf("merges are tried: %t; machines: %+v", in.Review.Merge, in.Machines)
 	}

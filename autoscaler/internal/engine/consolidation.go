@@ -46,8 +46,8 @@ type consolidationSchedule struct {
 	throttle scaledown.SearchThrottle
 }
 
-// describe sets Review, Consolidate and MaxMoves in the planner's input. If mustWait is true, the plan moves no pods.
-func (s *consolidationSchedule) describe(now time.Time, in *plan.Cluster, mustWait bool) {
+// addToPlanInput sets Review, Consolidate and MaxMoves in the planner's input. If mustWait is true, the plan moves no pods.
+func (s *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, mustWait bool) {
 	wasteful := !s.wastefulSince.IsZero()
 	growing := s.waitsForGrowth(now, in)
 	paused := in.Held || mustWait || growing
@@ -56,7 +56,7 @@ func (s *consolidationSchedule) describe(now time.Time, in *plan.Cluster, mustWa
 		in.Consolidate = in.Consolidate && moves > 0
 		in.MaxMoves = moves
 	}
-	in.Review = &plan.Review{EvictionPrice: s.Policy.EvictionPrice, Step: s.brakes.defaultStep()}
+	in.Review = &plan.Review{EvictionPrice: s.Policy.EvictionPrice, Step: s.brakes.consolidationStep()}
 	in.Review.MaxLoads = s.throttle.Begin(in, IsLarge(in))
 	if s.skipsSearch(now, in) {
 		in.Review.Skip = true
@@ -89,8 +89,8 @@ func (s *consolidationSchedule) period() time.Duration {
 	return max(min(searchPeriod, 2*s.Policy.ConsolidationDelay), s.throttle.Pause())
 }
 
-// record updates the schedule with the result of a plan.
-func (s *consolidationSchedule) record(now time.Time, in *plan.Cluster, p *plan.Plan) {
+// recordPlan updates the schedule with the result of a plan.
+func (s *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	if hasMoreSteps := s.throttle.Record(now, in, p); hasMoreSteps {
 		s.RequeueAfter(now, s.period())
 	}

@@ -173,7 +173,7 @@ func (s *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMac
 		pool := poolOfSet(set)
 		instructed := 0
 		if r := s.reclaims.forSurplusIn(pool); r != nil {
-			instructed = int(r.Want)
+			instructed = int(r.LeftToSelect)
 		}
 		ids := slices.SortedStableFunc(slices.Values(set.Surplus), s.compareByLastPlan)
 		delayEnds := s.surplus.delayEnds[pool]

@@ -12,7 +12,7 @@ import (
 // applyPlan carries out the plan that was made for the input from buildPlanInput. In a dry run, it only reports the result.
 func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	c.memory = p.Memory
-	c.consolidation.record(now, in, p)
+	c.consolidation.recordPlan(now, in, p)
 	if !c.Policy.DryRun {
 		c.launcher.storeAllotments(now, p)
 	}
@@ -60,7 +60,7 @@ func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) boo
 func (c *cluster) applyRemovals(now time.Time, p *plan.Plan) {
 	if why := c.brakes.disabledReason(); why != "" {
 		c.reclaims.withdrawAll(now, why)
-		c.surplus.track(now, nil)
+		c.surplus.trackDelays(now, nil)
 		c.retiring.set(now, nil)
 		return
 	}
@@ -69,7 +69,7 @@ func (c *cluster) applyRemovals(now time.Time, p *plan.Plan) {
 		c.surplus.reclaim(now, p)
 	} else if c.demand.Reported {
 		// During a hold, the delays of surplus machines keep running, and drains in progress continue.
-		c.surplus.track(now, p.Withheld)
+		c.surplus.trackDelays(now, p.Withheld)
 	}
 	c.reclaims.update(now)
 	c.replacer.requestDrains(now)

@@ -44,13 +44,13 @@ func (c *cluster) buildPlanInput(now time.Time) *plan.Cluster {
 	c.unusedLaunches.Describe(now, in)
 	c.unmanagedPods.LeaveOut(now, in)
 	c.replacer.daemons.Describe(in)
-	c.groups.describe(now, in)
+	c.groups.addToPlanInput(now, in)
 	c.devices.AssumeCliques(now, in)
 	c.expectedSizes = in.Allocatable
 	c.devices.Describe(in)
 	c.deviceLearner.Describe(now, in)
 	c.machines.Corrections.LimitVolumes(in, c.demand.Last)
-	c.consolidation.describe(now, in, c.replacer.daemons.Underway(now))
+	c.consolidation.addToPlanInput(now, in, c.replacer.daemons.Underway(now))
 	return in
 }
 

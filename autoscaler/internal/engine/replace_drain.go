@@ -14,9 +14,9 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// forcedAt returns when the drain of an interrupted machine stops waiting for other places for its pods. Normally that is after the noticeTime.
+// forcedDrainTime returns when the drain of an interrupted machine stops waiting for other places for its pods. Normally that is after the noticeTime.
 // If the machine is interrupted because its offering ends, the drain waits until half of inventory.DrainAhead is left.
-func (s replacer) forcedAt(m *machine.Machine) time.Time {
+func (s replacer) forcedDrainTime(m *machine.Machine) time.Time {
 	noticeEnd := m.CausedAt.Add(noticeTime)
 	o := s.Stock.Offering(m.Offering)
 	if o == nil || m.CausedAt.Before(o.EndsAt.Add(-inventory.DrainAhead)) {
@@ -48,7 +48,7 @@ func (s replacer) requestDrains(now time.Time) {
 // removalFor returns the kind of removal for a machine, and its reason. The reason is empty if the machine is neither replaced nor interrupted.
 func (s replacer) removalFor(now time.Time, m *machine.Machine) (kind removal.Removal, reason string) {
 	if m.Cause == capacity.RemovalInterrupted {
-		forced := !s.RequeueIfBefore(now, s.forcedAt(m))
+		forced := !s.RequeueIfBefore(now, s.forcedDrainTime(m))
 		return removal.Removal{Cause: m.Cause, Forced: forced}, lifecycle.InterruptedReason
 	}
 	if isRenewed(m) {
@@ -81,7 +81,7 @@ func (s replacer) ensureInstruction(now time.Time, m *machine.Machine, kind remo
 	r := s.reclaims.forMachine(m.ID)
 	if r == nil {
 		if m.State == machine.Active && !s.reclaims.isRefused(now, kind, m) {
-			s.reclaims.add(&instruction{Removal: kind, Reason: reason, pool: m.Pool(), Machine: m.ID, Want: 1}, m.ID)
+			s.reclaims.add(&instruction{Removal: kind, Reason: reason, pool: m.Pool(), Machine: m.ID, LeftToSelect: 1}, m.ID)
 		}
 		return
 	}
@@ -100,15 +100,15 @@ func (s replacer) updateTargets(m *machine.Machine) {
 	if r == nil || m.State != machine.Active {
 		return
 	}
-	if targets := s.targets(m); !reflect.DeepEqual(targets, r.targets) {
+	if targets := s.findTargets(m); !reflect.DeepEqual(targets, r.targets) {
 		r.targets = targets
 		s.SchedulePublish()
 	}
 }
 
-// targets maps each machine that has a free planned place for a pod of m to all its planned pods. The manager needs them because it may not
+// findTargets maps each machine that has a free planned place for a pod of m to all its planned pods. The manager needs them because it may not
 // find the plan's packing by itself. Without a survey, targets returns nil.
-func (s replacer) targets(m *machine.Machine) (targets map[string]map[string]int32) {
+func (s replacer) findTargets(m *machine.Machine) (targets map[string]map[string]int32) {
 	running := s.demand.Last.Standing
 	for need := range running[m.ID] {
 		for _, other := range s.machines.Sorted() {

@@ -19,7 +19,7 @@ import (
 // postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other clusters must
 // not give up machines for a replacement. A prepaid machine is renewed instead. postpone reports whether it has cancelled any replacement.
 func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
-	if s.renewals.closeGaps(verdicts) {
+	if s.renewals.removeFinishedGaps(verdicts) {
 		s.Wake(now)
 	}
 	if s.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {

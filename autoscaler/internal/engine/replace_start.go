@@ -40,7 +40,7 @@ func (s replacer) start(now time.Time) {
 // takeOverDrain turns the running drain of a machine that is due into a replacement, so that new demand does not cancel the drain.
 func (s replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 	evictsPods := m.State == machine.Reclaiming && !m.WasEmpty
-	if evictsPods && s.brakes.mayEverReplace(now, m) {
+	if evictsPods && s.brakes.hasNonZeroReplacementBudget(now, m) {
 		m.Replaced = m.DueState.Get().DueFor
 		s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 	}

@@ -119,15 +119,15 @@ func (c *claims) preempt(now time.Time, v victim, owed bool) bool {
 	}
 	below := v.priority + 1
 	r := owner.reclaims.find(func(r *instruction) bool {
-		sameKind := r.Below == below && r.owed == owed && r.pool == m.Pool()
+		sameKind := r.BelowPriority == below && r.owed == owed && r.pool == m.Pool()
 		return sameKind && slices.Contains(c.local, reclaimRef{cluster: owner.ID, reclaim: r.ID})
 	})
 	if r == nil {
-		r = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), Below: below, owed: owed}
+		r = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), BelowPriority: below, owed: owed}
 		owner.reclaims.add(r, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
 		c.local = append(c.local, reclaimRef{cluster: owner.ID, reclaim: r.ID})
 	}
-	r.Want++
+	r.LeftToSelect++
 	return true
 }
 
