@@ -91,7 +91,7 @@ func (r *runner) turn(end time.Time) time.Time {
 		return end
 	}
 	now := r.agenda.now
-	r.list(r.control().TakeUnlisted(nil))
+	r.list(r.control().TakeClustersToList(nil))
 	if due := r.engine.PassDue(); !due.IsZero() && !due.After(now) {
 		r.engine.Pass(now)
 	}
@@ -211,7 +211,7 @@ func (r *runner) restart(ctx context.Context) error {
 		r.ids++
 		return fmt.Sprintf("%010d", r.ids)
 	})
-	r.control().RequireLists()
+	r.control().RequireMachineLists()
 	r.engine.Restore(r.agenda.now, saved)
 	r.engine.SetOfferings(r.agenda.now, r.cloud.offerings)
 	for _, id := range slices.Sorted(maps.Keys(r.clusters)) {

@@ -225,12 +225,12 @@ func TestAPodThatArrivesDuringAStepGetsItsLaunchFirst(t *testing.T) {
 	step := s.beginStep()
 	s.changePods("m0", 1)
 	s.RollUp(s.now, new(s.rollUp))
-	if !e.Yields(step) {
+	if !e.IsPlanCancellable(step) {
 		t.Fatal("the step does not yield, or a routine change has ended it")
 	}
 	s.addPod()
-	if steps := s.run(time.Second / 2); e.Awaits(step) || steps != 0 || len(s.last.Launches) != 1 {
-		t.Errorf("the step is awaited: %t; %d steps and %d launches follow, want only the launch", e.Awaits(step), steps, len(s.last.Launches))
+	if steps := s.run(time.Second / 2); e.AwaitsPlan(step) || steps != 0 || len(s.last.Launches) != 1 {
+		t.Errorf("the step is awaited: %t; %d steps and %d launches follow, want only the launch", e.AwaitsPlan(step), steps, len(s.last.Launches))
 	}
 	if steps := s.run(2 * time.Second); steps != 1 {
 		t.Errorf("%d steps after the launch, want the one that has given way", steps)
@@ -246,7 +246,7 @@ func TestAStepThatHasGivenWayForTwoMinutesIsFinished(t *testing.T) {
 	step := s.beginStep()
 	s.addPod()
 	s.RollUp(s.now, new(s.rollUp))
-	if e.Yields(step) || !e.Awaits(step) {
+	if e.IsPlanCancellable(step) || !e.AwaitsPlan(step) {
 		t.Error("the step has given way again")
 	}
 }

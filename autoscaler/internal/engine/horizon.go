@@ -15,16 +15,16 @@ import (
 const (
 	// longestSaving is the longest time that a saving is expected to last.
 	longestSaving = scaledown.LongestSaving
-	// maxFallCredit is the longest time that a saving is expected to last because the demand falls. It is limited because the same pods
+	// maxFallHorizon is the longest time that a saving is expected to last because the demand falls. It is limited because the same pods
 	// may have to move again before the fall ends.
-	maxFallCredit = 80 * time.Minute
-	// steadyShare is the fraction of its pods that a machine may gain or lose and still count as unchanged.
-	steadyShare = 0.25
-	// turnoverFactor shortens the expected time of a saving that needs new machines, if the demand of the machine's needs has returned
+	maxFallHorizon = 80 * time.Minute
+	// steadyTolerance is the fraction of its pods that a machine may gain or lose and still count as unchanged.
+	steadyTolerance = 0.25
+	// unstableDemandDivisor shortens the expected time of a saving that needs new machines, if the demand of the machine's needs has returned
 	// before. The new machines would suit only the present pods. The factor does not apply to a machine that has lost half of its pods.
-	turnoverFactor = 10
-	// keepsDuration is how long pods stay on a machine after a consolidation has moved them there. See keepsHasExpired.
-	keepsDuration = time.Hour
+	unstableDemandDivisor = 10
+	// movedPodsStayTime is how long pods stay on a machine after a consolidation has moved them there. See keepsHasExpired.
+	movedPodsStayTime = time.Hour
 	// historyRetention is how long the history of a need without pods is kept.
 	historyRetention = time.Hour
 )
@@ -48,9 +48,9 @@ type savingHorizon struct {
 	// totalPods is the number of pods in all needs.
 	totalPods int64
 	needs     map[string]needHistory
-	// returned is the set of needs that have grown after a fall, within the last longestSaving.
-	returned map[string]bool
-	prunedAt time.Time
+	// returnedNeeds is the set of needs that have grown after a fall, within the last longestSaving.
+	returnedNeeds map[string]bool
+	prunedAt      time.Time
 }
 
 // needHistory records how the size of a need has changed.
@@ -69,7 +69,7 @@ func (h *savingHorizon) update(now time.Time) {
 	h.trend.advance(now, h.totalPods)
 	for id, history := range h.needs {
 		if history.pods > 0 && h.demand.Needs[id] == nil {
-			h.needs[id] = h.withPodCount(now, id, 0)
+			h.needs[id] = h.recordPodCount(now, id, 0)
 		}
 	}
 	h.totalPods = 0
@@ -80,14 +80,14 @@ func (h *savingHorizon) update(now time.Time) {
 			h.needs[id] = history
 		}
 		if h.needs[id].pods != need.Count {
-			h.needs[id] = h.withPodCount(now, id, need.Count)
+			h.needs[id] = h.recordPodCount(now, id, need.Count)
 		}
 	}
 	h.prune(now)
-	h.returned = map[string]bool{}
+	h.returnedNeeds = map[string]bool{}
 	for id, history := range h.needs {
 		if !history.returnedAt.IsZero() && now.Sub(history.returnedAt) < longestSaving {
-			h.returned[id] = true
+			h.returnedNeeds[id] = true
 		}
 	}
 }
@@ -103,8 +103,8 @@ func (h *savingHorizon) prune(now time.Time) {
 	})
 }
 
-// withPodCount records that a need has a new number of pods, and returns the need's updated history.
-func (h *savingHorizon) withPodCount(now time.Time, need string, pods int32) needHistory {
+// recordPodCount records that a need has a new number of pods, and returns the need's updated history.
+func (h *savingHorizon) recordPodCount(now time.Time, need string, pods int32) needHistory {
 	history := h.needs[need]
 	if history.startup.finished {
 		h.trend.recordChange(need, history.pods, pods)
@@ -125,12 +125,12 @@ func (h *savingHorizon) withPodCount(now time.Time, need string, pods int32) nee
 	return history
 }
 
-// recordKeeps remembers how many pods the cluster had when a consolidation moved pods to the machine.
-func (h *savingHorizon) recordKeeps(m *machine.Machine) {
+// recordMovedPods remembers how many pods the cluster had when a consolidation moved pods to the machine.
+func (h *savingHorizon) recordMovedPods(m *machine.Machine) {
 	if m.Allotment.Keeps == 0 {
-		m.Steady.KeptFor = 0
-	} else if m.Steady.KeptFor == 0 {
-		m.Steady.KeptFor = h.totalPods
+		m.Steady.ClusterPodsAtMove = 0
+	} else if m.Steady.ClusterPodsAtMove == 0 {
+		m.Steady.ClusterPodsAtMove = h.totalPods
 	}
 }
 
@@ -140,39 +140,39 @@ func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Mac
 	in.Retiring = m.Retiring
 	podsFitElsewhere := in.Retiring != nil && in.Retiring.Fits
 	steadyTime := h.updateSteadyTime(now, m, podsFitElsewhere)
-	in.SavingLasts = min(max(steadyTime, h.fallCredit(), now.Sub(h.returnedAt)), longestSaving)
+	in.SavingLasts = min(max(steadyTime, h.fallHorizon(), now.Sub(h.returnedAt)), longestSaving)
 	switch {
 	case m.Allotment.Keeps == 0:
-		m.Steady.KeepsSince = time.Time{}
-	case m.Steady.KeepsSince.IsZero():
-		m.Steady.KeepsSince = now
-	case h.keepsHasExpired(now, &m.Steady, podsFitElsewhere):
+		m.Steady.MovedPodsSince = time.Time{}
+	case m.Steady.MovedPodsSince.IsZero():
+		m.Steady.MovedPodsSince = now
+	case h.mayMoveAgain(now, &m.Steady, podsFitElsewhere):
 		in.Allotment.Keeps = 0
 	}
 }
 
-// keepsHasExpired reports whether pods that a consolidation has moved to a machine may be moved again.
+// mayMoveAgain reports whether pods that a consolidation has moved to a machine may be moved again.
 //
 // They may move after keepsDuration if the demand has changed. At constant demand, they may move after twice that time, and only if
 // the scheduler has left the machine so empty that they fit on other machines.
-func (h *savingHorizon) keepsHasExpired(now time.Time, steady *machine.Steadiness, podsFitElsewhere bool) bool {
+func (h *savingHorizon) mayMoveAgain(now time.Time, steady *machine.Steadiness, podsFitElsewhere bool) bool {
 	// The drains of the consolidation change the demand for a moment. So a change during drainTime counts only if it has lasted.
-	const drainTime = keepsDuration / 4
-	demandChanged := h.changedAt.Sub(steady.KeepsSince) > drainTime || h.totalPods != steady.KeptFor
-	age := now.Sub(steady.KeepsSince)
+	const drainTime = movedPodsStayTime / 4
+	demandChanged := h.changedAt.Sub(steady.MovedPodsSince) > drainTime || h.totalPods != steady.ClusterPodsAtMove
+	age := now.Sub(steady.MovedPodsSince)
 	if demandChanged {
-		return age >= keepsDuration
+		return age >= movedPodsStayTime
 	}
-	return podsFitElsewhere && age >= 2*keepsDuration
+	return podsFitElsewhere && age >= 2*movedPodsStayTime
 }
 
-// fallCredit returns how long a saving is expected to last because the demand is falling. The limit is lower for a scheduler that
+// fallHorizon returns how long a saving is expected to last because the demand is falling. The limit is lower for a scheduler that
 // ignores plans: kube-scheduler sends evicted pods to the emptiest nodes, and those nodes are drained next.
-func (h *savingHorizon) fallCredit() time.Duration {
+func (h *savingHorizon) fallHorizon() time.Duration {
 	if h.demand.IgnoresPlans {
-		return min(h.trend.fallDuration, maxFallCredit/2)
+		return min(h.trend.fallDuration, maxFallHorizon/2)
 	}
-	return min(h.trend.fallDuration, maxFallCredit)
+	return min(h.trend.fallDuration, maxFallHorizon)
 }
 
 // updateSteadyTime records whether a machine has changed. It returns how long a saving is expected to last because the machine has
@@ -180,7 +180,7 @@ func (h *savingHorizon) fallCredit() time.Duration {
 func (h *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, podsFitElsewhere bool) time.Duration {
 	steady := &m.Steady
 	pods := m.PlannedPods()
-	podsChanged := math.Abs(float64(pods-steady.Pods)) > steadyShare*float64(steady.Pods)
+	podsChanged := math.Abs(float64(pods-steady.Pods)) > steadyTolerance*float64(steady.Pods)
 	startsRetiring := podsFitElsewhere && !steady.Retiring
 	if steady.Since.IsZero() || podsChanged || startsRetiring {
 		steady.Since = now
@@ -189,8 +189,8 @@ func (h *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, pods
 	steady.Retiring = podsFitElsewhere
 	steady.Most = max(steady.Most, pods)
 	hasMostOfItsPods := pods > steady.Most/2
-	if !podsFitElsewhere && hasMostOfItsPods && maputil.Overlap(m.Allotment.Pods, h.returned) {
-		return now.Sub(steady.Since) / turnoverFactor
+	if !podsFitElsewhere && hasMostOfItsPods && maputil.Overlap(m.Allotment.Pods, h.returnedNeeds) {
+		return now.Sub(steady.Since) / unstableDemandDivisor
 	}
 	return now.Sub(steady.Since)
 }

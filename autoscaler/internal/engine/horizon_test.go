@@ -26,7 +26,7 @@ func TestHowLongASavingLasts(t *testing.T) {
 		{"a pod is evicted", time.Minute, 19, 8, false, longestSaving},
 		{"its replacement is no return", time.Minute + time.Second, 20, 8, false, longestSaving},
 		{"the demand falls", 10 * time.Minute, 10, 8, false, longestSaving},
-		{"and returns", 20 * time.Minute, 11, 8, false, 20 * time.Minute / turnoverFactor},
+		{"and returns", 20 * time.Minute, 11, 8, false, 20 * time.Minute / unstableDemandDivisor},
 		{"the time since then counts", 50 * time.Minute, 11, 8, false, 30 * time.Minute},
 		{"the machine's pods have just begun to fit elsewhere", time.Hour, 12, 8, true, 0},
 		{"they still do, although demand returns", 3 * time.Hour, 13, 7, true, 2 * time.Hour},

@@ -24,7 +24,7 @@ type Saved struct {
 // A cluster with unreadable state is held, because continuing without its state could launch all its machines again. Call Restore again after its
 // objects are repaired or removed. Such a call does not change the clusters that are not held.
 func (e *Engine) Restore(now time.Time, saved Saved) {
-	skip := e.selectForRestore(now, saved)
+	skip := e.prepareRestore(now, saved)
 	for _, c := range e.clusters {
 		if c.summary != nil && !skip[c.ID] {
 			c.dropSummary()
@@ -47,9 +47,9 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	}
 }
 
-// selectForRestore releases the halted clusters that were loaded, and halts the clusters whose state is corrupt. It returns the set of
+// prepareRestore releases the halted clusters that were loaded, and halts the clusters whose state is corrupt. It returns the set of
 // clusters that Restore must not change.
-func (e *Engine) selectForRestore(now time.Time, saved Saved) (skip map[string]bool) {
+func (e *Engine) prepareRestore(now time.Time, saved Saved) (skip map[string]bool) {
 	wasLoaded := func(id string) bool { return saved.Own == nil || saved.Own(id) }
 	skip = map[string]bool{}
 	for id, c := range e.clusters {

@@ -14,7 +14,7 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *pl
 	c.memory = p.Memory
 	c.consolidation.recordPlan(now, in, p)
 	if !c.Policy.DryRun {
-		c.launcher.storeAllotments(now, p)
+		c.launcher.applyAllotments(now, p)
 	}
 	c.setbacks.Add(now, p.Setbacks)
 	c.unmanagedPods.Explain(p.Verdicts)
@@ -30,7 +30,7 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *pl
 		markPartial(c.demand, c.machines, p.Verdicts)
 		c.flapping.Remember(now, p.Verdicts)
 		if !c.brakes.stops(surplusRemoval) {
-			cancelled := c.launcher.cancel(now, p.Cancel)
+			cancelled := c.launcher.cancelLaunches(now, p.Cancel)
 			needsSurvey = needsSurvey || !cancelled
 		}
 		c.reclaims.withdrawNeeded(now, in, p.Allotments)
@@ -101,7 +101,7 @@ func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering,
 		return
 	}
 	reduced := *p
-	reduced.Launches = affordableLaunches(p.Launches, in.Needs, c.Stock.Source, c.reservations.launchable)
+	reduced.Launches = affordableLaunches(p.Launches, in.Needs, c.Stock.Source, c.reservations.launchableFrom)
 	c.launcher.launch(now, offerings, c.expectedSizes, &reduced)
 	// A reduced plan can mark launches as unchecked, but only a whole plan can confirm them.
 	if !c.demandIsCurrent {

@@ -12,9 +12,9 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
-// awaitsHandover reports whether the cluster's plan has to wait, for the provider's list or for a survey. If so, it sets a timer
+// delayForHandover reports whether the cluster's plan has to wait, for the provider's list or for a survey. If so, it sets a timer
 // for the time at which the cluster is planned anyway.
-func (c *cluster) awaitsHandover(now time.Time) bool {
+func (c *cluster) delayForHandover(now time.Time) bool {
 	handover := &c.machines.Handover
 	until := handover.DelaysUntil(now, c.demand, c.machines)
 	drainedAt, providerDrains := c.unmanagedPods.LastDrain()
@@ -109,7 +109,7 @@ func (c *cluster) newPlanInput(now time.Time) *plan.Cluster {
 		SecondNode:      c.Policy.SecondNode,
 		Memory:          c.memory,
 		Barred:          c.Barred(),
-		Reserved:        c.reservations.usable(),
+		Reserved:        c.reservations.usableByOffering(),
 		SameStock:       c.Stock.SameStock,
 		Avoided:         c.machines.Interruptions.Avoided(now),
 		Weight:          share.Weight,
@@ -175,7 +175,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			Settled:       m.State == machine.Reclaiming,
 			Unschedulable: c.machines.NodeHealth.Unschedulable(now, m),
 		}
-		c.horizon.recordKeeps(m)
+		c.horizon.recordMovedPods(m)
 		if m.State == machine.Active {
 			described.Settled, described.Reused = c.demand.Settling(now, m, untried[m])
 			described.ReclaimRefused = c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil) || c.machines.NodeHealth.Dead(now, m)

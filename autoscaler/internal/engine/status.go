@@ -50,7 +50,7 @@ func (e Control) Status(id string) Status {
 		Pods:           c.podsByVerdict(),
 		Held:           c.brakes.holdReason != "",
 		Silent:         c.demand.Silent,
-		Halted:         c.halted != nil && !e.Summarized(id),
+		Halted:         c.halted != nil && !e.HasOnlySummary(id),
 		Unreachable:    c.Unreachable,
 		Reclaims:       c.reclaims.totalToDrain(),
 		Needs:          c.devices.BoundNeeds(),

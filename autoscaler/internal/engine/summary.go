@@ -10,9 +10,9 @@ import (
 // errSummarized is the reason why a cluster is halted while the engine has only its summary.
 var errSummarized = errors.New("its state is not loaded yet")
 
-// TakesSummaries reports whether RestoreSummary may be used. The engine must have no clusters yet, and preemption must be off, because it has to
+// CanRestoreSummaries reports whether RestoreSummary may be used. The engine must have no clusters yet, and preemption must be off, because it has to
 // know the pods of all clusters to choose its victims.
-func (e Control) TakesSummaries() bool { return len(e.clusters) == 0 && !e.preemptionEnabled() }
+func (e Control) CanRestoreSummaries() bool { return len(e.clusters) == 0 && !e.preemptionEnabled() }
 
 // RestoreSummary adds a cluster, and holds it until Restore gets its state. Until then, the cluster's machines count against the stock, and no
 // other cluster adopts them.
@@ -30,13 +30,13 @@ func (e Control) RestoreSummary(now time.Time, s *checkpoint.Summary) {
 	}
 }
 
-// Summarized reports whether a cluster was added by RestoreSummary, and still waits for Restore.
-func (e Control) Summarized(id string) bool {
+// HasOnlySummary reports whether a cluster was added by RestoreSummary, and still waits for Restore.
+func (e Control) HasOnlySummary(id string) bool {
 	c := e.clusters[id]
 	return c != nil && errors.Is(c.halted, errSummarized)
 }
 
 // HasSummary reports whether a cluster is Summarized with this summary.
 func (e Control) HasSummary(s *checkpoint.Summary) bool {
-	return e.Summarized(s.Cluster) && e.clusters[s.Cluster].summary == s
+	return e.HasOnlySummary(s.Cluster) && e.clusters[s.Cluster].summary == s
 }

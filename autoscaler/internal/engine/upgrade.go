@@ -47,7 +47,7 @@ func migrateAllotments(before, after []capacity.Need, machines *lifecycle.Machin
 		}
 		for _, newNeed := range newNeedsByEarlierID[oldNeed.Profile.ID()] {
 			limit := min(lostPods[oldNeed.ID], newNeed.Count-receivedPods[newNeed.ID])
-			moved := movePlaces(machines, oldNeed.ID, newNeed.ID, limit)
+			moved := movePlannedPods(machines, oldNeed.ID, newNeed.ID, limit)
 			lostPods[oldNeed.ID] -= moved
 			receivedPods[newNeed.ID] += moved
 		}
@@ -107,9 +107,9 @@ func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
 	return ids
 }
 
-// movePlaces reassigns up to limit planned pods from one need to another, and returns how many it has moved. It moves one pod per machine
+// movePlannedPods reassigns up to limit planned pods from one need to another, and returns how many it has moved. It moves one pod per machine
 // in each round, because pods with a host port run on different nodes.
-func movePlaces(machines *lifecycle.Machines, from, to string, limit int32) (moved int32) {
+func movePlannedPods(machines *lifecycle.Machines, from, to string, limit int32) (moved int32) {
 	candidates := slices.Clone(machines.Sorted())
 	for moved < limit && len(candidates) > 0 {
 		candidates = slices.DeleteFunc(candidates, func(m *machine.Machine) bool { return m.Allotment.Pods[from] <= 0 })

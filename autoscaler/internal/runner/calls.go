@@ -71,7 +71,7 @@ func (c *Calls) enqueue(ctx context.Context, calls []engine.Call) {
 			if err := c.Dispatcher.Queue.Add(ctx, queue.Item{Key: keyOf(call), Priority: queue.High}); err != nil {
 				c.Log.Error(err, "Queuing a provider call", "key", keyOf(call))
 				c.Metrics.storeErrors.Inc()
-				c.With(func(now time.Time, e engine.Control) { e.Repeat(now, call, err) })
+				c.With(func(now time.Time, e engine.Control) { e.RetryCall(now, call, err) })
 			}
 			return nil
 		})
@@ -160,7 +160,7 @@ func (c *Calls) listKeys(context.Context) iter.Seq2[string, error] {
 func (c *Calls) List(ctx context.Context, cluster string) error {
 	var known, halted bool
 	c.Read(func(_ time.Time, e engine.Control) {
-		known = e.Knows(cluster) && !e.Summarized(cluster) && !c.starting()
+		known = e.Knows(cluster) && !e.HasOnlySummary(cluster) && !c.starting()
 		halted = e.Refuses(cluster) != nil
 	})
 	if !known {
@@ -175,10 +175,10 @@ func (c *Calls) List(ctx context.Context, cluster string) error {
 	instances, err := c.provider.List(ctx, cluster)
 	c.Metrics.lists.WithLabelValues(outcome(err, "ok", "error")).Inc()
 	if errors.Is(err, percluster.ErrUnreachable) {
-		c.With(func(now time.Time, e engine.Control) { e.Unreachable(now, started, cluster) })
+		c.With(func(now time.Time, e engine.Control) { e.MarkUnreachable(now, started, cluster) })
 	}
 	if errors.Is(err, provider.ErrUnknownCluster) {
-		c.With(func(now time.Time, e engine.Control) { e.Unlistable(now, cluster) })
+		c.With(func(now time.Time, e engine.Control) { e.SkipMachineList(now, cluster) })
 	}
 	if err != nil {
 		return fmt.Errorf("listing the provider's machines: %w", err)

@@ -32,7 +32,7 @@ func (l lanes) of(b engine.Batch, e engine.Control) chan struct{} {
 	switch in := b.Clusters[0]; {
 	case !engine.IsLarge(in):
 		return nil
-	case e.Yields(in):
+	case e.IsPlanCancellable(in):
 		return l.searches
 	}
 	return l.others
@@ -52,7 +52,7 @@ func (r *Runner) planInTurn(b engine.Batch) {
 		defer func() { <-lane }()
 	}
 	var wanted bool
-	r.Read(func(_ time.Time, e engine.Control) { wanted = slices.ContainsFunc(b.Clusters, e.Awaits) })
+	r.Read(func(_ time.Time, e engine.Control) { wanted = slices.ContainsFunc(b.Clusters, e.AwaitsPlan) })
 	if wanted {
 		r.plan(b)
 	}
@@ -72,7 +72,7 @@ func (r *Runner) plan(b engine.Batch) {
 	case err != nil:
 		r.Log.Error(err, "Planning failed; nothing is launched for the cluster", "cluster", b.Clusters[0].ID)
 		r.With(func(now time.Time, e engine.Control) {
-			if e.Awaits(b.Clusters[0]) {
+			if e.AwaitsPlan(b.Clusters[0]) {
 				e.FailPlan(now, b.Clusters[0].ID)
 			}
 		})
@@ -90,7 +90,7 @@ func (r *Runner) finish(started time.Time, b engine.Batch, plans []plan.Plan) {
 		wanted := engine.Batch{Offerings: b.Offerings}
 		var theirs []plan.Plan
 		for i, c := range b.Clusters {
-			if !e.Awaits(c) {
+			if !e.AwaitsPlan(c) {
 				continue
 			}
 			wanted.Clusters = append(wanted.Clusters, c)
