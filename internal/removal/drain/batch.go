@@ -100,25 +100,25 @@ func (dr *nodeDrain) inEvictionOrder(pods []*corev1.Pod) []*corev1.Pod {
 // examine selects the pod for eviction, or records why the pod has to wait.
 func (b *batchBuilder) examine(pod *corev1.Pod) {
 	w := b.workloads
-	terms := eviction.Of(pod)
-	if reason := w.orderedSetPauseReason(pod, &terms, b.selected); reason != "" {
+	podInfo := eviction.Of(pod)
+	if reason := w.orderedSetPauseReason(pod, &podInfo, b.selected); reason != "" {
 		b.batch.heldPod = pod
 		b.batch.paused = append(b.batch.paused, pausedPod{pod: pod, reason: reason})
 		return
 	}
-	if !terms.Serves() {
+	if !podInfo.Serves() { // the remaining rules protect only the Ready replicas of a service
 		b.selected[pod.UID] = true
 		return
 	}
-	siblings := w.siblingsOf(pod, &terms)
+	siblings := w.siblingsOf(pod, &podInfo)
 	// siblingsOf leaves out the pods that share a volume with this pod. Such pods can only move together.
-	sharesVolume := len(siblings) < len(w.podsOf(terms.Workload))-1
-	witness := w.findWitness(siblings, w.cluster.RolloutOf(terms.Workload), b.selected)
+	sharesVolume := len(siblings) < len(w.podsOf(podInfo.Workload))-1
+	witness := w.findWitness(siblings, w.cluster.RolloutOf(podInfo.Workload), b.selected)
 	if witness == nil {
-		b.examineLastReadyPod(pod, terms.Workload, siblings, sharesVolume)
+		b.examineLastReadyPod(pod, podInfo.Workload, siblings, sharesVolume)
 		return
 	}
-	if !b.budget.take(pod, terms.Workload, sharesVolume) {
+	if !b.budget.take(pod, podInfo.Workload, sharesVolume) {
 		b.batch.heldPod = pod
 		return
 	}

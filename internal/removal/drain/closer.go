@@ -83,9 +83,9 @@ func lastingProtectionReason(node *corev1.Node, pods []*corev1.Pod) string {
 		if !Evictable(pod) || isTerminating(pod) {
 			continue
 		}
-		terms := eviction.Of(pod)
-		if terms.Protection != "" && !terms.EndsByItself() {
-			return fmt.Sprintf("pod %s %s, and does not end by itself", nameOf(pod), terms.Protection)
+		podInfo := eviction.Of(pod)
+		if podInfo.Protection != "" && !podInfo.EndsByItself() {
+			return fmt.Sprintf("pod %s %s, and does not end by itself", nameOf(pod), podInfo.Protection)
 		}
 	}
 	return capacity.DoNotDrainReason(node)

@@ -38,21 +38,21 @@ type evictionSeries struct {
 func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
 	s := w.step
 	for _, pod := range pods {
-		terms := eviction.Of(pod)
-		if !terms.Serves() {
+		podInfo := eviction.Of(pod)
+		if !podInfo.Serves() {
 			continue
 		}
-		series := s.evictionSeries[terms.Workload]
+		series := s.evictionSeries[podInfo.Workload]
 		if series == nil {
-			series = w.newEvictionSeries(terms.Workload)
-			s.evictionSeries[terms.Workload] = series
+			series = w.newEvictionSeries(podInfo.Workload)
+			s.evictionSeries[podInfo.Workload] = series
 		}
 		series.lastEvictionAt = s.now
 		// A newer pod needs no entry. It is a successor, and after its eviction it no longer counts as available.
 		if series.originalPods.Has(pod.UID) {
 			series.evictedAt[pod.UID] = s.now
 		}
-		delete(w.statuses, terms.Workload)
+		delete(w.statuses, podInfo.Workload)
 	}
 }
 

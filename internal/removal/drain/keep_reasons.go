@@ -14,19 +14,19 @@ import (
 // It applies the Rollout and Stay brakes, and Instruction.SparesJobs.
 func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*corev1.Pod) string {
 	for _, pod := range pods {
-		terms := w.cluster.Of(pod)
-		if isTerminating(pod) || terms.Protection != "" { // the Protection brake handles protected pods
+		podInfo := w.cluster.Of(pod)
+		if isTerminating(pod) || podInfo.Protection != "" { // the Protection brake handles protected pods
 			continue
 		}
 		if instruction.Obeys(removal.Rollout) {
-			if reason := w.unhealthyWorkloadReason(pod, &terms); reason != "" {
+			if reason := w.unhealthyWorkloadReason(pod, &podInfo); reason != "" {
 				return reason
 			}
 		}
-		if !w.stayRulesApply(instruction, &terms) {
+		if !w.stayRulesApply(instruction, &podInfo) {
 			continue
 		}
-		if reason := terms.Stays(w.cluster, w.isIrreplaceableLastReadyPod(pod, &terms)); reason != "" {
+		if reason := podInfo.Stays(w.cluster, w.isIrreplaceableLastReadyPod(pod, &podInfo)); reason != "" {
 			return fmt.Sprintf("pod %s %s", nameOf(pod), reason)
 		}
 	}
@@ -39,14 +39,14 @@ func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*core
 	// A pod may be the last Ready pod only because another drain has just evicted its sibling. So nextBatch handles last Ready pods.
 	const isLastReady = false
 	for _, pod := range pods {
-		terms := w.cluster.Of(pod)
-		if isTerminating(pod) || terms.Protection != "" { // the Protection brake handles protected pods
+		podInfo := w.cluster.Of(pod)
+		if isTerminating(pod) || podInfo.Protection != "" { // the Protection brake handles protected pods
 			continue
 		}
-		if !w.stayRulesApply(instruction, &terms) {
+		if !w.stayRulesApply(instruction, &podInfo) {
 			continue
 		}
-		if reason := terms.Stays(w.cluster, isLastReady); reason != "" {
+		if reason := podInfo.Stays(w.cluster, isLastReady); reason != "" {
 			return fmt.Sprintf("pod %s %s", nameOf(pod), reason)
 		}
 	}
@@ -55,31 +55,31 @@ func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*core
 
 // stayRulesApply reports whether the instruction has to respect eviction.Pod.Stays for a pod. With the Stay brake, that is true for all
 // pods. With SparesJobs, it is true for pods that must run to completion.
-func (w *workloads) stayRulesApply(instruction *Instruction, terms *eviction.Pod) bool {
+func (w *workloads) stayRulesApply(instruction *Instruction, podInfo *eviction.Pod) bool {
 	if instruction.Obeys(removal.Stay) {
 		return true
 	}
-	return instruction.SparesJobs && terms.MustComplete(w.cluster)
+	return instruction.SparesJobs && podInfo.MustComplete(w.cluster)
 }
 
 // isIrreplaceableLastReadyPod reports whether the pod is the last Ready pod of its workload, and no successor can start while it runs.
-func (w *workloads) isIrreplaceableLastReadyPod(pod *corev1.Pod, terms *eviction.Pod) bool {
-	if !w.step.history[terms.Workload].lastEvictionAt.IsZero() {
+func (w *workloads) isIrreplaceableLastReadyPod(pod *corev1.Pod, podInfo *eviction.Pod) bool {
+	if !w.step.history[podInfo.Workload].lastEvictionAt.IsZero() {
 		return false // a drain has recently evicted a sibling, so the workload is expected to recover
 	}
-	if !terms.Serves() || terms.NoSuccessor(w.cluster) == "" {
+	if !podInfo.Serves() || podInfo.NoSuccessor(w.cluster) == "" {
 		return false
 	}
-	return !slices.ContainsFunc(w.siblingsOf(pod, terms), w.isReadyOnHealthyNode)
+	return !slices.ContainsFunc(w.siblingsOf(pod, podInfo), w.isReadyOnHealthyNode)
 }
 
 // unhealthyWorkloadReason returns a reason to keep the pod's node if a drain would wait in vain for the pod's workload. The node's other
 // pods would then move for nothing. It returns "" if the drain may succeed.
-func (w *workloads) unhealthyWorkloadReason(pod *corev1.Pod, terms *eviction.Pod) string {
-	if terms.Serves() && w.hasTooManyBrokenPods(pod, terms.Workload) {
+func (w *workloads) unhealthyWorkloadReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
+	if podInfo.Serves() && w.hasTooManyBrokenPods(pod, podInfo.Workload) {
 		return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
 	}
-	if reason := w.lastingPauseReason(pod, terms); reason != "" {
+	if reason := w.lastingPauseReason(pod, podInfo); reason != "" {
 		return pausedPod{pod: pod, reason: reason}.String()
 	}
 	return ""

@@ -57,8 +57,8 @@ func (b *batchBuilder) noSuccessorReason(pod *corev1.Pod) string {
 	if errors.Is(b.drain.podErrs[pod.UID], ErrNoSurge) {
 		return ErrNoSurge.Error()
 	}
-	terms := eviction.Of(pod)
-	return terms.NoSuccessor(b.workloads.cluster)
+	podInfo := eviction.Of(pod)
+	return podInfo.NoSuccessor(b.workloads.cluster)
 }
 
 // requestSuccessor releases the only pod of a workload, so that its ReplicaSet creates a successor. If the pod has already been released,
@@ -77,8 +77,8 @@ func (b *batchBuilder) requestSuccessor(pod *corev1.Pod) {
 	}
 }
 
-// acceptDowntime is called for a last Ready pod whose successor cannot start first, for the given reason. It gives up the drain if the
-// Stay brake forbids the downtime. It returns true if the drain continues, so that the pod may be evicted.
+// acceptDowntime reports whether the drain may evict a last Ready pod although its workload will be down. If the Stay brake forbids the
+// downtime, it gives up the drain. reason says why no successor can start first.
 func (b *batchBuilder) acceptDowntime(pod *corev1.Pod, reason string) bool {
 	if b.drain.instruction.Obeys(removal.Stay) && !eviction.Of(pod).AllowsDowntime {
 		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor can start first: %s", nameOf(pod), reason)

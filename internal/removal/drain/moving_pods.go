@@ -54,6 +54,21 @@ func (c *placeCheck) movingPodsFor(from *simulatedHost, pod Resident, wait waitO
 
 // newMovingPods finds the slots for a successor, and checks that the scheduler can be steered to these slots.
 func (c *placeCheck) newMovingPods(from *simulatedHost, successor Resident, wait waitOptions) *movingPods {
+	moving, options := c.findSlots(from, successor, wait)
+	obstacle := c.steeringObstacle(moving, options)
+	if obstacle == "" || moving.totalSlots == 0 {
+		return moving
+	}
+	if from.isRemovedToSaveCost() { // a saving must not risk narrowing the workload, so the pod gets no slots
+		return &movingPods{Resident: successor, noSlotReason: "the scheduler may choose one that narrows its spread, and " + obstacle}
+	}
+	// The node has to be replaced, and cannot wait until the narrowing nodes are full. So the pod moves without steering taints.
+	moving.nodesToTaint = nil
+	return moving
+}
+
+// findSlots examines all hosts, and returns the slots for a successor. It also returns the nodes among which the scheduler would choose.
+func (c *placeCheck) findSlots(from *simulatedHost, successor Resident, wait waitOptions) (*movingPods, *podspread.Options) {
 	moving := &movingPods{Resident: successor, slotsByHost: map[*simulatedHost]int64{}}
 	spread := newSpreadCheck(c.sim, from, successor, wait)
 	options := spread.width.Options(successor.Tolerations)
@@ -68,17 +83,7 @@ func (c *placeCheck) newMovingPods(from *simulatedHost, successor Resident, wait
 		}
 	}
 	moving.noSlotReason = summarizeRefusals(refusals)
-
-	obstacle := c.steeringObstacle(moving, &options)
-	if obstacle == "" || moving.totalSlots == 0 {
-		return moving
-	}
-	if from.isRemovedToSaveCost() {
-		return &movingPods{Resident: successor, noSlotReason: "the scheduler may choose one that narrows its spread, and " + obstacle}
-	}
-	// The node has to be replaced, and cannot wait until the narrowing nodes are full. So the pod moves without steering taints.
-	moving.nodesToTaint = nil
-	return moving
+	return moving, &options
 }
 
 // addSchedulableHost examines a host on which the scheduler could put the pods. If the host keeps the workload's width, it adds the host's
@@ -169,14 +174,18 @@ func (m *movingPods) hasSamePlacesAs(pod Resident) bool {
 	if !isSameKind || m.Pending != pod.Pending {
 		return false
 	}
-	dependsOnCurrentHost := pod.Zonal || pod.Group != nil
-	return pod.Pending || !dependsOnCurrentHost
+	if pod.Pending {
+		return true
+	}
+	// The places of a running pod with a volume or a group depend on the pod's current host.
+	return !pod.Zonal && pod.Group == nil
 }
 
 // couldCrowdOut reports whether one more pod of m could leave too few slots for the pods of other.
 func (m *movingPods) couldCrowdOut(other *movingPods) bool {
 	taken := m.slotsTakenFrom(other)
-	return taken > 0 && other.count+other.slotsAtRisk+taken > other.totalSlots
+	spareSlots := other.totalSlots - other.slotsAtRisk - other.count
+	return taken > 0 && taken > spareSlots
 }
 
 // slotsTakenFrom returns how many slots of other can be used up by one pod of m, in the worst case.

@@ -85,8 +85,8 @@ func (p *pass) describePending(pending []*corev1.Pod) (residents []Resident) {
 }
 
 // describe returns the Resident for a pod. Unlike ResidentOf, it includes details from other objects, such as the pod's volumes.
-func (p *pass) describe(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
-	resident := p.step.Describe(pod, in, now)
+func (p *pass) describe(pod *corev1.Pod, fitCluster fit.Cluster, now time.Time) Resident {
+	resident := p.step.Describe(pod, fitCluster, now)
 	resident.addDetails(pod, p.step.workloads.cluster)
 	resident.Unmovable = cmp.Or(resident.Unmovable, p.step.volumeWaitReason(pod))
 	return resident
@@ -210,7 +210,8 @@ func (p *pass) isFree(node *corev1.Node, instruction *Instruction) bool {
 		return false
 	}
 	_, recentlyRefused := s.refusedUntil[node.Name]
-	return !recentlyRefused || !instruction.Obeys(removal.FailedDrain)
+	mustBackOff := recentlyRefused && instruction.Obeys(removal.FailedDrain)
+	return !mustBackOff
 }
 
 // reportMissingNodes reports machines that have no node as kept, unless they are being terminated.
@@ -257,8 +258,7 @@ func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, 
 	}
 	for _, k := range kept {
 		node := p.nodeByMachine[k.Host.Machine]
-		// The autoscaler reacts to the report by removing the node from its instructions, even if a drain has started by then. So do not
-		// choose the node in the meantime.
+		// Do not choose the node again at once. When the autoscaler gets the report, it withdraws the node even if a drain has started.
 		s.refuseFor(node, shortPause)
 		s.report(StateKept, node, instruction, k.Reason)
 	}

@@ -54,24 +54,24 @@ func (w *workloads) pauseReason(dr *nodeDrain, pod *corev1.Pod, workload evictio
 	if status.missingSuccessors <= 0 {
 		return ""
 	}
-	if status.missingSuccessors > w.countUnawaitedEvictions(dr, pod, workload) {
+	if status.missingSuccessors > w.allowedMissingSuccessors(dr, pod, workload) {
 		return reasonSuccessorUnavailable
 	}
 	return ""
 }
 
-// countUnawaitedEvictions counts the workload's evictions whose successors the drain does not wait for before it evicts the pod. There are
-// two kinds:
+// allowedMissingSuccessors returns how many successors may be missing when the drain evicts the pod. The drain does not wait for the
+// successors of these evictions:
 //
 //   - a recent attempt to evict the same pod;
-//   - all evictions since the drain started, once any successor is available.
-func (w *workloads) countUnawaitedEvictions(dr *nodeDrain, pod *corev1.Pod, workload eviction.Workload) (count int) {
+//   - evictions since the drain started, if an available successor shows that the workload replaces its pods.
+func (w *workloads) allowedMissingSuccessors(dr *nodeDrain, pod *corev1.Pod, workload eviction.Workload) (count int) {
 	s := w.step
 	hasAvailableSuccessor := w.replacementStatusOf(workload).availableSuccessors > 0
 	for uid, evictedAt := range s.evictionSeries[workload].evictedAt {
 		isRetry := uid == pod.UID && s.evictions.wasAttempted(pod, s.now)
-		sinceDrainStarted := !evictedAt.Before(dr.startedAt)
-		if isRetry || (hasAvailableSuccessor && sinceDrainStarted) {
+		isExpectedToBeReplaced := hasAvailableSuccessor && !evictedAt.Before(dr.startedAt)
+		if isRetry || isExpectedToBeReplaced {
 			count++
 		}
 	}
@@ -80,22 +80,22 @@ func (w *workloads) countUnawaitedEvictions(dr *nodeDrain, pod *corev1.Pod, work
 
 // lastingPauseReason returns why the evictions of the pod's workload are paused, if that pause is not expected to end. A drain of the pod's
 // node would then wait in vain. It returns "" if there is no such pause.
-func (w *workloads) lastingPauseReason(pod *corev1.Pod, terms *eviction.Pod) string {
-	rollout := w.cluster.RolloutOf(terms.Workload)
+func (w *workloads) lastingPauseReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
+	rollout := w.cluster.RolloutOf(podInfo.Workload)
 	if rollout.Ordered {
-		if predecessor := w.findBrokenPredecessor(pod, terms.Workload, rollout); predecessor != nil {
+		if predecessor := w.findBrokenPredecessor(pod, podInfo.Workload, rollout); predecessor != nil {
 			return reasonOutOfOrder(predecessor)
 		}
 	}
-	if !terms.Serves() {
+	if !podInfo.Serves() {
 		return ""
 	}
-	reason := w.replacementFailureReason(pod, terms.Workload, rollout)
+	reason := w.replacementFailureReason(pod, podInfo.Workload, rollout)
 	if reason == "" {
 		return ""
 	}
 	timeout := w.startupTimeout(pod) + rollout.MinReady
-	if w.hasPodStartingElsewhere(terms.Workload, pod.Spec.NodeName, timeout) {
+	if w.hasPodStartingElsewhere(podInfo.Workload, pod.Spec.NodeName, timeout) {
 		return "" // the workload may still recover
 	}
 	return reason
@@ -138,12 +138,12 @@ func (w *workloads) replacementFailureReason(pod *corev1.Pod, workload eviction.
 //
 // An ordered StatefulSet creates a pod only while all pods with lower ordinals are available. So two of its pods must not leave together:
 // the second pod would depend on the successor of the first.
-func (w *workloads) orderedSetPauseReason(pod *corev1.Pod, terms *eviction.Pod, selected map[types.UID]bool) string {
-	rollout := w.cluster.RolloutOf(terms.Workload)
+func (w *workloads) orderedSetPauseReason(pod *corev1.Pod, podInfo *eviction.Pod, selected map[types.UID]bool) string {
+	rollout := w.cluster.RolloutOf(podInfo.Workload)
 	if !rollout.Ordered {
 		return ""
 	}
-	for _, sibling := range w.siblingsOf(pod, terms) {
+	for _, sibling := range w.siblingsOf(pod, podInfo) {
 		isBeingEvicted := selected[sibling.UID] || w.step.evictions.isEvicted(sibling, w.step.now)
 		isShuttingDown := isTerminating(sibling) && !w.isBroken(sibling)
 		if isBeingEvicted || isShuttingDown {

@@ -81,8 +81,8 @@ func (s *step) evictBatch(dr *nodeDrain, batch evictionBatch) {
 
 // mustWaitForRetry reports whether the drain has to wait before it acts on the batch.
 //
-// The pause after an eviction applies only if that eviction has failed, or if the batch may repeat an earlier request. So a pod whose
-// successor has just become Ready is evicted at once.
+// After a failed eviction, the drain always waits. After a successful eviction, it waits only if the batch may repeat a request. So a pod
+// whose successor has just become Ready is evicted at once.
 func (s *step) mustWaitForRetry(dr *nodeDrain, batch evictionBatch) bool {
 	repeatsEviction := slices.ContainsFunc(batch.toEvict, func(pod *corev1.Pod) bool { return s.evictions.wasAttempted(pod, s.now) })
 	mayRepeatRequest := repeatsEviction || len(batch.toRelease) > 0

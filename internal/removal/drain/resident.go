@@ -44,8 +44,8 @@ type Resident struct {
 type describeFunc = func(*corev1.Pod, fit.Cluster, time.Time) Resident
 
 // ResidentOf describes a pod for Choose.
-func ResidentOf(pod *corev1.Pod, in fit.Cluster, now time.Time) Resident {
-	fitPod := in.Pod(pod)
+func ResidentOf(pod *corev1.Pod, fitCluster fit.Cluster, now time.Time) Resident {
+	fitPod := fitCluster.Pod(pod)
 	workload := eviction.WorkloadOf(pod)
 	return Resident{
 		Pod:         fitPod,
@@ -91,8 +91,8 @@ func (r *Resident) addResizedRequests(pod *corev1.Pod, cluster eviction.Cluster)
 // addVolumeRequirements sets profileWithVolumes and updates ProfileID. It does nothing if any volume of the pod is unknown.
 func (r *Resident) addVolumeRequirements(pod *corev1.Pod, cluster eviction.Cluster) {
 	var boundVolumes []capacity.Volume
-	terms := eviction.Of(pod)
-	for _, claim := range terms.Claims() {
+	podInfo := eviction.Of(pod)
+	for _, claim := range podInfo.Claims() {
 		volume := cluster.Volume(volumeNameOf(cluster, pod.Namespace, claim))
 		if volume == nil {
 			return

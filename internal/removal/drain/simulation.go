@@ -150,6 +150,16 @@ func (s *simulation) tryDrain(host *Host) (reason string) {
 	}
 	wasClosed := from.closedInSimulation
 	from.closedInSimulation = true
+	if reason := s.moveAllPods(from, host.obeys(removal.Room)); reason != "" {
+		from.closedInSimulation = wasClosed
+		return reason
+	}
+	return ""
+}
+
+// moveAllPods moves the pods of a host to other hosts. If mustFit is true and a pod fits nowhere, it undoes all moves and returns the reason.
+// If mustFit is false, it drops such a pod from the simulation.
+func (s *simulation) moveAllPods(from *simulatedHost, mustFit bool) (reason string) {
 	var moves []simulatedMove
 	for _, pod := range largestFirst(from.pods) {
 		from.node.Release(&pod.Pod, 1)
@@ -159,19 +169,22 @@ func (s *simulation) tryDrain(host *Host) (reason string) {
 			moves = append(moves, simulatedMove{pod: pod, to: to})
 			continue
 		}
-		if !host.obeys(removal.Room) {
-			continue // without the Room brake, the pod is evicted even if it has no place
+		if mustFit {
+			from.node.Take(&pod.Pod, 1)
+			s.undoMoves(from, moves)
+			return unplacedPodReason(pod, refusals)
 		}
-		from.node.Take(&pod.Pod, 1)
-		s.undoMoves(from, moves)
-		from.closedInSimulation = wasClosed
-		if pod.Pending {
-			return neededByPendingPodReason(pod)
-		}
-		return fmt.Sprintf("pod %s fits on no other node: %s", pod.Name, refusals)
 	}
 	from.pods = nil
 	return ""
+}
+
+// unplacedPodReason returns the reason to keep a node because one of its pods fits on no other node.
+func unplacedPodReason(pod Resident, refusalSummary string) string {
+	if pod.Pending {
+		return neededByPendingPodReason(pod)
+	}
+	return fmt.Sprintf("pod %s fits on no other node: %s", pod.Name, refusalSummary)
 }
 
 // simulatedMove records that the simulation has moved a pod to another host.

@@ -70,7 +70,7 @@ func (c *spreadCheck) ignoresHost(constraint capacity.Spread, host *simulatedHos
 	return c.mayWaitForOtherNode(host)
 }
 
-// mayWaitForOwnNode reports whether the check may assume that the pod's own node has been deleted.
+// mayWaitForOwnNode reports whether the pod's move may wait until its own node is deleted. The spread then does not count that node.
 func (c *spreadCheck) mayWaitForOwnNode() bool {
 	if !c.from.hasRolloutBrake() {
 		return true
@@ -85,7 +85,7 @@ func (c *spreadCheck) mayWaitForOwnNode() bool {
 	return c.wait.forOwnNode && isLastPodOnNode && isExchangedForCheaperNode
 }
 
-// mayWaitForOtherNode reports whether the check may assume that another host that is being drained has been deleted.
+// mayWaitForOtherNode reports whether the pod's move may wait until another drained node is deleted. The spread then does not count that node.
 func (c *spreadCheck) mayWaitForOtherNode(host *simulatedHost) bool {
 	if !c.wait.forOtherNodes {
 		return false

@@ -1,7 +1,6 @@
 package drain
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -63,21 +62,30 @@ func (st *steerer) tryStart(s *step, request *steering) bool {
 	podName := nameOf(request.pod)
 	_, wasActive := st.active[podName]
 	delete(st.active, podName)
-	if waiting := st.longestWaiting; waiting != nil {
-		isSamePod := nameOf(waiting.pod) == podName
-		isStale := s.now.Sub(waiting.startedAt) > podCreationTimeout
-		if isSamePod || isStale {
-			st.longestWaiting = nil
-		}
-	}
+	st.clearOutdatedWaiter(podName, s.now)
+
 	conflictsWithActive := !canRunTogether(append(st.activeSteerings(), request)...)
-	delaysWaiting := st.longestWaiting != nil && !canRunTogether(request, st.longestWaiting)
-	if conflictsWithActive || (delaysWaiting && !wasActive) {
-		st.longestWaiting = cmp.Or(st.longestWaiting, request)
+	conflictsWithWaiter := st.longestWaiting != nil && !canRunTogether(request, st.longestWaiting)
+	jumpsQueue := conflictsWithWaiter && !wasActive
+	if conflictsWithActive || jumpsQueue {
+		if st.longestWaiting == nil {
+			st.longestWaiting = request
+		}
 		return false
 	}
 	st.active[podName] = request
 	return true
+}
+
+// clearOutdatedWaiter clears longestWaiting if the same pod is making a new request, or if its request is too old.
+func (st *steerer) clearOutdatedWaiter(requestingPod string, now time.Time) {
+	waiter := st.longestWaiting
+	if waiter == nil {
+		return
+	}
+	if nameOf(waiter.pod) == requestingPod || now.Sub(waiter.startedAt) > podCreationTimeout {
+		st.longestWaiting = nil
+	}
 }
 
 func (st *steerer) activeSteerings() []*steering { return slices.Collect(maps.Values(st.active)) }

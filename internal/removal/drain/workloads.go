@@ -40,9 +40,9 @@ func (w *workloads) podsOf(workload eviction.Workload) []*corev1.Pod {
 
 // siblingsOf returns the other pods of the pod's workload, including terminating pods. It leaves out pods that can run only on the same node
 // as the pod, because they share a volume with it.
-func (w *workloads) siblingsOf(pod *corev1.Pod, terms *eviction.Pod) []*corev1.Pod {
-	return filter(w.podsOf(terms.Workload), func(other *corev1.Pod) bool {
-		return other.UID != pod.UID && !terms.TiedTo(other, w.cluster)
+func (w *workloads) siblingsOf(pod *corev1.Pod, podInfo *eviction.Pod) []*corev1.Pod {
+	return filter(w.podsOf(podInfo.Workload), func(other *corev1.Pod) bool {
+		return other.UID != pod.UID && !podInfo.TiedTo(other, w.cluster)
 	})
 }
 
