@@ -58,7 +58,7 @@ func (s *Suppressor) SetNode(upcoming *fleetv1alpha1.UpcomingNode) {
 	known := s.indexOfNode(upcoming.Name) >= 0
 	s.mu.Unlock()
 	if known {
-		return // The spec of an UpcomingNode never changes, so there is nothing to update.
+		return // The Suppressor keeps the labels, taints and resources that it saw first.
 	}
 	// Daemons may block, so the node is built without the lock.
 	cluster := fit.Cluster{Daemons: s.Daemons()}

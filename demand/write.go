@@ -160,7 +160,8 @@ func (w *Writer) handleQuotaExceeded(ctx context.Context, pod *corev1.Pod, quota
 }
 
 // isWaitingForQuota reports whether the pod has exceeded the quota before, and the quota of its namespace was still full within the last
-// BackoffMax. Such a pod is not retried. This saves many writes if a namespace has thousands of pods above its quota.
+// BackoffMax. The Writer skips the write for such a pod, and queues the pod again. This saves many writes if a namespace has thousands
+// of pods above its quota.
 func (w *Writer) isWaitingForQuota(pod *corev1.Pod) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -26,8 +26,7 @@ func (t *planTracker) expirePlans(now time.Time) {
 }
 
 // extendPlan keeps a plan alive while its pods still have to be evicted from other nodes. It restarts the reservation time if the number
-// of open places has changed, or if no pending pod could fill an open place. So the plan only expires if a pod is pending and is not
-// scheduled to this machine.
+// of open places has changed, or if no pending pod could fill an open place. It extends a plan by at most maxExtension.
 func (t *planTracker) extendPlan(m *machine, now time.Time) {
 	if m.expiresAt.IsZero() {
 		t.recordPendingPods(m) // the Node is not ready yet
