@@ -7,11 +7,11 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// Batch is the input for one call of the planner: some clusters, and the stock that they share.
+// Batch is the input for one call of the planner: a list of clusters, and the offerings whose stock they share.
 type Batch struct {
 	Offerings []capacity.Offering
 	Clusters  []*plan.Cluster
-	// ownOfferings is true if the batch has at most one cluster, and Offerings are only for that cluster.
+	// ownOfferings is true if each cluster has its own offerings (see Control.SeparateOfferings). The batch then has at most one cluster.
 	ownOfferings bool
 }
 
@@ -24,11 +24,12 @@ func IsLarge(c *plan.Cluster) bool { return max(len(c.Needs), len(c.Machines)) >
 // MaxDue is the maximum number of clusters in one call of Begin or Finish. It is small because the engine is locked during these calls.
 const MaxDue = 16
 
-// replanPeriod is the longest time between two plans for a cluster. Even without an input, cheaper machines may have become free.
+// replanPeriod is the longest time between two plans for a cluster. A cluster is planned even if nothing has changed in it, because cheaper
+// machines may have become available.
 const replanPeriod = 10 * time.Minute
 
-// Batches calls begin until it reports that no more clusters are due, and merges the results into one batch. A cluster that is large,
-// or has its own offerings, gets a separate batch.
+// Batches calls begin until no more clusters are due, and groups the clusters into batches. A cluster gets a separate batch if it is large or
+// has its own offerings. All other clusters are merged into the last batch.
 func Batches(begin func() (Batch, bool)) (batches []Batch) {
 	merged := Batch{}
 	for more := true; more; {

@@ -7,17 +7,18 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// claims tracks the machines that other clusters give up for one cluster, which is called the claimant.
+// claims tracks the machines that one cluster preempts from other clusters. A plan claims such machines if the stock has run out. The other
+// clusters then drain and terminate them, which frees the stock.
 type claims struct {
-	// claimant is the ID of the cluster that gets the machines.
+	// claimant is the ID of the cluster that gets the freed stock.
 	claimant string
-	// local lists the drain instructions that clusters of this replica have got on behalf of the claimant.
+	// local lists the drain instructions that were sent to clusters of this replica to free machines for the claimant.
 	local []reclaimRef
-	// remote lists the machines that the claimant asks for from clusters of other replicas.
+	// remote counts the machines that clusters of other replicas are asked to free for the claimant.
 	remote []plan.Occupied
 }
 
-// reclaimRef identifies an instruction by the ID of its cluster and its own ID.
+// reclaimRef identifies a drain instruction by the ID of the cluster that drains, and the ID of the instruction.
 type reclaimRef struct{ cluster, reclaim string }
 
 // isDraining reports whether a machine is being drained for the claimant.

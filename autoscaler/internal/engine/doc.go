@@ -14,7 +14,7 @@
 //   - removals.go: the kinds of removals
 //   - budget.go: the size and the schedule of a disruption budget
 //   - occupied.go: lists that count machines by pool and priority
-//   - claims.go: the machines that other clusters give up for a cluster
+//   - claims.go: the machines that a cluster preempts from other clusters
 //   - share.go: what replicas tell each other about their clusters
 //
 // The parts of a cluster that keep track of its demand:
@@ -22,7 +22,7 @@
 //   - verdicts.go: whether the pods of each need get nodes, and why not
 //   - trend.go: whether the demand grows or falls
 //   - horizon.go: how long a saving would last
-//   - gang_backoff.go: the pause after a gang's claims have failed
+//   - gang_backoff.go: the pause after a preemption for a gang has failed
 //   - upgrade.go: needs whose ID changes when the manager is upgraded
 //
 // The parts of a cluster that launch machines:

@@ -9,26 +9,30 @@ import (
 	"github.com/drover-sh/drover/internal/base/backoff"
 )
 
-// gangClaimBackoff stops a cluster from claiming machines for a while after it had to give up its claims for gangs. That usually happens
-// because the other cluster could not drain enough machines. Without this pause, a gang would launch some of its machines each time
-// the other cluster may try the refused drains again.
+// gangClaimBackoff pauses a cluster's preemptions after an attempt to preempt machines for a gang has failed. Such an attempt usually fails
+// because the other cluster refuses to drain some of the machines.
+//
+// Without the pause, the attempt would be repeated whenever the other cluster may retry the drains. Each time, the gang would launch some of
+// its machines in vain.
 type gangClaimBackoff struct {
 	*scope.Scope
-	// hadClaims is true if the last plan had claims.
+	// hadClaims is true if the last plan asked to preempt machines of other clusters.
 	hadClaims bool
-	// failures counts how often in a row the claims for shortNeeds were given up.
+	// failures counts the consecutive failed attempts to preempt machines for shortNeeds.
 	failures int
-	// shortNeeds lists the IDs of the needs that were short in the last plan.
+	// shortNeeds lists the IDs of the needs that lacked machines in the last plan.
 	shortNeeds []string
-	// retryAt is when the cluster may claim machines again.
+	// retryAt is when the cluster may preempt machines again.
 	retryAt time.Time
 }
 
 // maxClaimFailures limits how often the pause is doubled. A pause of one minute grows to at most 32 minutes.
 const maxClaimFailures = 5
 
-// update starts a pause if a plan has given up the claims for gangs. It ends the pause if different needs are short, or if the
-// cluster wants machines for other pods than gangs.
+// update starts or ends the pause after a plan. An attempt has failed if the same gangs still wait for machines, but the plan no longer asks
+// to preempt any. The pause is doubled with each failure.
+//
+// The pause ends early if the set of needs that lack machines changes, or if it is no longer only gangs that wait.
 func (b *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
 	var shortNeeds []string
 	for _, v := range p.Verdicts {
@@ -42,7 +46,7 @@ func (b *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
 	switch {
 	case !onlyGangsWait || !slices.Equal(shortNeeds, b.shortNeeds):
 		if now.Before(b.retryAt) {
-			b.Wake(now)
+			b.Wake(now) // the pause ends early, so plan again with preemption
 		}
 		b.failures = 0
 		b.retryAt = time.Time{}
@@ -54,5 +58,5 @@ func (b *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
 	b.shortNeeds = shortNeeds
 }
 
-// isPaused reports whether the cluster has to wait before it claims machines.
+// isPaused reports whether the cluster has to wait before it preempts machines. If so, it also schedules a plan for the end of the pause.
 func (b *gangClaimBackoff) isPaused(now time.Time) bool { return b.RequeueIfBefore(now, b.retryAt) }

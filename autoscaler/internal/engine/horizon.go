@@ -15,29 +15,30 @@ import (
 const (
 	// longestSaving is the longest time that a saving is expected to last.
 	longestSaving = scaledown.LongestSaving
-	// maxFallHorizon is the longest time that a saving is expected to last because the demand falls. It is limited because the same pods
-	// may have to move again before the fall ends.
+	// maxFallHorizon limits how long a saving is expected to last because of falling demand. There is a limit because the same pods may have
+	// to move again while the demand keeps falling.
 	maxFallHorizon = 80 * time.Minute
 	// steadyTolerance is the fraction of its pods that a machine may gain or lose and still count as unchanged.
 	steadyTolerance = 0.25
-	// unstableDemandDivisor shortens the expected time of a saving that needs new machines, if the demand of the machine's needs has returned
-	// before. The new machines would suit only the present pods. The factor does not apply to a machine that has lost half of its pods.
+	// unstableDemandDivisor shortens the expected duration of a saving on a machine whose needs shrink and grow again. See updateSteadyTime.
 	unstableDemandDivisor = 10
-	// movedPodsStayTime is how long pods stay on a machine after a consolidation has moved them there. See keepsHasExpired.
+	// movedPodsStayTime is how long pods stay on a machine after a consolidation has moved them there. See mayMoveAgain.
 	movedPodsStayTime = time.Hour
 	// historyRetention is how long the history of a need without pods is kept.
 	historyRetention = time.Hour
 )
 
-// savingHorizon estimates how long a saving would last. It assumes that the saving lasts as long as its cause has lasted so far, and
-// uses the longest of three times:
+// savingHorizon estimates how long the saving from removing a machine would last. The planner evicts pods only if the money saved in that time
+// is more than the price of the evictions.
 //
-//   - how long the machine has been unchanged,
-//   - how long ago demand last returned after a fall,
+// The estimate assumes that the current situation will last as long again as it has lasted so far. It is the longest of three times:
+//
+//   - how long the machine has had about the same number of pods,
+//   - how long ago the demand last grew again after a fall,
 //   - how long the demand has been falling.
 //
-// With this estimate, a machine never wastes much more money than the eviction of its pods would have cost. The state is not stored,
-// so a restart counts as a return of the demand.
+// With this estimate, waiting never wastes much more money than the evictions would have cost. The state is kept only in memory, so a restart
+// counts as if the demand had just grown again.
 type savingHorizon struct {
 	demand *rollups.Demand
 	trend  trend
@@ -48,7 +49,7 @@ type savingHorizon struct {
 	// totalPods is the number of pods in all needs.
 	totalPods int64
 	needs     map[string]needHistory
-	// returnedNeeds is the set of needs that have grown after a fall, within the last longestSaving.
+	// returnedNeeds is the set of needs that have recently grown again after a fall. Recently means within longestSaving.
 	returnedNeeds map[string]bool
 	prunedAt      time.Time
 }
@@ -64,9 +65,11 @@ type needHistory struct {
 	returnedAt time.Time
 }
 
-// update records how the demand has changed since the last plan.
+// update compares the current needs with their histories, and records each need that has grown, shrunk or disappeared. It is called once
+// before each plan.
 func (h *savingHorizon) update(now time.Time) {
 	h.trend.advance(now, h.totalPods)
+	// A need that has disappeared has shrunk to 0 pods.
 	for id, history := range h.needs {
 		if history.pods > 0 && h.demand.Needs[id] == nil {
 			h.needs[id] = h.recordPodCount(now, id, 0)
@@ -92,7 +95,8 @@ func (h *savingHorizon) update(now time.Time) {
 	}
 }
 
-// prune removes the old histories of needs without pods. It runs at most once per historyRetention.
+// prune deletes the history of each need that has no pods and fell below its peak more than historyRetention ago. It runs at most once per
+// historyRetention.
 func (h *savingHorizon) prune(now time.Time) {
 	if now.Sub(h.prunedAt) <= historyRetention {
 		return
@@ -103,7 +107,8 @@ func (h *savingHorizon) prune(now time.Time) {
 	})
 }
 
-// recordPodCount records that a need has a new number of pods, and returns the need's updated history.
+// recordPodCount records that a need has a new number of pods. It updates the trend, and notes whether the need has grown again after a fall.
+// It returns the need's new history, which the caller has to store.
 func (h *savingHorizon) recordPodCount(now time.Time, need string, pods int32) needHistory {
 	history := h.needs[need]
 	if history.startup.finished {
@@ -125,38 +130,45 @@ func (h *savingHorizon) recordPodCount(now time.Time, need string, pods int32) n
 	return history
 }
 
-// recordMovedPods remembers how many pods the cluster had when a consolidation moved pods to the machine.
+// holdsMovedPods reports whether an allotment has pods that a consolidation has moved to the machine, or is about to move there.
+// The planner does not move such pods again.
+func holdsMovedPods(a plan.Allotment) bool { return a.Keeps > 0 }
+
+// recordMovedPods remembers how many pods the whole cluster had when a consolidation moved pods to the machine. mayMoveAgain compares that
+// number with the current one to detect a change of the demand.
 func (h *savingHorizon) recordMovedPods(m *machine.Machine) {
-	if m.Allotment.Keeps == 0 {
+	if !holdsMovedPods(m.Allotment) {
 		m.Steady.ClusterPodsAtMove = 0
 	} else if m.Steady.ClusterPodsAtMove == 0 {
 		m.Steady.ClusterPodsAtMove = h.totalPods
 	}
 }
 
-// describe sets Retiring and SavingLasts in the planner's input for an Active machine. It clears Allotment.Keeps once the machine's pods
-// may be moved again.
+// describe sets Retiring and SavingLasts in the planner's input for an Active machine. If a consolidation has moved pods to the machine, it
+// also tracks how long they have been there, and tells the planner when they may move again.
 func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
 	in.Retiring = m.Retiring
 	podsFitElsewhere := in.Retiring != nil && in.Retiring.Fits
 	steadyTime := h.updateSteadyTime(now, m, podsFitElsewhere)
-	in.SavingLasts = min(max(steadyTime, h.fallHorizon(), now.Sub(h.returnedAt)), longestSaving)
+	sinceDemandReturned := now.Sub(h.returnedAt)
+	in.SavingLasts = min(max(steadyTime, h.fallHorizon(), sinceDemandReturned), longestSaving)
 	switch {
-	case m.Allotment.Keeps == 0:
+	case !holdsMovedPods(m.Allotment):
 		m.Steady.MovedPodsSince = time.Time{}
 	case m.Steady.MovedPodsSince.IsZero():
 		m.Steady.MovedPodsSince = now
 	case h.mayMoveAgain(now, &m.Steady, podsFitElsewhere):
-		in.Allotment.Keeps = 0
+		in.Allotment.Keeps = 0 // allows the planner to move the pods
 	}
 }
 
 // mayMoveAgain reports whether pods that a consolidation has moved to a machine may be moved again.
 //
-// They may move after keepsDuration if the demand has changed. At constant demand, they may move after twice that time, and only if
-// the scheduler has left the machine so empty that they fit on other machines.
+// If the demand has changed since the move, the pods have to stay for movedPodsStayTime. If it has not changed, they have to stay twice as
+// long, and they must also fit on the other existing machines.
 func (h *savingHorizon) mayMoveAgain(now time.Time, steady *machine.Steadiness, podsFitElsewhere bool) bool {
-	// The drains of the consolidation change the demand for a moment. So a change during drainTime counts only if it has lasted.
+	// The evictions of the consolidation itself change the demand for a moment. So a change within drainTime after the move counts only if the
+	// cluster still has a different number of pods.
 	const drainTime = movedPodsStayTime / 4
 	demandChanged := h.changedAt.Sub(steady.MovedPodsSince) > drainTime || h.totalPods != steady.ClusterPodsAtMove
 	age := now.Sub(steady.MovedPodsSince)
@@ -166,8 +178,10 @@ func (h *savingHorizon) mayMoveAgain(now time.Time, steady *machine.Steadiness, 
 	return podsFitElsewhere && age >= 2*movedPodsStayTime
 }
 
-// fallHorizon returns how long a saving is expected to last because the demand is falling. The limit is lower for a scheduler that
-// ignores plans: kube-scheduler sends evicted pods to the emptiest nodes, and those nodes are drained next.
+// fallHorizon returns how long a saving is expected to last because the demand is falling.
+//
+// The limit is halved if the cluster's scheduler ignores plans. kube-scheduler sends evicted pods to the emptiest nodes. These nodes are
+// drained next, so the same pods would be evicted again.
 func (h *savingHorizon) fallHorizon() time.Duration {
 	if h.demand.IgnoresPlans {
 		return min(h.trend.fallDuration, maxFallHorizon/2)
@@ -175,8 +189,8 @@ func (h *savingHorizon) fallHorizon() time.Duration {
 	return min(h.trend.fallDuration, maxFallHorizon)
 }
 
-// updateSteadyTime records whether a machine has changed. It returns how long a saving is expected to last because the machine has
-// been unchanged.
+// updateSteadyTime returns how long a machine has been unchanged, which is one estimate of how long a saving would last. The time restarts if
+// the number of the machine's pods changes by more than steadyTolerance, or if its pods begin to fit on other machines.
 func (h *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, podsFitElsewhere bool) time.Duration {
 	steady := &m.Steady
 	pods := m.PlannedPods()
@@ -188,8 +202,11 @@ func (h *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, pods
 	}
 	steady.Retiring = podsFitElsewhere
 	steady.Most = max(steady.Most, pods)
+	// If the pods do not fit elsewhere, a saving needs new machines, which are sized for the current pods. They will not fit for long
+	// if these needs tend to shrink and grow again. That matters less if the machine has already lost half of its pods.
+	needsNewMachines := !podsFitElsewhere
 	hasMostOfItsPods := pods > steady.Most/2
-	if !podsFitElsewhere && hasMostOfItsPods && maputil.Overlap(m.Allotment.Pods, h.returnedNeeds) {
+	if needsNewMachines && hasMostOfItsPods && maputil.Overlap(m.Allotment.Pods, h.returnedNeeds) {
 		return now.Sub(steady.Since) / unstableDemandDivisor
 	}
 	return now.Sub(steady.Since)

@@ -8,6 +8,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
+// A plan.Occupied is a number of machines with one pool and one priority. The functions in this file call it a row.
+
 func poolOfRow(row plan.Occupied) inventory.Pool {
 	return inventory.Pool{Offering: row.Offering, Domain: row.Domain}
 }
@@ -16,12 +18,12 @@ func poolOfWant(w plan.Want) inventory.Pool {
 	return inventory.Pool{Offering: w.Offering, Domain: w.Domain}
 }
 
-// occupiedKey returns a row without a number of machines. Such rows are the keys of maps that count machines by pool and priority.
+// occupiedKey returns the key for a map that counts machines by pool and priority. The key is a row whose field Machines is 0.
 func occupiedKey(pool inventory.Pool, priority int32) plan.Occupied {
 	return plan.Occupied{Offering: pool.Offering, Domain: pool.Domain, Priority: priority}
 }
 
-// machinesIn returns the total number of machines that the rows have in a pool.
+// machinesIn adds up the machines of all rows that belong to the pool.
 func machinesIn(rows []plan.Occupied, pool inventory.Pool) (total int32) {
 	for _, row := range rows {
 		if poolOfRow(row) == pool {
@@ -42,7 +44,7 @@ func renamePools(rows []plan.Occupied, rename func(inventory.Pool) inventory.Poo
 	return renamed
 }
 
-// occupiedRows converts a map that counts machines to sorted rows. It leaves out rows without machines.
+// occupiedRows converts a map from occupiedKey to a number of machines into a sorted list of rows. It leaves out rows without machines.
 func occupiedRows(counts map[plan.Occupied]int32) (rows []plan.Occupied) {
 	for row, count := range counts {
 		row.Machines = count

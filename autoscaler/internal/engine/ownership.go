@@ -12,17 +12,18 @@ import (
 type Saved struct {
 	RollUps []*rollups.RollUp
 	Records []*checkpoint.Record
-	// Corrupt maps the ID of each cluster with an unreadable object to the error.
+	// Corrupt maps the ID of each cluster whose stored state is unreadable to the error.
 	Corrupt map[string]error
-	// Own reports whether a cluster was loaded. If it is nil, all clusters were loaded.
+	// Own reports whether the store was read for a cluster. A replica reads only the clusters that it owns. If Own is nil, the store was read
+	// for all clusters.
 	Own func(cluster string) bool
 }
 
-// Restore loads the state that an earlier process has stored. Calls that the provider had not accepted are still in the queue. A stored time in
-// the future comes from a wrong clock, and is replaced by now so that it delays no deadline.
+// Restore loads the state that an earlier process has stored. Provider calls that the earlier process had not finished are still in the call
+// queue. A stored time in the future comes from a wrong clock. It is replaced by now, so that it delays no deadline.
 //
-// A cluster with unreadable state is held, because continuing without its state could launch all its machines again. Call Restore again after its
-// objects are repaired or removed. Such a call does not change the clusters that are not held.
+// A cluster with unreadable state is halted, because continuing without its state could launch all its machines again. Call Restore again
+// after its stored objects are repaired or removed. Such a call does not change the clusters that are already running.
 func (e *Engine) Restore(now time.Time, saved Saved) {
 	skip := e.prepareRestore(now, saved)
 	for _, c := range e.clusters {
@@ -47,8 +48,9 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 	}
 }
 
-// prepareRestore releases the halted clusters that were loaded, and halts the clusters whose state is corrupt. It returns the set of
-// clusters that Restore must not change.
+// prepareRestore decides which clusters Restore loads. It resumes each halted cluster whose state was read again, and halts each cluster whose
+// state is corrupt. It returns the set of clusters that Restore must skip: the clusters that were already running, and the clusters that are
+// still halted.
 func (e *Engine) prepareRestore(now time.Time, saved Saved) (skip map[string]bool) {
 	wasLoaded := func(id string) bool { return saved.Own == nil || saved.Own(id) }
 	skip = map[string]bool{}
@@ -72,7 +74,8 @@ func (e *Engine) prepareRestore(now time.Time, saved Saved) (skip map[string]boo
 // ErrNotOwned is returned for a cluster that this replica does not own, or has not loaded yet. The caller should retry.
 var ErrNotOwned = errors.New("the cluster is moving between replicas of the autoscaler")
 
-// Forget stops starting new work for a cluster. It removes the cluster's state and returns true once all work in progress has ended.
+// Forget removes a cluster that moves to another replica. It halts the cluster at once. If a plan or a Work is still in progress, it returns
+// false, and the caller has to call it again later. Otherwise it deletes the cluster's state from memory, and returns true.
 func (e *Engine) Forget(now time.Time, id string) bool {
 	c := e.clusters[id]
 	if c == nil {

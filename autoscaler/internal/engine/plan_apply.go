@@ -9,7 +9,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// applyPlan carries out the plan that was made for the input from buildPlanInput. In a dry run, it only reports the result.
+// applyPlan carries out a plan for one cluster: it stores the allotments and verdicts, launches machines, and starts or cancels removals. in
+// is the input that the plan was made for. In a dry run, it only publishes the verdicts.
 func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	c.memory = p.Memory
 	c.consolidation.recordPlan(now, in, p)
@@ -30,8 +31,8 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *pl
 		markPartial(c.demand, c.machines, p.Verdicts)
 		c.flapping.Remember(now, p.Verdicts)
 		if !c.brakes.stops(surplusRemoval) {
-			cancelled := c.launcher.cancelLaunches(now, p.Cancel)
-			needsSurvey = needsSurvey || !cancelled
+			lacksSurvey := !c.launcher.cancelLaunches(now, p.Cancel)
+			needsSurvey = needsSurvey || lacksSurvey
 		}
 		c.reclaims.withdrawNeeded(now, in, p.Allotments)
 	}
@@ -39,7 +40,8 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *pl
 	c.applyRemovals(now, p)
 }
 
-// needsSurvey reports whether the next roll-ups have to say which pods run on each machine.
+// needsSurvey reports whether the next roll-ups have to include a survey, which says which pods run on each machine. That is the case if the
+// planner or any part of the cluster asks for one.
 func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) bool {
 	_, providerDrains := c.unmanagedPods.LastDrain()
 	isUnschedulable := func(m plan.Machine) bool { return m.Unschedulable }
@@ -56,7 +58,8 @@ func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) boo
 		slices.ContainsFunc(c.machines.Sorted(), isUnproven)
 }
 
-// applyRemovals carries out the part of a plan that removes machines. If removals are disabled, it cancels all of them instead.
+// applyRemovals carries out the part of a plan that removes machines, starts the drains for replacements, and terminates drained machines. If
+// removals are disabled, it cancels all removals instead.
 func (c *cluster) applyRemovals(now time.Time, p *plan.Plan) {
 	if why := c.brakes.disabledReason(); why != "" {
 		c.reclaims.withdrawAll(now, why)
@@ -68,13 +71,13 @@ func (c *cluster) applyRemovals(now time.Time, p *plan.Plan) {
 	if !c.brakes.stops(surplusRemoval) {
 		c.surplus.reclaim(now, p)
 	} else if c.demand.Reported {
-		// During a hold, the delays of surplus machines keep running, and drains in progress continue.
+		// No new removals may start. But keep counting how long machines have been surplus, and let drains in progress continue.
 		c.surplus.trackDelays(now, p.Withheld)
 	}
 	c.reclaims.update(now)
 	c.replacer.requestDrains(now)
 	c.terminateDrained(now)
-	c.reclaims.update(now)
+	c.reclaims.update(now) // again, because the two steps above may have added or finished instructions
 }
 
 // terminateDrained terminates the machines whose drain has finished, unless a brake stops their removal.
@@ -88,14 +91,16 @@ func (c *cluster) terminateDrained(now time.Time) {
 			continue
 		}
 		c.machines.Terminate(now, m, "drained")
-		if !c.setbacks.Tried(m) {
+		// If the scheduler has rejected the machine's pool, the removal does not show that the demand has fallen.
+		schedulerRejectedPool := c.setbacks.Tried(m)
+		if !schedulerRejectedPool {
 			c.flapping.Removed(now, m)
 		}
 	}
 }
 
-// launchAffordable makes only the launches of a plan for which there is still stock. It skips the rest of the plan, which may depend on
-// the launches that are no longer possible.
+// launchAffordable is called instead of applyPlan if the stock has become too small for a plan. It makes the launches for which there is still
+// stock. It skips the rest of the plan, which may depend on the other launches.
 func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	if c.Policy.DryRun {
 		return
@@ -103,7 +108,8 @@ func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering,
 	reduced := *p
 	reduced.Launches = affordableLaunches(p.Launches, in.Needs, c.Stock.Source, c.reservations.launchableFrom)
 	c.launcher.launch(now, offerings, c.expectedSizes, &reduced)
-	// A reduced plan can mark launches as unchecked, but only a whole plan can confirm them.
+	// If the roll-up is stale, mark the pending launches as unchecked, so that they wait for a plan with a fresh roll-up. Unlike applyPlan,
+	// never mark them as needed here, because only a whole plan can confirm that.
 	if !c.demandIsCurrent {
 		c.machines.RecheckLaunches(false)
 	}

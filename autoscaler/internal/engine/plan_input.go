@@ -12,13 +12,18 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
-// delayForHandover reports whether the cluster's plan has to wait, for the provider's list or for a survey. If so, it sets a timer
-// for the time at which the cluster is planned anyway.
+// delayForHandover returns true if the cluster must not be planned yet. In that case it sets a timer for the end of the delay, and asks the
+// cluster for a survey if one is needed.
+//
+// Plans are delayed while machines move between Drover and another autoscaler, until the provider's machine list and the roll-up both show the
+// move. They are also delayed while the provider drains a machine and there is no survey. A plan could otherwise launch machines for pods that
+// already have one.
 func (c *cluster) delayForHandover(now time.Time) bool {
 	handover := &c.machines.Handover
 	until := handover.DelaysUntil(now, c.demand, c.machines)
 	drainedAt, providerDrains := c.unmanagedPods.LastDrain()
-	if providerDrains && c.demand.Last.Standing == nil {
+	hasSurvey := c.demand.Last.Standing != nil
+	if providerDrains && !hasSurvey {
 		until = timeutil.Latest(until, drainedAt.Add(c.Policy.SettleTime))
 	}
 	if !until.After(now) {
@@ -54,7 +59,7 @@ func (c *cluster) buildPlanInput(now time.Time) *plan.Cluster {
 	return in
 }
 
-// applyChangedNeeds updates the parts that compare the current needs with the needs of the last plan.
+// applyChangedNeeds carries state over from the needs of the last plan to the current needs, whose IDs may be different.
 func (c *cluster) applyChangedNeeds(now time.Time) {
 	previous := c.demand.TakePlanned()
 	c.retiring.rememberSpreads(now, previous, c.demand.Needs)
@@ -62,9 +67,11 @@ func (c *cluster) applyChangedNeeds(now time.Time) {
 	migrateAllotments(previous, c.demand.Last.Needs, c.machines)
 }
 
-// applyTimedRules applies the rules that need no plan, such as deadlines, expired pauses and the start of replacements.
+// applyTimedRules makes the updates that do not depend on the result of a plan. For example, it enforces deadlines, ends expired pauses and
+// starts replacements.
 func (c *cluster) applyTimedRules(now time.Time) {
-	if c.demand.FallsSilent(now) {
+	justFellSilent := c.demand.FallsSilent(now)
+	if justFellSilent {
 		c.replacer.cancelAll("the cluster is silent")
 	}
 	c.demandIsCurrent = c.demand.Reported && !c.demand.Silent
@@ -78,7 +85,8 @@ func (c *cluster) applyTimedRules(now time.Time) {
 	c.machines.Corrections.Update(now, c.machines.Sorted())
 	c.devices.Update(now)
 	if slices.ContainsFunc(c.machines.Sorted(), c.runsUnplannedPods) {
-		c.machines.FollowSurvey(c.demand.Last.Standing)
+		survey := c.demand.Last.Standing
+		c.machines.FollowSurvey(survey)
 	}
 	c.reservations.expire(now)
 	c.flapping.Expire(now)
@@ -88,14 +96,16 @@ func (c *cluster) applyTimedRules(now time.Time) {
 	c.replacer.start(now)
 }
 
-// runsUnplannedPods reports whether the survey shows pods on an adopted machine that has no planned pods from a survey yet.
+// runsUnplannedPods reports whether an adopted machine runs pods that are not in its allotment yet. A machine is adopted without an allotment,
+// and gets its first one from a survey.
 func (c *cluster) runsUnplannedPods(m *machine.Machine) bool {
-	return m.Unplanned && m.State == machine.Active && len(c.demand.Last.Standing[m.ID]) > 0
+	survey := c.demand.Last.Standing
+	return m.Unplanned && m.State == machine.Active && len(survey[m.ID]) > 0
 }
 
 // newPlanInput returns an input for the planner with the cluster's policy, limits and pauses. It has no needs and no machines yet.
 func (c *cluster) newPlanInput(now time.Time) *plan.Cluster {
-	share := c.ShareOf(c.ID)
+	fairShare := c.ShareOf(c.ID)
 	return &plan.Cluster{
 		ID:              c.ID,
 		Held:            c.brakes.holdReason != "",
@@ -112,15 +122,17 @@ func (c *cluster) newPlanInput(now time.Time) *plan.Cluster {
 		Reserved:        c.reservations.usableByOffering(),
 		SameStock:       c.Stock.SameStock,
 		Avoided:         c.machines.Interruptions.Avoided(now),
-		Weight:          share.Weight,
-		Guaranteed:      share.Guaranteed,
+		Weight:          fairShare.Weight,
+		Guaranteed:      fairShare.Guaranteed,
 	}
 }
 
-// describeDemand adds the needs, the survey and the expected growth to the planner's input. It adds no needs while launches are blocked.
+// describeDemand updates the history of the demand. It then adds the expected growth, the needs and the survey of running pods to the
+// planner's input. It adds only the growth if there is no roll-up, or if all launches are paused.
 func (c *cluster) describeDemand(now time.Time, in *plan.Cluster) {
 	c.horizon.update(now)
-	c.horizon.trend.markUnmovable(c.demand.Last.Standing, c.demand.Needs)
+	survey := c.demand.Last.Standing
+	c.horizon.trend.markUnmovable(survey, c.demand.Needs)
 	in.Growth = c.horizon.trend.growth()
 	if !c.demand.Known || c.demand.Blocked(now) != "" {
 		return
@@ -134,8 +146,9 @@ func (c *cluster) describeDemand(now time.Time, in *plan.Cluster) {
 	in.EvictionWeights = last.EvictionWeights
 }
 
-// timerSlack returns how late a plan for a routine timer may be, for PlanQueueEntry.Slack. It returns 0 while the cluster has pending pods,
-// requests or headroom, or while machines are about to be drained.
+// timerSlack returns how long a plan for a routine timer may be delayed. The delay lets a large cluster handle several timers in one plan.
+//
+// It returns 0 if a delay could matter: if any demand still waits for a node, or if machines are being drained or are about to be.
 func (c *cluster) timerSlack() time.Duration {
 	delay := rollups.RoutineDelay(len(c.machines.ByID))
 	if delay == 0 || !c.demand.LocatesAll() {
@@ -148,7 +161,8 @@ func (c *cluster) timerSlack() time.Duration {
 	return delay
 }
 
-// describeMachines sets Machines and Replaced in the planner's input.
+// describeMachines adds the cluster's machines to the planner's input. in.Machines gets the machines that pods can be planned on. in.Replaced
+// gets the machines that are being replaced but still run pods.
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 	untried := c.demand.Untried(&c.machines.Index)
 	slowestStarts := failures.SlowestStarts(c.machines.Sorted())
@@ -178,14 +192,16 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 		c.horizon.recordMovedPods(m)
 		if m.State == machine.Active {
 			described.Settled, described.Reused = c.demand.Settling(now, m, untried[m])
-			described.ReclaimRefused = c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil) || c.machines.NodeHealth.Dead(now, m)
+			recentlyRefusedDrain := c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
+			described.ReclaimRefused = recentlyRefusedDrain || c.machines.NodeHealth.Dead(now, m)
 			c.horizon.describe(now, m, &described)
 		}
 		in.Machines = append(in.Machines, described)
 	}
 }
 
-// isUnlikelyToServe reports whether pods should not wait for a machine, because its Node is missing or its start is overdue.
+// isUnlikelyToServe reports whether a machine will probably never run pods, because its Node is missing or takes too long to start. The
+// planner then looks for other places for the pods.
 func (c *cluster) isUnlikelyToServe(now time.Time, m *machine.Machine, slowestStarts map[string]time.Duration) bool {
 	if c.lacksNode(now, m) || c.machines.NodeHealth.Vanished(m) {
 		return true
@@ -193,7 +209,8 @@ func (c *cluster) isUnlikelyToServe(now time.Time, m *machine.Machine, slowestSt
 	return c.machines.UnhealthyPools.Overdue(now, m, slowestStarts)
 }
 
-// lacksNode reports whether the cluster has not reported the Node of an adopted machine, although it has had enough time.
+// lacksNode reports whether an adopted machine still has no Node, although the cluster has been reporting for the whole registration deadline.
+// If that deadline is still ahead, it schedules a plan for it.
 func (c *cluster) lacksNode(now time.Time, m *machine.Machine) bool {
 	return m.BeingAdopted() && c.ReportedFor(now, m.LaunchedAt, c.Policy.RegistrationDeadline)
 }

@@ -22,12 +22,17 @@ var (
 	repair = removal.Removal{Cause: capacity.RemovalReplaced, Forced: true}
 )
 
-// repairTimeout is how long a repair counts as running. It is limited because the provider may never finish the repair.
+// repairTimeout is how long a repair counts as in progress. There is a timeout because the provider may never finish the repair.
 const repairTimeout = 20 * time.Minute
 
-// isBeingRepaired reports whether a repair of the machine has started less than repairTimeout ago.
+// isBeingRepaired reports whether a repair of the machine started less than repairTimeout ago. If so, it also schedules a plan for the time at
+// which the repair times out.
 func isBeingRepaired(now time.Time, s *scope.Scope, m *machine.Machine) bool {
-	return m.Replaced.Kind == machine.ReplacedUnready && s.RequeueIfBefore(now, m.Since.Add(repairTimeout))
+	if m.Replaced.Kind != machine.ReplacedUnready {
+		return false
+	}
+	timesOutAt := m.Since.Add(repairTimeout)
+	return s.RequeueIfBefore(now, timesOutAt)
 }
 
 // isBeingRemoved reports whether a machine is being drained, waits for a drain, or is in its termination grace period.
@@ -36,4 +41,5 @@ func isBeingRemoved(m *machine.Machine) bool {
 	return m.State == machine.Reclaiming || waitsForDrain || m.InGracePeriod()
 }
 
+// isRenewed reports whether a machine is replaced by a renewal, which terminates the machine before its replacement is launched.
 func isRenewed(m *machine.Machine) bool { return m.Renewed }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/internal/engine/inventory"
@@ -9,52 +8,59 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// PeerLife is how long the clusters of another replica count after that replica's last Share. After this time, they have a new owner.
+// PeerLife is how long a replica remembers another replica's cluster after the last Share that included the cluster. After this time, the
+// cluster is assumed to have moved to another replica.
 const PeerLife = 15 * time.Second
 
-// Share is what one replica tells the other replicas: how much of the common stock its clusters use, and which machines they
-// give up for clusters of other replicas.
+// Share is the message that each replica of the autoscaler writes for the other replicas. It says how much of the common stock the replica's
+// clusters use, which machines they wait for, and which machines they can give up.
 type Share struct {
 	Replica string `json:"replica"`
-	// Renewal changes each time the share is written.
+	// Renewal changes each time the Share is written, so that other replicas can see that this replica is alive.
 	Renewal  string                  `json:"renewal"`
 	Clusters map[string]clusterShare `json:"clusters,omitempty"`
 }
 
 // clusterShare is the part of a Share that describes one cluster.
 type clusterShare struct {
-	// Used counts the machines that use the stock, or that a dispatcher has reserved. The rows have no priority.
+	// Used counts the cluster's machines in each pool, including machines that a dispatcher has reserved. Priority is 0 in all entries.
 	Used []plan.Occupied `json:"used,omitempty"`
-	// Offers counts the used machines that clusters of other replicas may claim.
+	// Offers counts the machines in Used that clusters of other replicas may preempt.
 	Offers []plan.Occupied `json:"offers,omitempty"`
-	// Given maps the ID of another cluster to the used machines that are being drained for that cluster.
+	// Given maps the ID of another cluster to the machines in Used that are being drained to free stock for that cluster.
 	Given map[string][]plan.Occupied `json:"given,omitempty"`
-	// Claims counts the machines that this cluster needs from clusters of other replicas.
+	// Claims counts the machines that this cluster wants to preempt from clusters of other replicas.
 	Claims []plan.Occupied `json:"claims,omitempty"`
-	// Wants is copied from the cluster's last plan.
+	// Wants lists the machines that the cluster would launch if there were enough stock, according to its last plan.
 	Wants []plan.Want `json:"wants,omitempty"`
-	// ShortSince is when the cluster became short of machines. All replicas use it to break ties between clusters in the same way.
+	// ShortSince is when the cluster began to lack machines for its pods. All replicas use it to break ties between clusters in the same way.
 	ShortSince time.Time `json:"shortSince,omitzero"`
 }
 
-// stayingMachines counts the cluster's machines in a pool, without the machines that are ending or are given to other clusters.
+// stayingMachines returns how many machines the cluster will keep in a pool. It does not count machines that are being removed anyway, or that
+// are being drained for other clusters.
 func (s *clusterShare) stayingMachines(pool inventory.Pool) int32 {
-	ending := slices.DeleteFunc(slices.Clone(s.Offers), func(o plan.Occupied) bool { return o.Priority != machine.PriorityEnding })
-	staying := machinesIn(s.Used, pool) - machinesIn(ending, pool)
+	staying := machinesIn(s.Used, pool)
+	for _, offer := range s.Offers {
+		if poolOfRow(offer) == pool && offer.Priority == machine.PriorityEnding {
+			staying -= offer.Machines
+		}
+	}
 	for _, given := range s.Given {
 		staying -= machinesIn(given, pool)
 	}
 	return staying
 }
 
-// peerCluster is a cluster that another replica owns. The entry stays until a new owner reports the cluster, or until there has been
-// no report for PeerLife.
+// peerCluster is what this replica knows about a cluster that another replica owns. It is replaced when a new owner reports the cluster. It is
+// deleted if no Share has included the cluster for PeerLife.
 type peerCluster struct {
 	clusterShare
 	replica string
 	// seenAt is when a Share last included the cluster.
 	seenAt time.Time
-	// claimedAt is when this replica last processed the cluster's claims.
+	// claimedAt is when this replica last processed clusterShare.Claims, the cluster's requests to preempt machines.
 	claimedAt time.Time
-	claims    claims
+	// claims tracks the drains that this replica has started for the cluster.
+	claims claims
 }

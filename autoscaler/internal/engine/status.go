@@ -14,20 +14,26 @@ import (
 type Status struct {
 	Machines map[machine.State]int
 	// Pods counts the pods of all needs by their verdict. It leaves out headroom.
-	Pods                 map[plan.VerdictState]int64
-	Held, Silent, Halted bool
-	Unreachable          bool
+	Pods map[plan.VerdictState]int64
+	// Held is true if a brake stops the removal of surplus machines, for example after a collapse of the demand.
+	Held bool
+	// Silent is true if the cluster has stopped sending roll-ups.
+	Silent bool
+	// Halted is true if the cluster's stored state is unreadable, or if the cluster is moving to another replica.
+	Halted bool
+	// Unreachable is true if the provider cannot reach the cluster.
+	Unreachable bool
 	// Reclaims counts the machines that the cluster is draining or still has to select for a drain.
 	Reclaims int32
-	// Overdue counts the machines that have to be replaced. Closed counts the overdue machines that are closed.
+	// Overdue counts the machines that have to be replaced. Closed counts how many of these machines get no new pods.
 	Overdue, Closed int
-	// OverdueSince is the earliest time at which an overdue machine became due.
+	// OverdueSince is when the longest-waiting machine became due for replacement.
 	OverdueSince time.Time
 	// UnmatchedNodes counts the provider's Ready Nodes that belong to no machine.
 	UnmatchedNodes int
-	// UnusedNodes is the number of nodes that count against the budget for nodes that never got a pod.
+	// UnusedNodes counts the new nodes that never got a pod. Launches are slowed down if there are too many.
 	UnusedNodes int
-	// Slowed counts the needs and machines whose launches are paused because of the budget for unused nodes.
+	// Slowed counts the needs and machines for which launches are paused because there are too many UnusedNodes.
 	Slowed int
 	// RepairsHeld is true if repairs are held back because too many Nodes are not Ready.
 	RepairsHeld bool
@@ -38,40 +44,40 @@ type Status struct {
 	Needs []capacity.Need
 	// Barred lists the names of the offerings that the cluster may not use.
 	Barred []string
-	// OwnOfferings is set if the cluster has its own offerings instead of the offerings from Control.Stock.
+	// OwnOfferings lists the cluster's own offerings. It is nil if the cluster uses the common offerings from Control.Stock.
 	OwnOfferings []capacity.Offering
 }
 
-// Status returns the state of a known cluster.
-func (e Control) Status(id string) Status {
-	c := e.clusters[id]
+// Status returns the state of a cluster. The cluster has to exist.
+func (c Control) Status(id string) Status {
+	cl := c.clusters[id]
 	status := Status{
 		Machines:       map[machine.State]int{},
-		Pods:           c.podsByVerdict(),
-		Held:           c.brakes.holdReason != "",
-		Silent:         c.demand.Silent,
-		Halted:         c.halted != nil && !e.HasOnlySummary(id),
-		Unreachable:    c.Unreachable,
-		Reclaims:       c.reclaims.totalToDrain(),
-		Needs:          c.devices.BoundNeeds(),
-		Barred:         c.Barred(),
-		RepairsHeld:    c.replacer.repairs.held,
-		Closed:         len(c.replacer.closing.closedIDs()),
-		UnmatchedNodes: c.machines.NodeHealth.UnmatchedNodes(),
-		UnusedNodes:    c.unusedLaunches.Nodes(),
-		Slowed:         c.unusedLaunches.Slowed(c.demand.HeardAt),
+		Pods:           cl.podsByVerdict(),
+		Held:           cl.brakes.holdReason != "",
+		Silent:         cl.demand.Silent,
+		Halted:         cl.halted != nil && !c.HasOnlySummary(id),
+		Unreachable:    cl.Unreachable,
+		Reclaims:       cl.reclaims.totalToDrain(),
+		Needs:          cl.devices.BoundNeeds(),
+		Barred:         cl.Barred(),
+		RepairsHeld:    cl.replacer.repairs.held,
+		Closed:         len(cl.replacer.closing.closedIDs()),
+		UnmatchedNodes: cl.machines.NodeHealth.UnmatchedNodes(),
+		UnusedNodes:    cl.unusedLaunches.Nodes(),
+		Slowed:         cl.unusedLaunches.Slowed(cl.demand.HeardAt),
 	}
-	if c.Stock != e.shared.Stock {
-		status.OwnOfferings = c.Stock.Remaining()
+	if cl.Stock != c.shared.Stock {
+		status.OwnOfferings = cl.Stock.Remaining()
 	}
-	for _, m := range c.machines.Sorted() {
+	for _, m := range cl.machines.Sorted() {
 		status.Machines[m.State]++
 		if m.Due() {
 			status.Overdue++
 			status.OverdueSince = timeutil.Earliest(status.OverdueSince, m.DueState.Get().DueSince)
 		}
 		if m.UsesStock() {
-			status.CostPerHour += c.currentCost(m)
+			status.CostPerHour += cl.currentCost(m)
 		}
 	}
 	return status

@@ -7,36 +7,38 @@ import (
 	"github.com/drover-sh/drover/autoscaler/internal/engine/checkpoint"
 )
 
+// At startup, the runner may first load only a short summary of each cluster, which is much faster than loading its whole record.
+
 // errSummarized is the reason why a cluster is halted while the engine has only its summary.
 var errSummarized = errors.New("its state is not loaded yet")
 
-// CanRestoreSummaries reports whether RestoreSummary may be used. The engine must have no clusters yet, and preemption must be off, because it has to
-// know the pods of all clusters to choose its victims.
-func (e Control) CanRestoreSummaries() bool { return len(e.clusters) == 0 && !e.preemptionEnabled() }
+// CanRestoreSummaries reports whether RestoreSummary may be used. The engine must not have any clusters yet. Preemption must be off, because
+// it needs the full state of all clusters to choose its victims.
+func (c Control) CanRestoreSummaries() bool { return len(c.clusters) == 0 && !c.preemptionEnabled() }
 
-// RestoreSummary adds a cluster, and holds it until Restore gets its state. Until then, the cluster's machines count against the stock, and no
-// other cluster adopts them.
-func (e Control) RestoreSummary(now time.Time, s *checkpoint.Summary) {
-	c := e.cluster(s.Cluster, now)
-	c.halted = errSummarized
-	c.summary = s
+// RestoreSummary adds a cluster from its summary. The cluster is halted until Restore loads its full state. In the meantime, its machines
+// count against the stock, and no other cluster can adopt them.
+func (c Control) RestoreSummary(now time.Time, s *checkpoint.Summary) {
+	cl := c.cluster(s.Cluster, now)
+	cl.halted = errSummarized
+	cl.summary = s
 	for pool, n := range s.Used {
-		c.Stock.Use(pool, n)
+		cl.Stock.Use(pool, n)
 	}
 	for _, id := range s.Machines {
-		if c.Owner[id] == "" {
-			c.Owner[id] = c.ID
+		if cl.Owner[id] == "" {
+			cl.Owner[id] = cl.ID
 		}
 	}
 }
 
 // HasOnlySummary reports whether a cluster was added by RestoreSummary, and still waits for Restore.
-func (e Control) HasOnlySummary(id string) bool {
-	c := e.clusters[id]
-	return c != nil && errors.Is(c.halted, errSummarized)
+func (c Control) HasOnlySummary(id string) bool {
+	cl := c.clusters[id]
+	return cl != nil && errors.Is(cl.halted, errSummarized)
 }
 
-// HasSummary reports whether a cluster is Summarized with this summary.
-func (e Control) HasSummary(s *checkpoint.Summary) bool {
-	return e.HasOnlySummary(s.Cluster) && e.clusters[s.Cluster].summary == s
+// HasSummary reports whether s was passed to RestoreSummary, and its cluster still waits for Restore.
+func (c Control) HasSummary(s *checkpoint.Summary) bool {
+	return c.HasOnlySummary(s.Cluster) && c.clusters[s.Cluster].summary == s
 }

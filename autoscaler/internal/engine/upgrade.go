@@ -12,11 +12,15 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// The managers of earlier releases ignored some scheduling rules of pods. After its upgrade, a manager reports such pods under new need IDs.
-// A plan that starts from scratch for these needs could take more nodes than the pods run on.
+// The ID of a need is computed from the scheduling rules of its pods. Managers of earlier releases ignored some of these rules. So after
+// a manager is upgraded, it reports the same pods under a new need ID. If the planner treated them as new pods, it could launch
+// machines for pods that are already running.
 
-// migrateAllotments moves planned pods from a need that has shrunk to the new needs that differ from it only in those rules.
-// before and after are the needs of the last plan and of the current roll-up.
+// migrateAllotments keeps the planned places of pods whose need ID has changed in an upgrade of the manager. before has the needs of the last
+// plan, and after has the needs of the current roll-up.
+//
+// It looks for an old need that has lost pods, and a new need that an earlier release would have given the old need's ID. It then reassigns
+// the planned pods on the machines from the old need to the new need. Needs with headroom are left alone.
 func migrateAllotments(before, after []capacity.Need, machines *lifecycle.Machines) {
 	if len(before) == 0 {
 		return
@@ -54,13 +58,14 @@ func migrateAllotments(before, after []capacity.Need, machines *lifecycle.Machin
 	}
 }
 
-// earlierIDs returns the IDs that earlier releases may have computed for the profile's pods. It leaves out the current ID.
+// earlierIDs returns the IDs that earlier releases may have computed for the profile's pods. It finds them by removing the rules that each
+// release ignored. The result does not include the current ID.
 func earlierIDs(p capacity.Profile) []string {
 	currentID := p.ID()
-	// Release cc418e07 only counted the devices of claims.
+	// Release cc418e07 had no field Devices. It only counted the devices of ResourceClaims.
 	p.Devices = nil
 	idWithoutDevices := p.ID()
-	// Release afa68fa ignored selectors of spread constraints, nodeAffinityPolicy, and terms against other pods.
+	// Release afa68fa also ignored the selectors of spread constraints, nodeAffinityPolicy, and affinity terms that select other pods.
 	p.Joins = nil
 	p.Avoids = nil
 	p.Spread = slices.Clone(p.Spread)
@@ -85,14 +90,18 @@ func earlierIDs(p capacity.Profile) []string {
 	return slices.DeleteFunc(ids, func(id string) bool { return id == currentID })
 }
 
-// idsWithFewerSpreads returns the IDs that a profile has with and without its preferred anti-affinity. A profile stores that rule as a soft
-// spread constraint, and does not mark it. So the result has one ID for each subset of the first four constraints that could be such a rule.
+// idsWithFewerSpreads returns the IDs that a profile would have with and without its preferred anti-affinity rules, which earlier releases
+// ignored.
+//
+// A profile stores such a rule as a soft spread constraint with a maxSkew of 1, so it looks like a real spread constraint. The function
+// therefore tries all combinations of keeping and dropping these constraints. Only the first four of them can be dropped.
 func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
 	const maxSubsets = 1 << 4
 	subsets := [][]capacity.Spread{nil}
 	for _, spread := range p.Spread {
 		mayBeAntiAffinity := spread.WhenUnsatisfiable == corev1.ScheduleAnyway && spread.MaxSkew == 1
 		optional := mayBeAntiAffinity && len(subsets) < maxSubsets
+		// Add the constraint to each subset. If it is optional, also keep a copy of the subset without it.
 		for i, without := range subsets {
 			subsets[i] = append(slices.Clone(without), spread)
 			if optional {
@@ -107,8 +116,10 @@ func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
 	return ids
 }
 
-// movePlannedPods reassigns up to limit planned pods from one need to another, and returns how many it has moved. It moves one pod per machine
-// in each round, because pods with a host port run on different nodes.
+// movePlannedPods reassigns up to limit planned pods from the need with the ID from to the need with the ID to. The pods stay on their
+// machines. It returns how many pods it has reassigned.
+//
+// It takes one pod from each machine in turn, because the new need may have a host port, and such pods run on different nodes.
 func movePlannedPods(machines *lifecycle.Machines, from, to string, limit int32) (moved int32) {
 	candidates := slices.Clone(machines.Sorted())
 	for moved < limit && len(candidates) > 0 {
