@@ -36,18 +36,18 @@ const freeMachineHoldTime = 15 * time.Second
 
 // waitingClusters returns the waiting clusters for which a plan has to leave a share of the free machines. The result uses the
 // pool names of the given stock.
-func (s *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) (rivals []plan.Rival) {
-	previous := s.contended
-	s.contended = map[inventory.Pool]contendedStock{}
-	for _, r := range s.listShortages() {
+func (a *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) (rivals []plan.Rival) {
+	previous := a.contended
+	a.contended = map[inventory.Pool]contendedStock{}
+	for _, r := range a.listShortages() {
 		source := poolOfWant(r.Want)
-		stock := contendedStock{free: s.fleet.StockOf(r.ID).Free(source), until: previous[source].until}
+		stock := contendedStock{free: a.fleet.StockOf(r.ID).Free(source), until: previous[source].until}
 		if stock.free > previous[source].free {
 			stock.until = now.Add(freeMachineHoldTime)
 		}
-		s.contended[source] = stock
+		a.contended[source] = stock
 		// A gang within its cluster's guarantee collects machines as they become free, without a time limit.
-		r.Collects = r.AtOnce > 1 && s.fitsGuarantee(r)
+		r.Collects = r.AtOnce > 1 && a.fitsGuarantee(r)
 		if r.Collects {
 			r.Machines = min(r.Machines, r.Guaranteed-r.Has)
 		}
@@ -63,26 +63,26 @@ func (s *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) 
 }
 
 // fitsGuarantee reports whether a rival can get the smallest useful number of machines within its guarantee and the pool's total stock.
-func (s *stockArbiter) fitsGuarantee(r plan.Rival) bool {
-	total := s.fleet.StockOf(r.ID).Total(poolOfWant(r.Want))
+func (a *stockArbiter) fitsGuarantee(r plan.Rival) bool {
+	total := a.fleet.StockOf(r.ID).Total(poolOfWant(r.Want))
 	return r.Has+r.AtOnce <= min(r.Guaranteed, total)
 }
 
 // owedToOthers returns how many free machines of each pool a dispatcher must not reserve for a cluster. Other clusters wait for these machines,
 // and either have a guarantee for them or have preempted them.
-func (s *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
+func (a *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 	type clusterPool struct {
 		cluster string
 		pool    inventory.Pool
 	}
 	owed := map[clusterPool]int32{}
-	for _, r := range s.listShortages() {
+	for _, r := range a.listShortages() {
 		key := clusterPool{cluster: r.ID, pool: poolOfWant(r.Want)}
-		if s.fitsGuarantee(r) {
+		if a.fitsGuarantee(r) {
 			owed[key] = max(owed[key], min(r.Machines, r.Guaranteed-r.Has))
 		}
 		// The claims of other replicas' clusters are already subtracted from the stock.
-		if c := s.ownClusters[r.ID]; c != nil {
+		if c := a.ownClusters[r.ID]; c != nil {
 			owed[key] = max(owed[key], machinesIn(c.claims.remote, key.pool))
 		}
 	}
@@ -96,11 +96,11 @@ func (s *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 }
 
 // othersWaitFor reports whether any cluster except the given one waits for machines of a pool.
-func (s *stockArbiter) othersWaitFor(cluster string, pool inventory.Pool) bool {
-	source := s.fleet.Stock.Source(pool)
+func (a *stockArbiter) othersWaitFor(cluster string, pool inventory.Pool) bool {
+	source := a.fleet.Stock.Source(pool)
 	isForSource := func(w plan.Want) bool { return poolOfWant(w) == source }
-	for id := range s.fleet.PlanQueue.Short {
-		other := s.ownClusters[id]
+	for id := range a.fleet.PlanQueue.Short {
+		other := a.ownClusters[id]
 		if other == nil || id == cluster {
 			continue
 		}
@@ -108,7 +108,7 @@ func (s *stockArbiter) othersWaitFor(cluster string, pool inventory.Pool) bool {
 			return true
 		}
 	}
-	for _, peer := range s.peerClusters {
+	for _, peer := range a.peerClusters {
 		if slices.ContainsFunc(peer.Wants, isForSource) {
 			return true
 		}
@@ -136,14 +136,14 @@ func wantsBySource(wants []plan.Want, usage *inventory.Usage) (merged []plan.Wan
 }
 
 // listShortages returns a rival for each want, of any replica's clusters, whose pool has free machines.
-func (s *stockArbiter) listShortages() (rivals []plan.Rival) {
+func (a *stockArbiter) listShortages() (rivals []plan.Rival) {
 	add := func(id string, shortSince time.Time, wants []plan.Want, countMachines func(inventory.Pool) int32) {
 		for _, w := range wants {
 			pool := poolOfWant(w)
-			if s.fleet.StockOf(id).Free(pool) <= 0 {
+			if a.fleet.StockOf(id).Free(pool) <= 0 {
 				continue
 			}
-			share := s.fleet.ShareOf(id)
+			share := a.fleet.ShareOf(id)
 			rivals = append(rivals, plan.Rival{
 				ID:         id,
 				Weight:     share.Weight,
@@ -154,13 +154,13 @@ func (s *stockArbiter) listShortages() (rivals []plan.Rival) {
 			})
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.fleet.PlanQueue.Short)) {
-		if c := s.ownClusters[id]; c != nil && c.halted == nil {
+	for _, id := range slices.Sorted(maps.Keys(a.fleet.PlanQueue.Short)) {
+		if c := a.ownClusters[id]; c != nil && c.halted == nil {
 			add(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.Staying)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.peerClusters)) {
-		peer := s.peerClusters[id]
+	for _, id := range slices.Sorted(maps.Keys(a.peerClusters)) {
+		peer := a.peerClusters[id]
 		// The machines that a peer claims are already subtracted from the stock, so they count as the peer's machines.
 		countMachines := func(pool inventory.Pool) int32 { return peer.stayingMachines(pool) + machinesIn(peer.Claims, pool) }
 		add(id, peer.ShortSince, peer.Wants, countMachines)

@@ -16,10 +16,10 @@ var defaultBudget = intstr.FromString("10%")
 
 // hasDefaultBudget reports whether the default budget applies to the removal of a machine. It applies to machines with pods for which the user
 // has configured no budget. For a replacement, a value of replacement.maxNodes other than the default counts as a configured budget.
-func (b *brakes) hasDefaultBudget(m *machine.Machine, r removal.Removal) bool {
+func (b *brakes) hasDefaultBudget(m *machine.Machine, kind removal.Removal) bool {
 	hasPolicyBudget := len(b.Policy.DisruptionBudgets) > 0
 	hasGroupBudget := m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0
-	hasReplacementBudget := r.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
+	hasReplacementBudget := kind.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
 	if hasPolicyBudget || hasGroupBudget || hasReplacementBudget {
 		return false
 	}
@@ -55,9 +55,9 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 			draining++
 		}
 	}
-	for _, r := range b.reclaims.all {
-		if r.isSaving() {
-			draining += int(max(r.LeftToSelect-r.exemptCandidates, 0))
+	for _, inst := range b.reclaims.all {
+		if inst.isSaving() {
+			draining += int(max(inst.LeftToSelect-inst.exemptCandidates, 0))
 		}
 	}
 	size, _ := intstr.GetScaledValueFromIntOrPercent(&defaultBudget, max(withPods, 1), true)

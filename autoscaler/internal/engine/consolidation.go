@@ -47,76 +47,76 @@ type consolidationSchedule struct {
 }
 
 // addToPlanInput sets Review, Consolidate and MaxMoves in the planner's input. If mustWait is true, the plan moves no pods.
-func (s *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, mustWait bool) {
-	wasteful := !s.wastefulSince.IsZero()
-	growing := s.waitsForGrowth(now, in)
+func (c *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, mustWait bool) {
+	wasteful := !c.wastefulSince.IsZero()
+	growing := c.waitsForGrowth(now, in)
 	paused := in.Held || mustWait || growing
-	in.Consolidate = wasteful && !paused && !s.RequeueIfBefore(now, s.wastefulSince.Add(s.Policy.ConsolidationDelay))
-	if moves := s.brakes.allowedByBudgets(now, consolidation); moves != unlimited {
+	in.Consolidate = wasteful && !paused && !c.RequeueIfBefore(now, c.wastefulSince.Add(c.Policy.ConsolidationDelay))
+	if moves := c.brakes.allowedByBudgets(now, consolidation); moves != unlimited {
 		in.Consolidate = in.Consolidate && moves > 0
 		in.MaxMoves = moves
 	}
-	in.Review = &plan.Review{EvictionPrice: s.Policy.EvictionPrice, Step: s.brakes.consolidationStep()}
-	in.Review.MaxLoads = s.throttle.Begin(in, IsLarge(in))
-	if s.skipsSearch(now, in) {
+	in.Review = &plan.Review{EvictionPrice: c.Policy.EvictionPrice, Step: c.brakes.consolidationStep()}
+	in.Review.MaxLoads = c.throttle.Begin(in, IsLarge(in))
+	if c.skipsSearch(now, in) {
 		in.Review.Skip = true
 		in.Consolidate = false
 		return
 	}
-	mergeIsDue := wasteful || now.Sub(s.mergeSearchedAt) >= mergePeriod
-	blockedSoon := slices.ContainsFunc(s.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return blocksMergesSoon(now, b) })
+	mergeIsDue := wasteful || now.Sub(c.mergeSearchedAt) >= mergePeriod
+	blockedSoon := slices.ContainsFunc(c.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return blocksMergesSoon(now, b) })
 	in.Review.Merge = mergeIsDue && !growing && !blockedSoon
 }
 
 // skipsSearch reports whether the next plan skips the search for savings, because no search is due or because the throttle delays it.
 // A search is always due if the plan may move pods.
-func (s *consolidationSchedule) skipsSearch(now time.Time, in *plan.Cluster) bool {
-	if !in.Consolidate && s.RequeueIfBefore(now, s.searchedAt.Add(s.period())) {
-		s.throttle.NotDue()
+func (c *consolidationSchedule) skipsSearch(now time.Time, in *plan.Cluster) bool {
+	if !in.Consolidate && c.RequeueIfBefore(now, c.searchedAt.Add(c.period())) {
+		c.throttle.NotDue()
 		return true
 	}
-	throttledUntil := s.throttle.WaitsUntil(now, in, s.Stock.Remaining(), s.QueueEntry.Woken)
-	return s.RequeueIfBefore(now, throttledUntil)
+	throttledUntil := c.throttle.WaitsUntil(now, in, c.Stock.Remaining(), c.QueueEntry.Woken)
+	return c.RequeueIfBefore(now, throttledUntil)
 }
 
 // mayYield reports whether a plan may be dropped for a new input, because it only takes a step of the search that can be taken later.
-func (s *consolidationSchedule) mayYield(now time.Time, in *plan.Cluster) bool {
-	return !in.Review.Skip && s.throttle.MayWait(now)
+func (c *consolidationSchedule) mayYield(now time.Time, in *plan.Cluster) bool {
+	return !in.Review.Skip && c.throttle.MayWait(now)
 }
 
 // period returns the minimum time between two searches.
-func (s *consolidationSchedule) period() time.Duration {
-	return max(min(searchPeriod, 2*s.Policy.ConsolidationDelay), s.throttle.Pause())
+func (c *consolidationSchedule) period() time.Duration {
+	return max(min(searchPeriod, 2*c.Policy.ConsolidationDelay), c.throttle.Pause())
 }
 
 // recordPlan updates the schedule with the result of a plan.
-func (s *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *plan.Plan) {
-	if hasMoreSteps := s.throttle.Record(now, in, p); hasMoreSteps {
-		s.RequeueAfter(now, s.period())
+func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *plan.Plan) {
+	if hasMoreSteps := c.throttle.Record(now, in, p); hasMoreSteps {
+		c.RequeueAfter(now, c.period())
 	}
 	if in.Review.Skip {
 		return
 	}
-	s.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful)
+	c.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful)
 	if !p.Reviewed {
 		return
 	}
-	s.searchedAt = now
+	c.searchedAt = now
 	savingWaits := p.Wasteful && !in.Consolidate
 	if !savingWaits {
-		s.wastefulSince = time.Time{}
+		c.wastefulSince = time.Time{}
 		if in.Review.Merge {
-			s.mergeSearchedAt = now
+			c.mergeSearchedAt = now
 		}
-	} else if s.wastefulSince.IsZero() {
-		s.wastefulSince = now
-		s.RequeueAfter(now, s.Policy.ConsolidationDelay)
+	} else if c.wastefulSince.IsZero() {
+		c.wastefulSince = now
+		c.RequeueAfter(now, c.Policy.ConsolidationDelay)
 	}
 }
 
 // waitsForGrowth updates growingSince, and reports whether savings have to wait because the cluster grows. A machine counts as new until the
 // scheduler has had time to fill it. Machines for a consolidation or a trial never count as new.
-func (s *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) bool {
+func (c *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) bool {
 	newMachines := 0
 	for i := range in.Machines {
 		m := &in.Machines[i]
@@ -129,9 +129,9 @@ func (s *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) 
 	share := float64(newMachines) / float64(max(1, len(in.Machines)))
 	manyAreNew := newMachines >= minNewMachines && share >= growthStartShare
 	if share <= growthEndShare {
-		s.growingSince = time.Time{}
-	} else if manyAreNew && s.growingSince.IsZero() {
-		s.growingSince = now
+		c.growingSince = time.Time{}
+	} else if manyAreNew && c.growingSince.IsZero() {
+		c.growingSince = now
 	}
-	return !s.growingSince.IsZero() && s.RequeueIfBefore(now, s.growingSince.Add(maxGrowthWait))
+	return !c.growingSince.IsZero() && c.RequeueIfBefore(now, c.growingSince.Add(maxGrowthWait))
 }

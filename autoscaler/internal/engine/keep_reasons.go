@@ -49,17 +49,17 @@ type keptMachine struct {
 }
 
 // update computes the reasons after a plan has been applied, and schedules a feed if they have changed.
-func (s *keepReasons) update(now time.Time, p *plan.Plan) {
-	s.surplusMachines = s.matchSurplus(p.Reclaims)
-	noBudget := s.brakes.allowedByBudgets(now, surplusRemoval) == 0
-	groupBudget := s.brakes.groups.cachedBudgets(now)
-	noDefaultBudget := s.brakes.allowedByDefaultBudget(now) == 0
+func (k *keepReasons) update(now time.Time, p *plan.Plan) {
+	k.surplusMachines = k.matchSurplus(p.Reclaims)
+	noBudget := k.brakes.allowedByBudgets(now, surplusRemoval) == 0
+	groupBudget := k.brakes.groups.cachedBudgets(now)
+	noDefaultBudget := k.brakes.allowedByDefaultBudget(now) == 0
 	var all []keptMachine
 	add := func(m *machine.Machine, reason keepreason.Stay) {
 		all = append(all, keptMachine{machine: m.ID, Stay: reason})
 	}
 	retiring := p.Retiring // sorted by ID, like the machines
-	for _, m := range s.machines.Sorted() {
+	for _, m := range k.machines.Sorted() {
 		if m.State != machine.Active {
 			continue
 		}
@@ -69,25 +69,25 @@ func (s *keepReasons) update(now time.Time, p *plan.Plan) {
 		for len(retiring) > 0 && retiring[0].Machine < m.ID {
 			retiring = retiring[1:]
 		}
-		waitsForDefaultBudget := noDefaultBudget && m.Allotment.Leaving && s.brakes.hasDefaultBudget(m, consolidation)
+		waitsForDefaultBudget := noDefaultBudget && m.Allotment.Leaving && k.brakes.hasDefaultBudget(m, consolidation)
 		facts := brakeFacts{
 			retiring:      len(retiring) > 0 && retiring[0].Machine == m.ID,
 			noBudget:      noBudget || waitsForDefaultBudget,
-			noGroupBudget: groupBudget(m, s.brakes.groups.savingCause(m)) == 0,
+			noGroupBudget: groupBudget(m, k.brakes.groups.savingCause(m)) == 0,
 		}
-		if brake, applies := s.firstBrake(now, m, facts); applies {
+		if brake, applies := k.firstBrake(now, m, facts); applies {
 			add(m, brake)
 		}
-		if s.demand.Last.Devices() != nil && nodetemplate.Learns(m) {
+		if k.demand.Last.Devices() != nil && nodetemplate.Learns(m) {
 			add(m, keepreason.Stay{Reason: keepreason.Learning})
 		}
-		if s.holdsHeadroom(m) {
+		if k.holdsHeadroom(m) {
 			add(m, keepreason.Stay{Reason: keepreason.Headroom})
 		}
 	}
-	if !slices.Equal(s.all, all) {
-		s.all = all
-		s.SchedulePublish()
+	if !slices.Equal(k.all, all) {
+		k.all = all
+		k.SchedulePublish()
 	}
 }
 
@@ -106,9 +106,9 @@ func departureReason(m *machine.Machine) (reason keepreason.Stay, found bool) {
 	return keepreason.Stay{}, false
 }
 
-func (s *keepReasons) holdsHeadroom(m *machine.Machine) bool {
+func (k *keepReasons) holdsHeadroom(m *machine.Machine) bool {
 	isHeadroom := func(n *capacity.Need) bool { return n.Headroom > 0 }
-	return s.demand.HasHeadroom && s.demand.NeedOf(m.Allotment.Pods, isHeadroom) != nil
+	return k.demand.HasHeadroom && k.demand.NeedOf(m.Allotment.Pods, isHeadroom) != nil
 }
 
 func leavingText(m *machine.Machine) string {
@@ -131,24 +131,24 @@ type brakeFacts struct {
 
 // firstBrake returns the first brake that keeps a machine. A hold or a budget is shown only on the machines that would otherwise be removed.
 // If it were shown on all machines, each restart of the autoscaler would cause two writes to every Node.
-func (s *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeFacts) (brake keepreason.Stay, applies bool) {
-	state, isSurplus := s.surplusMachines[m.ID]
+func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeFacts) (brake keepreason.Stay, applies bool) {
+	state, isSurplus := k.surplusMachines[m.ID]
 	wouldBeRemoved := facts.retiring || isSurplus
-	groupRule, keptByGroup := s.brakes.groups.keepReason(now, m)
+	groupRule, keptByGroup := k.brakes.groups.keepReason(now, m)
 	showsGroupRule := keptByGroup && (facts.retiring || m.NodeGroup.NeverConsolidate || m.NodeGroup.OnlyEmpty)
 	refusedUntil := timeutil.Latest(m.Pauses.Get().KeptUntil, m.Pauses.Get().DoNotMoveUntil)
 	switch {
-	case s.brakes.disabledReason() != "":
-		return keepreason.Stay{Reason: keepreason.Disabled, Message: s.brakes.disabledReason()}, true
+	case k.brakes.disabledReason() != "":
+		return keepreason.Stay{Reason: keepreason.Disabled, Message: k.brakes.disabledReason()}, true
 	case m.Unready(now) && m.NoRepair != "":
 		return groupReason("it is not repaired: " + m.NoRepair), true
-	case m.Unready(now) && !s.brakes.groups.allowsRepair(now, m.NodeGroup):
+	case m.Unready(now) && !k.brakes.groups.allowsRepair(now, m.NodeGroup):
 		return groupReason("the budgets of " + m.GroupName() + " allow no repair now"), true
-	case facts.retiring && s.brakes.holdReason != "":
-		return keepreason.Stay{Reason: keepreason.Hold, Message: s.brakes.holdReason}, true
+	case facts.retiring && k.brakes.holdReason != "":
+		return keepreason.Stay{Reason: keepreason.Hold, Message: k.brakes.holdReason}, true
 	case showsGroupRule:
 		return groupRule, true
-	case now.Before(s.unusedLaunches.KeptUntil(m)):
+	case now.Before(k.unusedLaunches.KeptUntil(m)):
 		return keepreason.Stay{Reason: keepreason.Unused, Until: refusedUntil}, true
 	case now.Before(refusedUntil):
 		return keepreason.Stay{Reason: keepreason.Refusal, Until: refusedUntil}, true
@@ -167,16 +167,16 @@ func (s *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeF
 
 // matchSurplus assigns the instruction and the delays of each pool to particular surplus machines. Instructions and delays only count machines,
 // and do not name them. The machines keep their order from the last plan, so that their Nodes are not written again.
-func (s *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMachine {
+func (k *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMachine {
 	matched := map[string]surplusMachine{}
 	for _, set := range sets {
 		pool := poolOfSet(set)
 		instructed := 0
-		if r := s.reclaims.forSurplusIn(pool); r != nil {
-			instructed = int(r.LeftToSelect)
+		if inst := k.reclaims.forSurplusIn(pool); inst != nil {
+			instructed = int(inst.LeftToSelect)
 		}
-		ids := slices.SortedStableFunc(slices.Values(set.Surplus), s.compareByLastPlan)
-		delayEnds := s.surplus.delayEnds[pool]
+		ids := slices.SortedStableFunc(slices.Values(set.Surplus), k.compareByLastPlan)
+		delayEnds := k.surplus.delayEnds[pool]
 		for i := range min(len(ids), len(delayEnds)) {
 			matched[ids[i]] = surplusMachine{instructed: i < instructed, delayEnd: delayEnds[i]}
 		}
@@ -185,9 +185,9 @@ func (s *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMac
 }
 
 // compareByLastPlan orders machines as in the last plan: instructed machines first, then by the end of the delay. Newly surplus machines come last.
-func (s *keepReasons) compareByLastPlan(idA, idB string) int {
-	a, wasSurplusA := s.surplusMachines[idA]
-	b, wasSurplusB := s.surplusMachines[idB]
+func (k *keepReasons) compareByLastPlan(idA, idB string) int {
+	a, wasSurplusA := k.surplusMachines[idA]
+	b, wasSurplusB := k.surplusMachines[idB]
 	return cmp.Or(
 		capacity.CompareBools(wasSurplusB, wasSurplusA),
 		capacity.CompareBools(b.instructed, a.instructed),
@@ -196,8 +196,8 @@ func (s *keepReasons) compareByLastPlan(idA, idB string) int {
 }
 
 // rows returns the reasons as rows of the feed.
-func (s *keepReasons) rows() (rows []*fleetpb.StayingMachine) {
-	for _, m := range s.all {
+func (k *keepReasons) rows() (rows []*fleetpb.StayingMachine) {
+	for _, m := range k.all {
 		row := &fleetpb.StayingMachine{Id: m.machine, Reason: string(m.Reason), Message: m.Message}
 		if !m.Until.IsZero() {
 			row.Until = timestamppb.New(m.Until)

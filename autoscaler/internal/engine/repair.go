@@ -34,75 +34,75 @@ type repairs struct {
 }
 
 // run starts the repairs that are due and allowed.
-func (s *repairs) run(now time.Time) {
-	unready := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
-	anyReady := s.machines.Count((*machine.Machine).Up) > len(unready)
+func (r *repairs) run(now time.Time) {
+	unready := slices.DeleteFunc(slices.Clone(r.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
+	anyReady := r.machines.Count((*machine.Machine).Up) > len(unready)
 	// Nodes that must not be repaired do not count. Otherwise they would turn each later failure into an outage.
 	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.NoRepair != "" })
-	limit, _ := s.brakes.maxReplacements()
-	s.updateOutage(len(unready), limit)
-	running := s.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, s.Scope, m) })
+	limit, _ := r.brakes.maxReplacements()
+	r.updateOutage(len(unready), limit)
+	running := r.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, r.Scope, m) })
 	for _, m := range unready {
-		allowed := !s.outage
-		if s.outageHoldIsOver(now, m) {
-			s.held = true
-			allowed = anyReady && running == 0 && s.mayRepairAfterOutage(now, m)
+		allowed := !r.outage
+		if r.outageHoldIsOver(now, m) {
+			r.held = true
+			allowed = anyReady && running == 0 && r.mayRepairAfterOutage(now, m)
 		}
-		if !allowed || !s.brakes.groups.allowsRepair(now, m.NodeGroup) {
+		if !allowed || !r.brakes.groups.allowsRepair(now, m.NodeGroup) {
 			continue
 		}
-		if running >= limit || s.brakes.stops(repair) {
+		if running >= limit || r.brakes.stops(repair) {
 			continue
 		}
-		if s.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, s.Policy.UnreadyAfter) {
+		if r.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, r.Policy.UnreadyAfter) {
 			running++
-			s.start(now, m)
+			r.start(now, m)
 		}
 	}
 }
 
 // updateOutage records whether more Nodes are not Ready than the limit allows, and logs the start of an outage.
-func (s *repairs) updateOutage(unready, limit int) {
+func (r *repairs) updateOutage(unready, limit int) {
 	outage := unready > limit
-	if outage && !s.outage {
-		s.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", unready, limit))
+	if outage && !r.outage {
+		r.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", unready, limit))
 	}
-	s.outage = outage
-	s.held = outage
+	r.outage = outage
+	r.held = outage
 }
 
 // mayRepairAfterOutage reports whether the outagePause is over, and the machine has no pods with a local volume. Such pods can run nowhere else,
 // so a repair would only destroy their data.
-func (s *repairs) mayRepairAfterOutage(now time.Time, m *machine.Machine) bool {
-	if s.RequeueIfBefore(now, s.lastAt.Add(outagePause)) {
+func (r *repairs) mayRepairAfterOutage(now time.Time, m *machine.Machine) bool {
+	if r.RequeueIfBefore(now, r.lastAt.Add(outagePause)) {
 		return false
 	}
-	return s.brakes.demand.Last.Local()[m.ID] == 0
+	return r.brakes.demand.Last.Local()[m.ID] == 0
 }
 
 // outageHoldIsOver records since when a Node has been part of an outage, and reports whether that was at least outageHold ago. While removals
 // are disabled, it clears that time instead, so that an earlier release can read the record.
-func (s *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
+func (r *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
 	switch {
-	case s.brakes.disabledReason() != "":
-		s.machines.EndOutage(m)
-	case s.outage && m.Downtime.Get().OutageSince.IsZero():
+	case r.brakes.disabledReason() != "":
+		r.machines.EndOutage(m)
+	case r.outage && m.Downtime.Get().OutageSince.IsZero():
 		m.Downtime.Edit().OutageSince = m.Downtime.Get().UnreadySince
-		s.ScheduleSave()
+		r.ScheduleSave()
 	}
 	since := m.Downtime.Get().OutageSince
-	return !since.IsZero() && !s.RequeueIfBefore(now, since.Add(outageHold))
+	return !since.IsZero() && !r.RequeueIfBefore(now, since.Add(outageHold))
 }
 
 // start terminates a machine for its repair.
-func (s *repairs) start(now time.Time, m *machine.Machine) {
-	waited := s.Policy.UnreadyAfter
+func (r *repairs) start(now time.Time, m *machine.Machine) {
+	waited := r.Policy.UnreadyAfter
 	if !m.Downtime.Get().OutageSince.IsZero() {
 		waited = now.Sub(m.Downtime.Get().OutageSince).Round(time.Second)
 	}
-	s.lastAt = now
+	r.lastAt = now
 	m.Cause = repair.Cause
 	m.Renewed = false
 	m.Replaced = machine.ReplacementReason{Kind: machine.ReplacedUnready, Detail: fmt.Sprintf("its Node has not been Ready for %s", waited)}
-	s.machines.Terminate(now, m, m.ReplacedText())
+	r.machines.Terminate(now, m, m.ReplacedText())
 }

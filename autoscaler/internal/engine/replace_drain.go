@@ -16,9 +16,9 @@ import (
 
 // forcedDrainTime returns when the drain of an interrupted machine stops waiting for other places for its pods. Normally that is after the noticeTime.
 // If the machine is interrupted because its offering ends, the drain waits until half of inventory.DrainAhead is left.
-func (s replacer) forcedDrainTime(m *machine.Machine) time.Time {
+func (r replacer) forcedDrainTime(m *machine.Machine) time.Time {
 	noticeEnd := m.CausedAt.Add(noticeTime)
-	o := s.Stock.Offering(m.Offering)
+	o := r.Stock.Offering(m.Offering)
 	if o == nil || m.CausedAt.Before(o.EndsAt.Add(-inventory.DrainAhead)) {
 		return noticeEnd
 	}
@@ -27,28 +27,28 @@ func (s replacer) forcedDrainTime(m *machine.Machine) time.Time {
 
 // requestDrains asks the cluster to drain the machines that are replaced or interrupted. The cluster drains a machine once its pods have another
 // place. It drains an interrupted machine in any case before the machine ends.
-func (s replacer) requestDrains(now time.Time) {
-	for _, m := range s.machines.Sorted() {
-		s.terminateIfBlocked(now, m)
-		if m.ProviderDrains || s.demand.BlocksReplacement(m) {
+func (r replacer) requestDrains(now time.Time) {
+	for _, m := range r.machines.Sorted() {
+		r.terminateIfBlocked(now, m)
+		if m.ProviderDrains || r.demand.BlocksReplacement(m) {
 			// No new drain starts. A drain that has begun goes on, and is never forced.
-			s.reclaims.remove(func(r *instruction) bool { return r.Machine == m.ID && m.State == machine.Active })
+			r.reclaims.remove(func(inst *instruction) bool { return inst.Machine == m.ID && m.State == machine.Active })
 			continue
 		}
-		kind, reason := s.removalFor(now, m)
+		kind, reason := r.removalFor(now, m)
 		needsDrain := reason != "" && m.Up() && !m.Drained
-		if needsDrain && !s.brakes.stops(kind) {
-			s.endRefusalIfPrepared(now, m)
-			s.ensureInstruction(now, m, kind, reason)
-			s.updateTargets(m)
+		if needsDrain && !r.brakes.stops(kind) {
+			r.endRefusalIfPrepared(now, m)
+			r.ensureInstruction(now, m, kind, reason)
+			r.updateTargets(m)
 		}
 	}
 }
 
 // removalFor returns the kind of removal for a machine, and its reason. The reason is empty if the machine is neither replaced nor interrupted.
-func (s replacer) removalFor(now time.Time, m *machine.Machine) (kind removal.Removal, reason string) {
+func (r replacer) removalFor(now time.Time, m *machine.Machine) (kind removal.Removal, reason string) {
 	if m.Cause == capacity.RemovalInterrupted {
-		forced := !s.RequeueIfBefore(now, s.forcedDrainTime(m))
+		forced := !r.RequeueIfBefore(now, r.forcedDrainTime(m))
 		return removal.Removal{Cause: m.Cause, Forced: forced}, lifecycle.InterruptedReason
 	}
 	if isRenewed(m) {
@@ -59,59 +59,59 @@ func (s replacer) removalFor(now time.Time, m *machine.Machine) (kind removal.Re
 
 // endRefusalIfPrepared ends the pause after a refused drain if the new machines have become Ready since the refusal. The cluster has then
 // refused only because they were missing.
-func (s replacer) endRefusalIfPrepared(now time.Time, m *machine.Machine) {
+func (r replacer) endRefusalIfPrepared(now time.Time, m *machine.Machine) {
 	pauseEnd := m.Pauses.Get().KeptUntil
 	if !m.AwaitsReplacement() || !now.Before(pauseEnd) {
 		return
 	}
-	refusedAt := pauseEnd.Add(-s.Policy.KeptBackoff)
-	if s.daemons.Prepared(m, refusedAt) {
+	refusedAt := pauseEnd.Add(-r.Policy.KeptBackoff)
+	if r.daemons.Prepared(m, refusedAt) {
 		m.Pauses.Edit().KeptUntil = now
 	}
 }
 
 // ensureInstruction adds an instruction for a machine, or changes the machine's instruction to the given kind of removal.
-func (s replacer) ensureInstruction(now time.Time, m *machine.Machine, kind removal.Removal, reason string) {
+func (r replacer) ensureInstruction(now time.Time, m *machine.Machine, kind removal.Removal, reason string) {
 	// An instruction for several machines cannot be forced, so the machine leaves that instruction and gets its own.
 	if kind.Forced && m.State == machine.Reclaiming {
-		if current := s.reclaims.byID(m.Reclaim); current == nil || current.Machine == "" {
-			s.reclaims.withdraw(now, m, "it may end before the drain does")
+		if current := r.reclaims.byID(m.Reclaim); current == nil || current.Machine == "" {
+			r.reclaims.withdraw(now, m, "it may end before the drain does")
 		}
 	}
-	r := s.reclaims.forMachine(m.ID)
-	if r == nil {
-		if m.State == machine.Active && !s.reclaims.isRefused(now, kind, m) {
-			s.reclaims.add(&instruction{Removal: kind, Reason: reason, pool: m.Pool(), Machine: m.ID, LeftToSelect: 1}, m.ID)
+	inst := r.reclaims.forMachine(m.ID)
+	if inst == nil {
+		if m.State == machine.Active && !r.reclaims.isRefused(now, kind, m) {
+			r.reclaims.add(&instruction{Removal: kind, Reason: reason, pool: m.Pool(), Machine: m.ID, LeftToSelect: 1}, m.ID)
 		}
 		return
 	}
 	// A forced instruction stays forced, although a restart of the autoscaler starts the noticeTime again.
-	if r.Removal != kind && !r.Forced {
-		r.Removal = kind
-		r.Reason = reason
-		s.Note(r.ID, "reclaiming "+m.ID+": "+reason)
-		s.ScheduleSaveAndPublish()
+	if inst.Removal != kind && !inst.Forced {
+		inst.Removal = kind
+		inst.Reason = reason
+		r.Note(inst.ID, "reclaiming "+m.ID+": "+reason)
+		r.ScheduleSaveAndPublish()
 	}
 }
 
 // updateTargets updates the targets in a machine's instruction, as long as the drain has not started.
-func (s replacer) updateTargets(m *machine.Machine) {
-	r := s.reclaims.forMachine(m.ID)
-	if r == nil || m.State != machine.Active {
+func (r replacer) updateTargets(m *machine.Machine) {
+	inst := r.reclaims.forMachine(m.ID)
+	if inst == nil || m.State != machine.Active {
 		return
 	}
-	if targets := s.findTargets(m); !reflect.DeepEqual(targets, r.targets) {
-		r.targets = targets
-		s.SchedulePublish()
+	if targets := r.findTargets(m); !reflect.DeepEqual(targets, inst.targets) {
+		inst.targets = targets
+		r.SchedulePublish()
 	}
 }
 
 // findTargets maps each machine that has a free planned place for a pod of m to all its planned pods. The manager needs them because it may not
 // find the plan's packing by itself. Without a survey, targets returns nil.
-func (s replacer) findTargets(m *machine.Machine) (targets map[string]map[string]int32) {
-	running := s.demand.Last.Standing
+func (r replacer) findTargets(m *machine.Machine) (targets map[string]map[string]int32) {
+	running := r.demand.Last.Standing
 	for need := range running[m.ID] {
-		for _, other := range s.machines.Sorted() {
+		for _, other := range r.machines.Sorted() {
 			stays := other.State == machine.Active && !other.Leaving()
 			if !stays || targets[other.ID] != nil {
 				continue

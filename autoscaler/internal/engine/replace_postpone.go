@@ -18,30 +18,30 @@ import (
 
 // postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other clusters must
 // not give up machines for a replacement. A prepaid machine is renewed instead. postpone reports whether it has cancelled any replacement.
-func (s replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
-	if s.renewals.removeFinishedGaps(verdicts) {
-		s.Wake(now)
+func (r replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
+	if r.renewals.removeFinishedGaps(verdicts) {
+		r.Wake(now)
 	}
-	if s.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
+	if r.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
 		return false
 	}
 	unplaced := unplacedRunningPods(needs, verdicts)
-	s.renewals.start(unplaced)
+	r.renewals.start(unplaced)
 	// The newest replacements are cancelled first, because the older replacements may already have their new machines.
-	waiting := slices.DeleteFunc(slices.Clone(s.machines.Sorted()), func(m *machine.Machine) bool { return !m.AwaitsReplacement() || isRenewed(m) })
+	waiting := slices.DeleteFunc(slices.Clone(r.machines.Sorted()), func(m *machine.Machine) bool { return !m.AwaitsReplacement() || isRenewed(m) })
 	slices.SortStableFunc(waiting, func(a, b *machine.Machine) int { return b.CausedAt.Compare(a.CausedAt) })
 	isUnplaced := func(n *capacity.Need) bool { return unplaced[n.ID] > 0 }
 	for _, m := range waiting {
 		pods := map[string]int32{}
-		maps.Copy(pods, s.demand.Last.Standing[m.ID])
+		maps.Copy(pods, r.demand.Last.Standing[m.ID])
 		maps.Copy(pods, m.Allotment.Pods)
-		if s.demand.NeedOf(pods, isUnplaced) == nil {
+		if r.demand.NeedOf(pods, isUnplaced) == nil {
 			continue
 		}
 		for id, count := range pods {
 			unplaced[id] -= count
 		}
-		s.cancel(m, "there is no other place for its pods")
+		r.cancel(m, "there is no other place for its pods")
 		m.Pauses.Edit().PostponedAt = now
 		cancelled = true
 	}
@@ -72,11 +72,11 @@ const maxNarrowingWait = 24 * time.Hour
 
 // postponeNarrowing cancels the replacements that would leave pods with a spread in fewer zones. The cluster would refuse such a drain, so the
 // new machines would be wasted. It reports whether it has cancelled any replacement.
-func (s replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool) {
+func (r replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool) {
 	if len(p.Launches) == 0 {
 		return false
 	}
-	for _, m := range s.machines.Sorted() {
+	for _, m := range r.machines.Sorted() {
 		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted {
 			continue
 		}
@@ -84,9 +84,9 @@ func (s replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool
 		if now.Sub(waitingSince) >= maxNarrowingWait {
 			continue
 		}
-		losesThisZone := func(n *capacity.Need) bool { return s.losesZone(n, zoneOf(m), p) }
-		if s.demand.NeedOf(s.demand.Last.Standing[m.ID], losesThisZone) != nil {
-			s.cancel(m, "no other place keeps the zones of its pods")
+		losesThisZone := func(n *capacity.Need) bool { return r.losesZone(n, zoneOf(m), p) }
+		if r.demand.NeedOf(r.demand.Last.Standing[m.ID], losesThisZone) != nil {
+			r.cancel(m, "no other place keeps the zones of its pods")
 			m.Pauses.Edit().PostponedAt = now
 			cancelled = true
 		}
@@ -98,13 +98,13 @@ func zoneOf(m *machine.Machine) string { return m.KnownLabels()[corev1.LabelTopo
 
 // losesZone reports whether a plan narrows the zone spread of a need: the plan has no pods of the need in the given zone, and uses fewer zones than
 // the pods run in now. It returns false if the need has no zone spread, or if the plan launches nothing for it.
-func (s replacer) losesZone(need *capacity.Need, zone string, p *plan.Plan) bool {
+func (r replacer) losesZone(need *capacity.Need, zone string, p *plan.Plan) bool {
 	if !podspread.RulesOf(need.Profile.Spread, need.Profile.AntiAffinity).Zones {
 		return false
 	}
 	plannedZones := sets.New[string]()
 	for _, l := range p.Launches {
-		if o := s.Offering(l.Offering); o != nil && l.Allotment.Pods[need.ID] > 0 {
+		if o := r.Offering(l.Offering); o != nil && l.Allotment.Pods[need.ID] > 0 {
 			plannedZones.Insert(inventory.ZoneIn(&o.Offering, inventory.DomainOf(&o.Offering, l.Domain)))
 		}
 	}
@@ -112,8 +112,8 @@ func (s replacer) losesZone(need *capacity.Need, zone string, p *plan.Plan) bool
 		return false
 	}
 	currentZones := sets.New[string]()
-	for _, m := range s.machines.Sorted() {
-		if pods, _ := s.demand.PodsOn(m); pods[need.ID] > 0 && m.Up() {
+	for _, m := range r.machines.Sorted() {
+		if pods, _ := r.demand.PodsOn(m); pods[need.ID] > 0 && m.Up() {
 			currentZones.Insert(zoneOf(m))
 		}
 		if p.Allotments[m.ID].Pods[need.ID] > 0 {

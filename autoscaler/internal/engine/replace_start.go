@@ -13,51 +13,51 @@ import (
 
 // start selects the machines to replace. A machine whose Node is not Ready is terminated. Any other selected machine gets no more planned pods,
 // and is drained once its pods fit elsewhere.
-func (s replacer) start(now time.Time) {
-	s.daemons.Update(now)
-	withoutRoom := s.daemons.Due(now)
+func (r replacer) start(now time.Time) {
+	r.daemons.Update(now)
+	withoutRoom := r.daemons.Due(now)
 	var candidates []*machine.Machine
-	for _, m := range s.machines.Sorted() {
-		s.cancelIfObsolete(m)
+	for _, m := range r.machines.Sorted() {
+		r.cancelIfObsolete(m)
 		_, lacksRoom := withoutRoom[m]
-		s.updateDueState(now, m, lacksRoom)
+		r.updateDueState(now, m, lacksRoom)
 		if !m.Due() || m.DueState.Get().Held || m.Leaving() {
 			continue
 		}
-		s.takeOverDrain(now, m)
-		if s.isCandidate(now, m) {
+		r.takeOverDrain(now, m)
+		if r.isCandidate(now, m) {
 			candidates = append(candidates, m)
 		}
 	}
-	s.closing.update(now)
-	s.repairs.run(now)
+	r.closing.update(now)
+	r.repairs.run(now)
 	if len(candidates) > 0 {
-		s.sortCandidates(candidates)
-		s.startWithinBudgets(now, candidates, withoutRoom)
+		r.sortCandidates(candidates)
+		r.startWithinBudgets(now, candidates, withoutRoom)
 	}
 }
 
 // takeOverDrain turns the running drain of a machine that is due into a replacement, so that new demand does not cancel the drain.
-func (s replacer) takeOverDrain(now time.Time, m *machine.Machine) {
+func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 	evictsPods := m.State == machine.Reclaiming && !m.WasEmpty
-	if evictsPods && s.brakes.hasNonZeroReplacementBudget(now, m) {
+	if evictsPods && r.brakes.hasNonZeroReplacementBudget(now, m) {
 		m.Replaced = m.DueState.Get().DueFor
-		s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
+		r.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 	}
 }
 
 // isCandidate reports whether the replacement of a machine that is due could start now, apart from the budgets.
-func (s replacer) isCandidate(now time.Time, m *machine.Machine) bool {
-	if m.State != machine.Active || !s.knowsPods(now, m, m.DueState.Get().DueFor.Kind) {
+func (r replacer) isCandidate(now time.Time, m *machine.Machine) bool {
+	if m.State != machine.Active || !r.knowsPods(now, m, m.DueState.Get().DueFor.Kind) {
 		return false
 	}
-	return !s.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
+	return !r.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
 }
 
 // sortCandidates puts closed machines first. Machines whose replacement was postponed or refused come last. Among equal machines, the empty
 // machines come first.
-func (s replacer) sortCandidates(candidates []*machine.Machine) {
-	groups := s.brakes.groups
+func (r replacer) sortCandidates(candidates []*machine.Machine) {
+	groups := r.brakes.groups
 	slices.SortStableFunc(candidates, func(a, b *machine.Machine) int {
 		pausesA := a.Pauses.Get()
 		pausesB := b.Pauses.Get()
@@ -72,22 +72,22 @@ func (s replacer) sortCandidates(candidates []*machine.Machine) {
 
 // startWithinBudgets starts to replace as many candidates as the brakes and the budgets of their groups allow. withoutRoom maps a machine to the
 // DaemonSet whose pod has no room on it.
-func (s replacer) startWithinBudgets(now time.Time, candidates []*machine.Machine, withoutRoom map[*machine.Machine]nodetemplate.Daemon) {
-	groups := s.brakes.groups
-	withoutStock := s.brakes.groupsWithoutStock(now, replacement)
-	allowed := s.brakes.allowed(now, replacement)
+func (r replacer) startWithinBudgets(now time.Time, candidates []*machine.Machine, withoutRoom map[*machine.Machine]nodetemplate.Daemon) {
+	groups := r.brakes.groups
+	withoutStock := r.brakes.groupsWithoutStock(now, replacement)
+	allowed := r.brakes.allowed(now, replacement)
 	groupBudget := groups.cachedBudgets(now)
 	startedInGroup := map[*provider.NodeGroup]int32{}
-	defaultBudgetLeft := s.brakes.allowedByDefaultBudget(now)
+	defaultBudgetLeft := r.brakes.allowedByDefaultBudget(now)
 	for _, m := range candidates {
 		keptForEmpty := min(groups.queuedEmpty[m.GroupName()], groupBudget(m, capacity.RemovalSurplus))
 		if allowed == 0 || startedInGroup[m.NodeGroup]+keptForEmpty >= groupBudget(m, replacement.Cause) {
 			continue
 		}
-		if withoutStock[m.GroupName()] || s.renewals.delays(m) {
+		if withoutStock[m.GroupName()] || r.renewals.delays(m) {
 			continue
 		}
-		if s.brakes.hasDefaultBudget(m, replacement) {
+		if r.brakes.hasDefaultBudget(m, replacement) {
 			if defaultBudgetLeft == 0 {
 				continue
 			}
@@ -97,26 +97,26 @@ func (s replacer) startWithinBudgets(now time.Time, candidates []*machine.Machin
 		startedInGroup[m.NodeGroup]++
 		m.Replaced = m.DueState.Get().DueFor
 		if m.Replaced.Kind == machine.ReplacedNoRoom {
-			s.daemons.Started(now, withoutRoom[m])
+			r.daemons.Started(now, withoutRoom[m])
 			// The scheduler may have placed pods differently from the plan. The new nodes have to suit the pods that really leave.
-			s.machines.FollowSurvey(s.demand.Last.Standing)
+			r.machines.FollowSurvey(r.demand.Last.Standing)
 		}
-		s.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
+		r.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 	}
 }
 
 // cancelIfObsolete cancels a replacement whose drain has not started, if its reason is gone or pods forbid it now.
-func (s replacer) cancelIfObsolete(m *machine.Machine) {
+func (r replacer) cancelIfObsolete(m *machine.Machine) {
 	if !m.AwaitsReplacement() {
 		return
 	}
 	kind := m.Replaced.Kind
 	switch {
-	case kind == machine.ReplacedNoRoom && s.demand.Reported && !s.daemons.WaitFor(m):
-		s.cancel(m, "no pod of a DaemonSet waits for room on it")
+	case kind == machine.ReplacedNoRoom && r.demand.Reported && !r.daemons.WaitFor(m):
+		r.cancel(m, "no pod of a DaemonSet waits for room on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":
-		s.cancel(m, "it is no longer outdated")
-	case s.heldByPods(m, kind):
-		s.cancel(m, "it has protected pods")
+		r.cancel(m, "it is no longer outdated")
+	case r.heldByPods(m, kind):
+		r.cancel(m, "it has protected pods")
 	}
 }

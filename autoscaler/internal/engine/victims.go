@@ -118,16 +118,16 @@ func (c *claims) preempt(now time.Time, v victim, owed bool) bool {
 		return true
 	}
 	below := v.priority + 1
-	r := owner.reclaims.find(func(r *instruction) bool {
-		sameKind := r.BelowPriority == below && r.owed == owed && r.pool == m.Pool()
-		return sameKind && slices.Contains(c.local, reclaimRef{cluster: owner.ID, reclaim: r.ID})
+	inst := owner.reclaims.find(func(inst *instruction) bool {
+		sameKind := inst.BelowPriority == below && inst.owed == owed && inst.pool == m.Pool()
+		return sameKind && slices.Contains(c.local, reclaimRef{cluster: owner.ID, reclaim: inst.ID})
 	})
-	if r == nil {
-		r = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), BelowPriority: below, owed: owed}
-		owner.reclaims.add(r, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
-		c.local = append(c.local, reclaimRef{cluster: owner.ID, reclaim: r.ID})
+	if inst == nil {
+		inst = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), BelowPriority: below, owed: owed}
+		owner.reclaims.add(inst, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
+		c.local = append(c.local, reclaimRef{cluster: owner.ID, reclaim: inst.ID})
 	}
-	r.LeftToSelect++
+	inst.LeftToSelect++
 	return true
 }
 
