@@ -11,10 +11,12 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// stockArbiter tells the planner which clusters wait for free machines, so that each plan leaves them their share. Without it, the cluster that is
-// planned first would get all free machines. That is usually a cluster with few needs, or a cluster of the replica that has freed the machines.
+// stockArbiter divides scarce machines fairly among clusters. It tells the planner which other clusters wait for free machines, so that
+// each plan leaves some for them. Otherwise the cluster that is planned first would get all free machines. That would favour clusters with
+// few needs, and the clusters of the replica that has freed the machines.
 //
-// All pools in this file are sources: the names that all clusters use for a stock. See inventory.Usage.Source.
+// Clusters may have different names for the same stock. This file uses the common name, which is called the source. See
+// inventory.Usage.Source.
 type stockArbiter struct {
 	fleet        *scope.Shared
 	ownClusters  map[string]*cluster
@@ -26,63 +28,78 @@ type stockArbiter struct {
 // contendedStock describes the free machines of a pool for which clusters wait.
 type contendedStock struct {
 	free int32
-	// until is the time until which each waiting cluster's share of the free machines is kept for it.
+	// until is the deadline for the waiting clusters to launch their part of the free machines.
 	until time.Time
 }
 
-// freeMachineHoldTime is how long a cluster has to use its share of machines that have become free. It is enough for two exchanges between replicas
-// and one large plan. After this time, other clusters may take the machines, because a want is only an estimate.
+// freeMachineHoldTime is how long newly freed machines are kept for the clusters that wait for them. It is enough for two exchanges
+// between replicas and one large plan. After this time, any cluster may take the machines, because a waiting cluster may need fewer than
+// it has estimated.
 const freeMachineHoldTime = 15 * time.Second
 
-// waitingClusters returns the waiting clusters for which a plan has to leave a share of the free machines. The result uses the
-// pool names of the given stock.
-func (a *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) (rivals []plan.Rival) {
+// waitingClusters returns the clusters for which the next plans have to leave free machines. The result names pools as the offered stock does.
+//
+// It also updates a.contended. The hold time of a pool starts again whenever more of its machines have become free.
+func (a *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) (waiting []plan.Rival) {
 	previous := a.contended
 	a.contended = map[inventory.Pool]contendedStock{}
-	for _, r := range a.listShortages() {
-		source := poolOfWant(r.Want)
-		stock := contendedStock{free: a.fleet.StockOf(r.ID).Free(source), until: previous[source].until}
+	for _, shortage := range a.listShortages() {
+		source := poolOfWant(shortage.Want)
+		stock := contendedStock{free: a.fleet.StockOf(shortage.ID).Free(source), until: previous[source].until}
 		if stock.free > previous[source].free {
 			stock.until = now.Add(freeMachineHoldTime)
 		}
 		a.contended[source] = stock
-		// A gang within its cluster's guarantee collects machines as they become free, without a time limit.
-		r.Collects = r.AtOnce > 1 && a.fitsGuarantee(r)
-		if r.Collects {
-			r.Machines = min(r.Machines, r.Guaranteed-r.Has)
+
+		// A gang needs several machines at once. If they are within its cluster's guarantee, it collects them as they become free,
+		// without a time limit.
+		fewestUseful := shortage.AtOnce
+		isGang := fewestUseful > 1
+		shortage.Collects = isGang && a.fitsGuarantee(shortage)
+		if shortage.Collects {
+			shortage.Machines = missingWithinGuarantee(shortage)
 		}
-		shareIsHeld := r.AtOnce <= stock.free && now.Before(stock.until)
-		if r.Collects || shareIsHeld {
+		canLaunchInTime := fewestUseful <= stock.free && now.Before(stock.until)
+		if shortage.Collects || canLaunchInTime {
 			pool := offered.PoolOf(source)
-			r.Offering = pool.Offering
-			r.Domain = pool.Domain
-			rivals = append(rivals, r)
+			shortage.Offering = pool.Offering
+			shortage.Domain = pool.Domain
+			waiting = append(waiting, shortage)
 		}
 	}
-	return rivals
+	return waiting
 }
 
-// fitsGuarantee reports whether a rival can get the smallest useful number of machines within its guarantee and the pool's total stock.
-func (a *stockArbiter) fitsGuarantee(r plan.Rival) bool {
-	total := a.fleet.StockOf(r.ID).Total(poolOfWant(r.Want))
-	return r.Has+r.AtOnce <= min(r.Guaranteed, total)
+// missingWithinGuarantee returns how many of the machines that a cluster waits for are guaranteed to it.
+func missingWithinGuarantee(shortage plan.Rival) int32 {
+	currentMachines := shortage.Has
+	return min(shortage.Machines, shortage.Guaranteed-currentMachines)
 }
 
-// owedToOthers returns how many free machines of each pool a dispatcher must not reserve for a cluster. Other clusters wait for these machines,
-// and either have a guarantee for them or have preempted them.
+// fitsGuarantee reports whether a waiting cluster would stay within its guarantee if it got the fewest machines that it can use.
+// It returns false if the whole pool is too small for that.
+func (a *stockArbiter) fitsGuarantee(shortage plan.Rival) bool {
+	poolSize := a.fleet.StockOf(shortage.ID).Total(poolOfWant(shortage.Want))
+	currentMachines := shortage.Has
+	fewestUseful := shortage.AtOnce
+	return currentMachines+fewestUseful <= min(shortage.Guaranteed, poolSize)
+}
+
+// owedToOthers returns how many free machines of each pool belong to other clusters than the given one. A dispatcher must not reserve
+// these machines. A machine belongs to a waiting cluster if it is within that cluster's guarantee, or if that cluster has preempted it.
 func (a *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 	type clusterPool struct {
 		cluster string
 		pool    inventory.Pool
 	}
 	owed := map[clusterPool]int32{}
-	for _, r := range a.listShortages() {
-		key := clusterPool{cluster: r.ID, pool: poolOfWant(r.Want)}
-		if a.fitsGuarantee(r) {
-			owed[key] = max(owed[key], min(r.Machines, r.Guaranteed-r.Has))
+	for _, shortage := range a.listShortages() {
+		key := clusterPool{cluster: shortage.ID, pool: poolOfWant(shortage.Want)}
+		if a.fitsGuarantee(shortage) {
+			owed[key] = max(owed[key], missingWithinGuarantee(shortage))
 		}
-		// The claims of other replicas' clusters are already subtracted from the stock.
-		if c := a.ownClusters[r.ID]; c != nil {
+		// Count preempted machines only for this replica's clusters. For other clusters, they are already subtracted from the free stock.
+		if c := a.ownClusters[shortage.ID]; c != nil {
 			owed[key] = max(owed[key], machinesIn(c.claims.remote, key.pool))
 		}
 	}
@@ -116,7 +133,8 @@ func (a *stockArbiter) othersWaitFor(cluster string, pool inventory.Pool) bool {
 	return false
 }
 
-// wantsBySource replaces the pool of each want by its source, and adds up the wants with the same source and priority.
+// wantsBySource translates a plan's requests for more machines to the common pool names (sources). Requests that then have the same pool
+// and priority are merged into one.
 func wantsBySource(wants []plan.Want, usage *inventory.Usage) (merged []plan.Want) {
 	positions := map[plan.Want]int{}
 	for _, w := range wants {
@@ -135,19 +153,20 @@ func wantsBySource(wants []plan.Want, usage *inventory.Usage) (merged []plan.Wan
 	return merged
 }
 
-// listShortages returns a rival for each want, of any replica's clusters, whose pool has free machines.
-func (a *stockArbiter) listShortages() (rivals []plan.Rival) {
-	add := func(id string, shortSince time.Time, wants []plan.Want, countMachines func(inventory.Pool) int32) {
+// listShortages lists which clusters wait for which machines, including the clusters of other replicas. A cluster gets one entry for each
+// pool and priority that it waits for. Pools without free machines are skipped, because there is nothing to divide.
+func (a *stockArbiter) listShortages() (shortages []plan.Rival) {
+	addCluster := func(id string, shortSince time.Time, wants []plan.Want, countMachines func(inventory.Pool) int32) {
 		for _, w := range wants {
 			pool := poolOfWant(w)
 			if a.fleet.StockOf(id).Free(pool) <= 0 {
 				continue
 			}
-			share := a.fleet.ShareOf(id)
-			rivals = append(rivals, plan.Rival{
+			entitlement := a.fleet.ShareOf(id)
+			shortages = append(shortages, plan.Rival{
 				ID:         id,
-				Weight:     share.Weight,
-				Guaranteed: share.Guaranteed,
+				Weight:     entitlement.Weight,
+				Guaranteed: entitlement.Guaranteed,
 				ShortSince: shortSince,
 				Want:       w,
 				Has:        countMachines(pool),
@@ -156,14 +175,14 @@ func (a *stockArbiter) listShortages() (rivals []plan.Rival) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.fleet.PlanQueue.Short)) {
 		if c := a.ownClusters[id]; c != nil && c.halted == nil {
-			add(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.Staying)
+			addCluster(id, c.verdicts.shortSince, c.verdicts.wants, c.machines.Staying)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.peerClusters)) {
 		peer := a.peerClusters[id]
-		// The machines that a peer claims are already subtracted from the stock, so they count as the peer's machines.
+		// The machines that the peer is preempting are already subtracted from the free stock. So count them as if the peer had them.
 		countMachines := func(pool inventory.Pool) int32 { return peer.stayingMachines(pool) + machinesIn(peer.Claims, pool) }
-		add(id, peer.ShortSince, peer.Wants, countMachines)
+		addCluster(id, peer.ShortSince, peer.Wants, countMachines)
 	}
-	return rivals
+	return shortages
 }

@@ -11,14 +11,16 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// defaultBudget is the share of a cluster's machines with pods that may be drained at a time, if the user has configured no budget.
+// defaultBudget is the disruption budget that applies if the user has configured none. It limits only the drains of machines with pods,
+// and the percentage is taken of those machines.
 var defaultBudget = intstr.FromString("10%")
 
-// hasDefaultBudget reports whether the default budget applies to the removal of a machine. It applies to machines with pods for which the user
-// has configured no budget. For a replacement, a value of replacement.maxNodes other than the default counts as a configured budget.
+// hasDefaultBudget reports whether the default budget applies to the removal of a machine. It applies if the machine has pods, and the
+// user has configured no budget for it.
 func (b *brakes) hasDefaultBudget(m *machine.Machine, kind removal.Removal) bool {
 	hasPolicyBudget := len(b.Policy.DisruptionBudgets) > 0
 	hasGroupBudget := m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0
+	// If the user has changed replacement.maxNodes from its default, that value is the budget for replacements.
 	hasReplacementBudget := kind.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
 	if hasPolicyBudget || hasGroupBudget || hasReplacementBudget {
 		return false
@@ -26,13 +28,15 @@ func (b *brakes) hasDefaultBudget(m *machine.Machine, kind removal.Removal) bool
 	return b.demand.HasPods(m)
 }
 
-// maySubstitute reports whether the cluster may drain a machine in place of a surplus machine. It may not if the drain would evict pods under
-// the default budget, because the surplus machine may be empty and so exempt from that budget.
+// maySubstitute reports whether the cluster may drain m instead of the surplus machine that the plan has chosen. It returns false if m has
+// pods that the default budget protects. The chosen machine may be empty, and then its removal was never checked against that budget.
 func (b *brakes) maySubstitute(m *machine.Machine) bool {
-	return len(b.demand.Last.Standing[m.ID]) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
+	runningPods := b.demand.Last.Standing[m.ID]
+	return len(runningPods) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
 }
 
-// updateStoppingSince records, for each machine that is being drained, since when all its pods are evicted.
+// updateStoppingSince sets Machine.StoppingSince when a drain has evicted all pods of a machine. It clears the time if the machine has
+// pods again, or is no longer being drained.
 func (b *brakes) updateStoppingSince(now time.Time) {
 	for _, m := range b.machines.Sorted() {
 		if m.State != machine.Reclaiming || b.demand.HasPods(m) {
@@ -57,6 +61,7 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 	}
 	for _, inst := range b.reclaims.all {
 		if inst.isSaving() {
+			// The cluster selects the exempt candidates first, so only the remaining selections will use the budget.
 			draining += int(max(inst.LeftToSelect-inst.exemptCandidates, 0))
 		}
 	}
@@ -72,15 +77,20 @@ func (b *brakes) usesDefaultBudget(now time.Time, m *machine.Machine) bool {
 		return false
 	}
 	// A drain no longer counts if its evicted pods have been stopping for a long time.
-	if !m.StoppingSince.IsZero() && !b.RequeueIfBefore(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline)) {
-		return false
+	if !m.StoppingSince.IsZero() {
+		deadlinePassed := !b.RequeueIfBefore(now, m.StoppingSince.Add(configv1alpha1.DefaultDrainDeadline))
+		if deadlinePassed {
+			return false
+		}
 	}
 	// The drain of a Node that is not Ready disrupts nothing, and may never end.
 	return !m.Unready(now)
 }
 
-// consolidationStep returns for how many machines at a time a consolidation may launch new nodes. That is the size of the default budget, but at
-// least 3. It returns 0, which means no limit, if the default budget applies to no machine.
+// consolidationStep returns how many machines a consolidation may replace by new nodes at a time. More new nodes would only sit idle until
+// the default budget allows the drains. The result is the size of that budget, but at least 3.
+//
+// It returns 0, which means no limit, if the default budget applies to no machine.
 func (b *brakes) consolidationStep() int32 {
 	const minStep = 3 // one machine for each of three zones
 	machines := b.machines.Count(func(m *machine.Machine) bool { return m.Up() && b.hasDefaultBudget(m, consolidation) })
@@ -91,7 +101,8 @@ func (b *brakes) consolidationStep() int32 {
 	return int32(max(size, minStep))
 }
 
-// hasNonZeroReplacementBudget reports whether the budgets would allow replacing a machine if no other removal were in progress.
+// hasNonZeroReplacementBudget reports whether the policy and the machine's group each allow at least one replacement at a time. It ignores
+// the removals that are in progress.
 func (b *brakes) hasNonZeroReplacementBudget(now time.Time, m *machine.Machine) bool {
 	if b.replacementsAtOnce(now) <= 0 {
 		return false
@@ -99,7 +110,8 @@ func (b *brakes) hasNonZeroReplacementBudget(now time.Time, m *machine.Machine) 
 	return m.NodeGroup == nil || b.groups.budgetSize(now, m.NodeGroup, replacement.Cause) > 0
 }
 
-// replacementsAtOnce returns how many machines the policy allows to replace at a time. It does not subtract the removals in progress.
+// replacementsAtOnce returns how many machines the policy allows to replace at a time. That is the smallest of Policy.MaxReplacements and
+// the disruption budgets, or 0 while removals are disabled. The removals in progress are not subtracted.
 func (b *brakes) replacementsAtOnce(now time.Time) int32 {
 	if b.disabledReason() != "" {
 		return 0

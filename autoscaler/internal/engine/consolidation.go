@@ -11,19 +11,21 @@ import (
 )
 
 const (
-	// searchPeriod is the minimum time between two searches for savings. If twice Policy.ConsolidationDelay is shorter, that time applies instead.
+	// searchPeriod is the usual pause between two searches for savings. A short Policy.ConsolidationDelay shortens it: see period.
 	searchPeriod = time.Minute
 	// mergePeriod is the minimum time between two searches for merges.
 	mergePeriod = 10 * time.Minute
 )
 
-// Savings wait while a cluster grows. Pods are moved only once, so an early merge would never include the machines that come later.
+// Consolidation waits while a cluster grows. The planner avoids moving a pod twice, so the machines from an early merge could not be
+// merged again with the machines that are launched later.
 const (
-	// Growth starts when at least growthStartShare of the machines, and at least minNewMachines, are new.
-	growthStartShare = 0.1
-	minNewMachines   = 3
-	// Growth ends when at most growthEndShare of the machines are new.
-	growthEndShare = 0.02
+	// growthStartFraction is the fraction of a cluster's machines that must be new for growth to start.
+	growthStartFraction = 0.1
+	// minNewMachines is how many machines must be new for growth to start.
+	minNewMachines = 3
+	// growthEndFraction is the fraction of new machines at or below which growth ends.
+	growthEndFraction = 0.02
 	// maxGrowthWait is the longest time that savings wait for the growth to end.
 	maxGrowthWait = 15 * time.Minute
 )
@@ -34,26 +36,31 @@ type consolidationSchedule struct {
 	brakes *brakes
 	// searchedAt is the time of the last search for savings.
 	searchedAt time.Time
-	// mergeSearchedAt is the time of the last search for merges that left no saving waiting.
+	// mergeSearchedAt is the time of the last search for merges. A search does not count if it found a saving that had to wait.
 	mergeSearchedAt time.Time
 	// wastefulSince is when a search first found that moving pods would save enough. It is zero if moving pods would not save enough.
 	wastefulSince time.Time
-	// needsSurvey is true if the last search that was due needed a survey.
+	// needsSurvey is true if the planner has asked for the list of pods on each machine, either to search for savings or to carry one out.
 	needsSurvey bool
 	// growingSince is when the cluster started to grow. It is zero if the cluster does not grow.
 	growingSince time.Time
-	// throttle can skip searches in a cluster that is so large that its search takes several steps.
+	// throttle delays the searches of a large cluster, whose search is spread over several plans.
 	throttle scaledown.SearchThrottle
 }
 
-// addToPlanInput sets Review, Consolidate and MaxMoves in the planner's input. If mustWait is true, the plan moves no pods.
+// addToPlanInput tells the planner whether to search for savings (in.Review), whether it may move pods (in.Consolidate), and off how many
+// machines (in.MaxMoves). If mustWait is true, the plan moves no pods.
 func (c *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, mustWait bool) {
-	wasteful := !c.wastefulSince.IsZero()
+	hasFoundSaving := !c.wastefulSince.IsZero()
 	growing := c.waitsForGrowth(now, in)
 	paused := in.Held || mustWait || growing
-	in.Consolidate = wasteful && !paused && !c.RequeueIfBefore(now, c.wastefulSince.Add(c.Policy.ConsolidationDelay))
+	in.Consolidate = false
+	if hasFoundSaving && !paused {
+		delayIsOver := !c.RequeueIfBefore(now, c.wastefulSince.Add(c.Policy.ConsolidationDelay))
+		in.Consolidate = delayIsOver
+	}
 	if moves := c.brakes.allowedByBudgets(now, consolidation); moves != unlimited {
-		in.Consolidate = in.Consolidate && moves > 0
+		in.Consolidate = in.Consolidate && moves > 0 // the planner would read a MaxMoves of 0 as no limit
 		in.MaxMoves = moves
 	}
 	in.Review = &plan.Review{EvictionPrice: c.Policy.EvictionPrice, Step: c.brakes.consolidationStep()}
@@ -63,33 +70,41 @@ func (c *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, 
 		in.Consolidate = false
 		return
 	}
-	mergeIsDue := wasteful || now.Sub(c.mergeSearchedAt) >= mergePeriod
+	mergeIsDue := hasFoundSaving || now.Sub(c.mergeSearchedAt) >= mergePeriod
 	blockedSoon := slices.ContainsFunc(c.Policy.DisruptionBudgets, func(b configv1alpha1.DisruptionBudget) bool { return blocksMergesSoon(now, b) })
 	in.Review.Merge = mergeIsDue && !growing && !blockedSoon
 }
 
-// skipsSearch reports whether the next plan skips the search for savings, because no search is due or because the throttle delays it.
-// A search is always due if the plan may move pods.
+// skipsSearch decides whether the next plan skips the search for savings. It does if the last search was too recent, or if the throttle
+// delays the search. In both cases, skipsSearch schedules a plan for when the wait ends.
 func (c *consolidationSchedule) skipsSearch(now time.Time, in *plan.Cluster) bool {
-	if !in.Consolidate && c.RequeueIfBefore(now, c.searchedAt.Add(c.period())) {
-		c.throttle.NotDue()
-		return true
+	// A plan that may move pods has to search, however recent the last search was.
+	if !in.Consolidate {
+		searchedRecently := c.RequeueIfBefore(now, c.searchedAt.Add(c.period()))
+		if searchedRecently {
+			c.throttle.NotDue()
+			return true
+		}
 	}
 	throttledUntil := c.throttle.WaitsUntil(now, in, c.Stock.Remaining(), c.QueueEntry.Woken)
-	return c.RequeueIfBefore(now, throttledUntil)
+	isThrottled := c.RequeueIfBefore(now, throttledUntil)
+	return isThrottled
 }
 
-// mayYield reports whether a plan may be dropped for a new input, because it only takes a step of the search that can be taken later.
+// mayYield reports whether the runner may abort this plan when a new input arrives. That is allowed if the plan searches a large cluster
+// for savings, and that search can still wait.
 func (c *consolidationSchedule) mayYield(now time.Time, in *plan.Cluster) bool {
 	return !in.Review.Skip && c.throttle.MayWait(now)
 }
 
-// period returns the minimum time between two searches.
+// period returns the minimum time between two searches. That is searchPeriod or twice Policy.ConsolidationDelay, whichever is shorter. The
+// throttle can extend it.
 func (c *consolidationSchedule) period() time.Duration {
 	return max(min(searchPeriod, 2*c.Policy.ConsolidationDelay), c.throttle.Pause())
 }
 
-// recordPlan updates the schedule with the result of a plan.
+// recordPlan updates the schedule with the result of a plan. If the plan has found a saving that it was not allowed to carry out, the
+// wait for Policy.ConsolidationDelay begins.
 func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	if hasMoreSteps := c.throttle.Record(now, in, p); hasMoreSteps {
 		c.RequeueAfter(now, c.period())
@@ -97,41 +112,53 @@ func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *p
 	if in.Review.Skip {
 		return
 	}
-	c.needsSurvey = p.NeedsStanding && (!p.Reviewed || p.Wasteful)
-	if !p.Reviewed {
+	asksForRunningPods := p.NeedsStanding
+	hasSearched := p.Reviewed // false if the planner could not search without knowing the running pods
+	hasFoundSaving := p.Wasteful
+	c.needsSurvey = asksForRunningPods && (!hasSearched || hasFoundSaving)
+	if !hasSearched {
 		return
 	}
 	c.searchedAt = now
-	savingWaits := p.Wasteful && !in.Consolidate
-	if !savingWaits {
-		c.wastefulSince = time.Time{}
-		if in.Review.Merge {
-			c.mergeSearchedAt = now
+	if savingMustWait := hasFoundSaving && !in.Consolidate; savingMustWait {
+		if c.wastefulSince.IsZero() {
+			c.wastefulSince = now
+			c.RequeueAfter(now, c.Policy.ConsolidationDelay)
 		}
-	} else if c.wastefulSince.IsZero() {
-		c.wastefulSince = now
-		c.RequeueAfter(now, c.Policy.ConsolidationDelay)
+		return
+	}
+	c.wastefulSince = time.Time{}
+	if in.Review.Merge {
+		c.mergeSearchedAt = now
 	}
 }
 
-// waitsForGrowth updates growingSince, and reports whether savings have to wait because the cluster grows. A machine counts as new until the
-// scheduler has had time to fill it. Machines for a consolidation or a trial never count as new.
+// waitsForGrowth updates growingSince, and reports whether consolidation has to wait because the cluster grows. The wait ends after
+// maxGrowthWait, even if the cluster still grows.
 func (c *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) bool {
-	newMachines := 0
-	for i := range in.Machines {
-		m := &in.Machines[i]
-		isFilling := !m.Settled && !m.Reused
-		isForDemand := m.Allotment.Keeps == 0 && len(m.Trial) == 0
-		if isFilling && isForDemand {
-			newMachines++
-		}
-	}
-	share := float64(newMachines) / float64(max(1, len(in.Machines)))
-	manyAreNew := newMachines >= minNewMachines && share >= growthStartShare
-	if share <= growthEndShare {
+	newMachines := countNewMachines(in.Machines)
+	newFraction := float64(newMachines) / float64(max(1, len(in.Machines)))
+	manyAreNew := newMachines >= minNewMachines && newFraction >= growthStartFraction
+	if newFraction <= growthEndFraction {
 		c.growingSince = time.Time{}
 	} else if manyAreNew && c.growingSince.IsZero() {
 		c.growingSince = now
 	}
-	return !c.growingSince.IsZero() && c.RequeueIfBefore(now, c.growingSince.Add(maxGrowthWait))
+	isGrowing := !c.growingSince.IsZero()
+	return isGrowing && c.RequeueIfBefore(now, c.growingSince.Add(maxGrowthWait))
+}
+
+// countNewMachines counts the machines that the scheduler has not had time to fill yet. It skips the machines for a consolidation or a
+// trial, because they do not show that the demand grows.
+func countNewMachines(machines []plan.Machine) (count int) {
+	for i := range machines {
+		m := &machines[i]
+		isFilling := !m.Settled && !m.Reused
+		isConsolidationTarget := m.Allotment.Keeps != 0
+		isTrial := len(m.Trial) > 0
+		if isFilling && !isConsolidationTarget && !isTrial {
+			count++
+		}
+	}
+	return count
 }

@@ -36,9 +36,9 @@ type keepReasons struct {
 
 // surplusMachine is the state of a machine that the plan does not need.
 type surplusMachine struct {
-	// instructed is true if an instruction asks the cluster to drain the machine.
+	// instructed is true if the machine is counted in a drain instruction.
 	instructed bool
-	// delayEnd is when the brake Delay ends for the machine.
+	// delayEnd is when the machine has been surplus for long enough to be removed.
 	delayEnd time.Time
 }
 
@@ -48,7 +48,8 @@ type keptMachine struct {
 	keepreason.Stay
 }
 
-// update computes the reasons after a plan has been applied, and schedules a feed if they have changed.
+// update computes why each Active machine is not removed, and schedules a feed if the reasons have changed. It runs after a plan has been
+// applied.
 func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 	k.surplusMachines = k.matchSurplus(p.Reclaims)
 	noBudget := k.brakes.allowedByBudgets(now, surplusRemoval) == 0
@@ -58,7 +59,7 @@ func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 	add := func(m *machine.Machine, reason keepreason.Stay) {
 		all = append(all, keptMachine{machine: m.ID, Stay: reason})
 	}
-	retiring := p.Retiring // sorted by ID, like the machines
+	retiring := p.Retiring // the entries that the loop has not passed yet; both lists are sorted by machine ID
 	for _, m := range k.machines.Sorted() {
 		if m.State != machine.Active {
 			continue
@@ -78,7 +79,8 @@ func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 		if brake, applies := k.firstBrake(now, m, facts); applies {
 			add(m, brake)
 		}
-		if k.demand.Last.Devices() != nil && nodetemplate.Learns(m) {
+		clusterHasDevices := k.demand.Last.Devices() != nil
+		if clusterHasDevices && nodetemplate.Learns(m) {
 			add(m, keepreason.Stay{Reason: keepreason.Learning})
 		}
 		if k.holdsHeadroom(m) {
@@ -93,14 +95,16 @@ func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 
 // departureReason returns the reason to show for a machine that is leaving, or that has to be replaced.
 func departureReason(m *machine.Machine) (reason keepreason.Stay, found bool) {
-	// A machine that is due gets a reason only if its replacement is stuck. Otherwise a new template would cause a write to every Node.
+	// A new template makes all machines due at once, and showing that would write to every Node. So unless the provider calls a machine
+	// outdated, it gets a reason only if its replacement is stuck.
+	blockedByPods := m.DueState.Get().Held
 	wasRefused := m.Due() && m.Pauses.Get().Refusals > 0
 	switch {
 	case m.Leaving() || m.Allotment.Leaving:
 		return keepreason.Stay{Reason: keepreason.Leaving, Message: leavingText(m)}, true
 	case m.Outdated != "":
 		return keepreason.Stay{Reason: keepreason.Outdated, Message: m.Outdated}, true
-	case m.DueState.Get().Held || wasRefused:
+	case blockedByPods || wasRefused:
 		return keepreason.Stay{Reason: keepreason.Outdated, Message: m.DueState.Get().DueFor.Detail}, true
 	}
 	return keepreason.Stay{}, false
@@ -111,6 +115,7 @@ func (k *keepReasons) holdsHeadroom(m *machine.Machine) bool {
 	return k.demand.HasHeadroom && k.demand.NeedOf(m.Allotment.Pods, isHeadroom) != nil
 }
 
+// leavingText returns the message for a machine that is leaving. A machine without a cause is leaving because a plan consolidates it.
 func leavingText(m *machine.Machine) string {
 	text := "cause " + string(cmp.Or(m.Cause, capacity.RemovalConsolidated))
 	if m.IsReplaced() {
@@ -119,7 +124,7 @@ func leavingText(m *machine.Machine) string {
 	return text
 }
 
-// brakeFacts is what update has found out about one machine, as input for firstBrake.
+// brakeFacts holds the facts about one machine that firstBrake needs.
 type brakeFacts struct {
 	// retiring is true if the plan wants the machine to run empty.
 	retiring bool
@@ -129,12 +134,15 @@ type brakeFacts struct {
 	noGroupBudget bool
 }
 
-// firstBrake returns the first brake that keeps a machine. A hold or a budget is shown only on the machines that would otherwise be removed.
-// If it were shown on all machines, each restart of the autoscaler would cause two writes to every Node.
+// firstBrake returns the most important brake that keeps a machine, if there is one.
+//
+// It reports a hold or a used-up budget only for machines that would otherwise be removed. Each restart of the autoscaler causes a hold,
+// and showing it on all machines would write to every Node twice.
 func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeFacts) (brake keepreason.Stay, applies bool) {
 	state, isSurplus := k.surplusMachines[m.ID]
 	wouldBeRemoved := facts.retiring || isSurplus
 	groupRule, keptByGroup := k.brakes.groups.keepReason(now, m)
+	// A permanent rule of the group is always shown. A temporary rule is shown only on a retiring machine.
 	showsGroupRule := keptByGroup && (facts.retiring || m.NodeGroup.NeverConsolidate || m.NodeGroup.OnlyEmpty)
 	refusedUntil := timeutil.Latest(m.Pauses.Get().KeptUntil, m.Pauses.Get().DoNotMoveUntil)
 	switch {
@@ -153,7 +161,7 @@ func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeF
 	case now.Before(refusedUntil):
 		return keepreason.Stay{Reason: keepreason.Refusal, Until: refusedUntil}, true
 	case state.instructed:
-		return keepreason.Stay{}, false
+		return keepreason.Stay{}, false // no brake applies, because the drain is already requested
 	case now.Before(state.delayEnd):
 		return keepreason.Stay{Reason: keepreason.Delay, Until: state.delayEnd}, true
 	case wouldBeRemoved && facts.noBudget:
@@ -165,8 +173,10 @@ func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeF
 	return keepreason.Stay{Reason: keepreason.Rate}, isSurplus
 }
 
-// matchSurplus assigns the instruction and the delays of each pool to particular surplus machines. Instructions and delays only count machines,
-// and do not name them. The machines keep their order from the last plan, so that their Nodes are not written again.
+// matchSurplus decides which surplus machines are shown as being drained, and which are shown as waiting, and until when. This is needed
+// because a pool's instruction and its delays only count machines, and do not name them.
+//
+// Each machine keeps its position from the last plan, so that the reasons on the Nodes change as little as possible.
 func (k *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMachine {
 	matched := map[string]surplusMachine{}
 	for _, set := range sets {
@@ -184,7 +194,8 @@ func (k *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMac
 	return matched
 }
 
-// compareByLastPlan orders machines as in the last plan: instructed machines first, then by the end of the delay. Newly surplus machines come last.
+// compareByLastPlan compares two surplus machines by their state after the last plan. Machines with a drain instruction come first, and
+// then the machines whose delay ends earliest. Machines that were not surplus then come last.
 func (k *keepReasons) compareByLastPlan(idA, idB string) int {
 	a, wasSurplusA := k.surplusMachines[idA]
 	b, wasSurplusB := k.surplusMachines[idB]

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// outageHold is how long repairs wait if too many Nodes are not Ready.
+	// outageHold is how long repairs wait during an outage, which means that too many Nodes are not Ready at once.
 	outageHold = 90 * time.Minute
-	// outagePause is the minimum time between two repairs after the outageHold.
+	// outagePause is the minimum time between two repairs of Nodes that have failed in an outage.
 	outagePause = 5 * time.Minute
 )
 
@@ -27,35 +27,38 @@ type repairs struct {
 	brakes   *brakes
 	// outage is true if too many Nodes were not Ready in the last pass.
 	outage bool
-	// held is true during an outage, and while Nodes of an earlier outage are still repaired one at a time.
+	// held is true if repairs are restricted. They are during an outage, and afterwards while its Nodes are repaired one at a time.
 	held bool
 	// lastAt is the time of the last repair.
 	lastAt time.Time
 }
 
-// run starts the repairs that are due and allowed.
+// run terminates the machines whose Nodes have not been Ready for Policy.UnreadyAfter, as far as outages, budgets and brakes allow.
 func (r *repairs) run(now time.Time) {
 	unready := slices.DeleteFunc(slices.Clone(r.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
-	anyReady := r.machines.Count((*machine.Machine).Up) > len(unready)
-	// Nodes that must not be repaired do not count. Otherwise they would turn each later failure into an outage.
+	anyNodeIsReady := r.machines.Count((*machine.Machine).Up) > len(unready)
+	// Ignore the Nodes that the provider excludes from repairs. They stay not Ready, and would make each later failure look like an outage.
 	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.NoRepair != "" })
-	limit, _ := r.brakes.maxReplacements()
-	r.updateOutage(len(unready), limit)
-	running := r.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, r.Scope, m) })
+	maxRepairs, _ := r.brakes.maxReplacements()
+	r.updateOutage(len(unready), maxRepairs)
+	activeRepairs := r.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, r.Scope, m) })
 	for _, m := range unready {
+		r.updateOutageSince(m)
 		allowed := !r.outage
 		if r.outageHoldIsOver(now, m) {
+			// The Node has failed in an outage, and has not come back. Such Nodes are repaired one at a time.
 			r.held = true
-			allowed = anyReady && running == 0 && r.mayRepairAfterOutage(now, m)
+			allowed = anyNodeIsReady && activeRepairs == 0 && r.mayRepairAfterOutage(now, m)
 		}
 		if !allowed || !r.brakes.groups.allowsRepair(now, m.NodeGroup) {
 			continue
 		}
-		if running >= limit || r.brakes.stops(repair) {
+		if activeRepairs >= maxRepairs || r.brakes.stops(repair) {
 			continue
 		}
-		if r.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, r.Policy.UnreadyAfter) {
-			running++
+		unreadyForTooLong := r.machines.NodeHealth.DownFor(now, m, m.Downtime.Get().UnreadySince, r.Policy.UnreadyAfter)
+		if unreadyForTooLong {
+			activeRepairs++
 			r.start(now, m)
 		}
 	}
@@ -71,27 +74,40 @@ func (r *repairs) updateOutage(unready, limit int) {
 	r.held = outage
 }
 
-// mayRepairAfterOutage reports whether the outagePause is over, and the machine has no pods with a local volume. Such pods can run nowhere else,
-// so a repair would only destroy their data.
+// mayRepairAfterOutage reports whether a machine that has failed in an outage may be repaired now. The last repair must be at least
+// outagePause ago, and the machine must have no pods with a local volume.
 func (r *repairs) mayRepairAfterOutage(now time.Time, m *machine.Machine) bool {
-	if r.RequeueIfBefore(now, r.lastAt.Add(outagePause)) {
+	if repairedRecently := r.RequeueIfBefore(now, r.lastAt.Add(outagePause)); repairedRecently {
 		return false
 	}
-	return r.brakes.demand.Last.Local()[m.ID] == 0
+	// Pods with a local volume can run nowhere else, so a repair would only destroy their data.
+	podsWithLocalVolumes := r.brakes.demand.Last.Local()[m.ID]
+	return podsWithLocalVolumes == 0
 }
 
-// outageHoldIsOver records since when a Node has been part of an outage, and reports whether that was at least outageHold ago. While removals
-// are disabled, it clears that time instead, so that an earlier release can read the record.
-func (r *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
-	switch {
-	case r.brakes.disabledReason() != "":
+// updateOutageSince marks a machine whose Node is not Ready as part of the current outage, if there is one.
+//
+// While removals are disabled, it clears the mark instead. That prepares a downgrade: an earlier release cannot read a stored mark.
+func (r *repairs) updateOutageSince(m *machine.Machine) {
+	if r.brakes.disabledReason() != "" {
 		r.machines.EndOutage(m)
-	case r.outage && m.Downtime.Get().OutageSince.IsZero():
+		return
+	}
+	if r.outage && m.Downtime.Get().OutageSince.IsZero() {
 		m.Downtime.Edit().OutageSince = m.Downtime.Get().UnreadySince
 		r.ScheduleSave()
 	}
+}
+
+// outageHoldIsOver reports whether a machine has failed in an outage, at least outageHold ago. If the machine still has to wait, it
+// schedules a plan for the end of the wait.
+func (r *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
 	since := m.Downtime.Get().OutageSince
-	return !since.IsZero() && !r.RequeueIfBefore(now, since.Add(outageHold))
+	if since.IsZero() {
+		return false
+	}
+	stillWaiting := r.RequeueIfBefore(now, since.Add(outageHold))
+	return !stillWaiting
 }
 
 // start terminates a machine for its repair.

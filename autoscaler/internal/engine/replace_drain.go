@@ -14,24 +14,32 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// forcedDrainTime returns when the drain of an interrupted machine stops waiting for other places for its pods. Normally that is after the noticeTime.
-// If the machine is interrupted because its offering ends, the drain waits until half of inventory.DrainAhead is left.
+// forcedDrainTime returns when the drain of an interrupted machine becomes forced. A forced drain evicts pods even if they fit nowhere else.
+//
+// Normally that time is noticeTime after the interruption. An offering with an end date gives more notice: its machines are interrupted
+// inventory.DrainAhead before the end. Their drains are forced when half of that time is left.
 func (r replacer) forcedDrainTime(m *machine.Machine) time.Time {
 	noticeEnd := m.CausedAt.Add(noticeTime)
 	o := r.Stock.Offering(m.Offering)
-	if o == nil || m.CausedAt.Before(o.EndsAt.Add(-inventory.DrainAhead)) {
+	if o == nil {
+		return noticeEnd
+	}
+	interruptedForOtherReason := m.CausedAt.Before(o.EndsAt.Add(-inventory.DrainAhead))
+	if interruptedForOtherReason {
 		return noticeEnd
 	}
 	return timeutil.Latest(noticeEnd, o.EndsAt.Add(-inventory.DrainAhead/2))
 }
 
-// requestDrains asks the cluster to drain the machines that are replaced or interrupted. The cluster drains a machine once its pods have another
-// place. It drains an interrupted machine in any case before the machine ends.
+// requestDrains adds or updates a drain instruction for each machine that is being replaced or is interrupted. It skips the machines that
+// the provider drains itself, and the outdated machines with protected pods. terminateIfBlocked handles the second kind.
+//
+// The cluster starts a drain once the pods fit elsewhere. It drains an interrupted machine in any case before the machine ends.
 func (r replacer) requestDrains(now time.Time) {
 	for _, m := range r.machines.Sorted() {
 		r.terminateIfBlocked(now, m)
 		if m.ProviderDrains || r.demand.BlocksReplacement(m) {
-			// No new drain starts. A drain that has begun goes on, and is never forced.
+			// Take back the instruction, unless its drain has begun. A drain that has begun continues, but never becomes forced.
 			r.reclaims.remove(func(inst *instruction) bool { return inst.Machine == m.ID && m.State == machine.Active })
 			continue
 		}
@@ -57,22 +65,23 @@ func (r replacer) removalFor(now time.Time, m *machine.Machine) (kind removal.Re
 	return removalOf(m.Cause), m.ReplacedText()
 }
 
-// endRefusalIfPrepared ends the pause after a refused drain if the new machines have become Ready since the refusal. The cluster has then
-// refused only because they were missing.
+// endRefusalIfPrepared lets a refused drain be tried again early, if the replacement machines have become Ready since the refusal. The
+// cluster had then refused only because those machines were missing.
 func (r replacer) endRefusalIfPrepared(now time.Time, m *machine.Machine) {
 	pauseEnd := m.Pauses.Get().KeptUntil
 	if !m.AwaitsReplacement() || !now.Before(pauseEnd) {
 		return
 	}
 	refusedAt := pauseEnd.Add(-r.Policy.KeptBackoff)
-	if r.daemons.Prepared(m, refusedAt) {
+	if newMachinesAreReady := r.daemons.Prepared(m, refusedAt); newMachinesAreReady {
 		m.Pauses.Edit().KeptUntil = now
 	}
 }
 
 // ensureInstruction adds an instruction for a machine, or changes the machine's instruction to the given kind of removal.
 func (r replacer) ensureInstruction(now time.Time, m *machine.Machine, kind removal.Removal, reason string) {
-	// An instruction for several machines cannot be forced, so the machine leaves that instruction and gets its own.
+	// The machine may already be draining under an instruction for its whole pool. Such an instruction cannot be forced. So cancel that
+	// drain, and give the machine its own instruction below.
 	if kind.Forced && m.State == machine.Reclaiming {
 		if current := r.reclaims.byID(m.Reclaim); current == nil || current.Machine == "" {
 			r.reclaims.withdraw(now, m, "it may end before the drain does")
@@ -85,7 +94,7 @@ func (r replacer) ensureInstruction(now time.Time, m *machine.Machine, kind remo
 		}
 		return
 	}
-	// A forced instruction stays forced, although a restart of the autoscaler starts the noticeTime again.
+	// Never change a forced instruction. After a restart of the autoscaler, noticeTime starts again, and kind would not be forced yet.
 	if inst.Removal != kind && !inst.Forced {
 		inst.Removal = kind
 		inst.Reason = reason
@@ -94,7 +103,7 @@ func (r replacer) ensureInstruction(now time.Time, m *machine.Machine, kind remo
 	}
 }
 
-// updateTargets updates the targets in a machine's instruction, as long as the drain has not started.
+// updateTargets updates where the machine's instruction sends the evicted pods. The targets no longer change once the drain has started.
 func (r replacer) updateTargets(m *machine.Machine) {
 	inst := r.reclaims.forMachine(m.ID)
 	if inst == nil || m.State != machine.Active {
@@ -106,8 +115,10 @@ func (r replacer) updateTargets(m *machine.Machine) {
 	}
 }
 
-// findTargets maps each machine that has a free planned place for a pod of m to all its planned pods. The manager needs them because it may not
-// find the plan's packing by itself. Without a survey, targets returns nil.
+// findTargets returns the machines that should get the pods of m. It maps the ID of each such machine to all pods that are planned on it.
+// The manager needs this hint, because it may not find the planner's packing by itself.
+//
+// It returns nil if the roll-up does not list the pods on m.
 func (r replacer) findTargets(m *machine.Machine) (targets map[string]map[string]int32) {
 	running := r.demand.Last.Standing
 	for need := range running[m.ID] {
@@ -116,7 +127,8 @@ func (r replacer) findTargets(m *machine.Machine) (targets map[string]map[string
 			if !stays || targets[other.ID] != nil {
 				continue
 			}
-			if other.Allotment.Pods[need] > running[other.ID][need] {
+			hasFreePlace := other.Allotment.Pods[need] > running[other.ID][need]
+			if hasFreePlace {
 				maputil.Put(&targets, other.ID, maps.Clone(other.Allotment.Pods))
 			}
 		}

@@ -16,11 +16,13 @@ import (
 	"github.com/drover-sh/drover/internal/model/podspread"
 )
 
-// postpone cancels the replacements of machines whose pods have no other place in the plan, because of the stock or a limit. Other clusters must
-// not give up machines for a replacement. A prepaid machine is renewed instead. postpone reports whether it has cancelled any replacement.
+// postpone cancels each replacement whose pods have no other place in the plan, because the stock or a limit is used up. If the
+// replacement went on, other clusters might have to give up machines for it. A prepaid machine is renewed instead, if possible.
+//
+// postpone reports whether it has cancelled any replacement.
 func (r replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
-	if r.renewals.removeFinishedGaps(verdicts) {
-		r.Wake(now)
+	if removed := r.renewals.removeFinishedGaps(verdicts); removed {
+		r.Wake(now) // the replacements that have waited for these renewals may start
 	}
 	if r.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
 		return false
@@ -32,12 +34,14 @@ func (r replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	slices.SortStableFunc(waiting, func(a, b *machine.Machine) int { return b.CausedAt.Compare(a.CausedAt) })
 	isUnplaced := func(n *capacity.Need) bool { return unplaced[n.ID] > 0 }
 	for _, m := range waiting {
+		// Consider both the running and the planned pods. If a need has both, its planned number counts.
 		pods := map[string]int32{}
 		maps.Copy(pods, r.demand.Last.Standing[m.ID])
 		maps.Copy(pods, m.Allotment.Pods)
-		if r.demand.NeedOf(pods, isUnplaced) == nil {
+		if allPodsHavePlaces := r.demand.NeedOf(pods, isUnplaced) == nil; allPodsHavePlaces {
 			continue
 		}
+		// The machine stays, so its pods have a place again.
 		for id, count := range pods {
 			unplaced[id] -= count
 		}
@@ -48,8 +52,10 @@ func (r replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	return cancelled
 }
 
-// unplacedRunningPods maps the ID of a need to the number of its running pods that have no place in the plan. That is how many more pods
-// are short than pending, so it may be negative. Needs with headroom are left out.
+// unplacedRunningPods maps the ID of a need to the number of its running pods that have no place in the plan. It skips needs with
+// headroom.
+//
+// The plan only counts all pods without a place (Verdict.Short), so the pending pods are subtracted. The result may therefore be negative.
 func unplacedRunningPods(needs []capacity.Need, verdicts []plan.Verdict) map[string]int32 {
 	pendingPods := map[string]int32{}
 	for i := range needs {
@@ -66,26 +72,33 @@ func unplacedRunningPods(needs []capacity.Need, verdicts []plan.Verdict) map[str
 	return unplaced
 }
 
-// maxNarrowingWait is how long postponeNarrowing delays a replacement after the machine became due, or after its drain was refused. Then the drain
-// is tried anyway, because pods on static nodes, which the autoscaler does not know, may keep the spread intact.
+// maxNarrowingWait limits how long postponeNarrowing delays a replacement. The time counts from when the machine became due, or from the
+// end of the pause after a refused drain.
+//
+// After this time, the drain is tried anyway. It may succeed, because the spread may have pods on nodes that the autoscaler does not
+// manage.
 const maxNarrowingWait = 24 * time.Hour
 
-// postponeNarrowing cancels the replacements that would leave pods with a spread in fewer zones. The cluster would refuse such a drain, so the
-// new machines would be wasted. It reports whether it has cancelled any replacement.
+// postponeNarrowing cancels each replacement that would leave the pods of a zone spread in fewer zones than before. The cluster would
+// refuse such a drain, so the new machines would be wasted. It reports whether it has cancelled any replacement.
 func (r replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool) {
 	if len(p.Launches) == 0 {
 		return false
 	}
 	for _, m := range r.machines.Sorted() {
-		if !m.AwaitsReplacement() || isRenewed(m) || m.Grace.Granted {
+		if !m.AwaitsReplacement() {
 			continue
+		}
+		if isRenewed(m) || m.Grace.Granted {
+			continue // a renewal stays in its zone, and a grace period is a deadline that the user has set
 		}
 		waitingSince := timeutil.Latest(m.DueState.Get().DueSince, m.Pauses.Get().DoNotMoveUntil)
 		if now.Sub(waitingSince) >= maxNarrowingWait {
 			continue
 		}
 		losesThisZone := func(n *capacity.Need) bool { return r.losesZone(n, zoneOf(m), p) }
-		if r.demand.NeedOf(r.demand.Last.Standing[m.ID], losesThisZone) != nil {
+		runningPods := r.demand.Last.Standing[m.ID]
+		if r.demand.NeedOf(runningPods, losesThisZone) != nil {
 			r.cancel(m, "no other place keeps the zones of its pods")
 			m.Pauses.Edit().PostponedAt = now
 			cancelled = true
@@ -96,8 +109,8 @@ func (r replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool
 
 func zoneOf(m *machine.Machine) string { return m.KnownLabels()[corev1.LabelTopologyZone] }
 
-// losesZone reports whether a plan narrows the zone spread of a need: the plan has no pods of the need in the given zone, and uses fewer zones than
-// the pods run in now. It returns false if the need has no zone spread, or if the plan launches nothing for it.
+// losesZone reports whether a plan moves all pods of a need out of the given zone, and leaves them in fewer zones than they run in now. It
+// returns false if the need has no zone spread, or if the plan launches no machine for the need.
 func (r replacer) losesZone(need *capacity.Need, zone string, p *plan.Plan) bool {
 	if !podspread.RulesOf(need.Profile.Spread, need.Profile.AntiAffinity).Zones {
 		return false

@@ -11,8 +11,10 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// start selects the machines to replace. A machine whose Node is not Ready is terminated. Any other selected machine gets no more planned pods,
-// and is drained once its pods fit elsewhere.
+// start runs before each plan. It updates which machines have to be replaced, closes machines, and starts the repairs. Then it starts as
+// many replacements as the budgets allow.
+//
+// Starting a replacement only marks the machine as leaving. The plan then moves its pods, and requestDrains asks for the drain.
 func (r replacer) start(now time.Time) {
 	r.daemons.Update(now)
 	withoutRoom := r.daemons.Due(now)
@@ -21,7 +23,8 @@ func (r replacer) start(now time.Time) {
 		r.cancelIfObsolete(m)
 		_, lacksRoom := withoutRoom[m]
 		r.updateDueState(now, m, lacksRoom)
-		if !m.Due() || m.DueState.Get().Held || m.Leaving() {
+		blockedByPods := m.DueState.Get().Held
+		if !m.Due() || blockedByPods || m.Leaving() {
 			continue
 		}
 		r.takeOverDrain(now, m)
@@ -37,7 +40,8 @@ func (r replacer) start(now time.Time) {
 	}
 }
 
-// takeOverDrain turns the running drain of a machine that is due into a replacement, so that new demand does not cancel the drain.
+// takeOverDrain handles a machine that has to be replaced, but is already being drained to save cost. It changes the cause to Replaced,
+// because new demand would cancel a saving, but does not cancel a replacement.
 func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 	evictsPods := m.State == machine.Reclaiming && !m.WasEmpty
 	if evictsPods && r.brakes.hasNonZeroReplacementBudget(now, m) {
@@ -46,16 +50,18 @@ func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 	}
 }
 
-// isCandidate reports whether the replacement of a machine that is due could start now, apart from the budgets.
+// isCandidate reports whether the replacement of a machine could start now, if the budgets allow it. The machine must be Active, its pods
+// must be known, and the cluster must not have refused its drain recently.
 func (r replacer) isCandidate(now time.Time, m *machine.Machine) bool {
 	if m.State != machine.Active || !r.knowsPods(now, m, m.DueState.Get().DueFor.Kind) {
 		return false
 	}
-	return !r.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
+	recentlyRefused := r.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
+	return !recentlyRefused
 }
 
-// sortCandidates puts closed machines first. Machines whose replacement was postponed or refused come last. Among equal machines, the empty
-// machines come first.
+// sortCandidates sorts machines in the order in which they are replaced. Closed machines come first. Machines whose replacement was
+// postponed or refused come last, so that they do not block other machines. Among equal machines, empty machines come first.
 func (r replacer) sortCandidates(candidates []*machine.Machine) {
 	groups := r.brakes.groups
 	slices.SortStableFunc(candidates, func(a, b *machine.Machine) int {
@@ -80,8 +86,10 @@ func (r replacer) startWithinBudgets(now time.Time, candidates []*machine.Machin
 	startedInGroup := map[*provider.NodeGroup]int32{}
 	defaultBudgetLeft := r.brakes.allowedByDefaultBudget(now)
 	for _, m := range candidates {
+		// Empty surplus machines get the group's budget before replacements do.
 		keptForEmpty := min(groups.queuedEmpty[m.GroupName()], groupBudget(m, capacity.RemovalSurplus))
-		if allowed == 0 || startedInGroup[m.NodeGroup]+keptForEmpty >= groupBudget(m, replacement.Cause) {
+		usedInGroup := startedInGroup[m.NodeGroup] + keptForEmpty
+		if allowed == 0 || usedInGroup >= groupBudget(m, replacement.Cause) {
 			continue
 		}
 		if withoutStock[m.GroupName()] || r.renewals.delays(m) {
@@ -95,17 +103,25 @@ func (r replacer) startWithinBudgets(now time.Time, candidates []*machine.Machin
 		}
 		allowed--
 		startedInGroup[m.NodeGroup]++
-		m.Replaced = m.DueState.Get().DueFor
-		if m.Replaced.Kind == machine.ReplacedNoRoom {
-			r.daemons.Started(now, withoutRoom[m])
-			// The scheduler may have placed pods differently from the plan. The new nodes have to suit the pods that really leave.
-			r.machines.FollowSurvey(r.demand.Last.Standing)
-		}
-		r.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
+		r.markAsLeaving(now, m, withoutRoom[m])
 	}
 }
 
-// cancelIfObsolete cancels a replacement whose drain has not started, if its reason is gone or pods forbid it now.
+// markAsLeaving starts the replacement of one machine. pendingDaemon is used only if the machine is replaced because it has no room for
+// that DaemonSet's pod.
+func (r replacer) markAsLeaving(now time.Time, m *machine.Machine, pendingDaemon nodetemplate.Daemon) {
+	m.Replaced = m.DueState.Get().DueFor
+	if m.Replaced.Kind == machine.ReplacedNoRoom {
+		r.daemons.Started(now, pendingDaemon)
+		// The scheduler may have placed pods differently from the plan. Update the planned pods to the running pods, so that the new
+		// nodes suit the pods that really have to move.
+		r.machines.FollowSurvey(r.demand.Last.Standing)
+	}
+	r.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
+}
+
+// cancelIfObsolete cancels the replacement of a machine if its reason is gone, or if pods now block it. It does nothing once the drain has
+// started.
 func (r replacer) cancelIfObsolete(m *machine.Machine) {
 	if !m.AwaitsReplacement() {
 		return

@@ -14,12 +14,15 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// preemption moves stock from one cluster to another, by removals with the cause Preempted. It also tracks the clusters of other replicas.
-// All its pools are sources: the names that all clusters use for a stock. See inventory.Usage.Source.
+// preemption takes machines away from one cluster, so that another cluster can launch machines from the freed stock. These removals have
+// the cause Preempted. The cluster that gets the stock is called the claimant. preemption also tracks the clusters of other replicas.
+//
+// Clusters may have different names for the same stock. preemption uses the common name, which is called the source. See
+// inventory.Usage.Source.
 type preemption struct {
 	fleet       *scope.Shared
 	ownClusters map[string]*cluster
-	// peers maps the name of each other replica to its last Share.
+	// peers maps the name of each other replica to the last Share that it has published.
 	peers map[string]Share
 	// peerClusters maps an ID to a cluster of another replica.
 	peerClusters map[string]*peerCluster
@@ -29,7 +32,7 @@ func (p *preemption) preemptionEnabled() bool {
 	return p.fleet.Policy.Preemption && !p.fleet.Policy.DryRun && !p.fleet.Policy.DisableReclaim
 }
 
-// victim is a machine whose stock another cluster may get.
+// victim is a machine that may be terminated so that another cluster gets its stock.
 type victim struct {
 	cluster *cluster
 	machine *machine.Machine
@@ -44,10 +47,10 @@ const (
 
 func (v victim) source() inventory.Pool { return v.cluster.Stock.Source(v.machine.Pool()) }
 
-// occupied returns the key under which the victim is counted.
+// occupied returns the victim's pool and priority, as a map key for counting machines.
 func (v victim) occupied() plan.Occupied { return occupiedKey(v.source(), v.priority) }
 
-// victims returns the victims in all clusters of this replica. See victimsIn.
+// victims returns the result of victimsIn for all clusters of this replica, ordered by cluster ID.
 func (p *preemption) victims(now time.Time, claimant *claims, belowPriority int32) (victims []victim) {
 	for _, id := range slices.Sorted(maps.Keys(p.ownClusters)) {
 		victims = append(victims, victimsIn(now, p.ownClusters[id], claimant, belowPriority)...)
@@ -55,13 +58,12 @@ func (p *preemption) victims(now time.Time, claimant *claims, belowPriority int3
 	return victims
 }
 
-// victimsIn returns the machines of a cluster whose stock a claimant may get. These are the machines that end anyway or are being drained for
-// the claimant, and the machines of another cluster whose pods have a lower priority than belowPriority.
+// victimsIn returns the machines of cluster c whose stock the claimant may get. There are two kinds:
 //
-// It leaves out machines from a reservation. It also leaves out launched machines that are not Ready yet, because they may have pods before
-// their cluster reports that.
+//   - Machines that are already terminating, or are being drained for the claimant. They get the priority machine.PriorityEnding.
+//   - Machines whose pods have a lower priority than belowPriority. A cluster never preempts its own machines.
 func victimsIn(now time.Time, c *cluster, claimant *claims, belowPriority int32) (victims []victim) {
-	if c.Unreachable { // in such a cluster, not even terminated machines become free
+	if c.Unreachable { // even the terminating machines of an unreachable cluster do not become free
 		return nil
 	}
 	clusterIsExempt := c.ID == claimant.claimant || c.halted != nil || c.brakes.stops(preemptedRemoval)
@@ -80,11 +82,13 @@ func victimsIn(now time.Time, c *cluster, claimant *claims, belowPriority int32)
 	return victims
 }
 
-// mayPreempt reports whether a machine could be given to another cluster, whatever the priority of its pods.
+// mayPreempt reports whether a machine could be preempted, if its pods had a low enough priority. It must not be leaving already, belong
+// to a reservation, or have had a drain refused recently.
 func (c *cluster) mayPreempt(now time.Time, m *machine.Machine) bool {
 	if m.Leaving() || m.Reserved() || c.reclaims.isRefused(now, preemptedRemoval, m) {
 		return false
 	}
+	// A machine that is launched but not Ready is skipped. It may already have pods that its cluster has not reported yet.
 	return m.State == machine.Requested || m.State == machine.Active
 }
 
@@ -96,11 +100,11 @@ func leastDisruptiveFirst(a, b victim) int {
 	)
 }
 
-// preempt makes the victim's cluster give up a machine, and returns false if a brake forbids that. owed is true if the claimant has fewer machines
-// than are guaranteed to it.
+// preempt takes one machine away from the victim's cluster, for the claimant. It returns false if a brake forbids that. owed is true if
+// the reason is the claimant's guarantee, and false if the reason is a higher priority.
 //
-// A machine that is not launched yet is terminated, which disrupts no pod. Otherwise the cluster drains the machine, or another machine of the same
-// pool whose pods have no higher priority.
+// A machine that is not launched yet is terminated at once, which disrupts no pod. Otherwise the victim's cluster gets a drain
+// instruction. It may drain the victim, or another machine of the same pool whose pods have no higher priority.
 func (c *claims) preempt(now time.Time, v victim, owed bool) bool {
 	if !v.brakesAllow(now) {
 		return false
@@ -117,6 +121,7 @@ func (c *claims) preempt(now time.Time, v victim, owed bool) bool {
 		owner.machines.Terminate(now, m, reason)
 		return true
 	}
+	// Extend an earlier instruction for the same claimant, pool and priority, or add a new one.
 	below := v.priority + 1
 	inst := owner.reclaims.find(func(inst *instruction) bool {
 		sameKind := inst.BelowPriority == below && inst.owed == owed && inst.pool == m.Pool()
@@ -131,7 +136,8 @@ func (c *claims) preempt(now time.Time, v victim, owed bool) bool {
 	return true
 }
 
-// brakesAllow reports whether the victim's cluster may give up the machine now. A machine that is not launched yet has to pass only the brake Rate.
+// brakesAllow reports whether the brakes and budgets of the victim's cluster allow the preemption now. If the machine is not launched yet,
+// only Policy.MaxReclaimsPerMinute applies.
 func (v victim) brakesAllow(now time.Time) bool {
 	if v.cluster.brakes.allowedByRate(now, preemptedRemoval) == 0 {
 		return false
@@ -144,6 +150,7 @@ func (v victim) brakesAllow(now time.Time) bool {
 	return min(byBrakes, byGroup) != 0
 }
 
+// countVictims counts victims by pool and priority.
 func countVictims(victims []victim) map[plan.Occupied]int32 {
 	machines := map[plan.Occupied]int32{}
 	for _, v := range victims {
