@@ -22,6 +22,8 @@ import (
 // budgets is the controller of PodDisruptionBudgets. It counts only the pods of workloads.
 type budgets struct {
 	byName map[types.NamespacedName]*budget
+	// byNamespace has the objects of the budgets, sorted by name.
+	byNamespace map[string][]*policyv1.PodDisruptionBudget
 	// version counts the calls of apply.
 	version int
 }
@@ -41,11 +43,23 @@ func (bs *budgets) apply(object *policyv1.PodDisruptionBudget, pods map[types.Na
 	b.owners = sets.New[*workload]()
 	b.selector, _ = metav1.LabelSelectorAsSelector(object.Spec.Selector) // decode has checked it
 	bs.byName[key] = b
+	bs.index(object)
 	bs.version++
 	for _, p := range pods {
 		b.add(p)
 	}
 	return b
+}
+
+// index adds an object to byNamespace, or replaces its previous version.
+func (bs *budgets) index(object *policyv1.PodDisruptionBudget) {
+	sorted := bs.byNamespace[object.Namespace]
+	at, found := slices.BinarySearchFunc(sorted, object, func(a, b *policyv1.PodDisruptionBudget) int { return compareNames(a, b) })
+	if found {
+		sorted[at] = object
+	} else {
+		bs.byNamespace[object.Namespace] = slices.Insert(sorted, at, object)
+	}
 }
 
 // add finds the budgets of a new pod. There may be a budget for each workload, so it looks only once for the equal pods of a revision.

@@ -132,6 +132,10 @@ func TestTheEvictionRulesSeeReplicaSetsAndTheSameBudgetEachTime(t *testing.T) {
 			t.Fatalf("got the budget %s with the status %+v, want a with one expected pod", b.Name, b.Status)
 		}
 	}
+	r.applyYAML(budgetOf("a", "minAvailable: 2"))
+	if all := r.drains.Evictions().Budgets(p.Namespace); len(all) != 3 || all[0].Spec.MinAvailable.IntVal != 2 {
+		t.Errorf("after a change of the first budget, the budgets are %v", all)
+	}
 	if name := p.OwnerReferences[0].Name; cluster.ReplicaSet == nil || cluster.ReplicaSet(p.Namespace, name) == nil {
 		t.Errorf("the ReplicaSet %s is unknown", name)
 	}
