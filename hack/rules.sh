@@ -45,10 +45,10 @@ without 4-evicted internal/removal/drain/width.go refusal '""'
 without 5-launches $engine/failures/unhealthy_pools.go Among nil
 without 6-closed $engine/brakes_default.go replacementsAtOnce unlimited
 without 404 internal/removal/drain/closer.go run ''                 # the closing of a node
-without 469 internal/removal/drain/closer_needs.go hostToReopenFor nil    # the reopening of a node
+without 469 internal/removal/drain/closer_needs.go reserveRoomFor nil    # the reopening of a node
 without 437 $engine/failures/unhealthy_pools.go Fail ''                      # the counting of failed launches
 without 479 $engine/failures/unhealthy_pools.go Fail ''
-without 480 internal/removal/drain/last_ready_pod.go mayEvictWithoutSuccessor true    # the successor before the last Ready pod
+without 480 internal/removal/drain/last_ready_pod.go awaitSuccessorOrAcceptDowntime true    # the successor before the last Ready pod
 without 585 $engine/failures/backoff.go byZone nil                  # the counting of refusals in a zone
 without 586 $engine/failures/setback.go Inherit ''                  # the failed pools of pods whose volumes are bound
 without TestNothingIsLaunchedBeforeTheFirstList $engine/lifecycle/handover.go relist now

@@ -13,16 +13,17 @@ import (
 
 // View gives a step read access to the cluster. Lists may be in any order. A step changes neither the lists nor their objects.
 //
-// Tainted, Closed, Steered, Released and Evictions must be cheap, because every step calls them. A step calls the other methods only if
-// there is an instruction, a node that is tainted or has to be closed, or an evicted pod without a successor.
+// Tainted, Closed, Steered, Released and Evictions must be cheap, because every step calls them. A step calls the other methods only when it
+// has work to do: an instruction, a node that is tainted or has to be closed, or an evicted pod without a successor.
 //
-// Nodes, WithDevices and Fit may be expensive. They are called only in a pass, before evictions, and once per RetryPeriod for closed nodes.
+// Nodes, WithDevices and Fit may be expensive. A step calls them only to choose nodes, before evictions, and once per RetryPeriod for closed
+// nodes.
 type View interface {
 	// Tainted returns the nodes that have the reclaim taint. See ReclaimOf.
 	Tainted() []*corev1.Node
-	// Closed returns the nodes for which the function Closed returns true.
+	// Closed returns the nodes that Drover has closed to new pods and is not draining. See the function Closed.
 	Closed() []*corev1.Node
-	// Steered returns the nodes for which the function Steered returns true.
+	// Steered returns the nodes that have the steering taint. See the function Steered.
 	Steered() []*corev1.Node
 	// Node returns the node with the given name, or nil if there is no such node.
 	Node(name string) *corev1.Node
@@ -30,7 +31,7 @@ type View interface {
 	PodsOn(node string) []*corev1.Pod
 	// Pending returns the pods that have no node. The requests of each pod include its devices.
 	Pending() []*corev1.Pod
-	// Released returns the pods for which the function Released returns true.
+	// Released returns the pods that a drain has detached from their ReplicaSets. See the function Released.
 	Released() []*corev1.Pod
 	// PodsOf returns the pods that belong to the workload, according to eviction.WorkloadOf.
 	PodsOf(workload eviction.Workload) []*corev1.Pod
@@ -57,7 +58,7 @@ type Output struct {
 	Advice []SpreadAdvice
 	// Pauses tell the owners of workloads why a drain has stopped evicting their pods.
 	Pauses []Pause
-	// Next is when the caller has to call Step again, even if nothing changes. It is zero if no rule waits for a time.
+	// Next is when the caller has to call Step again, even if nothing changes. It is zero if no such call is needed.
 	Next time.Time
 }
 
@@ -67,9 +68,9 @@ type Verb int
 // These are the verbs of an action. Two rules apply to all evictions. Evicting a pod that is already gone counts as a success. And the
 // caller must not start an eviction after the node has lost the reclaim taint of the action's instruction.
 const (
-	// Cordon evicts Pods in a dry run, and fails if an eviction is forbidden. Otherwise it applies MarkCordoned to the node.
+	// Cordon first evicts Pods in a dry run, and fails if an eviction is forbidden. It then cordons and taints the node with MarkCordoned.
 	Cordon Verb = iota
-	// Uncordon applies MarkUncordoned to the node.
+	// Uncordon returns the node to service with MarkUncordoned.
 	Uncordon
 	// DryRun evicts Pods in a dry run, and stops at the first failure.
 	DryRun
@@ -80,31 +81,33 @@ const (
 	EvictEach
 	// Confirm reads the node's pods directly from the API server, and fails with ErrNotEmpty if any pod is Evictable.
 	Confirm
-	// Release applies MarkReleased to each pod in Pods, and stops at the first failure. It fails if a pod has changed since the step.
+	// Release detaches each pod in Pods from its ReplicaSet with MarkReleased, and stops at the first failure. It fails if a pod has
+	// changed since the step.
 	Release
-	// Restore applies MarkRestored to the only pod in Pods. The action belongs to no drain, so Node has only a name and Instruction is empty.
+	// Restore gives the only pod in Pods back to its ReplicaSet with MarkRestored. The action belongs to no drain, so Node has only a name
+	// and Instruction is empty.
 	Restore
-	// Discard evicts the only pod in Pods, which is a released pod whose ReplicaSet has been deleted. Node has only a name, and Instruction
-	// is empty.
+	// Discard evicts the only pod in Pods. It replaces Restore if the pod's ReplicaSet has been deleted. Node has only a name, and
+	// Instruction is empty.
 	Discard
-	// Exclude applies MarkExcluded to the node.
+	// Exclude takes the node out of the cloud's load balancers with MarkExcluded.
 	Exclude
-	// Close applies MarkClosed to the node. The action belongs to no drain, so Instruction is empty.
+	// Close closes the node to new pods with MarkClosed. The action belongs to no drain, so Instruction is empty.
 	Close
-	// Reopen applies MarkUncordoned to a closed node. Instruction is empty.
+	// Reopen lets a closed node take new pods again with MarkUncordoned. Instruction is empty.
 	Reopen
-	// Steer applies MarkSteered to the node. Instruction is empty.
+	// Steer adds the steering taint to the node with MarkSteered. Instruction is empty.
 	Steer
-	// Unsteer applies MarkUnsteered to the node. Instruction is empty.
+	// Unsteer removes the steering taint from the node with MarkUnsteered. Instruction is empty.
 	Unsteer
 )
 
-// ErrNoSurge is the result of Release if the owner of the pod's ReplicaSet does not allow an additional pod, or if the release would
-// break the pod's PodDisruptionBudget.
+// ErrNoSurge means that a Release action could not detach a pod from its ReplicaSet. Either the ReplicaSet's owner allows no additional pod,
+// or detaching the pod would break its PodDisruptionBudget.
 var ErrNoSurge = errors.New("the owner of its ReplicaSet, or its PodDisruptionBudget, allows no further pod")
 
-// ErrWebhook is the result of an eviction that an admission webhook has denied with a status other than Forbidden. Some operators deny
-// an eviction in this way and then move the pod themselves. They do not move the pod after a dry run.
+// ErrWebhook means that an admission webhook has denied an eviction with a status other than Forbidden. Some operators deny an eviction in
+// this way and then move the pod themselves. They react only to a real eviction, not to a dry run.
 var ErrWebhook = errors.New("a webhook has denied the eviction")
 
 // PodError says for which pod an action has failed. The caller must wrap ErrNoSurge and ErrWebhook in a PodError.
@@ -132,11 +135,11 @@ type Action struct {
 	Instruction *Instruction
 	// Witnesses are other Ready pods of the same workloads as Pods. They keep these workloads available during the evictions.
 	Witnesses []*corev1.Pod
-	// Last is true if these evictions leave no running pod on the node. The caller then applies MarkExcluded first, and evicts the pods
-	// even if that fails.
+	// Last is true if these evictions leave no running pod on the node. The caller then first takes the node out of the load balancers with
+	// MarkExcluded. It evicts the pods even if that fails.
 	Last bool
-	// Refusal explains an Uncordon or a Reopen: it says why the node cannot be drained, or cannot stay closed. It is empty for an Uncordon
-	// of a node that the autoscaler has withdrawn.
+	// Refusal says why the node cannot be drained (for Uncordon), or cannot stay closed (for Reopen). It is empty if the autoscaler no
+	// longer wants the drain.
 	Refusal string
 	// Err is the result of the action, which the caller sets. It is the API server's error, or wraps that error.
 	Err error

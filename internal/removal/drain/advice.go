@@ -14,7 +14,8 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// adviceInterval is the minimum time between two SpreadAdvices for the same workload. By default, the API server keeps an event for this long.
+// adviceInterval is the minimum time between two SpreadAdvices for the same workload. It equals the API server's default lifetime of an
+// event.
 const adviceInterval = time.Hour
 
 // SpreadAdvice warns the owner of a workload that a drain may spread the workload's pods over more nodes. The owner can avoid that by
@@ -48,8 +49,8 @@ func (s *step) addSpreadAdvice(dr *nodeDrain, evicted []*corev1.Pod) {
 // spreadAdviceFor returns the advice for a pod that is evicted from a node, and whether any advice applies. running lists the pods that
 // still have to leave the node, including this pod.
 //
-// The scheduler counts a drained node until the node is deleted. Once that node is empty, no other node may get more than maxSkew pods.
-// So if the old node has more than maxSkew pods, one new node cannot take them all. Only in that case does the advice apply.
+// The advice applies if the node has more than maxSkew pods of a hard spread by host name. The scheduler keeps counting the emptied node,
+// with zero pods, until the node is deleted. So every other node may get only maxSkew pods, and one new node cannot take them all.
 func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, running []*corev1.Pod, cluster eviction.Cluster) (_ SpreadAdvice, applies bool) {
 	if metav1.GetControllerOfNoCopy(pod) == nil || toleratesDrain(pod, node) {
 		return SpreadAdvice{}, false
@@ -89,8 +90,8 @@ func countsDrainedNode(spread *corev1.TopologySpreadConstraint) bool {
 	return isHard && isByHostname && ignoresTaints
 }
 
-// countSelectedPods returns how many of the pods are selected by a spread constraint of the given pod. It returns 0 if the constraint does
-// not select that pod itself.
+// countSelectedPods returns how many of the pods the spread constraint selects. The constraint belongs to pod. If it does not select pod
+// itself, the result is 0.
 func countSelectedPods(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint, pods []*corev1.Pod) (count int32) {
 	selector := selectorOf(pod, spread)
 	if !selector.Matches(labels.Set(pod.Labels)) {
@@ -124,11 +125,11 @@ func selectorOf(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint) labels
 	return selector
 }
 
-// ownerOf returns the object that should get the events about a pod's workload. That is the controller of the pod's ReplicaSet if it is
-// known, and otherwise the pod's own controller. The reference includes the UID, because kubectl describe finds events by UID.
+// ownerOf returns the object that should get the events about a pod's workload. It prefers the controller of the pod's ReplicaSet, such as a
+// Deployment, and falls back to the pod's own controller. The reference includes the UID, because kubectl describe finds events by UID.
 func ownerOf(pod *corev1.Pod, cluster eviction.Cluster) corev1.ObjectReference {
 	owner := metav1.GetControllerOfNoCopy(pod)
-	if replicaSet := originalReplicaSet(pod); replicaSet != nil { // the controller of a released pod may be its Node
+	if replicaSet := originalReplicaSet(pod); replicaSet != nil { // a drain has detached the pod, and may have made the Node its controller
 		owner = replicaSet
 	}
 	if controller := replicaSetControllerOf(eviction.WorkloadOf(pod), cluster); controller != nil {

@@ -14,7 +14,7 @@ type Kept struct {
 	Reason string
 }
 
-// Cluster describes the pending pods and the nodes that the choice of a node to drain depends on.
+// Cluster describes the nodes and the pending pods of a cluster for Choose, Begin and Needed.
 type Cluster struct {
 	// Pending lists the pods that have no node. They get the free resources before any evicted pod does.
 	Pending []Resident
@@ -22,13 +22,14 @@ type Cluster struct {
 	Hosts func() []*Host
 }
 
-// Choose selects up to count of the candidates to be drained. It also returns the candidates that it has examined and that cannot be drained.
-// It does not change the Hosts.
+// Choose selects up to count of the candidates to be drained. It also returns as kept each candidate that it has examined and rejected. It
+// does not change the Hosts.
 //
 // Choose prefers empty candidates, then candidates whose most important pod has the lowest priority, and then candidates with fewer pods.
 //
-// All pods of a chosen candidate fit on the remaining hosts, together with the pending pods and the pods of the other chosen candidates.
-// The exception is a candidate with Below set, whose pods do not have to fit. Choose tries the targets of an instruction before other hosts.
+// All pods of a chosen candidate fit on the remaining hosts, together with the pending pods and the pods of the other chosen candidates. The
+// exception is a preempted candidate (see Host.Below), whose pods do not have to fit. Choose tries the targets of an instruction before
+// other hosts.
 //
 // Choose simplifies the rules for groups and volumes. So it may keep a node that could be drained, but it never chooses a node wrongly.
 func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
@@ -68,7 +69,8 @@ func (h *Host) undrainableReason() string {
 	return ""
 }
 
-// startSimulation returns a simulation in which the empty hosts that were already chosen are closed, and the pending pods are placed.
+// startSimulation builds the simulation for Choose. It closes the empty hosts that Choose has already chosen, and then places the pending
+// pods.
 func startSimulation(cluster Cluster, candidates, chosenEmptyHosts []*Host) *simulation {
 	sim := newSimulation(cluster.Hosts(), candidates)
 	for _, host := range chosenEmptyHosts {
@@ -81,8 +83,8 @@ func startSimulation(cluster Cluster, candidates, chosenEmptyHosts []*Host) *sim
 // Begin selects the cordoned hosts whose drains start now. slots is the maximum number of concurrent drains, and running is the number of
 // drains that are already running.
 //
-// Begin returns a host whose pods do not fit elsewhere as kept, but only if no other drain is running or starts now. Until then the host
-// stays cordoned, so that no evicted pod is scheduled there and evicted again.
+// A host whose pods do not fit elsewhere stays cordoned while any other drain runs. Otherwise evicted pods could be scheduled there and be
+// evicted again. Once no drain is running or starting, Begin returns such hosts as kept.
 func Begin(slots, running int, cordoned []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
 	chosen, kept = Choose(slots-running, cordoned, cluster)
 	if running+len(chosen) > 0 {
@@ -91,7 +93,7 @@ func Begin(slots, running int, cordoned []*Host, cluster Cluster) (chosen []*Hos
 	return nil, kept
 }
 
-// Needed returns the hosts that are being drained, but that pending pods need because they fit on no other host.
+// Needed returns the hosts whose drains have to be cancelled, because a pending pod fits there and on no other host.
 func Needed(cluster Cluster) []Kept {
 	if len(cluster.Pending) == 0 {
 		return nil

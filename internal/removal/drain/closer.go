@@ -20,9 +20,9 @@ const reopenPeriod = 10 * time.Minute
 type closer struct {
 	// inFlight is the set of nodes whose Close or Reopen action has no result yet.
 	inFlight map[string]bool
-	// openUntil maps the name of a node that a pending pod has needed to the time when the node may be closed again.
+	// openUntil maps a node's name to the earliest time to close the node again. A node gets an entry when a pending pod needs it.
 	openUntil map[string]time.Time
-	// retryAt is set after a failed action. It is the earliest time to reopen nodes that the feed no longer lists.
+	// retryAt delays the next attempt after a failed action. It applies only to reopening the nodes that the feed no longer lists.
 	retryAt time.Time
 	// nextCheckAt is when the closer next examines the nodes that the feed lists.
 	nextCheckAt time.Time
@@ -47,14 +47,17 @@ func (c *closer) run(s *step) {
 	c.checkListedNodes(s, filter(sortedNodes(s.view.Nodes()), s.isListedAsClosed))
 }
 
-// isListedAsClosed reports whether the feed asks to close the node. It returns false for a node that an older release has closed with a
-// cordon, so that the closer removes that cordon first.
+// isListedAsClosed reports whether the feed asks to close the node.
+//
+// An older version of Drover closed nodes with a cordon. Such a node counts as not listed, so the closer first removes the cordon. It closes
+// the node with the taint afterwards.
 func (s *step) isListedAsClosed(node *corev1.Node) bool {
 	_, listed := slices.BinarySearch(s.feed.Closed, machineOf(node))
 	return listed && !isClosedByCordon(node)
 }
 
-// checkListedNodes closes each node that the feed lists, or reopens the node if it has to stay open.
+// checkListedNodes closes each node that the feed lists, unless the node has to be open. In that case it reopens the node. A node has to be
+// open if a pending pod or a DaemonSet needs it, or if it could never be drained anyway.
 func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 	maps.DeleteFunc(c.openUntil, func(_ string, until time.Time) bool { return !s.now.Before(until) })
 	pendingPodReasons := findNodesNeededByPendingPods(s, nodes)
@@ -76,8 +79,10 @@ func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 	}
 }
 
-// lastingProtectionReason returns why the node could never be drained, even if it were closed. It returns "" if closing the node may help.
-// The manager has to check this, because the autoscaler of release cc418e07 also asks to close such nodes.
+// lastingProtectionReason returns why an annotation will always prevent the node's drain, which makes closing the node useless. It returns
+// "" if there is no such annotation on the node or its pods.
+//
+// The manager has to check this itself, because an older autoscaler (commit cc418e07) also asks to close such nodes.
 func lastingProtectionReason(node *corev1.Node, pods []*corev1.Pod) string {
 	for _, pod := range pods {
 		if !Evictable(pod) || isTerminating(pod) {
@@ -101,7 +106,7 @@ func (c *closer) startAction(s *step, verb Verb, node *corev1.Node, refusal stri
 	s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Node: node, Instruction: &Instruction{}, Refusal: refusal})
 }
 
-// handleResult records the result of a Close or Reopen action.
+// handleResult records the result of a Close or Reopen action. retryAt is when to try again if the action has failed.
 func (c *closer) handleResult(action *Action, retryAt time.Time) {
 	delete(c.inFlight, action.Node.Name)
 	if action.Err != nil {

@@ -28,7 +28,7 @@ const (
 )
 
 // findNodesNeededByPendingPods finds the nodes that must stay open, because a pending pod fits there and gets no other node. It maps the
-// name of each such node to the reason. It reads only pods, so it also works for pods without a CapacityRequest.
+// name of each such node to the reason. It does not read CapacityRequests, so it also works for pods that have none.
 func findNodesNeededByPendingPods(s *step, nodes []*corev1.Node) map[string]string {
 	waiting := filter(evictablePods(s.view.Pending()), func(pod *corev1.Pod) bool {
 		needsNode := !isTerminating(pod) && conditions.IsUnschedulable(pod)
@@ -42,15 +42,15 @@ func findNodesNeededByPendingPods(s *step, nodes []*corev1.Node) map[string]stri
 	reasons := map[string]string{}
 	for _, pod := range waiting {
 		resident := p.describe(pod, p.fitCluster(), s.now)
-		if host := room.hostToReopenFor(resident, unschedulableFor(pod, s.now)); host != nil {
+		if host := room.reserveRoomFor(resident, unschedulableFor(pod, s.now)); host != nil {
 			reasons[host.Name] = cmp.Or(reasons[host.Name], fmt.Sprintf("pod %s is pending and gets no other node", nameOf(pod)))
 		}
 	}
 	return reasons
 }
 
-// unschedulableFor returns how long a pod has been unschedulable. If the pod's PodScheduled condition has changed since its creation, the
-// time counts from that change. That leaves out the time that the pod has spent behind a scheduling gate.
+// unschedulableFor returns how long a pod has been unschedulable. It counts from the last change of the PodScheduled condition, if there is
+// one. So the time that the pod has spent behind a scheduling gate is left out.
 func unschedulableFor(pod *corev1.Pod, now time.Time) time.Duration {
 	since := pod.CreationTimestamp.Time
 	if scheduled := conditions.OfPod(pod, corev1.PodScheduled); scheduled != nil {
@@ -59,13 +59,14 @@ func unschedulableFor(pod *corev1.Pod, now time.Time) time.Duration {
 	return now.Sub(since)
 }
 
-// roomForPending holds the hosts that unschedulable pods can still get. The scheduler has already ruled out all other hosts.
+// roomForPending lists the hosts that an unschedulable pod could still get: machines that are starting, and closed nodes. The scheduler has
+// already rejected all other nodes.
 type roomForPending struct {
 	// requested lists the starting machines whose launch the provider has not confirmed yet.
 	requested []*simulatedHost
 	// launched lists the starting machines that the provider has launched.
 	launched []*simulatedHost
-	// closed lists the nodes that the feed asks to close. Nodes that are currently open come last, because the scheduler has already
+	// closed lists the nodes that the feed asks to close. Some may still be open. They come last, because the scheduler has already
 	// rejected them, perhaps for a rule that this package does not check.
 	closed []*simulatedHost
 	// unfitProfiles is the set of profiles that fit on no host in closed.
@@ -75,6 +76,7 @@ type roomForPending struct {
 // startingHostPrefix precedes the ID of a starting machine to form a host name. No real node can have a name with this prefix.
 const startingHostPrefix = "~"
 
+// newRoomForPending simulates the cluster as if the starting machines were Ready, and the closed nodes were open.
 func newRoomForPending(p *pass, closedNodes []*corev1.Node) roomForPending {
 	starting := p.step.feed.Starting
 	hosts := p.cluster.Hosts()
@@ -100,13 +102,17 @@ func newRoomForPending(p *pass, closedNodes []*corev1.Node) roomForPending {
 			room.closed = append(room.closed, host)
 		}
 	}
+	// Put the nodes that are really closed before the nodes that are still open.
 	slices.SortStableFunc(room.closed, func(a, b *simulatedHost) int { return capacity.CompareBools(b.Closed, a.Closed) })
 	return room
 }
 
-// hostToReopenFor returns the closed host that has to be reopened for a pending pod, and reserves room for the pod there. It returns nil if
-// the pod fits on no closed host, or if the pod can still wait for a starting machine. waited is how long the pod has been unschedulable.
-func (r roomForPending) hostToReopenFor(pod Resident, waited time.Duration) *simulatedHost {
+// reserveRoomFor reserves room for a pending pod, and returns the closed host that has to be reopened for it. waited is how long the pod has
+// been unschedulable.
+//
+// It returns nil if the pod fits on no closed host. It also returns nil if the pod can still wait for a starting machine, and then reserves
+// the room on that machine.
+func (r roomForPending) reserveRoomFor(pod Resident, waited time.Duration) (hostToReopen *simulatedHost) {
 	if r.unfitProfiles[pod.ProfileID] {
 		return nil
 	}
@@ -158,8 +164,8 @@ func (h *simulatedHost) fitsWithPreemption(pod Resident) bool {
 
 // daemonSetsBlockedByClosing returns the DaemonSets that do not tolerate the taint of a closed node.
 //
-// The DaemonSet controller creates no pod for a closed node, even after it has deleted the old pod during an update. So there is no pending
-// pod that would show that the DaemonSet needs the node.
+// These DaemonSets need a check of their own. During an update, the DaemonSet controller deletes the old pod on a closed node, but creates
+// no new pod. So no pending pod shows that the node is needed.
 func daemonSetsBlockedByClosing(cluster eviction.Cluster) []*appsv1.DaemonSet {
 	if cluster.DaemonSets == nil {
 		return nil

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// startupDeadlineFactor extends the deadline of a drain while it waits for a pod that is starting on another node. The drain then waits
-	// for at least this multiple of DrainDeadline.
+	// startupDeadlineFactor times DrainDeadline is the minimum time that a drain waits for a pod that is starting on another node.
 	startupDeadlineFactor = 4
-	// maxStartupTime is the longest believable time from a pod's start until it is Ready. If a pod's status shows a longer time, the pod
-	// has probably been Ready before.
+	// maxStartupTime is the longest believable time from a pod's start until it is Ready. A longer time in a pod's status probably means that
+	// the pod lost its readiness and regained it.
 	maxStartupTime = 4 * time.Hour
 )
 
-// isStalled reports whether a drain has made no progress within its deadline. A drain makes progress:
+// isStalled reports whether a drain has made no progress within its deadline. If the deadline is still ahead, it schedules a step for that
+// time. A drain makes progress:
 //
 //   - when a pod leaves the node;
 //   - while a pod on the node is within its grace period;
@@ -27,7 +27,7 @@ const (
 //
 // The deadline is longer while a pod of the same workload is starting on another node.
 func (w *workloads) isStalled(dr *nodeDrain) bool {
-	deadline := w.step.config.DrainDeadline.Duration
+	deadline := w.step.config.DrainDeadline.Duration // the loop below may extend it
 	if !w.step.reachedOrRequeue(dr.lastProgressAt.Add(deadline)) {
 		return false
 	}
@@ -38,7 +38,8 @@ func (w *workloads) isStalled(dr *nodeDrain) bool {
 			continue
 		}
 		if dr.evictErr != nil && !w.cluster.HasBudget(pod) {
-			continue // the eviction has failed, and no PodDisruptionBudget is the cause, so waiting for the workload would not help
+			// No PodDisruptionBudget has caused the failed eviction. So it would not help to wait for the workload's other pods.
+			continue
 		}
 		workload := eviction.WorkloadOf(pod)
 		lastProgressAt = timeutil.Latest(lastProgressAt, w.step.history[workload].lastEvictionAt)
@@ -72,13 +73,16 @@ func (w *workloads) hasPodStartingElsewhere(workload eviction.Workload, drainedN
 	})
 }
 
-// isStarting reports whether a drain should treat the pod as starting, and so wait for it.
+// isStarting reports whether the pod is on its way to becoming available, so that a drain should wait for it. timeout is how long a new pod
+// may take to become Ready.
 func (w *workloads) isStarting(pod *corev1.Pod, timeout time.Duration) bool {
 	now := w.step.now
-	if isTerminating(pod) { // its successor may be created only after the pod is gone
+	if isTerminating(pod) {
+		// The pod stands in for its successor, which some controllers create only after the pod is gone.
 		return now.Before(pod.DeletionTimestamp.Add(podCreationTimeout))
 	}
-	if eviction.IsReady(pod) { // it still counts if it has only just become available
+	if eviction.IsReady(pod) {
+		// A Ready pod counts as starting during its minReadySeconds, and for a short time after that.
 		minReady := w.cluster.RolloutOf(eviction.WorkloadOf(pod)).MinReady
 		return now.Sub(eviction.ReadySince(pod)) < podCreationTimeout+minReady
 	}

@@ -10,6 +10,16 @@
 //   - batch.go selects the pods that a drain may evict now. It applies the rules in last_ready_pod.go, pauses.go and unavailable_budget.go.
 //   - places.go checks, just before an eviction, that another node can take the pod.
 //
-// A pod's successor is the new pod that its controller creates to replace it. A brake is a rule that can delay or prevent a drain.
-// Package removal lists the brakes.
+// # Terms
+//
+//   - A step is one call of Drainer.Step. A pass is the expensive part of a step that examines the whole cluster. Most steps have no pass.
+//   - A brake is a rule that can delay or prevent a drain. Package removal lists the brakes.
+//   - A pod's successor is the new pod that its controller creates to replace it. Its siblings are the other pods of its workload.
+//   - A released pod has been detached from its ReplicaSet, but keeps running. The ReplicaSet then creates the successor before the pod
+//     is evicted. To restore the pod is to give it back to the ReplicaSet. See release.go.
+//   - A witness is an available sibling that keeps the workload up while a pod is evicted.
+//   - A workload's width is the number of zones and the number of nodes that it runs in. See width.go.
+//   - The steering taint is a temporary PreferNoSchedule taint. It keeps a successor away from nodes that would leave its workload in
+//     fewer zones, or on a single node. See steerer.go.
+//   - A closed node has a taint that keeps new pods away until its drain can begin. See closer.go.
 package drain

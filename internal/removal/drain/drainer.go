@@ -20,16 +20,15 @@ import (
 // DefaultHold is the default for how long a drained node stays cordoned after its instruction was withdrawn.
 const DefaultHold = time.Minute
 
-// shortPause is how long the Drainer waits for a cache to catch up. It is also the minimum time between two passes that unschedulable
-// pods trigger.
-const shortPause = time.Second
+// shortDelay is how long the Drainer waits for a cache to catch up. It also limits how often unschedulable pods can trigger a pass.
+const shortDelay = time.Second
 
 // Drainer is the state machine for all drains of a cluster. It is not safe for concurrent use.
 //
 // The state that has to survive a restart is stored in the taints of the nodes. So a new Drainer continues the drains of an earlier Drainer.
 type Drainer struct {
-	// Describe converts a pod to a Resident. The default is ResidentOf. A caller that knows which pods are equal may set a faster function
-	// that returns the same results.
+	// Describe converts a pod to a Resident. The default is ResidentOf. A caller may set a faster function with the same results, for example
+	// one that reuses its work for equal pods.
 	Describe describeFunc
 
 	config configv1alpha1.ReclaimConfig
@@ -39,20 +38,20 @@ type Drainer struct {
 	feed Feed
 	// drains maps a node's name to its drain. It contains the nodes that have the reclaim taint or are being cordoned.
 	drains map[string]*nodeDrain
-	// refusedUntil maps the name of a node that could not be drained to the time from which the node may be chosen again.
-	refusedUntil map[string]time.Time
+	// backoffUntil maps a node's name to the earliest time to choose the node again. A node gets an entry when it could not be drained.
+	backoffUntil map[string]time.Time
 	evictions    recentEvictions
 	restorer     restorer
 	closer       closer
 	steerer      steerer
-	// history has an entry for each workload whose pods the running drains are evicting, or have recently evicted.
+	// history remembers each workload whose pods a drain is evicting, or has recently evicted.
 	history map[eviction.Workload]workloadHistory
 	// evictionSeries tracks, for each workload, whether its evicted pods have been replaced.
 	evictionSeries map[eviction.Workload]*evictionSeries
 	// advisedAt maps a workload to the time of its last SpreadAdvice. Entries expire after adviceInterval.
 	advisedAt map[eviction.Workload]time.Time
 
-	// lastPassAt is when the last pass ran.
+	// lastPassAt is when the last pass ran. A pass chooses the nodes to drain, and starts their drains.
 	lastPassAt time.Time
 	// nextPassAt is when the next pass is due, or zero if no pass is scheduled. Passes run only on demand, because a pass may have to
 	// simulate the whole cluster.
@@ -61,8 +60,8 @@ type Drainer struct {
 	nextPlaceCheckAt time.Time
 	// unschedulablePods is the set of unschedulable pods that have already triggered a pass.
 	unschedulablePods map[types.UID]bool
-	// hasUncheckedPods is true if an unschedulable pod has triggered a pass, and that pass has not run yet.
-	hasUncheckedPods bool
+	// hasUncheckedPendingPods is true if a pod has become unschedulable, and no pass has checked yet whether it needs a draining node.
+	hasUncheckedPendingPods bool
 }
 
 // New returns a Drainer. The defaults of config must be filled in. hold is how long a drained node stays cordoned after its instruction
@@ -73,7 +72,7 @@ func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
 		config:         config,
 		hold:           hold,
 		drains:         map[string]*nodeDrain{},
-		refusedUntil:   map[string]time.Time{},
+		backoffUntil:   map[string]time.Time{},
 		evictions:      newRecentEvictions(),
 		restorer:       newRestorer(),
 		closer:         newCloser(),
@@ -102,7 +101,7 @@ type step struct {
 //   - when the feed has changed;
 //   - when a node with the reclaim taint, or a pod on such a node, has changed;
 //   - when a pod is Unschedulable while any node has the reclaim taint;
-//   - when a Released pod has changed;
+//   - when a pod that is detached from its ReplicaSet has changed (see Released);
 //   - when an action has ended;
 //   - at the time in Output.Next.
 //
@@ -144,7 +143,7 @@ func (s *step) runDrains() {
 	s.pruneHistory()
 	s.workloads.pruneEvictionSeries()
 	for _, dr := range drains {
-		if !dr.listed {
+		if !dr.listedInFeed {
 			s.withdraw(dr)
 		}
 	}
@@ -152,14 +151,15 @@ func (s *step) runDrains() {
 	s.runPassIfDue(drains)
 	cordonsInFlight := s.anyCordonInFlight()
 	for _, dr := range drains {
-		if dr.listed && !dr.cordonInFlight {
+		if dr.listedInFeed && !dr.cordonInFlight {
 			s.advance(dr, cordonsInFlight)
 		}
 	}
 }
 
-// syncDrains updates s.drains from the nodes that have the reclaim taint. It returns the drains sorted by node name, and leaves out
-// nodes that are being cordoned or uncordoned.
+// syncDrains makes s.drains match the nodes that have the reclaim taint. It schedules a pass if a drain has appeared or ended.
+//
+// It returns the drains sorted by node name. The result leaves out the nodes that are being cordoned or uncordoned.
 func (s *step) syncDrains() (drains []*nodeDrain) {
 	tainted := map[string]bool{}
 	for _, node := range s.view.Tainted() {
@@ -182,6 +182,7 @@ func (s *step) syncDrains() (drains []*nodeDrain) {
 }
 
 // syncDrain updates and returns the drain of a node that has the reclaim taint. It creates the drain if this Drainer does not know it yet.
+// It schedules a pass if the drain is new, or still waits for a pass to start its evictions.
 func (s *step) syncDrain(node *corev1.Node) *nodeDrain {
 	instructionID := ReclaimOf(node)
 	dr := s.drains[node.Name]
@@ -192,7 +193,7 @@ func (s *step) syncDrain(node *corev1.Node) *nodeDrain {
 	}
 	dr.update(node, evictablePods(s.view.PodsOn(node.Name)), s.feed.Instructions, s.now)
 	hasUnexaminedPods := dr.phase == phaseCordoned && len(dr.pods) > 0
-	if dr.listed && hasUnexaminedPods {
+	if dr.listedInFeed && hasUnexaminedPods {
 		s.schedulePassIn(0)
 	}
 	return dr
@@ -219,8 +220,8 @@ func (s *step) schedulePassForUnschedulablePods(drains []*nodeDrain) {
 		}
 		s.unschedulablePods[pod.UID] = true
 		if !alreadySeen[pod.UID] {
-			s.hasUncheckedPods = true
-			s.schedulePassIn(max(0, shortPause-s.now.Sub(s.lastPassAt)))
+			s.hasUncheckedPendingPods = true
+			s.schedulePassIn(max(0, shortDelay-s.now.Sub(s.lastPassAt)))
 		}
 	}
 }
@@ -236,7 +237,7 @@ func (s *step) runPassIfDue(drains []*nodeDrain) {
 	}
 	s.lastPassAt = s.now
 	s.nextPassAt = time.Time{}
-	s.hasUncheckedPods = false
+	s.hasUncheckedPendingPods = false
 	if len(s.feed.Instructions) > 0 {
 		newPass(s).run(drains)
 	}

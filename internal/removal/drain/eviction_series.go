@@ -19,8 +19,10 @@ import (
 // workload may have been scaled down.
 const unknownReplicasTimeout = 24 * time.Hour
 
-// evictionSeries records consecutive evictions from one workload. The Drainer keeps a series as long as successors are missing, even after
-// the drains have ended. Otherwise the workload would lose another pod with each new drain.
+// evictionSeries records consecutive evictions from one workload, to tell how many successors are still missing.
+//
+// The Drainer keeps a series until these successors are available, even after the drains have ended. Otherwise a workload that cannot
+// replace its pods would lose another pod with each new drain.
 type evictionSeries struct {
 	// originalPods are the pods that the workload had when the series began.
 	originalPods sets.Set[types.UID]
@@ -48,11 +50,11 @@ func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
 			s.evictionSeries[podInfo.Workload] = series
 		}
 		series.lastEvictionAt = s.now
-		// A newer pod needs no entry. It is a successor, and after its eviction it no longer counts as available.
+		// Record only original pods. Evicting a successor lowers the number of available successors, so that loss is already counted.
 		if series.originalPods.Has(pod.UID) {
 			series.evictedAt[pod.UID] = s.now
 		}
-		delete(w.statuses, podInfo.Workload)
+		delete(w.statuses, podInfo.Workload) // the cached status is outdated
 	}
 }
 
@@ -76,7 +78,8 @@ func (w *workloads) newEvictionSeries(workload eviction.Workload) *evictionSerie
 	return series
 }
 
-// pruneEvictionSeries removes each series that no drain needs and that no longer waits for a successor.
+// pruneEvictionSeries removes the series that have ended. A series lasts while a drain works on its workload, and then until all successors
+// are available. If the workload's desired replicas are unknown, that wait ends after unknownReplicasTimeout.
 func (w *workloads) pruneEvictionSeries() {
 	s := w.step
 	maps.DeleteFunc(s.evictionSeries, func(workload eviction.Workload, series *evictionSeries) bool {
@@ -90,19 +93,20 @@ func (w *workloads) pruneEvictionSeries() {
 		}
 		return len(w.podsOf(workload)) == 0 || w.replacementStatusOf(workload).missingSuccessors <= 0
 	})
-	clear(w.statuses)
+	clear(w.statuses) // the cached statuses may depend on a removed series
 }
 
 // replacementStatus says how well a workload has replaced its evicted pods.
 type replacementStatus struct {
 	// availableSuccessors counts the available pods that were created after the workload's evictionSeries began.
 	availableSuccessors int
-	// missingSuccessors counts the evicted pods that have no available successor yet. It can be negative.
+	// missingSuccessors counts the evicted pods that have no available successor yet. It is negative if the workload has more available pods
+	// than expected.
 	missingSuccessors int
 	// lacksPods is true if the workload has fewer pods than it wants. It does not depend on an evictionSeries, so it survives a restart.
 	lacksPods bool
-	// brokenNewPodNodes lists the node of each broken pod that is newer than all available pods. It does not depend on an evictionSeries,
-	// so it survives a restart.
+	// brokenNewPodNodes has one node name for each broken new pod. A pod is new if it was created after all available pods of the workload. The
+	// list does not depend on an evictionSeries, so it survives a restart.
 	brokenNewPodNodes []string
 }
 
@@ -140,17 +144,20 @@ func (w *workloads) computeReplacementStatus(workload eviction.Workload) replace
 }
 
 // countSuccessors returns how many successors are available, and how many are still missing.
-func (s *evictionSeries) countSuccessors(availablePods sets.Set[types.UID], rollout eviction.Rollout) (available, missing int) {
-	available = availablePods.Difference(s.originalPods).Len()
-	// A pod that is still available needs no successor, because its eviction has failed.
-	evicted := sets.KeySet(s.evictedAt).Difference(availablePods).Len()
-	// If the workload has been scaled down, it needs fewer successors than it has lost pods.
-	replicas := int(ptr.Deref(rollout.Replicas, int32(s.originalReplicas)))
-	newlyUnavailable := replicas - availablePods.Len() - s.originallyUnavailable
-	return available, min(evicted-available, newlyUnavailable)
+func (e *evictionSeries) countSuccessors(availablePods sets.Set[types.UID], rollout eviction.Rollout) (available, missing int) {
+	available = availablePods.Difference(e.originalPods).Len()
+	// If an evicted pod is still available, its eviction has failed. It needs no successor.
+	evicted := sets.KeySet(e.evictedAt).Difference(availablePods).Len()
+	notReplaced := evicted - available
+
+	// The workload may have been scaled down since. So count no more missing successors than it has newly unavailable replicas.
+	replicas := int(ptr.Deref(rollout.Replicas, int32(e.originalReplicas)))
+	newlyUnavailable := replicas - availablePods.Len() - e.originallyUnavailable
+	return available, min(notReplaced, newlyUnavailable)
 }
 
-// findBrokenNewPodNodes returns the node of each broken pod of the workload that is newer than all of its available pods.
+// findBrokenNewPodNodes returns one node name for each broken new pod of the workload. A pod is new if it was created after all available
+// pods.
 func (w *workloads) findBrokenNewPodNodes(workload eviction.Workload, available sets.Set[types.UID]) (nodes []string) {
 	var newestAvailable time.Time
 	for _, pod := range w.podsOf(workload) {
@@ -171,7 +178,7 @@ func (w *workloads) findBrokenNewPodNodes(workload eviction.Workload, available 
 
 // newPodsFail reports whether at least two of the workload's newest pods are broken. A single broken pod may be an accident. Pods on
 // drainedNode do not count, because the drain replaces them anyway.
-func (s replacementStatus) newPodsFail(drainedNode string) bool {
-	onOtherNodes := filter(s.brokenNewPodNodes, func(node string) bool { return node != drainedNode })
+func (r replacementStatus) newPodsFail(drainedNode string) bool {
+	onOtherNodes := filter(r.brokenNewPodNodes, func(node string) bool { return node != drainedNode })
 	return len(onOtherNodes) > 1
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// giveUpReason returns why the drain has to be given up. It returns "" if the drain can continue.
+// giveUpReason returns why the drain has to be given up. It returns "" if the drain can continue. It also records the pods that were bound
+// to the node despite its cordon.
 func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
 	if dr.instruction.Obeys(removal.Protection) {
 		if reason := s.protectedPodReason(dr); reason != "" {
@@ -28,11 +29,12 @@ func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
 	if !hasPodsToEvict || !dr.instruction.Obeys(removal.WholeNode) {
 		return ""
 	}
-	if pod := dr.trackReturnedPods(); pod != nil {
+	if pod := dr.recordPodsBoundDespiteCordon(); pod != nil {
 		return fmt.Sprintf("pods like %s tolerate the cordon, and keep returning to the node", nameOf(pod))
 	}
 	if apierrors.IsForbidden(dr.evictErr) {
-		return dr.evictErr.Error() // the pod or the admission policy was created after the node was chosen
+		// The dry run before the cordon has passed, so the pod or the admission policy must be newer than that.
+		return dr.evictErr.Error()
 	}
 	if s.workloads.isStalled(dr) {
 		return s.explainStall(dr, batch)
@@ -51,18 +53,19 @@ func (s *step) protectedPodReason(dr *nodeDrain) string {
 	return ""
 }
 
-// maxReturnedPods is how many new pods may be bound to a cordoned node before its drain is given up. A few such pods can arrive by chance.
-const maxReturnedPods = 10
+// maxPodsBoundDespiteCordon is how many new pods may be bound to a cordoned node before its drain is given up. A few such pods can arrive by
+// chance.
+const maxPodsBoundDespiteCordon = 10
 
-// trackReturnedPods records the node's pods that were created after the evictions began. Such pods tolerate the cordon. If there have been
-// more than maxReturnedPods, it returns one of these pods as an example. Otherwise it returns nil.
-func (dr *nodeDrain) trackReturnedPods() *corev1.Pod {
+// recordPodsBoundDespiteCordon records the node's pods that were created after the evictions began. Such pods tolerate the cordon. Once
+// their total exceeds maxPodsBoundDespiteCordon, it returns one of them as an example. Until then it returns nil.
+func (dr *nodeDrain) recordPodsBoundDespiteCordon() (exampleIfTooMany *corev1.Pod) {
 	for _, pod := range dr.pods {
 		if !pod.CreationTimestamp.After(dr.startedAt) {
 			continue
 		}
-		dr.returnedPods.Insert(pod.UID)
-		if dr.returnedPods.Len() > maxReturnedPods {
+		dr.podsBoundDespiteCordon.Insert(pod.UID)
+		if dr.podsBoundDespiteCordon.Len() > maxPodsBoundDespiteCordon {
 			return pod
 		}
 	}
@@ -78,13 +81,14 @@ func (s *step) explainStall(dr *nodeDrain, batch evictionBatch) string {
 		return dr.noPlaceReason
 	case errors.Is(dr.evictErr, ErrWebhook):
 		return dr.evictErr.Error()
-	case !evictionFailed && batch.waitingPod != nil:
+	case !evictionFailed && batch.podAwaitingSuccessor != nil:
 		waited := s.now.Sub(dr.lastProgressAt).Truncate(deadline)
-		return fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor became Ready within %s", nameOf(batch.waitingPod), waited)
+		podName := nameOf(batch.podAwaitingSuccessor)
+		return fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor became Ready within %s", podName, waited)
 	case !evictionFailed && len(batch.paused) > 0:
 		return batch.paused[0].String()
-	case !evictionFailed && batch.heldPod != nil:
-		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(batch.heldPod), deadline)
+	case !evictionFailed && batch.heldBackPod != nil:
+		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(batch.heldBackPod), deadline)
 	}
 	cause := "a PodDisruptionBudget or a finalizer holds them"
 	if !capacity.IsReady(dr.node) && len(dr.runningPods()) == 0 {

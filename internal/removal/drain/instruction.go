@@ -39,7 +39,8 @@ type Starting struct {
 }
 
 const (
-	// firstFeedTimeout is how long a new manager waits for the feed before it restores released pods.
+	// firstFeedTimeout is how long a new manager waits for the autoscaler's first message. After that, it gives the pods that earlier drains
+	// have detached back to their ReplicaSets.
 	firstFeedTimeout = 15 * time.Second
 	// closedNodesTimeout is how long nodes stay closed after the autoscaler's last message. The nodes must reopen, because nobody
 	// launches other nodes for pending pods while the autoscaler is down.
@@ -83,10 +84,11 @@ type Instruction struct {
 	Reason string
 	// Saving is the cost per hour that the cluster saves for each removed node. It is only shown to users.
 	Saving float64
-	// Below is set for a preemption. It is the priority of the pods that get the stock of the preempted machine.
+	// Below is nil unless the machines are preempted for other pods, and is the priority of those pods. Only pods below that priority may be
+	// evicted.
 	Below *int32
-	// Targets lists the machines that should get the evicted pods. It maps each machine to the number of pods that the autoscaler plans
-	// there for each need. The numbers include the pods that already run on the machine.
+	// Targets says where the autoscaler plans to put the evicted pods. It maps a machine's ID and a profile's ID to a number of pods. The
+	// numbers include the pods that already run on the machine.
 	Targets map[string]map[string]int32
 }
 
@@ -96,8 +98,11 @@ func (i *Instruction) Lists(machine string) bool {
 	return found
 }
 
-// RemovalOf returns the removal that an instruction asks for. That is the stated removal, if it is known and complete. Otherwise
-// RemovalOf derives the removal from the priority in below, which is the only information that older autoscalers send.
+// RemovalOf returns the cause and the urgency of an instruction's removal. It returns stated if that is a known removal. A preemption also
+// needs the priority in below.
+//
+// Older autoscalers send only below. In that case nil means a surplus node, math.MaxInt32 means a forced interruption, and any other value
+// means a preemption.
 func RemovalOf(stated removal.Removal, below *int32) removal.Removal {
 	lacksPriority := stated.Obeys(removal.Priority) && below == nil
 	switch {

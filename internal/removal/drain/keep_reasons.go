@@ -10,8 +10,8 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// keepReasonBeforeCordon returns why one of a node's pods keeps the node from being cordoned. It returns "" if all pods may be evicted.
-// It applies the Rollout and Stay brakes, and Instruction.SparesJobs.
+// keepReasonBeforeCordon checks the pods of a node before its cordon. It returns why one of them must stay, or "" if all may be evicted. It
+// applies the Rollout and Stay brakes, and Instruction.SparesJobs.
 func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*corev1.Pod) string {
 	for _, pod := range pods {
 		podInfo := w.cluster.Of(pod)
@@ -36,7 +36,8 @@ func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*cor
 // keepReasonAfterCordon returns why one of the pods on a cordoned node must not be evicted. It returns "" if all pods may be evicted.
 // It applies the Stay brake and Instruction.SparesJobs.
 func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*corev1.Pod) string {
-	// A pod may be the last Ready pod only because another drain has just evicted its sibling. So nextBatch handles last Ready pods.
+	// Do not give up the drain here for a last Ready pod. Another drain may just have evicted its sibling, whose successor is still
+	// starting. nextBatch decides whether to wait for that.
 	const isLastReady = false
 	for _, pod := range pods {
 		podInfo := w.cluster.Of(pod)
@@ -53,8 +54,8 @@ func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*core
 	return ""
 }
 
-// stayRulesApply reports whether the instruction has to respect eviction.Pod.Stays for a pod. With the Stay brake, that is true for all
-// pods. With SparesJobs, it is true for pods that must run to completion.
+// stayRulesApply reports whether the pod may keep its node from being drained, by the rules in eviction.Pod.Stays. With the Stay brake,
+// these rules apply to all pods. With SparesJobs, they apply only to pods that must run to completion.
 func (w *workloads) stayRulesApply(instruction *Instruction, podInfo *eviction.Pod) bool {
 	if instruction.Obeys(removal.Stay) {
 		return true
@@ -73,8 +74,8 @@ func (w *workloads) isIrreplaceableLastReadyPod(pod *corev1.Pod, podInfo *evicti
 	return !slices.ContainsFunc(w.siblingsOf(pod, podInfo), w.isReadyOnHealthyNode)
 }
 
-// unhealthyWorkloadReason returns a reason to keep the pod's node if a drain would wait in vain for the pod's workload. The node's other
-// pods would then move for nothing. It returns "" if the drain may succeed.
+// unhealthyWorkloadReason returns a reason to keep the pod's node if the pod's workload is too unhealthy to spare the pod. Otherwise it
+// returns "". A drain would get stuck at this pod, after it has evicted the node's other pods for nothing.
 func (w *workloads) unhealthyWorkloadReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
 	if podInfo.Serves() && w.hasTooManyBrokenPods(pod, podInfo.Workload) {
 		return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))

@@ -17,34 +17,45 @@ const (
 	// podCreationTimeout is how long a controller may take to create a pod. If a workload has only one pod for longer, the Drainer assumes
 	// that no second pod will come.
 	podCreationTimeout = 30 * time.Second
-	// releaseTimeout is how long a drain waits in total for the successor of a released pod to be created. The pod is restored after
-	// podCreationTimeout. The remaining time lets a ReplicaSet that was scaled to zero delete the pod, so that the drain can continue.
-	releaseTimeout = 2 * podCreationTimeout
-	// successorBindTimeout is the minimum time that a drain waits for a successor that a spread constraint may keep unschedulable.
+	// noSuccessorTimeout is how long a drain waits for a successor to be created after it has detached a pod from its ReplicaSet. Then the drain
+	// is given up.
+	//
+	// The ReplicaSet already gets the pod back after podCreationTimeout. If the ReplicaSet was scaled to zero, it deletes the pod in the
+	// remaining time, and the drain can continue.
+	noSuccessorTimeout = 2 * podCreationTimeout
+	// successorBindTimeout is the minimum time that a drain waits for an unschedulable successor to get a node.
 	successorBindTimeout = 2 * time.Minute
-	// terminationReserve is the time at the end of the drain's deadline that is reserved for a released pod to terminate, if its successor
-	// stays unschedulable.
+	// terminationReserve is how long before its deadline a drain stops waiting for an unschedulable successor. The old pod needs that time to
+	// terminate.
 	terminationReserve = 2 * time.Minute
 	// terminationReserveDivisor limits terminationReserve to a quarter of the drain's deadline.
 	terminationReserveDivisor = 4
 )
 
-// mayEvictWithoutSuccessor reports whether the last Ready pod of a workload may be evicted now, although no successor is Ready. That is
-// allowed only if no successor can start first. As a side effect, it may add the pod to batch.toRelease or set batch.refusal.
-func (b *batchBuilder) mayEvictWithoutSuccessor(pod *corev1.Pod, siblings []*corev1.Pod) bool {
+// awaitSuccessorOrAcceptDowntime decides what happens to the last Ready pod of a workload. There are three outcomes:
+//
+//   - If a successor can start first, the pod waits. If no successor exists yet, the batch requests one.
+//   - If no successor can start first and downtime is allowed, the pod may be evicted. Only this case returns true.
+//   - If no successor can start first and downtime is forbidden, the drain is given up through batch.refusal.
+func (b *batchBuilder) awaitSuccessorOrAcceptDowntime(pod *corev1.Pod, siblings []*corev1.Pod) (mayEvict bool) {
 	livingSiblings := slices.DeleteFunc(slices.Clone(siblings), isTerminating)
 	if spreadMayBlockSuccessor(pod, livingSiblings) {
 		if !b.successorBindTimedOut(livingSiblings[0]) {
 			return false
 		}
-		return b.acceptDowntime(pod, "its spread constraint leaves no node for a second pod")
+		return b.acceptDowntimeOrGiveUp(pod, "its spread constraint leaves no node for a second pod")
 	}
 	if reason := b.noSuccessorReason(pod); reason != "" {
-		// Wait even for a terminating sibling, because a StatefulSet creates the sibling's successor only after the sibling is gone.
-		if len(siblings) > 0 || !b.hasBeenAloneFor(pod, podCreationTimeout) {
+		// Wait for a sibling to become Ready. A terminating sibling counts too, because a StatefulSet recreates it after it is gone.
+		if len(siblings) > 0 {
 			return false
 		}
-		return b.acceptDowntime(pod, reason)
+		// The controller may be just about to create a sibling.
+		onlyPodSince := b.recordOnlyPod(pod)
+		if !b.workloads.step.reachedOrRequeue(onlyPodSince.Add(podCreationTimeout)) {
+			return false
+		}
+		return b.acceptDowntimeOrGiveUp(pod, reason)
 	}
 	if len(livingSiblings) == 0 && !b.workloads.isScaledToZero(pod) {
 		b.requestSuccessor(pod)
@@ -61,48 +72,45 @@ func (b *batchBuilder) noSuccessorReason(pod *corev1.Pod) string {
 	return podInfo.NoSuccessor(b.workloads.cluster)
 }
 
-// requestSuccessor releases the only pod of a workload, so that its ReplicaSet creates a successor. If the pod has already been released,
-// requestSuccessor waits for the successor, and gives up the drain after releaseTimeout.
+// requestSuccessor makes a ReplicaSet create a successor for its only pod. The first call asks to detach the pod from the ReplicaSet. Later
+// calls wait for the successor to be created, and give up the drain after noSuccessorTimeout.
 func (b *batchBuilder) requestSuccessor(pod *corev1.Pod) {
-	_, alreadyWaiting := b.previousAloneSince[pod.UID]
+	_, alreadyWaiting := b.previousOnlyPodSince[pod.UID]
 	if !Released(pod) && !alreadyWaiting {
-		b.batch.toRelease = append(b.batch.toRelease, pod)
+		b.batch.toReleaseFromReplicaSet = append(b.batch.toReleaseFromReplicaSet, pod)
 		return
 	}
-	aloneSince := b.recordAlone(pod)
-	b.workloads.step.requeueAt(aloneSince.Add(podCreationTimeout)) // at that time, the restorer gives the pod back to its ReplicaSet
-	if b.workloads.step.reachedOrRequeue(aloneSince.Add(releaseTimeout)) {
+	onlyPodSince := b.recordOnlyPod(pod)
+	b.workloads.step.requeueAt(onlyPodSince.Add(podCreationTimeout)) // at that time, the restorer gives the pod back to its ReplicaSet
+	if b.workloads.step.reachedOrRequeue(onlyPodSince.Add(noSuccessorTimeout)) {
 		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and its ReplicaSet has created no successor: "+
 			"a quota or an admission policy may forbid one", nameOf(pod))
 	}
 }
 
-// acceptDowntime reports whether the drain may evict a last Ready pod although its workload will be down. If the Stay brake forbids the
-// downtime, it gives up the drain. reason says why no successor can start first.
-func (b *batchBuilder) acceptDowntime(pod *corev1.Pod, reason string) bool {
+// acceptDowntimeOrGiveUp handles a last Ready pod whose successor cannot start first. reason says why it cannot.
+//
+// With the Stay brake, it gives up the drain, unless the pod allows downtime. It returns true if the pod may be evicted, which requires that
+// no pod has made the drain give up.
+func (b *batchBuilder) acceptDowntimeOrGiveUp(pod *corev1.Pod, reason string) (mayEvict bool) {
 	if b.drain.instruction.Obeys(removal.Stay) && !eviction.Of(pod).AllowsDowntime {
 		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor can start first: %s", nameOf(pod), reason)
 	}
 	return b.batch.refusal == ""
 }
 
-// recordAlone records that the pod is the only pod of its workload in this step. It returns the time since which the pod has been alone.
-func (b *batchBuilder) recordAlone(pod *corev1.Pod) time.Time {
-	since, wasAlone := b.previousAloneSince[pod.UID]
-	if !wasAlone {
+// recordOnlyPod records that the pod is the only pod of its workload in this step. It returns the time since which that has been true.
+func (b *batchBuilder) recordOnlyPod(pod *corev1.Pod) time.Time {
+	since, wasOnlyPod := b.previousOnlyPodSince[pod.UID]
+	if !wasOnlyPod {
 		since = b.workloads.step.now
 	}
-	b.drain.aloneSince[pod.UID] = since
+	b.drain.onlyPodSince[pod.UID] = since
 	return since
 }
 
-// hasBeenAloneFor records that the pod is the only pod of its workload, and reports whether that has lasted for the given period.
-func (b *batchBuilder) hasBeenAloneFor(pod *corev1.Pod, period time.Duration) bool {
-	return b.workloads.step.reachedOrRequeue(b.recordAlone(pod).Add(period))
-}
-
-// spreadMayBlockSuccessor reports whether the successor of a released pod is unschedulable, and a hard spread constraint may be the cause.
-// The scheduler still counts the released pod for that constraint.
+// spreadMayBlockSuccessor reports whether the pod's successor is unschedulable, perhaps because of the pod itself. That can happen after the
+// pod was detached from its ReplicaSet: it keeps running, so it still counts for a hard spread constraint.
 func spreadMayBlockSuccessor(pod *corev1.Pod, livingSiblings []*corev1.Pod) bool {
 	if !Released(pod) || !hasHardDomainSpread(pod) {
 		return false

@@ -15,22 +15,26 @@ type movingPods struct {
 	Resident
 	// count is the number of pods.
 	count int64
-	// slotsByHost maps each host that the pods may move to, to the number of these pods that fit there.
+	// slotsByHost maps a host to the number of these pods that fit there. It contains only the hosts that the pods may move to.
 	slotsByHost map[*simulatedHost]int64
 	// totalSlots is the sum of slotsByHost.
 	totalSlots int64
 	// slotsAtRisk is how many of the slots other moving pods may use up.
 	slotsAtRisk int64
-	// needsSteering is true if the pods also fit on a host where they would narrow their workload.
-	needsSteering bool
-	// nodesToTaint lists the nodes that would narrow the workload, and that the scheduler might choose unless they are tainted.
+	// mayReduceSpread is true if the scheduler could also put the pods on a host that leaves their workload in fewer zones, or on a single node.
+	// Such hosts are not in slotsByHost.
+	mayReduceSpread bool
+	// nodesToTaint lists the nodes that need the steering taint before the eviction. Without it, the scheduler might choose one of them, and
+	// leave the workload in fewer zones or on a single node.
 	nodesToTaint []string
 	// noSlotReason explains why the pods fit nowhere, if totalSlots is zero.
 	noSlotReason string
 }
 
-// movingPodsFor returns the entry of c.moving that the pod's successor belongs to. If there is no such entry, it returns a new movingPods
-// with a count of zero. from is the pod's current host, or nil if the pod is pending.
+// movingPodsFor returns the group of equal pods that the pod's successor belongs to. from is the pod's current host, or nil if the pod is
+// pending.
+//
+// If c.moving has no such group yet, it returns a new group with a count of zero. addPod adds that group to c.moving.
 func (c *placeCheck) movingPodsFor(from *simulatedHost, pod Resident, wait waitOptions) *movingPods {
 	successor := pod.successor()
 	for _, moving := range c.moving {
@@ -52,17 +56,20 @@ func (c *placeCheck) movingPodsFor(from *simulatedHost, pod Resident, wait waitO
 	return c.newMovingPods(from, successor, wait)
 }
 
-// newMovingPods finds the slots for a successor, and checks that the scheduler can be steered to these slots.
+// newMovingPods finds the slots for a successor, and the nodes to taint so that the scheduler chooses one of these slots.
+//
+// Sometimes taints cannot do that. If the drain only saves cost, the pod then gets no slots and has to stay. In any other drain, the pod
+// moves without the taints.
 func (c *placeCheck) newMovingPods(from *simulatedHost, successor Resident, wait waitOptions) *movingPods {
 	moving, options := c.findSlots(from, successor, wait)
 	obstacle := c.steeringObstacle(moving, options)
 	if obstacle == "" || moving.totalSlots == 0 {
 		return moving
 	}
-	if from.isRemovedToSaveCost() { // a saving must not risk narrowing the workload, so the pod gets no slots
+	if from.isRemovedToSaveCost() { // a saving is not worth the risk to the workload's spread
 		return &movingPods{Resident: successor, noSlotReason: "the scheduler may choose one that narrows its spread, and " + obstacle}
 	}
-	// The node has to be replaced, and cannot wait until the narrowing nodes are full. So the pod moves without steering taints.
+	// The node has to be replaced. It cannot wait until the unwanted nodes are full, so the drain accepts the risk.
 	moving.nodesToTaint = nil
 	return moving
 }
@@ -86,8 +93,12 @@ func (c *placeCheck) findSlots(from *simulatedHost, successor Resident, wait wai
 	return moving, &options
 }
 
-// addSchedulableHost examines a host on which the scheduler could put the pods. If the host keeps the workload's width, it adds the host's
-// slots and returns "". Otherwise it returns the refusal, and records whether the host needs a steering taint.
+// addSchedulableHost examines a host on which the scheduler could put the pods. Normally it adds the host's slots to m and returns "".
+//
+// It returns a refusal instead if the host would leave the workload in fewer zones or on a single node. If the scheduler might choose that
+// host, it also adds the host to nodesToTaint. A retiring host can be refused too, see retiringRefusal.
+//
+// It adds each host that gets slots or needs a taint to options, for steeringObstacle.
 func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, options *podspread.Options) (refusal string) {
 	isUnmanaged := host.Machine == ""
 	if width.needsSteeringTaint(host) {
@@ -95,7 +106,7 @@ func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, o
 		options.Add(width.placeOf(host), host.Taints, isUnmanaged)
 	}
 	if refusal := width.refusal(host); refusal != "" {
-		m.needsSteering = true
+		m.mayReduceSpread = true
 		return refusal
 	}
 	if refusal := width.retiringRefusal(host); refusal != "" {
@@ -108,8 +119,8 @@ func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, o
 	return ""
 }
 
-// steeringObstacle returns why taints cannot keep the pods off the nodes that would narrow their workload. It returns "" if taints can do
-// that, or if no taints are needed.
+// steeringObstacle returns why the steering taint cannot keep the pods off the nodes in nodesToTaint. It returns "" if the taint will work,
+// or is not needed.
 func (c *placeCheck) steeringObstacle(moving *movingPods, options *podspread.Options) string {
 	s := c.pass.step
 	if len(moving.nodesToTaint) > 0 && s.now.Before(s.steerer.forbiddenUntil) {
@@ -126,8 +137,8 @@ func (h *simulatedHost) schedulerRefusal(from *simulatedHost, successor Resident
 	return cmp.Or(h.affinityRefusal(successor), h.terminatingPodRefusal(successor), spread.hardConstraintRefusal(h))
 }
 
-// terminatingPodRefusal returns a refusal if a terminating pod keeps the given pod off the host, through an anti-affinity or a host port.
-// That can last for the whole grace period of the terminating pod. Otherwise terminatingPodRefusal returns "".
+// terminatingPodRefusal returns why the pod conflicts with a terminating pod on the host, or "" if it does not. The conflict is an
+// anti-affinity or a host port. It can last for the whole grace period of the terminating pod.
 func (h *Host) terminatingPodRefusal(pod Resident) string {
 	if len(h.terminatingPods) == 0 || pod.Pending {
 		return ""
@@ -140,11 +151,11 @@ func (h *Host) terminatingPodRefusal(pod Resident) string {
 	return refusal
 }
 
-// findUpcomingDomain returns a domain of one of the pod's hard spread constraints that is about to get its first node. It returns "" if there
-// is no such domain, or if the pod is not tied to its zone by a volume.
+// findUpcomingDomain returns a domain, such as a zone, that is about to get its first node and so could block the pod's successor. It
+// returns "" if there is no such domain. Only a pod with a volume and a hard spread constraint is at risk.
 //
-// If that first node registers before the successor exists, the scheduler counts an empty domain that the successor cannot use. The skew can
-// then keep the successor pending forever.
+// Once that node registers, the scheduler counts a new domain with zero pods. The volume keeps the successor out of that domain, and the
+// skew keeps it out of its own. So the successor could stay pending forever.
 func (c *placeCheck) findUpcomingDomain(pod Resident) string {
 	if !pod.Zonal {
 		return ""
@@ -170,8 +181,8 @@ func (s *simulation) hasHostIn(topologyKey, domain string) bool {
 
 // hasSamePlacesAs reports whether the pod can go to the same hosts as the pods of m.
 func (m *movingPods) hasSamePlacesAs(pod Resident) bool {
-	isSameKind := m.ProfileID == pod.ProfileID && m.workload == pod.workload
-	if !isSameKind || m.Pending != pod.Pending {
+	isSameKindOfPod := m.ProfileID == pod.ProfileID && m.workload == pod.workload
+	if !isSameKindOfPod || m.Pending != pod.Pending {
 		return false
 	}
 	if pod.Pending {
@@ -181,14 +192,15 @@ func (m *movingPods) hasSamePlacesAs(pod Resident) bool {
 	return !pod.Zonal && pod.Group == nil
 }
 
-// couldCrowdOut reports whether one more pod of m could leave too few slots for the pods of other.
+// couldCrowdOut reports whether evicting one more pod of this group could leave too few slots for the other group.
 func (m *movingPods) couldCrowdOut(other *movingPods) bool {
 	taken := m.slotsTakenFrom(other)
 	spareSlots := other.totalSlots - other.slotsAtRisk - other.count
 	return taken > 0 && taken > spareSlots
 }
 
-// slotsTakenFrom returns how many slots of other can be used up by one pod of m, in the worst case.
+// slotsTakenFrom returns how many of the other group's slots one pod of this group can use up, in the worst case. For example, a pod that
+// requests 4 CPUs can use up two slots of pods that request 3 CPUs.
 func (m *movingPods) slotsTakenFrom(other *movingPods) (slots int64) {
 	usesDevices := m.Devices != nil || other.Devices != nil
 	for host := range m.slotsByHost {
@@ -212,7 +224,7 @@ func (m *movingPods) slotsTakenFrom(other *movingPods) (slots int64) {
 	return min(slots, other.totalSlots)
 }
 
-// deviceSlotsTakenFrom returns how many slots other loses on the host when one pod of m gets its devices there.
+// deviceSlotsTakenFrom returns how many slots the other group loses on the host if one pod of this group gets its devices there.
 func (m *movingPods) deviceSlotsTakenFrom(other *movingPods, host *simulatedHost) int64 {
 	freeDevices := host.node.Devices
 	if freeDevices == nil {

@@ -37,8 +37,8 @@ type nodeDrain struct {
 	departedPods []*corev1.Pod
 	// instruction is the last instruction that listed the node as a candidate.
 	instruction *Instruction
-	// listed is true if the current feed still lists the node as a candidate of that instruction.
-	listed bool
+	// listedInFeed is true while the instruction is in the feed and lists the node. It is false once the autoscaler has withdrawn the drain.
+	listedInFeed bool
 
 	// cordonInFlight is true while a Cordon or Uncordon action for the node has no result yet.
 	cordonInFlight bool
@@ -46,19 +46,22 @@ type nodeDrain struct {
 	actionInFlight bool
 	// dryRunPassed lists the pods whose eviction has just succeeded in a dry run.
 	dryRunPassed []*corev1.Pod
-	// evictErr is the error of the last eviction, dry run or release.
+	// evictErr is the error of the last attempt to evict pods, in a dry run or for real, or to detach them from their ReplicaSets.
 	evictErr error
 	// podErrs maps a pod to the ErrWebhook or ErrNoSurge that actions have returned for it.
-	podErrs       map[types.UID]error
+	podErrs map[types.UID]error
+	// initialWidths records how many zones and nodes each workload had before this drain moved any of its pods.
 	initialWidths workloadWidths
 	// noPlaceReason says why a pod had no place on another node at the last attempt to evict it.
 	noPlaceReason string
-	// returnedPods are the pods that were created after the evictions began, and were bound to the node despite its cordon.
-	returnedPods sets.Set[types.UID]
-	// excludeAttempts counts the Exclude actions that have failed. A success sets it to maxExcludeAttempts, which ends the attempts.
-	excludeAttempts int
-	// aloneSince maps the only pod of a workload to the time when it began to wait for its controller to create a second pod.
-	aloneSince map[types.UID]time.Time
+	// podsBoundDespiteCordon is the set of pods that were created after the evictions began, and were still bound to the node.
+	podsBoundDespiteCordon sets.Set[types.UID]
+	// excludeSucceeded is true once an Exclude action has taken the node out of the load balancers.
+	excludeSucceeded bool
+	// failedExcludeAttempts counts the failed attempts to take the node out of the load balancers.
+	failedExcludeAttempts int
+	// onlyPodSince has an entry for each pod that is the only pod of its workload. The value is when the drain began to wait for a second pod.
+	onlyPodSince map[types.UID]time.Time
 	// pausedSince maps each current pause to the time when it began.
 	pausedSince map[Pause]time.Time
 	// reportedPauses lists the pauses that this drain has already reported.
@@ -74,13 +77,15 @@ type nodeDrain struct {
 	withdrawnAt time.Time
 	// nextPlaceSearchAt is the earliest time to search again for places for the node's pods.
 	nextPlaceSearchAt time.Time
-	// nextEvictionAt is the earliest time to repeat an eviction, a dry run or a release.
+	// nextEvictionAt is the earliest time to try again to evict pods, or to detach them from their ReplicaSets.
 	nextEvictionAt time.Time
-	// retryAt is the earliest time for the next Uncordon, Exclude or Confirm action.
+	// retryAt is the earliest time to try again to uncordon the node, to take it out of the load balancers, or to confirm that it is empty.
 	retryAt time.Time
 }
 
-// update records the current state of the node and its pods, and checks whether the drain's instruction still lists the node.
+// update records the current state of the node and its pods, and whether the drain's instruction still lists the node.
+//
+// If it does, an inherited drain goes back to phaseCordoned, so that a pass examines it. So does a drained node that has got new pods.
 func (dr *nodeDrain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction, now time.Time) {
 	if len(pods) < len(dr.pods) {
 		dr.lastProgressAt = now
@@ -90,8 +95,8 @@ func (dr *nodeDrain) update(node *corev1.Node, pods []*corev1.Pod, instructions 
 	dr.node = node
 	dr.pods = pods
 	index := slices.IndexFunc(instructions, func(i *Instruction) bool { return i.ID == dr.instruction.ID && i.Lists(machineOf(node)) })
-	dr.listed = index >= 0
-	if !dr.listed {
+	dr.listedInFeed = index >= 0
+	if !dr.listedInFeed {
 		return
 	}
 	dr.instruction = instructions[index]
@@ -109,7 +114,7 @@ func (dr *nodeDrain) startEvicting(now time.Time) {
 	}
 	dr.phase = phaseEvicting
 	dr.initialWidths = workloadWidths{}
-	dr.returnedPods = sets.New[types.UID]()
+	dr.podsBoundDespiteCordon = sets.New[types.UID]()
 	dr.startedAt = now
 	dr.lastProgressAt = now
 }
@@ -121,7 +126,7 @@ func (dr *nodeDrain) runningPods() []*corev1.Pod {
 
 // isReversible reports whether the node is being drained and can still return to service.
 func (dr *nodeDrain) isReversible() bool {
-	return dr.listed && dr.phase != phaseDrained && !dr.cordonInFlight
+	return dr.listedInFeed && dr.phase != phaseDrained && !dr.cordonInFlight
 }
 
 // isDeniedByWebhook reports whether a webhook has denied the pod's eviction.
@@ -136,20 +141,24 @@ func (dr *nodeDrain) addPodError(err PodError) {
 	dr.podErrs[err.Pod] = errors.Join(dr.podErrs[err.Pod], err)
 }
 
-// successorCreationTimedOut reports whether a released pod has waited too long for its ReplicaSet to create a successor.
+// successorCreationTimedOut reports whether the pod has been the only pod of its workload for podCreationTimeout. The ReplicaSet is then not
+// expected to create a successor any more.
 func (dr *nodeDrain) successorCreationTimedOut(pod *corev1.Pod, now time.Time) bool {
-	since, isAlone := dr.aloneSince[pod.UID]
-	return isAlone && now.Sub(since) >= podCreationTimeout
+	since, isOnlyPod := dr.onlyPodSince[pod.UID]
+	return isOnlyPod && now.Sub(since) >= podCreationTimeout
 }
 
 // maxExcludeAttempts limits the attempts to exclude a node from the load balancers. Without a limit, an admission policy that forbids the
 // label would block the drain.
 const maxExcludeAttempts = 3
 
-// needsExclusion reports whether the node still has to be excluded from the load balancers.
+// needsLoadBalancerExclusion reports whether the node still has to be excluded from the load balancers.
 //
 // The node is excluded just before its last evictions, or else after them. It is not excluded earlier, because the load balancers may
 // need the node to reach the pods that still run there.
-func (dr *nodeDrain) needsExclusion() bool {
-	return dr.excludeAttempts < maxExcludeAttempts && !metav1.HasLabel(dr.node.ObjectMeta, corev1.LabelNodeExcludeBalancers)
+func (dr *nodeDrain) needsLoadBalancerExclusion() bool {
+	if dr.excludeSucceeded || dr.failedExcludeAttempts >= maxExcludeAttempts {
+		return false
+	}
+	return !metav1.HasLabel(dr.node.ObjectMeta, corev1.LabelNodeExcludeBalancers)
 }

@@ -42,7 +42,8 @@ func reclaimTaint(node *corev1.Node) corev1.Taint {
 	return corev1.Taint{}
 }
 
-// OfReclaim reports whether the taint is removed when a reclaim ends. A Host does not list these taints, and has Closed set instead.
+// OfReclaim reports whether t is one of the taints that a drain causes: the reclaim taint, the cordon's taint or the closed taint. A Host
+// does not list these taints, and has Closed set instead.
 func OfReclaim(t corev1.Taint) bool {
 	return t.Key == fleetv1alpha1.TaintReclaiming || t.Key == corev1.TaintNodeUnschedulable || isClosedTaint(t)
 }
@@ -66,7 +67,8 @@ var closedTaint = corev1.Taint{Key: fleetv1alpha1.TaintClosed, Effect: corev1.Ta
 
 func isClosedTaint(t corev1.Taint) bool { return t.Key == closedTaint.Key }
 
-// isClosedByCordon reports whether the node was closed by release cc418e07, which used a cordon instead of the taint.
+// isClosedByCordon reports whether an older version of Drover (commit cc418e07) has closed the node. That version used a cordon instead of
+// the taint.
 func isClosedByCordon(node *corev1.Node) bool {
 	return node.Annotations[annotationCordoned] == "closed"
 }
@@ -94,7 +96,7 @@ func MarkUncordoned(node *corev1.Node) {
 // MarkSteered adds the steering taint to a node, which makes the scheduler prefer other nodes.
 func MarkSteered(node *corev1.Node) { node.Spec.Taints = append(node.Spec.Taints, podspread.Steering) }
 
-// MarkUnsteered undoes MarkSteered.
+// MarkUnsteered removes the steering taint from a node.
 func MarkUnsteered(node *corev1.Node) {
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, isSteeringTaint)
 }

@@ -136,7 +136,7 @@ func (p *pass) buildHost(node *corev1.Node) *Host {
 // run uncordons the nodes that pending pods need, then cordons nodes for the instructions, and then starts the drains that may start.
 func (p *pass) run(drains []*nodeDrain) {
 	s := p.step
-	maps.DeleteFunc(s.refusedUntil, func(_ string, until time.Time) bool { return !s.now.Before(until) })
+	maps.DeleteFunc(s.backoffUntil, func(_ string, until time.Time) bool { return !s.now.Before(until) })
 	if slices.ContainsFunc(drains, (*nodeDrain).isReversible) {
 		p.returnToService(Needed(p.cluster))
 	}
@@ -146,14 +146,15 @@ func (p *pass) run(drains []*nodeDrain) {
 	p.startDrains(drains)
 }
 
+// returnToService cancels the drains of the kept hosts, and uncordons their nodes.
 func (p *pass) returnToService(kept []Kept) {
 	for _, k := range kept {
 		p.step.uncordon(p.step.drains[k.Host.Name], k.Reason)
 	}
 }
 
-// fulfil cordons or uncordons nodes until the instruction has the number of drains that it asks for. A candidate whose node is gone
-// counts towards that number.
+// fulfil cordons or uncordons nodes until the instruction has the number of drains that it asks for. A candidate whose node is gone counts
+// towards that number, and fulfil reports it to the autoscaler.
 func (p *pass) fulfil(instruction *Instruction) {
 	candidates := p.classifyCandidates(instruction)
 	p.reportMissingNodes(instruction, candidates.withoutNode)
@@ -161,7 +162,8 @@ func (p *pass) fulfil(instruction *Instruction) {
 	if missing > 0 {
 		p.cordonCandidates(instruction, candidates.free, missing)
 	} else {
-		p.cancelDrains(candidates.reversible, -missing)
+		excess := -missing
+		p.cancelDrains(candidates.reversible, excess)
 	}
 }
 
@@ -209,7 +211,7 @@ func (p *pass) isFree(node *corev1.Node, instruction *Instruction) bool {
 	if alreadyDraining || s.feed.Terminating[machineOf(node)] {
 		return false
 	}
-	_, recentlyRefused := s.refusedUntil[node.Name]
+	_, recentlyRefused := s.backoffUntil[node.Name]
 	mustBackOff := recentlyRefused && instruction.Obeys(removal.FailedDrain)
 	return !mustBackOff
 }
@@ -258,8 +260,8 @@ func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, 
 	}
 	for _, k := range kept {
 		node := p.nodeByMachine[k.Host.Machine]
-		// Do not choose the node again at once. When the autoscaler gets the report, it withdraws the node even if a drain has started.
-		s.refuseFor(node, shortPause)
+		// The autoscaler withdraws the node when it gets this report. Back off, so that no drain starts only to be cancelled then.
+		s.backOffFromNode(node, shortDelay)
 		s.report(StateKept, node, instruction, k.Reason)
 	}
 	if len(chosen) < count {
@@ -282,8 +284,8 @@ func (p *pass) keepReason(node *corev1.Node, instruction *Instruction) string {
 	return s.workloads.keepReasonBeforeCordon(instruction, evictablePods(s.view.PodsOn(node.Name)))
 }
 
-// hasActivePods reports whether the node has an evictable pod that is neither terminating nor released. The roll-up's survey counts the
-// same pods.
+// hasActivePods reports whether the node has an evictable pod. Pods that are terminating, or are detached from their ReplicaSet, do not
+// count. The roll-up uses the same rule to tell the autoscaler which pods run on a machine.
 func (p *pass) hasActivePods(node *corev1.Node) bool {
 	return slices.ContainsFunc(p.step.view.PodsOn(node.Name), func(pod *corev1.Pod) bool {
 		return Evictable(pod) && !isTerminating(pod) && !Released(pod)
@@ -307,12 +309,14 @@ func (p *pass) cordon(host *Host, instruction *Instruction) {
 	p.step.startAction(dr, action)
 }
 
-// startDrains starts the evictions on nodes that were cordoned before this pass, within the limit of MaxConcurrentDrains. It first checks
-// again that the pods of these nodes fit elsewhere, together with the pods of the running drains.
+// startDrains starts the evictions on nodes that were cordoned before this pass.
+//
+// A drain without the Concurrency brake starts at once. The other drains queue for the limit of MaxConcurrentDrains. Before such a drain
+// starts, startDrains checks again that its pods fit elsewhere, together with the pods of the running drains.
 func (p *pass) startDrains(drains []*nodeDrain) {
 	s := p.step
 	var queued []*Host
-	usedSlots := 0
+	runningDrains := 0
 	cluster := p.cluster
 	cluster.Pending = slices.Clone(cluster.Pending)
 	for _, dr := range drains {
@@ -324,13 +328,14 @@ func (p *pass) startDrains(drains []*nodeDrain) {
 			queued = append(queued, p.hostFor(dr.node))
 			continue
 		}
+		// The drain is already running, or does not have to queue. Keep room for its pods, as if their successors were pending.
 		dr.startEvicting(s.now)
-		if p.usesSlot(dr) {
-			usedSlots++
+		if p.countsAsConcurrent(dr) {
+			runningDrains++
 		}
 		cluster.Pending = append(cluster.Pending, p.successorsToPlace(dr)...)
 	}
-	chosen, kept := Begin(int(s.config.MaxConcurrentDrains), usedSlots, queued, cluster)
+	chosen, kept := Begin(int(s.config.MaxConcurrentDrains), runningDrains, queued, cluster)
 	for _, host := range chosen {
 		s.drains[host.Name].startEvicting(s.now)
 	}
@@ -340,9 +345,9 @@ func (p *pass) startDrains(drains []*nodeDrain) {
 	}
 }
 
-// usesSlot reports whether a running drain counts towards MaxConcurrentDrains. A drain that only waits for terminating pods stops
+// countsAsConcurrent reports whether a running drain counts towards MaxConcurrentDrains. A drain that only waits for terminating pods stops
 // counting after DrainDeadline, so that long grace periods do not block other drains.
-func (p *pass) usesSlot(dr *nodeDrain) bool {
+func (p *pass) countsAsConcurrent(dr *nodeDrain) bool {
 	return len(dr.runningPods()) > 0 || p.step.now.Sub(dr.lastProgressAt) < p.step.config.DrainDeadline.Duration
 }
 

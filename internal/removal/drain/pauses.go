@@ -41,8 +41,8 @@ func (p pausedPod) String() string {
 	return fmt.Sprintf("the workload of pod %s may lose no further pod: %s", nameOf(p.pod), p.reason)
 }
 
-// pauseReason returns why the drain must not evict a Ready pod now, even if the workload's limit would allow it. It returns "" if the
-// evictions of the workload are not paused.
+// pauseReason returns why the workload must not lose another Ready pod now, or "" if it may. Evictions pause while the workload does not
+// replace its pods, even if its PodDisruptionBudget or its rollout strategy would allow more.
 func (w *workloads) pauseReason(dr *nodeDrain, pod *corev1.Pod, workload eviction.Workload) string {
 	status := w.replacementStatusOf(workload)
 	if status.lacksPods {
@@ -60,11 +60,12 @@ func (w *workloads) pauseReason(dr *nodeDrain, pod *corev1.Pod, workload evictio
 	return ""
 }
 
-// allowedMissingSuccessors returns how many successors may be missing when the drain evicts the pod. The drain does not wait for the
-// successors of these evictions:
+// allowedMissingSuccessors returns how many successors may still be missing when the drain evicts the pod.
 //
-//   - a recent attempt to evict the same pod;
-//   - evictions since the drain started, if an available successor shows that the workload replaces its pods.
+// Normally each evicted pod needs an available successor before the next eviction. The result counts the exceptions:
+//
+//   - The pod's own recent eviction. If that attempt has failed, the retry must not wait for a successor that will never come.
+//   - All evictions since this drain started, once the first successor is available. The workload has then shown that it replaces its pods.
 func (w *workloads) allowedMissingSuccessors(dr *nodeDrain, pod *corev1.Pod, workload eviction.Workload) (count int) {
 	s := w.step
 	hasAvailableSuccessor := w.replacementStatusOf(workload).availableSuccessors > 0
@@ -78,8 +79,8 @@ func (w *workloads) allowedMissingSuccessors(dr *nodeDrain, pod *corev1.Pod, wor
 	return count
 }
 
-// lastingPauseReason returns why the evictions of the pod's workload are paused, if that pause is not expected to end. A drain of the pod's
-// node would then wait in vain. It returns "" if there is no such pause.
+// lastingPauseReason returns why the pod's workload cannot spare the pod, neither now nor soon. It returns "" if the workload is healthy or
+// may still recover. The caller uses this to avoid starting a drain that would get stuck.
 func (w *workloads) lastingPauseReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
 	rollout := w.cluster.RolloutOf(podInfo.Workload)
 	if rollout.Ordered {
@@ -101,8 +102,8 @@ func (w *workloads) lastingPauseReason(pod *corev1.Pod, podInfo *eviction.Pod) s
 	return reason
 }
 
-// findBrokenPredecessor returns a broken pod on another node that has a lower ordinal than the given pod in an ordered StatefulSet.
-// It returns nil if there is no such pod.
+// findBrokenPredecessor looks for a broken pod that would keep an ordered StatefulSet from recreating the given pod. That is a pod with a
+// lower ordinal on another node. It returns nil if there is no such pod.
 func (w *workloads) findBrokenPredecessor(pod *corev1.Pod, workload eviction.Workload, rollout eviction.Rollout) *corev1.Pod {
 	for _, other := range w.podsOf(workload) {
 		isOnOtherNode := other.Spec.NodeName != pod.Spec.NodeName
@@ -117,7 +118,7 @@ func (w *workloads) findBrokenPredecessor(pod *corev1.Pod, workload eviction.Wor
 func (w *workloads) replacementFailureReason(pod *corev1.Pod, workload eviction.Workload, rollout eviction.Rollout) string {
 	s := w.step
 	status := w.replacementStatusOf(workload)
-	// An ordered StatefulSet may lack pods only because it waits for a pod that the drain would replace.
+	// Missing pods are no failure for an ordered StatefulSet. It may just be waiting for an unready pod that this drain would replace.
 	if status.lacksPods && !rollout.Ordered {
 		return reasonReplicasMissing
 	}
@@ -156,8 +157,8 @@ func (w *workloads) orderedSetPauseReason(pod *corev1.Pod, podInfo *eviction.Pod
 	return ""
 }
 
-// reportPauses adds the pauses of a drain to the step's output. It reports each pause only once per drain, and only after the workload's
-// controller has had time to create a pod.
+// reportPauses adds the pauses of a drain to the step's output. It reports each pause only once per drain. It first waits for
+// podCreationTimeout, because a short pause is normal while a controller creates a pod.
 func (s *step) reportPauses(dr *nodeDrain, pausedPods []pausedPod) {
 	previouslyPausedSince := dr.pausedSince
 	dr.pausedSince = map[Pause]time.Time{}

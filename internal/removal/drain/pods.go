@@ -57,8 +57,9 @@ func filter[T any](items []T, keep func(T) bool) []T {
 const (
 	// maxPendingAge is how long drains leave room on the existing nodes for a pending pod. An older pod is probably not waiting for room.
 	maxPendingAge = 2 * time.Minute
-	// maxUntriedAge replaces maxPendingAge for a pod without conditions. If such a pod gets older, its scheduler is not running.
-	maxUntriedAge = 15 * time.Second
+	// maxAgeWithoutConditions is the shorter limit for a pending pod that has no conditions. No scheduler has looked at such a pod. If that
+	// lasts longer, its scheduler is probably not running.
+	maxAgeWithoutConditions = 15 * time.Second
 	// replacementDelay is how long a controller may take to replace an evicted pod.
 	replacementDelay = 2 * time.Second
 )
@@ -70,7 +71,7 @@ func waitsForRoom(pod *corev1.Pod, now time.Time) bool {
 	}
 	maxAge := maxPendingAge
 	if len(pod.Status.Conditions) == 0 {
-		maxAge = maxUntriedAge
+		maxAge = maxAgeWithoutConditions
 	}
 	return now.Sub(pod.CreationTimestamp.Time) < maxAge
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// advance either gives up a drain, or reports its state and starts its next action. cordonsInFlight is true if other nodes may be about
-// to be cordoned.
+// advance moves a drain one step forward. If the drain has to be given up, it uncordons the node. Otherwise it reports the drain's state and
+// starts the next action. cordonsInFlight is true if other nodes may be about to be cordoned.
 func (s *step) advance(dr *nodeDrain, cordonsInFlight bool) {
 	var batch evictionBatch
 	if dr.phase == phaseEvicting {
@@ -21,7 +21,7 @@ func (s *step) advance(dr *nodeDrain, cordonsInFlight bool) {
 		s.reportPauses(dr, batch.paused)
 	}
 	if refusal := cmp.Or(batch.refusal, s.giveUpReason(dr, batch)); refusal != "" {
-		s.refuseFor(dr.node, s.config.DrainDeadline.Duration)
+		s.backOffFromNode(dr.node, s.config.DrainDeadline.Duration)
 		s.uncordon(dr, refusal)
 		return
 	}
@@ -35,11 +35,13 @@ func (s *step) advance(dr *nodeDrain, cordonsInFlight bool) {
 	}
 }
 
-// startNextAction starts the action that a drain needs next. A drain first evicts the pods, then excludes the node from the load balancers,
-// and finally confirms that the node is empty.
+// startNextAction starts the action that a drain needs next. A drain evicts the node's pods, and then confirms that the node is empty.
+//
+// The node also has to leave the load balancers. Normally the caller does that just before the last evictions (see Action.Last). The
+// separate Exclude action is the fallback for a node that has no running pods and is still in the load balancers.
 func (s *step) startNextAction(dr *nodeDrain, batch evictionBatch, cordonsInFlight bool) {
 	switch {
-	case dr.needsExclusion() && len(dr.runningPods()) == 0:
+	case dr.needsLoadBalancerExclusion() && len(dr.runningPods()) == 0:
 		if s.reachedOrRequeue(dr.retryAt) {
 			s.startAction(dr, Action{Verb: Exclude})
 		}
@@ -56,48 +58,51 @@ func (s *step) startNextAction(dr *nodeDrain, batch evictionBatch, cordonsInFlig
 	}
 }
 
-// evictBatch starts the next action for the pods of a batch: a dry run, a release or an eviction.
+// evictBatch starts the next action for the pods of a batch. In order, a drain tries the evictions in a dry run, detaches single replicas
+// from their ReplicaSets, and evicts the pods. It starts nothing if all pods have to wait.
 //
-// If the WholeNode brake applies, the evictions of all pods on the node have to pass a dry run first. Otherwise some pods could be evicted
-// for nothing, because the PodDisruptionBudget of another pod blocks the drain.
+// The dry run covers all pods on the node. Otherwise the drain could evict some pods, and then get stuck at another pod's
+// PodDisruptionBudget. A drain without the WholeNode brake skips these steps and evicts at once.
 func (s *step) evictBatch(dr *nodeDrain, batch evictionBatch) {
-	if batch.waitingPod != nil || batch.heldPod != nil {
+	if batch.podAwaitingSuccessor != nil || batch.heldBackPod != nil {
 		s.requeueAt(s.now.Add(s.config.EvictionRetry.Duration)) // poll, because Step is not called when a pod on another node becomes Ready
 	}
 	switch {
 	case batch.isEmpty() || s.mustWaitForRetry(dr, batch):
-		dr.dryRunPassed = nil
+		dr.dryRunPassed = nil // the result of the dry run would be outdated after the wait
 	case !dr.instruction.Obeys(removal.WholeNode):
 		s.startAction(dr, Action{Verb: EvictEach, Pods: batch.toEvict})
 	case s.needsDryRun(dr, batch):
 		pods := filter(dr.runningPods(), func(pod *corev1.Pod) bool { return !s.isExemptFromDryRun(dr, batch, pod) })
 		s.startAction(dr, Action{Verb: DryRun, Pods: pods})
-	case len(batch.toRelease) > 0:
-		s.startAction(dr, Action{Verb: Release, Pods: batch.toRelease})
+	case len(batch.toReleaseFromReplicaSet) > 0:
+		s.startAction(dr, Action{Verb: Release, Pods: batch.toReleaseFromReplicaSet})
 	default:
 		s.evictPodsWithPlace(dr, batch)
 	}
 }
 
-// mustWaitForRetry reports whether the drain has to wait before it acts on the batch.
+// mustWaitForRetry reports whether the drain has to wait before it acts on the batch. If so, it schedules a step for the end of the wait.
 //
-// After a failed eviction, the drain always waits. After a successful eviction, it waits only if the batch may repeat a request. So a pod
-// whose successor has just become Ready is evicted at once.
+// The drain waits after a failed eviction, and after a search that has found no place for any pod. After a successful action, it waits only
+// if the batch could send the same request again. So a pod whose successor has just become Ready is evicted at once.
 func (s *step) mustWaitForRetry(dr *nodeDrain, batch evictionBatch) bool {
 	repeatsEviction := slices.ContainsFunc(batch.toEvict, func(pod *corev1.Pod) bool { return s.evictions.wasAttempted(pod, s.now) })
-	mayRepeatRequest := repeatsEviction || len(batch.toRelease) > 0
-	pauseApplies := dr.evictErr != nil || mayRepeatRequest
-	if pauseApplies && !s.reachedOrRequeue(dr.nextEvictionAt) {
+	mayRepeatRequest := repeatsEviction || len(batch.toReleaseFromReplicaSet) > 0
+	isRetry := dr.evictErr != nil || mayRepeatRequest
+	if isRetry && !s.reachedOrRequeue(dr.nextEvictionAt) {
 		return true
 	}
 	return !s.reachedOrRequeue(dr.nextPlaceSearchAt)
 }
 
-// needsDryRun reports whether a pod that the batch evicts has not passed a dry run yet. If the batch releases a pod, needsDryRun checks
-// all running pods of the node instead.
+// needsDryRun reports whether the batch needs a dry run first, because one of the pods to evict has not just passed one.
+//
+// Before the drain detaches a pod from its ReplicaSet, all running pods of the node must have passed. Otherwise the successor might start
+// for nothing.
 func (s *step) needsDryRun(dr *nodeDrain, batch evictionBatch) bool {
 	pods := batch.toEvict
-	if len(batch.toRelease) > 0 {
+	if len(batch.toReleaseFromReplicaSet) > 0 {
 		pods = dr.runningPods()
 	}
 	return slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
@@ -105,8 +110,8 @@ func (s *step) needsDryRun(dr *nodeDrain, batch evictionBatch) bool {
 	})
 }
 
-// isExemptFromDryRun reports whether dry runs leave out the pod. They leave out a pod whose dry run is known to fail now, but whose
-// eviction can succeed later.
+// isExemptFromDryRun reports whether dry runs skip the pod. They skip a pod if its dry run is known to fail now, although its eviction can
+// succeed later.
 func (s *step) isExemptFromDryRun(dr *nodeDrain, batch evictionBatch, pod *corev1.Pod) bool {
 	if dr.isDeniedByWebhook(pod) || containsPod(batch.blockedByBudget, pod) {
 		return true
@@ -115,10 +120,11 @@ func (s *step) isExemptFromDryRun(dr *nodeDrain, batch evictionBatch, pod *corev
 	return batch.awaitsSuccessor(pod) && eviction.NeedsOnePod(s.workloads.cluster.BudgetOf(pod))
 }
 
-// evictPodsWithPlace evicts the pods of a batch. If the Rollout brake applies, it evicts only the pods that have a place on another node.
+// evictPodsWithPlace evicts the pods of a batch. If the Rollout brake applies, it evicts only the pods that have a place on another node. If
+// no pod can be evicted, it schedules the next attempt.
 func (s *step) evictPodsWithPlace(dr *nodeDrain, batch evictionBatch) {
 	pods := batch.toEvict
-	// If a webhook has denied the eviction of a pod, evict only that pod for now, because it may never leave.
+	// A pod whose eviction a webhook has denied may never leave. Try that pod alone first, so that no other pod is evicted for nothing.
 	if i := slices.IndexFunc(pods, dr.isDeniedByWebhook); i >= 0 {
 		pods = pods[i : i+1]
 	}
@@ -128,8 +134,9 @@ func (s *step) evictPodsWithPlace(dr *nodeDrain, batch evictionBatch) {
 		}
 		pods, dr.noPlaceReason = s.placeCheck.admit(dr.node.Name, pods)
 		s.workloads.addToEvictionSeries(pods)
-		// Drains take turns to steer their pods. While this drain waits for its turn, the progress of other drains counts as its own.
-		if s.placeCheck.waitingToSteer.Has(dr.node.Name) {
+		// This drain may have to wait until other drains no longer need their steering taints. Count their progress as its own, so that it
+		// is not given up as stalled.
+		if s.placeCheck.nodesWaitingForTaints.Has(dr.node.Name) {
 			dr.lastProgressAt = timeutil.Latest(dr.lastProgressAt, s.steerer.lastProgressAt)
 		}
 	}
@@ -155,18 +162,19 @@ func (s *step) ensurePlaceCheck() bool {
 
 // postponePlaceSearch schedules the next search for places, after a search has allowed no eviction.
 func (s *step) postponePlaceSearch(dr *nodeDrain) {
-	pause := s.config.EvictionRetry.Duration
+	delay := s.config.EvictionRetry.Duration
 	if dr.noPlaceReason == "" { // the pods have places, and only wait for other pods that are about to be bound
-		pause = min(pause, replacementDelay)
+		delay = min(delay, replacementDelay)
 	}
 	dr.dryRunPassed = nil
-	dr.nextPlaceSearchAt = s.now.Add(pause)
+	dr.nextPlaceSearchAt = s.now.Add(delay)
 	s.requeueAt(dr.nextPlaceSearchAt)
 }
 
-// confirmEmpty starts the Confirm action for a node that appears to be empty, as soon as nothing else has to be waited for.
+// confirmEmpty starts the Confirm action, which asks the API server whether the node is really empty. Before that, it waits for volumes to
+// detach, for SettleTime to pass, and for a check whether unschedulable pods need the node.
 func (s *step) confirmEmpty(dr *nodeDrain) {
-	if s.waitsForDetach(dr) {
+	if s.waitForDetach(dr) {
 		s.requeueAt(s.now.Add(s.config.EvictionRetry.Duration))
 		return
 	}
@@ -178,7 +186,7 @@ func (s *step) confirmEmpty(dr *nodeDrain) {
 	if !s.reachedOrRequeue(settlingSince.Add(s.config.SettleTime.Duration)) || !s.reachedOrRequeue(dr.retryAt) {
 		return
 	}
-	if s.hasUncheckedPods {
+	if s.hasUncheckedPendingPods {
 		return // a pass first has to check whether the unschedulable pods need this node
 	}
 	s.startAction(dr, Action{Verb: Confirm})
@@ -186,8 +194,9 @@ func (s *step) confirmEmpty(dr *nodeDrain) {
 
 // withdraw uncordons a node that its instruction no longer lists.
 //
-// If the node may have been reported as drained, its machine may be terminating. Such a node stays cordoned for the hold period first.
-// The exception is a node whose machine is upcoming, because the same host has then come back as a new machine.
+// An empty node may already have been reported as drained, so its machine may be terminating. Such a node first stays cordoned for
+// Drainer.hold. That wait is skipped if the feed lists the machine as upcoming, which means that the same host has come back as a new
+// machine.
 func (s *step) withdraw(dr *nodeDrain) {
 	if dr.withdrawnAt.IsZero() {
 		dr.withdrawnAt = s.now
@@ -206,13 +215,14 @@ func (s *step) withdraw(dr *nodeDrain) {
 func (s *step) uncordon(dr *nodeDrain, refusal string) {
 	if s.reachedOrRequeue(dr.retryAt) {
 		s.startAction(dr, Action{Verb: Uncordon, Refusal: refusal})
-	} else if dr.listed {
-		// If a pass has decided to uncordon the node, only another pass can repeat that decision.
+	} else if dr.listedInFeed {
+		// The decision to uncordon is not stored. Schedule a pass, so that it can decide again after the wait.
 		s.schedulePassIn(dr.retryAt.Sub(s.now))
 	}
 }
 
-// startAction adds an action for a drain to the step's output, and records that the action is in flight.
+// startAction adds an action for a drain to the step's output, and records that the action is in flight. For an eviction, it also sets
+// Action.Last, remembers the pods as evicted, and adds any SpreadAdvice.
 func (s *step) startAction(dr *nodeDrain, action Action) {
 	action.drain = dr
 	action.Node = dr.node
@@ -224,14 +234,14 @@ func (s *step) startAction(dr *nodeDrain, action Action) {
 		dr.dryRunPassed = nil
 	}
 	if action.isEviction() {
-		action.Last = dr.needsExclusion() && s.areLastEvictions(dr, action.Pods)
+		action.Last = dr.needsLoadBalancerExclusion() && s.areLastEvictions(dr, action.Pods)
 		s.evictions.recordStart(action.Pods)
 		s.addSpreadAdvice(dr, action.Pods)
 	}
 	s.out.Actions = append(s.out.Actions, &action)
 }
 
-// areLastEvictions reports whether the pods are all running pods of the node, and all of their evictions are expected to succeed.
+// areLastEvictions reports whether evicting the pods is expected to leave no running pod on the node.
 func (s *step) areLastEvictions(dr *nodeDrain, pods []*corev1.Pod) bool {
 	if len(pods) != len(dr.runningPods()) {
 		return false

@@ -6,8 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// expectedPodsOn returns the unbound pods that the scheduler has assigned to the node, and that wait there for a volume to be provisioned.
-// These pods use room on the node, and they keep the node from being drained.
+// expectedPodsOn returns the pods that will be bound to the node as soon as their volumes are provisioned. The scheduler has already chosen
+// the node for them. So they use room there, and they keep the node from being drained.
 func (s *step) expectedPodsOn(node string) []*corev1.Pod {
 	if s.expectedPods == nil {
 		s.expectedPods = map[string][]*corev1.Pod{}

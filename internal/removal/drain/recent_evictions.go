@@ -16,7 +16,7 @@ const assumeEvictedFor = time.Minute
 type recentEvictions struct {
 	// inFlight is the set of pods whose eviction has no result yet.
 	inFlight map[types.UID]bool
-	// expiresAt maps a pod whose eviction has returned to the time when the Drainer forgets that eviction.
+	// expiresAt maps a pod to the time when the Drainer forgets the pod's last eviction. A pod gets an entry when the eviction call returns.
 	expiresAt map[types.UID]time.Time
 	// failed is true for a pod whose last eviction has returned an error. Such a pod may keep running.
 	failed map[types.UID]bool

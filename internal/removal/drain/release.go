@@ -12,7 +12,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// MarkReleased takes a pod out of its ReplicaSet, so that the ReplicaSet creates a successor while the pod keeps running. setOwner is the
+// MarkReleased detaches a pod from its ReplicaSet, so that the ReplicaSet creates a successor while the pod keeps running. setOwner is the
 // controller of the ReplicaSet, or nil if it has none.
 //
 // MarkReleased gives the pod another controller, because a ReplicaSet ignores such pods. The labels do not change, so Services still select
@@ -34,7 +34,8 @@ func MarkReleased(pod *corev1.Pod, setOwner *metav1.OwnerReference, node *corev1
 	pod.OwnerReferences = append(pod.OwnerReferences, controller)
 }
 
-// MarkRestored undoes MarkReleased. If the ReplicaSet then has too many pods, it prefers to delete a pod that is not Ready.
+// MarkRestored gives a pod back to its ReplicaSet, which undoes MarkReleased. If the ReplicaSet then has too many pods, the ReplicaSet
+// controller prefers to delete a pod that is not Ready.
 func MarkRestored(pod *corev1.Pod) {
 	pod.OwnerReferences = slices.DeleteFunc(pod.OwnerReferences, isTemporaryController)
 	if replicaSet := originalReplicaSet(pod); replicaSet != nil && metav1.GetControllerOfNoCopy(pod) == nil {
@@ -43,11 +44,14 @@ func MarkRestored(pod *corev1.Pod) {
 	delete(pod.Annotations, fleetv1alpha1.AnnotationReleased)
 }
 
-// Released reports whether MarkReleased has taken the pod out of its ReplicaSet.
+// Released reports whether MarkReleased has detached the pod from its ReplicaSet.
 func Released(pod *corev1.Pod) bool { return pod.Annotations[fleetv1alpha1.AnnotationReleased] != "" }
 
-// originalReplicaSet returns a released pod's owner reference to its ReplicaSet. It returns nil if the ReplicaSet has been deleted. In that
-// case the garbage collector removes the reference, but keeps the pod as long as its other owner exists.
+// originalReplicaSet returns the owner reference to the ReplicaSet that MarkReleased has detached the pod from. It returns nil if the pod is
+// not detached.
+//
+// It also returns nil if the ReplicaSet has been deleted. The garbage collector then removes the reference, but keeps the pod because it has
+// another owner.
 func originalReplicaSet(pod *corev1.Pod) *metav1.OwnerReference {
 	for i, owner := range pod.OwnerReferences {
 		if owner.Kind == "ReplicaSet" && owner.Name == pod.Annotations[fleetv1alpha1.AnnotationReleased] {
@@ -57,7 +61,7 @@ func originalReplicaSet(pod *corev1.Pod) *metav1.OwnerReference {
 	return nil
 }
 
-// isTemporaryController reports whether the owner is a controller of a kind that MarkReleased sets.
+// isTemporaryController reports whether the owner looks like the controller that MarkReleased puts in place of the ReplicaSet.
 func isTemporaryController(owner metav1.OwnerReference) bool {
 	hasTemporaryKind := isDeploymentOrRollout(owner.Kind) || owner.Kind == "Node"
 	return hasTemporaryKind && ptr.Deref(owner.Controller, false)
@@ -65,12 +69,14 @@ func isTemporaryController(owner metav1.OwnerReference) bool {
 
 func isDeploymentOrRollout(kind string) bool { return kind == "Deployment" || kind == "Rollout" }
 
-// restorer gives released pods back to their ReplicaSets. It looks at all released pods instead of the pods of the drains. So it also finds
-// a pod whose node has lost its reclaim taint, even if another program has removed the taint.
+// restorer gives detached pods back to their ReplicaSets when no drain is going to evict them.
+//
+// It looks at all detached pods of the cluster, not only at the pods on draining nodes. So it also finds a pod after another program has
+// removed the reclaim taint from its node.
 type restorer struct {
 	// inFlight is the set of pods whose Restore or Discard action has no result yet.
 	inFlight map[types.UID]bool
-	// retryAt maps a pod whose last action has ended to the earliest time for its next action.
+	// retryAt maps a pod to the earliest time for its next action. A pod gets an entry when an action ends.
 	retryAt map[types.UID]time.Time
 }
 
@@ -78,7 +84,7 @@ func newRestorer() restorer {
 	return restorer{inFlight: map[types.UID]bool{}, retryAt: map[types.UID]time.Time{}}
 }
 
-// run restores the released pods that no drain is going to evict.
+// run starts an action for each detached pod that has to go back to its ReplicaSet. It also drops the outdated entries of retryAt.
 func (r *restorer) run(s *step) {
 	previousRetryAt := r.retryAt
 	r.retryAt = map[types.UID]time.Time{}
@@ -94,7 +100,8 @@ func (r *restorer) run(s *step) {
 	}
 }
 
-// needsRestore reports whether a released pod should be given back to its ReplicaSet now.
+// needsRestore reports whether a detached pod should be given back to its ReplicaSet now. After an attempt to evict the pod, it returns
+// false for a while, and schedules a step for the end of that wait.
 func (s *step) needsRestore(pod *corev1.Pod) bool {
 	if isTerminating(pod) || s.drainAwaitsSuccessorOf(pod) {
 		return false
@@ -106,20 +113,21 @@ func (s *step) needsRestore(pod *corev1.Pod) bool {
 	return s.reachedOrRequeue(s.evictions.expiresAt[pod.UID])
 }
 
-// drainAwaitsSuccessorOf reports whether the node of a released pod is being drained, and that drain still expects the pod's successor.
+// drainAwaitsSuccessorOf reports whether the pod's node is being drained, and the drain still expects a successor for the pod.
 func (s *step) drainAwaitsSuccessorOf(pod *corev1.Pod) bool {
 	dr := s.drains[pod.Spec.NodeName]
-	if dr == nil || !dr.listed {
+	if dr == nil || !dr.listedInFeed {
 		return false
 	}
 	return !dr.successorCreationTimedOut(pod, s.now) && !s.workloads.isScaledToZero(pod)
 }
 
-// startAction starts a Restore action for a released pod. If the pod's ReplicaSet has been deleted, it starts a Discard action instead.
+// startAction starts the action that gives a detached pod back to its ReplicaSet. If the ReplicaSet has been deleted, it starts the action
+// that evicts the pod instead.
 func (r *restorer) startAction(s *step, pod *corev1.Pod) {
 	r.inFlight[pod.UID] = true
 	verb := Restore
-	// Check the controller too, so that a pod is not evicted only because someone has copied the annotation to it.
+	// Someone may have copied the annotation to an ordinary pod. Such a pod must not be evicted, so check its controller too.
 	if originalReplicaSet(pod) == nil && slices.ContainsFunc(pod.OwnerReferences, isTemporaryController) {
 		verb = Discard
 	}

@@ -30,8 +30,8 @@ type Resident struct {
 	Pending bool
 
 	workload eviction.Workload
-	// profileWithVolumes is the pod's profile plus the node requirements of its volumes. It is nil unless the pod has volumes and all of
-	// them are known. If it is set, it decides where the pod can run, and the pod need not stay in its zone.
+	// profileWithVolumes is the pod's profile plus the node requirements of its volumes. It says exactly where the pod can run, and so replaces
+	// the assumption of Zonal. It is nil if the pod has no volumes, or if any of them is unknown.
 	profileWithVolumes *capacity.Profile
 	// successorRequests are the resource requests of the pod's successor. They are set only if the pod may have been resized in place.
 	successorRequests capacity.Resources

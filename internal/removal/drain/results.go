@@ -39,57 +39,63 @@ func (s *step) handleDrainResult(action *Action) {
 	if s.drains[action.Node.Name] != action.drain {
 		return // the drain has ended in the meantime
 	}
-	pause := s.config.EvictionRetry.Duration
+	retryDelay := s.config.EvictionRetry.Duration
 	viewWasStale := apierrors.IsConflict(action.Err) || errors.Is(action.Err, ErrNotEmpty)
 	if viewWasStale {
-		pause = shortPause
+		retryDelay = shortDelay
 	}
 	if action.changesCordon() {
-		s.handleCordonResult(action, pause)
+		s.handleCordonResult(action, retryDelay)
 	} else {
-		s.handleProgressResult(action, pause)
+		s.handleProgressResult(action, retryDelay)
 	}
 }
 
-// handleProgressResult records the result of an eviction, a dry run, a release, an Exclude or a Confirm. pause is how long the drain
-// waits before it tries the same kind of action again.
-func (s *step) handleProgressResult(action *Action, pause time.Duration) {
+// handleProgressResult records the result of a drain's action other than Cordon and Uncordon. retryDelay is how long the drain waits before
+// it tries the same kind of action again.
+func (s *step) handleProgressResult(action *Action, retryDelay time.Duration) {
 	dr := action.drain
 	dr.actionInFlight = false
 	var podErr PodError
 	if !action.isEviction() && errors.As(action.Err, &podErr) {
+		// A dry run or a Release has failed for one pod. The next batch handles that pod differently, so the drain need not wait.
 		dr.addPodError(podErr)
 		return
 	}
 	succeeded := action.Err == nil
 	switch {
 	case action.Verb == Exclude && succeeded:
-		dr.excludeAttempts = maxExcludeAttempts
+		dr.excludeSucceeded = true
 	case action.Verb == Exclude:
-		dr.excludeAttempts++
-		dr.retryAt = s.now.Add(pause)
+		dr.failedExcludeAttempts++
+		dr.retryAt = s.now.Add(retryDelay)
 	case action.Verb == Confirm && succeeded:
 		dr.phase = phaseDrained
 		s.schedulePassIn(0) // the pass starts the next drain
 	case action.Verb == Confirm:
-		dr.retryAt = s.now.Add(pause)
+		dr.retryAt = s.now.Add(retryDelay)
 	case action.Verb == DryRun && succeeded:
 		dr.dryRunPassed = action.Pods
 	default:
-		// The drain also pauses after a success, because the view may not show yet that the pods are terminating.
-		dr.nextEvictionAt = s.now.Add(pause)
+		// This is an eviction, a Release or a failed dry run. The delay also applies after a success, because the view may not show the
+		// change yet.
+		dr.nextEvictionAt = s.now.Add(retryDelay)
 		dr.evictErr = action.Err
 	}
 }
 
-// handleCordonResult records the result of a Cordon or an Uncordon. pause is how long the drain waits if the action has failed.
-func (s *step) handleCordonResult(action *Action, pause time.Duration) {
-	if action.Err == nil {
-		pause = 0
+// handleCordonResult records the result of cordoning or uncordoning a node, and schedules a pass. After a failure, the pass and the next
+// attempt wait for retryDelay.
+//
+// The drain ends if the node is not cordoned afterwards. If the node could not be drained, it is reported as kept.
+func (s *step) handleCordonResult(action *Action, retryDelay time.Duration) {
+	var delay time.Duration
+	if action.Err != nil {
+		delay = retryDelay
 	}
-	s.schedulePassIn(pause)
+	s.schedulePassIn(delay)
 	action.drain.cordonInFlight = false
-	action.drain.retryAt = s.now.Add(pause)
+	action.drain.retryAt = s.now.Add(delay)
 
 	cordonFailed := action.Verb == Cordon && action.Err != nil
 	uncordoned := action.Verb == Uncordon && action.Err == nil
@@ -98,18 +104,18 @@ func (s *step) handleCordonResult(action *Action, pause time.Duration) {
 	}
 	if uncordoned && action.Refusal != "" {
 		// The instruction still lists the node until the autoscaler has received the report, so do not choose the node again at once.
-		s.refuseFor(action.Node, s.config.RetryPeriod.Duration)
+		s.backOffFromNode(action.Node, s.config.RetryPeriod.Duration)
 		s.report(StateKept, action.Node, action.Instruction, action.Refusal)
 	}
 	if cordonFailed && apierrors.IsForbidden(action.Err) {
-		s.refuseFor(action.Node, s.config.DrainDeadline.Duration)
+		s.backOffFromNode(action.Node, s.config.DrainDeadline.Duration)
 		s.report(StateKept, action.Node, action.Instruction, action.Err.Error())
 	}
 }
 
-// refuseFor keeps the node from being chosen for a drain for at least the given period.
-func (s *step) refuseFor(node *corev1.Node, period time.Duration) {
-	if until := s.now.Add(period); until.After(s.refusedUntil[node.Name]) {
-		s.refusedUntil[node.Name] = until
+// backOffFromNode keeps the node from being chosen for a drain for at least the given period.
+func (s *step) backOffFromNode(node *corev1.Node, period time.Duration) {
+	if until := s.now.Add(period); until.After(s.backoffUntil[node.Name]) {
+		s.backoffUntil[node.Name] = until
 	}
 }

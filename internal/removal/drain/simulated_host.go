@@ -40,7 +40,8 @@ func (h *simulatedHost) isBeingDrained() bool {
 	return drainedBySimulation || h.Reclaiming || h.hasReclaimTaint
 }
 
-// awaitsPlannedPod reports whether the autoscaler plans more pods with this pod's profile on the host than the host has.
+// awaitsPlannedPod reports whether the autoscaler's plan has another pod with this profile on the host, beyond the pods that are already
+// there.
 func (h *simulatedHost) awaitsPlannedPod(pod Resident) bool {
 	planned := int(h.plannedPods[pod.ProfileID])
 	return planned > 0 && planned > countProfile(h.pods, pod.ProfileID)
@@ -81,8 +82,11 @@ func (h *simulatedHost) affinityRefusal(pod Resident) string {
 	return "are not near a pod that its affinity selects"
 }
 
-// unplannedMoveRefusal applies the additional rules for a move that the autoscaler has not planned. It returns why the pod must not move to
-// the host, or "" if it may. from is the pod's current host, or nil if the pod is pending.
+// unplannedMoveRefusal returns why the pod must not move to a host that the autoscaler has not planned for it, or "" if it may. from is the
+// pod's current host, or nil if the pod is pending.
+//
+// A drain that saves cost must not fill an empty machine, because removing that machine would be the simpler saving. The host also has to
+// satisfy the pod's required affinity.
 func (h *simulatedHost) unplannedMoveRefusal(from *simulatedHost, pod Resident) string {
 	if from == nil {
 		return ""

@@ -23,7 +23,7 @@ type simulation struct {
 	hostByName map[string]*simulatedHost
 	// targets lists the hosts on which the autoscaler plans to put evicted pods.
 	targets []*simulatedHost
-	// spreadPodHosts maps a workload and a pod's name to the pod's host. It contains only pods that have a spread or an anti-affinity.
+	// spreadPodHosts records where the pods with a spread or an anti-affinity are. It is indexed by workload, and then by the pod's name.
 	spreadPodHosts map[eviction.Workload]map[string]*simulatedHost
 }
 
@@ -40,7 +40,7 @@ func newSimulation(hosts, candidates []*Host) *simulation {
 	for i, node := range fit.Together(nodes) {
 		s.addHost(hosts[i], node)
 	}
-	// Hosts with a lower rank are tried first. A host that is no candidate has rank 0.
+	// Pods try the hosts with the lowest rank first. Hosts that will stay have rank 0, and the first candidate has the highest rank.
 	rank := make(map[string]int, len(candidates))
 	for i, candidate := range candidates {
 		rank[candidate.Name] = len(candidates) - i
@@ -81,7 +81,7 @@ func (s *simulation) recordHostOf(pod *Resident, host *simulatedHost) {
 }
 
 // placePending places the pending pods, the largest first. If a pod fits only on a host that is being drained, placePending reopens that
-// host and returns it as needed. It ignores pods that fit nowhere, because no drain affects them.
+// host and returns it as needed. It ignores pods that fit nowhere, because cancelling a drain would not help them.
 func (s *simulation) placePending(pending []Resident) (needed []Kept) {
 	// If one pod fits nowhere, other pods with the same profile do not fit either.
 	unfitProfiles := map[string]bool{}
@@ -104,8 +104,8 @@ func (s *simulation) placePending(pending []Resident) (needed []Kept) {
 	return needed
 }
 
-// reopenDrainingHostFor finds a host that is being drained and that has room for a pending pod. It reopens and returns the first such host,
-// or returns nil if there is none. It considers only hosts with the Room brake.
+// reopenDrainingHostFor reopens and returns the first draining host that has room for a pending pod. It returns nil if there is none. It
+// skips drains without the Room brake, because these do not yield to pending pods.
 func (s *simulation) reopenDrainingHostFor(pod Resident) *simulatedHost {
 	for _, host := range s.hosts {
 		closedForDrain := host.Reclaiming && host.closedInSimulation
@@ -226,7 +226,7 @@ func unmovablePodsReason(host *Host, pods []Resident) string {
 // placePod adds the pod to another host and returns that host. It prefers a host where the autoscaler has planned the pod. If the pod fits
 // nowhere, placePod returns nil and a summary of the refusals. from is the pod's current host, or nil if the pod is pending.
 func (s *simulation) placePod(from *simulatedHost, pod Resident) (to *simulatedHost, refusalSummary string) {
-	spread := newSpreadCheck(s, from, pod, waitOptions{forOwnNode: true, forOtherNodes: true, forLaunches: true})
+	spread := newSpreadCheck(s, from, pod, waitOptions{forOwnNodeDeletion: true, forOtherNodeDeletions: true, forLaunches: true})
 	if target := s.findPlannedHost(from, pod, spread); target != nil {
 		target.addPod(pod)
 		return target, ""
@@ -239,11 +239,11 @@ func (s *simulation) placePod(from *simulatedHost, pod Resident) (to *simulatedH
 	return to, ""
 }
 
-// findPlannedHost returns a host where the autoscaler has planned another pod with this profile, and where the pod fits. It returns nil if
-// there is no such host.
+// findPlannedHost returns a host where the pod fits, and where the autoscaler's plan expects such a pod. It returns nil if there is no such
+// host.
 func (s *simulation) findPlannedHost(from *simulatedHost, pod Resident, spread *spreadCheck) *simulatedHost {
-	// The autoscaler's plan respects affinities and spreads once all pods have moved. But with the Rollout brake, pods move one after
-	// the other, so the spread has to be checked for each move.
+	// The autoscaler has checked affinities and spreads only for the final state, after all pods have moved. With the Rollout brake, pods
+	// move one after the other, so each single move has to keep the spread too.
 	mustCheckSpread := from != nil && from.hasRolloutBrake()
 	for _, host := range s.targets {
 		if !host.awaitsPlannedPod(pod) || host.fitRefusal(from, pod) != "" {
@@ -256,10 +256,11 @@ func (s *simulation) findPlannedHost(from *simulatedHost, pod Resident, spread *
 	return nil
 }
 
-// findAnyHost returns the first host that the pod can move to. If there is no such host, it returns nil and the number of hosts for each
-// reason of refusal.
+// findAnyHost returns the first host that the pod can move to. If there is no such host, it returns nil, and counts how many hosts have
+// refused the pod for each reason.
 //
-// It prefers a host that keeps the skew of the pod's spread constraints. That leaves the room in other domains to pods that have to run there.
+// It prefers a host that does not raise the skew of the pod's spread constraints, such as a host in the same zone. That leaves the room in
+// other zones to the pods that have to run there.
 func (s *simulation) findAnyHost(from *simulatedHost, pod Resident, spread *spreadCheck) (_ *simulatedHost, refusals map[string]int) {
 	refusals = map[string]int{}
 	var fallback *simulatedHost

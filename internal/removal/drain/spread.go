@@ -9,7 +9,8 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// spreadCheck decides to which hosts a pod may move without breaking its spread constraints or narrowing its workload.
+// spreadCheck decides to which hosts a pod may move. A move must not break the pod's hard spread constraints. It also must not leave the
+// workload in fewer zones, or on a single node.
 type spreadCheck struct {
 	// from is the host that the pod leaves. It is nil for a pending pod.
 	from  *simulatedHost
@@ -21,13 +22,13 @@ type spreadCheck struct {
 	allowedDomains map[string]map[string]bool
 }
 
-// waitOptions says what a pod with a hard spread by host name may wait for. The scheduler counts a drained node until the node is deleted,
-// so such a pod may become schedulable only after that.
+// waitOptions says which future events a spreadCheck may count on. They matter only for a hard spread by host name. The scheduler counts a
+// drained node until the node is deleted, so a successor may stay pending until then.
 type waitOptions struct {
-	// forOwnNode is true if the successor may wait until the pod's own node is deleted.
-	forOwnNode bool
-	// forOtherNodes is true if the successor may wait until other drained nodes are deleted.
-	forOtherNodes bool
+	// forOwnNodeDeletion is true if the successor may wait until the pod's own node is deleted.
+	forOwnNodeDeletion bool
+	// forOtherNodeDeletions is true if the successor may wait until other drained nodes are deleted.
+	forOtherNodeDeletions bool
 	// forLaunches is true if the pod may stay on its node until the autoscaler has launched more nodes.
 	forLaunches bool
 }
@@ -55,8 +56,10 @@ func newSpreadCheck(sim *simulation, from *simulatedHost, pod Resident, wait wai
 	return c
 }
 
-// ignoresHost reports whether the host is left out when the skew of a constraint is computed. A host is left out if the scheduler does not
-// count it, or if it is being drained and the pod may wait until it is deleted.
+// ignoresHost reports whether to leave out the host when computing the skew of a constraint. There are two reasons for that:
+//
+//   - The constraint honors taints and the host is closed, so the scheduler does not count the host either.
+//   - The host is being drained, and the pod may wait until the host is deleted.
 func (c *spreadCheck) ignoresHost(constraint capacity.Spread, host *simulatedHost) bool {
 	if constraint.HonorTaints && host.closedInSimulation {
 		return true
@@ -70,7 +73,8 @@ func (c *spreadCheck) ignoresHost(constraint capacity.Spread, host *simulatedHos
 	return c.mayWaitForOtherNode(host)
 }
 
-// mayWaitForOwnNode reports whether the pod's move may wait until its own node is deleted. The spread then does not count that node.
+// mayWaitForOwnNode reports whether the check may assume that the pod's current node has already been deleted. The successor may then stay
+// pending until that happens.
 func (c *spreadCheck) mayWaitForOwnNode() bool {
 	if !c.from.hasRolloutBrake() {
 		return true
@@ -78,16 +82,17 @@ func (c *spreadCheck) mayWaitForOwnNode() bool {
 	if c.wait.forLaunches && c.getsNodesDuringDrain() {
 		return true
 	}
-	// With the Rollout brake, only the workload's last pod on the node may wait, and only if the autoscaler exchanges the node for a cheaper
-	// one. Without that wait, the exchange would need a separate node for each pod.
+	// The Rollout brake normally forbids this wait. The exception is the workload's last pod on a node that is exchanged for a cheaper node.
+	// Without the exception, the exchange would need a separate node for each pod.
 	isLastPodOnNode := !c.width.siblingHosts.Has(c.from)
 	isExchangedForCheaperNode := c.from.isRemovedToSaveCost() && len(c.from.instruction.Targets) > 0
-	return c.wait.forOwnNode && isLastPodOnNode && isExchangedForCheaperNode
+	return c.wait.forOwnNodeDeletion && isLastPodOnNode && isExchangedForCheaperNode
 }
 
-// mayWaitForOtherNode reports whether the pod's move may wait until another drained node is deleted. The spread then does not count that node.
+// mayWaitForOtherNode reports whether the check may assume that another draining host has already been deleted. The pod's move may then have
+// to wait until that happens.
 func (c *spreadCheck) mayWaitForOtherNode(host *simulatedHost) bool {
-	if !c.wait.forOtherNodes {
+	if !c.wait.forOtherNodeDeletions {
 		return false
 	}
 	if !c.from.hasRolloutBrake() || len(host.Residents) == 0 {
@@ -103,7 +108,8 @@ func (c *spreadCheck) getsNodesDuringDrain() bool {
 	return !c.from.isRemovedToSaveCost() && countProfile(c.from.Residents, c.pod.ProfileID) > 1
 }
 
-// refusal returns why the pod must not move to the host, or "" if it may. It checks the hard constraints and the width of the workload.
+// refusal returns why the pod must not move to the host, or "" if it may. It checks the hard constraints, and that the workload stays in
+// enough zones and on enough nodes.
 func (c *spreadCheck) refusal(host *simulatedHost) string {
 	return cmp.Or(c.hardConstraintRefusal(host), c.width.refusal(host))
 }
@@ -137,12 +143,13 @@ func (c *spreadCheck) constraintAllows(topologyKey string, host *simulatedHost) 
 	return !c.from.hasRolloutBrake() && c.keepsSkew(topologyKey, host)
 }
 
-// keepsSkew reports whether a move to the host cannot raise the skew for a topology key. For the host name, the host must have fewer pods
-// with this profile than the pod's current host. For any other key, the host must be in the pod's current domain.
+// keepsSkew reports whether a move to the host is sure not to raise the skew for a topology key.
 func (c *spreadCheck) keepsSkew(topologyKey string, host *simulatedHost) bool {
 	if topologyKey == corev1.LabelHostname {
+		// The move is harmless if the new host has fewer such pods than the old host.
 		return countProfile(host.pods, c.pod.ProfileID) < countProfile(c.from.pods, c.pod.ProfileID)
 	}
+	// A move within the same domain changes no count.
 	return host.Labels[topologyKey] == c.from.Labels[topologyKey]
 }
 

@@ -12,37 +12,40 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
-// steeringForbiddenBackoff is how long the Drainer steers no pod after the API server has rejected a steering taint.
+// steeringForbiddenBackoff is how long the Drainer does without steering taints after the API server has rejected one.
 const steeringForbiddenBackoff = 10 * time.Minute
 
-// steerer keeps successors away from nodes where they would narrow their workloads. It taints these nodes before a pod's eviction, and
-// removes the taints when the successor has a node.
+// steerer manages the steering taint, a PreferNoSchedule taint that guides the scheduler while a pod moves. Before the pod's eviction, it
+// taints the nodes that would leave the workload in fewer zones, or on a single node. It removes the taints when the successor has a node.
 //
-// A bad node for one pod may be the only good node for another pod. Such pods are steered one after the other.
+// One pod may need a taint on the only node that another pod can go to. Such pods move one after the other.
 type steerer struct {
-	// active maps a pod's namespace/name to its steering. It is nil before the first step.
-	active map[string]*steering
-	// longestWaiting is the steering that has waited longest for its turn, or nil. No new steering starts if it would delay this steering.
-	longestWaiting *steering
-	// lastProgressAt is the last time that a steered pod was seen terminating, or that its successor was seen pending.
+	// active maps a pod's namespace/name to its request, once that request may have its taints. It is nil before the first step.
+	active map[string]*taintRequest
+	// oldestWaiting is the request that has waited longest to become active, or nil. New requests that conflict with it have to wait too, so
+	// that it does not starve.
+	oldestWaiting *taintRequest
+	// lastProgressAt is the last time that the move of any active request was seen under way. See taintRequest.lastActivityAt.
 	lastProgressAt time.Time
 	// inFlight is the set of nodes whose Steer or Unsteer action has no result yet.
 	inFlight map[string]bool
 	// retryAt is the earliest time for the next action, after an action has failed.
 	retryAt time.Time
-	// forbiddenUntil is set when the API server rejects a steering taint. No pod is steered before this time.
+	// forbiddenUntil is the earliest time to use steering taints again, after the API server has rejected one.
 	forbiddenUntil time.Time
 }
 
 func newSteerer() steerer { return steerer{inFlight: map[string]bool{}} }
 
-// ensureInitialized takes over the steering taints of an earlier Drainer, on its first call. It does not know which pods these taints were
-// for. So it starts a steering for each pending pod, and for each terminating pod on a node that is being drained.
+// ensureInitialized takes over the steering taints that an earlier Drainer has left. Only the first call does anything.
+//
+// The taints do not say which pods they are for. So it makes a request for each pod that may be moving: the pending pods, and the
+// terminating pods on draining nodes.
 func (st *steerer) ensureInitialized(s *step) {
 	if st.active != nil {
 		return
 	}
-	st.active = map[string]*steering{}
+	st.active = map[string]*taintRequest{}
 	tainted := steeredNodeNames(s)
 	if tainted.Len() == 0 {
 		return
@@ -52,24 +55,25 @@ func (st *steerer) ensureInitialized(s *step) {
 		pods = append(pods, filter(s.view.PodsOn(node.Name), isTerminating)...)
 	}
 	for _, pod := range pods {
-		st.active[nameOf(pod)] = newSteering(s, pod, tainted, nil)
+		st.active[nameOf(pod)] = newTaintRequest(s, pod, tainted, nil)
 	}
 }
 
-// tryStart makes the steering active, so that run adds its taints. It returns false if the steering has to wait for its turn.
-func (st *steerer) tryStart(s *step, request *steering) bool {
+// tryStart makes the request active, so that run adds its taints. The request replaces any earlier request for the same pod. tryStart
+// returns false if the request has to wait, because it conflicts with an active request or with the oldest waiting request.
+func (st *steerer) tryStart(s *step, request *taintRequest) bool {
 	st.ensureInitialized(s)
 	podName := nameOf(request.pod)
 	_, wasActive := st.active[podName]
 	delete(st.active, podName)
 	st.clearOutdatedWaiter(podName, s.now)
 
-	conflictsWithActive := !canRunTogether(append(st.activeSteerings(), request)...)
-	conflictsWithWaiter := st.longestWaiting != nil && !canRunTogether(request, st.longestWaiting)
+	conflictsWithActive := !canRunTogether(append(st.activeRequests(), request)...)
+	conflictsWithWaiter := st.oldestWaiting != nil && !canRunTogether(request, st.oldestWaiting)
 	jumpsQueue := conflictsWithWaiter && !wasActive
 	if conflictsWithActive || jumpsQueue {
-		if st.longestWaiting == nil {
-			st.longestWaiting = request
+		if st.oldestWaiting == nil {
+			st.oldestWaiting = request
 		}
 		return false
 	}
@@ -77,36 +81,36 @@ func (st *steerer) tryStart(s *step, request *steering) bool {
 	return true
 }
 
-// clearOutdatedWaiter clears longestWaiting if the same pod is making a new request, or if its request is too old.
+// clearOutdatedWaiter forgets the oldest waiting request if the same pod is making a new request, or if the request has expired.
 func (st *steerer) clearOutdatedWaiter(requestingPod string, now time.Time) {
-	waiter := st.longestWaiting
+	waiter := st.oldestWaiting
 	if waiter == nil {
 		return
 	}
 	if nameOf(waiter.pod) == requestingPod || now.Sub(waiter.startedAt) > podCreationTimeout {
-		st.longestWaiting = nil
+		st.oldestWaiting = nil
 	}
 }
 
-func (st *steerer) activeSteerings() []*steering { return slices.Collect(maps.Values(st.active)) }
+func (st *steerer) activeRequests() []*taintRequest { return slices.Collect(maps.Values(st.active)) }
 
-// isInEffect reports whether the pod of a steering may be evicted now. The view has to show the taint on all of its bad nodes. And taints
-// that remain from other steerings must leave enough room on its good nodes.
-func (st *steerer) isInEffect(s *step, request *steering) bool {
+// isInEffect reports whether the taints of a request are in place, so that its pod may be evicted. The view has to show all of these taints.
+// The taints of other requests must also leave the successor a node to go to.
+func (st *steerer) isInEffect(s *step, request *taintRequest) bool {
 	tainted := steeredNodeNames(s)
 	for node := range st.inFlight {
-		if request.badNodes.Has(node) {
+		if request.nodesToTaint.Has(node) {
 			return false
 		}
 	}
-	return tainted.IsSuperset(request.badNodes) && request.keepsGoodNode(tainted, len(st.active))
+	return tainted.IsSuperset(request.nodesToTaint) && request.hasUntaintedDestination(tainted, len(st.active))
 }
 
-// keepReason returns a reason not to drain the node if it is the only good node for a steered successor. Otherwise it returns "".
+// keepReason returns a reason not to drain the node if it is the only destination of an active request. Otherwise it returns "".
 func (st *steerer) keepReason(node string) string {
 	for _, podName := range slices.Sorted(maps.Keys(st.active)) {
-		goodNodeSlots := st.active[podName].goodNodeSlots
-		if len(goodNodeSlots) == 1 && goodNodeSlots[node] > 0 {
+		destinationSlots := st.active[podName].destinationSlots
+		if len(destinationSlots) == 1 && destinationSlots[node] > 0 {
 			return "the successor of pod " + podName + " needs it to keep its spread"
 		}
 	}
@@ -122,17 +126,22 @@ func steeredNodeNames(s *step) sets.Set[string] {
 	return names
 }
 
-// run drops the steerings that have ended. Then it adds and removes steering taints, so that exactly the bad nodes of the active steerings
-// are tainted.
+// run drops the requests that have ended. Then it adds and removes steering taints, so that exactly the nodes of the active requests are
+// tainted.
 func (st *steerer) run(s *step) {
 	st.ensureInitialized(s)
-	maps.DeleteFunc(st.active, func(_ string, active *steering) bool { return active.hasEnded(s) })
-	for _, active := range st.active {
-		st.lastProgressAt = timeutil.Latest(st.lastProgressAt, active.lastSeenAt)
+	for podName, request := range st.active {
+		successorBound := request.observePods(s)
+		if successorBound || request.hasTimedOut(s.now) {
+			delete(st.active, podName)
+		}
 	}
-	toTaint := allBadNodes(st.activeSteerings())
+	for _, active := range st.active {
+		st.lastProgressAt = timeutil.Latest(st.lastProgressAt, active.lastActivityAt)
+	}
+	toTaint := allNodesToTaint(st.activeRequests())
 	if toTaint.Len() > 0 {
-		s.requeueAt(s.now.Add(shortPause)) // poll, because Step is not called when a pod is bound to another node
+		s.requeueAt(s.now.Add(shortDelay)) // poll, because Step is not called when a pod is bound to another node
 	}
 	for _, node := range sortedNodes(s.view.Steered()) {
 		if !toTaint.Has(node.Name) {
@@ -146,7 +155,8 @@ func (st *steerer) run(s *step) {
 	}
 }
 
-// startAction starts a Steer or Unsteer action. It does nothing if the node has an action in flight, or if it is too early for a retry.
+// startAction starts an action that adds or removes a node's steering taint. It does nothing if the node has an action in flight, or if it
+// is too early for a retry.
 func (st *steerer) startAction(s *step, verb Verb, node *corev1.Node) {
 	if st.inFlight[node.Name] || !s.reachedOrRequeue(st.retryAt) {
 		return
@@ -155,7 +165,8 @@ func (st *steerer) startAction(s *step, verb Verb, node *corev1.Node) {
 	s.out.Actions = append(s.out.Actions, &Action{Verb: verb, Node: node, Instruction: &Instruction{}})
 }
 
-// handleResult records the result of a Steer or Unsteer action. If the API server has rejected the taint, it drops the steerings that need it.
+// handleResult records the result of adding or removing a steering taint. If the API server has rejected the taint, it drops the requests
+// for that node and sets forbiddenUntil. After any other error, it delays the next action.
 func (st *steerer) handleResult(s *step, action *Action) {
 	delete(st.inFlight, action.Node.Name)
 	err := action.Err
@@ -166,9 +177,9 @@ func (st *steerer) handleResult(s *step, action *Action) {
 	wasRejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 	switch {
 	case viewWasStale:
-		st.retryAt = s.now.Add(shortPause)
+		st.retryAt = s.now.Add(shortDelay)
 	case wasRejected && action.Verb == Steer:
-		maps.DeleteFunc(st.active, func(_ string, active *steering) bool { return active.badNodes.Has(action.Node.Name) })
+		maps.DeleteFunc(st.active, func(_ string, active *taintRequest) bool { return active.nodesToTaint.Has(action.Node.Name) })
 		st.forbiddenUntil = s.now.Add(steeringForbiddenBackoff)
 	default:
 		st.retryAt = s.now.Add(s.config.EvictionRetry.Duration)

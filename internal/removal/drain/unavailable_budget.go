@@ -31,18 +31,14 @@ func newUnavailableBudget(w *workloads, dr *nodeDrain) *unavailableBudget {
 	return &unavailableBudget{workloads: w, drain: dr, remaining: map[limitKey]int{}, losesPod: map[eviction.Workload]bool{}}
 }
 
-// take reports whether the workload can spare a Ready pod. If it can, take counts the pod as unavailable. This check limits the evictions
-// that Drover makes by its own choice, for a saving or a replacement.
+// take reports whether the workload can spare a Ready pod now. If it can, take counts the pod as unavailable. If the workload's evictions
+// are paused, take adds the pod to b.paused.
 //
-// sharesVolume is true if the pod shares a volume with other pods. Its successor cannot start until those pods are evicted too, so such
-// pods do not wait for each other's successors.
-func (b *unavailableBudget) take(pod *corev1.Pod, workload eviction.Workload, sharesVolume bool) bool {
+// This is the limit for all evictions that Drover makes by its own choice, for a saving or a replacement.
+func (b *unavailableBudget) take(pod *corev1.Pod, workload eviction.Workload) bool {
 	w := b.workloads
 	if !w.isReadyOnHealthyNode(pod) {
-		return true
-	}
-	if sharesVolume {
-		return b.takeFromLimit(pod, workload)
+		return true // the pod is already unavailable
 	}
 	if reason := w.pauseReason(b.drain, pod, workload); reason != "" {
 		b.paused = append(b.paused, pausedPod{pod: pod, reason: reason})
@@ -57,6 +53,15 @@ func (b *unavailableBudget) take(pod *corev1.Pod, workload eviction.Workload, sh
 	}
 	b.losesPod[workload] = true
 	return true
+}
+
+// takeWithSharedVolume is like take, for a pod that shares a volume with other pods. It applies only the workload's limit, and does not
+// wait for successors, because no successor can start until all pods on the volume have been evicted.
+func (b *unavailableBudget) takeWithSharedVolume(pod *corev1.Pod, workload eviction.Workload) bool {
+	if !b.workloads.isReadyOnHealthyNode(pod) {
+		return true // the pod is already unavailable
+	}
+	return b.takeFromLimit(pod, workload)
 }
 
 // takeFromLimit reports whether the pod's limit allows its eviction, and if so, counts the pod against that limit. The limit is the pod's
@@ -84,8 +89,11 @@ func (b *unavailableBudget) takeFromLimit(pod *corev1.Pod, workload eviction.Wor
 	return true
 }
 
-// allowedByRollout returns how many more pods the workload's rollout strategy allows to become unavailable. The result is negative if
-// too many pods are unavailable already.
+// allowedByRollout returns how many more pods the workload's rollout strategy allows to become unavailable. The result is negative if too
+// many pods are unavailable already.
+//
+// If the workload's desired replicas are unknown, it estimates them from the pods. For that, it keeps peakReplicas in the workload's history
+// up to date.
 func (b *unavailableBudget) allowedByRollout(workload eviction.Workload, rollout eviction.Rollout) int {
 	s := b.workloads.step
 	staying := 0
@@ -111,8 +119,10 @@ func (b *unavailableBudget) allowedByRollout(workload eviction.Workload, rollout
 	return available - replicas + rollout.MaxUnavailable(replicas)
 }
 
-// allowedByPDB returns how many evictions the PodDisruptionBudget would allow if it respected minReadySeconds. If all Ready pods have been
-// Ready for that long, allowedByPDB sets no limit of its own, and leaves the decision to the API server.
+// allowedByPDB returns how many more pods of the workload may be evicted under its PodDisruptionBudget.
+//
+// The API server enforces the budget, but it counts a pod as healthy as soon as the pod is Ready. allowedByPDB also waits for
+// minReadySeconds. If no pod is within that time, it allows all pods and leaves the decision to the API server.
 func (b *unavailableBudget) allowedByPDB(pdb *policyv1.PodDisruptionBudget, workload eviction.Workload, rollout eviction.Rollout) int {
 	s := b.workloads.step
 	pods := b.workloads.podsOf(workload)

@@ -79,8 +79,8 @@ func (w *workloads) isScaledToZero(pod *corev1.Pod) bool {
 
 // workloadHistory is what the Drainer remembers about a workload while it evicts the workload's pods.
 type workloadHistory struct {
-	// peakReplicas is the highest number of pods that the workload has had. It is used as the desired number of replicas if Drover cannot
-	// read the workload's controller, for example an operator.
+	// peakReplicas is the highest number of pods that the workload has had. It stands in for the desired replicas if Drover cannot read them,
+	// for example from an operator's custom resource.
 	peakReplicas int
 	// lastEvictionAt is when a pod of the workload was last evicted.
 	lastEvictionAt time.Time

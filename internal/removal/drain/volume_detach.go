@@ -15,9 +15,11 @@ import (
 // detachTimeout limits how long an empty node waits for its volumes to detach. After six minutes, Kubernetes detaches them by force.
 const detachTimeout = 6 * time.Minute
 
-// waitsForDetach reports whether an empty node still has to release the volumes or devices of evicted pods. If the machine were terminated
-// now, the successors of these pods would have to wait until the Node object is deleted.
-func (s *step) waitsForDetach(dr *nodeDrain) bool {
+// waitForDetach returns true while an empty node has to wait for the volumes or devices of its evicted pods to be freed. It starts the timer
+// for detachTimeout when the wait begins.
+//
+// If the machine were terminated earlier, the successors of these pods could not start until the Node object is deleted.
+func (s *step) waitForDetach(dr *nodeDrain) (mustWait bool) {
 	if dr.instruction.Forced || !capacity.IsReady(dr.node) {
 		return false
 	}
@@ -29,8 +31,10 @@ func (s *step) waitsForDetach(dr *nodeDrain) bool {
 	return !s.reachedOrRequeue(dr.detachingSince.Add(detachTimeout))
 }
 
-// awaitsKubeletCleanup reports whether the containers of a deleted pod have stopped, but the kubelet has not removed the pod yet. The kubelet
-// sets the grace period to zero when it removes a pod, so this check also works if a finalizer keeps the pod object.
+// awaitsKubeletCleanup reports whether a deleted pod has stopped, but the kubelet has not finished cleaning up after it.
+//
+// When the kubelet has finished, it sets the pod's grace period to zero. That is a better signal than the pod's absence, because a finalizer
+// may keep the object.
 func awaitsKubeletCleanup(pod *corev1.Pod) bool {
 	return capacity.IsTerminal(pod) && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) > 0
 }
