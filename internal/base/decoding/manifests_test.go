@@ -30,6 +30,7 @@ func TestAllFormsOfAFileGiveTheSameObject(t *testing.T) {
 		"YAML":                         {text: class},
 		"JSON":                         {text: classJSON},
 		"among other kinds":            {text: pool + "---\n" + class + "---\n" + pool},
+		"a comment at the separator":   {text: pool + "---# Source: a.yaml\n" + class + "---# the end\n" + pool},
 		"after a document of no kind":  {text: "replicas: 1\n---\n" + class},
 		"concatenated JSON":            {text: poolJSON + classJSON + "\n" + poolJSON},
 		"a List":                       {text: "{apiVersion: v1, kind: List, items: [" + poolJSON + ", " + classJSON + "]}"},
