@@ -37,7 +37,7 @@ manager:
   # If the autoscaler runs in another cluster:
   # config: {autoscaler: {address: "autoscaler.fleet.example:9443"}}
 
-# Turns on the manager's controllers for Kueue, which has to be installed: see docs/guides/kueue.md.
+# Turns on the manager's controllers for Kueue. They start when Kueue is installed: see docs/guides/kueue.md.
 kueue:
   enabled: false
   # Runs the MultiKueue dispatcher in this cluster, which is the MultiKueue manager: see docs/guides/multikueue.md. It implies `enabled`. The

@@ -83,7 +83,7 @@ func newForClient(dynamicClient dynamic.Interface, log logr.Logger) (*Cache, err
 		Transform: transform,
 		// Without the API no rule applies, and cached rules would keep their devices unusable until a restart.
 		ClearIfMissing:   true,
-		ForbiddenMessage: "DeviceTaintRules cannot be read, so the devices that they taint count as usable; allow the manager to list and watch them",
+		ForbiddenMessage: "DeviceTaintRules cannot be read, so only the known ones apply, and changes are missed; allow the manager to list and watch them",
 	})
 	if err != nil {
 		return nil, err
