@@ -41,5 +41,5 @@ func isBeingRemoved(m *machine.Machine) bool {
 	return m.State == machine.Reclaiming || waitsForDrain || m.InGracePeriod()
 }
 
-// isRenewed reports whether a machine is replaced by a renewal, which terminates the machine before its replacement is launched.
-func isRenewed(m *machine.Machine) bool { return m.Renewed }
+// isMarkedForRenewal reports whether a machine is to be terminated first, so that its replacement can be launched from the freed stock.
+func isMarkedForRenewal(m *machine.Machine) bool { return m.Renewed }

@@ -11,29 +11,30 @@ import (
 )
 
 const (
-	// outageHold is how long repairs wait during an outage, which means that too many Nodes are not Ready at once.
-	outageHold = 90 * time.Minute
-	// outagePause is the minimum time between two repairs of Nodes that have failed in an outage.
-	outagePause = 5 * time.Minute
+	// outageRepairDelay is how long the repair of a Node is delayed if it failed in an outage, that is, while too many Nodes were not Ready.
+	outageRepairDelay = 90 * time.Minute
+	// outageRepairInterval is the minimum time between two repairs of Nodes that have failed in an outage.
+	outageRepairInterval = 5 * time.Minute
 )
 
 // repairs terminates the machines whose Nodes have not been Ready for too long. It does not drain them first, because they have no Ready pods.
 //
-// If more Nodes are not Ready than may be replaced at a time, there is an outage. The cause is then probably the network or the control plane,
-// and the Nodes may come back. So the Nodes of an outage are repaired late, one at a time, and only while another Node is Ready.
+// If the number of unready Nodes exceeds the limit on concurrent replacements, this is treated as an outage. The cause is then probably the
+// network or the control plane, and the Nodes may come back. So Nodes that fail in an outage are repaired only after a long delay, one at a
+// time, and only while at least one Node is Ready.
 type repairs struct {
 	*scope.Scope
 	machines *lifecycle.Machines
 	brakes   *brakes
 	// outage is true if too many Nodes were not Ready in the last pass.
 	outage bool
-	// held is true if repairs are restricted. They are during an outage, and afterwards while its Nodes are repaired one at a time.
+	// held is true while repairs are restricted: during an outage, and afterwards while the failed Nodes are repaired one at a time.
 	held bool
 	// lastAt is the time of the last repair.
 	lastAt time.Time
 }
 
-// run terminates the machines whose Nodes have not been Ready for Policy.UnreadyAfter, as far as outages, budgets and brakes allow.
+// run terminates the machines whose Nodes have not been Ready for Policy.UnreadyAfter, unless an outage, a budget or a brake prevents it.
 func (r *repairs) run(now time.Time) {
 	unready := slices.DeleteFunc(slices.Clone(r.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
 	anyNodeIsReady := r.machines.Count((*machine.Machine).Up) > len(unready)
@@ -45,7 +46,7 @@ func (r *repairs) run(now time.Time) {
 	for _, m := range unready {
 		r.updateOutageSince(m)
 		allowed := !r.outage
-		if r.outageHoldIsOver(now, m) {
+		if r.outageDelayHasPassed(now, m) {
 			// The Node has failed in an outage, and has not come back. Such Nodes are repaired one at a time.
 			r.held = true
 			allowed = anyNodeIsReady && activeRepairs == 0 && r.mayRepairAfterOutage(now, m)
@@ -64,20 +65,20 @@ func (r *repairs) run(now time.Time) {
 	}
 }
 
-// updateOutage records whether more Nodes are not Ready than the limit allows, and logs the start of an outage.
-func (r *repairs) updateOutage(unready, limit int) {
-	outage := unready > limit
+// updateOutage records whether the number of unready Nodes exceeds the limit, and logs the start of an outage.
+func (r *repairs) updateOutage(unreadyNodes, limit int) {
+	outage := unreadyNodes > limit
 	if outage && !r.outage {
-		r.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", unready, limit))
+		r.Note("", fmt.Sprintf("repairs are held back: %d nodes are not Ready, and replacement.maxNodes allows %d", unreadyNodes, limit))
 	}
 	r.outage = outage
 	r.held = outage
 }
 
-// mayRepairAfterOutage reports whether a machine that has failed in an outage may be repaired now. The last repair must be at least
-// outagePause ago, and the machine must have no pods with a local volume.
+// mayRepairAfterOutage reports whether a machine that has failed in an outage may be repaired now. At least outageRepairInterval must have
+// passed since the last repair, and the machine must have no pods with a local volume.
 func (r *repairs) mayRepairAfterOutage(now time.Time, m *machine.Machine) bool {
-	if repairedRecently := r.RequeueIfBefore(now, r.lastAt.Add(outagePause)); repairedRecently {
+	if repairedRecently := r.RequeueIfBefore(now, r.lastAt.Add(outageRepairInterval)); repairedRecently {
 		return false
 	}
 	// Pods with a local volume can run nowhere else, so a repair would only destroy their data.
@@ -87,7 +88,8 @@ func (r *repairs) mayRepairAfterOutage(now time.Time, m *machine.Machine) bool {
 
 // updateOutageSince marks a machine whose Node is not Ready as part of the current outage, if there is one.
 //
-// While removals are disabled, it clears the mark instead. That prepares a downgrade: an earlier release cannot read a stored mark.
+// While removals are disabled, it clears the mark instead. This makes a downgrade possible, because earlier versions of Drover cannot read a
+// record that contains the mark.
 func (r *repairs) updateOutageSince(m *machine.Machine) {
 	if r.brakes.disabledReason() != "" {
 		r.machines.EndOutage(m)
@@ -99,18 +101,18 @@ func (r *repairs) updateOutageSince(m *machine.Machine) {
 	}
 }
 
-// outageHoldIsOver reports whether a machine has failed in an outage, at least outageHold ago. If the machine still has to wait, it
-// schedules a plan for the end of the wait.
-func (r *repairs) outageHoldIsOver(now time.Time, m *machine.Machine) bool {
+// outageDelayHasPassed reports whether a machine failed in an outage, and outageRepairDelay has passed since then. If the machine still has to
+// wait, it schedules a plan for the end of the wait.
+func (r *repairs) outageDelayHasPassed(now time.Time, m *machine.Machine) bool {
 	since := m.Downtime.Get().OutageSince
 	if since.IsZero() {
 		return false
 	}
-	stillWaiting := r.RequeueIfBefore(now, since.Add(outageHold))
+	stillWaiting := r.RequeueIfBefore(now, since.Add(outageRepairDelay))
 	return !stillWaiting
 }
 
-// start terminates a machine for its repair.
+// start begins a repair by terminating the machine.
 func (r *repairs) start(now time.Time, m *machine.Machine) {
 	waited := r.Policy.UnreadyAfter
 	if !m.Downtime.Get().OutageSince.IsZero() {

@@ -17,7 +17,7 @@ import (
 // forcedDrainTime returns when the drain of an interrupted machine becomes forced. A forced drain evicts pods even if they fit nowhere else.
 //
 // Normally that time is noticeTime after the interruption. An offering with an end date gives more notice: its machines are interrupted
-// inventory.DrainAhead before the end. Their drains are forced when half of that time is left.
+// inventory.DrainAhead before the end. Their drains are forced halfway through that period.
 func (r replacer) forcedDrainTime(m *machine.Machine) time.Time {
 	noticeEnd := m.CausedAt.Add(noticeTime)
 	o := r.Stock.Offering(m.Offering)
@@ -31,22 +31,23 @@ func (r replacer) forcedDrainTime(m *machine.Machine) time.Time {
 	return timeutil.Latest(noticeEnd, o.EndsAt.Add(-inventory.DrainAhead/2))
 }
 
-// requestDrains adds or updates a drain instruction for each machine that is being replaced or is interrupted. It skips the machines that
-// the provider drains itself, and the outdated machines with protected pods. terminateIfBlocked handles the second kind.
+// requestDrains adds or updates a drain instruction for each machine that is being replaced or is interrupted. It skips machines that the
+// provider drains itself. It also skips outdated machines with protected pods, which terminateIfBlocked handles.
 //
-// The cluster starts a drain once the pods fit elsewhere. It drains an interrupted machine in any case before the machine ends.
+// The cluster starts a drain once the pods fit elsewhere. An interrupted machine is drained before the cloud terminates it, even if its pods
+// fit nowhere else.
 func (r replacer) requestDrains(now time.Time) {
 	for _, m := range r.machines.Sorted() {
 		r.terminateIfBlocked(now, m)
 		if m.ProviderDrains || r.demand.BlocksReplacement(m) {
-			// Take back the instruction, unless its drain has begun. A drain that has begun continues, but never becomes forced.
+			// Remove the instruction, unless its drain has begun. A drain that has begun continues, but never becomes forced.
 			r.reclaims.remove(func(inst *instruction) bool { return inst.Machine == m.ID && m.State == machine.Active })
 			continue
 		}
 		kind, reason := r.removalFor(now, m)
 		needsDrain := reason != "" && m.Up() && !m.Drained
 		if needsDrain && !r.brakes.stops(kind) {
-			r.endRefusalIfPrepared(now, m)
+			r.allowRetryIfReplacementsReady(now, m)
 			r.ensureInstruction(now, m, kind, reason)
 			r.updateTargets(m)
 		}
@@ -59,15 +60,15 @@ func (r replacer) removalFor(now time.Time, m *machine.Machine) (kind removal.Re
 		forced := !r.RequeueIfBefore(now, r.forcedDrainTime(m))
 		return removal.Removal{Cause: m.Cause, Forced: forced}, lifecycle.InterruptedReason
 	}
-	if isRenewed(m) {
+	if isMarkedForRenewal(m) {
 		return renewal, m.ReplacedText()
 	}
 	return removalOf(m.Cause), m.ReplacedText()
 }
 
-// endRefusalIfPrepared lets a refused drain be tried again early, if the replacement machines have become Ready since the refusal. The
-// cluster had then refused only because those machines were missing.
-func (r replacer) endRefusalIfPrepared(now time.Time, m *machine.Machine) {
+// allowRetryIfReplacementsReady ends the pause after a refused drain early if the replacement machines have become Ready in the meantime. In
+// that case, the cluster refused the drain only because those machines were missing.
+func (r replacer) allowRetryIfReplacementsReady(now time.Time, m *machine.Machine) {
 	pauseEnd := m.Pauses.Get().KeptUntil
 	if !m.AwaitsReplacement() || !now.Before(pauseEnd) {
 		return
@@ -89,12 +90,13 @@ func (r replacer) ensureInstruction(now time.Time, m *machine.Machine, kind remo
 	}
 	inst := r.reclaims.forMachine(m.ID)
 	if inst == nil {
-		if m.State == machine.Active && !r.reclaims.isRefused(now, kind, m) {
+		if m.State == machine.Active && !r.reclaims.wasRecentlyRefused(now, kind, m) {
 			r.reclaims.add(&instruction{Removal: kind, Reason: reason, pool: m.Pool(), Machine: m.ID, LeftToSelect: 1}, m.ID)
 		}
 		return
 	}
-	// Never change a forced instruction. After a restart of the autoscaler, noticeTime starts again, and kind would not be forced yet.
+	// Never change a forced instruction. A restart of the autoscaler restarts the wait of noticeTime, which would otherwise turn a forced drain
+	// back into a normal one.
 	if inst.Removal != kind && !inst.Forced {
 		inst.Removal = kind
 		inst.Reason = reason
@@ -103,7 +105,8 @@ func (r replacer) ensureInstruction(now time.Time, m *machine.Machine, kind remo
 	}
 }
 
-// updateTargets updates where the machine's instruction sends the evicted pods. The targets no longer change once the drain has started.
+// updateTargets records in a machine's drain instruction which machines should receive the evicted pods. The targets no longer change once the
+// drain has started.
 func (r replacer) updateTargets(m *machine.Machine) {
 	inst := r.reclaims.forMachine(m.ID)
 	if inst == nil || m.State != machine.Active {
@@ -127,8 +130,8 @@ func (r replacer) findTargets(m *machine.Machine) (targets map[string]map[string
 			if !stays || targets[other.ID] != nil {
 				continue
 			}
-			hasFreePlace := other.Allotment.Pods[need] > running[other.ID][need]
-			if hasFreePlace {
+			expectsMorePods := other.Allotment.Pods[need] > running[other.ID][need]
+			if expectsMorePods {
 				maputil.Put(&targets, other.ID, maps.Clone(other.Allotment.Pods))
 			}
 		}

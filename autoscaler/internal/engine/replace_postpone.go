@@ -16,32 +16,35 @@ import (
 	"github.com/drover-sh/drover/internal/model/podspread"
 )
 
-// postpone cancels each replacement whose pods have no other place in the plan, because the stock or a limit is used up. If the
-// replacement went on, other clusters might have to give up machines for it. A prepaid machine is renewed instead, if possible.
+// postpone cancels the replacement of a machine if the plan found no room for its pods, because the stock or a limit is used up. Otherwise the
+// replacement might take machines away from other clusters. If possible, a prepaid machine is instead terminated first and then launched again
+// (see the renewals type).
 //
 // postpone reports whether it has cancelled any replacement.
 func (r replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan.Verdict) (cancelled bool) {
 	if removed := r.renewals.removeFinishedGaps(verdicts); removed {
 		r.Wake(now) // the replacements that have waited for these renewals may start
 	}
-	if r.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isRenewed(m) }) == 0 {
+	if r.machines.Count(func(m *machine.Machine) bool { return m.AwaitsReplacement() || isMarkedForRenewal(m) }) == 0 {
 		return false
 	}
 	unplaced := unplacedRunningPods(needs, verdicts)
 	r.renewals.start(unplaced)
 	// The newest replacements are cancelled first, because the older replacements may already have their new machines.
-	waiting := slices.DeleteFunc(slices.Clone(r.machines.Sorted()), func(m *machine.Machine) bool { return !m.AwaitsReplacement() || isRenewed(m) })
+	waiting := slices.DeleteFunc(slices.Clone(r.machines.Sorted()), func(m *machine.Machine) bool {
+		return !m.AwaitsReplacement() || isMarkedForRenewal(m)
+	})
 	slices.SortStableFunc(waiting, func(a, b *machine.Machine) int { return b.CausedAt.Compare(a.CausedAt) })
 	isUnplaced := func(n *capacity.Need) bool { return unplaced[n.ID] > 0 }
 	for _, m := range waiting {
-		// Consider both the running and the planned pods. If a need has both, its planned number counts.
+		// Consider both the running and the planned pods. If a need appears in both maps, use the planned count.
 		pods := map[string]int32{}
 		maps.Copy(pods, r.demand.Last.Standing[m.ID])
 		maps.Copy(pods, m.Allotment.Pods)
-		if allPodsHavePlaces := r.demand.NeedOf(pods, isUnplaced) == nil; allPodsHavePlaces {
+		if allPodsFit := r.demand.NeedOf(pods, isUnplaced) == nil; allPodsFit {
 			continue
 		}
-		// The machine stays, so its pods have a place again.
+		// The machine is kept, so its pods no longer need room elsewhere.
 		for id, count := range pods {
 			unplaced[id] -= count
 		}
@@ -52,10 +55,9 @@ func (r replacer) postpone(now time.Time, needs []capacity.Need, verdicts []plan
 	return cancelled
 }
 
-// unplacedRunningPods maps the ID of a need to the number of its running pods that have no place in the plan. It skips needs with
-// headroom.
+// unplacedRunningPods counts, by need ID, the running pods that the plan could not assign to any machine. It skips needs with headroom.
 //
-// The plan only counts all pods without a place (Verdict.Short), so the pending pods are subtracted. The result may therefore be negative.
+// Verdict.Short includes both running and pending pods, so the pending pods are subtracted from it. The result may therefore be negative.
 func unplacedRunningPods(needs []capacity.Need, verdicts []plan.Verdict) map[string]int32 {
 	pendingPods := map[string]int32{}
 	for i := range needs {
@@ -72,14 +74,14 @@ func unplacedRunningPods(needs []capacity.Need, verdicts []plan.Verdict) map[str
 	return unplaced
 }
 
-// maxNarrowingWait limits how long postponeNarrowing delays a replacement. The time counts from when the machine became due, or from the
-// end of the pause after a refused drain.
+// maxZoneLossDelay limits how long a replacement is postponed because it would leave spread pods in fewer zones. The time is measured from when
+// the machine became due for replacement, or from the end of the pause after a refused drain, whichever is later.
 //
 // After this time, the drain is tried anyway. It may succeed, because the spread may have pods on nodes that the autoscaler does not
 // manage.
-const maxNarrowingWait = 24 * time.Hour
+const maxZoneLossDelay = 24 * time.Hour
 
-// postponeNarrowing cancels each replacement that would leave the pods of a zone spread in fewer zones than before. The cluster would
+// postponeNarrowing cancels a replacement if pods that are spread across zones would end up in fewer zones than before. The cluster would
 // refuse such a drain, so the new machines would be wasted. It reports whether it has cancelled any replacement.
 func (r replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool) {
 	if len(p.Launches) == 0 {
@@ -89,11 +91,11 @@ func (r replacer) postponeNarrowing(now time.Time, p *plan.Plan) (cancelled bool
 		if !m.AwaitsReplacement() {
 			continue
 		}
-		if isRenewed(m) || m.Grace.Granted {
-			continue // a renewal stays in its zone, and a grace period is a deadline that the user has set
+		if isMarkedForRenewal(m) || m.Grace.Granted {
+			continue // a renewed machine is relaunched in the same zone, and a grace period is a deadline that the user has set
 		}
 		waitingSince := timeutil.Latest(m.DueState.Get().DueSince, m.Pauses.Get().DoNotMoveUntil)
-		if now.Sub(waitingSince) >= maxNarrowingWait {
+		if now.Sub(waitingSince) >= maxZoneLossDelay {
 			continue
 		}
 		losesThisZone := func(n *capacity.Need) bool { return r.losesZone(n, zoneOf(m), p) }

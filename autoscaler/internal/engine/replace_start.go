@@ -11,17 +11,17 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// start runs before each plan. It updates which machines have to be replaced, closes machines, and starts the repairs. Then it starts as
-// many replacements as the budgets allow.
+// start runs before each plan. It finds the machines that have to be replaced, closes machines to new pods, and starts repairs. Then it starts
+// as many replacements as the budgets allow.
 //
 // Starting a replacement only marks the machine as leaving. The plan then moves its pods, and requestDrains asks for the drain.
 func (r replacer) start(now time.Time) {
 	r.daemons.Update(now)
-	withoutRoom := r.daemons.Due(now)
+	pendingDaemons := r.daemons.Due(now)
 	var candidates []*machine.Machine
 	for _, m := range r.machines.Sorted() {
 		r.cancelIfObsolete(m)
-		_, lacksRoom := withoutRoom[m]
+		_, lacksRoom := pendingDaemons[m]
 		r.updateDueState(now, m, lacksRoom)
 		blockedByPods := m.DueState.Get().Held
 		if !m.Due() || blockedByPods || m.Leaving() {
@@ -36,12 +36,12 @@ func (r replacer) start(now time.Time) {
 	r.repairs.run(now)
 	if len(candidates) > 0 {
 		r.sortCandidates(candidates)
-		r.startWithinBudgets(now, candidates, withoutRoom)
+		r.startWithinBudgets(now, candidates, pendingDaemons)
 	}
 }
 
-// takeOverDrain handles a machine that has to be replaced, but is already being drained to save cost. It changes the cause to Replaced,
-// because new demand would cancel a saving, but does not cancel a replacement.
+// takeOverDrain handles a machine that has to be replaced, but is already being drained to save cost. It changes the cause to Replaced, so that
+// the drain is not cancelled if the demand grows again.
 func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 	evictsPods := m.State == machine.Reclaiming && !m.WasEmpty
 	if evictsPods && r.brakes.hasNonZeroReplacementBudget(now, m) {
@@ -53,15 +53,16 @@ func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 // isCandidate reports whether the replacement of a machine could start now, if the budgets allow it. The machine must be Active, its pods
 // must be known, and the cluster must not have refused its drain recently.
 func (r replacer) isCandidate(now time.Time, m *machine.Machine) bool {
-	if m.State != machine.Active || !r.knowsPods(now, m, m.DueState.Get().DueFor.Kind) {
+	if m.State != machine.Active || !r.hasCurrentPodInfo(now, m, m.DueState.Get().DueFor.Kind) {
 		return false
 	}
 	recentlyRefused := r.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
 	return !recentlyRefused
 }
 
-// sortCandidates sorts machines in the order in which they are replaced. Closed machines come first. Machines whose replacement was
-// postponed or refused come last, so that they do not block other machines. Among equal machines, empty machines come first.
+// sortCandidates sorts machines in the order in which they are replaced. Machines that are closed to new pods come first. Machines whose
+// replacement was postponed or refused come last, so that they do not block other machines. Remaining ties are broken in favor of empty
+// machines.
 func (r replacer) sortCandidates(candidates []*machine.Machine) {
 	groups := r.brakes.groups
 	slices.SortStableFunc(candidates, func(a, b *machine.Machine) int {
@@ -76,23 +77,23 @@ func (r replacer) sortCandidates(candidates []*machine.Machine) {
 	})
 }
 
-// startWithinBudgets starts to replace as many candidates as the brakes and the budgets of their groups allow. withoutRoom maps a machine to the
-// DaemonSet whose pod has no room on it.
-func (r replacer) startWithinBudgets(now time.Time, candidates []*machine.Machine, withoutRoom map[*machine.Machine]nodetemplate.Daemon) {
+// startWithinBudgets starts to replace as many candidates as the brakes and the budgets of their groups allow. If a machine has no room for a
+// DaemonSet's pod, pendingDaemons maps the machine to that DaemonSet.
+func (r replacer) startWithinBudgets(now time.Time, candidates []*machine.Machine, pendingDaemons map[*machine.Machine]nodetemplate.Daemon) {
 	groups := r.brakes.groups
 	withoutStock := r.brakes.groupsWithoutStock(now, replacement)
-	allowed := r.brakes.allowed(now, replacement)
+	startsLeft := r.brakes.allowed(now, replacement)
 	groupBudget := groups.cachedBudgets(now)
 	startedInGroup := map[*provider.NodeGroup]int32{}
 	defaultBudgetLeft := r.brakes.allowedByDefaultBudget(now)
 	for _, m := range candidates {
 		// Empty surplus machines get the group's budget before replacements do.
-		keptForEmpty := min(groups.queuedEmpty[m.GroupName()], groupBudget(m, capacity.RemovalSurplus))
-		usedInGroup := startedInGroup[m.NodeGroup] + keptForEmpty
-		if allowed == 0 || usedInGroup >= groupBudget(m, replacement.Cause) {
+		budgetForEmptyMachines := min(groups.queuedEmpty[m.GroupName()], groupBudget(m, capacity.RemovalSurplus))
+		usedInGroup := startedInGroup[m.NodeGroup] + budgetForEmptyMachines
+		if startsLeft == 0 || usedInGroup >= groupBudget(m, replacement.Cause) {
 			continue
 		}
-		if withoutStock[m.GroupName()] || r.renewals.delays(m) {
+		if withoutStock[m.GroupName()] || r.renewals.mustWait(m) {
 			continue
 		}
 		if r.brakes.hasDefaultBudget(m, replacement) {
@@ -101,9 +102,9 @@ func (r replacer) startWithinBudgets(now time.Time, candidates []*machine.Machin
 			}
 			defaultBudgetLeft--
 		}
-		allowed--
+		startsLeft--
 		startedInGroup[m.NodeGroup]++
-		r.markAsLeaving(now, m, withoutRoom[m])
+		r.markAsLeaving(now, m, pendingDaemons[m])
 	}
 }
 
@@ -113,15 +114,15 @@ func (r replacer) markAsLeaving(now time.Time, m *machine.Machine, pendingDaemon
 	m.Replaced = m.DueState.Get().DueFor
 	if m.Replaced.Kind == machine.ReplacedNoRoom {
 		r.daemons.Started(now, pendingDaemon)
-		// The scheduler may have placed pods differently from the plan. Update the planned pods to the running pods, so that the new
-		// nodes suit the pods that really have to move.
+		// The scheduler may have placed pods differently from the plan. Make the planned pods match the running pods, so that the new nodes
+		// suit the pods that really have to move.
 		r.machines.FollowSurvey(r.demand.Last.Standing)
 	}
 	r.machines.Leave(now, m, replacement.Cause, "it is replaced: "+m.ReplacedText())
 }
 
-// cancelIfObsolete cancels the replacement of a machine if its reason is gone, or if pods now block it. It does nothing once the drain has
-// started.
+// cancelIfObsolete cancels the replacement of a machine if it is no longer necessary, or if pods now block it. The function does nothing once
+// the drain has started.
 func (r replacer) cancelIfObsolete(m *machine.Machine) {
 	if !m.AwaitsReplacement() {
 		return
@@ -132,7 +133,7 @@ func (r replacer) cancelIfObsolete(m *machine.Machine) {
 		r.cancel(m, "no pod of a DaemonSet waits for room on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":
 		r.cancel(m, "it is no longer outdated")
-	case r.heldByPods(m, kind):
+	case r.isBlockedByPods(m, kind):
 		r.cancel(m, "it has protected pods")
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// PeerLife is how long a replica remembers another replica's cluster after the last Share that included the cluster. After this time, the
-// cluster is assumed to have moved to another replica.
+// PeerLife is how long a replica remembers a cluster that another replica owns. If no Share includes the cluster for this long, the cluster is
+// assumed to have changed owners.
 const PeerLife = 15 * time.Second
 
 // Share is the message that each replica of the autoscaler writes for the other replicas. It says how much of the common stock the replica's
@@ -27,7 +27,7 @@ type clusterShare struct {
 	Used []plan.Occupied `json:"used,omitempty"`
 	// Offers counts the machines in Used that clusters of other replicas may preempt.
 	Offers []plan.Occupied `json:"offers,omitempty"`
-	// Given maps the ID of another cluster to the machines in Used that are being drained to free stock for that cluster.
+	// Given counts the machines in Used that are being drained to free stock for other clusters. The key is the ID of the receiving cluster.
 	Given map[string][]plan.Occupied `json:"given,omitempty"`
 	// Claims counts the machines that this cluster wants to preempt from clusters of other replicas.
 	Claims []plan.Occupied `json:"claims,omitempty"`
@@ -37,7 +37,7 @@ type clusterShare struct {
 	ShortSince time.Time `json:"shortSince,omitzero"`
 }
 
-// stayingMachines returns how many machines the cluster will keep in a pool. It does not count machines that are being removed anyway, or that
+// stayingMachines returns how many machines the cluster will keep in a pool. It does not count machines that are already being removed, or that
 // are being drained for other clusters.
 func (s *clusterShare) stayingMachines(pool inventory.Pool) int32 {
 	staying := machinesIn(s.Used, pool)

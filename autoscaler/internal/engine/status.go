@@ -27,13 +27,13 @@ type Status struct {
 	Reclaims int32
 	// Overdue counts the machines that have to be replaced. Closed counts how many of these machines get no new pods.
 	Overdue, Closed int
-	// OverdueSince is when the longest-waiting machine became due for replacement.
+	// OverdueSince is the earliest time at which any of the overdue machines became due for replacement.
 	OverdueSince time.Time
 	// UnmatchedNodes counts the provider's Ready Nodes that belong to no machine.
 	UnmatchedNodes int
 	// UnusedNodes counts the new nodes that never got a pod. Launches are slowed down if there are too many.
 	UnusedNodes int
-	// Slowed counts the needs and machines for which launches are paused because there are too many UnusedNodes.
+	// Slowed counts the needs and machines whose launches are paused because too many new nodes never got a pod.
 	Slowed int
 	// RepairsHeld is true if repairs are held back because too many Nodes are not Ready.
 	RepairsHeld bool

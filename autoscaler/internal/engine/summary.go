@@ -32,13 +32,13 @@ func (c Control) RestoreSummary(now time.Time, s *checkpoint.Summary) {
 	}
 }
 
-// HasOnlySummary reports whether a cluster was added by RestoreSummary, and still waits for Restore.
+// HasOnlySummary reports whether a cluster was added by RestoreSummary, and its full state is not loaded yet.
 func (c Control) HasOnlySummary(id string) bool {
 	cl := c.clusters[id]
 	return cl != nil && errors.Is(cl.halted, errSummarized)
 }
 
-// HasSummary reports whether s was passed to RestoreSummary, and its cluster still waits for Restore.
+// HasSummary reports whether a cluster was added from exactly this summary, and its full state is not loaded yet.
 func (c Control) HasSummary(s *checkpoint.Summary) bool {
 	return c.HasOnlySummary(s.Cluster) && c.clusters[s.Cluster].summary == s
 }

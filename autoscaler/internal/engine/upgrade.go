@@ -16,22 +16,22 @@ import (
 // a manager is upgraded, it reports the same pods under a new need ID. If the planner treated them as new pods, it could launch
 // machines for pods that are already running.
 
-// migrateAllotments keeps the planned places of pods whose need ID has changed in an upgrade of the manager. before has the needs of the last
-// plan, and after has the needs of the current roll-up.
+// migrateAllotments keeps pods on their planned machines when an upgrade of the manager changes their need ID. previousNeeds comes from the
+// last plan, and currentNeeds from the current roll-up.
 //
-// It looks for an old need that has lost pods, and a new need that an earlier release would have given the old need's ID. It then reassigns
-// the planned pods on the machines from the old need to the new need. Needs with headroom are left alone.
-func migrateAllotments(before, after []capacity.Need, machines *lifecycle.Machines) {
-	if len(before) == 0 {
+// For each new need, it computes the IDs that earlier releases would have used. If an old need with such an ID has lost pods, those planned
+// pods are reassigned to the new need. Needs with headroom are left alone.
+func migrateAllotments(previousNeeds, currentNeeds []capacity.Need, machines *lifecycle.Machines) {
+	if len(previousNeeds) == 0 {
 		return
 	}
-	lostPods := make(map[string]int32, len(before))
-	for i := range before {
-		lostPods[before[i].ID] = before[i].Count
+	lostPods := make(map[string]int32, len(previousNeeds))
+	for i := range previousNeeds {
+		lostPods[previousNeeds[i].ID] = previousNeeds[i].Count
 	}
 	newNeedsByEarlierID := map[string][]*capacity.Need{}
-	for i := range after {
-		need := &after[i]
+	for i := range currentNeeds {
+		need := &currentNeeds[i]
 		if _, existed := lostPods[need.ID]; existed {
 			lostPods[need.ID] -= need.Count
 		} else if need.Headroom == 0 {
@@ -44,8 +44,8 @@ func migrateAllotments(before, after []capacity.Need, machines *lifecycle.Machin
 		return
 	}
 	receivedPods := map[string]int32{}
-	for i := range before {
-		oldNeed := &before[i]
+	for i := range previousNeeds {
+		oldNeed := &previousNeeds[i]
 		if lostPods[oldNeed.ID] <= 0 || oldNeed.Headroom != 0 {
 			continue
 		}
@@ -116,21 +116,21 @@ func idsWithFewerSpreads(p capacity.Profile) (ids []string) {
 	return ids
 }
 
-// movePlannedPods reassigns up to limit planned pods from the need with the ID from to the need with the ID to. The pods stay on their
-// machines. It returns how many pods it has reassigned.
+// movePlannedPods reassigns planned pods from oldNeedID to newNeedID, up to the given limit. The pods stay on their machines. It returns how
+// many pods it has reassigned.
 //
 // It takes one pod from each machine in turn, because the new need may have a host port, and such pods run on different nodes.
-func movePlannedPods(machines *lifecycle.Machines, from, to string, limit int32) (moved int32) {
+func movePlannedPods(machines *lifecycle.Machines, oldNeedID, newNeedID string, limit int32) (moved int32) {
 	candidates := slices.Clone(machines.Sorted())
 	for moved < limit && len(candidates) > 0 {
-		candidates = slices.DeleteFunc(candidates, func(m *machine.Machine) bool { return m.Allotment.Pods[from] <= 0 })
+		candidates = slices.DeleteFunc(candidates, func(m *machine.Machine) bool { return m.Allotment.Pods[oldNeedID] <= 0 })
 		inThisRound := min(len(candidates), int(limit-moved))
 		for _, m := range candidates[:inThisRound] {
-			pods := maps.Clone(m.Allotment.Pods) // a record that is being saved may share the map
-			pods[to]++
-			pods[from]--
-			if pods[from] == 0 {
-				delete(pods, from)
+			pods := maps.Clone(m.Allotment.Pods) // copy the map, because a save in progress may be reading it
+			pods[newNeedID]++
+			pods[oldNeedID]--
+			if pods[oldNeedID] == 0 {
+				delete(pods, oldNeedID)
 			}
 			m.Allotment.Pods = pods
 			machines.ScheduleSave()

@@ -14,17 +14,16 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// preemption takes machines away from one cluster, so that another cluster can launch machines from the freed stock. These removals have
-// the cause Preempted. The cluster that gets the stock is called the claimant. preemption also tracks the clusters of other replicas.
+// preemption takes machines away from one cluster, so that another cluster can launch machines from the freed stock. These removals have the
+// cause Preempted. The cluster that gets the stock is called the claimant. This type also tracks the clusters of other replicas.
 //
-// Clusters may have different names for the same stock. preemption uses the common name, which is called the source. See
-// inventory.Usage.Source.
+// Clusters may have different names for the same stock. This type uses the common name, which is called the source. See inventory.Usage.Source.
 type preemption struct {
 	fleet       *scope.Shared
 	ownClusters map[string]*cluster
 	// peers maps the name of each other replica to the last Share that it has published.
 	peers map[string]Share
-	// peerClusters maps an ID to a cluster of another replica.
+	// peerClusters holds the clusters that other replicas own, by cluster ID.
 	peerClusters map[string]*peerCluster
 }
 
@@ -36,21 +35,22 @@ func (p *preemption) preemptionEnabled() bool {
 type victim struct {
 	cluster *cluster
 	machine *machine.Machine
-	// priority is the highest priority of the machine's pods, or machine.PriorityEnding if the machine ends anyway.
+	// priority is the highest priority of the machine's pods, or machine.PriorityEnding if the machine is already terminating or being drained
+	// for the claimant.
 	priority int32
 }
 
 const (
 	preemptedReason = "pods of a higher priority in another cluster need it"
-	owedReason      = "another cluster has fewer machines than are guaranteed to it"
+	guaranteeReason = "another cluster has fewer machines than are guaranteed to it"
 )
 
 func (v victim) source() inventory.Pool { return v.cluster.Stock.Source(v.machine.Pool()) }
 
-// occupied returns the victim's pool and priority, as a map key for counting machines.
+// occupied returns a map key that consists of the victim's pool and priority. It is used for counting machines.
 func (v victim) occupied() plan.Occupied { return occupiedKey(v.source(), v.priority) }
 
-// victims returns the result of victimsIn for all clusters of this replica, ordered by cluster ID.
+// victims returns the machines whose stock the claimant may get, from all clusters of this replica, ordered by cluster ID. See victimsIn.
 func (p *preemption) victims(now time.Time, claimant *claims, belowPriority int32) (victims []victim) {
 	for _, id := range slices.Sorted(maps.Keys(p.ownClusters)) {
 		victims = append(victims, victimsIn(now, p.ownClusters[id], claimant, belowPriority)...)
@@ -82,10 +82,10 @@ func victimsIn(now time.Time, c *cluster, claimant *claims, belowPriority int32)
 	return victims
 }
 
-// mayPreempt reports whether a machine could be preempted, if its pods had a low enough priority. It must not be leaving already, belong
-// to a reservation, or have had a drain refused recently.
+// mayPreempt reports whether a machine could be preempted, if its pods had a low enough priority. That is not the case if the machine is
+// already leaving, if it belongs to a reservation, or if its cluster has recently refused to drain it.
 func (c *cluster) mayPreempt(now time.Time, m *machine.Machine) bool {
-	if m.Leaving() || m.Reserved() || c.reclaims.isRefused(now, preemptedRemoval, m) {
+	if m.Leaving() || m.Reserved() || c.reclaims.wasRecentlyRefused(now, preemptedRemoval, m) {
 		return false
 	}
 	// A machine that is launched but not Ready is skipped. It may already have pods that its cluster has not reported yet.
@@ -100,35 +100,36 @@ func leastDisruptiveFirst(a, b victim) int {
 	)
 }
 
-// preempt takes one machine away from the victim's cluster, for the claimant. It returns false if a brake forbids that. owed is true if
-// the reason is the claimant's guarantee, and false if the reason is a higher priority.
+// preempt starts to remove one machine from the victim's cluster, so that the claimant can use its stock. It returns false if a brake forbids
+// the removal. isForGuarantee is true if the claimant has fewer than its guaranteed number of machines, and false if the claimant preempts
+// because its pods have a higher priority.
 //
-// A machine that is not launched yet is terminated at once, which disrupts no pod. Otherwise the victim's cluster gets a drain
-// instruction. It may drain the victim, or another machine of the same pool whose pods have no higher priority.
-func (c *claims) preempt(now time.Time, v victim, owed bool) bool {
+// A machine that is not launched yet is terminated at once, which disrupts no pod. Otherwise the victim's cluster gets a drain instruction.
+// That cluster may drain either the victim or another machine in the same pool whose pods have the same or a lower priority.
+func (c *claims) preempt(now time.Time, v victim, isForGuarantee bool) bool {
 	if !v.brakesAllow(now) {
 		return false
 	}
 	owner := v.cluster
 	m := v.machine
 	reason := preemptedReason
-	if owed {
-		reason = owedReason
+	if isForGuarantee {
+		reason = guaranteeReason
 	}
 	owner.brakes.recordStart(now, preemptedRemoval, 1)
 	if m.State == machine.Requested {
-		owner.verdicts.recordRemoval(m, preemptedRemoval.Cause, owed)
+		owner.verdicts.recordRemoval(m, preemptedRemoval.Cause, isForGuarantee)
 		owner.machines.Terminate(now, m, reason)
 		return true
 	}
 	// Extend an earlier instruction for the same claimant, pool and priority, or add a new one.
-	below := v.priority + 1
+	priorityLimit := v.priority + 1 // the limit is exclusive, and has to allow the victim's own priority
 	inst := owner.reclaims.find(func(inst *instruction) bool {
-		sameKind := inst.BelowPriority == below && inst.owed == owed && inst.pool == m.Pool()
+		sameKind := inst.BelowPriority == priorityLimit && inst.owed == isForGuarantee && inst.pool == m.Pool()
 		return sameKind && slices.Contains(c.local, reclaimRef{cluster: owner.ID, reclaim: inst.ID})
 	})
 	if inst == nil {
-		inst = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), BelowPriority: below, owed: owed}
+		inst = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), BelowPriority: priorityLimit, owed: isForGuarantee}
 		owner.reclaims.add(inst, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
 		c.local = append(c.local, reclaimRef{cluster: owner.ID, reclaim: inst.ID})
 	}
