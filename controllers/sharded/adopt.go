@@ -11,26 +11,28 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// pollPeriod is how often a waiting transfer checks the member's cache.
+// pollPeriod is how often the member checks its cache while it waits for a transfer to make progress.
 const pollPeriod = 10 * time.Millisecond
 
 var errTransferCancelled = fmt.Errorf("%w: its owner has cancelled the transfer, and has logged the reason", errNotTransferable)
 
-// An adoption is the result of prepareAdoption. It decides in which Virtual Node the write is sent.
-type adoption int
+// An adoptionResult says whether a child was transferred to the Virtual Node of the parent that adopts it. That decides in which Virtual
+// Node the write of the child is sent.
+type adoptionResult int
 
 const (
-	// notTransferred means that the write is sent in the Virtual Node that the label of the written object names.
-	notTransferred adoption = iota
-	// transferredEarlier means that the child is already in the Virtual Node of the reconcile, even if the written copy has another label.
+	// notTransferred means that the object was not moved, so its own label decides the Virtual Node of the write.
+	notTransferred adoptionResult = iota
+	// transferredEarlier means that the child is already in the Virtual Node of the reconcile. The caller's copy of the child may have an
+	// outdated label.
 	transferredEarlier
 	// transferredNow means that the child has just been transferred to the Virtual Node of the reconcile.
 	transferredNow
 )
 
-// prepareAdoption is called before a write of child. If the write makes the reconciled object the controller of child, and child is in
-// another Virtual Node, prepareAdoption requests the transfer of child and waits for it.
-func (t *transfers) prepareAdoption(ctx context.Context, j *job, k *kind, child client.Object) (adoption, error) {
+// prepareAdoption moves a child to its parent's Virtual Node before the child is written. It does so only if the written copy names the
+// reconciled object as its controller owner. It requests the transfer and waits for it to finish.
+func (t *transfers) prepareAdoption(ctx context.Context, j *job, k *kind, child client.Object) (adoptionResult, error) {
 	if !j.reconcilesParentOf(child) || t.isInVirtualNodeOfJob(j, k, child) {
 		return notTransferred, nil
 	}
@@ -49,7 +51,7 @@ func (t *transfers) prepareAdoption(ctx context.Context, j *job, k *kind, child 
 		return notTransferred, fmt.Errorf("%w: %w", ErrNotOwned, err)
 	}
 	if errors.Is(err, errTransferCancelled) {
-		_ = t.rememberRefusal(current, err) // so that later writes do not wait for a transfer again
+		_ = t.rememberIfNotTransferable(current, err) // later writes then do not wait for another transfer
 	}
 	return notTransferred, nil
 }
@@ -71,12 +73,12 @@ func (t *transfers) isInVirtualNodeOfJob(j *job, k *kind, obj client.Object) boo
 	return t.caches.isSettledIn(k, storeKeyOf(obj), j.Ticket.VN)
 }
 
-// mayWriteWithoutTransfer reports whether the guard accepts a write of a child that stays in another Virtual Node than its parent.
-// The guard accepts the write if the written copy has no label, or if this member also holds the child's Virtual Node.
+// mayWriteWithoutTransfer reports whether the member may still write a child that could not be moved to its parent's Virtual Node. The
+// write is allowed if the caller's copy has no Virtual Node label, or if this member owns or is draining the child's Virtual Node.
 func (t *transfers) mayWriteWithoutTransfer(child client.Object) bool {
 	vn, err := t.caches.mapping.virtualNodeOf(child)
 	unlabelled := err != nil
-	return unlabelled || t.caches.holdsVirtualNode(vn)
+	return unlabelled || t.caches.ownsOrIsDraining(vn)
 }
 
 // requestAndWait requests the transfer of a child to the job's Virtual Node, and waits until the cache has the child there.
@@ -88,7 +90,7 @@ func (t *transfers) requestAndWait(ctx context.Context, j *job, child *liveObjec
 		return err
 	}
 	if err := t.requestTransfer(ctx, j, child, j.Ticket.VN); err != nil {
-		return t.rememberRefusal(child, err)
+		return t.rememberIfNotTransferable(child, err)
 	}
 	hasArrived := func(context.Context) (bool, error) {
 		return t.caches.isSettledIn(child.kind, storeKeyOf(child), j.Ticket.VN), nil
@@ -99,7 +101,7 @@ func (t *transfers) requestAndWait(ctx context.Context, j *job, child *liveObjec
 	return nil
 }
 
-// explainTimeout reads a child again whose transfer has not ended in time, and returns the reason as an error.
+// explainTimeout returns an error that says why the transfer of a child did not finish in time. To find out, it reads the child again.
 func (t *transfers) explainTimeout(ctx context.Context, child *liveObject, parent *metav1.OwnerReference) error {
 	current, err := t.readLive(ctx, child.kind, client.ObjectKeyFromObject(child))
 	if err != nil || current == nil {
@@ -114,7 +116,7 @@ func (t *transfers) explainTimeout(ctx context.Context, child *liveObject, paren
 	return errTransferCancelled // the child has not moved, and its transfer request is gone
 }
 
-// checkAdoptable returns an error if child has another controller than parent, or if child is in transit.
+// checkAdoptable returns an error if the child is controlled by a different owner, or is already being transferred.
 func checkAdoptable(child *liveObject, parent *metav1.OwnerReference) error {
 	controller := metav1.GetControllerOfNoCopy(child)
 	if controller != nil && controller.UID != parent.UID {

@@ -20,11 +20,11 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// A Builder builds a controller. It has the same methods as the Builder of controller-runtime. Controllers may be built before and
-// after the manager starts.
+// A Builder builds a controller. It has the same methods as the Builder of controller-runtime. Controllers may be built before and after
+// the manager starts.
 //
 // The result is an ordinary controller if the manager's cache was not created by a Group, or if the kind passed to For is not in the
-// WatchGroup. An ordinary controller cannot watch kinds of the group.
+// WatchGroup. An ordinary controller cannot watch kinds that are in the WatchGroup.
 type Builder struct {
 	inner     *builder.Builder
 	mgr       manager.Manager
@@ -49,8 +49,8 @@ func (b *Builder) For(obj client.Object, opts ...builder.ForOption) *Builder {
 	return b
 }
 
-// Owns works like builder.Builder.Owns. It cannot be used in a group with spec.shardKey UID, where Build returns an error. The reason
-// is that an object and its children have different UIDs, so different members may own them.
+// Owns works like builder.Builder.Owns. If the WatchGroup has spec.shardKey UID, Owns is not supported and Build returns an error: an
+// object and its children have different UIDs, so different members may own them.
 func (b *Builder) Owns(obj client.Object, opts ...builder.OwnsOption) *Builder {
 	b.owned = append(b.owned, obj)
 	b.inner.Owns(obj, opts...)
@@ -145,7 +145,7 @@ func (b *Builder) Complete(r reconcile.Reconciler) error {
 
 // Build works like builder.Builder.Build.
 func (b *Builder) Build(r reconcile.Reconciler) (controller.Controller, error) {
-	if r != nil { // the inner Build returns the error for a nil reconciler
+	if r != nil { // leave it to controller-runtime's builder to reject a nil reconciler
 		wrapped, err := b.wrapIfSharded(r)
 		if err != nil {
 			return nil, err
@@ -190,7 +190,7 @@ func (b *Builder) wrapByObject(c *groupCache, k *kind, r reconcile.Reconciler) (
 	}
 	b.shardedByObject = true
 	guarded := &guardedReconciler{inner: r, kind: k}
-	// This source has no events. It is the way to get the controller's queue.
+	// This source produces no events. It exists only to get access to the controller's queue.
 	b.inner.WatchesRawSource(source.Func(func(_ context.Context, q requestQueue) error {
 		c.caches.trackProgress(&guarded.progress, k, q)
 		return nil
@@ -198,8 +198,8 @@ func (b *Builder) wrapByObject(c *groupCache, k *kind, r reconcile.Reconciler) (
 	return guarded, nil
 }
 
-// checkNoGroupKindWatched returns an error if the controller watches a kind of the group. It is called for controllers whose own kind,
-// the one passed to For, is not in the group.
+// checkNoGroupKindWatched returns an error if the controller watches a kind that is in the WatchGroup. A controller that is not sharded by
+// object must not do that, because it would miss the events for other members' objects.
 func (b *Builder) checkNoGroupKindWatched(c *groupCache) error {
 	for _, obj := range slices.Concat(b.owned, b.watched) {
 		k, err := c.kindOf(obj)

@@ -35,7 +35,8 @@ func (c *groupCache) kindOf(obj client.Object) (*kind, error) {
 	return c.kindForGVK(gvk)
 }
 
-// kindForGVK returns the kind for gvk. It returns nil if the kind is not in the group, and an error if it is cached in another version.
+// kindForGVK returns the kind for gvk, or nil if the kind is not in the group. It returns an error if the kind is cached in a different API
+// version.
 func (c *groupCache) kindForGVK(gvk schema.GroupVersionKind) (*kind, error) {
 	k := c.caches.byGroupKind[gvk.GroupKind()]
 	if k != nil && k.gvk.Version != gvk.Version {

@@ -56,8 +56,8 @@ func (g *guard) delete(ctx context.Context, _ client.WithWatch, obj client.Objec
 	return g.send(ctx, write{verb: "delete", send: send, object: getterFor(obj), noVersion: true, isDelete: true})
 }
 
-// deleteAllOf deletes a collection. For a kind of the group, it deletes objects in one Virtual Node only, because other reconciles and
-// other members may be working on the objects of other Virtual Nodes.
+// deleteAllOf deletes a collection. For a kind in the WatchGroup, the deletion is limited to one Virtual Node, because other reconciles and
+// other members may be working on objects in the other Virtual Nodes.
 func (g *guard) deleteAllOf(ctx context.Context, _ client.WithWatch, obj client.Object, opts ...client.DeleteAllOfOption) error {
 	var options client.DeleteAllOfOptions
 	options.ApplyOptions(opts)
@@ -102,7 +102,7 @@ func (g *guard) updateSubResource(ctx context.Context, _ client.Client, name str
 	opts ...client.SubResourceUpdateOption) error {
 	var options client.SubResourceUpdateOptions
 	options.ApplyOptions(opts)
-	hasOwnBody := options.SubResourceBody != nil // the response is then not decoded into obj
+	hasOwnBody := options.SubResourceBody != nil // if so, the response is not decoded into obj
 	send := func(ctx context.Context) error { return g.writer.SubResource(name).Update(ctx, obj, opts...) }
 	return g.send(ctx, write{verb: "update " + name + " of", send: send, object: getterFor(obj), noVersion: hasOwnBody})
 }
@@ -111,7 +111,7 @@ func (g *guard) patchSubResource(ctx context.Context, _ client.Client, name stri
 	opts ...client.SubResourcePatchOption) error {
 	var options client.SubResourcePatchOptions
 	options.ApplyOptions(opts)
-	hasOwnBody := options.SubResourceBody != nil // the response is then not decoded into obj
+	hasOwnBody := options.SubResourceBody != nil // if so, the response is not decoded into obj
 	patch = g.withUIDCheck(ctx, obj, patch)
 	send := func(ctx context.Context) error { return g.writer.SubResource(name).Patch(ctx, obj, patch, opts...) }
 	return g.send(ctx, write{verb: "patch " + name + " of", send: send, object: getterFor(obj), noVersion: hasOwnBody})

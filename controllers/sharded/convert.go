@@ -15,8 +15,8 @@ import (
 // only once, in one Go type.
 type conversion func(client.Object) (client.Object, error)
 
-// conversionTo returns the conversion that suits target, which is an object or a list. If target is neither partial metadata nor
-// unstructured, the conversion returns the cached object as it is.
+// conversionTo returns a function that converts cached objects to the form of the target object or list: partial metadata or unstructured.
+// For any other target, the function returns the cached object unchanged.
 func (k *kind) conversionTo(target runtime.Object) conversion {
 	switch target.(type) {
 	case *metav1.PartialObjectMetadata, *metav1.PartialObjectMetadataList:
@@ -47,22 +47,22 @@ func (k *kind) toUnstructured(obj client.Object) (client.Object, error) {
 	return converted, nil
 }
 
-// shallowCopyInto converts obj to the Go type of out, and copies it into out. Afterwards, both objects may share maps, slices and pointers.
-func (k *kind) shallowCopyInto(obj, out client.Object) error {
-	convert := k.conversionTo(out)
+// shallowCopyInto converts obj to the Go type of dst, and copies it into dst. Afterwards, both objects may share maps, slices and pointers.
+func (k *kind) shallowCopyInto(obj, dst client.Object) error {
+	convert := k.conversionTo(dst)
 	converted, err := convert(obj)
 	if err != nil {
 		return err
 	}
-	from := reflect.ValueOf(converted)
-	to := reflect.ValueOf(out)
-	if !from.Type().AssignableTo(to.Type()) {
-		return fmt.Errorf("%s is cached as %s, and was asked for as %s", k.resource, from.Type(), to.Type())
+	srcValue := reflect.ValueOf(converted)
+	dstValue := reflect.ValueOf(dst)
+	if !srcValue.Type().AssignableTo(dstValue.Type()) {
+		return fmt.Errorf("%s is cached as %s, and was asked for as %s", k.resource, srcValue.Type(), dstValue.Type())
 	}
-	reflect.Indirect(to).Set(reflect.Indirect(from))
-	// Avoid a needless write, because out may share its content with the cache.
-	if out.GetObjectKind().GroupVersionKind() != k.gvk {
-		out.GetObjectKind().SetGroupVersionKind(k.gvk)
+	reflect.Indirect(dstValue).Set(reflect.Indirect(srcValue))
+	// Set the kind only if it differs, because dst may share its content with the cached object.
+	if dst.GetObjectKind().GroupVersionKind() != k.gvk {
+		dst.GetObjectKind().SetGroupVersionKind(k.gvk)
 	}
 	return nil
 }

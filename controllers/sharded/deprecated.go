@@ -17,7 +17,7 @@ type Turn = sharding.Epoch
 // Refused reports whether the error of a write means that the API server did not carry out the write.
 //
 // Deprecated: Use errors.Is with ErrFenced and ErrNotOwned, and k8s.io/apimachinery/pkg/api/errors for other errors.
-func Refused(err error) bool { return wasRefused(err) }
+func Refused(err error) bool { return isDefiniteFailure(err) }
 
 // RegisterMetrics registers the metrics of sharded controllers with r. The registry of controller-runtime has them already.
 // It is safe to call RegisterMetrics more than once.

@@ -31,11 +31,11 @@
 //   - informer.go calls the event handlers. progress.go tracks which events were handled, which sets the priority of objects after a handoff.
 //   - reconcile.go drops the requests for objects of other members.
 //   - get.go and list.go handle reads, and guard.go checks writes.
-//   - transfer.go explains how a child gets to the Virtual Node of its parent.
+//   - transfer.go explains how a child is moved to the Virtual Node of its parent.
 //
 // # Terms in the comments
 //
 // A member "serves" a Virtual Node if it owns the Virtual Node and its caches are complete for it. A member "drains" a Virtual Node
-// while it finishes its work there, before the next owner starts. The "member's lock" is the lock that the methods Do, DoWork and Look
-// of membership.Member hold while they call their argument.
+// while it finishes its work there, before the next owner starts. The "member's lock" is the lock of membership.Member. Its methods
+// Do, DoWork and Look hold that lock while they run the function passed to them.
 package sharded

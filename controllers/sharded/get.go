@@ -19,16 +19,16 @@ type reader struct {
 	apiReader client.Reader
 	// liveReadSlots is a semaphore that limits the concurrent reads from the API server.
 	liveReadSlots chan struct{}
-	// refuseUnowned is true if a Get of an object that another member owns fails with ErrNotOwned.
+	// refuseUnowned makes Get fail with ErrNotOwned if another member owns the object.
 	refuseUnowned bool
 }
 
-// waitUntil calls try under the member's lock until try returns true. It calls try at once, and again after each change of what the
-// member owns or has cached. It returns ErrBlocked if ctx ends first.
-func (r *reader) waitUntil(ctx context.Context, try func(*sharding.Member) bool) error {
+// waitUntil blocks until the condition is true, and returns ErrBlocked if ctx ends first. The condition is evaluated under the member's
+// lock: once immediately, and again whenever the member's Virtual Nodes or caches change.
+func (r *reader) waitUntil(ctx context.Context, condition func(*sharding.Member) bool) error {
 	for attempt := 0; ; attempt++ {
 		done := false
-		changed := r.caches.Look(func(m *sharding.Member) { done = try(m) })
+		changed := r.caches.Look(func(m *sharding.Member) { done = condition(m) })
 		if done {
 			return nil
 		}
@@ -45,7 +45,7 @@ func (r *reader) waitUntil(ctx context.Context, try func(*sharding.Member) bool)
 
 // get implements client.Reader.Get for a kind of the group. It waits while the cache is incomplete for the object's Virtual Node.
 // It reads from the API server if the cache cannot answer.
-func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, out client.Object, opts ...client.GetOption) error {
+func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, dst client.Object, opts ...client.GetOption) error {
 	if !k.namespaced {
 		key.Namespace = ""
 	}
@@ -57,11 +57,11 @@ func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, out cli
 		return source != sharding.AfterWait
 	})
 	if cached != nil {
-		return copyFromCache(k, cached, out, opts)
+		return copyFromCache(k, cached, dst, opts)
 	}
 	if err == nil {
-		owned := source != sharding.FromServer
-		err = r.getLive(ctx, k, key, owned, out, opts...)
+		assumedOwned := source != sharding.FromServer
+		err = r.getLive(ctx, k, key, assumedOwned, dst, opts...)
 	}
 	if errors.Is(err, ErrBlocked) || errors.Is(err, ErrNotOwned) {
 		return fmt.Errorf("get %s %s: %w", k.resource, key, err)
@@ -69,8 +69,9 @@ func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, out cli
 	return err
 }
 
-// getCached returns the cached object with this key, or nil if the cache cannot answer the read. It also returns from where the member
-// reads the objects of that Virtual Node. j is nil outside of a reconcile. The caller holds the member's lock.
+// getCached returns the cached object with this key, or nil if the cache cannot answer the read. The second result says how objects in that
+// Virtual Node must be read: from the cache, from the API server, or after a wait. j is nil outside of a reconcile. The caller holds the
+// member's lock.
 func (k *kind) getCached(m *sharding.Member, j *job, key client.ObjectKey) (client.Object, sharding.Source) {
 	obj, vn, found := k.locate(key)
 	if !found {
@@ -90,24 +91,25 @@ func (k *kind) getCached(m *sharding.Member, j *job, key client.ObjectKey) (clie
 	return obj, source
 }
 
-// copyFromCache copies a cached object into out. The copy is deep, unless opts disable that.
-func copyFromCache(k *kind, cached, out client.Object, opts []client.GetOption) error {
+// copyFromCache copies a cached object into dst. It makes a deep copy unless UnsafeDisableDeepCopy is set.
+func copyFromCache(k *kind, cached, dst client.Object, opts []client.GetOption) error {
 	var options client.GetOptions
 	options.ApplyOptions(opts)
 	if !ptr.Deref(options.UnsafeDisableDeepCopy, false) {
 		cached = cached.DeepCopyObject().(client.Object)
 	}
-	return k.shallowCopyInto(cached, out)
+	return k.shallowCopyInto(cached, dst)
 }
 
-// getLive reads an object from the API server. That is needed if another member owns the object. It is also needed if the cache lacks
-// the object, which may be new, or in another Virtual Node than the reconcile. owned is true if the object seems to belong to this member.
-func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, owned bool, out client.Object, opts ...client.GetOption) error {
-	if r.refuseUnowned && !owned {
+// getLive reads an object from the API server, because another member owns it or because it is not in the cache. An object can be missing
+// from the cache if it is new, or if it is outside the Virtual Node of the reconcile. assumedOwned is true if the object appears to belong
+// to this member.
+func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, assumedOwned bool, dst client.Object, opts ...client.GetOption) error {
+	if r.refuseUnowned && !assumedOwned {
 		return ErrNotOwned
 	}
 	reason := "unowned"
-	if owned {
+	if assumedOwned {
 		reason = "miss"
 	}
 	release, err := r.acquireLiveReadSlot(ctx, reason)
@@ -115,7 +117,7 @@ func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, own
 		return err
 	}
 	defer release()
-	err = r.apiReader.Get(ctx, key, out, opts...)
+	err = r.apiReader.Get(ctx, key, dst, opts...)
 	if apierrors.IsNotFound(err) {
 		r.recordReadWithoutVirtualNode(jobFrom(ctx), k, key, nil)
 		return err
@@ -123,11 +125,11 @@ func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, own
 	if err != nil {
 		return err
 	}
-	return r.checkLiveObject(jobFrom(ctx), k, key, out)
+	return r.checkLiveObject(jobFrom(ctx), k, key, dst)
 }
 
-// checkLiveObject handles an object that a Get has read from the API server. It returns ErrNotOwned if the caller must not use the
-// object. If a job has read an object of this member, it reports the version, so that the next owner waits for that version.
+// checkLiveObject checks an object that Get has read from the API server, and returns ErrNotOwned if the caller must not use it. During a
+// job, it also records the resourceVersion if this member owns the object. The next owner waits until its cache has that version.
 func (r *reader) checkLiveObject(j *job, k *kind, key client.ObjectKey, obj client.Object) error {
 	vn, err := r.caches.mapping.virtualNodeOf(obj)
 	if err != nil {
@@ -152,8 +154,8 @@ func (r *reader) checkLiveObject(j *job, k *kind, key client.ObjectKey, obj clie
 	return nil
 }
 
-// recordReadWithoutVirtualNode records a read from the API server that has found an unlabelled object, or no object (obj is nil).
-// The record names the Virtual Node of the job. j is nil outside of a reconcile.
+// recordReadWithoutVirtualNode records a read from the API server whose result has no Virtual Node: the object is unlabelled, or was not
+// found (obj is nil). The read is recorded under the job's Virtual Node. j is nil outside of a reconcile.
 func (r *reader) recordReadWithoutVirtualNode(j *job, k *kind, key client.ObjectKey, obj client.Object) {
 	r.caches.DoWork(func(*sharding.Member) {
 		if j != nil {
@@ -162,8 +164,8 @@ func (r *reader) recordReadWithoutVirtualNode(j *job, k *kind, key client.Object
 	})
 }
 
-// acquireLiveReadSlot waits until a read from the API server may begin, and counts the read under reason. The caller has to call release
-// after the read.
+// acquireLiveReadSlot waits until fewer than MaxLiveReads reads from the API server are running. It counts the read in a metric, labelled
+// with the given reason. The caller must call the returned function after the read.
 func (r *reader) acquireLiveReadSlot(ctx context.Context, reason string) (release func(), err error) {
 	select {
 	case r.liveReadSlots <- struct{}{}:
@@ -174,8 +176,8 @@ func (r *reader) acquireLiveReadSlot(ctx context.Context, reason string) (releas
 	}
 }
 
-// recordRead passes a read of a reconcile to Options.Record. obj is nil if the object was not found. j may be nil. The caller holds the
-// member's lock.
+// recordRead reports to Options.Record that a reconcile has read an object. obj is nil if the object was not found. j may be nil. The
+// caller holds the member's lock.
 func (j *job) recordRead(k *kind, key client.ObjectKey, vn sharding.VirtualNode, obj client.Object, source sharding.Source) {
 	if !j.reconcilesObject() || j.sessionEnded() {
 		return

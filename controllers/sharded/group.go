@@ -39,8 +39,8 @@ func (g *Group) isDisabled() bool { return g == nil || g.options.WatchGroup == "
 
 // NewCache creates the manager's cache. Set it as NewCache in ctrl.Options. It reads the WatchGroup once.
 //
-// Only the transforms in opts apply to the kinds of the group. NewCache returns an error for options that would hide objects of
-// these kinds.
+// For the kinds in the WatchGroup, NewCache uses only the transforms from opts. It returns an error if opts has selectors or namespaces
+// that would hide objects of these kinds.
 func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, error) {
 	if g.isDisabled() {
 		return cache.New(config, opts)
@@ -118,7 +118,7 @@ func (g *Group) newGroupCache(config *rest.Config, opts cache.Options, member *m
 	return &groupCache{Cache: standardCache, caches: g.caches, scheme: opts.Scheme, resync: g.options.Resync, reader: groupReader}, nil
 }
 
-// rateLimiterFor returns the rate limiter that config asks for. The rate-limited clients of a Group all share this one limiter.
+// rateLimiterFor returns a rate limiter with the settings from config. All rate-limited clients of a Group share this one limiter.
 func rateLimiterFor(config *rest.Config) flowcontrol.RateLimiter {
 	switch {
 	case config.RateLimiter != nil:
@@ -171,8 +171,8 @@ func newWriter(config *rest.Config, opts client.Options, timeout time.Duration) 
 	return client.New(unlimitedConfig, opts)
 }
 
-// Ready is a healthz.Checker. It fails until the member holds its Lease and has served all Virtual Nodes of its first VirtualNodeSlice.
-// It also fails while the member has lost its Lease, and while the member leaves the group.
+// Ready is a healthz.Checker. It fails until the member holds its Lease and has started working on all Virtual Nodes in its first
+// VirtualNodeSlice. It also fails while the member is without its Lease, or is leaving the group.
 func (g *Group) Ready(*http.Request) error {
 	switch {
 	case g.isDisabled():
@@ -184,8 +184,8 @@ func (g *Group) Ready(*http.Request) error {
 	}
 }
 
-// LeaveOn makes the member leave the group when ctx ends. It returns a context for Manager.Start, which ends once the member has left.
-// So the manager's controllers keep running until other members have taken over.
+// LeaveOn makes the member leave the group when ctx ends. Pass the returned context to Manager.Start. It ends only after the member has
+// left, so the controllers keep running until other members have taken over.
 //
 // Without LeaveOn, the controllers stop first, and their objects are not reconciled until other members own them.
 func (g *Group) LeaveOn(ctx context.Context) context.Context {
@@ -208,8 +208,8 @@ func (g *Group) LeaveOn(ctx context.Context) context.Context {
 	return managerCtx
 }
 
-// Owns reports whether this member may work on a key now. Use it for work that does not write. If the manager is not sharded, Owns
-// always returns true.
+// Owns reports whether this member may currently work on the given hash key. Use it for work that makes no writes. If the manager is not
+// sharded, Owns always returns true.
 func (g *Group) Owns(key string) bool {
 	if g.isDisabled() {
 		return true

@@ -16,18 +16,19 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// A guard sends writes only while the member may write. It checks every write of a reconcile, and every write of a kind of the group.
+// A guard rejects writes that the member is not allowed to make. It checks all writes made by a reconcile, and all writes to kinds in the
+// WatchGroup.
 type guard struct {
 	caches *caches
-	// writer has no rate limiter of its own. The guard waits for limiter before it checks a write.
+	// writer is not rate-limited. Instead, the guard waits for its own rate limiter before it checks a write.
 	writer  client.Client
 	limiter flowcontrol.RateLimiter
 }
 
 type unguardedKey struct{}
 
-// Unguarded returns a context in which the group's client writes without a check. Use it for writes that do not belong to one member,
-// such as the creation of a default object. Several members may send such a write at the same time.
+// Unguarded returns a context in which the group's client skips the ownership check for writes. Use it for writes that do not belong to one
+// member, such as the creation of a default object. Several members may send such a write at the same time.
 func Unguarded(ctx context.Context) context.Context {
 	return context.WithValue(ctx, unguardedKey{}, true)
 }
@@ -39,9 +40,9 @@ type write struct {
 	// verb describes the request in error messages.
 	verb string
 	send func(context.Context) error
-	// object returns the object that is written. After the request, the object contains the response.
+	// object returns the object being written. After the request, that object contains the API server's response.
 	object objectGetter
-	// noVersion is true if the write is reported without a resourceVersion, usually because the response has none.
+	// noVersion is true if the resourceVersion after the write is treated as unknown, usually because the response does not contain it.
 	noVersion bool
 	// isCreate is true if the write creates an object.
 	isCreate bool
@@ -49,7 +50,7 @@ type write struct {
 	isDelete bool
 	// isDeleteAllOf is true if the write deletes a collection of objects.
 	isDeleteAllOf bool
-	// hasVN is true if the write is sent in the Virtual Node vn. Otherwise it is sent in the Virtual Node of its object.
+	// hasVN is true if the field vn sets the Virtual Node of the write. Otherwise, the written object determines the Virtual Node.
 	hasVN bool
 	vn    sharding.VirtualNode
 }
@@ -70,7 +71,7 @@ func getterForApply(config runtime.ApplyConfiguration) objectGetter {
 	}
 }
 
-// send sends a write if the member may write, and reports the new resourceVersion to the member. The next owner of the Virtual Node
+// send checks that the member is allowed to make a write, sends it, and records the new resourceVersion. The next owner of the Virtual Node
 // waits until its caches have that version.
 func (g *guard) send(ctx context.Context, w write) error {
 	obj, err := w.object()
@@ -105,15 +106,15 @@ func (g *guard) sendChecked(ctx context.Context, j *job, k *kind, obj client.Obj
 	t := g.caches.transfers
 	kindHasTransfers := t != nil && k != nil
 	mayBeTransferred := kindHasTransfers && !w.isCreate
-	adopted := notTransferred
+	adoption := notTransferred
 	if mayBeTransferred && !w.isDeleteAllOf {
 		var err error
-		adopted, err = t.prepareAdoption(ctx, j, k, obj)
+		adoption, err = t.prepareAdoption(ctx, j, k, obj)
 		if err != nil {
 			return err
 		}
 	}
-	if adopted != notTransferred {
+	if adoption != notTransferred {
 		w.vn = j.Ticket.VN
 		w.hasVN = true
 	}
@@ -126,14 +127,14 @@ func (g *guard) sendChecked(ctx context.Context, j *job, k *kind, obj client.Obj
 		return writeJob.send(ctx, k, obj, w)
 	}
 	err = t.sendWithHold(ctx, writeJob, k, obj, w)
-	if adopted == transferredNow && apierrors.IsConflict(err) {
-		writeJob.repeat.Store(true)
+	if adoption == transferredNow && apierrors.IsConflict(err) {
+		writeJob.mustRepeat.Store(true)
 	}
 	return err
 }
 
-// jobForWrite returns the job in which a write is sent, and a function to call after the write. Usually this is j, the job of the
-// reconcile. If there is no reconcile, or if obj is in another Virtual Node, jobForWrite begins a new job in the Virtual Node of obj.
+// jobForWrite returns the job in which a write is sent, and a function to call after the write. Usually it returns j, the job of the
+// current reconcile. If there is no reconcile, or if obj is in a different Virtual Node, it starts a new job in the object's Virtual Node.
 // That fails unless the member owns this Virtual Node.
 func (g *guard) jobForWrite(j *job, k *kind, obj client.Object, w write) (writeJob *job, done func(), err error) {
 	if k == nil {
@@ -157,7 +158,7 @@ func (g *guard) jobForWrite(j *job, k *kind, obj client.Object, w write) (writeJ
 	return writeJob, writeJob.end, nil
 }
 
-// virtualNodeOfWrite returns the Virtual Node that the write names, or else the Virtual Node of its object.
+// virtualNodeOfWrite returns w.vn if it is set, and otherwise the Virtual Node of the written object.
 func (g *guard) virtualNodeOfWrite(obj client.Object, w write) (vn sharding.VirtualNode, known bool) {
 	if w.hasVN {
 		return w.vn, true
@@ -178,7 +179,7 @@ func (g *guard) kindOf(obj client.Object) *kind {
 // send sends a write in the job's Virtual Node, and reports the result to the member. k is nil if the kind of obj is not in the group.
 func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) error {
 	ctx = context.WithValue(ctx, jobKey{}, j)
-	// Keep the Virtual Node until the write has ended. If a goroutine sends the write, the reconciler may return first.
+	// Delay any handoff of the Virtual Node until the write has ended. The reconciler may return earlier, if it writes from a goroutine.
 	j.caches.DoWork(func(m *sharding.Member) { m.Retain(j.Ticket) })
 	defer j.End()
 	if k == nil {
@@ -200,8 +201,8 @@ func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) err
 		j.reportUnknownVersion(k)
 		return nil
 	}
-	if isFinalized(response) && !isSameObject(cached, response) {
-		j.reportUnknownVersion(k) // the response lacks the version of the deletion, and the cache cannot show the deletion either
+	if removedLastFinalizer(response) && !isSameObject(cached, response) {
+		j.reportUnknownVersion(k) // the deletion's version is not in the response, and this object is not in the cache
 		return nil
 	}
 	j.requeueIfUnlabelled(response)
@@ -209,7 +210,7 @@ func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) err
 	return nil
 }
 
-// sendDeletion sends the deletion of a cached object. The member then keeps the Virtual Node until the watch reports the deletion.
+// sendDeletion deletes a cached object, and delays any handoff of its Virtual Node until the watch reports the deletion.
 func (j *job) sendDeletion(ctx context.Context, k *kind, key string, w write) error {
 	j.caches.DoWork(func(m *sharding.Member) { m.Deleting(j.Ticket, k.resource, key) })
 	err := j.Send(ctx, w.send)
@@ -223,27 +224,27 @@ func (j *job) reportUnknownVersion(k *kind) {
 	j.caches.DoWork(func(m *sharding.Member) { m.Wrote(j.Ticket, k.resource, "") })
 }
 
-// reportResponse tells the member the resourceVersion of a successful write. If the write has deleted an object that is still cached,
-// the member also keeps the Virtual Node until the watch reports the deletion.
+// reportResponse tells the member the resourceVersion of a successful write. If the write deleted an object that is still cached, any
+// handoff of the Virtual Node is delayed until the watch reports the deletion.
 func (j *job) reportResponse(k *kind, key string, response client.Object) {
 	j.caches.DoWork(func(m *sharding.Member) {
 		m.Wrote(j.Ticket, k.resource, versionOf(response))
 		cached, _ := k.store.get(key)
-		if isFinalized(response) && isSameObject(cached, response) {
+		if removedLastFinalizer(response) && isSameObject(cached, response) {
 			m.Deleting(j.Ticket, k.resource, key)
 			m.DeletionAnswered(j.Ticket, k.resource, key, true, membership.Now())
 		}
 	})
 }
 
-// isSameObject reports whether cached has the same UID as obj. cached may be nil.
-func isSameObject(cached, obj client.Object) bool {
-	return cached != nil && cached.GetUID() == obj.GetUID()
+// isSameObject reports whether both objects have the same UID. cachedObj may be nil.
+func isSameObject(cachedObj, obj client.Object) bool {
+	return cachedObj != nil && cachedObj.GetUID() == obj.GetUID()
 }
 
-// isFinalized reports whether a write has deleted an object by removing its last finalizer. The response to such a write has the
-// resourceVersion from before the write.
-func isFinalized(response client.Object) bool {
+// removedLastFinalizer reports whether a write deleted an object by removing its last finalizer. The response to such a write still has the
+// old resourceVersion.
+func removedLastFinalizer(response client.Object) bool {
 	if response.GetDeletionTimestamp() == nil {
 		return false
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// Each reconcile and each write puts a hold on its object. An object is not transferred while it has a hold, and an object in transit
-// gets no new hold.
+// A hold marks an object as in use, which delays its transfer to another Virtual Node. Each reconcile and each write puts a hold on its
+// object. Once a transfer has been requested, the object is "in transit", and new reconciles and writes cannot get a hold.
 
 // holdCounts maps a key to the number of holds on it.
 type holdCounts[K comparable] map[K]int
@@ -28,7 +28,7 @@ func (h holdCounts[K]) remove(key K) {
 	}
 }
 
-// sendWithHold sends a write. Until the write has ended, it holds the objects that the write changes, so that they are not transferred.
+// sendWithHold sends a write, and prevents the affected objects from being transferred until the write has ended.
 func (t *transfers) sendWithHold(ctx context.Context, j *job, k *kind, obj client.Object, w write) error {
 	var removeHold func()
 	var err error
@@ -50,7 +50,7 @@ func (t *transfers) sendWithHold(ctx context.Context, j *job, k *kind, obj clien
 		}
 	}
 	err = j.send(ctx, k, obj, w)
-	if err == nil || wasRefused(err) {
+	if err == nil || isDefiniteFailure(err) {
 		release()
 	} else {
 		// The result of the write is unknown. It may still succeed, so keep the hold until the request has timed out.
@@ -59,8 +59,9 @@ func (t *transfers) sendWithHold(ctx context.Context, j *job, k *kind, obj clien
 	return err
 }
 
-// holdObject puts a hold on an object for a write. It fails if the object is in transit, unless j is a running reconcile of this object.
-// Such a reconcile already has a hold, so it may go on writing. The caller holds the member's lock.
+// holdObject prevents an object from being transferred during a write. It fails if the transfer has already been requested. The exception
+// is a write from a running reconcile of the same object: that reconcile already has a hold, so it may keep writing. The caller holds the
+// member's lock.
 func (k *kind) holdObject(j *job, key string) (removeHold func(), err error) {
 	heldByThisReconcile := j.isReconcileOf(k, key) && k.holdsByKey[key] > 0
 	if k.store.inTransit(key) && !heldByThisReconcile {
@@ -70,8 +71,8 @@ func (k *kind) holdObject(j *job, key string) (removeHold func(), err error) {
 	return func() { k.holdsByKey.remove(key) }, nil
 }
 
-// holdVirtualNode puts a hold on all objects of the kind in vn, for DeleteAllOf. It fails if any of these objects is in transit.
-// The caller holds the member's lock.
+// holdVirtualNode prevents all objects of this kind in vn from being transferred during a DeleteAllOf. It fails if one of them is already
+// in transit. The caller holds the member's lock.
 func (k *kind) holdVirtualNode(vn sharding.VirtualNode) (removeHold func(), err error) {
 	for key := range k.store.transferStages {
 		if k.store.hasIn(vn, key) {
@@ -104,8 +105,8 @@ func (t *transfers) checkNotTransferred(ctx context.Context, j *job, k *kind, ob
 	return nil
 }
 
-// wasRefused reports whether the error of a write proves that the API server has not carried out the write, and never will.
-func wasRefused(err error) bool {
+// isDefiniteFailure reports whether the error of a write proves that the API server has not carried out the write, and never will.
+func isDefiniteFailure(err error) bool {
 	var status apierrors.APIStatus
 	if errors.As(err, &status) {
 		code := status.Status().Code

@@ -42,9 +42,9 @@ type notification struct {
 	vn     sharding.VirtualNode
 	// version is the resourceVersion of the change.
 	version sharding.Version
-	// inInitialList is true if the object is reported as part of an initial list. Controllers queue such objects at low priority.
+	// inInitialList is passed to the handler's OnAdd. If it is true, controllers queue the object at low priority.
 	inInitialList bool
-	// finalStateUnknown is true if the watch has missed the deletion, and a later list did not have the object.
+	// finalStateUnknown is true if the watch missed the deletion, which was only noticed because a later list lacked the object.
 	finalStateUnknown bool
 }
 
@@ -76,8 +76,8 @@ func (i informer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache
 	return l, err
 }
 
-// startListener registers a listener, queues the objects of the served Virtual Nodes for it, and starts its goroutine. The caller holds
-// the member's lock.
+// startListener registers a listener and starts its goroutine. The listener first receives all objects in the Virtual Nodes that the member
+// serves. The caller holds the member's lock.
 func (n *notifier) startListener(l *listener, served sharding.Set) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -151,8 +151,8 @@ type doneChecker struct {
 func (d doneChecker) Name() string          { return d.name }
 func (d doneChecker) Done() <-chan struct{} { return d.done }
 
-// A listener calls one event handler, for one notification at a time. Its queue is unbounded, because the member must not wait for the
-// handler: the handler may read from the cache, which needs the member's lock.
+// A listener calls one event handler, for one notification at a time. Its queue is unbounded to avoid a deadlock: notifications are queued
+// under the member's lock, and the handler needs the same lock to read from the cache.
 type listener struct {
 	informer informer
 	handler  toolscache.ResourceEventHandler

@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/sharding/history"
 )
 
-// These errors say why a member may not read or write now. The errors of reads and writes wrap them.
+// These errors say why a member may not read or write now. Reads and writes return them wrapped, so check for them with errors.Is.
 var (
 	// ErrNotOwned means that another member owns the object.
 	ErrNotOwned = sharding.ErrNotOwned
@@ -26,8 +26,8 @@ var (
 	ErrBlocked = sharding.ErrBlocked
 )
 
-// A job is work in one Virtual Node: a reconcile, a single write, or a step of a transfer. The context that is passed to Reconcile
-// carries the job of the reconcile.
+// A job is a unit of work in one Virtual Node: a reconcile, a single write, or a step of a transfer. It is unrelated to a Kubernetes Job.
+// The context passed to Reconcile carries the job of that reconcile.
 type job struct {
 	*membership.Work
 	caches *caches
@@ -35,19 +35,20 @@ type job struct {
 	kind *kind
 	// key is the store key of the reconciled object.
 	key string
-	// repeat is true if the reconcile has to run again at once. It is set when an adoption fails with a conflict, because the transfer
-	// of the child has changed the child's resourceVersion.
-	repeat atomic.Bool
+	// mustRepeat is true if the reconcile has to run again immediately. This happens when it adopts a child: transferring the child changes
+	// its resourceVersion, so the adopting write can fail with a conflict.
+	mustRepeat atomic.Bool
 
 	// The member's lock guards the fields below.
 
-	// abandoned is true if the reconciled object has turned out to be in another Virtual Node than the job.
+	// abandoned is true if the reconciled object turned out to be outside the job's Virtual Node.
 	abandoned bool
-	// requeueAfter is the delay after which the request is requeued because the job has seen an unlabelled object. Zero means no requeue.
+	// requeueAfter is set if the job has seen an object without a Virtual Node label. The request is then requeued after this delay. Zero
+	// means no requeue.
 	requeueAfter time.Duration
 	// progress tracks the queue of the controller. It is nil if kind is nil.
 	progress *queueProgress
-	// markersAtStart is the value that progress.markersDequeued had when the job began.
+	// markersAtStart is how many marker requests had left the controller's queue when the job began. See progress.go.
 	markersAtStart int
 }
 
@@ -59,8 +60,8 @@ func jobFrom(ctx context.Context) *job {
 	return j
 }
 
-// SessionOf returns the name of the member's session in which the reconcile or the single write of ctx runs. It returns "" for any other
-// context. The context of every checked request has a session, so a RoundTripper can use SessionOf to record it.
+// SessionOf returns the name of the member's session if ctx belongs to a reconcile or to a checked write, and "" otherwise. Every checked
+// API request has such a context, so a RoundTripper can use SessionOf to record the session.
 func SessionOf(ctx context.Context) string {
 	if j := jobFrom(ctx); j != nil {
 		return j.SessionName
@@ -68,7 +69,7 @@ func SessionOf(ctx context.Context) string {
 	return ""
 }
 
-// beginWriteJob begins a job for writes in vn that are not part of a reconcile there. The caller holds the member's lock.
+// beginWriteJob starts a job for writes in vn that are made outside any reconcile in that Virtual Node. The caller holds the member's lock.
 func (c *caches) beginWriteJob(vn sharding.VirtualNode) (*job, error) {
 	work, err := c.BeginIn(vn)
 	if err != nil {
@@ -88,7 +89,7 @@ func (j *job) isReconcileOf(k *kind, key string) bool {
 	return j.kind == k && j.key == key
 }
 
-// sessionEnded reports whether the member's session, in which the job began, has ended.
+// sessionEnded reports whether the session in which the job began has ended.
 func (j *job) sessionEnded() bool { return j.Session.Err() != nil }
 
 // checkStillOwner returns an error if the job reconciles an object, and the member has lost the job's Virtual Node. j may be nil.
@@ -105,7 +106,8 @@ func (j *job) checkStillOwner(m *sharding.Member) error {
 	}
 }
 
-// run calls reconciler, and then ends the job. The reconciler's context carries the job, and is cancelled when the member's session ends.
+// run calls the given reconcile function, and then ends the job. The function's context carries the job, and is cancelled when the member's
+// session ends.
 func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconcile.Result, error)) (reconcile.Result, error) {
 	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, jobKey{}, j))
 	defer cancel(nil)
@@ -116,8 +118,8 @@ func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconci
 	return j.adjustResult(ctx, result, err)
 }
 
-// adjustResult returns the result of a reconcile for the controller. It drops the error if another member owns the object by now.
-// After a success, it requeues the request if the reconcile has seen an unlabelled object.
+// adjustResult adjusts the result of a reconcile before the controller gets it. It drops the error if the object no longer belongs to this
+// member. If a successful reconcile has seen an object without a Virtual Node label, it requeues the request.
 func (j *job) adjustResult(ctx context.Context, result reconcile.Result, err error) (reconcile.Result, error) {
 	var requeueAfter time.Duration
 	var abandoned bool
@@ -140,7 +142,7 @@ func (j *job) adjustResult(ctx context.Context, result reconcile.Result, err err
 	return result, nil
 }
 
-// end ends the job, so that it no longer keeps its object from being transferred, or its Virtual Node from being handed off.
+// end finishes the job. After that, the job no longer delays the transfer of its object or the handoff of its Virtual Node.
 func (j *job) end() {
 	j.caches.DoWork(func(m *sharding.Member) {
 		if j.reconcilesObject() {
@@ -150,37 +152,37 @@ func (j *job) end() {
 			}
 		}
 		if p := j.progress; p != nil {
-			p.running[j.markersAtStart]--
-			if p.running[j.markersAtStart] == 0 {
-				delete(p.running, j.markersAtStart)
+			p.runningReconciles[j.markersAtStart]--
+			if p.runningReconciles[j.markersAtStart] == 0 {
+				delete(p.runningReconciles, j.markersAtStart)
 			}
 		}
 		m.End(j.Ticket)
 	})
 }
 
-// isInWrongVirtualNode reports whether the job reconciles the object with this key, but runs in another Virtual Node than the object,
-// which is in vn. j may be nil. There are two ways in which that happens:
+// isInWrongVirtualNode reports whether the job reconciles the given object, but was started in the wrong Virtual Node. actualVN is the
+// Virtual Node that the object is really in. j may be nil. A job can start in the wrong Virtual Node in two ways:
 //
 //   - The job began for a deleted object, and a new object has taken its name.
-//   - The job got its Virtual Node from a child, and that child is not in the Virtual Node of its parent.
-func (j *job) isInWrongVirtualNode(k *kind, key client.ObjectKey, vn sharding.VirtualNode) bool {
-	return j.isReconcileOf(k, storeKey(key)) && vn != j.Ticket.VN
+//   - The job's Virtual Node was inferred from a child that is not in its parent's Virtual Node.
+func (j *job) isInWrongVirtualNode(k *kind, key client.ObjectKey, actualVN sharding.VirtualNode) bool {
+	return j.isReconcileOf(k, storeKey(key)) && actualVN != j.Ticket.VN
 }
 
-// abandon gives up a reconcile that runs in the wrong Virtual Node, and returns the error for the reconciler. The request is not retried,
-// because the owner of the right Virtual Node has the same request.
+// abandon marks a reconcile as running in the wrong Virtual Node, and returns the error to give to the reconciler. The request is not
+// retried, because the owner of the correct Virtual Node has the same request.
 func (j *job) abandon() error {
 	j.caches.DoWork(func(*sharding.Member) {
 		j.abandoned = true
-		j.kind.store.deleted.Delete(j.key)
+		j.kind.store.recentlyDeleted.Delete(j.key)
 	})
 	return fmt.Errorf("the object is in another Virtual Node: %w", ErrNotOwned)
 }
 
-// requeueIfUnlabelled requeues the job's request if obj, which the API server has returned, has no Virtual Node label yet. Such an object
-// is in no cache, so the controller would get no event if the object were deleted. The delay is the age of obj, and at least the retry
-// period. j may be nil.
+// requeueIfUnlabelled requeues the job's request if the API server returned an object that has no Virtual Node label yet. No member caches
+// such an object, so the controller would get no event if it were deleted. The delay is the object's age, but at least the retry period. j
+// may be nil.
 func (j *job) requeueIfUnlabelled(obj client.Object) {
 	if !j.reconcilesObject() {
 		return

@@ -13,26 +13,25 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// Keys divide the requests of a controller among the members, by keys that the controller computes. Use Keys if the objects are not
-// labelled, or if one member has to reconcile several requests whose objects have no common owner. The controller's kinds must not be
-// in the WatchGroup.
+// Keys divide the requests of a controller among the members, using keys that the controller computes. Use Keys if the objects are not
+// labelled, or if one member has to reconcile several objects that have no common owner. The controller's kinds must not be in the
+// WatchGroup.
 //
-// Each key has one owner at any time, and writes with the context of Reconcile fail once the member may not write. But every member
-// caches all objects in the standard cache of controller-runtime, which may not have the last writes of the previous owner yet.
-// If that matters, wait for these writes in Takeover.
+// Each key has one owner at any time, and writes with the context of Reconcile fail once the member may not write. However, every member
+// caches all objects in the standard cache of controller-runtime. That cache may not have the previous owner's last writes yet. If this
+// matters, wait for these writes in Takeover.
 type Keys struct {
 	// Of returns the hash key of a request. All requests with the same key belong to one member.
 	Of func(reconcile.Request) string
 	// List returns all requests, from the manager's cache. When the member is granted Virtual Nodes, it calls List and enqueues the
 	// requests that belong to these Virtual Nodes.
 	List func(context.Context) ([]reconcile.Request, error)
-	// Takeover, if set, is called before each reconcile. It gets the epoch in which the member was granted the key. If that epoch is
-	// new, another member may have owned the key before. As long as Takeover returns false, the request is requeued.
+	// Takeover, if set, is called before each reconcile, with the epoch in which the member was granted the key. A new epoch means that
+	// another member may have owned the key before. The request is requeued until Takeover returns true.
 	Takeover func(context.Context, sharding.Epoch) (done bool, err error)
-	// Lost, if set, is called after the member has lost Virtual Nodes. The function lost reports whether a request belongs to one of
-	// these Virtual Nodes. last is the latest epoch in which any of them was granted. The member may already own them again, with a
-	// later epoch.
-	Lost func(ctx context.Context, last sharding.Epoch, lost func(reconcile.Request) bool)
+	// Lost, if set, is called after the member has lost Virtual Nodes. isLost reports whether a request belongs to one of them. lastEpoch
+	// is the latest epoch in which any of them was granted. By the time of the call, the member may own them again, with a later epoch.
+	Lost func(ctx context.Context, lastEpoch sharding.Epoch, isLost func(reconcile.Request) bool)
 }
 
 // takeoverRetryDelay is the delay with which a request is requeued when Takeover returns false.
@@ -107,19 +106,20 @@ func (k *keyedReconciler) takeOverAndReconcile(ctx context.Context, req reconcil
 	return k.inner.Reconcile(ctx, req)
 }
 
-// watchOwnership follows the Virtual Nodes that the member serves, until ctx ends. It enqueues the requests of the Virtual Nodes that
-// the member gains, and calls Keys.Lost for the Virtual Nodes that the member loses.
+// watchOwnership reacts to changes in the member's Virtual Nodes until ctx ends. When the member gains Virtual Nodes, it enqueues their
+// requests. When the member loses some, it calls Keys.Lost.
 func (k *keyedReconciler) watchOwnership(ctx context.Context, q requestQueue) {
-	var previous []sharding.Order // what the member served in the last iteration
-	var enqueued []sharding.Order // what the member served when it last enqueued requests successfully
+	// Each sharding.Order below is a set of Virtual Nodes that the member serves, with the epoch in which they were granted.
+	var servedBefore []sharding.Order        // as of the previous iteration
+	var servedAtLastEnqueue []sharding.Order // as of the last time that requests were enqueued successfully
 	var retryDelay time.Duration
 	for {
-		var current []sharding.Order
-		changed := k.caches.Look(func(m *sharding.Member) { current = m.Shares() })
-		k.reportLost(ctx, previous, current)
-		previous = current
+		var servedNow []sharding.Order
+		changed := k.caches.Look(func(m *sharding.Member) { servedNow = m.Shares() }) // the served Virtual Nodes, grouped by epoch
+		k.reportLost(ctx, servedBefore, servedNow)
+		servedBefore = servedNow
 
-		gained, _ := subtractShares(current, enqueued)
+		gained, _ := subtractByEpoch(servedNow, servedAtLastEnqueue)
 		if err := k.enqueueRequestsIn(ctx, q, gained); err != nil {
 			k.caches.Log.Error(err, "requests of new Virtual Nodes not listed: trying again")
 			retryDelay = membership.Longer(retryDelay)
@@ -128,7 +128,7 @@ func (k *keyedReconciler) watchOwnership(ctx context.Context, q requestQueue) {
 			}
 			continue
 		}
-		enqueued = current
+		servedAtLastEnqueue = servedNow
 		retryDelay = 0
 
 		select {
@@ -139,9 +139,10 @@ func (k *keyedReconciler) watchOwnership(ctx context.Context, q requestQueue) {
 	}
 }
 
-// reportLost calls Keys.Lost if the member has lost Virtual Nodes between the previous and the current shares.
-func (k *keyedReconciler) reportLost(ctx context.Context, previous, current []sharding.Order) {
-	lost, lastEpoch := subtractShares(previous, current)
+// reportLost calls Keys.Lost if the member has lost Virtual Nodes. The two slices list the Virtual Nodes that it served before and serves
+// now, grouped by the epoch of their grant.
+func (k *keyedReconciler) reportLost(ctx context.Context, servedBefore, servedNow []sharding.Order) {
+	lost, lastEpoch := subtractByEpoch(servedBefore, servedNow)
 	if lost.Empty() || k.keys.Lost == nil {
 		return
 	}
@@ -167,19 +168,19 @@ func (k *keyedReconciler) enqueueRequestsIn(ctx context.Context, q requestQueue,
 	return err
 }
 
-// subtractShares returns the Virtual Nodes that are in shares, but are not in others with the same epoch. lastEpoch is the latest epoch
-// that the returned Virtual Nodes have in shares.
-func subtractShares(shares, others []sharding.Order) (vns sharding.Set, lastEpoch sharding.Epoch) {
-	for _, share := range shares {
-		remaining := share.VNs
-		for _, other := range others {
-			if other.Epoch == share.Epoch {
-				remaining = remaining.Minus(other.VNs)
+// subtractByEpoch returns the Virtual Nodes that are in a but not in b. A Virtual Node counts as being in both only if it was granted in
+// the same epoch. lastEpoch is the latest epoch in a among the returned Virtual Nodes.
+func subtractByEpoch(a, b []sharding.Order) (vns sharding.Set, lastEpoch sharding.Epoch) {
+	for _, inA := range a {
+		remaining := inA.VNs
+		for _, inB := range b {
+			if inB.Epoch == inA.Epoch {
+				remaining = remaining.Minus(inB.VNs)
 			}
 		}
 		if !remaining.Empty() {
 			vns = vns.Union(remaining)
-			lastEpoch = max(lastEpoch, share.Epoch)
+			lastEpoch = max(lastEpoch, inA.Epoch)
 		}
 	}
 	return vns, lastEpoch

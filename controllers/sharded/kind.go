@@ -29,11 +29,12 @@ type kind struct {
 
 	// The member's lock guards the fields below.
 
-	// holdsByKey counts the holds on single objects. See hold.go.
+	// holdsByKey counts the reconciles and writes that are using each object. An object in use is not transferred: see hold.go.
 	holdsByKey holdCounts[string]
-	// holdsByVN counts the holds that cover all objects of a Virtual Node.
+	// holdsByVN counts the running DeleteAllOf requests in each Virtual Node. They delay the transfer of all objects of this kind there.
 	holdsByVN holdCounts[sharding.VirtualNode]
-	// handledByAll is the version up to which all members had handled all events, at the time of the last list. It is empty if unknown.
+	// handledByAll is the resourceVersion up to which all members had handled all events when this kind was last listed. It is empty if
+	// unknown.
 	handledByAll sharding.Version
 }
 
@@ -78,9 +79,9 @@ func (k *kind) applyTransform(obj client.Object) client.Object {
 	return transformed
 }
 
-// remove removes a deleted object from the cache, and calls the event handlers if the member serves the object. obj is the last state of
-// the object. version is the version of the deletion. If the watch has missed the deletion, finalStateUnknown is true, and version is
-// the version of the list that lacks the object.
+// remove removes a deleted object from the cache, and calls the event handlers if the member serves the object. It takes the last state of
+// the object and the resourceVersion of the deletion. If the watch missed the deletion, finalStateUnknown is true, and the resourceVersion
+// comes from the list in which the object was missing.
 func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Version, finalStateUnknown bool) {
 	old, wasCached := k.store.get(storeKeyOf(obj))
 	if !wasCached || !isOlder(versionOf(old), version) {
@@ -101,8 +102,8 @@ func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Ve
 	}
 }
 
-// replace makes the cached objects of vns equal to the result of a list. version is the version of that list.
-func (k *kind) replace(m *sharding.Member, vns sharding.Set, listed []client.Object, version sharding.Version) {
+// replace replaces the cached objects in vns with the result of a list request.
+func (k *kind) replace(m *sharding.Member, vns sharding.Set, listed []client.Object, listVersion sharding.Version) {
 	listedKeys := make(map[string]bool, len(listed))
 	for _, obj := range listed {
 		vn, err := k.caches.mapping.virtualNodeOf(obj)
@@ -114,7 +115,7 @@ func (k *kind) replace(m *sharding.Member, vns sharding.Set, listed []client.Obj
 	const finalStateUnknown = true
 	for _, cached := range k.store.objectsIn(vns) {
 		if !listedKeys[storeKeyOf(cached)] {
-			k.remove(m, cached, version, finalStateUnknown)
+			k.remove(m, cached, listVersion, finalStateUnknown)
 		}
 	}
 }
@@ -123,13 +124,14 @@ func (k *kind) replace(m *sharding.Member, vns sharding.Set, listed []client.Obj
 // A watch reports both cases in the same way.
 func (k *kind) mayHaveBeenTransferred(m *sharding.Member, key string, vn sharding.VirtualNode) bool {
 	if m.Held().Has(vn) {
-		return k.store.transferStages[key] == relabelStarted // no other member changes the labels
+		return k.store.transferStages[key] == relabelStarted // no other member relabels objects in this member's Virtual Nodes
 	}
 	return k.store.inTransit(key)
 }
 
-// removeIfTransferredTo handles an event for a Virtual Node that the watch selects, but that the member does not cache. If the cache has
-// an older version of obj in another Virtual Node, the object was transferred to vn, and is removed from the cache.
+// removeIfTransferredTo removes an object from the cache if a watch event shows that it was transferred to vn. That is the case if the
+// cache has an older version of the object in a different Virtual Node. Such events arrive because a watch can select more Virtual Nodes
+// than the member caches.
 func (k *kind) removeIfTransferredTo(vn sharding.VirtualNode, obj client.Object) {
 	old, wasCached := k.store.get(storeKeyOf(obj))
 	if !wasCached || old.GetUID() != obj.GetUID() {
@@ -144,13 +146,14 @@ func (k *kind) removeIfTransferredTo(vn sharding.VirtualNode, obj client.Object)
 	}
 }
 
-// removeTransferred removes an object that has left vn from the cache. It queues the object's children, which may have to follow.
+// removeTransferred removes an object from the cache after its transfer out of vn. It also queues the object's children, which may need to
+// be transferred too.
 func (k *kind) removeTransferred(obj client.Object, vn sharding.VirtualNode) {
 	k.store.remove(obj, vn)
 	k.caches.transfers.enqueueChildren(k, storeKeyOf(obj))
 }
 
-// notify queues calls of the kind's event handlers, and passes a record of each notification to Options.Record.
+// notify queues the notifications for the kind's event handlers, and reports each one to Options.Record.
 func (k *kind) notify(notifications ...notification) {
 	k.notifier.notify(notifications)
 	if !k.caches.Recording() {
@@ -165,14 +168,14 @@ func (k *kind) notify(notifications ...notification) {
 	}
 }
 
-// wasHandled reports whether the previous owner of obj is known to have handled its last change. Only such objects are reported as part
-// of an initial list, because controllers queue the objects of an initial list at low priority.
+// wasHandled reports whether the previous owner is known to have handled the last change to obj. Only such objects may be queued at low
+// priority, which controllers do for objects that are marked as part of an initial list.
 func (k *kind) wasHandled(obj client.Object) bool {
 	return k.handledByAll != "" && !isOlder(k.handledByAll, versionOf(obj))
 }
 
-// locate finds the Virtual Node of the object with this key, without asking the API server. cached is nil if the object itself is not in
-// the cache. locate tries these sources in order:
+// locate finds the Virtual Node of the object with this key, without asking the API server. It also returns the object if it is cached. It
+// tries these sources in order:
 //
 //  1. the cached object
 //  2. the key, if the group shards by namespace
@@ -187,7 +190,7 @@ func (k *kind) locate(key client.ObjectKey) (cached client.Object, vn sharding.V
 	if vn, ok := k.caches.mapping.virtualNodeOfKey(key); ok {
 		return nil, vn, true
 	}
-	if vn, ok := k.store.deleted.Get(name); ok {
+	if vn, ok := k.store.recentlyDeleted.Get(name); ok {
 		return nil, vn.(sharding.VirtualNode), true
 	}
 	for _, child := range k.cachedChildren(name) {
@@ -204,12 +207,12 @@ func (k *kind) isKnownOnlyByChildren(key client.ObjectKey) bool {
 	if cached != nil || !found {
 		return false
 	}
-	_, wasDeleted := k.store.deleted.Get(storeKey(key))
+	_, wasDeleted := k.store.recentlyDeleted.Get(storeKey(key))
 	return !wasDeleted
 }
 
-// cachedChildren iterates over the cached objects whose controller owner is the object of kind k with the key parentKey. It yields each
-// child together with the child's kind.
+// cachedChildren iterates over the cached children of the object with the given key, and yields each child with its kind. A child is an
+// object that names this object as its controller owner.
 func (k *kind) cachedChildren(parentKey string) iter.Seq2[*kind, client.Object] {
 	return func(yield func(*kind, client.Object) bool) {
 		for _, childKind := range k.caches.kinds {
@@ -223,7 +226,7 @@ func (k *kind) cachedChildren(parentKey string) iter.Seq2[*kind, client.Object] 
 	}
 }
 
-// ownerIndexValue returns the value under which ownerIndex has the children of the object with this key.
+// ownerIndexValue returns the value to look up in ownerIndex to find the children of the object with this key.
 func (k *kind) ownerIndexValue(key string) string { return string(k.resource) + "/" + key }
 
 // addIndexers adds indexes to the store. It takes the member's lock, because a List may be copying the indexers at the same time.

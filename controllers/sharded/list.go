@@ -21,7 +21,7 @@ import (
 )
 
 // list implements client.Reader.List for a kind of the group.
-func (r *reader) list(ctx context.Context, k *kind, out client.ObjectList, opts ...client.ListOption) error {
+func (r *reader) list(ctx context.Context, k *kind, dst client.ObjectList, opts ...client.ListOption) error {
 	var options client.ListOptions
 	options.ApplyOptions(opts)
 	if options.Continue != "" {
@@ -31,7 +31,7 @@ func (r *reader) list(ctx context.Context, k *kind, out client.ObjectList, opts 
 	if err != nil {
 		return fmt.Errorf("list %s: %w", k.resource, err)
 	}
-	convert := k.conversionTo(out)
+	convert := k.conversionTo(dst)
 	items := make([]runtime.Object, 0, len(objs))
 	for _, obj := range objs {
 		if options.Limit > 0 && int64(len(items)) >= options.Limit {
@@ -47,12 +47,12 @@ func (r *reader) list(ctx context.Context, k *kind, out client.ObjectList, opts 
 		}
 		items = append(items, item)
 	}
-	if err := meta.SetList(out, items); err != nil {
+	if err := meta.SetList(dst, items); err != nil {
 		return err
 	}
-	// The cache of controller-runtime sets the same token. A caller that pages through the list then gets an error for the next page,
-	// and does not mistake a limited list for a complete list.
-	out.SetContinue("continue-not-supported")
+	// Set the same token as the cache of controller-runtime. A caller that asks for the next page then gets an error, instead of mistaking
+	// a truncated list for a complete one.
+	dst.SetContinue("continue-not-supported")
 	return nil
 }
 
@@ -67,11 +67,11 @@ func (r *reader) listObjects(ctx context.Context, k *kind, options *client.ListO
 	return r.listLive(ctx, k, options)
 }
 
-// listOwned waits until the cache of a kind is complete, and then returns the matching objects that the member owns or is draining.
-// j is nil outside of a reconcile.
+// listOwned waits until the cache of a kind is complete. It then returns the matching objects from the Virtual Nodes that the member owns
+// or is draining. j is nil outside of a reconcile.
 func (r *reader) listOwned(ctx context.Context, j *job, k *kind, options *client.ListOptions) (found []client.Object, err error) {
 	waitErr := r.waitUntil(ctx, func(m *sharding.Member) (done bool) {
-		// The cache drops the objects of a lost Virtual Node. Fail in that case, so that these objects do not look deleted.
+		// Fail if the member has lost the job's Virtual Node. The cache drops its objects, so they would look deleted.
 		if err = j.checkStillOwner(m); err != nil {
 			return true
 		}
@@ -110,8 +110,8 @@ func (r *reader) listLive(ctx context.Context, k *kind, options *client.ListOpti
 	return selectObjects(indexer, options, func(client.Object) bool { return true })
 }
 
-// selectObjects returns the objects in indexer that match options, and for which accept returns true.
-func selectObjects(indexer toolscache.Indexer, options *client.ListOptions, accept func(client.Object) bool) ([]client.Object, error) {
+// selectObjects returns the indexed objects that match both the list options and the filter function.
+func selectObjects(indexer toolscache.Indexer, options *client.ListOptions, filter func(client.Object) bool) ([]client.Object, error) {
 	var items []any
 	var err error
 	switch {
@@ -126,7 +126,7 @@ func selectObjects(indexer toolscache.Indexer, options *client.ListOptions, acce
 	for _, item := range items {
 		obj := item.(client.Object)
 		labelsMatch := options.LabelSelector == nil || options.LabelSelector.Matches(labels.Set(obj.GetLabels()))
-		if labelsMatch && accept(obj) {
+		if labelsMatch && filter(obj) {
 			selected = append(selected, obj)
 		}
 	}

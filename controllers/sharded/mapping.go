@@ -14,10 +14,11 @@ import (
 	"github.com/drover-sh/drover/sharding/wire"
 )
 
-// A mapping maps objects to Virtual Nodes, and Virtual Nodes to the selector for their objects. Selectors only save traffic: the member
-// also filters the objects that it receives, and drops the objects of other Virtual Nodes.
+// A mapping finds the Virtual Node of an object, and builds the selectors for listing and watching Virtual Nodes. The selectors only save
+// traffic: the member also checks each object that it receives, and drops those from other Virtual Nodes.
 type mapping interface {
-	// virtualNodeOf returns the Virtual Node of an object. It returns an error if the field that decides this is missing or invalid.
+	// virtualNodeOf returns the Virtual Node of an object. It returns an error if the label, namespace or UID that determines the Virtual
+	// Node is missing or invalid.
 	virtualNodeOf(obj client.Object) (sharding.VirtualNode, error)
 	// virtualNodeOfKey returns the Virtual Node of the object with this key. It returns false if the key is not enough to compute that.
 	virtualNodeOfKey(key client.ObjectKey) (sharding.VirtualNode, bool)
@@ -40,7 +41,7 @@ func newMapping(spec lbv1alpha1.WatchGroupSpec) (mapping, error) {
 	return labelMapping{buckets: wire.Buckets(spec)}, nil
 }
 
-// A query has the selectors of a list or a watch.
+// A query holds the selectors for a list or watch request.
 type query struct {
 	// labelSelector is nil if the query does not filter by labels.
 	labelSelector labels.Selector
@@ -50,13 +51,13 @@ type query struct {
 	shardVNs sharding.Set
 }
 
-// listOptions adds the query's selectors to raw, and returns the result as options for the client.
+// listOptions combines the given options with the query's selectors, and returns them as options for the controller-runtime client.
 func (q query) listOptions(raw metav1.ListOptions) *client.ListOptions {
 	raw.ShardSelector = q.shardSelector
 	return &client.ListOptions{LabelSelector: q.labelSelector, Limit: raw.Limit, Continue: raw.Continue, Raw: &raw}
 }
 
-// labelMapping is the mapping of a group with the selector Labels. It reads the Virtual Node of an object from a label.
+// labelMapping reads the Virtual Node of an object from a label. It is used if the WatchGroup's selector is "Labels".
 type labelMapping struct {
 	buckets sharding.Buckets
 }
@@ -80,8 +81,8 @@ func (m labelMapping) queryFor(vns sharding.Set) (query, error) {
 	return query{labelSelector: labels.NewSelector().Add(*requirement)}, nil
 }
 
-// hashMapping is the mapping of a group with the selector ShardRange. It computes the Virtual Node of an object from the hash of its
-// namespace or UID.
+// hashMapping computes the Virtual Node of an object from the hash of its namespace or UID. It is used if the WatchGroup's selector is
+// "ShardRange".
 type hashMapping struct {
 	ranges sharding.HashRanges
 }

@@ -15,18 +15,18 @@ import (
 
 var _ membership.Caches = (*caches)(nil)
 
-// caches has one cache for each kind of the group, with the objects that this member owns or is about to own. The caches are updated
-// under the member's lock, together with the sharding.Member.
+// caches holds one cache for each kind in the WatchGroup. They contain the objects that this member owns or is about to own. They are
+// updated under the member's lock, so that they stay consistent with the sharding.Member.
 type caches struct {
 	*membership.Member
 	mapping     mapping
 	metrics     *metrics
 	kinds       []*kind // sorted by resource
 	byGroupKind map[schema.GroupKind]*kind
-	// transfers is nil if the group has the selector ShardRange.
+	// transfers moves children to their parent's Virtual Node. It is nil if the WatchGroup's selector is "ShardRange".
 	transfers *transfers
 
-	// progress has one entry for each controller that is sharded by object. The member's lock guards it.
+	// progress tracks the work queue of each controller that is sharded by object. The member's lock guards it.
 	progress []*queueProgress
 }
 
@@ -72,19 +72,20 @@ func (c *caches) parentOf(obj client.Object) (*kind, client.ObjectKey) {
 	return k, key
 }
 
-// holdsVirtualNode reports whether the member owns a Virtual Node, or is draining it.
-func (c *caches) holdsVirtualNode(vn sharding.VirtualNode) (held bool) {
+// ownsOrIsDraining reports whether the member owns a Virtual Node, or is still finishing its work there before a handoff.
+func (c *caches) ownsOrIsDraining(vn sharding.VirtualNode) (held bool) {
 	c.Look(func(m *sharding.Member) { held = m.Held().Has(vn) })
 	return held
 }
 
-// isSettledIn reports whether the object with this key is cached in vn and is not in transit.
+// isSettledIn reports whether the object with this key is cached in vn and is not being transferred.
 func (c *caches) isSettledIn(k *kind, key string, vn sharding.VirtualNode) (settled bool) {
 	c.Look(func(*sharding.Member) { settled = k.store.hasIn(vn, key) && !k.store.inTransit(key) })
 	return settled
 }
 
-// Proceed implements membership.Caches. It carries out what the sharding.Member has decided for the caches.
+// Proceed implements membership.Caches. It carries out the decisions of the sharding.Member: it drops cached objects, starts lists and
+// watches, and starts to serve Virtual Nodes.
 func (c *caches) Proceed(next sharding.Ready) {
 	for resource, vns := range next.Forget {
 		c.kindForResource(resource).store.forget(vns)

@@ -20,8 +20,8 @@ const (
 	RefuseRead UnownedReads = "Refuse"
 )
 
-// Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, only WatchGroup has to be set.
-// The fields from WatchGroup to Record are described in full in membership.Options.
+// Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, only WatchGroup has to be set. See
+// membership.Options for details of the fields WatchGroup through Record.
 type Options struct {
 	// WatchGroup is the name of the WatchGroup. If it is empty, the manager is not sharded.
 	WatchGroup string
@@ -36,7 +36,7 @@ type Options struct {
 	// LeaveTimeout is how long a leaving member waits for other members to take over. It has to be shorter than the manager's
 	// GracefulShutdownTimeout. It defaults to 10 seconds.
 	LeaveTimeout time.Duration
-	// Record, if set, receives a record of what the member does, for the checks of sharding/history.
+	// Record, if set, is called for each action of the member. Package sharding/history can check these records.
 	Record func(history.Record)
 
 	// UnownedReads says how Get handles an object that another member owns. It defaults to ReadLive.

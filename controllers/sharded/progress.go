@@ -11,12 +11,12 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// A member reports in its Lease up to which resourceVersion it has handled all events. The next owner of its objects then reconciles
-// the newer objects first. To find that version, the member regularly adds a marker to the queue of each controller, and remembers the
-// versions of the caches at that moment.
+// A member reports in its Lease the resourceVersion up to which it has handled all events. After a handoff, the next owner reconciles
+// objects with a newer version first. To find that version, the member regularly adds a marker request to each controller's queue, and
+// remembers the resourceVersions of its caches at that moment.
 
-// markerRequest is a request without an object. When it leaves a queue, all requests that were added before it have left the queue too,
-// except for delayed requests and requests of a lower priority.
+// markerRequest is an empty request that measures the progress of a queue. When it is dequeued, all earlier requests have been dequeued
+// too, except for delayed requests and those with a lower priority.
 var markerRequest reconcile.Request
 
 type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
@@ -26,25 +26,26 @@ type queueProgress struct {
 	kind  *kind
 	queue requestQueue
 
-	// atLastMarker has the versions of the caches at the time when the last marker was added to the queue.
-	atLastMarker sharding.Versions
-	// atPreviousMarker has the versions of the caches at the marker before the last one.
-	atPreviousMarker sharding.Versions
-	// handled has the versions of the caches two markers before the last one. Only these versions are reported, because the event
-	// handlers for newer versions may still be running.
-	handled sharding.Versions
+	// versionsAtLastMarker holds the resourceVersion that each cache had when the last marker request was queued.
+	versionsAtLastMarker sharding.Versions
+	// versionsAtPreviousMarker holds the resourceVersion that each cache had when the second-to-last marker request was queued.
+	versionsAtPreviousMarker sharding.Versions
+	// handledVersions holds the resourceVersion that each cache had when the third-to-last marker request was queued. The member reports
+	// only these versions as handled, because event handlers may still be running for newer ones.
+	handledVersions sharding.Versions
 
 	// lastMarkerDequeued is true if the last marker has left the queue.
 	lastMarkerDequeued bool
 	// markersDequeued counts the markers that have left the queue.
 	markersDequeued int
-	// running maps a value of markersDequeued to the number of reconciles that began at that value and are still running.
-	running map[int]int
+	// runningReconciles counts the running reconciles, grouped by how many markers had been dequeued when each one started. This shows
+	// whether a reconcile from before the last marker is still running.
+	runningReconciles map[int]int
 }
 
-// isDoneUpToLastMarker reports whether all requests before the last marker have been reconciled.
+// isDoneUpToLastMarker reports whether all requests that were queued before the last marker request have been reconciled.
 func (p *queueProgress) isDoneUpToLastMarker() bool {
-	for markersAtStart := range p.running {
+	for markersAtStart := range p.runningReconciles {
 		if markersAtStart < p.markersDequeued {
 			return false
 		}
@@ -52,8 +53,8 @@ func (p *queueProgress) isDoneUpToLastMarker() bool {
 	return p.lastMarkerDequeued
 }
 
-// Handled implements membership.Caches. It adds the next marker to each queue that is done with its last marker, and returns the
-// versions up to which all controllers have handled the events.
+// Handled implements membership.Caches. It returns the resourceVersions up to which all controllers have handled all events. It also adds a
+// new marker request to each queue that has been processed up to its last one.
 func (c *caches) Handled(m *sharding.Member) sharding.Versions {
 	if len(c.progress) == 0 || m.Served().Empty() {
 		return nil
@@ -75,22 +76,22 @@ func (c *caches) Handled(m *sharding.Member) sharding.Versions {
 
 // addMarker adds a marker to the queue of a controller, and remembers the current versions of the caches.
 func (c *caches) addMarker(m *sharding.Member, p *queueProgress) {
-	p.handled = p.atPreviousMarker
-	p.atPreviousMarker = p.atLastMarker
-	p.atLastMarker = make(sharding.Versions)
+	p.handledVersions = p.versionsAtPreviousMarker
+	p.versionsAtPreviousMarker = p.versionsAtLastMarker
+	p.versionsAtLastMarker = make(sharding.Versions)
 	p.lastMarkerDequeued = false
 	for _, k := range c.kinds {
-		p.atLastMarker[k.resource] = cmp.Or(m.Seen(k.resource), p.atPreviousMarker[k.resource])
+		p.versionsAtLastMarker[k.resource] = cmp.Or(m.Seen(k.resource), p.versionsAtPreviousMarker[k.resource])
 	}
 	p.queue.Add(markerRequest)
 }
 
-// oldestHandledVersion returns the version up to which every controller has handled the events of a kind. It returns false if the
-// version of some controller is not known.
+// oldestHandledVersion returns the resourceVersion up to which every controller has handled the events of a kind. It returns false if that
+// version is unknown for at least one controller.
 func (c *caches) oldestHandledVersion(k *kind) (sharding.Version, bool) {
 	var versions []sharding.Version
 	for _, p := range c.progress {
-		versions = append(versions, cmp.Or(p.handled[k.resource], k.handledByAll))
+		versions = append(versions, cmp.Or(p.handledVersions[k.resource], k.handledByAll))
 	}
 	if slices.Contains(versions, "") {
 		return "", false
@@ -106,19 +107,19 @@ func (c *caches) oldestHandledVersion(k *kind) (sharding.Version, bool) {
 // because the previous owners may not have handled the events of these objects.
 func (c *caches) resetProgress() {
 	for _, p := range c.progress {
-		p.handled = nil
-		p.atPreviousMarker = nil
-		p.atLastMarker = nil
+		p.handledVersions = nil
+		p.versionsAtPreviousMarker = nil
+		p.versionsAtLastMarker = nil
 	}
 }
 
-// trackProgress starts to track the progress of the controller that reconciles kind k from queue q.
+// trackProgress starts tracking the work queue q of a controller that reconciles kind k.
 func (c *caches) trackProgress(p *queueProgress, k *kind, q requestQueue) {
 	c.DoWork(func(*sharding.Member) {
 		p.kind = k
 		p.queue = q
 		p.lastMarkerDequeued = true
-		p.running = make(map[int]int)
+		p.runningReconciles = make(map[int]int)
 		c.progress = append(c.progress, p)
 	})
 }

@@ -44,8 +44,9 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 			return requeueOrDrop(ctx, err, g.kind.caches.Policy.RetryPeriod)
 		}
 		result, err := j.run(ctx, reconcileRequest)
-		// After a conflict in an adoption, repeat the reconcile at once. If the request waited in the queue, another parent could take the child.
-		if !j.repeat.Load() {
+		// If adopting a child failed with a conflict, retry immediately. Otherwise another parent could adopt the child while the request
+		// waits in the queue.
+		if !j.mustRepeat.Load() {
 			return result, err
 		}
 	}
@@ -53,7 +54,7 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 
 // isUnownedParent reports whether the member has children of an object in its cache, but may not work on the object itself.
 //
-// Children are usually in the Virtual Node of their parent, with two exceptions. An adopted child is in another Virtual Node until it is
+// Children are usually in their parent's Virtual Node, with two exceptions. A newly adopted child stays in its old Virtual Node until it is
 // transferred. And when a parent is transferred, its children arrive first.
 func (g *guardedReconciler) isUnownedParent(ctx context.Context, key client.ObjectKey) (bool, error) {
 	c := g.kind.caches
@@ -66,7 +67,7 @@ func (g *guardedReconciler) isUnownedParent(ctx context.Context, key client.Obje
 	if err != nil || parent == nil {
 		return false, err
 	}
-	return parent.inTransit() || !c.holdsVirtualNode(parent.vn), nil
+	return parent.inTransit() || !c.ownsOrIsDraining(parent.vn), nil
 }
 
 // beginJob begins the reconcile of an object. It returns an error if the member may not reconcile the object now.
@@ -90,10 +91,10 @@ func (g *guardedReconciler) beginJobLocked(key client.ObjectKey) (*job, error) {
 		return nil, err
 	}
 	j := &job{Work: work, caches: k.caches, kind: k, key: storeKey(key), progress: &g.progress, markersAtStart: g.progress.markersDequeued}
-	g.progress.running[j.markersAtStart]++
+	g.progress.runningReconciles[j.markersAtStart]++
 	k.holdsByKey.add(j.key)
-	if _, wasDeleted := k.store.deleted.Get(j.key); wasDeleted {
-		k.store.deleted.Set(j.key, vn, deletedTTL) // renew the entry, because the request may be retried
+	if _, wasDeleted := k.store.recentlyDeleted.Get(j.key); wasDeleted {
+		k.store.recentlyDeleted.Set(j.key, vn, deletedTTL) // keep remembering the Virtual Node, because the request may be retried
 	}
 	k.caches.Record(history.Record{Kind: history.Started, Resource: k.resource, Object: j.key, VN: vn})
 	return j, nil
@@ -102,8 +103,8 @@ func (g *guardedReconciler) beginJobLocked(key client.ObjectKey) (*job, error) {
 // requeueOrDrop returns the result for a request whose reconcile could not begin because of err.
 func requeueOrDrop(ctx context.Context, err error, retryDelay time.Duration) (reconcile.Result, error) {
 	if errors.Is(err, ErrFenced) || errors.Is(err, errInTransit) {
-		// The member may still get to work on the object: the first renewal of its Lease may be pending, or the transfer may be
-		// cancelled. If not, a later attempt drops the request.
+		// Retry, because the member may be able to reconcile the object later: it may be about to renew its Lease for the first time, or
+		// the transfer may be cancelled. If the object goes to another member, a later attempt drops the request.
 		return reconcile.Result{RequeueAfter: retryDelay}, nil
 	}
 	ctrllog.FromContext(ctx).V(1).Info("request dropped", "reason", err.Error())

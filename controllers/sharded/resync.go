@@ -12,16 +12,16 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// Resync configures when objects are reconciled without an event. Each object has its own time within the period, so that the objects
-// are not all enqueued at once.
+// Resync configures the periodic reconciles that happen without an event. Each object is due at its own time within the period, so that the
+// objects are not all enqueued at once.
 type Resync struct {
 	// Period is the time between two resyncs of an object. It has to be a multiple of Slice. Zero means 10 hours, as in
 	// controller-runtime. A negative value disables resyncs.
 	Period time.Duration
 	// Tick is the time between two checks for objects that are due. Zero means a minute, or Slice if that is shorter.
 	Tick time.Duration
-	// Slice is the length of the parts into which the period is divided. The objects in one part are due together. It has to be a
-	// whole number of seconds. Zero means a minute.
+	// Slice divides the period into time slots of this length. All objects in one slot are due together. It has to be a whole number of
+	// seconds. Zero means a minute.
 	Slice time.Duration
 }
 
@@ -73,10 +73,10 @@ func (c *caches) runResync(ctx context.Context, config Resync) {
 	}, config.Tick)
 }
 
-// resync sends an update event without a change for each key whose object is served, as an informer does. Controllers apply their
-// predicates to these events, and queue the requests at low priority.
+// resync sends an update event with identical old and new objects, as an informer does. It skips objects that the member does not serve.
+// Controllers apply their predicates to these events, and queue the requests at low priority.
 func (k *kind) resync(keys []string, served sharding.Set) {
-	if !k.hasController() {
+	if !k.hasReconciler() {
 		return // otherwise the resync of each child would enqueue its parent again
 	}
 	var notifications []notification
@@ -89,7 +89,8 @@ func (k *kind) resync(keys []string, served sharding.Set) {
 	k.notifier.notify(notifications)
 }
 
-// hasController reports whether some controller has passed this kind to For. The caller holds the member's lock.
-func (k *kind) hasController() bool {
+// hasReconciler reports whether a controller reconciles this kind, that is, has passed it to Builder.For. The caller holds the member's
+// lock.
+func (k *kind) hasReconciler() bool {
 	return slices.ContainsFunc(k.caches.progress, func(p *queueProgress) bool { return p.kind == k })
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// An API server ignores shard selectors if it does not support them, or if their feature gate is off. It then sends all objects. That
-// only costs traffic, so the member keeps working. This file detects the case, and reports it to the operator.
+// An API server ignores shard selectors if it does not support them, or if their feature gate is off. It then sends all objects. That only
+// costs traffic, so the member keeps working. This file detects the case, and reports it in a log message and a metric.
 
 // probeShardSelector checks whether the API server supports shard selectors. It lists with a selector that should match no object.
 // It returns false if the request has failed.
@@ -37,8 +37,9 @@ func (lw *listWatch) probeShardSelector(ctx context.Context) (answered bool) {
 	return true
 }
 
-// retryProbe repeats a failed probe with back-off, until the API server answers or ctx ends. The probe cannot be left to the next watch:
-// the current watch may have reached an API server that has just started, and may last for an hour.
+// retryProbe repeats the check for shard selector support with back-off, until the API server answers or ctx ends. Waiting for the next
+// watch to repeat the check would take too long: the current watch may have connected to an API server that has just started, and can last
+// for an hour.
 func (lw *listWatch) retryProbe(ctx context.Context) {
 	delay := membership.Longer(0)
 	for membership.Sleep(ctx, delay) {
@@ -49,16 +50,16 @@ func (lw *listWatch) retryProbe(ctx context.Context) {
 	}
 }
 
-// detectUnfiltered is called when the API server has sent an object of vn. If the query does not select vn, detectUnfiltered records
-// that the server ignores shard selectors.
+// detectUnfiltered checks a received object, which is in vn, against the query. If the query did not ask for that Virtual Node, it records
+// that the API server ignores shard selectors.
 func (lw *listWatch) detectUnfiltered(m *sharding.Member, q query, vn sharding.VirtualNode) {
 	if q.shardSelector != "" && !q.shardVNs.Has(vn) {
 		lw.setUnfiltered(m, true)
 	}
 }
 
-// setUnfiltered records whether the API server ignores shard selectors. After a change, it updates the metric, and logs if the server
-// ignores them.
+// setUnfiltered records whether the API server ignores shard selectors. When the value changes, it updates the metric. When it becomes
+// true, it also logs a message.
 func (lw *listWatch) setUnfiltered(m *sharding.Member, isUnfiltered bool) {
 	changed := m.SetUnfiltered(lw.kind.resource, isUnfiltered)
 	if !changed {
@@ -73,7 +74,8 @@ func (lw *listWatch) setUnfiltered(m *sharding.Member, isUnfiltered bool) {
 	lw.kind.caches.metrics.unfiltered(lw.kind.resource).Set(value)
 }
 
-// checkShardSelector returns an error if a list says that the API server has applied another shard selector than the query has.
+// checkShardSelector returns an error if the list response shows that the API server applied a different shard selector from the requested
+// one.
 func checkShardSelector(q query, list client.ObjectList) error {
 	applied := appliedShardSelector(list)
 	if q.shardSelector == "" || applied == "" {

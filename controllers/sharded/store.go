@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// ownerIndex is the index of objects by their controller owner. It has only objects whose owner is of a kind of the group.
+	// ownerIndex indexes objects by their controller owner. An object is indexed only if its owner's kind is in the WatchGroup.
 	ownerIndex = "drover.sh/owner"
-	// deletedTTL is how long the store remembers the Virtual Node of a deleted object, because controllers may still reconcile the
-	// object. It is longer than the longest back-off of a queue.
+	// deletedTTL is how long the store remembers the Virtual Node of a deleted object. Controllers may still have requests for such an
+	// object, so this is longer than the maximum back-off of a work queue.
 	deletedTTL = time.Hour
 )
 
-// A transferStage says how far the transfer of a cached object has come.
+// A transferStage is the progress of a cached object's transfer to another Virtual Node.
 type transferStage int
 
 const (
@@ -37,8 +37,8 @@ type store struct {
 	indexer toolscache.Indexer
 	// byVN has the same objects as the indexer, by Virtual Node and key. Handoffs use it, because it is faster than an index.
 	byVN map[sharding.VirtualNode]map[string]client.Object
-	// deleted maps the key of a recently deleted object to the Virtual Node that the object was in.
-	deleted *expiring.Expiring
+	// recentlyDeleted maps the key of a recently deleted object to the Virtual Node that the object was in.
+	recentlyDeleted *expiring.Expiring
 	// transferStages maps the key of each object in transit to the stage of its transfer.
 	transferStages map[string]transferStage
 }
@@ -53,11 +53,11 @@ func newStore(c *caches) *store {
 	}
 	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc, ownerIndex: indexByOwner}
 	return &store{
-		mapping:        c.mapping,
-		indexer:        toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers),
-		byVN:           make(map[sharding.VirtualNode]map[string]client.Object),
-		deleted:        expiring.NewExpiring(),
-		transferStages: make(map[string]transferStage),
+		mapping:         c.mapping,
+		indexer:         toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers),
+		byVN:            make(map[sharding.VirtualNode]map[string]client.Object),
+		recentlyDeleted: expiring.NewExpiring(),
+		transferStages:  make(map[string]transferStage),
 	}
 }
 
@@ -97,12 +97,12 @@ func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
 	}
 	s.byVN[vn][key] = obj
 	_ = s.indexer.Update(obj) // fails only for objects without metadata
-	s.deleted.Delete(key)
+	s.recentlyDeleted.Delete(key)
 	delete(s.transferStages, key)
 }
 
-// markRelabelStarted records that the member is about to change the labels of an object in transit. It does nothing if the store has
-// another version of the object.
+// markRelabelStarted records that the member is about to change an object's labels to transfer it. It does nothing if the stored object has
+// a different resourceVersion.
 func (s *store) markRelabelStarted(obj client.Object) {
 	cached, ok := s.get(storeKeyOf(obj))
 	if ok && cached.GetResourceVersion() == obj.GetResourceVersion() {
@@ -115,7 +115,7 @@ func (s *store) inTransit(key string) bool { return s.transferStages[key] != not
 // removeDeleted removes a deleted object, and remembers its Virtual Node for deletedTTL.
 func (s *store) removeDeleted(obj client.Object, vn sharding.VirtualNode) {
 	s.remove(obj, vn)
-	s.deleted.Set(storeKeyOf(obj), vn, deletedTTL)
+	s.recentlyDeleted.Set(storeKeyOf(obj), vn, deletedTTL)
 }
 
 // remove removes an object from the store. The object may still exist in the API server.

@@ -33,15 +33,15 @@ import (
 //     It then changes the object's labels (transfer_worker.go).
 //  3. The new owner waits until it has the children in its cache. It then removes the annotation.
 //
-// Only the owner gives an object away, so the object has one owner at every moment. If the owner runs a release without transfers, it
-// keeps the object. The request is stored in the object, so that the next owner can continue the transfer after a crash.
+// Only the owner gives an object away, so the object has one owner at every moment. An owner that runs an older Drover version without
+// transfers keeps the object. The request is stored in the object, so that the next owner can continue the transfer after a crash.
 // See docs/design/sharding-labels.md.
 
 const (
 	// fieldManager is the name under which the writes of transfers appear in managedFields.
 	fieldManager = "drover-sharded"
-	// refusalTTL is how long a member waits after a refused transfer before it tries to transfer the same object again.
-	refusalTTL = 10 * time.Minute
+	// notTransferableTTL is how long a member waits before it retries a transfer that was not allowed.
+	notTransferableTTL = 10 * time.Minute
 )
 
 var (
@@ -51,22 +51,23 @@ var (
 	errNotTransferable = errors.New("the object cannot be transferred to the Virtual Node of its parent")
 )
 
-// transfers requests the transfers of objects, and carries out the transfers of the objects that this member owns. It exists only in
-// groups with the selector Labels.
+// transfers moves objects to the Virtual Node of their parent. It requests such moves, and carries them out for the objects that this
+// member owns. It exists only if the WatchGroup's selector is "Labels".
 type transfers struct {
 	caches    *caches
 	buckets   sharding.Buckets
 	apiReader client.Reader
-	// writer has no rate limiter of its own. Each write waits for limiter first.
+	// writer is not rate-limited. Instead, each write first waits for the rate limiter below.
 	writer  client.Writer
 	limiter flowcontrol.RateLimiter
 
 	queue workqueue.TypedRateLimitingInterface[transferCandidate]
-	// refusals maps the UID of an object to the reason why its transfer was refused. Each reason is an error that wraps errNotTransferable.
-	refusals *expiring.Expiring
+	// notTransferableReasons maps an object's UID to the error that explains why it cannot be transferred. Each error wraps
+	// errNotTransferable.
+	notTransferableReasons *expiring.Expiring
 }
 
-// newTransfers returns the transfers of a member. config must have the member's rate limiter.
+// newTransfers sets up the clients and the queue for a member's transfers. config.RateLimiter must be the member's rate limiter.
 func newTransfers(c *caches, buckets sharding.Buckets, config *rest.Config, opts client.Options) (*transfers, error) {
 	opts.Scheme = runtime.NewScheme()
 	if err := lbv1alpha1.AddToScheme(opts.Scheme); err != nil {
@@ -81,13 +82,13 @@ func newTransfers(c *caches, buckets sharding.Buckets, config *rest.Config, opts
 		return nil, err
 	}
 	return &transfers{
-		caches:    c,
-		buckets:   buckets,
-		apiReader: apiReader,
-		writer:    writer,
-		limiter:   config.RateLimiter,
-		queue:     workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedItemBasedRateLimiter[transferCandidate]()),
-		refusals:  expiring.NewExpiring(),
+		caches:                 c,
+		buckets:                buckets,
+		apiReader:              apiReader,
+		writer:                 writer,
+		limiter:                config.RateLimiter,
+		queue:                  workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedItemBasedRateLimiter[transferCandidate]()),
+		notTransferableReasons: expiring.NewExpiring(),
 	}, nil
 }
 
@@ -125,12 +126,12 @@ func (t *transfers) readLive(ctx context.Context, k *kind, key client.ObjectKey)
 	return &liveObject{PartialObjectMetadata: obj, kind: k, vn: vn}, nil
 }
 
-// requestPrefix returns "<namespace>/<name>/" of the WatchGroup, with which each transfer request of this group begins. The admission
-// policy for the labels reads the namespace from the request, to check that the writer is a member.
+// requestPrefix returns the prefix of this WatchGroup's transfer annotations: "<namespace>/<name>/". The admission policy that protects the
+// labels reads the namespace from the annotation, to check that the writer is a member.
 func (t *transfers) requestPrefix() string { return t.caches.Group().String() + "/" }
 
-// destinationOf returns the Virtual Node that the transfer request of an object names. It returns an error that wraps errNotTransferable
-// if the request is invalid, or comes from another group.
+// destinationOf returns the Virtual Node named in an object's transfer annotation. If the annotation is invalid or was set by another
+// WatchGroup, it returns an error that wraps errNotTransferable.
 func (t *transfers) destinationOf(obj *liveObject) (sharding.VirtualNode, error) {
 	number, fromThisGroup := strings.CutPrefix(transferRequestOf(obj), t.requestPrefix())
 	vn, err := sharding.ParseVirtualNode(number, t.buckets.V)
@@ -146,7 +147,7 @@ func (t *transfers) checkTransferable(ctx context.Context, obj *liveObject) erro
 	if hasHashKey(obj) {
 		return fmt.Errorf("%w: it has the annotation %s", errNotTransferable, sharding.AnnotationHashKey)
 	}
-	if reason, refused := t.refusals.Get(obj.UID); refused {
+	if reason, known := t.notTransferableReasons.Get(obj.UID); known {
 		return reason.(error)
 	}
 	var group lbv1alpha1.WatchGroup
@@ -160,23 +161,23 @@ func (t *transfers) checkTransferable(ctx context.Context, obj *liveObject) erro
 	return nil
 }
 
-// rememberRefusal takes the error of a step of a transfer, which may be nil, and returns it. If the API server has rejected the step,
-// the returned error wraps errNotTransferable. The member remembers such errors for refusalTTL, because it would otherwise request the
-// same transfer again at once.
-func (t *transfers) rememberRefusal(obj *liveObject, err error) error {
-	if _, known := t.refusals.Get(obj.UID); known {
+// rememberIfNotTransferable keeps the member from immediately retrying a transfer that is not allowed. If err shows that obj cannot be
+// transferred, the error is stored for notTransferableTTL. The function returns err, which may be nil. A rejection by the API server
+// is wrapped in errNotTransferable when it is stored.
+func (t *transfers) rememberIfNotTransferable(obj *liveObject, err error) error {
+	if _, known := t.notTransferableReasons.Get(obj.UID); known {
 		return err
 	}
 	if isRejection(err) {
 		err = fmt.Errorf("%w: %w", errNotTransferable, err)
 	}
 	if errors.Is(err, errNotTransferable) {
-		t.refusals.Set(obj.UID, err, refusalTTL)
+		t.notTransferableReasons.Set(obj.UID, err, notTransferableTTL)
 	}
 	return err
 }
 
-// isRejection reports whether the API server has rejected a request, so that the same request would fail again.
+// isRejection reports whether the API server rejected a request as forbidden or invalid, which means that a retry would fail too.
 func isRejection(err error) bool {
 	return apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
 }
@@ -209,7 +210,7 @@ const (
 	labelsField      metadataField = "labels"
 )
 
-// patchMetadata merges values into the labels or the annotations of obj. It fails if the object has changed since it was read.
+// patchMetadata merges the given entries into the labels or the annotations of obj. It fails if the object has changed since it was read.
 func (t *transfers) patchMetadata(ctx context.Context, j *job, obj *liveObject, field metadataField, values map[string]any) error {
 	metadata := map[string]any{"uid": obj.UID, "resourceVersion": obj.ResourceVersion, string(field): values}
 	data, err := json.Marshal(map[string]any{"metadata": metadata})
@@ -226,8 +227,8 @@ func (t *transfers) patchMetadata(ctx context.Context, j *job, obj *liveObject, 
 	send := func(ctx context.Context) error {
 		return t.writer.Patch(ctx, target, client.RawPatch(types.MergePatchType, data), client.FieldOwner(fieldManager))
 	}
-	// A change of the labels is reported without a version, which makes the next owner of the old Virtual Node list it again. That is
-	// needed if the next owner runs a release without transfers, whose watch may not remove the object from the cache.
+	// Report a label change without its resourceVersion, to force the next owner of the old Virtual Node to list it again. That owner may
+	// run an older Drover version without transfers, whose watch may leave the object in the cache.
 	changesLabels := field == labelsField
 	return j.send(ctx, obj.kind, target, write{send: send, object: getterFor(target), noVersion: changesLabels})
 }

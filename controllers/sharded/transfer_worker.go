@@ -17,9 +17,10 @@ import (
 const transferWorkers = 4
 
 var (
-	// errBusy means that a transfer has to wait, because the object has a hold, or because a cached child of the object is in transit.
+	// errBusy means that a transfer has to wait: a reconcile or a write is using the object, or one of its cached children is in transit.
 	errBusy = errors.New("the object is busy")
-	// errWaitingForChildren means that a transfer has to wait for children of the object that were read from the API server.
+	// errWaitingForChildren means that a transfer has to wait for the object's children. The API server lists children that have not left
+	// the old Virtual Node yet, or that the new owner has not cached yet.
 	errWaitingForChildren = errors.New("its children have not left, or are not cached yet")
 )
 
@@ -29,8 +30,8 @@ type transferCandidate struct {
 	key  client.ObjectKey
 }
 
-// enqueueIfNeeded queues a served object for the transfer workers if it is in transit, or if it may have to follow its parent.
-// t may be nil. The caller holds the member's lock.
+// enqueueIfNeeded queues an object for the transfer workers if it is in transit, or if it may have to move to its parent's Virtual Node. t
+// may be nil. The caller holds the member's lock.
 func (t *transfers) enqueueIfNeeded(k *kind, obj client.Object, vn sharding.VirtualNode) {
 	if t == nil {
 		return
@@ -40,20 +41,21 @@ func (t *transfers) enqueueIfNeeded(k *kind, obj client.Object, vn sharding.Virt
 	}
 }
 
-// mayHaveToFollowParent reports whether obj, which is in vn, has a parent that is not cached in vn, and could be transferred to that parent.
+// mayHaveToFollowParent reports whether obj may have to be transferred from vn to its parent's Virtual Node. That is the case if the parent
+// is not cached in vn, and nothing is known to prevent the transfer.
 func (t *transfers) mayHaveToFollowParent(obj client.Object, vn sharding.VirtualNode) bool {
 	parentKind, parentKey := t.caches.parentOf(obj)
 	if parentKind == nil || parentKind.store.hasIn(vn, storeKey(parentKey)) {
 		return false
 	}
-	if _, refused := t.refusals.Get(obj.GetUID()); refused {
+	if _, notTransferable := t.notTransferableReasons.Get(obj.GetUID()); notTransferable {
 		return false
 	}
 	return !hasHashKey(obj) && obj.GetDeletionTimestamp() == nil
 }
 
-// enqueueChildren queues the cached children of an object that has left its Virtual Node. Children that were created during the transfer
-// have stayed behind, and have to follow. t may be nil. The caller holds the member's lock.
+// enqueueChildren queues the cached children of an object that has moved to another Virtual Node. Children that were created during the
+// move are still in the old Virtual Node, and have to be transferred too. t may be nil. The caller holds the member's lock.
 func (t *transfers) enqueueChildren(k *kind, key string) {
 	if t == nil {
 		return
@@ -93,7 +95,7 @@ func (t *transfers) processNext(ctx context.Context) bool {
 		t.queue.AddAfter(candidate, pollPeriod)
 	case errors.Is(err, errNotTransferable):
 		t.caches.Log.Info("object not transferred", "resource", candidate.kind.resource, "object", candidate.key, "reason", err.Error())
-		t.queue.AddAfter(candidate, refusalTTL)
+		t.queue.AddAfter(candidate, notTransferableTTL)
 	default:
 		t.caches.LogRetry(err, "object not transferred", "resource", candidate.kind.resource, "object", candidate.key)
 		t.queue.AddRateLimited(candidate)
@@ -113,7 +115,7 @@ func (t *transfers) process(ctx context.Context, candidate transferCandidate) er
 		return err
 	}
 	if obj.ResourceVersion != cached.GetResourceVersion() {
-		// The checks of beginJob were made on another version. The watch event for the new version queues the object again.
+		// beginJob checked a different version of the object. The watch event for the new version will queue the object again.
 		return nil
 	}
 	if !obj.inTransit() {
@@ -138,7 +140,8 @@ func (t *transfers) continueTransfer(ctx context.Context, j *job, obj *liveObjec
 	return err
 }
 
-// cancelTransfer removes the transfer request from an object that cannot be transferred. It returns reason, unless the write fails.
+// cancelTransfer removes the transfer request from an object that cannot be transferred. It returns the write's error if the write fails,
+// and otherwise the given reason.
 func (t *transfers) cancelTransfer(ctx context.Context, j *job, obj *liveObject, reason error) error {
 	if err := t.removeRequest(ctx, j, obj); err != nil {
 		return err
@@ -168,7 +171,7 @@ func (t *transfers) beginJob(candidate transferCandidate) (j *job, cached client
 	return j, cached, err
 }
 
-// isBusy reports whether an object has a hold, or has a cached child that is in transit.
+// isBusy reports whether a reconcile or a write is using an object, or whether one of its cached children is in transit.
 func (k *kind) isBusy(key string, vn sharding.VirtualNode) bool {
 	for childKind, child := range k.cachedChildren(key) {
 		if childKind.store.inTransit(storeKeyOf(child)) {
@@ -203,7 +206,7 @@ func (t *transfers) followParent(ctx context.Context, j *job, obj *liveObject) e
 	if parent.inTransit() {
 		return fmt.Errorf("its parent: %w", errInTransit)
 	}
-	return t.rememberRefusal(obj, t.requestIfTransferable(ctx, j, obj, parent.vn))
+	return t.rememberIfNotTransferable(obj, t.requestIfTransferable(ctx, j, obj, parent.vn))
 }
 
 // requestIfTransferable checks that obj may be transferred, and then requests its transfer to destination.
@@ -214,7 +217,8 @@ func (t *transfers) requestIfTransferable(ctx context.Context, j *job, obj *live
 	return t.requestTransfer(ctx, j, obj, destination)
 }
 
-// moveToDestination changes the labels of an object that is in transit and has no hold. The object's children have to leave first.
+// moveToDestination moves an object in transit to a new Virtual Node by changing its labels. The object's children have to move first. No
+// reconcile or write may be using the object.
 func (t *transfers) moveToDestination(ctx context.Context, j *job, obj *liveObject, destination sharding.VirtualNode) error {
 	parent, err := t.readParent(ctx, obj)
 	if err != nil {
@@ -234,7 +238,7 @@ func (t *transfers) moveToDestination(ctx context.Context, j *job, obj *liveObje
 	if err == nil {
 		err = t.relabel(ctx, j, obj, destination)
 	}
-	return t.rememberRefusal(obj, err)
+	return t.rememberIfNotTransferable(obj, err)
 }
 
 // requestTransferOfChildren requests the transfer of the children that are still in the Virtual Node of obj. It returns
@@ -272,8 +276,8 @@ func (t *transfers) completeTransfer(ctx context.Context, j *job, obj *liveObjec
 	return t.removeRequest(ctx, j, obj)
 }
 
-// readChildren reads the children of obj that are in the same Virtual Node as obj from the API server. It leaves out children with a
-// hash key, because they are not transferred with their parent.
+// readChildren asks the API server for the children of obj in the same Virtual Node. It skips children with a hash key annotation, because
+// they are not transferred with their parent.
 func (t *transfers) readChildren(ctx context.Context, obj *liveObject) ([]*liveObject, error) {
 	inSameVN := client.MatchingLabels{sharding.LabelVirtualNode: obj.vn.LabelValue()}
 	var children []*liveObject

@@ -10,10 +10,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// With shardKey UID, an object that is deleted and created again with the same name is in another Virtual Node. The owner of the first
-// object may still have a request for that name, and must not write to the second object. So patches and deletions carry the UID.
+// With spec.shardKey UID, an object that is deleted and recreated under the same name can end up in a different Virtual Node. The owner of
+// the old object may still have a request for that name, and must not write to the new object. So patches and deletions carry the UID.
 
-// needsUIDCheck reports whether a write of obj must fail if the name belongs to an object with another UID by then.
+// needsUIDCheck reports whether a write must carry the UID of obj, so that it cannot change a recreated object with the same name.
 func (g *guard) needsUIDCheck(ctx context.Context, obj client.Object) bool {
 	if !g.caches.mapping.usesUID() || obj.GetUID() == "" {
 		return false
@@ -21,7 +21,8 @@ func (g *guard) needsUIDCheck(ctx context.Context, obj client.Object) bool {
 	return !isUnguarded(ctx) && g.kindOf(obj) != nil
 }
 
-// withUIDCheck returns a patch that fails if the stored object has another UID than obj. If no check is needed, it returns patch unchanged.
+// withUIDCheck wraps a patch so that it fails if the stored object has a different UID from obj. If no check is needed, it returns the
+// patch unchanged.
 func (g *guard) withUIDCheck(ctx context.Context, obj client.Object, patch client.Patch) client.Patch {
 	if !g.needsUIDCheck(ctx, obj) {
 		return patch
@@ -46,8 +47,8 @@ func (g *guard) withUIDPrecondition(ctx context.Context, obj client.Object, opts
 	return append(slices.Clip(opts), preconditions)
 }
 
-// A uidPatch adds the object's UID to a patch, so that the patch fails for an object with another UID. It leaves an apply patch
-// unchanged, because an apply patch contains the UID already.
+// A uidPatch adds the object's UID to a patch, so that the patch fails for an object with a different UID. It leaves a server-side apply
+// patch unchanged, because that already contains the UID.
 type uidPatch struct {
 	client.Patch
 }
@@ -68,7 +69,7 @@ func (p uidPatch) Data(obj client.Object) ([]byte, error) {
 	}
 }
 
-// addUIDToJSONPatch puts a test of the UID of obj before the operations of a JSON patch.
+// addUIDToJSONPatch prepends a "test" operation for the object's UID to a JSON patch.
 func addUIDToJSONPatch(data []byte, obj client.Object) ([]byte, error) {
 	var operations []any
 	if err := json.Unmarshal(data, &operations); err != nil {

@@ -36,8 +36,8 @@ type listWatch struct {
 	listDelay time.Duration
 }
 
-// listIntoCache lists the objects of the Virtual Nodes in l, and replaces the cached objects of these Virtual Nodes with the result.
-// It drops the result if the session has ended.
+// listIntoCache lists the objects of the Virtual Nodes in l.VNs, and replaces their cached objects with the result. It discards the result
+// if the member's session has ended in the meantime.
 func (lw *listWatch) listIntoCache(session context.Context, l sharding.List) {
 	k := lw.kind
 	c := lw.kind.caches
@@ -52,20 +52,21 @@ func (lw *listWatch) listIntoCache(session context.Context, l sharding.List) {
 			c.Record(history.Record{Kind: history.Listed, Resource: k.resource, VNs: l.VNs})
 		}
 	})
-	handled, err := c.HandledByAll(session, k.resource)
+	handledVersion, err := c.HandledByAll(session, k.resource)
 	if err != nil {
 		c.LogRetry(err, "pending objects are not known, so all are queued at normal priority", "resource", k.resource)
 	}
-	groupIsNew := err == nil && handled == ""
+	// If no Lease reports a handled version, the group is new. Treat all listed objects as handled, which gives them low priority.
+	groupIsNew := err == nil && handledVersion == ""
 	objs, version, listErr := lw.list(session, l.VNs)
 	if groupIsNew {
-		handled = version
+		handledVersion = version
 	}
 	c.Do(func(m *sharding.Member) {
 		if session.Err() != nil {
 			return
 		}
-		k.handledByAll = handled
+		k.handledByAll = handledVersion
 		if listErr != nil {
 			m.ListFailed(l)
 			lw.backOffAfterFailedList(l, listErr)
@@ -142,7 +143,7 @@ func itemsOf(list client.ObjectList) ([]client.Object, error) {
 	return objs, nil
 }
 
-// restartWatch stops the running watch, and starts w unless w has no Virtual Nodes. The caller holds the member's lock.
+// restartWatch stops the running watch, and starts a new one unless w.VNs is empty. The caller holds the member's lock.
 func (lw *listWatch) restartWatch(w sharding.Watch) {
 	c := lw.kind.caches
 	lw.stopWatch()
@@ -163,14 +164,14 @@ func (lw *listWatch) runWatch(ctx context.Context, w sharding.Watch) {
 		k.caches.Log.Error(err, "cannot watch", "resource", k.resource)
 		return
 	}
-	from := w.From
+	startVersion := w.From
 	var delay time.Duration
 	for membership.Sleep(ctx, delay) {
 		probeCtx, stopProbing := context.WithCancel(ctx)
 		if !lw.probeShardSelector(probeCtx) {
 			go lw.retryProbe(probeCtx)
 		}
-		last, err := lw.watchOnce(ctx, w, q, from)
+		lastVersion, err := lw.watchOnce(ctx, w, q, startVersion)
 		stopProbing()
 		switch {
 		case ctx.Err() != nil:
@@ -182,10 +183,10 @@ func (lw *listWatch) runWatch(ctx context.Context, w sharding.Watch) {
 			k.caches.LogRetry(err, "watch failed", "resource", k.resource)
 		}
 		delay = membership.Longer(delay)
-		if last != from {
+		if lastVersion != startVersion {
 			delay = 0 // the watch has made progress, so reconnect at once
 		}
-		from = last
+		startVersion = lastVersion
 	}
 }
 
@@ -200,24 +201,25 @@ func (lw *listWatch) reportWatchLost(ctx context.Context, w sharding.Watch) {
 	})
 }
 
-// watchOnce opens one watch that starts after the version from, and handles its events until the watch ends. It returns the version of
-// the last event that it has handled, or from if there was no event.
-func (lw *listWatch) watchOnce(ctx context.Context, w sharding.Watch, q query, from sharding.Version) (last sharding.Version, err error) {
+// watchOnce opens one watch that starts after startVersion, and handles its events until the watch ends. It returns the resourceVersion of
+// the last handled event, or startVersion if there was none.
+func (lw *listWatch) watchOnce(ctx context.Context, w sharding.Watch, q query, startVersion sharding.Version) (
+	lastVersion sharding.Version, err error) {
 	k := lw.kind
-	last = from
-	options := q.listOptions(metav1.ListOptions{ResourceVersion: string(from), AllowWatchBookmarks: true})
+	lastVersion = startVersion
+	options := q.listOptions(metav1.ListOptions{ResourceVersion: string(startVersion), AllowWatchBookmarks: true})
 	stream, err := lw.client.Watch(ctx, k.newList(), options)
 	if err != nil {
-		return last, err
+		return lastVersion, err
 	}
 	defer stream.Stop()
 	for event := range stream.ResultChan() {
 		if event.Type == watch.Error {
-			return last, apierrors.FromObject(event.Object)
+			return lastVersion, apierrors.FromObject(event.Object)
 		}
 		obj, ok := event.Object.(client.Object)
 		if !ok {
-			return last, fmt.Errorf("watch of %s has a %T", k.resource, event.Object)
+			return lastVersion, fmt.Errorf("watch of %s has a %T", k.resource, event.Object)
 		}
 		k.caches.DoWork(func(m *sharding.Member) {
 			if ctx.Err() == nil {
@@ -225,13 +227,14 @@ func (lw *listWatch) watchOnce(ctx context.Context, w sharding.Watch, q query, f
 			}
 		})
 		if err != nil {
-			// The version of the event cannot be compared. Report the watch as expired, so that the member lists again.
+			// The event's resourceVersion cannot be compared with other versions. Report the watch as expired, so that the member lists
+			// again.
 			k.caches.Log.Error(err, "event refused, listing again", "resource", k.resource)
-			return last, apierrors.NewResourceExpired(err.Error())
+			return lastVersion, apierrors.NewResourceExpired(err.Error())
 		}
-		last = versionOf(obj)
+		lastVersion = versionOf(obj)
 	}
-	return last, nil
+	return lastVersion, nil
 }
 
 // handleEvent reports a watch event to the member, and applies the event to the cache. The caller holds the member's lock.
