@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// maxDomains is the largest number of topology domains that a node requirement may list. With more domains, the requirement is left out.
+// maxDomains is the maximum number of topology domains in the node requirement for a pod affinity. If there are more, the requirement is omitted.
 const maxDomains = 100
 
 // describeAffinity returns one entry for each term of the pod's required pod affinity. The entry describes the pods that the affinity
@@ -33,20 +33,21 @@ func (j *Judge) describeAffinity(pod *corev1.Pod) []capacity.Affinity {
 		return nil
 	}
 	selectsItself := selector.namespaces.Has(pod.Namespace) && selector.matchesLabels(pod.Labels)
-	expected := j.expectsSelectedPodOnNewNode(selector, selected, selectsItself)
+	expectedOnNewNode := j.expectsSelectedPodOnNewNode(selector, selected, selectsItself)
 	boundPods := slices.DeleteFunc(selected, func(other *corev1.Pod) bool { return other.Spec.NodeName == "" })
 
-	// Domains are needed only if the pod selects itself, and a selected pod runs on a node that the autoscaler does not manage. The autoscaler
-	// knows the domains of its own nodes. If the pod selects only other pods, each roll-up reports their domains, because those pods may move.
+	// List the topology domains only if the affinity selects the pod itself, and a selected pod runs on a node that Drover does not manage.
+	// The autoscaler already knows the domains of its own nodes. If the affinity selects only other pods, those pods may move, so each
+	// roll-up reports their current domains instead.
 	var nodes []*corev1.Node
 	if selectsItself {
 		nodes = j.nodesOf(boundPods)
 	}
-	needsDomains := !expected && slices.ContainsFunc(nodes, isUnmanagedNode)
+	needsDomains := !expectedOnNewNode && slices.ContainsFunc(nodes, isUnmanagedNode)
 
 	affinities := make([]capacity.Affinity, len(terms))
 	for i := range terms {
-		affinities[i] = capacity.Affinity{Matched: len(boundPods) > 0, Expected: expected}
+		affinities[i] = capacity.Affinity{Matched: len(boundPods) > 0, Expected: expectedOnNewNode}
 		if needsDomains {
 			affinities[i].Domains = topologyDomains(nodes, terms[i].TopologyKey)
 		}
@@ -56,7 +57,7 @@ func (j *Judge) describeAffinity(pod *corev1.Pod) []capacity.Affinity {
 
 // affinitySelector selects the pods that match all terms of a required pod affinity.
 type affinitySelector struct {
-	// namespaces are the namespaces that all terms have in common.
+	// namespaces is the intersection of the namespaces of all terms.
 	namespaces sets.Set[string]
 	// labelSelectors has the label selector of each term.
 	labelSelectors []labels.Selector
@@ -92,7 +93,7 @@ func (s affinitySelector) matchesLabels(podLabels map[string]string) bool {
 	return true
 }
 
-// listSelectedPods returns the pods that the selector matches. It leaves out the given pod, and pods that have succeeded or failed.
+// listSelectedPods returns the pods that the selector matches, except for the given pod itself and pods that have succeeded or failed.
 func (j *Judge) listSelectedPods(pod *corev1.Pod, selector affinitySelector) ([]*corev1.Pod, error) {
 	var selected []*corev1.Pod
 	for namespace := range selector.namespaces {
@@ -112,8 +113,8 @@ func (j *Judge) listSelectedPods(pod *corev1.Pod, selector affinitySelector) ([]
 	return selected, nil
 }
 
-// expectsSelectedPodOnNewNode reports whether a new node may get a pod that satisfies the affinity. That is the case if a selected pod
-// belongs to a DaemonSet. If the pod with the affinity does not select itself, a pending pod or a matching DaemonSet is enough, too.
+// expectsSelectedPodOnNewNode reports whether a pod that satisfies the affinity may start on a new node. That is the case if a selected pod
+// belongs to a DaemonSet. If the affinity selects only other pods, it is also the case if a selected pod is pending, or a DaemonSet matches.
 func (j *Judge) expectsSelectedPodOnNewNode(selector affinitySelector, selected []*corev1.Pod, selectsItself bool) bool {
 	if slices.ContainsFunc(selected, capacity.IsDaemonPod) {
 		return true
@@ -128,8 +129,8 @@ func isWaitingForNode(pod *corev1.Pod) bool {
 	return pod.Spec.NodeName == "" && pod.DeletionTimestamp == nil
 }
 
-// mayHaveMatchingDaemonSet reports whether a DaemonSet may create pods that the selector matches. Looking at pods is not enough, because a
-// DaemonSet has no pods until a node matches it. It returns true if listing the DaemonSets fails.
+// mayHaveMatchingDaemonSet reports whether a DaemonSet may create pods that the selector matches. Checking existing pods is not enough,
+// because a DaemonSet has no pods until a suitable node exists. If listing the DaemonSets fails, the result is true.
 func (j *Judge) mayHaveMatchingDaemonSet(selector affinitySelector) bool {
 	if j.DaemonSets == nil {
 		return false
@@ -169,7 +170,7 @@ func (j *Judge) nodesOf(pods []*corev1.Pod) []*corev1.Node {
 // isUnmanagedNode reports whether the node does not belong to Drover's autoscaler.
 func isUnmanagedNode(node *corev1.Node) bool { return !capacity.IsManaged(node.Labels) }
 
-// topologyDomains returns the values that the nodes have for a label, sorted. It returns nil if there are more than maxDomains values.
+// topologyDomains returns the distinct values of the topologyKey label on the nodes, sorted. It returns nil if there are more than maxDomains.
 func topologyDomains(nodes []*corev1.Node, topologyKey string) []string {
 	values := sets.New[string]()
 	for _, node := range nodes {

@@ -7,8 +7,8 @@ const ReasonNewNodesRejected = "NewNodesRejected"
 
 // Answer is the result of running the scheduler's filters for a pod against nodes that could be launched.
 type Answer struct {
-	// Exclusions describe the new nodes that the filters reject. They replace the exclusions in the pod's request.
+	// Exclusions describe the new nodes that the filters reject. The Writer stores them in the pod's request, replacing any earlier ones.
 	Exclusions []capacity.Exclusion
-	// Warning is set if a filter rejects all new nodes. The pod then gets an event with this text. Its request is still written.
+	// Warning is set if a filter rejects all new nodes. The pod then gets an event with this text, but the Writer still writes the request.
 	Warning string
 }

@@ -53,7 +53,7 @@ func RESTClientOf(
 	return client, nil
 }
 
-// withOwnRateLimit returns a copy of cfg with the given rate limit. Its clients do not share a rate limiter with the clients of cfg.
+// withOwnRateLimit returns a copy of cfg with the given rate limit. Clients built from the copy do not share the rate limiter of cfg.
 func withOwnRateLimit(cfg *rest.Config, qps float64, burst int) *rest.Config {
 	config := rest.CopyConfig(cfg)
 	config.QPS = float32(qps)
@@ -89,28 +89,28 @@ func (r *restRequests) Update(ctx context.Context, request *fleetv1alpha1.Capaci
 		Body(request).Do(ctx).Error()
 }
 
-// WatchUpcomingNodes watches the UpcomingNodes of a namespace until ctx ends. It calls set when a node is added or updated, and deleted when
-// a node is deleted. The calls are never concurrent. Nothing is called while the CRD is not installed, or while the client may not read it.
+// WatchUpcomingNodes watches the UpcomingNodes of a namespace until ctx ends. It calls onSet when a node is added or updated, and onDelete when
+// a node is deleted. The callbacks never run concurrently. They are not called while the CRD is missing, or the client lacks permission to read it.
 func WatchUpcomingNodes(
-	ctx context.Context, client rest.Interface, namespace string, set func(*fleetv1alpha1.UpcomingNode), deleted func(name string),
+	ctx context.Context, client rest.Interface, namespace string, onSet func(*fleetv1alpha1.UpcomingNode), onDelete func(name string),
 ) {
-	onSet := func(obj any) {
+	handleSet := func(obj any) {
 		if node, ok := obj.(*fleetv1alpha1.UpcomingNode); ok {
-			set(node)
+			onSet(node)
 		}
 	}
-	onDelete := func(obj any) {
+	handleDelete := func(obj any) {
 		if node, err := cache.DeletionHandlingObjectToName(obj); err == nil {
-			deleted(node.Name)
+			onDelete(node.Name)
 		}
 	}
 	_, controller := cache.NewInformerWithOptions(cache.InformerOptions{
 		ListerWatcher: cache.NewListWatchFromClient(client, "upcomingnodes", namespace, fields.Everything()),
 		ObjectType:    &fleetv1alpha1.UpcomingNode{},
 		Handler: cache.ResourceEventHandlerFuncs{
-			AddFunc:    onSet,
-			UpdateFunc: func(_, obj any) { onSet(obj) },
-			DeleteFunc: onDelete,
+			AddFunc:    handleSet,
+			UpdateFunc: func(_, obj any) { handleSet(obj) },
+			DeleteFunc: handleDelete,
 		},
 	})
 	controller.RunWithContext(ctx)

@@ -23,18 +23,18 @@ import (
 // The function fields must only read caches. For an object that does not exist, they must return a NotFound error, as the API server does.
 // Each function may be nil.
 type Devices struct {
-	// Claim returns a ResourceClaim. If it is nil, the ResourceClaims of pods are ignored.
+	// Claim returns a ResourceClaim. If this field is nil, the ResourceClaims of pods are ignored.
 	Claim func(namespace, name string) (*resourcev1.ResourceClaim, error)
 	// Template returns a ResourceClaimTemplate. Set it only to describe pods that do not exist yet. For an existing pod, the scheduler
 	// waits until the ResourceClaims have been created from their templates.
 	Template func(namespace, name string) (*resourcev1.ResourceClaimTemplate, error)
 	// Class returns a DeviceClass.
 	Class func(name string) (*resourcev1.DeviceClass, error)
-	// Classes returns all DeviceClasses. If it is nil, devices are only counted by class, and the selectors in claims are not evaluated.
+	// Classes returns all DeviceClasses. If this field is nil, devices are only counted by class, and the selectors in claims are not evaluated.
 	Classes func() ([]*resourcev1.DeviceClass, error)
 	// Pods lists the pods of a namespace. It is used to find pods that share a ResourceClaim.
 	Pods func(namespace string) ([]*corev1.Pod, error)
-	// Offerings returns templates of the nodes that can be launched. An empty result means that they are unknown.
+	// Offerings returns templates of the nodes that can be launched. An empty result means that the offerings are unknown.
 	Offerings func() []capacity.Template
 	// Slices returns the ResourceSlices, which list the devices of the existing nodes.
 	Slices func() ([]*resourcev1.ResourceSlice, error)
@@ -43,8 +43,8 @@ type Devices struct {
 // ResourceOf returns the resource name under which the devices of a class are counted. Containers can request the devices by the same name.
 func ResourceOf(class *resourcev1.DeviceClass) corev1.ResourceName { return devices.ResourceOf(class) }
 
-// WithDevices returns a copy of the pod that has the devices of its ResourceClaims in spec.overhead, so that they count as resource
-// requests. The copy also has an annotation with the claims, for the pod's profile. Do not write the copy to the API server.
+// WithDevices returns a copy of the pod with the devices of its ResourceClaims added to spec.overhead, so that they count as resource
+// requests. The copy also carries the claims in an annotation, from which the pod's profile reads them. Do not write the copy to the API server.
 //
 // A pod without claims is returned unchanged.
 func (d Devices) WithDevices(pod *corev1.Pod) *corev1.Pod { return d.resolveClaims(pod).addTo(pod) }
@@ -76,36 +76,37 @@ func defaultRequestsToLimits(containers []corev1.Container) {
 type podClaims struct {
 	// deviceCounts maps the resource name of a DeviceClass to the number of devices that the pod needs.
 	deviceCounts capacity.Resources
-	// counted are the claims whose devices are included in deviceCounts.
-	counted []*resourcev1.ResourceClaim
-	// selective is true if a counted claim accepts only some devices of a class. Then deviceCounts is not enough to tell whether a node fits.
-	selective bool
-	// locations has an entry for each claim that is already reserved for another pod. Such a claim limits the pod to certain nodes, as a
-	// bound volume does, so it is described as a volume.
-	locations []capacity.Volume
-	// shared is an unallocated claim that other pods use, too. All these pods have to run on one node. It is nil if there is no such claim.
-	shared *resourcev1.ResourceClaim
-	// missing lists the ResourceClaims and DeviceClasses that the pod needs, but that do not exist.
-	missing []string
-	// pending is the name of an entry in spec.resourceClaims whose ResourceClaim has not been created from its template yet.
-	pending string
+	// countedClaims are the claims whose devices are included in deviceCounts.
+	countedClaims []*resourcev1.ResourceClaim
+	// hasSelectiveClaim is true if one of countedClaims accepts only some devices of a class. In that case, deviceCounts alone cannot tell
+	// whether the pod fits on a node.
+	hasSelectiveClaim bool
+	// claimsAsVolumes describes each claim that is already reserved for another pod. Like a bound volume, such a claim restricts the pod to
+	// certain nodes.
+	claimsAsVolumes []capacity.Volume
+	// sharedClaim is an unallocated claim that other pods also use, or nil. All pods that use the claim have to run on the same node.
+	sharedClaim *resourcev1.ResourceClaim
+	// missingObjects lists the ResourceClaims and DeviceClasses that the pod needs, but that do not exist.
+	missingObjects []string
+	// pendingClaimName names an entry in spec.resourceClaims whose ResourceClaim has not been created from its template yet.
+	pendingClaimName string
 }
 
-// addTo returns a shallow copy of the pod with the devices in spec.overhead, and the counted claims in an annotation. It returns the pod
-// itself if there is nothing to change.
+// addTo returns a shallow copy of the pod, with c.deviceCounts added to spec.overhead and c.countedClaims stored in an annotation.
+// If there is nothing to change, it returns the pod itself.
 func (c podClaims) addTo(pod *corev1.Pod) *corev1.Pod {
-	if len(c.counted) == 0 && devices.ClaimsOf(pod) == nil {
+	if len(c.countedClaims) == 0 && devices.ClaimsOf(pod) == nil {
 		return pod
 	}
 	podCopy := *pod
-	if len(c.counted) == 0 {
-		// The pod has the annotation although it has no claims, so its author has set the annotation. Remove it.
+	if len(c.countedClaims) == 0 {
+		// No claim was counted, so the device-claims annotation must have been set by the pod's author. Remove the annotation.
 		devices.SetClaims(&podCopy, nil)
 		return &podCopy
 	}
 	podCopy.Spec.Overhead = c.deviceCounts.List()
 	maps.Copy(podCopy.Spec.Overhead, pod.Spec.Overhead)
-	claims := &fleetv1alpha1.DeviceClaims{Claims: devices.EncodeClaims(c.counted), Counts: c.deviceCounts, Selective: c.selective}
+	claims := &fleetv1alpha1.DeviceClaims{Claims: devices.EncodeClaims(c.countedClaims), Counts: c.deviceCounts, Selective: c.hasSelectiveClaim}
 	devices.SetClaims(&podCopy, claims)
 	return &podCopy
 }
@@ -122,11 +123,12 @@ func (d Devices) resolveClaims(pod *corev1.Pod) podClaims {
 	return claims
 }
 
-// addClaimReference adds one entry of the pod's spec.resourceClaims to claims. It skips a ResourceClaim that cannot be read.
+// addClaimReference resolves one entry of the pod's spec.resourceClaims, and records the result in the claims argument. It skips a
+// ResourceClaim that cannot be read.
 func (d Devices) addClaimReference(claims *podClaims, pod *corev1.Pod, ref *corev1.PodResourceClaim) {
 	name, isFromTemplate, err := resourceclaim.Name(pod, ref)
 	if errors.Is(err, resourceclaim.ErrClaimNotFound) {
-		claims.pending = ref.Name
+		claims.pendingClaimName = ref.Name
 		if d.Template != nil {
 			d.addClaimTemplate(claims, pod, *ref.ResourceClaimTemplateName)
 		}
@@ -140,26 +142,26 @@ func (d Devices) addClaimReference(claims *podClaims, pod *corev1.Pod, ref *core
 	case err == nil:
 		d.addClaim(claims, pod, claim)
 	case apierrors.IsNotFound(err) && isFromTemplate:
-		claims.pending = ref.Name
+		claims.pendingClaimName = ref.Name
 	case apierrors.IsNotFound(err):
-		claims.missing = append(claims.missing, "ResourceClaim "+*name)
+		claims.missingObjects = append(claims.missingObjects, "ResourceClaim "+*name)
 	}
 }
 
-// addClaimTemplate adds the ResourceClaim that will be created from the named template.
+// addClaimTemplate records the needs of a ResourceClaim that does not exist yet, based on the named ResourceClaimTemplate.
 func (d Devices) addClaimTemplate(claims *podClaims, pod *corev1.Pod, name string) {
 	if template, err := d.Template(pod.Namespace, name); err == nil {
 		d.addClaim(claims, pod, &resourcev1.ResourceClaim{Spec: template.Spec.Spec})
 	}
 }
 
-// addClaim adds a ResourceClaim of the pod to claims. If several pods share the claim, its devices count for only one pod: the first pod in
-// status.reservedFor, or the oldest pod if the claim is not allocated yet.
+// addClaim records what one ResourceClaim of the pod needs from a node. If several pods share the claim, its devices count for only one pod:
+// the first pod in status.reservedFor, or the oldest pod if the claim is not allocated yet.
 func (d Devices) addClaim(claims *podClaims, pod *corev1.Pod, claim *resourcev1.ResourceClaim) {
 	consumers := claim.Status.ReservedFor
 	switch {
 	case len(consumers) > 0 && consumers[0].UID != pod.UID:
-		claims.locations = append(claims.locations, claimLocation(claim))
+		claims.claimsAsVolumes = append(claims.claimsAsVolumes, claimAsVolume(claim))
 	case claim.Status.Allocation != nil:
 		d.addAllocatedClaim(claims, claim)
 	default:
@@ -167,14 +169,14 @@ func (d Devices) addClaim(claims *podClaims, pod *corev1.Pod, claim *resourcev1.
 	}
 }
 
-// claimLocation describes the nodes that can reach the devices of a claim, in the form of a bound volume.
-func claimLocation(claim *resourcev1.ResourceClaim) capacity.Volume {
-	location := capacity.Volume{Claim: claim.Name, State: capacity.VolumeBound}
+// claimAsVolume describes a ResourceClaim as a bound volume. The volume restricts the pod to the nodes that can reach the claim's devices.
+func claimAsVolume(claim *resourcev1.ResourceClaim) capacity.Volume {
+	claimVolume := capacity.Volume{Claim: claim.Name, State: capacity.VolumeBound}
 	allocation := claim.Status.Allocation
 	if allocation != nil && allocation.NodeSelector != nil {
-		location.Requirements, location.AnyOf = volumes.Choice(capacity.TermsOf(allocation.NodeSelector))
+		claimVolume.Requirements, claimVolume.AnyOf = volumes.Choice(capacity.TermsOf(allocation.NodeSelector))
 	}
-	return location
+	return claimVolume
 }
 
 // addAllocatedClaim counts the devices that were allocated for the claim. Devices with admin access do not count.
@@ -191,7 +193,7 @@ func (d Devices) addAllocatedClaim(claims *podClaims, claim *resourcev1.Resource
 // addUnallocatedClaim counts the devices that the claim requests, unless an older pod shares the claim.
 func (d Devices) addUnallocatedClaim(claims *podClaims, pod *corev1.Pod, claim *resourcev1.ResourceClaim) {
 	for _, other := range d.otherPodsWithClaim(pod, claim) {
-		claims.shared = claim
+		claims.sharedClaim = claim
 		if !isOlder(pod, other) {
 			return
 		}
@@ -202,26 +204,26 @@ func (d Devices) addUnallocatedClaim(claims *podClaims, pod *corev1.Pod, claim *
 	}
 }
 
-// isOlder reports whether pod a was created before pod b. If both have the same creation time, their names decide.
+// isOlder reports whether the first pod was created before the second. Ties are broken by name.
 func isOlder(a, b *corev1.Pod) bool {
 	byTime := a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
 	byName := cmp.Compare(a.Name, b.Name)
 	return cmp.Or(byTime, byName) < 0
 }
 
-// markCounted adds the claim to claims.counted, and updates claims.selective. It skips a claim without requests, because such a claim only
-// carries a configuration and fits on every node.
+// markCounted adds the claim to claims.countedClaims, and updates claims.hasSelectiveClaim. It skips a claim without device requests,
+// because such a claim only carries configuration and fits on every node.
 func (d Devices) markCounted(claims *podClaims, claim *resourcev1.ResourceClaim) {
 	requests := claim.Spec.Devices.Requests
 	if len(requests) > 0 {
-		claims.counted = append(claims.counted, claim)
+		claims.countedClaims = append(claims.countedClaims, claim)
 	}
 	for i := range requests {
-		claims.selective = claims.selective || d.hasOnlySelectiveAlternatives(&requests[i])
+		claims.hasSelectiveClaim = claims.hasSelectiveClaim || d.hasOnlySelectiveAlternatives(&requests[i])
 	}
 }
 
-// otherPodsWithClaim returns the other pods that refer to the claim by its name. It leaves out pods that are terminating or have ended.
+// otherPodsWithClaim returns the other pods that refer to the claim by name. It skips pods that are terminating, or have succeeded or failed.
 func (d Devices) otherPodsWithClaim(pod *corev1.Pod, claim *resourcev1.ResourceClaim) []*corev1.Pod {
 	if d.Pods == nil || !refersToClaim(pod, claim.Name) {
 		return nil

@@ -8,11 +8,11 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
-// NodeWithDevices returns a copy of the node whose allocatable resources include the devices in its ResourceSlices. ResourceOf gives the
-// resource names. Resources that the node reports itself are kept as they are. A node without devices is returned unchanged.
+// NodeWithDevices returns a copy of the node, with the devices from its ResourceSlices added to the allocatable resources. The resource names
+// come from ResourceOf. Resources that the node itself reports are not changed. A node without devices is returned unchanged.
 //
-// A device counts once for each class that selects it, so these amounts do not tell which pods fit on the node together. Use
-// fit.Cluster.Devices for that.
+// A device is counted once for each class that selects it, so the counts do not show which pods fit on the node together. Use
+// fit.Cluster.Devices to check that.
 func NodeWithDevices(node *corev1.Node, slices []*resourcev1.ResourceSlice, classes []*resourcev1.DeviceClass) *corev1.Node {
 	if len(slices) == 0 {
 		return node

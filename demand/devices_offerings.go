@@ -13,8 +13,8 @@ import (
 	"github.com/drover-sh/drover/internal/model/devices/allocation"
 )
 
-// classify decides whether a new node could help the pod. It calls capacity.Classify, which compares only the numbers of devices. If the pod
-// needs devices, it also checks that the allocator of dynamic resource allocation (DRA) finds them in one of the offerings.
+// classify decides whether a new node could help the pod. It starts with capacity.Classify, which only compares device counts. If the pod
+// needs devices, classify also checks that the dynamic resource allocation (DRA) allocator can allocate them in at least one offering.
 func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decision {
 	profile := capacity.ProfileOfPod(pod)
 	classes := d.classesFor(&profile)
@@ -24,7 +24,7 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 	offerings := facts.Templates
 	allocated, allocatorErr := allocateInOfferings(classes, offerings, profile)
 
-	// First look for reasons that are not about the allocation, because they have more specific messages.
+	// First check for problems other than device allocation, because those have more specific messages.
 	facts.Templates = allocated.all
 	decision := capacity.Classify(pod, facts)
 	if !decision.Request {
@@ -41,16 +41,17 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 	return capacity.Decision{Reason: capacity.ReasonNoOfferingHasDevices, Message: noDevicesMessage(classes, offerings, profile)}
 }
 
-// allocatedOfferings is the result of allocateInOfferings.
+// allocatedOfferings is the result of trying to allocate a pod's devices in each offering.
 type allocatedOfferings struct {
-	// all has a copy of each offering. The pod's device requests that the offering's devices cover are added to Allocatable.
+	// all holds a copy of each offering. Device requests that are left to the allocator are added to each copy's Allocatable, so that
+	// capacity.Classify does not reject the offering because of them.
 	all []capacity.Template
-	// matching has the elements of all in which the allocator found devices for the pod.
+	// matching holds only those copies in which the allocator found devices for the pod.
 	matching []capacity.Template
 }
 
-// allocateInOfferings tries to allocate the devices for one pod in each offering whose labels and taints allow the pod. It also returns the
-// first error of the allocator. The result is complete even if there is an error.
+// allocateInOfferings tries to allocate one pod's devices in each offering. It does not try offerings whose labels or taints rule out the pod.
+// It returns the allocator's first error, if any, but the result is complete even then.
 func allocateInOfferings(classes *allocation.Classes, offerings []capacity.Template, profile capacity.Profile) (allocatedOfferings, error) {
 	result := allocatedOfferings{all: slices.Clone(offerings)}
 	var firstErr error
@@ -62,7 +63,7 @@ func allocateInOfferings(classes *allocation.Classes, offerings []capacity.Templ
 		node := allocation.OfOffering(classes, offering.Devices, offering.Allocatable)
 		fittingPods, err := node.Try(&profile, 1)
 		if fittingPods == 0 && offering.Summary {
-			// A summary stands for several offerings, which may have other devices. Try again with only the numbers of devices.
+			// This template summarizes several offerings, which may have different devices. Try again, comparing only device counts.
 			node = allocation.OfOffering(classes, nil, offering.Allocatable)
 			fittingPods, err = node.Try(&profile, 1)
 		}
@@ -75,8 +76,8 @@ func allocateInOfferings(classes *allocation.Classes, offerings []capacity.Templ
 	return result, firstErr
 }
 
-// noDevicesMessage explains that no offering has the pod's devices. If an offering has them, but the pod does not tolerate one of its
-// taints, the message says so.
+// noDevicesMessage returns a message saying that no offering has the devices that the pod needs. If an offering does have the devices,
+// but also has a taint that the pod does not tolerate, the message mentions that.
 func noDevicesMessage(classes *allocation.Classes, offerings []capacity.Template, profile capacity.Profile) string {
 	untoleratedTaint := func(offering *capacity.Template) (string, *corev1.Taint) {
 		return offering.Name, capacity.FirstUntolerated(profile.Tolerations, offering.Taints)
@@ -92,8 +93,8 @@ func noDevicesMessage(classes *allocation.Classes, offerings []capacity.Template
 	return "no offering that the pod could use has devices that match its ResourceClaims and requests: " + requests + taintHint
 }
 
-// classesFor returns the DeviceClasses for the allocator. It returns nil if the allocator is not needed, because the profile has neither
-// ResourceClaims nor extended resources. It also returns nil if d.Classes is nil.
+// classesFor returns the DeviceClasses that the allocator needs to check the profile. It returns nil if the profile has neither
+// ResourceClaims nor extended resources, or if d.Classes is nil.
 func (d Devices) classesFor(profile *capacity.Profile) *allocation.Classes {
 	if d.Classes == nil {
 		return nil
@@ -101,7 +102,7 @@ func (d Devices) classesFor(profile *capacity.Profile) *allocation.Classes {
 	if profile.Devices == nil && describeExtendedResources(profile.Resources) == "" {
 		return nil
 	}
-	classes, _ := d.Classes() // If this fails, only the numbers of devices are compared.
+	classes, _ := d.Classes() // If listing fails, only device counts are compared.
 	return allocation.NewClasses(classes)
 }
 

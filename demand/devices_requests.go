@@ -19,7 +19,7 @@ import (
 //  3. the first alternative.
 func (d Devices) countRequest(claims *podClaims, pod *corev1.Pod, request *resourcev1.DeviceRequest) {
 	offerings := d.offeringsFor(pod)
-	// These two slices describe the alternatives for which no offering has enough devices.
+	// For each alternative that no offering has enough devices for, remember its class and its device count.
 	var classes []*resourcev1.DeviceClass
 	var counts []int64
 	for _, alternative := range d.preferredAlternatives(claims, request) {
@@ -40,7 +40,7 @@ func (d Devices) countRequest(claims *podClaims, pod *corev1.Pod, request *resou
 	}
 	chosen := 0
 	if len(classes) > 1 {
-		chosen = max(0, slices.IndexFunc(classes, d.existsOnAnyNode))
+		chosen = max(0, slices.IndexFunc(classes, d.existsOnAnyNode)) // If no node has any of the classes, use the first.
 	}
 	claims.deviceCounts[ResourceOf(classes[chosen])] += counts[chosen]
 }
@@ -55,8 +55,8 @@ func (d Devices) offeringsFor(pod *corev1.Pod) []capacity.Template {
 	return slices.DeleteFunc(slices.Clone(d.Offerings()), rejectsPod)
 }
 
-// preferredAlternatives returns the alternatives of the request that accept any device of their class. If there are none, it returns all
-// alternatives. It adds the DeviceClasses that do not exist to claims.missing.
+// preferredAlternatives returns those alternatives of the request that accept every device of their class. If there are none, it returns
+// all alternatives. As a side effect, it records each DeviceClass that does not exist in claims.missingObjects.
 func (d Devices) preferredAlternatives(claims *podClaims, request *resourcev1.DeviceRequest) []resourcev1.DeviceSubRequest {
 	alternatives := devices.Alternatives(request)
 	var preferred []resourcev1.DeviceSubRequest
@@ -72,7 +72,7 @@ func (d Devices) preferredAlternatives(claims *podClaims, request *resourcev1.De
 	return preferred
 }
 
-// hasOnlySelectiveAlternatives reports whether isSelective is true for every alternative of the request.
+// hasOnlySelectiveAlternatives reports whether every alternative of the request may reject some devices of its DeviceClass.
 func (d Devices) hasOnlySelectiveAlternatives(request *resourcev1.DeviceRequest) bool {
 	for _, alternative := range devices.Alternatives(request) {
 		if !isSelective(d.findClass(alternative.DeviceClassName), &alternative) {
@@ -82,8 +82,8 @@ func (d Devices) hasOnlySelectiveAlternatives(request *resourcev1.DeviceRequest)
 	return true
 }
 
-// isSelective reports whether the alternative may accept only some devices of its class. That is the case if it requests a capacity, or has
-// a CEL selector that the class does not have. It returns true if class is nil.
+// isSelective reports whether the alternative may accept only some devices of its DeviceClass. That is the case if the alternative requests
+// device capacity, or has a CEL selector that the DeviceClass lacks. A nil DeviceClass also yields true.
 func isSelective(class *resourcev1.DeviceClass, alternative *resourcev1.DeviceSubRequest) bool {
 	requestsCapacity := alternative.Capacity != nil && len(alternative.Capacity.Requests) > 0
 	if class == nil || requestsCapacity {
@@ -116,8 +116,8 @@ func (d Devices) existsOnAnyNode(class *resourcev1.DeviceClass) bool {
 	return slices.ContainsFunc(resourceSlices, func(slice *resourcev1.ResourceSlice) bool { return allocation.Has(slice, class) })
 }
 
-// countDevices returns how many devices the alternative needs, and whether an offering has that many. An alternative with allocation mode All
-// takes all devices of its node, so it needs as many devices as the smallest suitable offering has.
+// countDevices returns how many devices the alternative needs, and whether any offering has that many. With allocation mode All, an alternative
+// takes all devices of its node. The result is then the device count of the smallest suitable offering.
 func countDevices(offerings []capacity.Template, name corev1.ResourceName, alternative *resourcev1.DeviceSubRequest) (count int64, isOffered bool) {
 	count = max(alternative.Count, 1)
 	var offeredCounts []int64
@@ -127,7 +127,7 @@ func countDevices(offerings []capacity.Template, name corev1.ResourceName, alter
 			continue
 		}
 		if offering.Summary {
-			// A summary shows only the largest of its offerings. Assume that the smallest has just enough devices.
+			// This template summarizes several offerings, and shows only the largest device count. Assume that the smallest has just enough.
 			offered = count
 		}
 		offeredCounts = append(offeredCounts, offered)
@@ -141,7 +141,8 @@ func countDevices(offerings []capacity.Template, name corev1.ResourceName, alter
 	return count, true
 }
 
-// findClass returns the named DeviceClass, or nil if it does not exist. If the class cannot be read, it returns a class that has only a name.
+// findClass returns the named DeviceClass, or nil if it does not exist. If the class cannot be read, the result is a placeholder
+// with only the name set.
 func (d Devices) findClass(name string) *resourcev1.DeviceClass {
 	placeholder := &resourcev1.DeviceClass{}
 	placeholder.Name = name
@@ -158,17 +159,17 @@ func (d Devices) findClass(name string) *resourcev1.DeviceClass {
 	return class
 }
 
-// requireClass returns the result of findClass. If the DeviceClass does not exist, it also adds the class to claims.missing.
+// requireClass looks up the named DeviceClass. If the class does not exist, it records that in claims.missingObjects and returns nil.
 func (d Devices) requireClass(claims *podClaims, name string) *resourcev1.DeviceClass {
 	class := d.findClass(name)
 	if class == nil {
-		claims.missing = append(claims.missing, "DeviceClass "+name)
+		claims.missingObjects = append(claims.missingObjects, "DeviceClass "+name)
 	}
 	return class
 }
 
-// classNameOfRequest returns the name of the DeviceClass that a request of the claim asks for, or "" if the claim has no such request.
-// requestName has the format of an allocation result: <request>, or <request>/<alternative>.
+// classNameOfRequest returns the DeviceClass name of the claim's request with the given name, or "" if the claim has no such request.
+// requestName has the same format as in an allocation result: <request>, or <request>/<alternative>.
 func classNameOfRequest(claim *resourcev1.ResourceClaim, requestName string) string {
 	for i := range claim.Spec.Devices.Requests {
 		request := &claim.Spec.Devices.Requests[i]

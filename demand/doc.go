@@ -4,10 +4,10 @@
 // The methods Enqueue, Handled and Forget of Writer never block, so a scheduling cycle can call them. The goroutines of Writer.Run write the
 // requests, at a limited rate.
 //
-// A pod never gets two requests, even from two processes, because the name of the request depends only on the pod (see Name). The pod owns
-// its request, so the garbage collector deletes the request together with the pod.
+// A pod never gets two requests, even if two processes write them, because the name of the request depends only on the pod (see Name).
+// The pod owns its request, so the garbage collector deletes the request together with the pod.
 //
-// Package capacity decides whether a new node could help a pod. Judge collects the data for that decision.
+// Package capacity decides whether a new node could help a pod. The type Judge collects the data for that decision.
 //
 // Start reading at Writer, in writer.go. The file worker.go shows what happens to a queued pod, and write.go has the calls to the API server.
 package demand

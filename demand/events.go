@@ -15,8 +15,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// ReasonRequestInvalid is the reason of the event that a pod gets if the API server rejects its CapacityRequest as invalid. Events about
-// pods that no new node can help take their reason from capacity.Decision.
+// ReasonRequestInvalid is the reason of the event that a pod gets if the API server rejects its CapacityRequest as invalid. For a pod that
+// no new node can help, the event's reason comes from capacity.Decision instead.
 const ReasonRequestInvalid = "CapacityRequestInvalid"
 
 // ReasonOverQuota is the reason of the event that a pod gets if a ResourceQuota does not allow its CapacityRequest.
@@ -34,11 +34,12 @@ type Events interface {
 	Warn(ctx context.Context, pod *corev1.Pod, reason, note string, at time.Time) error
 }
 
-// NewEvents returns an implementation of Events. source should be the same as Options.Source.
+// NewEvents returns an implementation of Events. The source argument should equal Options.Source.
 //
-// The name of an event depends only on the pod and the reason, so several processes that write the same warning create only one event.
-// The event recorder of client-go would create one event for each process. The client has its own rate limit, so that many events do not delay
-// the scheduler's other API calls.
+// The name of an event depends only on the pod and the reason. So if several processes write the same warning, only one event is created,
+// whereas client-go's event recorder would create one per process.
+//
+// The client has its own rate limit, so that a burst of events does not delay the scheduler's other API calls.
 func NewEvents(cfg *rest.Config, qps float64, burst int, source string) (Events, error) {
 	client, err := eventsclient.NewForConfig(withOwnRateLimit(cfg, qps, burst))
 	if err != nil {

@@ -35,7 +35,7 @@ type Groups interface {
 // Judge decides whether a new node could help a pod, and what the node has to provide. It reads the objects that the pod depends on, and
 // passes them to package capacity, which has the rules.
 //
-// The function fields must only read caches. If a function is nil, the Judge treats its objects as unknown.
+// The function fields must only read from caches. If a field is nil, the Judge treats that kind of object as unknown.
 type Judge struct {
 	// Groups reads the pod's PodGroup. It may be nil.
 	Groups Groups
@@ -46,21 +46,21 @@ type Judge struct {
 	// Templates lists the AvailableCapacity objects, which describe the nodes that can be launched. These objects are optional. If there
 	// are none, the offerings are unknown.
 	Templates func() []*fleetv1alpha1.AvailableCapacity
-	// Freshness is the maximum age of status.observedTime in an AvailableCapacity. If any object is older, all offerings count as unknown.
-	// Zero means no limit.
+	// Freshness is the maximum age of status.observedTime in an AvailableCapacity. If even one of them is older, the Judge treats all
+	// offerings as unknown. Zero means no limit.
 	Freshness time.Duration
 	// Pods lists the pods of a namespace.
 	Pods func(namespace string) ([]*corev1.Pod, error)
-	// DaemonSets lists the DaemonSets of a namespace. If it is nil, the Judge knows a DaemonSet only by its existing pods. If it returns an
-	// error, the Judge assumes that a matching DaemonSet exists.
+	// DaemonSets lists the DaemonSets of a namespace, for pod affinities that select DaemonSet pods. If the field is nil, the Judge looks
+	// only at existing pods. If listing fails, the Judge assumes that a matching DaemonSet exists.
 	DaemonSets func(namespace string) ([]*appsv1.DaemonSet, error)
 	// Node returns the Node with the given name.
 	Node func(name string) (*corev1.Node, error)
-	// Clock is used to check Freshness.
+	// Clock is used to compute the age of an AvailableCapacity, which is compared with Freshness.
 	Clock clock.PassiveClock
 
-	// templateCache holds a map[specVersion]capacity.Template with the last result of Offerings. Converting the objects again for each pod
-	// would be too slow, because an AvailableCapacity that summarizes many offerings has many label values.
+	// templateCache holds the templates that the Offerings method last returned, as a map[specVersion]capacity.Template. Converting the
+	// AvailableCapacity objects for each pod would be too slow: one object can summarize many offerings, and then has many label values.
 	templateCache atomic.Value
 }
 
@@ -76,23 +76,24 @@ var volumeInUseRejection = capacity.Rejection{
 	Reason: "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod",
 }
 
-// Decide returns whether a new node could help the pod. rejections are the reasons why the scheduler rejected the existing nodes. They are
-// nil if the caller does not know them.
+// Decide returns whether a new node could help the pod. The rejections argument lists the scheduler's reasons for rejecting the existing
+// nodes. Pass nil if the reasons are unknown.
 func (j *Judge) Decide(pod *corev1.Pod, rejections []capacity.Rejection) capacity.Decision {
 	if j.hasExclusiveVolumeInUse(pod) {
 		rejections = append(slices.Clone(rejections), volumeInUseRejection)
 	}
-	// Count a shared ResourceClaim as if only this pod used it, because none of its pods can run unless a node has the devices.
+	// Count the devices of a shared ResourceClaim as if only this pod used the claim. None of the sharing pods can run unless a node has
+	// the devices. With Pods set to nil, resolveClaims does not look for other pods.
 	withoutSharing := j.Devices
 	withoutSharing.Pods = nil
 	claims := withoutSharing.resolveClaims(pod)
 	return j.Devices.classify(claims.addTo(pod), capacity.Facts{
 		Rejections:    rejections,
 		Templates:     j.Offerings(),
-		Volumes:       slices.Concat(j.Volumes.Of(pod), claims.locations),
+		Volumes:       slices.Concat(j.Volumes.Of(pod), claims.claimsAsVolumes),
 		Affinity:      j.describeAffinity(pod),
-		MissingClaims: claims.missing,
-		PendingClaim:  claims.pending,
+		MissingClaims: claims.missingObjects,
+		PendingClaim:  claims.pendingClaimName,
 		Node:          j.Node,
 	})
 }
@@ -124,7 +125,7 @@ func (j *Judge) Offerings() []capacity.Template {
 	return templates
 }
 
-// isStale reports whether the object was observed longer ago than Freshness allows.
+// isStale reports whether the object's status.observedTime is older than j.Freshness.
 func (j *Judge) isStale(object *fleetv1alpha1.AvailableCapacity) bool {
 	observed := object.Status.ObservedTime
 	if observed == nil || j.Freshness <= 0 {
@@ -147,24 +148,24 @@ func SameTemplate(before, after any) bool {
 func (j *Judge) Profile(pod *corev1.Pod) capacity.Profile {
 	claims := j.Devices.resolveClaims(pod)
 	profile := capacity.ProfileOfPod(claims.addTo(pod))
-	profile = profile.WithVolumes(slices.Concat(j.Volumes.Of(pod), claims.locations))
+	profile = profile.WithVolumes(slices.Concat(j.Volumes.Of(pod), claims.claimsAsVolumes))
 	switch {
 	case profile.Group != nil:
 		j.addGroupConstraints(pod, profile.Group)
-	case claims.shared != nil:
+	case claims.sharedClaim != nil:
 		// Pods that share a ResourceClaim have to run on the same node, so they form a group.
-		name := fmt.Sprintf("%s/claim/%s", pod.Namespace, claims.shared.UID)
+		name := fmt.Sprintf("%s/claim/%s", pod.Namespace, claims.sharedClaim.UID)
 		profile.Group = &capacity.Group{Name: name, TopologyKey: corev1.LabelHostname}
 	}
 	return profile
 }
 
-// addGroupConstraints copies the constraints of the pod's PodGroup into group. The topology key comes from the first of these sources that
-// has one:
+// addGroupConstraints copies the constraints of the pod's PodGroup into the group argument. The topology key is taken from the first of
+// these sources that sets one:
 //
 //  1. AnnotationSameTopology on the pod. This annotation has no effect on a pod without a group.
 //  2. The PodGroup.
-//  3. The key that group already has, from the pod's spec or from Kueue's annotation.
+//  3. The current value of group.TopologyKey, which comes from the pod's spec or from Kueue's annotation.
 func (j *Judge) addGroupConstraints(pod *corev1.Pod, group *capacity.Group) {
 	var facts GroupFacts
 	if j.Groups != nil {
@@ -174,7 +175,7 @@ func (j *Judge) addGroupConstraints(pod *corev1.Pod, group *capacity.Group) {
 	group.TopologyKey = cmp.Or(pod.Annotations[AnnotationSameTopology], facts.TopologyKey, group.TopologyKey)
 }
 
-// hasExclusiveVolumeInUse reports whether the pod has a ReadWriteOncePod claim that another pod is using on a node.
+// hasExclusiveVolumeInUse reports whether one of the pod's ReadWriteOncePod claims is in use by another pod that is bound to a node.
 func (j *Judge) hasExclusiveVolumeInUse(pod *corev1.Pod) bool {
 	if j.Pods == nil || j.Volumes.Claim == nil {
 		return false

@@ -14,9 +14,10 @@ const (
 	ResultExisted = "existed"
 	// ResultUpdated means that the Writer updated the request, because the pod's needs had changed.
 	ResultUpdated = "updated"
-	// ResultConflict means that a request with the same name belongs to another pod.
+	// ResultConflict means that a request with this name already exists, but belongs to a different pod.
 	ResultConflict = "conflict"
-	// ResultHeld means that the pod needs no request, because it fits on an upcoming node. It occurs only in demand mode RequestsOnly.
+	// ResultHeld means that the pod needs no request, because it fits on a node that is being launched. It occurs only in demand mode
+	// RequestsOnly.
 	ResultHeld = "held"
 	// ResultGone means that the pod is no longer pending, or that its namespace is being deleted.
 	ResultGone = "gone"

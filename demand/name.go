@@ -10,7 +10,7 @@ import (
 
 const (
 	namePrefix = "cr-"
-	// maxNameLength is the limit for label values, so that the name of a request can be used as one.
+	// maxNameLength is the maximum length of a label value, so that the name of a request is also a valid label value.
 	maxNameLength = 63
 	// hashLength is the number of base32 characters in the hash, which gives 50 bits. Among 100,000 pods with the same shortened name, the
 	// probability of any collision is 1 in 200,000.
@@ -26,7 +26,7 @@ func Name(podName string, uid types.UID) string {
 	if len(podName) > maxPodNameLength {
 		podName = podName[:maxPodNameLength]
 	}
-	// Each part of a DNS subdomain has to end with a letter or a digit, which the shortened name may not do.
+	// Truncation can leave a trailing dot or dash, but each part of a DNS subdomain has to end with a letter or a digit.
 	podName = strings.TrimRight(podName, ".-")
 	return namePrefix + podName + "-" + shortHash(string(uid))
 }

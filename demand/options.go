@@ -20,30 +20,33 @@ type Options struct {
 	Source string
 	// Requests is the client that writes CapacityRequests. Required.
 	Requests Requests
-	// Written is called with each request that the Writer has written, or has found to be up to date. It must not change the request. Optional.
+	// Written is an optional callback. The Writer calls it after writing a request, or after finding that a request is up to date.
+	// The callback must not modify the request.
 	Written func(*fleetv1alpha1.CapacityRequest)
 	// Events writes warnings about pods. Optional.
 	Events Events
-	// Decide returns whether a new node could help a pod that the scheduler rejected for the given reasons. By default, every pod gets a request.
+	// Decide returns whether a new node could help a pod, given the scheduler's reasons for rejecting the existing nodes. By default, every
+	// pod gets a request.
 	Decide func(*corev1.Pod, []capacity.Rejection) capacity.Decision
 	// Describe returns what a pod needs from a node. The default is capacity.ProfileOfPod.
 	Describe func(*corev1.Pod) capacity.Profile
-	// Answer returns which new nodes the scheduler's filters reject for a pod. If it returns nil, the result is unknown, and an existing
-	// request keeps its exclusions. The default always returns nil.
+	// Answer reports which new nodes the scheduler's filters reject for a pod. A nil result means "unknown", so an existing request keeps
+	// its exclusions. The default always returns nil.
 	Answer func(*corev1.Pod) *Answer
 	// Pending reports whether the pod is still pending. The default always returns true.
 	Pending func(*corev1.Pod) bool
-	// Suppressor prevents requests for pods that fit on upcoming nodes. Set it in demand mode RequestsOnly. Leave it nil in mode Total.
+	// Suppressor prevents requests for pods that fit on nodes that are being launched. Set it if the demand mode is RequestsOnly, and leave
+	// it nil if the mode is Total.
 	Suppressor *Suppressor
 
 	// QPS and Burst limit the rate of writes. The defaults are 200 and 400.
 	QPS   float64
 	Burst int
 	// Yield makes the Writer slow down while the scheduler is busy. Until the scheduler has been idle for this duration, the Writer uses a
-	// tenth of QPS, and no burst. This leaves the CPU to the scheduler, and many pods get a node before they need a request.
+	// tenth of QPS, and no burst. This leaves more CPU for the scheduler, and many pods are bound before a request has to be written.
 	//
-	// The first pod of each controller is not slowed down, because its request is enough for the roll-up to count the controller's other
-	// pods. The default is 0, which means that the Writer never slows down.
+	// The first pending pod of each controller, such as a ReplicaSet, is not slowed down: once that pod has a request, the roll-up also counts
+	// the controller's other pods. The default is 0, which means that the Writer never slows down.
 	Yield time.Duration
 	// Workers is the number of concurrent writes. The default is 16.
 	Workers int
@@ -57,7 +60,7 @@ type Options struct {
 	// DrainTimeout is how long Run continues to write queued requests after its context has ended. The default is 5s.
 	DrainTimeout time.Duration
 
-	// Tracer starts a trace for each pod that gets a request. By default, there are no traces.
+	// Tracer starts a trace for each pod that gets a request. By default, tracing is off.
 	Tracer trace.Tracer
 
 	Clock  clock.WithTicker
@@ -103,10 +106,10 @@ func (o *Options) setDefaults() error {
 	return nil
 }
 
-// setDefault sets the field to value, unless the field is already set.
-func setDefault[T comparable](field *T, value T) {
+// setDefault assigns the default value to the field, unless the field is already set.
+func setDefault[T comparable](field *T, defaultValue T) {
 	var zero T
 	if *field == zero {
-		*field = value
+		*field = defaultValue
 	}
 }

@@ -32,8 +32,8 @@ func RequestFor(pod *corev1.Pod, profile capacity.Profile) *fleetv1alpha1.Capaci
 
 // mergeSpec updates the spec of an existing request with the desired spec.
 //
-// It never removes information that comes from objects other than the pod, such as PodGroups or volumes. The scheduler plugin and the
-// back-stop may have different permissions to read these objects, and they must not undo each other's changes.
+// mergeSpec never removes information that came from other objects, such as the pod's PodGroup or volumes. The scheduler plugin and the
+// back-stop may have different permissions to read these objects, and neither may undo the other's changes.
 func mergeSpec(spec *fleetv1alpha1.CapacityRequestSpec, desired fleetv1alpha1.CapacityRequestSpec) {
 	existingProfile := capacity.ProfileOfRequest(spec)
 	desiredProfile := capacity.ProfileOfRequest(&desired)
@@ -49,8 +49,8 @@ func mergeSpec(spec *fleetv1alpha1.CapacityRequestSpec, desired fleetv1alpha1.Ca
 	if len(desiredProfile.Tolerations) > len(existingProfile.Tolerations) {
 		spec.Tolerations = desired.Tolerations
 	}
-	// Always replace the rules about other pods. They depend on the pod's labels, which can change. Also, in a request from an older release,
-	// these rules do not say which pods they select.
+	// Always replace the spread and affinity rules, because they depend on the pod's labels, which can change. Also, older Drover versions
+	// wrote these rules without saying which pods they select.
 	spec.TopologySpread = desired.TopologySpread
 	spec.AntiAffinity = desired.AntiAffinity
 	spec.Joins = desired.Joins
@@ -68,14 +68,14 @@ func mergeSpec(spec *fleetv1alpha1.CapacityRequestSpec, desired fleetv1alpha1.Ca
 	}
 }
 
-// shouldReplaceRequirements reports whether the desired node requirements have other values or more label keys than the existing ones. This
-// happens when a volume is bound in a zone, or when the pods that an affinity selects have moved.
+// shouldReplaceRequirements reports whether the desired node requirements should replace the existing ones, because they have different
+// values or additional label keys. This happens when a volume is bound in a zone, or when the pods selected by an affinity have moved.
 //
-// It returns false if the desired requirements lack a key, because that means that this Writer could not read some object.
+// It returns false if the desired requirements lack one of the existing keys. A missing key means that this Writer could not read some object.
 func shouldReplaceRequirements(existing, desired capacity.Profile) bool {
 	desiredKeys := requirementKeys(desired)
-	// An earlier release wrote the domains of a pod affinity as requirements, and wrote no Joins. The desired Joins replace these
-	// requirements, so their keys do not count as lacking.
+	// Older Drover versions stored a pod affinity as node requirements on its topology key, instead of in the Joins field. Those requirements
+	// are replaced by desired.Joins, so do not treat their keys as missing.
 	if len(existing.Joins) == 0 {
 		for _, term := range desired.Joins {
 			desiredKeys.Insert(term.TopologyKey)

@@ -15,21 +15,22 @@ import (
 // Suppressor prevents requests for pods that fit on upcoming nodes, which are nodes that are being launched. It is used in demand mode
 // RequestsOnly, in which the autoscaler sees only the requests.
 //
-// The Suppressor first assigns an upcoming node to the pods that have requests, because the node was launched for them. Pods that fail to
-// schedule later can use the remaining room, and then get no request. If such a pod does not fit when the node is Ready, it fails to schedule
-// again and gets its request.
+// Pods that already have requests get the room on an upcoming node first, because the node was launched for them. Pods that fail to schedule
+// later can use the remaining room, and then get no request. If such a pod turns out not to fit once the node is Ready, the pod fails to
+// schedule again and then gets a request.
 //
 // A Suppressor is safe for concurrent use.
 type Suppressor struct {
-	// Daemons returns the DaemonSets of the cluster. It may block. The default returns none, because the scheduler has no permission to read them.
+	// Daemons returns the DaemonSets of the cluster, and may block. The default returns none, because the scheduler has no permission to read
+	// DaemonSets.
 	Daemons func() []fit.Daemon
 
 	mu sync.Mutex
 	// nodes are the upcoming nodes. They are kept in the order of arrival, so that the results are deterministic.
 	nodes []*fit.Node
-	// pods maps the UID of each pod that was passed to Hold to its placement.
+	// pods records the assigned upcoming node, if any, for each pod that was passed to the Hold method.
 	pods map[types.UID]*placement
-	// unplaced lists the pods that have a request and are waiting for the next upcoming node, in the order of arrival.
+	// unplaced lists the pods that have a request but are not assigned to an upcoming node yet, in order of arrival.
 	unplaced []types.UID
 }
 
@@ -38,7 +39,7 @@ type placement struct {
 	pod fit.Pod
 	// node is nil if the pod is not assigned to a node.
 	node *fit.Node
-	// hasRequest is true if the pod was not suppressed, so that it gets a request.
+	// hasRequest is true if the pod gets a request, and false if its request is suppressed.
 	hasRequest bool
 }
 
@@ -60,7 +61,7 @@ func (s *Suppressor) SetNode(upcoming *fleetv1alpha1.UpcomingNode) {
 	if known {
 		return // The Suppressor keeps the labels, taints and resources that it saw first.
 	}
-	// Daemons may block, so the node is built without the lock.
+	// s.Daemons may block, so build the node without holding the lock.
 	cluster := fit.Cluster{Daemons: s.Daemons()}
 	resources := capacity.ResourcesOf(corev1.ResourceList(upcoming.Spec.Resources))
 	node := cluster.New(upcoming.Name, upcoming.Spec.Labels, upcoming.Spec.Taints, resources)
@@ -68,7 +69,7 @@ func (s *Suppressor) SetNode(upcoming *fleetv1alpha1.UpcomingNode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.nodes = append(s.nodes, &node)
-	// The node was launched for the pods that have requests, so they get its room first.
+	// The node was launched for the pods that have requests, so assign those pods to it first.
 	s.unplaced = slices.DeleteFunc(s.unplaced, func(uid types.UID) bool { return s.pods[uid].tryAssign(&node) })
 }
 
@@ -77,7 +78,7 @@ func (s *Suppressor) indexOfNode(name string) int {
 	return slices.IndexFunc(s.nodes, func(node *fit.Node) bool { return node.Name == name })
 }
 
-// DeleteNode removes an upcoming node. The pods that were suppressed because of this node can then get a request.
+// DeleteNode removes an upcoming node. Pods whose requests were suppressed because of this node can then get a request.
 func (s *Suppressor) DeleteNode(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,14 +96,14 @@ func (s *Suppressor) DeleteNode(name string) {
 			delete(s.pods, uid)
 			continue
 		}
-		// If the node has failed, the pod needs the next upcoming node. If the node is Ready, the pod will soon be bound and released.
+		// If the node has failed, the pod needs the next upcoming node. If the node is Ready, the pod will soon be bound and forgotten.
 		placement.node = nil
 		s.unplaced = append(s.unplaced, uid)
 	}
 }
 
-// Hold reports whether the pod fits on an upcoming node, and so needs no request. If the pod fits, Hold reserves room for it and returns the
-// node's name. If not, the Suppressor assumes from now on that the pod has a request.
+// Hold reports whether the pod fits on an upcoming node, and so needs no request. If the pod fits, Hold reserves room for the pod and returns
+// the node's name. Otherwise, the Suppressor assumes from then on that the pod has a request.
 //
 // Further calls for the same pod return the same result, as long as the node is upcoming.
 func (s *Suppressor) Hold(uid types.UID, profile capacity.Profile) (node string, held bool) {
@@ -135,8 +136,8 @@ func (s *Suppressor) addPod(uid types.UID, profile capacity.Profile) *placement 
 	return added
 }
 
-// alwaysNeedsRequest reports whether the profile has constraints that the Suppressor cannot check on a single node: a group, rules about
-// other pods, or nodes that the scheduler's filters reject.
+// alwaysNeedsRequest reports whether the profile has constraints that the Suppressor cannot check by looking at a single node. These are
+// membership in a pod group, spread and affinity rules, and exclusions (new nodes that the scheduler's filters reject).
 func alwaysNeedsRequest(profile capacity.Profile) bool {
 	rulesAboutPods := len(profile.AntiAffinity) + len(profile.Spread) + len(profile.Joins) + len(profile.Avoids)
 	dependsOnOtherPods := profile.Group != nil || rulesAboutPods > 0

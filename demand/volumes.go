@@ -24,7 +24,7 @@ type Volumes struct {
 	Class  func(name string) (*storagev1.StorageClass, error)
 }
 
-// Of describes the volume of each PersistentVolumeClaim of the pod. It leaves out volumes that cannot be read, and returns nil if v.Claim is nil.
+// Of returns a description of each PersistentVolumeClaim that the pod uses. It skips volumes that cannot be read, and returns nil if v.Claim is nil.
 func (v Volumes) Of(pod *corev1.Pod) []capacity.Volume {
 	if v.Claim == nil {
 		return nil
@@ -67,8 +67,8 @@ func (v Volumes) readWriteOncePodClaims(pod *corev1.Pod) sets.Set[string] {
 	return names
 }
 
-// describeClaim returns the state and the node requirements of a PersistentVolumeClaim. known is false if an object could not be read.
-// An object that does not exist is a known state.
+// describeClaim returns the state and the node requirements of a PersistentVolumeClaim. It returns false if reading the claim, its volume
+// or its StorageClass fails. A NotFound error does not count as a failure: the returned state reflects the missing object.
 func (v Volumes) describeClaim(namespace, name string) (described capacity.Volume, known bool) {
 	claim, err := v.Claim(namespace, name)
 	switch {
@@ -85,7 +85,7 @@ func (v Volumes) describeClaim(namespace, name string) (described capacity.Volum
 	}
 }
 
-// describeBoundClaim describes a claim by its PersistentVolume. known is false if the PersistentVolume could not be read.
+// describeBoundClaim describes a bound claim, based on its PersistentVolume. It returns false if the PersistentVolume could not be read.
 func (v Volumes) describeBoundClaim(claimName, volumeName string) (described capacity.Volume, known bool) {
 	if v.Volume == nil {
 		return capacity.Volume{}, false
@@ -97,7 +97,7 @@ func (v Volumes) describeBoundClaim(claimName, volumeName string) (described cap
 	return volumes.Bound(claimName, persistentVolume), true
 }
 
-// describeUnboundClaim describes a claim by its StorageClass. known is false if reading the StorageClass failed.
+// describeUnboundClaim describes an unbound claim, based on its StorageClass. It returns false if reading the StorageClass failed.
 func (v Volumes) describeUnboundClaim(claimName string, claim *corev1.PersistentVolumeClaim) (described capacity.Volume, known bool) {
 	described = capacity.Volume{Claim: claimName, State: capacity.VolumeUnbound}
 	className := volume.GetPersistentVolumeClaimClass(claim)

@@ -34,7 +34,8 @@ func (w *Writer) Run(ctx context.Context) {
 	workers.Wait()
 }
 
-// drainQueue closes the queue for new pods, and waits for the workers to finish. After Options.DrainTimeout, it stops the workers.
+// drainQueue stops the queue from accepting new pods, and waits for the workers to finish. If that takes longer than Options.DrainTimeout,
+// it cancels the workers.
 func (w *Writer) drainQueue(workerCtx context.Context, stopWorkers context.CancelFunc) {
 	w.queue.ShutDown()
 	select {
@@ -87,8 +88,8 @@ func (w *Writer) processPod(ctx context.Context, uid types.UID) error {
 	return nil
 }
 
-// requestOrWarn writes the pod's request if a new node could help the pod. Otherwise it writes a warning event, unless the decision is
-// silent. It returns one of the Result constants.
+// requestOrWarn writes the pod's request if a new node could help the pod. Otherwise it writes a warning event, unless the pod is not
+// waiting for a node at the moment. It returns one of the Result constants.
 func (w *Writer) requestOrWarn(ctx context.Context, snapshot *podState) (result string, err error) {
 	pod := snapshot.pod
 	decision := w.opts.Decide(pod, snapshot.rejections)
@@ -107,7 +108,7 @@ func (w *Writer) requestOrWarn(ctx context.Context, snapshot *podState) (result 
 	}
 	answer := w.opts.Answer(pod)
 	if answer != nil && answer.Warning != "" {
-		// The event is deferred so that it does not delay the request. If it fails, the next check of the request tries again.
+		// Write the event last, so that it does not delay the request. If the event fails, it is retried when the request is next checked.
 		defer func() { w.warnOrLog(ctx, pod, ReasonNewNodesRejected, answer.Warning) }()
 	}
 	ctx, snapshot.span = w.startSpan(ctx, snapshot)
@@ -124,7 +125,8 @@ func (w *Writer) startSpan(ctx context.Context, snapshot *podState) (context.Con
 	return w.opts.Tracer.Start(ctx, "Wait for capacity", trace.WithTimestamp(snapshot.failedAt), attributes)
 }
 
-// recordResult updates the metrics, the trace and the pod's state after the pod was processed. snapshot is the copy of state that the worker used.
+// recordResult updates the metrics, the trace and the pod's state after the pod was processed. The snapshot argument is a copy of the
+// pod's state from before the processing.
 func (w *Writer) recordResult(uid types.UID, state, snapshot *podState, result string) {
 	w.countResult(result)
 	now := w.opts.Clock.Now()
@@ -153,7 +155,7 @@ func (w *Writer) recordResult(uid types.UID, state, snapshot *podState, result s
 	}
 }
 
-// replaceSpan stores the span of a newly created request. If the pod has a span from an earlier request that was deleted, that span ends.
+// replaceSpan stores the span of a newly created request. If the pod still has a span from an earlier, deleted request, it ends that span first.
 func (s *podState) replaceSpan(span trace.Span, now time.Time) {
 	if s.span != nil {
 		s.span.End(trace.WithTimestamp(now))
@@ -161,18 +163,19 @@ func (s *podState) replaceSpan(span trace.Span, now time.Time) {
 	s.span = span
 }
 
-// markProcessed records that a worker has finished with the pod, with the given Result constant.
+// markProcessed records that a worker has finished with the pod. The result argument is one of the Result constants.
 func (s *podState) markProcessed(result string, now time.Time) {
 	s.queued = false
 	s.failedAt = time.Time{}
 	if result == ResultRefused {
-		return // Keep the pod, because Recheck needs it.
+		return // Keep s.pod, so that Writer.Recheck can queue the pod again.
 	}
-	// A silent or held pod gets no request. It is checked again the next time that it fails to schedule.
+	// With ResultSilent or ResultHeld, no request was written. Leave writtenAt unchanged, so that the pod is checked again the next time it
+	// fails to schedule.
 	if result != ResultSilent && result != ResultHeld {
 		s.writtenAt = now
 	}
-	// Free the memory. The informer's cache may have replaced this version of the pod, so this may be the last reference to it.
+	// Drop the pod to free memory. The informer's cache may already hold a newer version, which would make this the last reference.
 	s.pod = nil
 	s.rejections = nil
 }
@@ -181,7 +184,7 @@ func (s *podState) markProcessed(result string, now time.Time) {
 func (w *Writer) scheduleRetry(uid types.UID, err error) {
 	w.countResult(ResultRetried)
 	if errors.Is(err, errOverQuota) {
-		// This error is not logged, because the pod has an event about it.
+		// Do not log this error, because an event on the pod already reports it.
 		w.queue.AddAfter(uid, w.opts.BackoffMax)
 		return
 	}
@@ -210,8 +213,8 @@ func (w *Writer) waitForRateLimit(ctx context.Context, isFirstOfController bool)
 	}
 }
 
-// reserveWrite takes a token from the rate limiters, and returns how long the caller has to wait before it writes. The first pod of a
-// controller is exempt from the lower limit of Options.Yield.
+// reserveWrite takes a token from the rate limiters, and returns how long the caller has to wait before writing. A lower limit applies
+// while the scheduler is busy, except for a controller's first pending pod (see Options.Yield).
 func (w *Writer) reserveWrite(now time.Time, isFirstOfController bool) time.Duration {
 	delay := w.limiter.ReserveN(now, 1).DelayFrom(now)
 	if !isFirstOfController && w.isSchedulerBusy(now) {

@@ -28,7 +28,9 @@ const maxWarnings = 8
 var errOverQuota = errors.New("the namespace's quota allows no further CapacityRequest")
 
 // writeRequest creates or updates the pod's request, and returns one of the Result constants. If it returns an error, the caller has to retry.
-// affinityRequirements limit the new node to the domains of the pods that this pod has an affinity to. answer may be nil.
+//
+// affinityRequirements restrict the new node to the topology domains that satisfy the pod's affinity. The answer argument is nil if it is
+// unknown which new nodes the scheduler's filters reject.
 func (w *Writer) writeRequest(
 	ctx context.Context, pod *corev1.Pod, affinityRequirements []capacity.Requirement, answer *Answer,
 ) (result string, err error) {
@@ -36,7 +38,7 @@ func (w *Writer) writeRequest(
 	defer cancel()
 
 	profile := w.opts.Describe(pod)
-	// A profile with Joins does not need these requirements, because each roll-up reports the current domains of the pods that it joins.
+	// If profile.Joins describes the pod affinity, affinityRequirements are not needed: each roll-up reports where the selected pods run.
 	if len(affinityRequirements) > 0 && len(profile.Joins) == 0 {
 		profile = profile.WithRequirements(affinityRequirements...)
 	}
@@ -53,17 +55,17 @@ func (w *Writer) writeRequest(
 	return w.createOrUpdate(ctx, pod, request, knowsExclusions)
 }
 
-// holdOnUpcomingNode asks the Suppressor whether the pod fits on an upcoming node, and so needs no request. It returns false if there is no
-// Suppressor.
+// holdOnUpcomingNode tries to reserve room for the pod on a node that is being launched. If that succeeds, the pod needs no request.
+// It returns false if the pod does not fit, or if there is no Suppressor.
 func (w *Writer) holdOnUpcomingNode(pod *corev1.Pod, profile capacity.Profile) (node string, held bool) {
 	if w.opts.Suppressor == nil {
 		return "", false
 	}
-	// Hold can be slow, so it is called without the lock.
+	// Suppressor.Hold can be slow, so call it without holding w.mu.
 	node, held = w.opts.Suppressor.Hold(pod.UID, profile)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// If Forget was called in the meantime, nobody else would release the pod.
+	// If Writer.Forget was called in the meantime, remove the pod from the Suppressor here, because nothing else will.
 	if w.pods[pod.UID] == nil {
 		w.opts.Suppressor.Release(pod.UID)
 	}
@@ -94,8 +96,8 @@ func (w *Writer) createOrUpdate(
 	}
 }
 
-// updateIfNeeded reads the existing request, merges the desired spec into it, and updates the request if that changes anything. It replaces
-// the exclusions only if knowsExclusions is true.
+// updateIfNeeded merges the desired spec into the existing request, and writes the result if the spec has changed. The request keeps its
+// exclusions unless knowsExclusions is true.
 func (w *Writer) updateIfNeeded(
 	ctx context.Context, pod *corev1.Pod, desired *fleetv1alpha1.CapacityRequest, knowsExclusions bool,
 ) (result string, err error) {
@@ -126,7 +128,7 @@ func (w *Writer) updateIfNeeded(
 }
 
 // handleAPIError handles a failed call to the API server. It returns an error if the call should be retried, and a Result constant otherwise.
-// verb names the call in the error message.
+// The verb argument, such as "creating", is used in the error message.
 func (w *Writer) handleAPIError(
 	ctx context.Context, pod *corev1.Pod, verb string, request *fleetv1alpha1.CapacityRequest, err error,
 ) (string, error) {
@@ -159,9 +161,9 @@ func (w *Writer) handleQuotaExceeded(ctx context.Context, pod *corev1.Pod, quota
 	return errOverQuota
 }
 
-// isWaitingForQuota reports whether the pod has exceeded the quota before, and the quota of its namespace was still full within the last
-// BackoffMax. The Writer skips the write for such a pod, and queues the pod again. This saves many writes if a namespace has thousands
-// of pods above its quota.
+// isWaitingForQuota reports whether the Writer should requeue the pod without trying to write its request. That is the case if the
+// ResourceQuota has rejected this request before, and has rejected any request in the namespace within the last BackoffMax. This saves
+// many writes when thousands of requests in a namespace exceed the quota.
 func (w *Writer) isWaitingForQuota(pod *corev1.Pod) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -170,7 +172,7 @@ func (w *Writer) isWaitingForQuota(pod *corev1.Pod) bool {
 	return exceededBefore && w.opts.Clock.Now().Before(w.quotaFullUntil[pod.Namespace])
 }
 
-// warnOrLog calls warnOnce, and only logs its error.
+// warnOrLog writes a warning event like warnOnce does, but logs any error instead of returning it.
 func (w *Writer) warnOrLog(ctx context.Context, pod *corev1.Pod, reason, note string) {
 	if err := w.warnOnce(ctx, pod, reason, note); err != nil {
 		w.opts.Logger.Error(err, "Writing an event", "pod", klog.KObj(pod))
@@ -198,7 +200,7 @@ func (w *Writer) warnOnce(ctx context.Context, pod *corev1.Pod, reason, note str
 	return nil
 }
 
-// needsWarning reports whether the pod has no event with this reason yet, and has fewer than maxWarnings events.
+// needsWarning reports whether to write an event with this reason. A pod gets one event per reason, and at most maxWarnings in total.
 func (s *podState) needsWarning(reason string) bool {
 	return !s.warnedReasons.Has(reason) && s.warnedReasons.Len() < maxWarnings
 }

@@ -24,8 +24,8 @@ const yieldQPSDivisor = 10
 type Writer struct {
 	opts  Options
 	queue workqueue.TypedRateLimitingInterface[types.UID]
-	// prioritized has the UIDs of the pods that get a high priority when they are added to the queue. Its values are not used.
-	prioritized *sync.Map
+	// highPriorityUIDs is the set of pods that get high priority the next time they are queued. Only the map's keys are used.
+	highPriorityUIDs *sync.Map
 
 	// limiter enforces Options.QPS and Options.Burst.
 	limiter *rate.Limiter
@@ -34,13 +34,14 @@ type Writer struct {
 	// lastSchedulerActivity is the time at which the scheduler last handled a pod, in Unix nanoseconds.
 	lastSchedulerActivity atomic.Int64
 
-	// mu guards the following maps, and the podStates in them.
+	// mu guards the maps below, including the podState values.
 	mu sync.Mutex
 	// pods maps the UID of each pending pod to its state.
 	pods map[types.UID]*podState
 	// podsPerController maps the UID of a controller, such as a ReplicaSet, to the number of its pending pods.
 	podsPerController map[types.UID]int
-	// quotaFullUntil maps a namespace to a time. Until that time, the Writer does not retry pods that exceeded the namespace's ResourceQuota.
+	// quotaFullUntil maps a namespace to the time until which its ResourceQuota is assumed to be full. Until then, the Writer does not retry
+	// requests that the quota has already rejected.
 	quotaFullUntil map[string]time.Time
 }
 
@@ -55,31 +56,33 @@ type podState struct {
 	controller types.UID
 	// isFirstOfController is true if the controller had no other pending pod when this pod first failed to schedule.
 	isFirstOfController bool
-	// failedAt is the time of the scheduling failure that the Writer has yet to process. It is zero if there is no such failure.
+	// failedAt is when the pod failed to schedule. It is reset to zero once a worker has processed that failure.
 	failedAt time.Time
 
-	// queued is true from the time that the pod is added to the queue until a worker has processed it without an error.
+	// queued is set when the pod is added to the queue, and cleared when a worker has processed the pod without an error.
 	queued bool
 	// queueCount increases each time the pod is queued. A worker uses it to detect that the pod was queued again during a write.
 	queueCount int
-	// writtenAt is the last time at which the request was known to be up to date. It is zero before the first write, and after Verify.
+	// writtenAt is when the request was last written or found to be up to date. It is zero before the first write. Writer.Verify resets it
+	// to zero.
 	writtenAt time.Time
-	// span is the trace span from the scheduling failure until the pod is bound or deleted. It is nil if this Writer did not create the request.
+	// span is the trace span that lasts from the scheduling failure until the pod is bound or deleted. It is nil unless this Writer created
+	// the request.
 	span trace.Span
-	// warnedReasons has the reasons of the events that were written for the pod.
+	// warnedReasons holds the reason of each warning event that was written for the pod.
 	warnedReasons sets.Set[string]
 }
 
-// NewWriter returns a Writer. The Writer only queues pods until Run is called.
+// NewWriter returns a Writer. Pods can be queued right away, but nothing is written until Run is called.
 func NewWriter(opts Options) (*Writer, error) {
 	if err := opts.setDefaults(); err != nil {
 		return nil, err
 	}
-	prioritized := &sync.Map{}
+	highPriorityUIDs := &sync.Map{}
 	return &Writer{
 		opts:              opts,
-		queue:             newQueue(opts, prioritized),
-		prioritized:       prioritized,
+		queue:             newQueue(opts, highPriorityUIDs),
+		highPriorityUIDs:  highPriorityUIDs,
 		limiter:           rate.NewLimiter(rate.Limit(opts.QPS), opts.Burst),
 		yieldLimiter:      rate.NewLimiter(rate.Limit(opts.QPS/yieldQPSDivisor), 1),
 		pods:              map[types.UID]*podState{},
@@ -90,7 +93,8 @@ func NewWriter(opts Options) (*Writer, error) {
 
 // Handled reports whether the pod is already queued, or its request is up to date. If so, the caller can skip Enqueue. Handled is fast.
 //
-// The scheduler plugin has to call Handled at every failed attempt, because Options.Yield uses these calls to detect a busy scheduler.
+// The scheduler plugin has to call Handled after every failed scheduling attempt. The Writer uses these calls to detect that the scheduler
+// is busy (see Options.Yield).
 func (w *Writer) Handled(pod *corev1.Pod) bool {
 	w.recordSchedulerActivity()
 	w.mu.Lock()
@@ -99,14 +103,15 @@ func (w *Writer) Handled(pod *corev1.Pod) bool {
 	return state != nil && w.isHandled(state, pod)
 }
 
-// recordSchedulerActivity notes that the scheduler is busy, for Options.Yield.
+// recordSchedulerActivity records that the scheduler is busy right now, so that the Writer can slow down (see Options.Yield).
 func (w *Writer) recordSchedulerActivity() {
 	if w.opts.Yield > 0 {
 		w.lastSchedulerActivity.Store(w.opts.Clock.Now().UnixNano())
 	}
 }
 
-// isHandled reports whether this generation of the pod is queued, or was written within RewritePeriod. The caller must hold w.mu.
+// isHandled reports whether this generation of the pod is already queued, or had its request written within the last RewritePeriod.
+// The caller must hold w.mu.
 func (w *Writer) isHandled(state *podState, pod *corev1.Pod) bool {
 	if state.generation != pod.Generation {
 		return false
@@ -117,8 +122,8 @@ func (w *Writer) isHandled(state *podState, pod *corev1.Pod) bool {
 	return !state.writtenAt.IsZero() && w.opts.Clock.Since(state.writtenAt) < w.opts.RewritePeriod
 }
 
-// Enqueue queues a pod that failed to schedule. rejections are the scheduler's reasons, or nil if they are unknown. Enqueue does nothing if
-// Handled is true for the pod. The caller must not change the pod afterwards.
+// Enqueue queues a pod that failed to schedule. The rejections argument lists the scheduler's reasons, and is nil if they are unknown.
+// Enqueue does nothing if the Handled method returns true for the pod. The caller must not modify the pod afterwards.
 //
 // If no new node could help the pod, the pod gets an event instead of a request, once for each reason. An existing request is not deleted.
 func (w *Writer) Enqueue(pod *corev1.Pod, rejections []capacity.Rejection) {
@@ -140,7 +145,8 @@ func (w *Writer) Enqueue(pod *corev1.Pod, rejections []capacity.Rejection) {
 	w.addToQueue(pod.UID, state)
 }
 
-// startTracking creates the state of a pod. It prioritizes the pod if its controller has no other pending pod. The caller must hold w.mu.
+// startTracking creates the state for a newly seen pod. The pod gets high priority in the queue if its controller has no other pending pod.
+// The caller must hold w.mu.
 func (w *Writer) startTracking(pod *corev1.Pod) *podState {
 	state := &podState{warnedReasons: sets.New[string]()}
 	w.pods[pod.UID] = state
@@ -152,7 +158,7 @@ func (w *Writer) startTracking(pod *corev1.Pod) *podState {
 	w.podsPerController[controller.UID]++
 	if w.podsPerController[controller.UID] == 1 {
 		state.isFirstOfController = true
-		w.prioritized.Store(pod.UID, nil)
+		w.highPriorityUIDs.Store(pod.UID, nil)
 	}
 	return state
 }
@@ -166,8 +172,8 @@ func (w *Writer) addToQueue(uid types.UID, state *podState) {
 	w.updateGauges()
 }
 
-// Verify queues the pod so that its request is updated. Call it when an object that the request depends on has changed, for example the
-// PodGroup. Verify does nothing if the pod is not queued and has no written request.
+// Verify queues the pod so that its request is updated. Call it after a change to an object that the request depends on, such as the
+// PodGroup. Verify only affects pods that are already queued, or whose request has been written.
 func (w *Writer) Verify(pod *corev1.Pod) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -184,8 +190,8 @@ func (w *Writer) Verify(pod *corev1.Pod) {
 	w.addToQueue(pod.UID, state)
 }
 
-// Recheck queues the pods again that no new node could help, and the pods that are still being processed. Call it when an AvailableCapacity
-// has changed, because the decision may then be different.
+// Recheck requeues two kinds of pods: those that no new node could help, and those that are still being processed. Call it after an
+// AvailableCapacity has changed, because the decision for these pods may then be different.
 func (w *Writer) Recheck() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -226,7 +232,7 @@ func (w *Writer) Forget(uid types.UID) {
 	if w.podsPerController[state.controller] <= 0 {
 		delete(w.podsPerController, state.controller)
 	}
-	w.prioritized.Delete(uid)
+	w.highPriorityUIDs.Delete(uid)
 	w.queue.Forget(uid)
 	if w.opts.Suppressor != nil {
 		w.opts.Suppressor.Release(uid)

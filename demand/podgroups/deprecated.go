@@ -7,8 +7,8 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// NewForClients returns a Cache that uses the given client. It ignores the other arguments, because the Cache needs no discovery and logs
-// to the logger in the context of Run.
+// NewForClients returns a Cache that uses the given client. The other arguments are ignored: the Cache does not need discovery, and takes
+// its logger from the context that is passed to Run.
 //
 // Deprecated: Use NewForClient.
 func NewForClients(client dynamic.Interface, _ discovery.ServerResourcesInterface, _ klog.Logger) *Cache {

@@ -72,7 +72,7 @@ func KeyOfGroup(group *unstructured.Unstructured) string {
 type Cache struct {
 	// informers maps an API group to the informer for its PodGroups.
 	informers map[string]*optionalapi.Informer
-	// onChange is the function that was passed to OnChange. It may be nil.
+	// onChange is called when a PodGroup is created or its constraints change. It is nil until OnChange sets it.
 	onChange func(key string)
 }
 
@@ -108,7 +108,7 @@ func NewForClient(client dynamic.Interface) (*Cache, error) {
 
 // OnChange sets a function that is called when a PodGroup is created, or when its constraints change. The function gets the key of the
 // group (see KeyOf). Call OnChange before Run.
-func (c *Cache) OnChange(changed func(key string)) { c.onChange = changed }
+func (c *Cache) OnChange(callback func(key string)) { c.onChange = callback }
 
 // Run watches the PodGroups until ctx ends.
 func (c *Cache) Run(ctx context.Context) {
@@ -159,9 +159,9 @@ func FactsOf(u *unstructured.Unstructured) demand.GroupFacts {
 	var facts demand.GroupFacts
 	switch u.GroupVersionKind().Group {
 	case Coscheduling.Group:
-		facts.MinCount = countField(u, "spec", "minMember")
+		facts.MinCount = nestedCount(u, "spec", "minMember")
 	case inTreeGroup:
-		facts.MinCount = countField(u, "spec", "schedulingPolicy", "gang", "minCount")
+		facts.MinCount = nestedCount(u, "spec", "schedulingPolicy", "gang", "minCount")
 		facts.TopologyKey = firstTopologyKey(u)
 	}
 	// Drover's annotation takes precedence over Kueue's annotation, and both take precedence over the spec.
@@ -182,8 +182,8 @@ func firstTopologyKey(group *unstructured.Unstructured) string {
 	return ""
 }
 
-// countField returns the integer at the given path. It returns 0 if the field is missing, negative, or too large for an int32.
-func countField(group *unstructured.Unstructured, path ...string) int32 {
+// nestedCount returns the integer at the given path. It returns 0 if the field is missing, negative, or too large for an int32.
+func nestedCount(group *unstructured.Unstructured, path ...string) int32 {
 	count, _, _ := unstructured.NestedInt64(group.Object, path...)
 	if count < 0 || count > math.MaxInt32 {
 		return 0

@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/optionalapi"
 )
 
-// groups implements demand.Groups. It maps the key of a PodGroup (see podgroups.KeyOf) to its constraints.
+// groups is a snapshot of PodGroups that implements demand.Groups. It maps the key of each PodGroup (see podgroups.KeyOf) to its constraints.
 type groups map[string]demand.GroupFacts
 
 func (g groups) GroupOf(pod *corev1.Pod) demand.GroupFacts { return g[podgroups.KeyOf(pod)] }

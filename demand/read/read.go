@@ -22,8 +22,8 @@ import (
 // the kind, that wait would never end.
 const Timeout = 5 * time.Second
 
-// Judge returns a Judge that reads from reader. It lists AvailableCapacity in the given namespace, or in all namespaces if namespace is "".
-// If reader is a manager's cache, the first read of a kind starts a watch for that kind.
+// Judge returns a demand.Judge that gets its objects from the reader. It lists the AvailableCapacity objects of the given namespace, or of
+// all namespaces if that is "". If the reader is a manager's cache, the first read of a kind starts a watch for that kind.
 func Judge(reader client.Reader, namespace string) *demand.Judge {
 	judge := &demand.Judge{
 		Volumes:   volumesFrom(reader),
@@ -47,7 +47,7 @@ func Judge(reader client.Reader, namespace string) *demand.Judge {
 	return judge
 }
 
-// volumesFrom returns a demand.Volumes that reads from reader.
+// volumesFrom returns a demand.Volumes that gets PersistentVolumeClaims, PersistentVolumes and StorageClasses from the reader.
 func volumesFrom(reader client.Reader) demand.Volumes {
 	return demand.Volumes{
 		Claim: func(namespace, name string) (*corev1.PersistentVolumeClaim, error) {
@@ -62,7 +62,7 @@ func volumesFrom(reader client.Reader) demand.Volumes {
 	}
 }
 
-// devicesFrom returns a demand.Devices that reads ResourceClaims, DeviceClasses and ResourceSlices from reader.
+// devicesFrom returns a demand.Devices that gets ResourceClaims, DeviceClasses and ResourceSlices from the reader.
 func devicesFrom(reader client.Reader) demand.Devices {
 	return demand.Devices{
 		Claim: func(namespace, name string) (*resourcev1.ResourceClaim, error) {
@@ -90,15 +90,15 @@ func Classes(reader client.Reader) func() ([]*resourcev1.DeviceClass, error) {
 }
 
 // Pods lists the pods that match the list option. The caller must not change them, because they are shared with the cache.
-func Pods(reader client.Reader, which client.ListOption) ([]*corev1.Pod, error) {
+func Pods(reader client.Reader, option client.ListOption) ([]*corev1.Pod, error) {
 	var pods corev1.PodList
-	if err := list(reader, &pods, which); err != nil {
+	if err := list(reader, &pods, option); err != nil {
 		return nil, err
 	}
 	return Pointers(pods.Items), nil
 }
 
-// listAvailableCapacity lists the AvailableCapacity objects of a namespace. It returns nil after an error, which the Judge treats as unknown.
+// listAvailableCapacity lists the AvailableCapacity objects of a namespace. On error it returns nil, so the Judge treats the offerings as unknown.
 func listAvailableCapacity(reader client.Reader, namespace string) []*fleetv1alpha1.AvailableCapacity {
 	var capacities fleetv1alpha1.AvailableCapacityList
 	if err := list(reader, &capacities, client.InNamespace(namespace)); err != nil {
@@ -116,7 +116,7 @@ func Pointers[T any](items []T) []*T {
 	return pointers
 }
 
-// get reads the named object into object, and returns object. It makes no deep copy, so the caller must not change the result.
+// get fetches the named object into the last argument, and returns that argument. It makes no deep copy, so the caller must not modify the result.
 func get[T client.Object](reader client.Reader, namespace, name string, object T) (T, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
@@ -125,7 +125,7 @@ func get[T client.Object](reader client.Reader, namespace, name string, object T
 	return object, err
 }
 
-// list reads objects into result. It makes no deep copies, so the caller must not change the objects.
+// list fills the given ObjectList from the reader. It makes no deep copies, so the caller must not modify the objects.
 func list(reader client.Reader, result client.ObjectList, options ...client.ListOption) error {
 	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
