@@ -9,15 +9,15 @@ import (
 
 // Metrics are the metrics of the check. Their names begin with drover_kueue_.
 type Metrics struct {
-	// Decisions counts the states that the check has written to workloads. Its labels are check, state and reason.
+	// Decisions counts the states that the check has written to workloads. Its labels are "check", "state" and "reason".
 	Decisions *prometheus.CounterVec
-	// Wait measures the seconds from a workload's quota reservation until its check is Ready. Its label is check.
+	// Wait measures the seconds from a workload's quota reservation until its check is Ready. Its label is "check".
 	Wait *prometheus.HistogramVec
-	// Promised is the number of nodes that are promised to workloads, and are not on their way yet. Its label is offering.
+	// Promised is the number of nodes that are promised to workloads, but are not being launched yet. Its label is "offering".
 	Promised *prometheus.GaugeVec
 	// Promises is the number of workloads that hold a promise.
 	Promises prometheus.Gauge
-	// Waiting is the number of workloads that hold quota and wait for the check. Its label is check.
+	// Waiting is the number of workloads that hold quota and wait for the check. Its label is "check".
 	Waiting *prometheus.GaugeVec
 }
 
@@ -54,9 +54,9 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	return m, nil
 }
 
-// updateGauges sets the gauges to the state after a pass. waiting maps the name of a check to its number of waiting workloads.
-// An offering that has a hint but no promise is reported as zero.
-func (m *Metrics) updateGauges(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waiting map[string]int) {
+// updateGauges updates the gauges after a pass. waitingPerCheck maps the name of each check to its number of waiting workloads.
+// Offerings that have a hint but no promised nodes are reported as zero.
+func (m *Metrics) updateGauges(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waitingPerCheck map[string]int) {
 	m.Promises.Set(float64(len(promises.Keys())))
 	m.Promised.Reset()
 	for i := range hints {
@@ -66,7 +66,7 @@ func (m *Metrics) updateGauges(promises *ledger.Ledger, hints []fleetv1alpha1.Av
 		m.Promised.WithLabelValues(name).Set(float64(n))
 	}
 	m.Waiting.Reset()
-	for check, n := range waiting {
+	for check, n := range waitingPerCheck {
 		m.Waiting.WithLabelValues(check).Set(float64(n))
 	}
 }

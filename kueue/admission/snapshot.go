@@ -12,7 +12,8 @@ import (
 	"github.com/drover-sh/drover/kueue/internal/pass"
 )
 
-// readFullSnapshot reads the whole input of a pass. class is nil if the controller of the ProvisioningRequest class does not run.
+// readFullSnapshot reads all the input for a pass. The returned booking.Class is nil if the controller for Drover's ProvisioningRequest
+// class is not running.
 func (p *Pass) readFullSnapshot(ctx context.Context) (snapshot *pass.Snapshot, class booking.Class, err error) {
 	cluster, err := booking.ReadCluster(ctx, p.client, p.namespace, p.devices, p.claims)
 	if err != nil {
@@ -33,8 +34,8 @@ func (p *Pass) readFullSnapshot(ctx context.Context) (snapshot *pass.Snapshot, c
 	return snapshot, class, err
 }
 
-// readCheckSnapshot reads the part of the snapshot that belongs to the check. It leaves out the ProvisioningRequests, and the room that
-// other controllers hold.
+// readCheckSnapshot reads only the input that the admission check itself needs. The snapshot includes neither the ProvisioningRequests nor
+// the room on nodes that other controllers have promised.
 func (p *Pass) readCheckSnapshot(ctx context.Context, cluster *booking.Cluster) (*pass.Snapshot, error) {
 	var (
 		admissionChecks kueue.AdmissionCheckList
@@ -66,8 +67,8 @@ func (p *Pass) readCheckSnapshot(ctx context.Context, cluster *booking.Cluster) 
 	return snapshot, nil
 }
 
-// addChecks adds the AdmissionChecks of this controller to the snapshot, with their configurations. It also adds the names of Kueue's
-// ProvisioningRequest checks.
+// addChecks adds this controller's AdmissionChecks to the snapshot, with their configurations. It also records the names of the
+// AdmissionChecks that Kueue's ProvisioningRequest controller handles.
 func (p *Pass) addChecks(ctx context.Context, snapshot *pass.Snapshot, admissionChecks []kueue.AdmissionCheck) error {
 	for i := range admissionChecks {
 		admissionCheck := &admissionChecks[i]
