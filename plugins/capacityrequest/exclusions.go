@@ -17,7 +17,7 @@ import (
 // outdatedCheckPeriod is how often the plugin looks for pods whose exclusions may be outdated.
 const outdatedCheckPeriod = 2 * time.Second
 
-// exclusionUpdater keeps the exclusions in the requests of pending pods up to date. An exclusion describes new nodes that the scheduler's
+// exclusionUpdater keeps the exclusions in pending pods' CapacityRequests up to date. An exclusion describes new nodes that the scheduler's
 // Filter plugins would reject for the pod.
 type exclusionUpdater struct {
 	filterRunner   *exclusions.FilterRunner
@@ -42,14 +42,15 @@ func (u *exclusionUpdater) update(ctx context.Context, state fwk.CycleState, pod
 	}
 }
 
-// filtersHaveRun reports whether the scheduling cycle has reached the Filter plugins. If a PreFilter plugin has rejected the pod, no node
-// has a status of its own.
+// filtersHaveRun reports whether the scheduling cycle reached the Filter plugins. If a PreFilter plugin rejected the pod, there are no
+// per-node statuses.
 func filtersHaveRun(statuses fwk.NodeToStatusReader) bool {
 	explicit, ok := statuses.(explicitStatuses)
 	return ok && explicit.Len() > 0
 }
 
-// run periodically activates the pods whose exclusions may be outdated, until ctx ends. Their next scheduling cycle calls update.
+// run periodically activates the pods whose exclusions may be outdated, so that their next scheduling cycle recomputes the exclusions. It
+// returns when ctx ends.
 func (u *exclusionUpdater) run(ctx context.Context) {
 	ticker := u.clock.NewTicker(outdatedCheckPeriod)
 	defer ticker.Stop()

@@ -28,7 +28,7 @@ type gangRequester struct {
 	podIndexer cache.Indexer
 	groups     demand.Groups
 	writer     *demand.Writer
-	// decide returns whether a new node could help a pod.
+	// decide determines whether a new node could help a pod.
 	decide func(*corev1.Pod, []capacity.Rejection) capacity.Decision
 
 	mu sync.Mutex
@@ -40,7 +40,7 @@ type gangRequester struct {
 type gangFailure struct {
 	member     *corev1.Pod
 	rejections []capacity.Rejection
-	// onStaticNodes holds the members that are assumed on a static node and wait at Permit.
+	// onStaticNodes holds the members that are waiting at Permit on a node that the autoscaler does not manage.
 	onStaticNodes sets.Set[types.UID]
 }
 
@@ -77,8 +77,8 @@ func (g *gangRequester) enqueue(gangKey string, failure gangFailure) {
 	g.queue.Add(gangKey)
 }
 
-// updateRequests updates the requests of the gang's pending members after its PodGroup was created or changed. Requests are often written
-// before the PodGroup is in the cache.
+// updateRequests updates the requests of the gang's pending members after its PodGroup was created or changed. This is needed because
+// requests are often written before the PodGroup is in the cache.
 func (g *gangRequester) updateRequests(gangKey string) {
 	objs, err := g.podIndexer.ByIndex(gangIndex, gangKey)
 	if err != nil {
@@ -116,42 +116,42 @@ func (g *gangRequester) processNextGang() bool {
 	return true
 }
 
-// requestCapacity passes the gang's members to the writer. They only get requests if new nodes would let the gang reach its minimum size.
+// requestCapacity passes the gang's members to the writer. It only requests capacity if new nodes would let the gang reach its minimum size.
 //
 // If no new node can help a pod, the writer emits an event for it instead of a request.
 func (g *gangRequester) requestCapacity(gangKey string, failure gangFailure) {
 	if !g.decide(failure.member, failure.rejections).Request {
-		g.writer.Enqueue(failure.member, failure.rejections) // only for the event
+		g.writer.Enqueue(failure.member, failure.rejections) // the writer only emits an event for this pod
 		return
 	}
 	others := g.classifyOtherMembers(gangKey, failure)
-	if others.reachMinCount {
+	if others.canReachMinCount {
 		g.writer.Enqueue(failure.member, failure.rejections)
 		for _, pod := range others.needNode {
 			g.writer.Enqueue(pod, nil)
 		}
 	}
-	// These members need their event too, and the scheduler may never call PostFilter for them.
+	// Have the writer emit an event for each member that no new node would help. The scheduler may never call PostFilter for these members.
 	for _, pod := range others.cannotBeHelped {
 		g.writer.Enqueue(pod, nil)
 	}
 }
 
-// otherMembers describes the members of a gang apart from the member that has failed.
+// otherMembers describes a gang's members, except for the one whose scheduling attempt failed.
 type otherMembers struct {
 	// needNode holds the members that a new node would help.
 	needNode []*corev1.Pod
-	// cannotBeHelped holds the members that wait for a node, but that no new node would help.
+	// cannotBeHelped holds the members that would stay pending even with a new node.
 	cannotBeHelped []*corev1.Pod
-	// reachMinCount is true if, with new nodes, enough members could run to reach the gang's minimum size. The failed member counts too.
-	reachMinCount bool
+	// canReachMinCount is true if new nodes would let enough members run to reach the gang's minimum size. The failed member counts too.
+	canReachMinCount bool
 }
 
 // classifyOtherMembers finds out which other members of the gang a new node would help.
 func (g *gangRequester) classifyOtherMembers(gangKey string, failure gangFailure) otherMembers {
 	objs, err := g.podIndexer.ByIndex(gangIndex, gangKey)
 	if err != nil {
-		return otherMembers{reachMinCount: true} // cannot happen, because the index exists
+		return otherMembers{canReachMinCount: true} // cannot happen, because the index exists
 	}
 	var group demand.GroupFacts
 	if g.groups != nil {
@@ -179,6 +179,6 @@ func (g *gangRequester) classifyOtherMembers(gangKey string, failure gangFailure
 			others.cannotBeHelped = append(others.cannotBeHelped, pod)
 		}
 	}
-	others.reachMinCount = runnable >= group.MinCount
+	others.canReachMinCount = runnable >= group.MinCount
 	return others
 }

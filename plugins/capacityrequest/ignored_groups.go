@@ -15,8 +15,8 @@ import (
 
 const reasonPodGroupIgnored = "PodGroupIgnored"
 
-// ignoredGroupWarner emits a warning event for a pod if the scheduler ignores its in-tree PodGroup, or a part of it, because a feature gate
-// is off. It only handles the pods of one scheduler profile.
+// ignoredGroupWarner emits a warning event for a pod if a disabled feature gate makes the scheduler ignore the pod's in-tree PodGroup, or
+// some of its settings. It only handles the pods of one scheduler profile.
 type ignoredGroupWarner struct {
 	dependencies
 	profileName string
@@ -34,8 +34,8 @@ func warnAboutIgnoredGroups(ctx context.Context, handle fwk.Handle, features fea
 	return nil
 }
 
-// eventHandler checks a pod when it is created. It checks the pod again when it is bound, because the PodGroup may have been created after
-// the pod. demand.Events keeps only one warning for each pod.
+// eventHandler returns a handler that checks each pod when it is created. It checks again when the pod is bound, because the PodGroup may
+// have been created after the pod. demand.Events keeps only one warning for each pod.
 func (w ignoredGroupWarner) eventHandler(ctx context.Context) cache.ResourceEventHandler {
 	return cache.ResourceEventHandlerFuncs{
 		AddFunc: func(obj any) {

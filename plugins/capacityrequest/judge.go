@@ -10,7 +10,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 )
 
-// JudgeOf returns a Judge that reads from the scheduler's informers.
+// JudgeOf returns a demand.Judge, which decides whether a new node could help a pod. It reads from the scheduler's informers.
 //
 // The scheduler has no permission to read DaemonSets, so this Judge only knows the DaemonSets that already have a pod. If a pod has an
 // affinity to any other DaemonSet, the manager's back-stop writes its request.
@@ -31,7 +31,7 @@ func JudgeOf(handle fwk.Handle) *demand.Judge {
 	return judge
 }
 
-// volumeListers returns the functions with which a Judge reads PersistentVolumeClaims, PersistentVolumes and StorageClasses.
+// volumeListers returns the lookup functions for PersistentVolumeClaims, PersistentVolumes and StorageClasses.
 func volumeListers(factory informers.SharedInformerFactory) demand.Volumes {
 	claimLister := factory.Core().V1().PersistentVolumeClaims().Lister()
 	return demand.Volumes{
@@ -43,7 +43,7 @@ func volumeListers(factory informers.SharedInformerFactory) demand.Volumes {
 	}
 }
 
-// deviceListers returns the functions with which the judge reads the objects of dynamic resource allocation.
+// deviceListers returns the lookup functions for dynamic resource allocation.
 func deviceListers(factory informers.SharedInformerFactory, judge *demand.Judge) demand.Devices {
 	resources := factory.Resource().V1()
 	claimLister := resources.ResourceClaims().Lister()

@@ -16,8 +16,8 @@ var _ fwk.PodGroupPostFilterPlugin = &CapacityRequest{}
 // PodGroupPostFilter writes CapacityRequests for a group that does not fit. From Kubernetes 1.37 on, the scheduler calls it instead of
 // PostFilter for the members of a group.
 //
-// A composite group consists of several gangs. For each gang, PodGroupPostFilter calls PostFilter for one member after another, until it
-// finds a member that a new node would help. That call requests capacity for the whole gang.
+// A composite group consists of several gangs. For each gang, PodGroupPostFilter calls PostFilter on the members in turn, and stops at the
+// first member that a new node would help. That one call requests capacity for the whole gang.
 func (p *CapacityRequest) PodGroupPostFilter(
 	ctx context.Context, _ fwk.PodGroupCycleState, group fwk.PodGroupInfo, _ fwk.PodGroupSchedulingFunc,
 ) (*fwk.PodGroupPostFilterResult, *fwk.Status) {

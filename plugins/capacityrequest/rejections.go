@@ -10,8 +10,8 @@ import (
 
 // RejectionsOf counts the rejected nodes by plugin and reason.
 //
-// All nodes without a status of their own share one status. If a PreFilter plugin rejected the pod, they count for that plugin. If a
-// PreFilterResult excluded them, they count for no plugin.
+// Nodes without an individual status share a default one. If a PreFilter plugin rejected the pod, these nodes are attributed to that plugin.
+// If a PreFilterResult excluded them, they are not attributed to any plugin.
 func RejectionsOf(statuses fwk.NodeToStatusReader, nodes fwk.NodeInfoLister) []capacity.Rejection {
 	counter := rejectionCounter{counts: map[rejectionCause]int32{}}
 	totalNodes := countNodes(nodes)
@@ -35,28 +35,28 @@ func countNodes(nodes fwk.NodeInfoLister) int32 {
 	return int32(len(nodeInfos))
 }
 
-// explicitStatuses lists methods that the scheduler's NodeToStatus has in addition to fwk.NodeToStatusReader. They read the statuses without
-// allocations.
+// explicitStatuses holds the extra methods of the scheduler's NodeToStatus, which fwk.NodeToStatusReader lacks. They read the statuses
+// without allocating.
 type explicitStatuses interface {
 	Len() int
 	AbsentNodesStatus() *fwk.Status
 	ForEachExplicitNode(fn func(nodeName string, status *fwk.Status))
 }
 
-// rejectionCause is a plugin and its reason to reject a node.
+// rejectionCause is a plugin and its reason for rejecting a node.
 type rejectionCause struct{ plugin, reason string }
 
-// rejectionCounter counts nodes by the cause of their rejection. Many consecutive nodes usually have the same cause, so it only writes to
-// its map when the cause changes.
+// rejectionCounter counts nodes by the cause of their rejection. Consecutive nodes usually have the same cause, so the counter only writes
+// to its map when the cause changes.
 type rejectionCounter struct {
 	counts map[rejectionCause]int32
 	// lastCause is the cause of the most recent node.
 	lastCause rejectionCause
-	// unflushed is the number of nodes with lastCause that are not yet in counts.
+	// unflushed is the number of nodes rejected for lastCause that have not been added to the map yet.
 	unflushed int32
 }
 
-// addExplicitStatuses counts the nodes that have a status of their own, and then the remaining nodes, which share one status.
+// addExplicitStatuses counts the nodes that have an individual status, and then the remaining nodes, which share the default status.
 func (c *rejectionCounter) addExplicitStatuses(statuses explicitStatuses, totalNodes int32) {
 	statuses.ForEachExplicitNode(func(_ string, status *fwk.Status) { c.add(status, 1) })
 	absentNodes := max(totalNodes-int32(statuses.Len()), 0)
@@ -112,7 +112,8 @@ func (c *rejectionCounter) rejections() []capacity.Rejection {
 	return rejections
 }
 
-// isGangInBackoff reports whether the pod was rejected only because the plugin Coscheduling backs off its gang after a recent failure.
+// isGangInBackoff reports whether the pod was rejected only because the Coscheduling plugin has put its gang in back-off after a recent
+// failure.
 func isGangInBackoff(rejections []capacity.Rejection) bool {
 	if len(rejections) != 1 {
 		return false

@@ -37,13 +37,13 @@ var decodeArgs = configv1alpha1.DecodeArgs[configv1alpha1.CapacityRequestArgs]
 
 // Factory returns the plugin's factory.
 //
-// configFile returns the path of the scheduler's configuration file, which is added to error messages. written is called with each request
-// that was written or is already up to date: see demand.Options.Written. Both functions may be nil.
+// Both arguments may be nil. configFile returns the path of the scheduler's configuration file, which is added to error messages. onWritten
+// is called for each request that was written or is already up to date: see demand.Options.Written.
 func Factory(
-	configFile func() string, written func(*fleetv1alpha1.CapacityRequest),
+	configFile func() string, onWritten func(*fleetv1alpha1.CapacityRequest),
 ) func(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) {
 	return func(ctx context.Context, obj runtime.Object, handle fwk.Handle) (fwk.Plugin, error) {
-		plugin, err := newFromArgs(ctx, obj, handle, written)
+		plugin, err := newFromArgs(ctx, obj, handle, onWritten)
 		if err == nil {
 			return plugin, nil
 		}
@@ -56,7 +56,7 @@ func Factory(
 
 // newFromArgs returns the plugin and starts its writer and informers, which run until ctx ends.
 func newFromArgs(
-	ctx context.Context, obj runtime.Object, handle fwk.Handle, written func(*fleetv1alpha1.CapacityRequest),
+	ctx context.Context, obj runtime.Object, handle fwk.Handle, onWritten func(*fleetv1alpha1.CapacityRequest),
 ) (fwk.Plugin, error) {
 	args, err := decodeArgs(obj)
 	if err != nil {
@@ -90,7 +90,7 @@ func newFromArgs(
 	})
 	deps := dependencies{
 		requests:  demand.NewRequests(client),
-		written:   written,
+		written:   onWritten,
 		events:    events,
 		groups:    groups,
 		templates: templates.list,

@@ -20,7 +20,8 @@ type templateInformer struct {
 	controller cache.Controller
 }
 
-// newTemplateInformer returns an informer that calls onChange when an AvailableCapacity is added, is deleted, or describes different nodes.
+// newTemplateInformer returns an informer that calls onChange when an AvailableCapacity is added or deleted, or when its node template
+// changes.
 func newTemplateInformer(client rest.Interface, namespace string, onChange func()) *templateInformer {
 	store, controller := cache.NewInformerWithOptions(cache.InformerOptions{
 		ListerWatcher: cache.NewListWatchFromClient(client, "availablecapacities", namespace, fields.Everything()),

@@ -22,13 +22,13 @@ func sliceIndexFunc(obj any) ([]string, error) {
 	return []string{ptr.Deref(obj.(*resourcev1.ResourceSlice).Spec.NodeName, "")}, nil
 }
 
-// watchDevices makes the plugin count the devices in ResourceSlices as resources of their node. A node that was launched for its devices is
-// only ready when they are published.
+// watchDevices makes the plugin count the devices in ResourceSlices as resources of their node. A node that was launched for its devices
+// only counts as ready once those devices are published.
 func (p *PlannedNodes) watchDevices(resources resourceinformers.Interface) error {
 	sliceInformer := resources.ResourceSlices().Informer()
 	classLister := resources.DeviceClasses().Lister()
 	sliceIndexer := sliceInformer.GetIndexer()
-	// The plugin of another profile may already have added the index.
+	// The plugin instance of another scheduler profile may already have added the index.
 	if sliceIndexer.GetIndexers()[sliceIndex] == nil {
 		if err := sliceInformer.AddIndexers(cache.Indexers{sliceIndex: sliceIndexFunc}); err != nil {
 			return fmt.Errorf("indexing ResourceSlices: %w", err)

@@ -39,7 +39,7 @@ func (p *PlannedNodes) SetMachine(upcoming *fleetv1alpha1.UpcomingNode) {
 // DeleteMachine handles the deletion of an UpcomingNode. An UpcomingNode is deleted when its Node is Ready, or when the launch has failed.
 func (p *PlannedNodes) DeleteMachine(name string) { p.plans.deleteMachine(name, p.clock.Now()) }
 
-// identityIndex is the name of the index of Nodes by their identities: see nodeIdentities.
+// identityIndex is the name of the index that finds Nodes by their name, provider ID or machine name: see nodeIdentities.
 const identityIndex = "drover.sh/identities"
 
 func nodeIndexers() cache.Indexers {
@@ -95,10 +95,10 @@ func (p *PlannedNodes) deletePod(pod *corev1.Pod) {
 
 // Requested records that a CapacityRequest was written.
 func (p *PlannedNodes) Requested(request *fleetv1alpha1.CapacityRequest) {
-	// The manager computes the same profile for the autoscaler, so the plans refer to this profile.
+	// Plans refer to the profile that the manager computes from the request, so compute it in the same way.
 	profile, err := capacity.ProfileOf(request)
 	if err != nil {
 		return
 	}
-	p.plans.setRequested(types.UID(request.Labels[fleetv1alpha1.LabelPodUID]), profile)
+	p.plans.recordCapacityRequest(types.UID(request.Labels[fleetv1alpha1.LabelPodUID]), profile)
 }

@@ -2,8 +2,8 @@ package plannednodes
 
 import "time"
 
-// maxExtension is how long a plan can be extended for pods that still run on other nodes. Such pods can take long to arrive: a
-// consolidation only evicts them when all of its new nodes are ready, and it drains only a few nodes at a time.
+// maxExtension limits how long a plan can be extended while its pods are still running on other nodes. Such pods can take a long time to
+// arrive: a consolidation only evicts them when all of its new nodes are ready, and it drains only a few nodes at a time.
 const maxExtension = 30 * time.Minute
 
 // expirePlans ends the plans that have expired. It keeps an expired machine until its UpcomingNode is deleted, so that an update of the
@@ -25,18 +25,18 @@ func (t *planTracker) expirePlans(now time.Time) {
 	}
 }
 
-// extendPlan keeps a plan alive while its pods still have to be evicted from other nodes. It restarts the reservation time if the number
-// of open places has changed, or if no pending pod could fill an open place. It extends a plan by at most maxExtension.
+// extendPlan keeps a plan alive while its pods still have to be evicted from other nodes. It restarts the plan's timeout whenever the number
+// of missing pods changes, and for as long as pods are missing but none of them is pending. It extends a plan by at most maxExtension.
 func (t *planTracker) extendPlan(m *machine, now time.Time) {
 	if m.expiresAt.IsZero() {
 		t.recordPendingPods(m) // the Node is not ready yet
 		return
 	}
 	if m.extendableUntil.IsZero() {
-		// The reservation time has just started. Decide once whether this plan can be extended.
+		// The plan's timeout has just started. Decide once whether the plan can be extended.
 		t.recordPendingPods(m)
 		m.extendableUntil = now
-		if m.isForRunningPods() {
+		if m.isForMovingPods() {
 			m.extendableUntil = now.Add(maxExtension)
 		}
 	}
@@ -45,14 +45,14 @@ func (t *planTracker) extendPlan(m *machine, now time.Time) {
 	}
 	openPlaces, anyPodPending := t.countOpenPlaces(m)
 	placesChanged := openPlaces != m.lastOpenPlaces
-	waitsForEvictions := openPlaces > 0 && !anyPodPending
-	if placesChanged || waitsForEvictions {
+	isWaitingForEvictions := openPlaces > 0 && !anyPodPending
+	if placesChanged || isWaitingForEvictions {
 		m.expiresAt = now.Add(t.reservationTime)
 	}
 	m.lastOpenPlaces = openPlaces
 }
 
-// countOpenPlaces returns the number of open places on the machine, and whether a pod is pending for any of them.
+// countOpenPlaces returns how many planned pods the machine is still missing, and whether any pending pod could be one of them.
 func (t *planTracker) countOpenPlaces(m *machine) (openPlaces int, anyPodPending bool) {
 	for profile, places := range m.places {
 		if places.open() <= 0 {
@@ -64,7 +64,8 @@ func (t *planTracker) countOpenPlaces(m *machine) (openPlaces int, anyPodPending
 	return openPlaces, anyPodPending
 }
 
-// recordPendingPods sets hadPendingPod for each need of the plan that has a pending pod, or whose pods have already taken a place.
+// recordPendingPods notes which of the machine's planned profiles have had a pending pod. A pod that is already scheduled on the machine
+// counts too.
 func (t *planTracker) recordPendingPods(m *machine) {
 	for profile, places := range m.places {
 		if !places.hadPendingPod {
@@ -73,19 +74,20 @@ func (t *planTracker) recordPendingPods(m *machine) {
 	}
 }
 
-// hasPendingPod reports whether a pod with the profile is pending. Refused pods count too.
+// hasPendingPod reports whether any pod with the profile is pending. This includes pods that did not fit on their planned nodes.
 func (t *planTracker) hasPendingPod(profile string) bool {
-	return t.needs[needID{profile: profile}] != nil || t.needs[needID{profile: profile, refused: true}] != nil
+	return t.needs[needID{profile: profile}] != nil || t.needs[needID{profile: profile, didNotFit: true}] != nil
 }
 
-// isForRunningPods reports whether the machine seems to be launched for pods that still run on other nodes. That is the case if most needs
-// of its plan had no pending pod during the launch. A majority is enough, because a need can have a pending pod for an unrelated reason.
-func (m *machine) isForRunningPods() bool {
-	needsWithoutPendingPod := 0
+// isForMovingPods guesses whether the machine was launched for pods that will be moved from other nodes. Such pods are not pending during
+// the launch, so it returns true if more than half of the planned profiles had no pending pod then. It does not require this of all
+// profiles, because a pod can be pending for an unrelated reason.
+func (m *machine) isForMovingPods() bool {
+	profilesWithoutPendingPod := 0
 	for _, places := range m.places {
 		if !places.hadPendingPod {
-			needsWithoutPendingPod++
+			profilesWithoutPendingPod++
 		}
 	}
-	return needsWithoutPendingPod > len(m.places)/2
+	return profilesWithoutPendingPod > len(m.places)/2
 }

@@ -9,14 +9,14 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// index finds the machines that have a valid plan. It is updated incrementally: before the caller changes a machine, it removes the affected
-// entries, and afterwards it adds them again.
+// index looks up the machines that have a valid plan. It is updated incrementally: callers remove the affected entries before they change a
+// machine, and add them back afterwards.
 type index struct {
-	// byIdentity maps an identity to the machines that have it: see machineIdentities.
+	// byIdentity finds machines by their name, provider ID or Node name: see machineIdentities.
 	byIdentity multimap[string, *machine]
-	// byNode maps the name of a Node to the machines that claim it. Normally there is only one.
+	// byNode maps the name of a Node to the machines that match it. Normally there is only one.
 	byNode multimap[string, *machine]
-	// byNeed maps a need to its places on all machines.
+	// byNeed maps a need to its entries in the plans of all machines.
 	byNeed multimap[needID, *needPlaces]
 }
 
@@ -61,7 +61,7 @@ func (x *index) removePlaces(m *machine) {
 	}
 }
 
-// machineOfNode returns the machine of a Node, or nil if it has none. If several machines claim the Node, it returns the first by name.
+// machineOfNode returns the machine of a Node, or nil if it has none. If several machines match the Node, it returns the first by name.
 func (x *index) machineOfNode(nodeName string) *machine {
 	machines := x.byNode[nodeName]
 	if len(machines) == 0 {
@@ -70,8 +70,8 @@ func (x *index) machineOfNode(nodeName string) *machine {
 	return slices.MinFunc(machines, func(a, b *machine) int { return cmp.Compare(a.upcoming.Name, b.upcoming.Name) })
 }
 
-// An identity is a string by which a machine is matched with its Node. It is a machine's name, a provider ID or a Node's name, with one of
-// these prefixes. A Node belongs to a machine if they have an identity in common.
+// An identity is a string that matches a machine to its Node: a machine name, a provider ID or a Node name, with one of these prefixes. A
+// Node belongs to a machine if they have an identity in common.
 const (
 	machineNamePrefix = "machine/"
 	providerIDPrefix  = "provider/"

@@ -16,7 +16,7 @@ type machine struct {
 	upcoming *fleetv1alpha1.UpcomingNode
 	// upcomingExists is true until the UpcomingNode is deleted.
 	upcomingExists bool
-	// places maps the ID of a profile to its places on this machine.
+	// places is the machine's plan, with one entry per profile ID.
 	places map[string]*needPlaces
 
 	// nodeName is empty until the machine's Node exists.
@@ -32,27 +32,27 @@ type machine struct {
 	expiresAt time.Time
 	// expired is true once the plan has ended. The machine is then no longer in the index.
 	expired bool
-	// extendableUntil is the last time at which expiresAt may be postponed. It is zero while expiresAt is zero.
+	// extendableUntil is the deadline for postponing expiresAt. It is zero as long as expiresAt is zero.
 	extendableUntil time.Time
-	// lastOpenPlaces is how many places were open at the last call of extendPlan.
+	// lastOpenPlaces is how many planned pods were still missing at the last check. A change extends the plan.
 	lastOpenPlaces int
 }
 
-// needPlaces counts the places for one need on one machine.
+// needPlaces is one entry of a machine's plan. It counts the planned and the scheduled pods of one need.
 type needPlaces struct {
 	machine *machine
-	// planned is the number of places in the plan.
+	// planned is the number of pods that the plan puts on the machine.
 	planned int
-	// taken is the number of places that assumed or bound pods have taken.
+	// taken is how many of the planned pods are already assumed or bound.
 	taken int
 	// hadPendingPod is true if a pod of the need was pending before the Node became ready.
 	hadPendingPod bool
 }
 
-// open returns the number of places that no pod has taken. It is negative if the plan has shrunk below the number of taken places.
+// open returns how many more pods the plan has room for. It is negative if the plan has shrunk below the number of pods already scheduled.
 func (p *needPlaces) open() int { return p.planned - p.taken }
 
-// setPlan sets the number of planned places for each profile. Places that pods have already taken stay taken.
+// setPlan sets the number of planned pods for each profile. Pods that are already scheduled still count against the new plan.
 func (m *machine) setPlan(plan map[string]int32) {
 	for _, places := range m.places {
 		places.planned = 0
@@ -67,8 +67,8 @@ func (m *machine) setPlan(plan map[string]int32) {
 
 // setMachine handles a new or changed UpcomingNode, and reports whether it has added a machine.
 //
-// The Node of a new machine may already exist, so setMachine looks for it with findNodes. It holds the lock meanwhile, so that the result
-// cannot overwrite a later event of that Node.
+// The Node of a new machine may already exist, so setMachine looks for it with findNodes. The lookup runs under the lock, so that a stale
+// result cannot overwrite a newer event for that Node.
 func (t *planTracker) setMachine(
 	upcoming *fleetv1alpha1.UpcomingNode, findNodes func(identity string) []*corev1.Node, now time.Time,
 ) (added bool) {
@@ -149,7 +149,7 @@ func (t *planTracker) removeMachine(m *machine) {
 	t.planChanged()
 }
 
-// planChanged makes release retry pods after a plan was added, changed or removed.
+// planChanged triggers a retry of waiting pods after a plan was added, changed or removed.
 func (t *planTracker) planChanged() {
 	t.scheduleProbes()
 	t.requestRelease()
@@ -167,7 +167,8 @@ func (t *planTracker) setNode(node *corev1.Node, now time.Time) {
 	}
 }
 
-// setMachineNode links the machine to its Node, and records whether the Node is ready. The reservation time starts when it first is.
+// setMachineNode links the machine to its Node, and records whether the Node is ready. The plan's timeout starts when the Node first becomes
+// ready.
 func (t *planTracker) setMachineNode(m *machine, node *corev1.Node, now time.Time) {
 	if m.nodeName != node.Name {
 		t.index.byNode.remove(m.nodeName, m)

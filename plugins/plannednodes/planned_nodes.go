@@ -1,31 +1,33 @@
 // Package plannednodes is the scheduler plugin PlannedNodes. It schedules pods to the nodes that were launched for them.
 //
-// The autoscaler launches a machine for certain pods. The manager writes this plan to the machine's UpcomingNode before the Node registers.
-// The plugin sends the pods to that node, and reserves their resources there. Other pods can only use these resources if they have a higher
-// priority.
+// The autoscaler launches each machine for specific pods. The manager writes this plan to the machine's UpcomingNode before the Node
+// registers. The plugin sends the planned pods to that node, and reserves resources for them there. Another pod can only use the reserved
+// resources if it has a higher priority.
 //
-// A plan expires some time after its node became ready, and it only reserves resources for pending pods. It lasts longer if it is for pods
-// that a drain will move. If there are no UpcomingNodes, or the scheduler has no permission to read them, the plugin reserves nothing.
+// A plan only reserves resources for pods that are pending. It expires some time after its node becomes ready, or later if the node is for
+// pods that a drain has yet to move. If there are no UpcomingNodes, or the scheduler has no permission to read them, the plugin reserves
+// nothing.
 //
 // # Terms
 //
 //   - A need is a set of pending pods with the same profile, that is, with the same requirements for a node.
-//   - A place is the room for one pod of a need on a machine. It is open until any pod of that need is assumed on the node.
-//   - A plan says how many places a machine has for each need.
+//   - A place, or planned place, is the room for one pod of a need on a machine. It is open until a pod of that need is assumed there.
+//   - A plan says how many places a machine has for each need. The node of that machine is a planned node for these pods.
+//   - An unmovable pod is a pod that no consolidation may evict.
 //   - To release a pod is to activate it, so that the scheduler tries it again.
 //   - A probe is a pod that is released to find out whether freed resources are enough for its need.
 //
 // # Extension points
 //
-//   - PreEnqueue keeps a pod out of the queue while the node with its place is being launched, or while another pod of the same need is
+//   - PreEnqueue keeps a pod out of the queue while its planned node is being launched, or while another pod of the same need is
 //     retried. This only applies to pods that have failed before and have a CapacityRequest.
-//   - PreFilter restricts the pod to the nodes with a place for it. If other filters reject all of these nodes, the next attempt tries all
+//   - PreFilter restricts the pod to the nodes that are planned for it. If other filters reject all of these nodes, the next attempt tries all
 //     nodes.
-//   - Filter protects the resources of open places from other pods. It also keeps a pod that cannot be moved off a large retiring node,
+//   - Filter keeps other pods from using the room that a plan reserves. It also keeps an unmovable pod off a large retiring node,
 //     until the autoscaler has had time to launch a cheaper node or to keep the large one.
-//   - Score makes pods with several hard spread constraints take their places evenly. It also puts pods that cannot be moved together,
+//   - Score fills the planned nodes evenly with pods that have several hard spread constraints. It also keeps unmovable pods together,
 //     packs pods with accelerators, and keeps other pods away from free accelerators.
-//   - Reserve takes a place, and Unreserve frees it.
+//   - Reserve counts the pod against the node's plan, and Unreserve undoes that.
 //
 // The plugin registers no cluster events, because the scheduler would then check every waiting pod for each new node. Instead the plugin
 // activates pods itself: see planTracker.release.
@@ -67,7 +69,7 @@ type PlannedNodes struct {
 	handle       fwk.Handle
 	plans        *planTracker
 	specialNodes specialNodes
-	// cluster looks up the objects that decide whether a pod may be evicted.
+	// cluster looks up the objects that determine whether a pod may be evicted.
 	cluster eviction.Cluster
 	pods    corelisters.PodLister
 	// nodes is the cache of the scheduler's Node informer. It has the index identityIndex.
@@ -105,7 +107,8 @@ func (p *PlannedNodes) EventsToRegister(context.Context) ([]fwk.ClusterEventWith
 	return nil, nil
 }
 
-// SignPod adds to the pod's signature whether the pod may be unmovable. Score depends on that and on the pod's requests.
+// SignPod marks the signature of a pod that may be unmovable, because such a pod is scored differently. Score also depends on the pod's
+// resource requests.
 //
 // The signature does not need to include the pod's plan, because the scheduler runs Filter even when it reuses nodes for a batch of pods.
 func (p *PlannedNodes) SignPod(_ context.Context, pod *corev1.Pod) ([]fwk.SignFragment, *fwk.Status) {
@@ -115,7 +118,8 @@ func (p *PlannedNodes) SignPod(_ context.Context, pod *corev1.Pod) ([]fwk.SignFr
 	return nil, nil
 }
 
-// PreEnqueue keeps a pod out of the queue until its node is ready. It must not activate pods, because the caller holds the queue's lock.
+// PreEnqueue keeps a pod out of the queue until its planned node is ready. It must not activate pods, because the caller holds the queue's
+// lock.
 func (p *PlannedNodes) PreEnqueue(_ context.Context, pod *corev1.Pod) *fwk.Status {
 	if p.plans.tryHold(pod, p.clock.Now()) {
 		return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, reasonHeld)
@@ -123,7 +127,8 @@ func (p *PlannedNodes) PreEnqueue(_ context.Context, pod *corev1.Pod) *fwk.Statu
 	return nil
 }
 
-// plannedNodesKey is the key in CycleState of the nodes with an open place for the pod. It is only set if the pod is restricted to them.
+// plannedNodesKey is the CycleState key for the nodes whose plans still have room for the pod. It is only set if PreFilter restricts the pod
+// to those nodes.
 const plannedNodesKey = Name
 
 // nodeNamesState is a set of node names in CycleState.
@@ -132,7 +137,7 @@ type nodeNamesState struct{ sets.Set[string] }
 // Clone implements fwk.StateData. It makes no copy, because the set is never modified.
 func (s nodeNamesState) Clone() fwk.StateData { return s }
 
-// PreFilter restricts the pod to the nodes with an open place for it. If there are none, the pod may use all nodes.
+// PreFilter restricts the pod to the nodes whose plans still have room for it. If there are none, the pod may use any node.
 func (p *PlannedNodes) PreFilter(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo,
 ) (*fwk.PreFilterResult, *fwk.Status) {
@@ -141,26 +146,26 @@ func (p *PlannedNodes) PreFilter(
 	}
 	p.ensureTracked(pod)
 	plannedNodes, anyNodeHasPlan := p.plans.startAttempt(pod.UID, p.checkSnapshotNode)
-	p.removeSteeringNodes(pod, plannedNodes)
+	p.removeNodesToAvoid(pod, plannedNodes)
 
-	mayDefer := len(plannedNodes) == 0 && p.mayDefer(pod)
-	if !mayDefer && !anyNodeHasPlan {
+	deferrable := len(plannedNodes) == 0 && p.isDeferrable(pod)
+	if !deferrable && !anyNodeHasPlan {
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
-	if mayDefer {
+	if deferrable {
 		state.Write(deferralKey, &deferralState{requests: capacity.RequestsOf(&pod.Spec), deferred: &atomic.Bool{}})
 	}
 	if len(plannedNodes) == 0 {
 		return nil, nil // do not write an empty set, because preemption copies the state for each node
 	}
 	state.Write(plannedNodesKey, nodeNamesState{Set: plannedNodes})
-	// If this attempt fails, the plugin CapacityRequest must not write a request, because the other nodes were not tried.
+	// Tell the CapacityRequest plugin not to request capacity if this attempt fails. The pod may still fit on a node that was not tried.
 	state.Write(capacity.NodesLeftKey, nodeNamesState{Set: plannedNodes})
 	return &fwk.PreFilterResult{NodeNames: plannedNodes}, nil
 }
 
-// ensureTracked adds the pod to the planTracker, in case the scheduler tries the pod before this plugin has handled its event. It only adds
-// a pod that is still in the informer's cache, because only then will a delete event remove the pod again.
+// ensureTracked adds the pod to the planTracker, because the scheduler may try a pod before this plugin has handled its add event. It skips
+// a pod that is no longer in the informer's cache, since no delete event would follow to remove it.
 func (p *PlannedNodes) ensureTracked(pod *corev1.Pod) {
 	cached, err := p.pods.Pods(pod.Namespace).Get(pod.Name)
 	if err == nil && cached.UID == pod.UID {
@@ -168,7 +173,8 @@ func (p *PlannedNodes) ensureTracked(pod *corev1.Pod) {
 	}
 }
 
-// checkSnapshotNode is the nodeChecker that reads the scheduler's snapshot.
+// checkSnapshotNode looks up a node in the scheduler's snapshot, and reports whether a pod with the given requests fits on it. It implements
+// nodeChecker.
 func (p *PlannedNodes) checkSnapshotNode(nodeName string, requests capacity.Resources) (node *corev1.Node, fits bool) {
 	nodeInfo, err := p.handle.SnapshotSharedLister().NodeInfos().Get(nodeName)
 	if err != nil {
@@ -177,11 +183,11 @@ func (p *PlannedNodes) checkSnapshotNode(nodeName string, requests capacity.Reso
 	return nodeInfo.Node(), hasRoom(nodeInfo, requests, nil, 0)
 }
 
-// PreFilterExtensions returns extensions that tell Filter when preemption calls it.
+// PreFilterExtensions returns hooks that let Filter detect that it is running as part of preemption.
 func (p *PlannedNodes) PreFilterExtensions() fwk.PreFilterExtensions { return preemptionDetector{} }
 
-// Filter rejects a node if the pod would use resources that are reserved for other pods. For a short time, it also rejects a large retiring
-// node that an unmovable pod would leave mostly unused.
+// Filter rejects a node if the pod would use resources that are reserved for other pods. For a short time, it also keeps an unmovable pod
+// off a large retiring node if the node would remain mostly unused.
 func (p *PlannedNodes) Filter(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodeInfo fwk.NodeInfo) *fwk.Status {
 	if plannedNodes, err := state.Read(plannedNodesKey); err == nil {
 		if plannedNodes.(nodeNamesState).Has(nodeInfo.Node().Name) {
@@ -201,13 +207,13 @@ func (p *PlannedNodes) Filter(_ context.Context, state fwk.CycleState, pod *core
 	return fwk.NewStatus(fwk.Unschedulable, reasonReserved)
 }
 
-// Reserve assigns an open place on the node to the pod, if there is one.
+// Reserve counts the pod against the node's plan, if the plan still has room for it.
 func (p *PlannedNodes) Reserve(_ context.Context, _ fwk.CycleState, pod *corev1.Pod, nodeName string) *fwk.Status {
 	p.plans.assume(pod.UID, nodeName)
 	return nil
 }
 
-// Unreserve frees the pod's place.
+// Unreserve undoes Reserve, so that another pod can use the planned room.
 func (p *PlannedNodes) Unreserve(_ context.Context, _ fwk.CycleState, pod *corev1.Pod, _ string) {
 	p.plans.unassume(pod.UID)
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// planTracker tracks the plans of new machines, and the pending pods. It decides on which nodes a pod can be scheduled, and when the pod is
-// retried. It does no I/O, has no clock, and is safe for concurrent use.
+// planTracker tracks the pending pods and the plans of new machines. It decides which nodes a pod may use, and when the pod is retried. It
+// does no I/O, has no clock, and is safe for concurrent use.
 //
 // This file has the methods that the extension points call. machines.go and pods.go apply the events of informers, release.go chooses the
 // pods to retry, and expiry.go ends plans.
 type planTracker struct {
-	// reservationTime is how long a plan is valid after its node became ready.
+	// reservationTime is how long a plan stays valid after its node becomes ready.
 	reservationTime time.Duration
-	// releaseRequests receives a value when release should be called without delay.
+	// releaseRequests wakes up runReleaseLoop, so that pods are activated without waiting for the next tick.
 	releaseRequests chan struct{}
 	// withDevices returns the node with its devices added to its allocatable resources.
 	withDevices func(*corev1.Node) *corev1.Node
@@ -35,11 +35,13 @@ type planTracker struct {
 	needs map[needID]*need
 	pods  map[types.UID]*trackedPod
 
-	// probeRoundsLeft is how many more times release will probe each need because resources became free.
+	// probeRoundsLeft is the number of probe rounds still to run. A round retries one pod of each need, to see whether it fits into
+	// resources that have become free.
 	probeRoundsLeft int
-	// lastProbeAt is the last time that a probe was released, or that release noticed that the scheduler had tried one.
+	// lastProbeAt is when the last probe round started or, if later, when the tracker last noticed that the scheduler had tried a probe pod.
+	// The pause between rounds is measured from it.
 	lastProbeAt time.Time
-	// probeAttempted is true if the scheduler has tried a probe since the last call of release.
+	// probeAttempted is true if the scheduler has tried a probe pod since lastProbeAt was last checked.
 	probeAttempted bool
 }
 
@@ -55,8 +57,9 @@ func newPlanTracker(reservationTime time.Duration) *planTracker {
 	}
 }
 
-// countPlaces returns the number of places that pods of the need can take now. moreComing is true if more places will become usable soon.
-func (t *planTracker) countPlaces(id needID, now time.Time) (usable int, moreComing bool) {
+// countPlaces returns how many pods of the need can be scheduled on their planned nodes now. morePlacesSoon is true if more planned nodes
+// are about to become usable.
+func (t *planTracker) countPlaces(id needID, now time.Time) (usable int, morePlacesSoon bool) {
 	for _, places := range t.index.byNeed[id] {
 		if places.open() <= 0 {
 			continue
@@ -66,23 +69,23 @@ func (t *planTracker) countPlaces(id needID, now time.Time) (usable int, moreCom
 		case !m.ready:
 			overdue := now.After(m.estimatedReadyAt.Add(t.reservationTime))
 			if !overdue {
-				moreComing = true
+				morePlacesSoon = true
 			}
 		case m.readyInSnapshot:
 			usable += places.open()
 		default:
-			// Count only one place for now. The attempt of one pod will show whether the snapshot has the node.
+			// The scheduler's snapshot may not have the ready node yet. Count room for just one pod, whose attempt will find that out.
 			usable++
-			moreComing = true
+			morePlacesSoon = true
 		}
 	}
-	return usable, moreComing
+	return usable, morePlacesSoon
 }
 
 // tryHold decides whether to keep the pod out of the queue. If so, it records the reason and returns true.
 //
-// A pod is held while the machine with its place is not ready, or while another pod of its need is being retried. Otherwise each new node
-// would cause a retry of thousands of pods that wait for the same nodes, and that would delay other pods.
+// A pod is held while its planned node is not ready, or while another pod of its need is being retried. Otherwise every new node would
+// trigger retries of thousands of waiting pods, which would delay all other pods.
 func (t *planTracker) tryHold(pod *corev1.Pod, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -94,13 +97,13 @@ func (t *planTracker) tryHold(pod *corev1.Pod, now time.Time) bool {
 	if !p.canBeHeld() {
 		return false
 	}
-	if _, moreComing := t.countPlaces(p.need.needID, now); moreComing {
+	if _, morePlacesSoon := t.countPlaces(p.need.needID, now); morePlacesSoon {
 		p.setWaitReason(heldForMachine)
 		return true
 	}
 	otherRetriedPods := len(p.need.retriedByQueue)
 	if p.waitReason == attemptFailed {
-		otherRetriedPods--
+		otherRetriedPods-- // do not count the pod itself
 	}
 	if otherRetriedPods > 0 {
 		p.setWaitReason(heldForOtherPod)
@@ -112,11 +115,11 @@ func (t *planTracker) tryHold(pod *corev1.Pod, now time.Time) bool {
 // canBeHeld reports whether PreEnqueue may keep the pod out of the queue.
 func (p *trackedPod) canBeHeld() bool {
 	switch {
-	case !p.hasRequest:
+	case !p.hasCapacityRequest:
 		return false // the pod has to fail first, so that it gets a CapacityRequest
 	case p.need.isGroup:
 		return false // the members of a group are scheduled together
-	case p.waitReason == restrictedToPlaces:
+	case p.waitReason == restrictedToPlannedNodes:
 		return false // the pod has to be tried on all nodes next
 	}
 	return !p.isReleased()
@@ -126,8 +129,8 @@ func (p *trackedPod) canBeHeld() bool {
 // snapshot does not have it.
 type nodeChecker func(nodeName string, requests capacity.Resources) (node *corev1.Node, fits bool)
 
-// startAttempt records that the scheduler is trying the pod. It returns the nodes that have an open place for the pod, and whether any node
-// of the cluster has a valid plan.
+// startAttempt records that the scheduler is trying the pod. It returns the nodes whose plans still have room for the pod, and whether any
+// node in the cluster has a valid plan.
 func (t *planTracker) startAttempt(uid types.UID, checkNode nodeChecker) (plannedNodes sets.Set[string], anyNodeHasPlan bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,24 +142,24 @@ func (t *planTracker) startAttempt(uid types.UID, checkNode nodeChecker) (planne
 	if p.isProbe {
 		t.probeAttempted = true
 	}
-	if p.waitReason == restrictedToPlaces {
-		t.markRefused(p) // the previous attempt has failed on all nodes with a place for the pod
+	if p.waitReason == restrictedToPlannedNodes {
+		t.markDidNotFit(p) // the previous attempt failed on all of the pod's planned nodes
 	}
-	p.setWaitReason(attemptFailed) // if the attempt succeeds, assume resets this
+	p.setWaitReason(attemptFailed) // Reserve resets this if the attempt succeeds
 	if p.need.inGroupCycle {
 		return nil, anyNodeHasPlan
 	}
 	plannedNodes, foundFullNode := t.findPlannedNodes(p.need, checkNode)
 	if len(plannedNodes) > 0 {
-		p.setWaitReason(restrictedToPlaces)
+		p.setWaitReason(restrictedToPlannedNodes)
 	} else if foundFullNode {
-		t.markRefused(p)
+		t.markDidNotFit(p)
 	}
 	return plannedNodes, anyNodeHasPlan
 }
 
-// findPlannedNodes returns the ready nodes that have an open place and enough free resources for a pod of the need. foundFullNode is true
-// if some node has an open place, but lacks the resources.
+// findPlannedNodes returns the ready nodes that have room for a pod of the need, both in their plan and in their free resources.
+// foundFullNode is true if some node has room in its plan, but not enough free resources.
 func (t *planTracker) findPlannedNodes(n *need, checkNode nodeChecker) (nodeNames sets.Set[string], foundFullNode bool) {
 	nodeNames = sets.New[string]()
 	for _, places := range t.index.byNeed[n.needID] {
@@ -184,13 +187,13 @@ func (t *planTracker) findPlannedNodes(n *need, checkNode nodeChecker) (nodeName
 	return nodeNames, foundFullNode
 }
 
-// markRefused records that the pod did not fit on the nodes with a place for it. From then on it is treated like a pod without a plan.
-func (t *planTracker) markRefused(p *trackedPod) {
-	t.setNeed(p, needID{profile: p.need.profile, refused: true}, p.need.isGroup)
+// markDidNotFit records that the pod did not fit on its planned nodes. From then on it is treated like a pod without a plan.
+func (t *planTracker) markDidNotFit(p *trackedPod) {
+	t.setNeed(p, needID{profile: p.need.profile, didNotFit: true}, p.need.isGroup)
 }
 
-// reservedForOthers returns the resources that the pod must leave free on the node, and the number of pods that they are reserved for. Only
-// pending pods with another profile and at least the same priority count.
+// reservedForOthers returns the resources that the pod must leave free on the node, and the number of pods that they are reserved for. The
+// pod only has to leave room for pending pods that have a different profile and the same or a higher priority.
 //
 // It also returns the pod's own requests, which the tracker usually has cached. All results are zero if the node has no plan.
 func (t *planTracker) reservedForOthers(nodeName string, pod *corev1.Pod) (requests, reserved capacity.Resources, reservedPods int) {
@@ -228,23 +231,24 @@ func (t *planTracker) reservedForOthers(nodeName string, pod *corev1.Pod) (reque
 	return requests, reserved, reservedPods
 }
 
-// needWaitingForPlaces returns a need with the profile, and the number of pending pods that may still take the profile's places. It returns
-// nil if there are no such pods.
+// needWaitingForPlaces counts the pending pods with the given profile that are still entitled to their planned room. It also returns their
+// need, or nil if there are no such pods.
 func (t *planTracker) needWaitingForPlaces(profile string) (n *need, podCount int) {
 	n = t.needs[needID{profile: profile}]
 	if n != nil {
 		podCount = len(n.pending)
 	}
-	// Refused pods keep their places if they depend on other pods, because they may fit once those pods are scheduled.
-	refused := t.needs[needID{profile: profile, refused: true}]
-	if refused != nil && refused.dependsOnOtherPods {
-		n = refused
-		podCount += len(refused.pending)
+	// Some pods did not fit on their planned nodes, but have a required pod affinity or a hard spread constraint. Keep their room reserved,
+	// because they may fit once other pods are scheduled.
+	unfitNeed := t.needs[needID{profile: profile, didNotFit: true}]
+	if unfitNeed != nil && unfitNeed.dependsOnOtherPods {
+		n = unfitNeed
+		podCount += len(unfitNeed.pending)
 	}
 	return n, podCount
 }
 
-// markRejected records that Filter rejected a node for the pod, so that release retries the pod when resources become free.
+// markRejected records that Filter rejected a node for the pod, so that the plugin retries the pod when resources become free.
 func (t *planTracker) markRejected(uid types.UID) {
 	// Filter calls this for many nodes in parallel. Only the first call needs the write lock.
 	t.mu.RLock()
@@ -261,8 +265,8 @@ func (t *planTracker) markRejected(uid types.UID) {
 	}
 }
 
-// tryDefer decides whether the pod can wait for a better node than a retiring one. If so, it records that and returns true. release then
-// retries the pod when a node changes, or after maxDeferral.
+// tryDefer decides whether the pod can wait for a better node instead of using a retiring one. If so, it records the wait and returns true.
+// The plugin then retries the pod when a node changes, or after maxDeferral.
 func (t *planTracker) tryDefer(uid types.UID, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -270,7 +274,7 @@ func (t *planTracker) tryDefer(uid types.UID, now time.Time) bool {
 	if p == nil {
 		return false
 	}
-	if p.need.deferralEnded || p.need.refused {
+	if p.need.deferralEnded || p.need.didNotFit {
 		return false
 	}
 	if !p.need.deferralStarted {
@@ -290,7 +294,7 @@ func (t *planTracker) assume(uid types.UID, nodeName string) {
 	}
 }
 
-// assignToNode marks the pod as assumed. If the node has an open place for the pod's need, the pod takes it.
+// assignToNode marks the pod as assumed. If the node's plan still has room for the pod, it counts the pod against that plan.
 func (t *planTracker) assignToNode(p *trackedPod, nodeName string) {
 	if p.assumed {
 		return
@@ -308,14 +312,14 @@ func (t *planTracker) assignToNode(p *trackedPod, nodeName string) {
 		places.taken++
 		return
 	}
-	// The pod has found room without a place, so another pod of its need may fit too.
+	// The pod fit on a node that was not planned for it, so another pod of the same need may fit too.
 	if len(p.need.awaitingRelease) > 0 && !p.need.inGroupCycle {
-		p.need.probeRequested = true
+		p.need.extraPodRequested = true
 		t.requestRelease()
 	}
 }
 
-// unassignFromNode marks the pod as not assumed, and frees its place if it has one.
+// unassignFromNode marks the pod as no longer assumed. If the pod was counted against a plan, that room becomes available again.
 func (t *planTracker) unassignFromNode(p *trackedPod) {
 	if p.assumed && !p.need.inGroupCycle {
 		t.scheduleProbes()
@@ -327,7 +331,7 @@ func (t *planTracker) unassignFromNode(p *trackedPod) {
 	p.takenFrom = nil
 }
 
-// unassume reverts assume.
+// unassume makes an assumed pod pending again.
 func (t *planTracker) unassume(uid types.UID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

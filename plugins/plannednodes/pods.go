@@ -15,9 +15,9 @@ import (
 type needID struct {
 	// profile is the ID of the pods' capacity.Profile.
 	profile string
-	// refused is true for pods that did not fit on the nodes with places for them. No plan has places for a refused need, so these pods are
-	// treated like pods without a plan. Their room only stays reserved if need.dependsOnOtherPods is true.
-	refused bool
+	// didNotFit is true for pods that did not fit on their planned nodes. Plans never refer to such a need, so its pods are treated like
+	// pods without a plan. Their room only stays reserved if need.dependsOnOtherPods is true.
+	didNotFit bool
 }
 
 // need holds the pending pods that have the same profile.
@@ -31,14 +31,14 @@ type need struct {
 
 	// isGroup is true if the pods are members of one group.
 	isGroup bool
-	// inGroupCycle is true if the scheduler tries all the pods in one cycle, as an in-tree PodGroup. Such a cycle assumes the members in
-	// one domain after another, and reverts that unless enough of them fit.
+	// inGroupCycle is true if the pods form an in-tree PodGroup, which the scheduler tries in a single cycle. The cycle tries one domain
+	// after another: it assumes the members there, and rolls back if too few of them fit.
 	//
-	// The plugin reserves the places of these pods, but does not restrict the pods to them. It also does not release a pod for each open
-	// place, because the group would then be retried without a pause until its last node is ready.
+	// The plugin reserves room for these pods on their planned nodes, but does not restrict the pods to those nodes. Nor does it activate
+	// pods as each node becomes ready, because the group would then be retried nonstop until its last node is ready.
 	inGroupCycle bool
-	// allMachinesReady is true if all machines with places for the group were ready at the last call of release. It is only used if
-	// inGroupCycle is true.
+	// allMachinesReady records whether all of the group's planned machines were ready at the last check. It is only used if inGroupCycle is
+	// true.
 	allMachinesReady bool
 
 	// pending holds all pending pods of the need.
@@ -47,14 +47,14 @@ type need struct {
 	awaitingRelease map[types.UID]*trackedPod
 	// retriedByQueue holds the pending pods that the scheduler's queue retries by itself.
 	retriedByQueue map[types.UID]*trackedPod
-	// probeRequested is true if the next call of release should activate one pod without a place. It is set when a pod of the need has
-	// found room without a place, and when the deferral ends.
-	probeRequested bool
+	// extraPodRequested asks the plugin to activate one pod even if no planned node has room for it. It is set when a pod of the need is
+	// scheduled outside its plan, and when the pods are allowed onto retiring nodes again.
+	extraPodRequested bool
 
 	// deferralStarted is true once Filter has kept a pod of the need off a large retiring node. deferredAt is when that first happened.
 	deferralStarted bool
 	deferredAt      time.Time
-	// deferralEnded is true once the pods have waited long enough, and may use retiring nodes.
+	// deferralEnded is true once the pods have waited long enough for a better node, and may use retiring nodes.
 	deferralEnded bool
 }
 
@@ -62,16 +62,16 @@ type need struct {
 type trackedPod struct {
 	pod  *corev1.Pod
 	need *need
-	// hasRequest is true if the pod has a CapacityRequest.
-	hasRequest bool
-	waitReason waitReason
+	// hasCapacityRequest is true if the pod has a CapacityRequest.
+	hasCapacityRequest bool
+	waitReason         waitReason
 	// releasedAt is when the plugin activated the pod. It is reset to zero when the scheduler tries the pod.
 	releasedAt time.Time
 	// isProbe is true if the pod was activated because resources became free.
 	isProbe bool
 	// assumed is true if the scheduler has chosen a node for the pod.
 	assumed bool
-	// takenFrom points to the places of which the assumed pod has taken one. It is nil if the pod has no place.
+	// takenFrom is the plan entry that the assumed pod is counted against. It is nil if the pod is not counted against any plan.
 	takenFrom *needPlaces
 }
 
@@ -84,19 +84,20 @@ type waitReason int
 const (
 	// notWaiting means that the pod has not been tried yet, or that its last attempt has found a node.
 	notWaiting waitReason = iota
-	// attemptFailed means that the pod fit on no node. This is the only reason for which the scheduler's queue retries a pod by itself.
+	// attemptFailed means that the pod did not fit on any node. The scheduler's queue retries such a pod by itself. For all the reasons
+	// below, this plugin has to activate the pod.
 	attemptFailed
-	// heldForMachine means that PreEnqueue keeps the pod out of the queue until the machine with its place is ready.
+	// heldForMachine means that PreEnqueue keeps the pod out of the queue until its planned node is ready.
 	heldForMachine
 	// heldForOtherPod means that PreEnqueue keeps the pod out of the queue while another pod of its need is retried.
 	heldForOtherPod
-	// restrictedToPlaces means that the pod's last attempt only tried the nodes with a place for it.
-	restrictedToPlaces
+	// restrictedToPlannedNodes means that the pod's last attempt only tried its planned nodes.
+	restrictedToPlannedNodes
 	// rejectedByFilter means that this plugin's Filter has rejected a node for the pod.
 	rejectedByFilter
 )
 
-// setWaitReason records why the pod is waiting. The pod then no longer counts as released.
+// setWaitReason records why the pod is waiting, and clears the record of any earlier activation.
 func (p *trackedPod) setWaitReason(reason waitReason) {
 	p.waitReason = reason
 	p.releasedAt = time.Time{}
@@ -106,7 +107,8 @@ func (p *trackedPod) setWaitReason(reason waitReason) {
 	}
 }
 
-// indexByWaitReason moves the pod to the map that matches its waitReason. A pod that is not waiting is in neither map.
+// indexByWaitReason puts the pod into n.retriedByQueue or n.awaitingRelease, depending on its waitReason. A pod that is not waiting is in
+// neither map.
 func (n *need) indexByWaitReason(p *trackedPod) {
 	delete(n.awaitingRelease, p.pod.UID)
 	delete(n.retriedByQueue, p.pod.UID)
@@ -142,7 +144,7 @@ func (t *planTracker) setPod(pod *corev1.Pod) {
 		t.pods[pod.UID] = tracked
 		t.setPodSpec(tracked, pod)
 	case tracked.assumed:
-		// Ignore the change. If binding fails, unassume makes the pod pending again.
+		// Ignore the change. If binding fails, Unreserve makes the pod pending again.
 	case tracked.pod.Generation != pod.Generation:
 		t.setPodSpec(tracked, pod) // for example, the pod was resized
 	default:
@@ -150,7 +152,7 @@ func (t *planTracker) setPod(pod *corev1.Pod) {
 	}
 }
 
-// canUsePlace reports whether a pod without a node can take a place of a plan.
+// canUsePlace reports whether an unbound pod is eligible for the room that plans reserve.
 func canUsePlace(pod *corev1.Pod) bool {
 	if pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
 		return false
@@ -162,7 +164,7 @@ func canUsePlace(pod *corev1.Pod) bool {
 // longer counts.
 func (t *planTracker) setPodSpec(tracked *trackedPod, pod *corev1.Pod) {
 	tracked.pod = pod
-	tracked.hasRequest = false
+	tracked.hasCapacityRequest = false
 	profile := capacity.ProfileOfPod(pod)
 	t.setNeed(tracked, needID{profile: profile.ID()}, profile.Group != nil)
 }
@@ -174,7 +176,7 @@ func (t *planTracker) deletePod(uid types.UID) {
 	t.forgetPod(t.pods[uid])
 }
 
-// forgetPod removes a pod that will not be scheduled, and frees its place. It does nothing if p is nil.
+// forgetPod removes a pod that will not be scheduled, and frees any planned room that it was using. It does nothing if p is nil.
 func (t *planTracker) forgetPod(p *trackedPod) {
 	if p == nil {
 		return
@@ -187,13 +189,13 @@ func (t *planTracker) forgetPod(p *trackedPod) {
 // untrack removes a bound or deleted pod from t.pods.
 func (t *planTracker) untrack(p *trackedPod) {
 	delete(t.pods, p.pod.UID)
-	// A group cycle assumes pods only tentatively. So a member causes probes only here, when its outcome is final.
+	// The scheduler assumes the members of a PodGroup only tentatively. So retry other pods only now, when this member's outcome is final.
 	if p.need.inGroupCycle {
 		t.scheduleProbes()
 	}
 }
 
-// removePending removes the pod from the pending pods of its need, so that no resources are reserved for it any longer.
+// removePending removes the pod from its need's pending pods, so that resources are no longer reserved for it.
 func (t *planTracker) removePending(p *trackedPod) {
 	n := p.need
 	if n == nil || n.pending[p.pod.UID] == nil {
@@ -221,7 +223,7 @@ func (t *planTracker) addPending(p *trackedPod) {
 	p.need.indexByWaitReason(p)
 }
 
-// setNeed moves the pod to the need with the ID. It creates the need if it does not exist.
+// setNeed moves the pod to the need with the given ID, and creates that need if necessary.
 func (t *planTracker) setNeed(p *trackedPod, id needID, isGroup bool) {
 	if p.need != nil && p.need.needID == id {
 		return
@@ -265,11 +267,11 @@ func hasHardSpreadConstraint(pod *corev1.Pod) bool {
 	})
 }
 
-// setRequested records that the pod has a CapacityRequest with this profile, and moves the pod to the need for that profile.
+// recordCapacityRequest records that the pod has a CapacityRequest with this profile, and moves the pod to the need for that profile.
 //
 // The request's profile can differ from the profile that setPod has computed from the pod alone. It also depends on volumes, PodGroups,
 // other pods and the scheduler's filters.
-func (t *planTracker) setRequested(uid types.UID, profile capacity.Profile) {
+func (t *planTracker) recordCapacityRequest(uid types.UID, profile capacity.Profile) {
 	id := needID{profile: profile.ID()}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -277,16 +279,17 @@ func (t *planTracker) setRequested(uid types.UID, profile capacity.Profile) {
 	if p == nil {
 		return
 	}
-	// An assumed pod needs no place, unless a group cycle has assumed it only tentatively.
+	// An assumed pod already has its node, unless it was only assumed tentatively as a member of a PodGroup.
 	if p.assumed && !p.need.inGroupCycle {
 		return
 	}
 	if id.profile == p.need.profile {
-		id.refused = p.need.refused
-	} else if p.waitReason == restrictedToPlaces {
-		// The pod has only failed on the nodes of its old need. Its next attempt must not mark it as refused for the new need.
+		id.didNotFit = p.need.didNotFit
+	} else if p.waitReason == restrictedToPlannedNodes {
+		// The pod has only been tried on the planned nodes of its old profile. Change the reason, so that the next attempt does not conclude
+		// that the pod failed on those of its new profile.
 		p.setWaitReason(rejectedByFilter)
 	}
 	t.setNeed(p, id, profile.Group != nil)
-	p.hasRequest = true
+	p.hasCapacityRequest = true
 }

@@ -11,20 +11,21 @@ import (
 )
 
 const (
-	// releasePeriod is how often the plugin checks its deadlines. New places are handled immediately.
+	// releasePeriod is how often the plugin checks its deadlines. When a planned node becomes ready, its pods are activated immediately.
 	releasePeriod = 250 * time.Millisecond
-	// releaseTimeout is how long the plugin waits for the scheduler to try a released pod. After that, it may release another pod instead.
+	// releaseTimeout is how long the plugin waits for the scheduler to try an activated pod. After that, it may activate another pod
+	// instead.
 	releaseTimeout = 10 * time.Second
 
-	// probePeriod is the minimum pause between the attempt of a probe and the next round of probes. Without this pause, a slow scheduler
-	// would never reach the end of its queue, where Coscheduling puts a gang that has failed.
+	// probePeriod is the minimum pause after the scheduler has tried a probe pod, before the next probe round starts. Without this pause, a
+	// slow scheduler would never reach the end of its queue, which is where Coscheduling puts failed gangs.
 	probePeriod = time.Second
-	// probeRounds is how many rounds of probes follow after resources became free. One round is not enough, because the scheduler's cache
-	// may be behind this plugin.
+	// probeRounds is how many times one pod of each need is retried after resources become free. Once is not enough, because the scheduler's
+	// cache may lag behind this plugin.
 	probeRounds = 2
 
 	// maxDeferral is how long pods are kept off a retiring node if no machine is launched for them. It is shorter than the autoscaler's
-	// settle time. After that time, the autoscaler would assume that an unknown scheduling rule keeps the pods pending.
+	// policy.settleTime, after which the autoscaler would assume that an unknown scheduling rule keeps the pods pending.
 	maxDeferral = 10 * time.Second
 )
 
@@ -58,7 +59,7 @@ func (p *PlannedNodes) activate(pods ...*corev1.Pod) {
 	p.handle.Activate(p.logger, podsByUID)
 }
 
-// requestRelease wakes up the loop that calls release. It never blocks.
+// requestRelease wakes up runReleaseLoop. It never blocks.
 func (t *planTracker) requestRelease() {
 	select {
 	case t.releaseRequests <- struct{}{}:
@@ -66,14 +67,14 @@ func (t *planTracker) requestRelease() {
 	}
 }
 
-// scheduleProbes records that resources may have become free, so that release retries one pod of each need.
+// scheduleProbes records that resources may have become free. The plugin will then retry one pod of each need.
 func (t *planTracker) scheduleProbes() { t.probeRoundsLeft = probeRounds }
 
 // release removes expired plans and returns the pods to activate:
 //
-//   - For each need, it returns as many pods as the need has usable places. This includes pods in back-off.
-//   - It returns the pods that were held for places that will not exist.
-//   - After resources became free, it returns all nominated pods, and one pod of each need as a probe. If the scheduler finds a node for
+//   - For each need, it returns as many pods as the ready planned nodes still have room for. This includes pods in back-off.
+//   - It returns the pods that were held for a planned node, if no such node is expected any more.
+//   - After resources become free, it returns all nominated pods, and one pod of each need as a probe. If the scheduler finds a node for
 //     that pod, the next call returns another pod of the need.
 func (t *planTracker) release(now time.Time) []*corev1.Pod {
 	t.mu.Lock()
@@ -82,12 +83,13 @@ func (t *planTracker) release(now time.Time) []*corev1.Pod {
 	isProbeRound := t.tryStartProbeRound(now)
 	var released []*corev1.Pod
 	for _, n := range t.needs {
-		released = t.releaseNeed(released, n, isProbeRound, now)
+		released = t.releasePodsOfNeed(released, n, isProbeRound, now)
 	}
 	return released
 }
 
-// tryStartProbeRound starts a round of probes if one is scheduled and probePeriod has passed. It reports whether it has started one.
+// tryStartProbeRound reports whether to retry one pod of each need now, and if so, counts the round as started. That requires a scheduled
+// round, and a pause of probePeriod since the last probe.
 func (t *planTracker) tryStartProbeRound(now time.Time) bool {
 	if t.probeAttempted {
 		t.lastProbeAt = now
@@ -101,34 +103,35 @@ func (t *planTracker) tryStartProbeRound(now time.Time) bool {
 	return true
 }
 
-// releaseNeed chooses the pods of one need to activate. It marks them as released, and appends them to released.
-func (t *planTracker) releaseNeed(released []*corev1.Pod, n *need, isProbeRound bool, now time.Time) []*corev1.Pod {
-	usablePlaces, moreComing := t.countPlaces(n.needID, now)
+// releasePodsOfNeed chooses which pods of one need to activate. It records the time on each chosen pod, and appends the pod to the given
+// slice.
+func (t *planTracker) releasePodsOfNeed(released []*corev1.Pod, n *need, isProbeRound bool, now time.Time) []*corev1.Pod {
+	usablePlaces, morePlacesSoon := t.countPlaces(n.needID, now)
 	if n.inGroupCycle {
 		usablePlaces = t.groupActivations(n)
 	}
-	if !moreComing {
+	if !morePlacesSoon {
 		n.endDeferralIfExpired(now)
 	}
 	candidates := slices.Collect(maps.Values(n.awaitingRelease))
 	if usablePlaces > 0 {
 		candidates = slices.AppendSeq(candidates, maps.Values(n.retriedByQueue))
 	}
-	t.expireReleases(candidates, now)
+	t.timeOutReleasedPods(candidates, now)
 
 	budget := releaseBudget{
-		places:       usablePlaces - countReleased(candidates),
-		moreComing:   moreComing,
-		isProbeRound: isProbeRound,
-		wantsProbe:   isProbeRound || n.probeRequested,
+		places:          usablePlaces - countReleased(candidates),
+		morePlacesSoon:  morePlacesSoon,
+		isProbeRound:    isProbeRound,
+		extraPodAllowed: isProbeRound || n.extraPodRequested,
 	}
-	n.probeRequested = false
-	if budget.places > 0 || budget.wantsProbe {
-		// The oldest pods get the places. The random order of a map would make simulations unrepeatable.
+	n.extraPodRequested = false
+	if budget.places > 0 || budget.extraPodAllowed {
+		// Activate the oldest pods first. Random map order would make simulations unrepeatable.
 		slices.SortFunc(candidates, compareByAge)
 	}
 	for _, p := range candidates {
-		if !p.isReleased() && budget.tryAdmit(p) {
+		if !p.isReleased() && budget.tryRelease(p) {
 			p.releasedAt = now
 			released = append(released, p.pod)
 		}
@@ -136,21 +139,21 @@ func (t *planTracker) releaseNeed(released []*corev1.Pod, n *need, isProbeRound 
 	return released
 }
 
-// releaseBudget limits how many pods of one need a call of release activates.
+// releaseBudget limits how many pods of one need are activated at a time.
 type releaseBudget struct {
-	// places is the number of usable places for which no pod has been released yet.
+	// places is how many more pods can be activated before the need's ready planned nodes are full.
 	places int
-	// moreComing is true if the need will get more usable places soon.
-	moreComing bool
-	// isProbeRound is true if this call of release probes all needs, because resources became free.
+	// morePlacesSoon is true if more planned nodes are about to become usable for the need.
+	morePlacesSoon bool
+	// isProbeRound is true if resources have become free, and one pod of every need is being retried.
 	isProbeRound bool
-	// wantsProbe is true if one more pod may be released without a place.
-	wantsProbe bool
+	// extraPodAllowed is true if one more pod may be activated even though no planned node has room for it.
+	extraPodAllowed bool
 }
 
-// tryAdmit reports whether to release the pod. If the pod uses up a place or the probe, tryAdmit deducts that from the budget.
-func (b *releaseBudget) tryAdmit(p *trackedPod) bool {
-	if p.waitReason == heldForMachine && !b.moreComing {
+// tryRelease reports whether to activate the pod, and charges the budget if the pod counts against it.
+func (b *releaseBudget) tryRelease(p *trackedPod) bool {
+	if p.waitReason == heldForMachine && !b.morePlacesSoon {
 		return true // there is no machine left to wait for
 	}
 	if b.places > 0 {
@@ -163,16 +166,16 @@ func (b *releaseBudget) tryAdmit(p *trackedPod) bool {
 	if b.isProbeRound && p.pod.Status.NominatedNodeName != "" {
 		return true // the freed resources may be on its nominated node
 	}
-	if b.wantsProbe {
-		b.wantsProbe = false
+	if b.extraPodAllowed {
+		b.extraPodAllowed = false
 		p.isProbe = b.isProbeRound
 		return true
 	}
 	return false
 }
 
-// groupActivations returns how many members of an in-tree PodGroup to activate. It returns 1 once, when all machines with places for the
-// group have become ready. Otherwise it returns 0.
+// groupActivations returns how many members of an in-tree PodGroup to activate. That is 1 if the last of the group's planned machines has
+// become ready since the previous call, and 0 otherwise.
 func (t *planTracker) groupActivations(n *need) int {
 	wasReady := n.allMachinesReady
 	n.allMachinesReady = t.areAllMachinesReady(n.needID)
@@ -182,7 +185,7 @@ func (t *planTracker) groupActivations(n *need) int {
 	return 0
 }
 
-// areAllMachinesReady reports whether the need has places, and all machines with these places are ready.
+// areAllMachinesReady reports whether all machines that are planned for the need are ready. It returns false if there are none.
 func (t *planTracker) areAllMachinesReady(id needID) bool {
 	for _, places := range t.index.byNeed[id] {
 		if !places.machine.ready {
@@ -197,13 +200,13 @@ func (n *need) endDeferralIfExpired(now time.Time) {
 	isDeferred := n.deferralStarted && !n.deferralEnded
 	if isDeferred && now.Sub(n.deferredAt) >= maxDeferral {
 		n.deferralEnded = true
-		n.probeRequested = true
+		n.extraPodRequested = true
 	}
 }
 
-// expireReleases stops waiting for released pods that the scheduler has not tried within releaseTimeout. This happens if another plugin
-// keeps a pod out of the queue.
-func (t *planTracker) expireReleases(pods []*trackedPod, now time.Time) {
+// timeOutReleasedPods stops waiting for activated pods that the scheduler has not tried within releaseTimeout. A pod can go untried if
+// another plugin keeps it out of the queue.
+func (t *planTracker) timeOutReleasedPods(pods []*trackedPod, now time.Time) {
 	for _, p := range pods {
 		if p.isReleased() && now.Sub(p.releasedAt) >= releaseTimeout {
 			p.releasedAt = time.Time{}
@@ -212,7 +215,7 @@ func (t *planTracker) expireReleases(pods []*trackedPod, now time.Time) {
 	}
 }
 
-// countReleased counts the pods that were released, and that the scheduler has not tried yet.
+// countReleased counts the pods that the plugin has activated but the scheduler has not tried yet.
 func countReleased(pods []*trackedPod) int {
 	count := 0
 	for _, p := range pods {

@@ -7,9 +7,10 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// hasRoom reports whether a pod with the requests fits on the node. reserved is the sum of the resources that are reserved there for other
-// pods, and reservedPods is the number of these pods. If there is a reservation, hasRoom only checks the resources that are part of it.
-func hasRoom(nodeInfo fwk.NodeInfo, requests, reserved capacity.Resources, reservedPods int) bool {
+// hasRoom reports whether a pod with the given requests fits on the node. reservedPods is the number of other pods that have room reserved
+// there, and reservedResources is the sum of their requests. If any room is reserved, hasRoom only checks the resources that those pods
+// request.
+func hasRoom(nodeInfo fwk.NodeInfo, requests, reservedResources capacity.Resources, reservedPods int) bool {
 	if len(nodeInfo.GetPods())+reservedPods >= nodeInfo.GetAllocatable().GetAllowedPodNumber() {
 		return false
 	}
@@ -18,19 +19,19 @@ func hasRoom(nodeInfo fwk.NodeInfo, requests, reserved capacity.Resources, reser
 		if allocatable <= 0 {
 			continue // the node does not report this resource, for example the devices of ResourceClaims
 		}
-		if reservedPods > 0 && reserved[name] <= 0 {
+		if reservedPods > 0 && reservedResources[name] <= 0 {
 			continue
 		}
 		free := allocatable - amountOf(nodeInfo.GetRequested(), name)
-		if request+reserved[name] > free {
+		if request+reservedResources[name] > free {
 			return false
 		}
 	}
 	return true
 }
 
-// utilizationWith returns the fraction of a resource, from 0 to 1, that would be requested on the node after adding the request. It returns
-// 0 if the node does not have the resource.
+// utilizationWith returns the node's utilization of one resource, from 0 to 1, if the given request were added. It returns 0 if the node
+// does not have the resource.
 func utilizationWith(nodeInfo fwk.NodeInfo, name corev1.ResourceName, request int64) float64 {
 	allocatable := amountOf(nodeInfo.GetAllocatable(), name)
 	if allocatable <= 0 {

@@ -20,11 +20,12 @@ var (
 // preferredNodesKey is the key in CycleState of the nodes that get the highest score.
 const preferredNodesKey = Name + "/preferred"
 
-// PreScore chooses how Score rates the nodes. A pod with several hard spread constraints prefers the domains with the most open places. For
-// an unmovable pod, or in a cluster with accelerators, Score rates how well a node suits the pod. All other pods skip Score.
+// PreScore chooses how Score rates the nodes. A pod with several hard spread constraints prefers the domains that have the most planned room
+// left for it. For an unmovable pod, or in a cluster with accelerators, Score rates how well a node suits the pod. All other pods skip
+// Score.
 func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo) *fwk.Status {
 	if preferred := p.preferredNodesForSpread(pod, nodes); preferred != nil {
-		p.removeSteeringNodes(pod, preferred)
+		p.removeNodesToAvoid(pod, preferred)
 		state.Write(preferredNodesKey, nodeNamesState{Set: preferred})
 		return nil
 	}
@@ -41,12 +42,12 @@ func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *co
 	return nil
 }
 
-// preferredNodesForSpread is for a pod with several hard spread constraints, for example over zones and over capacity types. It groups the
-// nodes by their combination of domains, and returns the nodes of the combinations with the most open places for the pod. It returns nil
-// for other pods, and if no place is open.
+// preferredNodesForSpread returns the best nodes for a pod with several hard spread constraints, for example over zones and over capacity
+// types. It groups the nodes by their combination of domains, and picks the combinations with the most planned room left for the pod. It
+// returns nil for other pods, and if no planned room is left.
 //
-// This makes the pods take their places evenly. If one combination ran out of places first, the constraints could force a later pod into
-// exactly that combination. The pod would then stay pending, although other places are open.
+// The pods then fill the planned nodes evenly. If one combination filled up first, the constraints could force a later pod into exactly that
+// combination. That pod would stay pending even though other planned nodes have room.
 func (p *PlannedNodes) preferredNodesForSpread(pod *corev1.Pod, nodes []fwk.NodeInfo) sets.Set[string] {
 	keys := hardSpreadKeys(pod)
 	if len(keys) < 2 {
@@ -84,7 +85,7 @@ func hardSpreadKeys(pod *corev1.Pod) []string {
 	return keys
 }
 
-// domainCombinations returns one string for each node, which joins the node's labels for the keys. An example is "us-east-1a/spot".
+// domainCombinations returns one string per node: the node's values for the given label keys, joined by slashes, such as "us-east-1a/spot".
 func domainCombinations(nodes []fwk.NodeInfo, keys []string) []string {
 	combinations := make([]string, len(nodes))
 	domains := make([]string, len(keys))
@@ -112,7 +113,7 @@ func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.
 // ScoreExtensions returns nil, because the scores need no normalization.
 func (p *PlannedNodes) ScoreExtensions() fwk.ScoreExtensions { return nil }
 
-// openPlacesByNode maps the name of each node to its number of open places for the pod.
+// openPlacesByNode returns, by node name, how many more pods with this pod's profile each node's plan has room for.
 func (t *planTracker) openPlacesByNode(uid types.UID) map[string]int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -54,7 +54,8 @@ func (s *Profiles) New(ctx context.Context, obj runtime.Object, handle fwk.Handl
 	return p, nil
 }
 
-// Requested tells the plugins of all profiles that a CapacityRequest was written. They only keep a pod out of the queue if it has a request.
+// Requested tells the plugin of every scheduler profile that a CapacityRequest was written. A plugin only keeps a pod out of the queue once
+// the pod has a CapacityRequest.
 func (s *Profiles) Requested(request *fleetv1alpha1.CapacityRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,10 +66,10 @@ func (s *Profiles) Requested(request *fleetv1alpha1.CapacityRequest) {
 
 // NewPlugin returns a plugin for simulations. It uses the scheduler's informers, but starts no informers or goroutines of its own. The
 // caller has to call SetMachine, DeleteMachine, Requested and Release.
-func NewPlugin(ctx context.Context, handle fwk.Handle, reservation time.Duration, clock clock.WithTicker) (*PlannedNodes, error) {
+func NewPlugin(ctx context.Context, handle fwk.Handle, reservationTime time.Duration, clock clock.WithTicker) (*PlannedNodes, error) {
 	core := handle.SharedInformerFactory().Core().V1()
 	nodeInformer := core.Nodes().Informer()
-	// The plugin of another profile may already have added the index.
+	// The plugin instance of another scheduler profile may already have added the index.
 	if nodeInformer.GetIndexer().GetIndexers()[identityIndex] == nil {
 		if err := nodeInformer.AddIndexers(nodeIndexers()); err != nil {
 			return nil, fmt.Errorf("indexing nodes: %w", err)
@@ -76,7 +77,7 @@ func NewPlugin(ctx context.Context, handle fwk.Handle, reservation time.Duration
 	}
 	p := &PlannedNodes{
 		handle: handle,
-		plans:  newPlanTracker(reservation),
+		plans:  newPlanTracker(reservationTime),
 		pods:   core.Pods().Lister(),
 		nodes:  nodeInformer.GetIndexer(),
 		clock:  clock,

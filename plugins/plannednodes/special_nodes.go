@@ -15,15 +15,15 @@ import (
 // value is ready to use.
 type specialNodes struct {
 	mu sync.RWMutex
-	// largeRetiring holds the names of the nodes for which isLargeRetiring is true.
+	// largeRetiring holds the names of the retiring nodes that have at least largeNodeMilliCPU of allocatable CPU.
 	largeRetiring sets.Set[string]
 	// accelerators lists the accelerator resources that any node has ever had. The slice is replaced rather than modified, so callers can
 	// read it without the lock.
 	accelerators []corev1.ResourceName
 }
 
-// largeNodeMilliCPU is the allocatable CPU from which a retiring node counts as large. Unmovable pods are only kept off large nodes. For a
-// smaller node, the planner would not launch a cheaper replacement.
+// largeNodeMilliCPU is the minimum allocatable CPU of a large node. Unmovable pods are only kept off retiring nodes that are large, because
+// the planner would not launch a cheaper replacement for a smaller one.
 const largeNodeMilliCPU = 15_000
 
 func isLargeRetiring(node *corev1.Node) bool {

@@ -9,11 +9,11 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// removeSteeringNodes removes the nodes with the steering taint from nodeNames, if the pod has an anti-affinity or a spread constraint.
+// removeNodesToAvoid removes the nodes that have TaintSteering from nodeNames, if the pod has an anti-affinity or a spread constraint.
 //
-// While a drain moves such a pod, it sets this taint on the nodes that the replacement pod should avoid. The taint is only a preference, so
-// a plan would override it.
-func (p *PlannedNodes) removeSteeringNodes(pod *corev1.Pod, nodeNames sets.Set[string]) {
+// While a drain moves such a pod, the manager puts this taint on the nodes that the successor should avoid. The taint is only
+// PreferNoSchedule, so it would have no effect if the plugin restricted the pod to those nodes.
+func (p *PlannedNodes) removeNodesToAvoid(pod *corev1.Pod, nodeNames sets.Set[string]) {
 	hasAntiAffinity := pod.Spec.Affinity != nil && pod.Spec.Affinity.PodAntiAffinity != nil
 	if !hasAntiAffinity && len(pod.Spec.TopologySpreadConstraints) == 0 {
 		return

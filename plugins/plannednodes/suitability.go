@@ -8,14 +8,15 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// These are the parts of the score that says how well a node suits a pod. The chart gives the plugin a weight of 10. With that weight,
-// their sum counts about as much as bin packing, and less than the taint of a retiring node or a preference of the pod.
+// These constants are the components of a node's suitability score. At the plugin's weight of 10 in the chart, they add up to about as much
+// as the bin packing score. The taint of a retiring node and the pod's own preferences both weigh more.
 const (
-	// colocationScore is what an unmovable pod gives to a node that already has an unmovable pod.
+	// colocationScore is added if the pod is unmovable and the node already runs an unmovable pod.
 	colocationScore = 9
-	// maxSizeScore is what an unmovable pod gives to any other node if it would fill that node. A larger node gets less.
+	// maxSizeScore applies if the pod is unmovable and the node runs no unmovable pod. A node that the pod would fill gets all of it, and
+	// larger nodes get less.
 	maxSizeScore = 4
-	// maxAcceleratorScore is what a pod gives to a node on which it would leave no accelerator unused.
+	// maxAcceleratorScore is added in full if the node would have no unused accelerator once the pod runs there.
 	maxAcceleratorScore = 6
 )
 
@@ -48,8 +49,8 @@ func (s *suitabilityState) score(nodeInfo fwk.NodeInfo, cluster eviction.Cluster
 
 // acceleratorFit returns a value from 0 to 1 that says how well the pod uses the node's accelerators.
 //
-// For a pod that requests accelerators, it is the fraction of them that would be in use with the pod. For another pod, it is 0 if the node
-// has free accelerators, because the pod would take CPU and memory that they need. Otherwise it is 1.
+// If the pod requests accelerators, the value is the fraction of the node's accelerators that would then be in use. Any other pod gets 0 on
+// a node with free accelerators, because it would take CPU and memory that are needed to use them. It gets 1 on all other nodes.
 func (s *suitabilityState) acceleratorFit(nodeInfo fwk.NodeInfo) float64 {
 	fit := 1.0
 	for _, name := range s.accelerators {

@@ -12,7 +12,7 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// isUnmovable reports whether no consolidation would evict the pod. The node of such a pod cannot be removed until the pod ends.
+// isUnmovable reports whether the pod must never be evicted by a consolidation. The node of such a pod cannot be removed until the pod ends.
 func isUnmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
 	if _, isMirrorPod := pod.Annotations[corev1.MirrorPodAnnotationKey]; isMirrorPod {
 		return false
@@ -42,8 +42,9 @@ func hasUnmovablePod(nodeInfo fwk.NodeInfo, cluster eviction.Cluster) bool {
 	return slices.ContainsFunc(nodeInfo.GetPods(), func(podInfo fwk.PodInfo) bool { return isUnmovable(podInfo.GetPod(), cluster) })
 }
 
-// mayDefer reports whether Filter has to consider deferring the pod. To defer a pod is to keep it off large retiring nodes for a short time.
-func (p *PlannedNodes) mayDefer(pod *corev1.Pod) bool {
+// isDeferrable reports whether the pod may have to be deferred, that is, kept off large retiring nodes for a short time. Filter decides that
+// for each node.
+func (p *PlannedNodes) isDeferrable(pod *corev1.Pod) bool {
 	if !p.specialNodes.hasLargeRetiring() {
 		return false
 	}
@@ -53,7 +54,7 @@ func (p *PlannedNodes) mayDefer(pod *corev1.Pod) bool {
 	return mayBeUnmovable(pod, p.cluster)
 }
 
-// tryDefer reports whether Filter has to reject the node because the pod should wait for a cheaper one.
+// tryDefer reports whether Filter should reject the node so that the pod waits for a cheaper one.
 func (p *PlannedNodes) tryDefer(deferral *deferralState, pod *corev1.Pod, nodeInfo fwk.NodeInfo) bool {
 	if deferral.inPreemption {
 		// A deferred pod fits on a retiring node, so it must not preempt other pods on any node.
@@ -66,14 +67,15 @@ func (p *PlannedNodes) tryDefer(deferral *deferralState, pod *corev1.Pod, nodeIn
 }
 
 const (
-	// minUtilization is the fraction of a large retiring node that has to be in use with an unmovable pod. Below it, the pod is deferred.
+	// minUtilization is the lowest utilization at which a large retiring node accepts an unmovable pod right away. The pod's own requests
+	// count towards it.
 	minUtilization = 0.5
 	// minUtilizationWithOtherUnmovable replaces minUtilization if the node already has an unmovable pod. It is lower, because that pod may
 	// keep the node running for a long time anyway.
 	minUtilizationWithOtherUnmovable = 1.0 / 6
 )
 
-// wouldWasteNode reports whether an unmovable pod with the requests would keep a large retiring node running while most of it is unused.
+// wouldWasteNode reports whether an unmovable pod with the given requests would keep a large, mostly unused retiring node running.
 func wouldWasteNode(requests capacity.Resources, nodeInfo fwk.NodeInfo, cluster eviction.Cluster) bool {
 	if !isLargeRetiring(nodeInfo.Node()) {
 		return false
@@ -95,7 +97,7 @@ type deferralState struct {
 	requests capacity.Resources
 	// deferred is true if Filter has kept the pod off a node on which it fits. All clones of the state share this flag.
 	deferred *atomic.Bool
-	// inPreemption is true in a clone of the state with which preemption simulates the removal of pods from a node.
+	// inPreemption is true in the clones that preemption uses to simulate removing pods from a node.
 	inPreemption bool
 }
 
@@ -113,8 +115,8 @@ func getDeferralState(state fwk.CycleState) *deferralState {
 	return data.(*deferralState)
 }
 
-// preemptionDetector implements fwk.PreFilterExtensions only to set deferralState.inPreemption. Preemption calls RemovePod before it runs
-// the filters.
+// preemptionDetector lets Filter know that it is running as part of preemption. Preemption calls RemovePod before it runs the filters, so
+// RemovePod sets deferralState.inPreemption.
 type preemptionDetector struct{}
 
 func (preemptionDetector) AddPod(context.Context, fwk.CycleState, *corev1.Pod, fwk.PodInfo, fwk.NodeInfo) *fwk.Status {

@@ -35,11 +35,12 @@ type memberSlice struct {
 // groupCache caches WatchGroups and VirtualNodeSlices. It stays empty if their CRDs are not installed.
 type groupCache struct {
 	logger logr.Logger
-	// listeners are called when a member of a group gets another number of Virtual Nodes, starts or stops leaving, or loses its slice.
+	// listeners are called when a member's number of Virtual Nodes changes, when it starts or stops leaving its group, and when its slice is
+	// deleted.
 	listeners []func(group types.NamespacedName)
 
 	mu sync.RWMutex
-	// slices maps a group, and then the name of a member, to the member's slice.
+	// slices holds each member's slice, indexed by group and then by member name.
 	slices map[types.NamespacedName]map[string]memberSlice
 	// virtualNodes maps a group to its spec.virtualNodes.
 	virtualNodes map[types.NamespacedName]int
@@ -82,36 +83,36 @@ func (c *groupCache) virtualNodeCounts(group types.NamespacedName) map[string]in
 	return counts
 }
 
-// ownersOf maps each Virtual Node of the group to the member that owns it. During a handoff it uses the next owner, because a pod runs
-// longer than a handoff takes.
+// ownersOf maps each Virtual Node of the group to the member that owns it. During a handoff it returns the new owner, because a pod will
+// outlast the handoff.
 func (c *groupCache) ownersOf(group types.NamespacedName) map[sharding.VirtualNode]string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	sliceByMember := c.slices[group]
 	members := slices.Sorted(maps.Keys(sliceByMember))
 	owners := map[sharding.VirtualNode]string{}
-	// If several slices list a Virtual Node, the first call of claim wins.
-	claim := func(member string, vns sharding.Set) {
+	// If several slices list a Virtual Node, the first match wins: incoming before owned, and owned before draining.
+	setOwner := func(member string, vns sharding.Set) {
 		for vn := range vns.All() {
-			if _, claimed := owners[vn]; !claimed {
+			if _, hasOwner := owners[vn]; !hasOwner {
 				owners[vn] = member
 			}
 		}
 	}
 	for _, member := range members {
-		claim(member, sliceByMember[member].incoming)
+		setOwner(member, sliceByMember[member].incoming)
 	}
 	for _, member := range members {
-		claim(member, sliceByMember[member].owned)
+		setOwner(member, sliceByMember[member].owned)
 	}
 	for _, member := range members {
-		claim(member, sliceByMember[member].draining)
+		setOwner(member, sliceByMember[member].draining)
 	}
 	return owners
 }
 
-// virtualNodesOf returns the group's number of Virtual Nodes. It returns 0 if the group does not exist.
-func (c *groupCache) virtualNodesOf(group types.NamespacedName) int {
+// totalVirtualNodes returns the group's number of Virtual Nodes. It returns 0 if the group does not exist.
+func (c *groupCache) totalVirtualNodes(group types.NamespacedName) int {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.virtualNodes[group]
@@ -163,7 +164,7 @@ func (c *groupCache) deleteSlice(obj *lbv1alpha1.VirtualNodeSlice) {
 	}
 }
 
-// virtualNodesIn returns the union of the Virtual Nodes of all orders.
+// virtualNodesIn returns all Virtual Nodes that appear in the given entries of a VirtualNodeSlice.
 func virtualNodesIn(orders []sharding.Order) sharding.Set {
 	var vns sharding.Set
 	for _, order := range orders {
@@ -188,13 +189,13 @@ func (c *groupCache) deleteGroup(group *lbv1alpha1.WatchGroup) {
 // informerQPS is the rate limit of the informers' client.
 const informerQPS = 10
 
-// newInformers creates the informers that the enabled roles need to fill the cache. It returns one function for each, which runs it.
+// newInformers creates the informers that fill the cache for the enabled roles. It returns a run function for each informer.
 func (c *groupCache) newInformers(config *rest.Config, args *configv1alpha1.VNAffinityArgs) ([]func(context.Context), error) {
 	client, err := demand.RESTClientOf(lbv1alpha1.GroupVersion, lbv1alpha1.AddToScheme, config, informerQPS, informerQPS)
 	if err != nil {
 		return nil, err
 	}
-	// The role Members needs the slices of all namespaces. The role Objects only needs the slices of one group.
+	// The Members role needs the slices of all namespaces. The Objects role only needs the slices of one group.
 	sliceNamespace := metav1.NamespaceAll
 	if args.Members == nil {
 		sliceNamespace = args.Objects.Namespace

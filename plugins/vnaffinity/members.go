@@ -23,7 +23,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// membersRole implements the role Members. It spreads the pods of a WatchGroup over failure domains.
+// membersRole implements the Members role. It spreads the pods of a WatchGroup over failure domains.
 type membersRole struct {
 	handle     fwk.Handle
 	groups     *groupCache
@@ -78,7 +78,7 @@ func memberIndexFunc(obj any) ([]string, error) {
 	return nil, nil
 }
 
-// addIndexer adds an index to the pod informer, unless the plugin of another profile has already added it.
+// addIndexer adds an index to the pod informer, unless the plugin instance of another scheduler profile has already added it.
 func addIndexer(informer cache.SharedIndexInformer, name string, indexFunc cache.IndexFunc) error {
 	if _, ok := informer.GetIndexer().GetIndexers()[name]; ok {
 		return nil
@@ -111,7 +111,7 @@ func hasEnded(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp != nil || capacity.IsTerminal(pod)
 }
 
-// memberOf describes a pod of the group as a member. isActive is false if the pod has ended or is leaving the group.
+// memberOf converts a pod of the group to a member. isActive is false if the pod has ended or is leaving the group.
 func (r *membersRole) memberOf(group types.NamespacedName, pod *corev1.Pod) (m member, isActive bool) {
 	slice, _ := r.groups.sliceOfMember(group, pod.Name)
 	workload, revision := workloadOf(pod)
@@ -141,7 +141,7 @@ func workloadOf(pod *corev1.Pod) (workload, revision string) {
 // maxWeight is the highest weight of a member that the coordinator accepts.
 const maxWeight = 1000
 
-// weightOf returns the weight in the pod's annotation. If the annotation is missing or invalid, it returns 1, like the coordinator does.
+// weightOf returns the weight in the pod's annotation. If the annotation is missing or invalid, it returns 1, as the coordinator does.
 //
 // The coordinator reads the weight from the member's Lease, but a pending pod has no Lease yet. The two values should be the same.
 func weightOf(pod *corev1.Pod) int64 {
@@ -166,8 +166,8 @@ func (r *membersRole) logInvalidWeight(pod *corev1.Pod) {
 	}
 }
 
-// domainOf returns the node's domain, which is its label for the topology key. All nodes without that label share the domain "". The
-// exception is the hostname label: if it is missing, the domain is the node's name.
+// domainOf returns the node's domain, which is the value of its label for the topology key. All nodes without that label share the domain
+// "". The exception is the hostname label: if it is missing, the domain is the node's name.
 func domainOf(node *corev1.Node, topologyKey string) string {
 	domain, ok := node.Labels[topologyKey]
 	if !ok && topologyKey == corev1.LabelHostname {
@@ -188,8 +188,8 @@ func (r *membersRole) addToDomains(s *spread, node *corev1.Node, m member, delta
 	}
 }
 
-// computeSpread returns the current spread of the pod's group. It reads the members that have a node from the scheduler's snapshot, which
-// includes assumed pods. It reads pending members from the informer.
+// computeSpread returns how the pod's group is currently spread over the domains. Bound and assumed members come from the scheduler's
+// snapshot, and pending members from the informer.
 func (r *membersRole) computeSpread(ctx context.Context, pod *corev1.Pod, group types.NamespacedName) (*spread, error) {
 	nodes, err := r.handle.SnapshotSharedLister().NodeInfos().List()
 	if err != nil {
@@ -229,9 +229,9 @@ type scheduledMember struct {
 	isActive bool
 }
 
-// listScheduledMembers returns the group's members on the nodes, except for the pod with the UID self.
+// listScheduledMembers returns the group's members on the given nodes, except for the pod with skipUID.
 func (r *membersRole) listScheduledMembers(
-	ctx context.Context, nodes []fwk.NodeInfo, group types.NamespacedName, self types.UID,
+	ctx context.Context, nodes []fwk.NodeInfo, group types.NamespacedName, skipUID types.UID,
 ) []scheduledMember {
 	var (
 		mu        sync.Mutex
@@ -240,7 +240,7 @@ func (r *membersRole) listScheduledMembers(
 	processNode := func(i int) {
 		for _, podInfo := range nodes[i].GetPods() {
 			pod := podInfo.GetPod()
-			if !isInGroup(pod, group) || pod.UID == self {
+			if !isInGroup(pod, group) || pod.UID == skipUID {
 				continue
 			}
 			m, isActive := r.memberOf(group, pod)
@@ -253,7 +253,7 @@ func (r *membersRole) listScheduledMembers(
 	return scheduled
 }
 
-// appendPendingMembers appends the group's active members from the informer's cache. It skips the pods in seen.
+// appendPendingMembers appends the group's active members from the informer's cache, except for those whose UIDs were already seen.
 func (r *membersRole) appendPendingMembers(members []member, group types.NamespacedName, seen sets.Set[types.UID]) ([]member, error) {
 	objs, err := r.podIndexer.ByIndex(memberIndex, group.String())
 	if err != nil {
@@ -307,8 +307,8 @@ func (r *membersRole) ensureSpread(ctx context.Context, state fwk.CycleState, po
 	return nil
 }
 
-// updateSpread adds otherPod to the cycle's spread if delta is 1, and removes it if delta is -1. It only counts another active member of
-// the same group as pod.
+// updateSpread adds otherPod to the cycle's spread if delta is 1, and removes it if delta is -1. It does nothing unless otherPod is another
+// active member of the group that is being scheduled.
 func (r *membersRole) updateSpread(state fwk.CycleState, pod, otherPod *corev1.Pod, nodeInfo fwk.NodeInfo, delta int) {
 	s := getSpread(state)
 	if s == nil {
@@ -346,13 +346,15 @@ func (r *membersRole) preScore(ctx context.Context, state fwk.CycleState, pod *c
 	return r.ensureSpread(ctx, state, pod)
 }
 
-// score returns the share of Virtual Nodes that would be lost with the node's domain, for the most important topology key.
+// score returns the share of Virtual Nodes that would be lost if the node's domain failed. It only considers the most important topology
+// key.
 func (r *membersRole) score(state fwk.CycleState, _ *corev1.Pod, nodeInfo fwk.NodeInfo) (int64, *fwk.Status) {
 	key := r.topologyKeys[0]
 	return getSpread(state).shareLost(key, domainOf(nodeInfo.Node(), key)), nil
 }
 
-// normalizeScore replaces the results of score with scores from 0 to 100. Unlike score, it considers all topology keys.
+// normalizeScore computes the final scores, from 0 to 100. It discards the raw scores, which only reflect the first topology key, and
+// considers all keys.
 func (r *membersRole) normalizeScore(state fwk.CycleState, _ *corev1.Pod, scores fwk.NodeScoreList) *fwk.Status {
 	s := getSpread(state)
 	candidates := make([]candidateNode, len(scores))
@@ -373,8 +375,8 @@ func (r *membersRole) normalizeScore(state fwk.CycleState, _ *corev1.Pod, scores
 	return nil
 }
 
-// events returns the events after which a rejected member may fit. Changes of the group's pods matter, because each member owns fewer
-// Virtual Nodes if there are more members. Changes of nodes matter, because they can add a domain.
+// events returns the events after which a rejected member may fit. Changes to the group's pods matter because each member owns fewer Virtual
+// Nodes when there are more members. Changes to nodes matter because they can add a domain.
 func (r *membersRole) events() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{
@@ -399,7 +401,7 @@ func (r *membersRole) isSchedulableAfterPodChange(_ klog.Logger, pod *corev1.Pod
 	return fwk.QueueSkip, nil
 }
 
-// isSchedulableAfterNodeChange queues the rejected pod if the node is new, or has moved to another domain of a topology key with a limit.
+// isSchedulableAfterNodeChange queues the rejected pod if the node is new, or if its domain has changed for a topology key that has a limit.
 func (r *membersRole) isSchedulableAfterNodeChange(_ klog.Logger, _ *corev1.Pod, oldObj, newObj any) (fwk.QueueingHint, error) {
 	oldNode, _ := oldObj.(*corev1.Node)
 	newNode, _ := newObj.(*corev1.Node)
@@ -414,7 +416,7 @@ func (r *membersRole) isSchedulableAfterNodeChange(_ klog.Logger, _ *corev1.Pod,
 	return fwk.QueueSkip, nil
 }
 
-// activatePendingPods makes the scheduler retry the group's pending pods, after the Virtual Nodes of its members have changed.
+// activatePendingPods makes the scheduler retry the group's pending pods. It is called when the members' shares of the Virtual Nodes change.
 //
 // The plugin does not register a cluster event for this. The scheduler would start a second informer for that event, which could lag behind
 // the plugin's informer.

@@ -21,9 +21,10 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// objectsRole implements the role Objects. It ranks the domains for a pod that has a Virtual Node or a hash key.
+// objectsRole implements the Objects role. It ranks the domains for a pod that has a Virtual Node label or a hash key.
 //
-// In mode Owners, the pod prefers the domain of the member that owns its Virtual Node. In mode Domains, a hash of the Virtual Node decides.
+// In Owners mode, the pod prefers the domain of the member that owns its Virtual Node. In Domains mode, the preferred domain is chosen by
+// hashing the Virtual Node.
 type objectsRole struct {
 	handle     fwk.Handle
 	groups     *groupCache
@@ -32,21 +33,21 @@ type objectsRole struct {
 
 	topologyKey string
 	bound       loadBound
-	// ownerGroup is the WatchGroup whose members own the Virtual Nodes. It is empty in mode Domains.
+	// ownerGroup is the WatchGroup whose members own the Virtual Nodes. It is empty in Domains mode.
 	ownerGroup types.NamespacedName
-	// virtualNodes is the number of Virtual Nodes. It is only used in mode Domains.
+	// virtualNodes is the number of Virtual Nodes. It is only used in Domains mode.
 	virtualNodes int
-	// nodeSelector selects the nodes whose domains count. It is only used in mode Domains.
+	// nodeSelector limits the ranking to the domains of matching nodes. It is only used in Domains mode.
 	nodeSelector labels.Selector
 
 	mu sync.Mutex
-	// hashOrders caches the result of domainsByHash for each Virtual Node.
+	// hashOrders caches each Virtual Node's order of preference among the domains.
 	hashOrders map[sharding.VirtualNode][]string
-	// hashedDomains is the sorted list of domains for which hashOrders is valid.
+	// hashedDomains is the sorted list of domains from which hashOrders was computed.
 	hashedDomains []string
 	// seenVNs holds every Virtual Node that has ever had a pod.
 	seenVNs sets.Set[sharding.VirtualNode]
-	// sortedVNs lists seenVNs in the order of sortByHash.
+	// sortedVNs holds the same Virtual Nodes as seenVNs, sorted by hash.
 	sortedVNs []sharding.VirtualNode
 }
 
@@ -63,7 +64,7 @@ func newObjectsRole(args *configv1alpha1.VNAffinityObjects, handle fwk.Handle, g
 		podIndexer:   pods.Informer().GetIndexer(),
 		podLister:    pods.Lister(),
 		topologyKey:  args.TopologyKey,
-		bound:        loadBound{factor: args.LoadFactor, minCapacity: int(*args.MinLoad)},
+		bound:        loadBound{factor: args.LoadFactor, minPodLimit: int(*args.MinLoad)},
 		virtualNodes: int(args.VirtualNodes),
 		nodeSelector: labels.SelectorFromSet(args.NodeSelector),
 		seenVNs:      sets.New[sharding.VirtualNode](),
@@ -74,7 +75,7 @@ func newObjectsRole(args *configv1alpha1.VNAffinityObjects, handle fwk.Handle, g
 	return r, nil
 }
 
-// isOwnersMode reports whether the role is in mode Owners. Otherwise it is in mode Domains.
+// isOwnersMode reports whether the role is in Owners mode, as opposed to Domains mode.
 func (r *objectsRole) isOwnersMode() bool { return r.ownerGroup.Name != "" }
 
 const (
@@ -99,7 +100,7 @@ func hasVirtualNode(pod *corev1.Pod) bool {
 	return pod.Labels[sharding.LabelVirtualNode] != "" || pod.Annotations[sharding.AnnotationHashKey] != ""
 }
 
-// countsAsLoad reports whether the pod counts against the capacity of the domains.
+// countsAsLoad reports whether the pod counts against a domain's pod limit.
 func countsAsLoad(pod *corev1.Pod) bool { return hasVirtualNode(pod) && !hasEnded(pod) }
 
 func (r *objectsRole) appliesTo(pod *corev1.Pod) bool { return hasVirtualNode(pod) }
@@ -134,7 +135,7 @@ func (r *objectsRole) preScore(ctx context.Context, state fwk.CycleState, pod *c
 	}
 	vnCount := r.virtualNodes
 	if r.isOwnersMode() {
-		vnCount = r.groups.virtualNodesOf(r.ownerGroup)
+		vnCount = r.groups.totalVirtualNodes(r.ownerGroup)
 	}
 	if vnCount == 0 {
 		return fwk.NewStatus(fwk.Skip, "WatchGroup "+r.ownerGroup.String()+" does not exist")
@@ -167,8 +168,8 @@ type objectPod struct {
 	vnCount int
 }
 
-// computeRanks returns the rank of each domain for the pod. It compares where the pods of the pod's Virtual Node should run with where they
-// already run.
+// computeRanks returns the rank of each domain for the pod. It looks at all pods of the same Virtual Node, and compares where they should
+// run with where they are running.
 func (r *objectsRole) computeRanks(
 	ctx context.Context, pod objectPod, nodes []fwk.NodeInfo, weights map[string]int64,
 ) (map[string]int64, error) {
@@ -180,18 +181,18 @@ func (r *objectsRole) computeRanks(
 	for _, weight := range weights {
 		totalWeight += weight
 	}
-	capacityOf := func(domain string) int { return r.bound.capacity(totalPods, weights[domain], totalWeight) }
+	podLimitOf := func(domain string) int { return r.bound.podLimit(totalPods, weights[domain], totalWeight) }
 	preferredDomains := r.preferredDomainsFunc(slices.Sorted(maps.Keys(weights)))
-	allotted := allotPods(pod.vn, r.updateSortedVNs(podCounts), podCounts, preferredDomains, capacityOf)
+	allotted := allotPods(pod.vn, r.updateSortedVNs(podCounts), podCounts, preferredDomains, podLimitOf)
 
 	allPods, podsOfSameVN := r.countPodsByDomain(ctx, pod, nodes, weights)
 	lacksAllottedPods := func(domain string) bool { return podsOfSameVN[domain] < allotted[domain] }
-	hasRoom := func(domain string) bool { return allPods[domain] < capacityOf(domain) }
+	hasRoom := func(domain string) bool { return allPods[domain] < podLimitOf(domain) }
 	return rankDomains(preferredDomains(pod.vn), lacksAllottedPods, hasRoom), nil
 }
 
-// domainWeights maps each domain to a weight, which decides the domain's fair share of the pods. In mode Owners, the weight is the number of
-// Virtual Nodes that the members in the domain own. In mode Domains, it is always 1.
+// domainWeights maps each domain to a weight, which determines the domain's fair share of the pods. In Owners mode, the weight is the number
+// of Virtual Nodes owned by the members in that domain. In Domains mode, it is always 1.
 func (r *objectsRole) domainWeights(nodes []fwk.NodeInfo) map[string]int64 {
 	weights := map[string]int64{}
 	if r.isOwnersMode() {
@@ -225,8 +226,8 @@ func (r *objectsRole) domainOfMember(member string) (string, bool) {
 	return domain, ok
 }
 
-// preferredDomainsFunc returns a function that lists the domains in the order in which a Virtual Node prefers them. In mode Owners, the
-// domain of the Virtual Node's owner comes first. All other domains are ordered by hash.
+// preferredDomainsFunc returns a function that lists the domains for a Virtual Node, most preferred first. In Owners mode, the domain of the
+// Virtual Node's owner comes first. All other domains are ordered by hash.
 func (r *objectsRole) preferredDomainsFunc(sortedDomains []string) func(sharding.VirtualNode) []string {
 	hashOrderOf := r.cachedHashOrderFunc(sortedDomains)
 	if !r.isOwnersMode() {
@@ -244,7 +245,7 @@ func (r *objectsRole) preferredDomainsFunc(sortedDomains []string) func(sharding
 	}
 }
 
-// withDomainFirst returns the domains with the given domain moved to the front, if it is among them. It does not modify its argument.
+// withDomainFirst returns the list with the given domain moved to the front, if the list contains it. It does not modify its argument.
 func withDomainFirst(domains []string, first string) []string {
 	i := slices.Index(domains, first)
 	if i <= 0 {
@@ -253,8 +254,8 @@ func withDomainFirst(domains []string, first string) []string {
 	return slices.Concat(domains[i:i+1], domains[:i], domains[i+1:])
 }
 
-// cachedHashOrderFunc returns a function that calls domainsByHash and caches the results. The cache is kept across scheduling cycles, until
-// the domains change.
+// cachedHashOrderFunc returns a function that orders the domains by hash for a Virtual Node. The results are cached across scheduling
+// cycles, until the set of domains changes.
 func (r *objectsRole) cachedHashOrderFunc(sortedDomains []string) func(sharding.VirtualNode) []string {
 	r.mu.Lock()
 	if !slices.Equal(r.hashedDomains, sortedDomains) {
@@ -294,9 +295,10 @@ func (r *objectsRole) updateSortedVNs(podCounts map[sharding.VirtualNode]int) []
 	return r.sortedVNs
 }
 
-// countPodsByVirtualNode counts the scheduler's pods for each Virtual Node, and in total. The total is at least 1.
+// countPodsByVirtualNode counts the pods with the given scheduler name, per Virtual Node and in total. The total is at least 1.
 //
-// Pending pods count too. Otherwise, when many pods are created at once, the capacities would be too small for the first pods.
+// Pending pods count too, because each domain's pod limit is derived from the total. If many pods were created at once and only bound pods
+// counted, the limits would be too low while the first pods are scheduled.
 func (r *objectsRole) countPodsByVirtualNode(schedulerName string, vnCount int) (counts map[sharding.VirtualNode]int, total int, err error) {
 	counts = map[sharding.VirtualNode]int{}
 	for _, indexValue := range r.podIndexer.ListIndexFuncValues(objectIndex) {
@@ -309,7 +311,7 @@ func (r *objectsRole) countPodsByVirtualNode(schedulerName string, vnCount int) 
 			return nil, 0, fmt.Errorf("listing the pods with Virtual Nodes: %w", err)
 		}
 		total += len(podKeys)
-		// A hash key is an annotation, so it may contain the separator itself.
+		// Split at the last separator. The hash key comes from an annotation, so it may contain the separator too.
 		i := strings.LastIndex(hashKeyAndLabel, indexSeparator)
 		hashKey := hashKeyAndLabel[:i]
 		label := hashKeyAndLabel[i+1:]
@@ -320,8 +322,8 @@ func (r *objectsRole) countPodsByVirtualNode(schedulerName string, vnCount int) 
 	return counts, max(total, 1), nil
 }
 
-// countPodsByDomain counts the bound and assumed pods in each domain of weights. allPods counts the pods of the same scheduler that have any
-// Virtual Node. podsOfSameVN only counts the pods that have the same Virtual Node as pod.
+// countPodsByDomain counts the bound and assumed pods in each domain that has a weight. It only considers pods that have a Virtual Node and
+// use the same scheduler as the given pod. allPods counts all of these, and podsOfSameVN only those in the given pod's Virtual Node.
 func (r *objectsRole) countPodsByDomain(
 	ctx context.Context, pod objectPod, nodes []fwk.NodeInfo, weights map[string]int64,
 ) (allPods, podsOfSameVN map[string]int) {
@@ -365,7 +367,7 @@ func getObjectsState(state fwk.CycleState) (objectsState, *fwk.Status) {
 	return data.(objectsState), nil
 }
 
-// score returns the rank of the node's domain. A node outside all ranked domains is treated like a node in a full domain.
+// score returns the rank of the node's domain. A node that is not in any ranked domain is ranked as if its domain were full.
 func (r *objectsRole) score(state fwk.CycleState, _ *corev1.Pod, nodeInfo fwk.NodeInfo) (int64, *fwk.Status) {
 	s, status := getObjectsState(state)
 	if status != nil {

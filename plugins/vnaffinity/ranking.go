@@ -10,12 +10,12 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// domainsByHash returns the domains in the order in which the Virtual Node prefers them. It uses rendezvous hashing, so few Virtual Nodes
-// move when the domains change. A domain that is added to n domains becomes the first choice of 1/(n+1) of the Virtual Nodes. When a domain
-// is removed, only its own Virtual Nodes move.
+// domainsByHash returns the domains in the Virtual Node's order of preference. It uses rendezvous hashing, so few Virtual Nodes move when
+// the domains change. If there are n domains and one is added, it becomes the first choice of 1/(n+1) of the Virtual Nodes. If a domain is
+// removed, only the Virtual Nodes that preferred it move.
 //
-// The algorithms of package sharding do not fit here. ConsistentHash would move all Virtual Nodes of a full domain to the same next domain,
-// and fill that domain too. Balanced needs the previous assignment.
+// The algorithms in package sharding are not suitable here. ConsistentHash would move all Virtual Nodes of a full domain to the same next
+// domain, and fill that domain too. Balanced needs the previous assignment.
 func domainsByHash(vn sharding.VirtualNode, domains []string) []string {
 	type hashedDomain struct {
 		name string
@@ -35,43 +35,43 @@ func domainsByHash(vn sharding.VirtualNode, domains []string) []string {
 	return sorted
 }
 
-// loadBound limits the number of pods in a domain, like consistent hashing with bounded loads does.
+// loadBound limits the number of pods in a domain, as in the algorithm "consistent hashing with bounded loads".
 type loadBound struct {
-	// factor is how many times its fair share of the pods a domain may have. It is at least 1.
+	// factor is the multiple of its fair share of pods that a domain may hold. It is at least 1.
 	factor float64
-	// minCapacity is the number of pods that every domain may have, regardless of its fair share.
-	minCapacity int
+	// minPodLimit is the number of pods that every domain may hold, regardless of its fair share.
+	minPodLimit int
 }
 
-// capacity returns how many pods a domain may have. Normally that is factor times the domain's fair share of totalPods, rounded down. It
-// is never less than the fair share, rounded up, so that all pods fit into the domains.
-func (b loadBound) capacity(totalPods int, domainWeight, totalWeight int64) int {
+// podLimit returns how many pods a domain may hold. Normally that is the domain's fair share of totalPods, multiplied by b.factor and
+// rounded down. So that all pods fit somewhere, the limit is never below the fair share rounded up.
+func (b loadBound) podLimit(totalPods int, domainWeight, totalWeight int64) int {
 	if domainWeight <= 0 || totalWeight <= 0 {
-		return b.minCapacity
+		return b.minPodLimit
 	}
 	const epsilon = 1e-9 // tolerates rounding errors
 	fairShare := float64(totalPods) * float64(domainWeight) / float64(totalWeight)
 	roundedFairShare := int(math.Ceil(fairShare - epsilon))
 	scaledShare := int(math.Floor(b.factor*fairShare + epsilon))
-	return max(roundedFairShare, scaledShare, b.minCapacity)
+	return max(roundedFairShare, scaledShare, b.minPodLimit)
 }
 
 // allotPods returns how many pods of the target Virtual Node each domain should have.
 //
-// It fills the domains with the pods of one Virtual Node after another, until it reaches the target. All pods of a Virtual Node go to the
-// most preferred domain that has room for all of them. They are only split if there is no such domain. So the result does not depend on the
-// order in which pods are created, and it changes little when a domain is added.
+// It simulates filling the domains, one Virtual Node at a time, up to and including the target. All pods of a Virtual Node go to the most
+// preferred domain that can hold them all. They are only split if there is no such domain. The result therefore does not depend on the order
+// in which pods are created, and changes little when a domain is added.
 //
 // sortedVNs has to be sorted by sortByHash, and has to include all Virtual Nodes with pods. podCounts includes pending pods.
 func allotPods(
 	target sharding.VirtualNode, sortedVNs []sharding.VirtualNode, podCounts map[sharding.VirtualNode]int,
-	preferredDomains func(sharding.VirtualNode) []string, capacityOf func(domain string) int,
+	preferredDomains func(sharding.VirtualNode) []string, podLimitOf func(domain string) int,
 ) map[string]int {
-	room := domainRoom{capacityOf: capacityOf, freeByDomain: map[string]int{}}
+	room := domainRoom{podLimitOf: podLimitOf, freeByDomain: map[string]int{}}
 	allotted := map[string]int{}
 	for _, vn := range sortedVNs {
 		podsLeft := podCounts[vn]
-		for _, domain := range room.fromFirstThatFits(preferredDomains(vn), podsLeft) {
+		for _, domain := range room.skipToFirstWithRoom(preferredDomains(vn), podsLeft) {
 			if podsLeft == 0 {
 				break
 			}
@@ -90,7 +90,7 @@ func allotPods(
 
 // domainRoom tracks how many more pods fit into each domain while allotPods fills the domains.
 type domainRoom struct {
-	capacityOf func(domain string) int
+	podLimitOf func(domain string) int
 	// freeByDomain gets an entry for a domain when the domain is first used.
 	freeByDomain map[string]int
 }
@@ -99,7 +99,7 @@ type domainRoom struct {
 func (r domainRoom) free(domain string) int {
 	free, ok := r.freeByDomain[domain]
 	if !ok {
-		free = r.capacityOf(domain)
+		free = r.podLimitOf(domain)
 		r.freeByDomain[domain] = free
 	}
 	return free
@@ -115,9 +115,9 @@ func (r domainRoom) take(domain string, podCount int) int {
 	return taken
 }
 
-// fromFirstThatFits skips domains until one has room for all podCount pods, and returns the rest of the list. It returns the whole list if
-// no domain has that much room.
-func (r domainRoom) fromFirstThatFits(domains []string, podCount int) []string {
+// skipToFirstWithRoom returns the list starting at the first domain that has room for all podCount pods. It returns the whole list if no
+// domain has that much room.
+func (r domainRoom) skipToFirstWithRoom(domains []string, podCount int) []string {
 	for i, domain := range domains {
 		if r.free(domain) >= podCount {
 			return domains[i:]
@@ -126,7 +126,7 @@ func (r domainRoom) fromFirstThatFits(domains []string, podCount int) []string {
 	return domains
 }
 
-// sortByHash sorts Virtual Nodes by a hash, into the fixed order that allotPods needs.
+// sortByHash sorts Virtual Nodes by a hash of their label value. This gives allotPods a fixed order in which to fill the domains.
 func sortByHash(vns []sharding.VirtualNode) {
 	hashes := make(map[sharding.VirtualNode]uint64, len(vns))
 	for _, vn := range vns {
@@ -137,13 +137,13 @@ func sortByHash(vns []sharding.VirtualNode) {
 	})
 }
 
-// fullDomainRank is added to the rank of a domain that has reached its capacity. It is larger than the rank of any other domain.
+// fullDomainRank is added to the rank of a domain that has reached its pod limit. It is larger than the rank of any other domain.
 const fullDomainRank = 1 << 40
 
 // rankDomains returns the rank of each domain for a pod. A lower rank is better.
 //
-// The best domains still lack pods that allotPods has allotted to them for the pod's Virtual Node. The other domains with room come next,
-// and full domains come last. Within each of these classes, the order of preferredDomains decides.
+// First come the domains that have fewer pods of this Virtual Node than they should. The other domains with room come next, and full domains
+// come last. Within each class, the domains keep the order of preferredDomains.
 func rankDomains(preferredDomains []string, lacksAllottedPods, hasRoom func(domain string) bool) map[string]int64 {
 	ranks := make(map[string]int64, len(preferredDomains))
 	for i, domain := range preferredDomains {
@@ -152,14 +152,14 @@ func rankDomains(preferredDomains []string, lacksAllottedPods, hasRoom func(doma
 		case !hasRoom(domain):
 			ranks[domain] += fullDomainRank
 		case !lacksAllottedPods(domain):
-			ranks[domain] += int64(len(preferredDomains))
+			ranks[domain] += int64(len(preferredDomains)) // rank it behind every domain that lacks pods
 		}
 	}
 	return ranks
 }
 
 // scoresFromRanks converts the ranks of domains to scores. A full domain gets 0. Among the other domains, the best rank gets 100, and the
-// remaining ranks get from 1 to 50.
+// remaining ranks get between 1 and 50.
 func scoresFromRanks(ranks []int64) []int64 {
 	best := int64(fullDomainRank)
 	worst := int64(-1)

@@ -63,7 +63,7 @@ func TestCapacity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := loadBound{
 			factor:      rapid.Float64Range(1, 3).Draw(t, "factor"),
-			minCapacity: rapid.IntRange(0, 20).Draw(t, "least"),
+			minPodLimit: rapid.IntRange(0, 20).Draw(t, "least"),
 		}
 		total := rapid.IntRange(1, 10_000).Draw(t, "total")
 		parts := rapid.SliceOfN(rapid.Int64Range(1, 1000), 1, 20).Draw(t, "parts")
@@ -73,9 +73,9 @@ func TestCapacity(t *testing.T) {
 		}
 		room := 0
 		for _, p := range parts {
-			c := b.capacity(total, p, whole)
+			c := b.podLimit(total, p, whole)
 			fair := float64(total) * float64(p) / float64(whole)
-			if float64(c) > max(b.factor*fair+1e-6, math.Ceil(fair), float64(b.minCapacity)) {
+			if float64(c) > max(b.factor*fair+1e-6, math.Ceil(fair), float64(b.minPodLimit)) {
 				t.Errorf("a part of %d of %d of %d pods may hold %d", p, whole, total, c)
 			}
 			room += c
@@ -87,7 +87,7 @@ func TestCapacity(t *testing.T) {
 	for _, c := range []struct{ total, domains, want int }{
 		{480, 12, 50}, {5000, 12, 520}, {5000, 13, 480}, {12, 12, 1}, {13, 12, 2}, {1, 3, 1},
 	} {
-		if got := (loadBound{factor: 1.25}).capacity(c.total, 1, int64(c.domains)); got != c.want {
+		if got := (loadBound{factor: 1.25}).podLimit(c.total, 1, int64(c.domains)); got != c.want {
 			t.Errorf("%d pods in %d domains: %d in each, want %d", c.total, c.domains, got, c.want)
 		}
 	}
@@ -126,7 +126,7 @@ func TestAllotPods(t *testing.T) {
 		for _, n := range pods {
 			total += n
 		}
-		capacity := loadBound{factor: rapid.Float64Range(1, 2).Draw(t, "factor")}.capacity(total, 1, int64(len(domains)))
+		capacity := loadBound{factor: rapid.Float64Range(1, 2).Draw(t, "factor")}.podLimit(total, 1, int64(len(domains)))
 		choices := func(vn sharding.VirtualNode) []string { return domainsByHash(vn, domains) }
 		vns := slices.Collect(maps.Keys(pods))
 		sortByHash(vns)
@@ -173,7 +173,7 @@ func TestRankDomains(t *testing.T) {
 // previous one was scheduled.
 func arrive(pods, keys, n int, arrivals []int, trickle bool) []string {
 	domains := make([]string, n)
-	b := loadBound{factor: 1.25, minCapacity: 10}
+	b := loadBound{factor: 1.25, minPodLimit: 10}
 	for i := range domains {
 		domains[i] = fmt.Sprintf("rack-%02d", i)
 	}
@@ -204,7 +204,7 @@ func arrive(pods, keys, n int, arrivals []int, trickle bool) []string {
 		if of[vn] == nil {
 			of[vn] = map[string]int{}
 		}
-		capacity := b.capacity(total, 1, int64(n))
+		capacity := b.podLimit(total, 1, int64(n))
 		allotted := allotPods(vn, ranked, known,
 			func(vn sharding.VirtualNode) []string { return orders[vn] }, func(string) int { return capacity })
 		stand := rankDomains(orders[vn],

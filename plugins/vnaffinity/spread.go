@@ -28,15 +28,15 @@ func (m member) isOtherRevisionOf(other member) bool {
 	return sameWorkload && m.revision != other.revision
 }
 
-// sizePerVirtualNode is the size of a member with one Virtual Node. Sizes are in thousandths of a Virtual Node, because the estimate for a
-// new member can be a fraction.
+// sizePerVirtualNode is the size of a member that owns one Virtual Node. Sizes are measured in thousandths of a Virtual Node, because the
+// estimate for a new member can be fractional.
 const sizePerVirtualNode = 1000
 
 // memberSizes returns the size of each member, and the sum of all sizes. The size is the number of Virtual Nodes that the member owns or
 // is about to get, in thousandths.
 //
-// A new member has no Virtual Nodes yet. The next assignment will give it as many per unit of weight as the other members have, so that is
-// its size. If no member has any Virtual Nodes, the sizes are proportional to the weights.
+// A new member has no Virtual Nodes yet, so its size is an estimate: the next assignment will give it as many Virtual Nodes per unit of
+// weight as the other members have. If no member has any Virtual Nodes, the sizes are proportional to the weights.
 func memberSizes(members []member) (sizes map[types.UID]int64, totalSize int64) {
 	var totalOwned, weightOfOwners int64
 	for _, m := range members {
@@ -66,29 +66,31 @@ func memberSizes(members []member) (sizes map[types.UID]int64, totalSize int64) 
 type domainLoad struct {
 	// totalSize is the sum of the sizes of all members in the domain.
 	totalSize int64
-	// stayingSize is like totalSize, but leaves out the members that belong to another revision of the scheduled pod's workload.
+	// stayingSize is like totalSize, but leaves out other revisions of the workload whose pod is being scheduled. Members of other
+	// workloads still count.
 	stayingSize int64
-	// stayingMembers is the number of members that count for stayingSize.
+	// stayingMembers is the number of members included in stayingSize.
 	stayingMembers int
 }
 
 // spread describes how the members of a group are distributed over failure domains. It is built to schedule one of these members.
 //
-// During a rolling update, the workload has pods of two revisions, and the pods of one revision will be deleted. So the pods of the other
-// revision only break ties between domains. If both revisions stay, as with a canary, each revision is spread separately.
+// During a rolling update, a workload has pods of two revisions, and one revision will be deleted. So the pods of the revision that is not
+// being scheduled only break ties between domains. If both revisions stay, as with a canary, each is spread separately.
 type spread struct {
 	// self is the member that is being scheduled.
 	self     member
 	selfSize int64
-	// sizes maps each member to its size: see memberSizes. It includes pending members.
+	// sizes maps each member to its number of Virtual Nodes, in thousandths. It includes pending members.
 	sizes map[types.UID]int64
-	// totalSize is the sum of sizes.
+	// totalSize is the sum of all members' sizes.
 	totalSize int64
-	// loads maps a topology key, and then a domain, to the domain's load.
+	// loads holds the load of each domain, indexed by topology key and then by domain.
 	loads map[string]map[string]domainLoad
 }
 
-// newSpread returns a spread in which all domains are still empty. The caller fills them with addMember. members has to include self.
+// newSpread returns a spread in which all domains are still empty. The caller fills them with addMember. The list of members must include
+// the one that is being scheduled.
 func newSpread(self member, members []member) *spread {
 	s := &spread{self: self, loads: map[string]map[string]domainLoad{}}
 	s.sizes, s.totalSize = memberSizes(members)
@@ -105,7 +107,7 @@ func (s *spread) addMember(topologyKey, domain string, m member, delta int) {
 	}
 	size, ok := s.sizes[m.id]
 	if !ok {
-		size = s.selfSize // the member was created after newSpread, so assume that it is like self
+		size = s.selfSize // the member is newer than this spread, so assume that it is as large as the one being scheduled
 	}
 	load := loadByDomain[domain]
 	load.totalSize += int64(delta) * size
@@ -127,22 +129,23 @@ func (s *spread) clone() *spread {
 }
 
 const (
-	// million is the share of the whole group. Shares are in millionths.
+	// million is the share that stands for the whole group, because shares are measured in millionths.
 	million = 1_000_000
-	// shareBits is a number of bits that is enough to hold any share.
+	// shareBits is enough bits to hold any share.
 	shareBits = 21
 )
 
 // share converts a size to a share of the group's Virtual Nodes, in millionths.
 func (s *spread) share(size int64) int64 { return size * million / max(s.totalSize, 1) }
 
-// shareLost returns the share of the group's Virtual Nodes, in millionths, that a failure of the domain would affect if the pod ran there.
+// shareLost returns the share of the group's Virtual Nodes, in millionths, that would be lost if the pod ran in the domain and the domain
+// failed.
 func (s *spread) shareLost(topologyKey, domain string) int64 {
 	return s.share(s.loads[topologyKey][domain].stayingSize + s.selfSize)
 }
 
-// cost returns the cost of scheduling the pod in the domain. Costs are ordered by shareLost. The lower bits break ties: they hold the share
-// that also includes the members of other revisions.
+// cost returns the cost of scheduling the pod in the domain. The high bits hold the share of Virtual Nodes that would be lost if the domain
+// failed. To break ties, the low bits hold the same share with the members of other revisions included.
 func (s *spread) cost(topologyKey, domain string) int64 {
 	load := s.loads[topologyKey][domain]
 	stayingShare := s.share(load.stayingSize + s.selfSize)
@@ -150,7 +153,7 @@ func (s *spread) cost(topologyKey, domain string) int64 {
 	return (stayingShare << shareBits) + totalShare
 }
 
-// exceedsLimit reports whether, with the pod, the domain would hold more than maxShare of the group's Virtual Nodes. maxShare is a fraction
+// exceedsLimit reports whether adding the pod would give the domain more than maxShare of the group's Virtual Nodes. maxShare is a fraction
 // from 0 to 1.
 func (s *spread) exceedsLimit(topologyKey, domain string, maxShare float64) bool {
 	load := s.loads[topologyKey][domain]
@@ -175,8 +178,8 @@ const maxScore = 100
 
 // scoreCandidates returns a score from 0 to 100 for each node.
 //
-// The nodes in the cheapest domain of the first topology key always get higher scores than all other nodes. Among the nodes of one domain,
-// the next key decides in the same way.
+// The first topology key dominates: the nodes in its cheapest domain always score higher than all other nodes. The next key then ranks the
+// nodes within each domain in the same way.
 func scoreCandidates(nodes []candidateNode) []int64 {
 	allIndexes := make([]int, len(nodes))
 	for i := range nodes {
@@ -191,8 +194,8 @@ func scoreCandidates(nodes []candidateNode) []int64 {
 	return scores
 }
 
-// addPoints adds up to maxPoints to the scores of the nodes with the given indexes. These nodes have the same domains for all topology keys
-// before keyIndex.
+// addPoints adds up to maxPoints to the scores of the nodes with the given indexes. For every topology key before keyIndex, these nodes are
+// all in the same domain.
 //
 // The key at keyIndex awards three quarters of maxPoints, or all of them if it is the last key. The nodes in the cheapest domains get that
 // full amount, and the other nodes get up to half of it. Then addPoints calls itself for each domain, with the remaining points.

@@ -4,12 +4,12 @@
 // The plugin has two roles, which its args enable separately:
 //
 //   - Members spreads the pods of a WatchGroup, so that the loss of a failure domain affects as few Virtual Nodes as possible.
-//   - Objects handles pods that have a Virtual Node or a hash key. It schedules them near the member that owns the Virtual Node, or into a
-//     domain that it chooses for the Virtual Node by hash.
+//   - Objects handles pods that have a Virtual Node label or a hash key. It schedules them near the member that owns the Virtual Node, or into a
+//     domain chosen by hashing the Virtual Node.
 //
 // # Extension points
 //
-//   - PreFilter, AddPod, RemovePod and Filter enforce the limits of the role Members. Other pods skip them.
+//   - PreFilter, AddPod, RemovePod and Filter enforce the limits of the Members role. Pods that are not members skip them.
 //   - PreScore reads the scheduler's snapshot once per pod. Pods without a role skip it.
 //   - Score returns a cost for each node. For Members, the cost is the share of Virtual Nodes that would be lost with the node's domain. For
 //     Objects, it is the rank of the node's domain. NormalizeScore converts the costs to scores.
@@ -46,7 +46,7 @@ var decodeArgs = configv1alpha1.DecodeArgs[configv1alpha1.VNAffinityArgs]
 type VNAffinity struct {
 	members *membersRole // nil if the role is disabled
 	objects *objectsRole // nil if the role is disabled
-	// roles lists the enabled roles. The first role that does not skip a pod scores it.
+	// roles lists the enabled roles. A pod is scored by the first role that does not skip it.
 	roles []role
 
 	// cancel stops the informers.
@@ -54,7 +54,7 @@ type VNAffinity struct {
 	goroutines sync.WaitGroup
 }
 
-// role scores nodes for one kind of pods. It is implemented by membersRole and objectsRole.
+// role scores nodes for one kind of pod. It is implemented by membersRole and objectsRole.
 type role interface {
 	// appliesTo reports whether the role handles the pod.
 	appliesTo(*corev1.Pod) bool
@@ -188,7 +188,7 @@ func (p *VNAffinity) RemovePod(
 	return nil
 }
 
-// Filter rejects a node if, with the pod, the node's domain would exceed maxShareLostPerDomain.
+// Filter rejects a node if adding the pod would push the node's domain over maxShareLostPerDomain.
 func (p *VNAffinity) Filter(_ context.Context, state fwk.CycleState, pod *corev1.Pod, node fwk.NodeInfo) *fwk.Status {
 	if p.hasLimits() {
 		return p.members.filter(state, pod, node)
@@ -218,7 +218,7 @@ func (p *VNAffinity) PreScore(
 	return fwk.NewStatus(fwk.Skip)
 }
 
-// getRole returns the role that PreScore has chosen.
+// getRole returns the role that PreScore chose for this cycle.
 func getRole(state fwk.CycleState) (role, *fwk.Status) {
 	data, err := state.Read(roleKey)
 	if err != nil {
