@@ -13,17 +13,17 @@ import (
 
 // View gives a step read access to the cluster. Lists may be in any order. A step changes neither the lists nor their objects.
 //
-// Tainted, Closed, Steered, Released and Evictions must be cheap, because every step calls them. A step calls the other methods only when it
-// has work to do: an instruction, a node that is tainted or has to be closed, or an evicted pod without a successor.
+// Tainted, Closed, Steered, Released and Evictions must be cheap, because every step calls them. A step calls the other methods only when
+// there is an instruction, a node that is tainted or has to be closed, or an evicted pod without a successor.
 //
-// Nodes, WithDevices and Fit may be expensive. A step calls them only to choose nodes, before evictions, and once per RetryPeriod for closed
-// nodes.
+// Nodes, WithDevices and Fit may be expensive. A step calls them only when it chooses nodes to drain, before it evicts pods, and once per
+// RetryPeriod to check the closed nodes.
 type View interface {
 	// Tainted returns the nodes that have the reclaim taint. See ReclaimOf.
 	Tainted() []*corev1.Node
 	// Closed returns the nodes that Drover has closed to new pods and is not draining. See the function Closed.
 	Closed() []*corev1.Node
-	// Steered returns the nodes that have the steering taint. See the function Steered.
+	// Steered returns the nodes that have the steering taint, which keeps replacement pods away from them. See the function Steered.
 	Steered() []*corev1.Node
 	// Node returns the node with the given name, or nil if there is no such node.
 	Node(name string) *corev1.Node
@@ -43,14 +43,14 @@ type View interface {
 	Nodes() []*corev1.Node
 	// WithDevices returns the node with its devices added to its allocatable resources.
 	WithDevices(node *corev1.Node) *corev1.Node
-	// Fit returns the information about the cluster that is needed to check whether a pod fits on a node.
+	// Fit returns the cluster-wide data for checking whether a pod fits on a node.
 	Fit() fit.Cluster
 }
 
 // Output is what a step has decided.
 type Output struct {
-	// Actions are the requests that the caller has to send, in any order or concurrently. The caller must pass each action back to a later
-	// step, with Err set. For a Cordon or an Uncordon, the View of that later step must already show the change.
+	// Actions are the requests that the caller has to send, in any order or concurrently. When an action has finished, the caller must set
+	// its Err and pass it to a later step. For a Cordon or an Uncordon, the View of that step must already show the change.
 	Actions []*Action
 	// Reports tell the autoscaler the state of the drains. Later steps repeat each report while it is still true.
 	Reports []Report
@@ -65,8 +65,8 @@ type Output struct {
 // Verb says what an Action does.
 type Verb int
 
-// These are the verbs of an action. Two rules apply to all evictions. Evicting a pod that is already gone counts as a success. And the
-// caller must not start an eviction after the node has lost the reclaim taint of the action's instruction.
+// These are the verbs of an action. Two rules apply to all evictions. First, evicting a pod that is already gone counts as a success.
+// Second, the caller must not start an eviction unless the node still has the reclaim taint for the action's instruction.
 const (
 	// Cordon first evicts Pods in a dry run, and fails if an eviction is forbidden. It then cordons and taints the node with MarkCordoned.
 	Cordon Verb = iota
@@ -74,21 +74,21 @@ const (
 	Uncordon
 	// DryRun evicts Pods in a dry run, and stops at the first failure.
 	DryRun
-	// EvictAll evicts Pods, and stops at the first failure. Before that, it reads Witnesses directly from the API server, and fails with
-	// ErrNotReady if a witness is not Ready.
+	// EvictAll evicts Pods, and stops at the first failure. It first reads the pods in Action.Witnesses directly from the API server, and
+	// fails with ErrNotReady if any of them is not Ready.
 	EvictAll
 	// EvictEach tries to evict every pod in Pods, even if some evictions fail.
 	EvictEach
 	// Confirm reads the node's pods directly from the API server, and fails with ErrNotEmpty if any pod is Evictable.
 	Confirm
 	// Release detaches each pod in Pods from its ReplicaSet with MarkReleased, and stops at the first failure. It fails if a pod has
-	// changed since the step.
+	// changed since the step read it.
 	Release
-	// Restore gives the only pod in Pods back to its ReplicaSet with MarkRestored. The action belongs to no drain, so Node has only a name
-	// and Instruction is empty.
+	// Restore gives a detached pod back to its ReplicaSet with MarkRestored. Pods contains only that pod. The action belongs to no drain,
+	// so Node has only a name and Instruction is empty.
 	Restore
-	// Discard evicts the only pod in Pods. It replaces Restore if the pod's ReplicaSet has been deleted. Node has only a name, and
-	// Instruction is empty.
+	// Discard evicts a detached pod that cannot be restored because its ReplicaSet has been deleted. Pods contains only that pod. Node has
+	// only a name, and Instruction is empty.
 	Discard
 	// Exclude takes the node out of the cloud's load balancers with MarkExcluded.
 	Exclude
@@ -106,11 +106,11 @@ const (
 // or detaching the pod would break its PodDisruptionBudget.
 var ErrNoSurge = errors.New("the owner of its ReplicaSet, or its PodDisruptionBudget, allows no further pod")
 
-// ErrWebhook means that an admission webhook has denied an eviction with a status other than Forbidden. Some operators deny an eviction in
-// this way and then move the pod themselves. They react only to a real eviction, not to a dry run.
+// ErrWebhook means that an admission webhook has denied an eviction with a status other than Forbidden. Some Kubernetes operators deny the
+// eviction and then move the pod themselves. They react only to a real eviction, not to a dry run.
 var ErrWebhook = errors.New("a webhook has denied the eviction")
 
-// PodError says for which pod an action has failed. The caller must wrap ErrNoSurge and ErrWebhook in a PodError.
+// PodError identifies the pod that made an action fail. The caller must wrap ErrNoSurge and ErrWebhook in a PodError.
 type PodError struct {
 	Pod types.UID
 	Err error
@@ -133,15 +133,15 @@ type Action struct {
 	Node        *corev1.Node
 	Pods        []*corev1.Pod
 	Instruction *Instruction
-	// Witnesses are other Ready pods of the same workloads as Pods. They keep these workloads available during the evictions.
+	// Witnesses are the Ready replicas that keep the workloads available while the pods in Pods are evicted.
 	Witnesses []*corev1.Pod
-	// Last is true if these evictions leave no running pod on the node. The caller then first takes the node out of the load balancers with
-	// MarkExcluded. It evicts the pods even if that fails.
+	// Last is true if these evictions leave no running pod on the node. In that case the caller first takes the node out of the load
+	// balancers with MarkExcluded. The evictions go ahead even if that fails.
 	Last bool
 	// Refusal says why the node cannot be drained (for Uncordon), or cannot stay closed (for Reopen). It is empty if the autoscaler no
 	// longer wants the drain.
 	Refusal string
-	// Err is the result of the action, which the caller sets. It is the API server's error, or wraps that error.
+	// Err is set by the caller after it has run the action. It is nil on success. Otherwise it is, or wraps, the API server's error.
 	Err error
 
 	drain *nodeDrain
@@ -164,6 +164,6 @@ type Report struct {
 	Instruction *Instruction
 	// Node is the machine's node. It is an empty object if the machine has no node.
 	Node *corev1.Node
-	// Refusal says why the node is kept.
+	// Refusal says why the node cannot be drained. It is set only for StateKept.
 	Refusal string
 }

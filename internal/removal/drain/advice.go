@@ -24,7 +24,7 @@ type SpreadAdvice struct {
 	// Owner is the object in which a user can set nodeTaintsPolicy.
 	Owner corev1.ObjectReference
 	Node  string
-	// Pods is the number of pods on the node that the constraint counts. It is greater than MaxSkew.
+	// Pods is how many of the node's pods match the spread constraint. It is greater than MaxSkew.
 	Pods    int32
 	MaxSkew int32
 }
@@ -33,25 +33,26 @@ type SpreadAdvice struct {
 // received advice.
 func (s *step) addSpreadAdvice(dr *nodeDrain, evicted []*corev1.Pod) {
 	maps.DeleteFunc(s.advisedAt, func(_ eviction.Workload, at time.Time) bool { return s.now.Sub(at) >= adviceInterval })
-	running := dr.runningPods()
+	runningPods := dr.runningPods()
 	for _, pod := range evicted {
 		workload := eviction.WorkloadOf(pod)
 		if _, advised := s.advisedAt[workload]; advised {
 			continue
 		}
-		if advice, applies := spreadAdviceFor(pod, dr.node, running, s.workloads.cluster); applies {
+		if advice, applies := spreadAdviceFor(pod, dr.node, runningPods, s.workloads.cluster); applies {
 			s.advisedAt[workload] = s.now
 			s.out.Advice = append(s.out.Advice, advice)
 		}
 	}
 }
 
-// spreadAdviceFor returns the advice for a pod that is evicted from a node, and whether any advice applies. running lists the pods that
+// spreadAdviceFor returns the advice for a pod that is evicted from a node, and whether any advice applies. runningPods are the pods that
 // still have to leave the node, including this pod.
 //
-// The advice applies if the node has more than maxSkew pods of a hard spread by host name. The scheduler keeps counting the emptied node,
-// with zero pods, until the node is deleted. So every other node may get only maxSkew pods, and one new node cannot take them all.
-func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, running []*corev1.Pod, cluster eviction.Cluster) (_ SpreadAdvice, applies bool) {
+// The advice applies if a hard spread constraint by host name matches more than maxSkew pods on the node. The scheduler keeps counting the
+// emptied node, with zero pods, until the node is deleted. So every other node may get only maxSkew pods, and one new node cannot take them
+// all.
+func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, runningPods []*corev1.Pod, cluster eviction.Cluster) (_ SpreadAdvice, applies bool) {
 	if metav1.GetControllerOfNoCopy(pod) == nil || toleratesDrain(pod, node) {
 		return SpreadAdvice{}, false
 	}
@@ -60,7 +61,7 @@ func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, running []*corev1.Pod, 
 		if !countsDrainedNode(spread) {
 			continue
 		}
-		if count := countSelectedPods(pod, spread, running); count > spread.MaxSkew {
+		if count := countSelectedPods(pod, spread, runningPods); count > spread.MaxSkew {
 			return SpreadAdvice{Owner: ownerOf(pod, cluster), Node: node.Name, Pods: count, MaxSkew: spread.MaxSkew}, true
 		}
 	}
@@ -90,8 +91,8 @@ func countsDrainedNode(spread *corev1.TopologySpreadConstraint) bool {
 	return isHard && isByHostname && ignoresTaints
 }
 
-// countSelectedPods returns how many of the pods the spread constraint selects. The constraint belongs to pod. If it does not select pod
-// itself, the result is 0.
+// countSelectedPods returns how many of the listed pods match a spread constraint of the given pod. It returns 0 if that pod does not match
+// its own constraint.
 func countSelectedPods(pod *corev1.Pod, spread *corev1.TopologySpreadConstraint, pods []*corev1.Pod) (count int32) {
 	selector := selectorOf(pod, spread)
 	if !selector.Matches(labels.Set(pod.Labels)) {

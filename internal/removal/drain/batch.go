@@ -11,26 +11,26 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// evictionBatch says what a drain may do with the pods of its node right now, and which pods have to wait. It is the result of the Successor
-// and Rollout brakes.
+// evictionBatch says what a drain may do with the pods of its node right now, and which pods have to wait. The Successor and Rollout brakes
+// determine its contents.
 type evictionBatch struct {
 	// toEvict lists the pods that may be evicted together.
 	toEvict []*corev1.Pod
-	// witnesses are other pods of the same workloads. They have to be Ready when the pods in toEvict are evicted.
+	// witnesses are the replicas that keep the workloads available. They must still be Ready when the pods in toEvict are evicted.
 	witnesses []*corev1.Pod
 	// toReleaseFromReplicaSet lists the pods to detach from their ReplicaSets. Each is the only pod of its workload. Once it is detached, its
 	// ReplicaSet starts a successor while the pod keeps running.
 	toReleaseFromReplicaSet []*corev1.Pod
-	// podAwaitingSuccessor is one of the pods that have to stay until their successors are Ready. It is nil if there is no such pod.
+	// podAwaitingSuccessor is an example of a pod that must stay until its successor is Ready. It is nil if there is no such pod.
 	podAwaitingSuccessor *corev1.Pod
-	// heldBackPod is one of the pods that have to stay because their workloads cannot spare them yet. It is nil if there is no such pod.
+	// heldBackPod is an example of a pod that must wait because its workload cannot spare it yet. It is nil if there is no such pod.
 	heldBackPod *corev1.Pod
-	// paused lists the pods that are not evicted because their workloads might not replace them.
-	paused []pausedPod
-	// blockedByBudget lists Ready pods whose PodDisruptionBudget is used up by the pods in toEvict, which are not Ready. They can be evicted
-	// after those pods have been replaced.
+	// pausedPods lists the pods that are not evicted because their workloads might not replace them.
+	pausedPods []pausedPod
+	// blockedByBudget lists Ready pods that must wait because unready pods have used up their PodDisruptionBudget. The unready pods are in
+	// toEvict, and have to be replaced first.
 	blockedByBudget []*corev1.Pod
-	// refusal says why the drain has to be given up. It is empty if the drain can continue.
+	// refusal says why the drain must be abandoned. It is empty if the drain can continue.
 	refusal string
 }
 
@@ -38,8 +38,8 @@ func (b evictionBatch) isEmpty() bool {
 	return len(b.toEvict) == 0 && len(b.toReleaseFromReplicaSet) == 0
 }
 
-// awaitsSuccessor reports whether the pod has to stay until its ReplicaSet has started a successor. That lasts from the decision to detach
-// the pod from its ReplicaSet until the pod may be evicted.
+// awaitsSuccessor reports whether the pod has to stay until its ReplicaSet has started a successor. This is true from the decision to
+// detach the pod from its ReplicaSet until the pod is selected for eviction.
 func (b evictionBatch) awaitsSuccessor(pod *corev1.Pod) bool {
 	if containsPod(b.toReleaseFromReplicaSet, pod) {
 		return true
@@ -52,34 +52,35 @@ type batchBuilder struct {
 	workloads *workloads
 	drain     *nodeDrain
 	budget    *unavailableBudget
-	// previousOnlyPodSince is the value that drain.onlyPodSince had in the previous step.
-	previousOnlyPodSince map[types.UID]time.Time
+	// previousAwaitingSiblingSince records the single-replica pods that were already waiting for a second pod in the previous step, and when each
+	// wait began. The builder carries a start time over only if the pod is still waiting.
+	previousAwaitingSiblingSince map[types.UID]time.Time
 
 	batch evictionBatch
-	// selected is the set of pods that the builder has selected for eviction so far.
-	selected map[types.UID]bool
+	// selectedPods is the set of pods that the builder has selected for eviction so far.
+	selectedPods map[types.UID]bool
 	// waitingWorkloads is the set of workloads whose last Ready pod waits for a successor.
 	waitingWorkloads map[eviction.Workload]bool
-	// successorHasPodAffinity is true if a pod that waits for its successor has a required pod affinity.
+	// successorHasPodAffinity is true if any of the awaited successors has a required pod affinity.
 	successorHasPodAffinity bool
 }
 
 // nextBatch decides which pods a drain in phaseEvicting may evict now, and which it has to detach from their ReplicaSets first. It also
-// rebuilds dr.onlyPodSince.
+// updates the drain's record of the single-replica pods that are waiting for a second pod.
 func (w *workloads) nextBatch(dr *nodeDrain) evictionBatch {
 	pods := dr.runningPods()
-	previousOnlyPodSince := dr.onlyPodSince
-	dr.onlyPodSince = map[types.UID]time.Time{}
+	previousAwaitingSiblingSince := dr.awaitingSiblingSince
+	dr.awaitingSiblingSince = map[types.UID]time.Time{}
 	if !dr.instruction.Obeys(removal.Successor) {
 		return evictionBatch{toEvict: pods}
 	}
 	builder := &batchBuilder{
-		workloads:            w,
-		drain:                dr,
-		budget:               newUnavailableBudget(w, dr),
-		previousOnlyPodSince: previousOnlyPodSince,
-		selected:             map[types.UID]bool{},
-		waitingWorkloads:     map[eviction.Workload]bool{},
+		workloads:                    w,
+		drain:                        dr,
+		budget:                       newUnavailableBudget(w, dr),
+		previousAwaitingSiblingSince: previousAwaitingSiblingSince,
+		selectedPods:                 map[types.UID]bool{},
+		waitingWorkloads:             map[eviction.Workload]bool{},
 	}
 	for _, pod := range dr.inEvictionOrder(pods) {
 		builder.examine(pod)
@@ -111,20 +112,20 @@ func (dr *nodeDrain) inEvictionOrder(pods []*corev1.Pod) []*corev1.Pod {
 func (b *batchBuilder) examine(pod *corev1.Pod) {
 	w := b.workloads
 	podInfo := eviction.Of(pod)
-	if reason := w.orderedSetPauseReason(pod, &podInfo, b.selected); reason != "" {
+	if reason := w.orderedSetPauseReason(pod, &podInfo, b.selectedPods); reason != "" {
 		b.batch.heldBackPod = pod
-		b.batch.paused = append(b.batch.paused, pausedPod{pod: pod, reason: reason})
+		b.batch.pausedPods = append(b.batch.pausedPods, pausedPod{pod: pod, reason: reason})
 		return
 	}
 	if !podInfo.Serves() { // the remaining rules protect only the Ready replicas of a service
-		b.selected[pod.UID] = true
+		b.selectedPods[pod.UID] = true
 		return
 	}
 	siblings := w.siblingsOf(pod, &podInfo)
-	// siblingsOf leaves out the pods that share a volume with this pod. So the pod shares a volume if any other pod is missing there.
+	// siblingsOf omits the pods that share a volume with this pod. So if it returns fewer than all other pods, the volume is shared.
 	otherPods := len(w.podsOf(podInfo.Workload)) - 1
 	sharesVolume := len(siblings) < otherPods
-	witness := w.findWitness(siblings, w.cluster.RolloutOf(podInfo.Workload), b.selected)
+	witness := w.findWitness(siblings, w.cluster.RolloutOf(podInfo.Workload), b.selectedPods)
 	if witness == nil {
 		b.examineLastReadyPod(pod, podInfo.Workload, siblings, sharesVolume)
 		return
@@ -139,7 +140,7 @@ func (b *batchBuilder) examine(pod *corev1.Pod) {
 		b.batch.heldBackPod = pod
 		return
 	}
-	b.selected[pod.UID] = true
+	b.selectedPods[pod.UID] = true
 	if !slices.Contains(b.batch.witnesses, witness) {
 		b.batch.witnesses = append(b.batch.witnesses, witness)
 	}
@@ -149,12 +150,12 @@ func (b *batchBuilder) examine(pod *corev1.Pod) {
 // downtime. Otherwise it records that the pod waits for a successor.
 func (b *batchBuilder) examineLastReadyPod(pod *corev1.Pod, workload eviction.Workload, siblings []*corev1.Pod, sharesVolume bool) {
 	mayEvict := b.awaitSuccessorOrAcceptDowntime(pod, siblings)
-	// Pods that share a volume skip the budget. No successor can start until all of them have left, so holding one back would only
-	// prolong the downtime.
+	// The limit on unavailable pods does not apply to pods that share a volume. No successor can start until all of them have left, so
+	// holding one back would only prolong the downtime.
 	if mayEvict && !sharesVolume {
 		mayEvict = b.budget.take(pod, workload)
 	}
-	b.selected[pod.UID] = mayEvict
+	b.selectedPods[pod.UID] = mayEvict
 	if mayEvict {
 		return
 	}
@@ -165,23 +166,24 @@ func (b *batchBuilder) examineLastReadyPod(pod *corev1.Pod, workload eviction.Wo
 	}
 }
 
-// build returns the finished batch. Call it after examine has seen all running pods of the node.
+// build returns the finished batch. Call it only after every running pod of the node has been examined.
 func (b *batchBuilder) build(runningPods []*corev1.Pod) evictionBatch {
-	selected := filter(runningPods, func(pod *corev1.Pod) bool { return b.selected[pod.UID] })
-	blockers, blocked := b.workloads.findBudgetBlockers(selected, runningPods)
+	selectedPods := filter(runningPods, func(pod *corev1.Pod) bool { return b.selectedPods[pod.UID] })
+	blockers, blocked := b.workloads.findBudgetBlockers(selectedPods, runningPods)
 	if len(blockers) > 0 { // evict only the pods that use up a PodDisruptionBudget, so that their successors free it
 		return evictionBatch{toEvict: blockers, blockedByBudget: blocked, heldBackPod: blocked[0], refusal: b.batch.refusal}
 	}
 	batch := b.batch
-	batch.paused = append(batch.paused, b.budget.paused...)
-	batch.toEvict = slices.DeleteFunc(selected, b.waitsForOtherWorkload)
-	// A pod that this batch evicts cannot be a witness. It has a witness of its own, which keeps the workload available.
+	batch.pausedPods = append(batch.pausedPods, b.budget.pausedPods...)
+	batch.toEvict = slices.DeleteFunc(selectedPods, b.waitsForOtherWorkload)
+	// A pod that is evicted in this batch cannot keep its workload available, so drop it from the witnesses. The sibling that was found for
+	// that pod covers the workload instead.
 	batch.witnesses = slices.DeleteFunc(batch.witnesses, func(pod *corev1.Pod) bool { return containsPod(batch.toEvict, pod) })
 	return batch
 }
 
-// waitsForOtherWorkload reports whether the pod has to stay because a pod of another workload waits for its successor. If that successor
-// never comes, the drain is given up. Evicting this pod earlier would then have been useless.
+// waitsForOtherWorkload reports whether to delay the pod's eviction because a different workload on the node is waiting for a successor. If
+// that successor never starts, the drain is abandoned, and this pod would have been evicted for nothing.
 func (b *batchBuilder) waitsForOtherWorkload(pod *corev1.Pod) bool {
 	if b.batch.podAwaitingSuccessor == nil {
 		return false
@@ -193,11 +195,11 @@ func (b *batchBuilder) waitsForOtherWorkload(pod *corev1.Pod) bool {
 }
 
 // findWitness returns a sibling that can keep the workload available during an eviction, or nil if there is none. It prefers a sibling on a
-// node that is not being drained. selected is the set of pods that are about to be evicted, and so do not qualify.
-func (w *workloads) findWitness(siblings []*corev1.Pod, rollout eviction.Rollout, selected map[types.UID]bool) *corev1.Pod {
+// node that is not being drained. It skips the pods in selectedPods, which are about to be evicted.
+func (w *workloads) findWitness(siblings []*corev1.Pod, rollout eviction.Rollout, selectedPods map[types.UID]bool) *corev1.Pod {
 	var onDrainingNode *corev1.Pod
 	for _, pod := range siblings {
-		if selected[pod.UID] || !w.isAvailable(pod, rollout) {
+		if selectedPods[pod.UID] || !w.isAvailable(pod, rollout) {
 			continue
 		}
 		dr := w.step.drains[pod.Spec.NodeName]
@@ -213,11 +215,11 @@ func (w *workloads) findWitness(siblings []*corev1.Pod, rollout eviction.Rollout
 	return onDrainingNode
 }
 
-// findBudgetBlockers looks for exhausted PodDisruptionBudgets that select both Ready and unready pods on the node. It returns the unready
-// candidates as blockers, and the Ready pods as blocked.
+// findBudgetBlockers looks for exhausted PodDisruptionBudgets that select both Ready and unready pods on the node. The blockers are the
+// unready eviction candidates under such a budget. The second result lists the Ready pods that they block.
 //
-// The drain evicts the blockers first. The API server may allow that although the budget is exhausted, and their successors then free the
-// budget.
+// The drain evicts the blockers first. The API server may allow unready pods to be evicted even if the budget is exhausted. Their
+// successors then free up the budget.
 func (w *workloads) findBudgetBlockers(candidates, podsOnNode []*corev1.Pod) (blockers, blocked []*corev1.Pod) {
 	for _, pod := range candidates {
 		if eviction.IsReady(pod) {

@@ -18,23 +18,24 @@ type Kept struct {
 type Cluster struct {
 	// Pending lists the pods that have no node. They get the free resources before any evicted pod does.
 	Pending []Resident
-	// Hosts returns all nodes of the cluster, including the candidates. It is called only if a pod needs a place.
+	// Hosts returns all nodes of the cluster, including the candidates. It is called only if there is a pod to place.
 	Hosts func() []*Host
 }
 
-// Choose selects up to count of the candidates to be drained. It also returns as kept each candidate that it has examined and rejected. It
-// does not change the Hosts.
+// Choose selects at most count candidates to drain. The second result lists the candidates that it examined and rejected, with the reasons.
+// It does not change the Hosts.
 //
 // Choose prefers empty candidates, then candidates whose most important pod has the lowest priority, and then candidates with fewer pods.
 //
-// All pods of a chosen candidate fit on the remaining hosts, together with the pending pods and the pods of the other chosen candidates. The
-// exception is a preempted candidate (see Host.Below), whose pods do not have to fit. Choose tries the targets of an instruction before
-// other hosts.
+// All pods of a chosen candidate fit on the remaining hosts, together with the pending pods and the pods of the other chosen candidates.
+// The exception is a preempted candidate (see Host.Below), whose pods do not have to fit. Each pod is first tried on the hosts that the
+// autoscaler has planned for it.
 //
-// Choose simplifies the rules for groups and volumes. So it may keep a node that could be drained, but it never chooses a node wrongly.
+// Choose uses simplified rules for pod groups and volumes. It may reject a node that could be drained, but it never chooses an undrainable
+// one.
 func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
 	candidates = inDrainOrder(candidates)
-	var sim *simulation // nil until a pod needs a place, because building it reads the whole cluster
+	var sim *simulation // nil until there is a pod to place, because building it reads the whole cluster
 	for _, host := range candidates {
 		if len(chosen) >= count {
 			break
@@ -43,8 +44,8 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 			kept = append(kept, Kept{Host: host, Reason: reason})
 			continue
 		}
-		podNeedsPlace := len(cluster.Pending) > 0 || len(host.Residents) > 0
-		if sim == nil && podNeedsPlace {
+		hasPodsToPlace := len(cluster.Pending) > 0 || len(host.Residents) > 0
+		if sim == nil && hasPodsToPlace {
 			sim = startSimulation(cluster, candidates, chosen)
 		}
 		if sim != nil {
@@ -69,25 +70,25 @@ func (h *Host) undrainableReason() string {
 	return ""
 }
 
-// startSimulation builds the simulation for Choose. It closes the empty hosts that Choose has already chosen, and then places the pending
-// pods.
+// startSimulation builds the simulation for Choose. It marks the empty hosts that were already chosen as closed to new pods, and then
+// places the pending pods.
 func startSimulation(cluster Cluster, candidates, chosenEmptyHosts []*Host) *simulation {
 	sim := newSimulation(cluster.Hosts(), candidates)
 	for _, host := range chosenEmptyHosts {
-		sim.tryDrain(host) // the host has no pods, so this only closes it
+		sim.tryDrain(host) // the host has no pods to move, so this only closes it to new pods
 	}
 	sim.placePending(cluster.Pending)
 	return sim
 }
 
-// Begin selects the cordoned hosts whose drains start now. slots is the maximum number of concurrent drains, and running is the number of
-// drains that are already running.
+// Begin selects the cordoned hosts whose drains start now. maxDrains is the limit on concurrent drains, and runningDrains is how many are
+// already running.
 //
 // A host whose pods do not fit elsewhere stays cordoned while any other drain runs. Otherwise evicted pods could be scheduled there and be
-// evicted again. Once no drain is running or starting, Begin returns such hosts as kept.
-func Begin(slots, running int, cordoned []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
-	chosen, kept = Choose(slots-running, cordoned, cluster)
-	if running+len(chosen) > 0 {
+// evicted again. Once no drain is running or starting, Begin returns such hosts in its second result, so that they can be uncordoned.
+func Begin(maxDrains, runningDrains int, cordoned []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
+	chosen, kept = Choose(maxDrains-runningDrains, cordoned, cluster)
+	if runningDrains+len(chosen) > 0 {
 		return chosen, nil
 	}
 	return nil, kept

@@ -13,18 +13,19 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// reopenPeriod is how long a node stays open after a pending pod has needed it, because more such pods are likely to follow.
+// reopenPeriod is how long a node stays open after a pending pod needed it. Similar pods are likely to follow in that time.
 const reopenPeriod = 10 * time.Minute
 
-// closer taints the nodes that Feed.Closed lists, so that they get no new pods. It leaves a node open while closing it would harm a pod.
+// closer keeps new pods off the nodes in Feed.Closed by tainting them. It leaves a node open while closing it would harm a pod.
 type closer struct {
 	// inFlight is the set of nodes whose Close or Reopen action has no result yet.
 	inFlight map[string]bool
 	// openUntil maps a node's name to the earliest time to close the node again. A node gets an entry when a pending pod needs it.
 	openUntil map[string]time.Time
-	// retryAt delays the next attempt after a failed action. It applies only to reopening the nodes that the feed no longer lists.
+	// retryAt delays the next attempt after a failed action. It applies only when a node is reopened because the autoscaler no longer wants
+	// it closed.
 	retryAt time.Time
-	// nextCheckAt is when the closer next examines the nodes that the feed lists.
+	// nextCheckAt is when to check again whether the nodes in Feed.Closed can be closed, or must be open.
 	nextCheckAt time.Time
 }
 
@@ -32,7 +33,8 @@ func newCloser() closer {
 	return closer{inFlight: map[string]bool{}, openUntil: map[string]time.Time{}}
 }
 
-// run reopens the closed nodes that the feed no longer lists. Once per RetryPeriod, it also examines the nodes that the feed does list.
+// run reopens the closed nodes that are no longer in Feed.Closed. Once per RetryPeriod, it also closes or reopens the nodes that are in
+// that list.
 func (c *closer) run(s *step) {
 	for _, node := range sortedNodes(s.view.Closed()) {
 		if !s.isListedAsClosed(node) && s.reachedOrRequeue(c.retryAt) {
@@ -49,15 +51,15 @@ func (c *closer) run(s *step) {
 
 // isListedAsClosed reports whether the feed asks to close the node.
 //
-// An older version of Drover closed nodes with a cordon. Such a node counts as not listed, so the closer first removes the cordon. It closes
-// the node with the taint afterwards.
+// An older version of Drover closed nodes with a cordon. For such a node the result is false, so that the closer removes the cordon. A
+// later check closes the node again with the taint.
 func (s *step) isListedAsClosed(node *corev1.Node) bool {
 	_, listed := slices.BinarySearch(s.feed.Closed, machineOf(node))
 	return listed && !isClosedByCordon(node)
 }
 
-// checkListedNodes closes each node that the feed lists, unless the node has to be open. In that case it reopens the node. A node has to be
-// open if a pending pod or a DaemonSet needs it, or if it could never be drained anyway.
+// checkListedNodes closes the nodes that the autoscaler wants closed, and reopens those that have to be open. A node has to be open if a
+// pending pod or a DaemonSet needs it, or if it could never be drained anyway.
 func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 	maps.DeleteFunc(c.openUntil, func(_ string, until time.Time) bool { return !s.now.Before(until) })
 	pendingPodReasons := findNodesNeededByPendingPods(s, nodes)
@@ -67,7 +69,7 @@ func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 			c.openUntil[node.Name] = s.now.Add(reopenPeriod)
 		}
 		pods := sortedPods(s.view.PodsOn(node.Name))
-		refusal := cmp.Or(pendingPodReasons[node.Name], lastingProtectionReason(node, pods), missingDaemonReason(node, pods, daemonSets))
+		refusal := cmp.Or(pendingPodReasons[node.Name], permanentProtectionReason(node, pods), missingDaemonReason(node, pods, daemonSets))
 		_, recentlyNeeded := c.openUntil[node.Name]
 		mustBeOpen := recentlyNeeded || refusal != ""
 		switch {
@@ -79,11 +81,11 @@ func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 	}
 }
 
-// lastingProtectionReason returns why an annotation will always prevent the node's drain, which makes closing the node useless. It returns
-// "" if there is no such annotation on the node or its pods.
+// permanentProtectionReason returns a reason to leave the node open if an annotation on the node or on one of its pods blocks the drain
+// indefinitely. Closing such a node would be useless. It returns "" if there is no such annotation.
 //
 // The manager has to check this itself, because an older autoscaler (commit cc418e07) also asks to close such nodes.
-func lastingProtectionReason(node *corev1.Node, pods []*corev1.Pod) string {
+func permanentProtectionReason(node *corev1.Node, pods []*corev1.Pod) string {
 	for _, pod := range pods {
 		if !Evictable(pod) || isTerminating(pod) {
 			continue

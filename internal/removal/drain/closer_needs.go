@@ -27,8 +27,8 @@ const (
 	machineReadyTimeout = 10 * time.Minute
 )
 
-// findNodesNeededByPendingPods finds the nodes that must stay open, because a pending pod fits there and gets no other node. It maps the
-// name of each such node to the reason. It does not read CapacityRequests, so it also works for pods that have none.
+// findNodesNeededByPendingPods finds the nodes that must stay open because a pending pod has nowhere else to go. The result maps node names
+// to reasons. It does not read CapacityRequests, so it also works for pods that have none.
 func findNodesNeededByPendingPods(s *step, nodes []*corev1.Node) map[string]string {
 	waiting := filter(evictablePods(s.view.Pending()), func(pod *corev1.Pod) bool {
 		needsNode := !isTerminating(pod) && conditions.IsUnschedulable(pod)
@@ -50,7 +50,7 @@ func findNodesNeededByPendingPods(s *step, nodes []*corev1.Node) map[string]stri
 }
 
 // unschedulableFor returns how long a pod has been unschedulable. It counts from the last change of the PodScheduled condition, if there is
-// one. So the time that the pod has spent behind a scheduling gate is left out.
+// one. This excludes any time that the pod spent behind a scheduling gate.
 func unschedulableFor(pod *corev1.Pod, now time.Time) time.Duration {
 	since := pod.CreationTimestamp.Time
 	if scheduled := conditions.OfPod(pod, corev1.PodScheduled); scheduled != nil {
@@ -59,21 +59,22 @@ func unschedulableFor(pod *corev1.Pod, now time.Time) time.Duration {
 	return now.Sub(since)
 }
 
-// roomForPending lists the hosts that an unschedulable pod could still get: machines that are starting, and closed nodes. The scheduler has
-// already rejected all other nodes.
+// roomForPending lists the hosts where an unschedulable pod might still run: machines that are starting, and closed nodes. The scheduler
+// has already rejected all other nodes.
 type roomForPending struct {
 	// requested lists the starting machines whose launch the provider has not confirmed yet.
 	requested []*simulatedHost
 	// launched lists the starting machines that the provider has launched.
 	launched []*simulatedHost
-	// closed lists the nodes that the feed asks to close. Some may still be open. They come last, because the scheduler has already
-	// rejected them, perhaps for a rule that this package does not check.
+	// closed lists the nodes that the autoscaler wants closed. Nodes that are still open come last: the scheduler has already rejected
+	// them, perhaps because of a rule that this package does not check.
 	closed []*simulatedHost
-	// unfitProfiles is the set of profiles that fit on no host in closed.
+	// unfitProfiles is the set of profiles that fit on none of the closed nodes.
 	unfitProfiles map[string]bool
 }
 
-// startingHostPrefix precedes the ID of a starting machine to form a host name. No real node can have a name with this prefix.
+// startingHostPrefix is prepended to a starting machine's ID to give it a host name in the simulation. No real node can have a name with
+// this prefix.
 const startingHostPrefix = "~"
 
 // newRoomForPending simulates the cluster as if the starting machines were Ready, and the closed nodes were open.
@@ -107,12 +108,12 @@ func newRoomForPending(p *pass, closedNodes []*corev1.Node) roomForPending {
 	return room
 }
 
-// reserveRoomFor reserves room for a pending pod, and returns the closed host that has to be reopened for it. waited is how long the pod has
-// been unschedulable.
+// reserveRoomFor reserves room for a pending pod, and returns the closed host that has to be reopened for it. waitTime is how long the pod
+// has been unschedulable.
 //
-// It returns nil if the pod fits on no closed host. It also returns nil if the pod can still wait for a starting machine, and then reserves
-// the room on that machine.
-func (r roomForPending) reserveRoomFor(pod Resident, waited time.Duration) (hostToReopen *simulatedHost) {
+// It returns nil if the pod fits on no closed host. If the pod can still wait for a starting machine, it reserves the room on that machine
+// instead, and also returns nil.
+func (r roomForPending) reserveRoomFor(pod Resident, waitTime time.Duration) (hostToReopen *simulatedHost) {
 	if r.unfitProfiles[pod.ProfileID] {
 		return nil
 	}
@@ -121,10 +122,10 @@ func (r roomForPending) reserveRoomFor(pod Resident, waited time.Duration) (host
 		r.unfitProfiles[pod.ProfileID] = true
 		return nil
 	}
-	if waited < machineReadyTimeout && placeOnFirstFit(r.launched, pod) {
+	if waitTime < machineReadyTimeout && placeOnFirstFit(r.launched, pod) {
 		return nil
 	}
-	if waited < machineLaunchTimeout && placeOnFirstFit(r.requested, pod) {
+	if waitTime < machineLaunchTimeout && placeOnFirstFit(r.requested, pod) {
 		return nil
 	}
 	r.closed[i].addPod(pod)
@@ -175,8 +176,8 @@ func daemonSetsBlockedByClosing(cluster eviction.Cluster) []*appsv1.DaemonSet {
 	})
 }
 
-// missingDaemonReason returns a reason to keep the node open if one of the DaemonSets should run there, but has no pod there. Otherwise
-// it returns "".
+// missingDaemonReason returns a reason to keep the node open if it lacks the pod of a DaemonSet that should run on it. Otherwise it returns
+// "".
 func missingDaemonReason(node *corev1.Node, pods []*corev1.Pod, daemonSets []*appsv1.DaemonSet) string {
 	taintsIfOpen := slices.DeleteFunc(slices.Clone(node.Spec.Taints), OfReclaim)
 	for _, set := range daemonSets {

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	// startupDeadlineFactor times DrainDeadline is the minimum time that a drain waits for a pod that is starting on another node.
+	// startupDeadlineFactor extends the deadline while a pod is starting on another node. The drain then waits at least this multiple of
+	// DrainDeadline.
 	startupDeadlineFactor = 4
-	// maxStartupTime is the longest believable time from a pod's start until it is Ready. A longer time in a pod's status probably means that
-	// the pod lost its readiness and regained it.
+	// maxStartupTime is the longest plausible time from a pod's start until it is Ready. A longer time in a pod's status probably means
+	// that the pod lost its readiness and regained it.
 	maxStartupTime = 4 * time.Hour
 )
 
@@ -38,7 +39,7 @@ func (w *workloads) isStalled(dr *nodeDrain) bool {
 			continue
 		}
 		if dr.evictErr != nil && !w.cluster.HasBudget(pod) {
-			// No PodDisruptionBudget has caused the failed eviction. So it would not help to wait for the workload's other pods.
+			// The eviction failed, and this pod has no PodDisruptionBudget. So waiting for the workload's other pods would not help.
 			continue
 		}
 		workload := eviction.WorkloadOf(pod)
@@ -51,8 +52,8 @@ func (w *workloads) isStalled(dr *nodeDrain) bool {
 	return w.step.reachedOrRequeue(lastProgressAt.Add(deadline))
 }
 
-// startupTimeout returns how long a new pod of the same workload may take to become Ready. The new pod may be 50% slower than the given
-// pod was, and it always gets at least startupDeadlineFactor times DrainDeadline.
+// startupTimeout returns how long a new pod of the same workload may take to become Ready. That is 1.5 times the given pod's own startup
+// time, but at least startupDeadlineFactor times DrainDeadline.
 func (w *workloads) startupTimeout(pod *corev1.Pod) time.Duration {
 	minTimeout := startupDeadlineFactor * w.step.config.DrainDeadline.Duration
 	if pod.Status.StartTime == nil || !eviction.IsReady(pod) {
@@ -78,7 +79,8 @@ func (w *workloads) hasPodStartingElsewhere(workload eviction.Workload, drainedN
 func (w *workloads) isStarting(pod *corev1.Pod, timeout time.Duration) bool {
 	now := w.step.now
 	if isTerminating(pod) {
-		// The pod stands in for its successor, which some controllers create only after the pod is gone.
+		// Some controllers create the successor only after the old pod is gone. So treat a terminating pod as a sign that a new one will
+		// start.
 		return now.Before(pod.DeletionTimestamp.Add(podCreationTimeout))
 	}
 	if eviction.IsReady(pod) {

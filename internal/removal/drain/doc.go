@@ -1,5 +1,5 @@
-// Package drain decides which nodes of a cluster are drained for the autoscaler's instructions, and it decides each step of a drain.
-// The manager and the simulator both use this package, and only carry out the actions that it returns.
+// Package drain chooses the nodes to drain for the autoscaler's instructions, and decides each step of a drain. The manager and the
+// simulator both use this package, and only carry out the actions that it returns.
 //
 // The package does no I/O, reads no clock and starts no goroutine. It does not decide how many nodes are removed, and it removes no node.
 //

@@ -17,10 +17,11 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// DefaultHold is the default for how long a drained node stays cordoned after its instruction was withdrawn.
+// DefaultHold is how long, by default, a drained node stays cordoned after the autoscaler withdraws its instruction.
 const DefaultHold = time.Minute
 
-// shortDelay is how long the Drainer waits for a cache to catch up. It also limits how often unschedulable pods can trigger a pass.
+// shortDelay is how long the Drainer waits for a cache to catch up. It also limits how often unschedulable pods can trigger a scan of the
+// whole cluster (a pass).
 const shortDelay = time.Second
 
 // Drainer is the state machine for all drains of a cluster. It is not safe for concurrent use.
@@ -32,8 +33,8 @@ type Drainer struct {
 	Describe describeFunc
 
 	config configv1alpha1.ReclaimConfig
-	// hold is how long a drained node stays cordoned after its instruction was withdrawn.
-	hold time.Duration
+	// holdPeriod is how long a drained node stays cordoned after the autoscaler withdraws its instruction.
+	holdPeriod time.Duration
 
 	feed Feed
 	// drains maps a node's name to its drain. It contains the nodes that have the reclaim taint or are being cordoned.
@@ -44,7 +45,7 @@ type Drainer struct {
 	restorer     restorer
 	closer       closer
 	steerer      steerer
-	// history remembers each workload whose pods a drain is evicting, or has recently evicted.
+	// history has an entry for each workload that a drain is working on, or has recently worked on.
 	history map[eviction.Workload]workloadHistory
 	// evictionSeries tracks, for each workload, whether its evicted pods have been replaced.
 	evictionSeries map[eviction.Workload]*evictionSeries
@@ -56,21 +57,23 @@ type Drainer struct {
 	// nextPassAt is when the next pass is due, or zero if no pass is scheduled. Passes run only on demand, because a pass may have to
 	// simulate the whole cluster.
 	nextPassAt time.Time
-	// nextPlaceCheckAt is the earliest time at which a step may build a new placeCheck.
+	// nextPlaceCheckAt limits how often the Drainer checks that the pods to evict fit on other nodes. It is the earliest time for the next
+	// such check, which reads all pods.
 	nextPlaceCheckAt time.Time
 	// unschedulablePods is the set of unschedulable pods that have already triggered a pass.
 	unschedulablePods map[types.UID]bool
-	// hasUncheckedPendingPods is true if a pod has become unschedulable, and no pass has checked yet whether it needs a draining node.
+	// hasUncheckedPendingPods is true from the time a pod becomes unschedulable until a pass has checked whether that pod needs a draining
+	// node.
 	hasUncheckedPendingPods bool
 }
 
-// New returns a Drainer. The defaults of config must be filled in. hold is how long a drained node stays cordoned after its instruction
-// was withdrawn, usually DefaultHold.
-func New(config configv1alpha1.ReclaimConfig, hold time.Duration) *Drainer {
+// New returns a Drainer. The config must already have its defaults applied. holdPeriod is how long a drained node stays cordoned after the
+// autoscaler withdraws its instruction, usually DefaultHold.
+func New(config configv1alpha1.ReclaimConfig, holdPeriod time.Duration) *Drainer {
 	return &Drainer{
 		Describe:       ResidentOf,
 		config:         config,
-		hold:           hold,
+		holdPeriod:     holdPeriod,
 		drains:         map[string]*nodeDrain{},
 		backoffUntil:   map[string]time.Time{},
 		evictions:      newRecentEvictions(),
@@ -90,13 +93,13 @@ type step struct {
 	view      View
 	out       Output
 	workloads workloads
-	// placeCheck is nil until a pod is about to be evicted.
+	// placeCheck checks that the pods to evict fit on other nodes. It is built on first use.
 	placeCheck *placeCheck
 	// expectedPods maps a node's name to the unbound pods that wait for a volume on that node. It is nil until expectedPodsOn fills it.
 	expectedPods map[string][]*corev1.Pod
 }
 
-// Step records the results of the actions in done, and decides what to do next. Call it:
+// Step records the results of the finished actions, and decides what to do next. Call it:
 //
 //   - when the feed has changed;
 //   - when a node with the reclaim taint, or a pod on such a node, has changed;
@@ -106,11 +109,11 @@ type step struct {
 //   - at the time in Output.Next.
 //
 // Additional calls are cheap.
-func (d *Drainer) Step(now time.Time, feed Feed, view View, done []*Action) Output {
+func (d *Drainer) Step(now time.Time, feed Feed, view View, finishedActions []*Action) Output {
 	s := &step{Drainer: d, now: now, view: view}
 	s.workloads = newWorkloads(s)
 	s.setFeed(feed)
-	for _, action := range done {
+	for _, action := range finishedActions {
 		s.handleResult(action)
 	}
 	if !feed.Unknown {
@@ -182,7 +185,7 @@ func (s *step) syncDrains() (drains []*nodeDrain) {
 }
 
 // syncDrain updates and returns the drain of a node that has the reclaim taint. It creates the drain if this Drainer does not know it yet.
-// It schedules a pass if the drain is new, or still waits for a pass to start its evictions.
+// Only a pass can start evictions, so it schedules one if the drain is new or its pods have not been examined yet.
 func (s *step) syncDrain(node *corev1.Node) *nodeDrain {
 	instructionID := ReclaimOf(node)
 	dr := s.drains[node.Name]
@@ -204,8 +207,8 @@ func (s *step) isGoingAway(node *corev1.Node) bool {
 	return node.DeletionTimestamp != nil || s.feed.Terminating[machineOf(node)]
 }
 
-// schedulePassForUnschedulablePods schedules a pass if a pod has become unschedulable since the last step, because the pod may need a node
-// that is being drained.
+// schedulePassForUnschedulablePods schedules a pass if a pod has become unschedulable since the last step. The pass cancels a drain if the
+// pod needs that node.
 func (s *step) schedulePassForUnschedulablePods(drains []*nodeDrain) {
 	alreadySeen := s.unschedulablePods
 	s.unschedulablePods = nil
@@ -215,7 +218,7 @@ func (s *step) schedulePassForUnschedulablePods(drains []*nodeDrain) {
 	}
 	s.unschedulablePods = map[types.UID]bool{}
 	for _, pod := range s.view.Pending() {
-		if !conditions.IsUnschedulable(pod) || !waitsForRoom(pod, s.now) {
+		if !conditions.IsUnschedulable(pod) || !mustLeaveRoomFor(pod, s.now) {
 			continue
 		}
 		s.unschedulablePods[pod.UID] = true
@@ -265,8 +268,8 @@ func (s *step) requeueAt(t time.Time) {
 	}
 }
 
-// reachedOrRequeue reports whether the time t has been reached. If t is still in the future, it also asks the caller to call Step again at t.
-// Rules that wait for a time use this method, so that the Drainer misses no deadline.
+// reachedOrRequeue reports whether the time t has been reached. If t is still in the future, it also asks the caller to call Step again at
+// t. Use it for timed waits, so that the Drainer wakes up when they end.
 func (s *step) reachedOrRequeue(t time.Time) bool {
 	s.requeueAt(t)
 	return !s.now.Before(t)

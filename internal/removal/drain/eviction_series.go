@@ -13,10 +13,11 @@ import (
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// This file tracks whether evicted pods have been replaced. It looks only at pods, so it does not need to know why a successor does not run.
+// This file tracks whether evicted pods have been replaced. It looks only at the pods, so it works regardless of why a successor fails to
+// run.
 
-// unknownReplicasTimeout limits how long the Drainer waits for successors if it cannot read the desired replicas of a workload. Such a
-// workload may have been scaled down.
+// unknownReplicasTimeout limits how long the Drainer waits for successors if it cannot read the desired replicas of a workload. The
+// successors might never come, because the workload may have been scaled down.
 const unknownReplicasTimeout = 24 * time.Hour
 
 // evictionSeries records consecutive evictions from one workload, to tell how many successors are still missing.
@@ -50,7 +51,8 @@ func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
 			s.evictionSeries[podInfo.Workload] = series
 		}
 		series.lastEvictionAt = s.now
-		// Record only original pods. Evicting a successor lowers the number of available successors, so that loss is already counted.
+		// Skip the pods that were created during the series. Evicting one lowers the count of available successors, so recording it here
+		// would count the loss twice.
 		if series.originalPods.Has(pod.UID) {
 			series.evictedAt[pod.UID] = s.now
 		}
@@ -78,8 +80,8 @@ func (w *workloads) newEvictionSeries(workload eviction.Workload) *evictionSerie
 	return series
 }
 
-// pruneEvictionSeries removes the series that have ended. A series lasts while a drain works on its workload, and then until all successors
-// are available. If the workload's desired replicas are unknown, that wait ends after unknownReplicasTimeout.
+// pruneEvictionSeries removes the series that have ended. A series ends when no drain is working on its workload and all successors are
+// available. If the workload's desired replicas are unknown, it waits for the successors for at most unknownReplicasTimeout.
 func (w *workloads) pruneEvictionSeries() {
 	s := w.step
 	maps.DeleteFunc(s.evictionSeries, func(workload eviction.Workload, series *evictionSeries) bool {
@@ -103,10 +105,11 @@ type replacementStatus struct {
 	// missingSuccessors counts the evicted pods that have no available successor yet. It is negative if the workload has more available pods
 	// than expected.
 	missingSuccessors int
-	// lacksPods is true if the workload has fewer pods than it wants. It does not depend on an evictionSeries, so it survives a restart.
-	lacksPods bool
-	// brokenNewPodNodes has one node name for each broken new pod. A pod is new if it was created after all available pods of the workload. The
-	// list does not depend on an evictionSeries, so it survives a restart.
+	// hasTooFewPods is true if the workload has fewer pods than it wants. It is computed from the cluster alone, so it is still correct after a
+	// restart.
+	hasTooFewPods bool
+	// brokenNewPodNodes lists the node of each broken pod that is newer than all available pods of the workload. It is computed from the
+	// cluster alone, so it is still correct after a restart.
 	brokenNewPodNodes []string
 }
 
@@ -125,7 +128,7 @@ func (w *workloads) computeReplacementStatus(workload eviction.Workload) replace
 	existing := int32(0)
 	available := sets.New[types.UID]()
 	for _, pod := range w.podsOf(workload) {
-		// A terminating pod still counts as a replica, except in a ReplicaSet, which replaces such a pod at once.
+		// A ReplicaSet replaces a terminating pod at once. For other controllers, such a pod still counts as a replica.
 		if !isTerminating(pod) || !workload.Replicated() {
 			existing++
 		}
@@ -134,7 +137,7 @@ func (w *workloads) computeReplacementStatus(workload eviction.Workload) replace
 		}
 	}
 	status := replacementStatus{
-		lacksPods:         existing < ptr.Deref(rollout.Replicas, 0),
+		hasTooFewPods:     existing < ptr.Deref(rollout.Replicas, 0),
 		brokenNewPodNodes: w.findBrokenNewPodNodes(workload, available),
 	}
 	if series := w.step.evictionSeries[workload]; series != nil {
@@ -150,14 +153,15 @@ func (e *evictionSeries) countSuccessors(availablePods sets.Set[types.UID], roll
 	evicted := sets.KeySet(e.evictedAt).Difference(availablePods).Len()
 	notReplaced := evicted - available
 
-	// The workload may have been scaled down since. So count no more missing successors than it has newly unavailable replicas.
+	// A workload that was scaled down needs fewer successors. So cap the result at the number of replicas that have become unavailable
+	// since the series began.
 	replicas := int(ptr.Deref(rollout.Replicas, int32(e.originalReplicas)))
 	newlyUnavailable := replicas - availablePods.Len() - e.originallyUnavailable
 	return available, min(notReplaced, newlyUnavailable)
 }
 
-// findBrokenNewPodNodes returns one node name for each broken new pod of the workload. A pod is new if it was created after all available
-// pods.
+// findBrokenNewPodNodes returns the node of each broken pod that is newer than all available pods of the workload. A node appears once per
+// pod.
 func (w *workloads) findBrokenNewPodNodes(workload eviction.Workload, available sets.Set[types.UID]) (nodes []string) {
 	var newestAvailable time.Time
 	for _, pod := range w.podsOf(workload) {
@@ -176,9 +180,9 @@ func (w *workloads) findBrokenNewPodNodes(workload eviction.Workload, available 
 	return nodes
 }
 
-// newPodsFail reports whether at least two of the workload's newest pods are broken. A single broken pod may be an accident. Pods on
+// hasFailingNewPods reports whether at least two of the workload's newest pods are broken. A single broken pod may be a one-off failure. Pods on
 // drainedNode do not count, because the drain replaces them anyway.
-func (r replacementStatus) newPodsFail(drainedNode string) bool {
+func (r replacementStatus) hasFailingNewPods(drainedNode string) bool {
 	onOtherNodes := filter(r.brokenNewPodNodes, func(node string) bool { return node != drainedNode })
 	return len(onOtherNodes) > 1
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// giveUpReason returns why the drain has to be given up. It returns "" if the drain can continue. It also records the pods that were bound
+// giveUpReason returns why the drain must be abandoned. It returns "" if the drain can continue. It also records the pods that were bound
 // to the node despite its cordon.
 func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
 	if dr.instruction.Obeys(removal.Protection) {
@@ -33,7 +33,7 @@ func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
 		return fmt.Sprintf("pods like %s tolerate the cordon, and keep returning to the node", nameOf(pod))
 	}
 	if apierrors.IsForbidden(dr.evictErr) {
-		// The dry run before the cordon has passed, so the pod or the admission policy must be newer than that.
+		// The dry run before the cordon succeeded, so the pod or the admission policy must have been added since then.
 		return dr.evictErr.Error()
 	}
 	if s.workloads.isStalled(dr) {
@@ -53,12 +53,12 @@ func (s *step) protectedPodReason(dr *nodeDrain) string {
 	return ""
 }
 
-// maxPodsBoundDespiteCordon is how many new pods may be bound to a cordoned node before its drain is given up. A few such pods can arrive by
-// chance.
+// maxPodsBoundDespiteCordon is how many new pods may be bound to a cordoned node before Drover abandons the drain. A few such pods can
+// arrive by chance.
 const maxPodsBoundDespiteCordon = 10
 
-// recordPodsBoundDespiteCordon records the node's pods that were created after the evictions began. Such pods tolerate the cordon. Once
-// their total exceeds maxPodsBoundDespiteCordon, it returns one of them as an example. Until then it returns nil.
+// recordPodsBoundDespiteCordon records the node's pods that were created after the evictions began. Such pods tolerate the cordon. It
+// returns nil until it has seen more than maxPodsBoundDespiteCordon of them, and then returns one as an example.
 func (dr *nodeDrain) recordPodsBoundDespiteCordon() (exampleIfTooMany *corev1.Pod) {
 	for _, pod := range dr.pods {
 		if !pod.CreationTimestamp.After(dr.startedAt) {
@@ -77,16 +77,16 @@ func (s *step) explainStall(dr *nodeDrain, batch evictionBatch) string {
 	deadline := s.config.DrainDeadline.Duration
 	evictionFailed := dr.evictErr != nil
 	switch {
-	case dr.noPlaceReason != "":
-		return dr.noPlaceReason
+	case dr.noFitReason != "":
+		return dr.noFitReason
 	case errors.Is(dr.evictErr, ErrWebhook):
 		return dr.evictErr.Error()
 	case !evictionFailed && batch.podAwaitingSuccessor != nil:
 		waited := s.now.Sub(dr.lastProgressAt).Truncate(deadline)
 		podName := nameOf(batch.podAwaitingSuccessor)
 		return fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor became Ready within %s", podName, waited)
-	case !evictionFailed && len(batch.paused) > 0:
-		return batch.paused[0].String()
+	case !evictionFailed && len(batch.pausedPods) > 0:
+		return batch.pausedPods[0].String()
 	case !evictionFailed && batch.heldBackPod != nil:
 		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(batch.heldBackPod), deadline)
 	}

@@ -17,11 +17,11 @@ type Feed struct {
 	Instructions []*Instruction
 	// Upcoming is the set of machines whose nodes may not have registered yet.
 	Upcoming map[string]bool
-	// Starting describes the upcoming machines that have not failed.
+	// Starting has the details of the machines in Upcoming, except for those that have failed.
 	Starting []Starting
 	// Terminating is the set of machines that are being terminated. Their nodes stay cordoned.
 	Terminating map[string]bool
-	// Closed is the sorted list of machines whose nodes should get no new pods, although they are not being drained yet.
+	// Closed is the sorted list of machines that are not being drained yet, but should get no new pods.
 	Closed []string
 	// Unknown is true if the autoscaler has sent nothing since the manager started. The Drainer then leaves the nodes of earlier drains
 	// as they are, because their machines may be terminating.
@@ -39,8 +39,8 @@ type Starting struct {
 }
 
 const (
-	// firstFeedTimeout is how long a new manager waits for the autoscaler's first message. After that, it gives the pods that earlier drains
-	// have detached back to their ReplicaSets.
+	// firstFeedTimeout is how long a new manager waits for the autoscaler's first message. After that, any pods that earlier drains
+	// detached are given back to their ReplicaSets.
 	firstFeedTimeout = 15 * time.Second
 	// closedNodesTimeout is how long nodes stay closed after the autoscaler's last message. The nodes must reopen, because nobody
 	// launches other nodes for pending pods while the autoscaler is down.
@@ -50,18 +50,18 @@ const (
 // InEffect returns the feed to pass to Step, and how long that result is valid. It returns a nil feed while a new manager still waits
 // for its first message.
 //
-// last is the autoscaler's last message, and age is the time since that message. If there has been no message, last is nil and age is
+// lastFeed is the autoscaler's last message, and age is the time since it arrived. If there has been no message, lastFeed is nil and age is
 // the time since the manager started.
-func InEffect(last *Feed, age time.Duration) (_ *Feed, validFor time.Duration) {
+func InEffect(lastFeed *Feed, age time.Duration) (_ *Feed, validFor time.Duration) {
 	switch {
-	case last == nil && age < firstFeedTimeout:
+	case lastFeed == nil && age < firstFeedTimeout:
 		return nil, firstFeedTimeout - age
-	case last == nil:
+	case lastFeed == nil:
 		return &Feed{Unknown: true}, closedNodesTimeout
 	case age < closedNodesTimeout:
-		return last, closedNodesTimeout - age
+		return lastFeed, closedNodesTimeout - age
 	}
-	feed := *last
+	feed := *lastFeed
 	feed.Closed = nil
 	return &feed, closedNodesTimeout
 }
@@ -74,7 +74,8 @@ type Instruction struct {
 	// Count is the number of nodes to drain.
 	Count int
 	removal.Removal
-	// Stated is true if the autoscaler has sent the cause of the removal. Otherwise the cause is derived from Below.
+	// Stated is true if the autoscaler has sent the cause of the removal. Otherwise the cause is inferred from the Below field, see
+	// RemovalOf.
 	Stated bool
 	// SparesJobs is true if a node must not be drained while it has a pod that runs to completion.
 	SparesJobs bool
@@ -84,11 +85,11 @@ type Instruction struct {
 	Reason string
 	// Saving is the cost per hour that the cluster saves for each removed node. It is only shown to users.
 	Saving float64
-	// Below is nil unless the machines are preempted for other pods, and is the priority of those pods. Only pods below that priority may be
-	// evicted.
+	// Below is the priority of the pods that are preempting these machines, or nil if there is no preemption. Only pods with a lower
+	// priority may be evicted.
 	Below *int32
-	// Targets says where the autoscaler plans to put the evicted pods. It maps a machine's ID and a profile's ID to a number of pods. The
-	// numbers include the pods that already run on the machine.
+	// Targets says where the autoscaler plans to put the evicted pods. It holds pod counts, indexed by machine ID and then by profile ID.
+	// The counts include the pods that already run on the machine.
 	Targets map[string]map[string]int32
 }
 
@@ -98,19 +99,19 @@ func (i *Instruction) Lists(machine string) bool {
 	return found
 }
 
-// RemovalOf returns the cause and the urgency of an instruction's removal. It returns stated if that is a known removal. A preemption also
-// needs the priority in below.
+// RemovalOf returns the cause and the urgency of an instruction's removal. Normally that is sentRemoval, the value that the autoscaler
+// sent. If sentRemoval is unknown, or is a preemption without a priorityLimit, the result is inferred from priorityLimit.
 //
-// Older autoscalers send only below. In that case nil means a surplus node, math.MaxInt32 means a forced interruption, and any other value
-// means a preemption.
-func RemovalOf(stated removal.Removal, below *int32) removal.Removal {
-	lacksPriority := stated.Obeys(removal.Priority) && below == nil
+// Older autoscalers send only priorityLimit (see Instruction.Below). In that case, nil means a surplus node, math.MaxInt32 means a forced
+// interruption, and any other value means a preemption.
+func RemovalOf(sentRemoval removal.Removal, priorityLimit *int32) removal.Removal {
+	lacksPriority := sentRemoval.Obeys(removal.Priority) && priorityLimit == nil
 	switch {
-	case stated.Known() && !lacksPriority:
-		return stated
-	case below == nil:
+	case sentRemoval.Known() && !lacksPriority:
+		return sentRemoval
+	case priorityLimit == nil:
 		return removal.Removal{Cause: capacity.RemovalSurplus}
-	case *below == math.MaxInt32:
+	case *priorityLimit == math.MaxInt32:
 		return removal.Removal{Cause: capacity.RemovalInterrupted, Forced: true}
 	}
 	return removal.Removal{Cause: capacity.RemovalPreempted}

@@ -36,8 +36,8 @@ func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*cor
 // keepReasonAfterCordon returns why one of the pods on a cordoned node must not be evicted. It returns "" if all pods may be evicted.
 // It applies the Stay brake and Instruction.SparesJobs.
 func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*corev1.Pod) string {
-	// Do not give up the drain here for a last Ready pod. Another drain may just have evicted its sibling, whose successor is still
-	// starting. nextBatch decides whether to wait for that.
+	// Do not give up the drain here for a last Ready pod. Another drain may have just evicted a sibling, and the replacement may still be
+	// starting. nextBatch decides whether to wait for it.
 	const isLastReady = false
 	for _, pod := range pods {
 		podInfo := w.cluster.Of(pod)
@@ -54,8 +54,8 @@ func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*core
 	return ""
 }
 
-// stayRulesApply reports whether the pod may keep its node from being drained, by the rules in eviction.Pod.Stays. With the Stay brake,
-// these rules apply to all pods. With SparesJobs, they apply only to pods that must run to completion.
+// stayRulesApply reports whether to check the pod with eviction.Pod.Stays, whose rules protect pods such as running Jobs from eviction.
+// With the Stay brake, these rules apply to all pods. With SparesJobs, they apply only to pods that must run to completion.
 func (w *workloads) stayRulesApply(instruction *Instruction, podInfo *eviction.Pod) bool {
 	if instruction.Obeys(removal.Stay) {
 		return true
@@ -75,7 +75,7 @@ func (w *workloads) isIrreplaceableLastReadyPod(pod *corev1.Pod, podInfo *evicti
 }
 
 // unhealthyWorkloadReason returns a reason to keep the pod's node if the pod's workload is too unhealthy to spare the pod. Otherwise it
-// returns "". A drain would get stuck at this pod, after it has evicted the node's other pods for nothing.
+// returns "". Without this check, a drain would evict the node's other pods for nothing, and then get stuck on this one.
 func (w *workloads) unhealthyWorkloadReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
 	if podInfo.Serves() && w.hasTooManyBrokenPods(pod, podInfo.Workload) {
 		return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))

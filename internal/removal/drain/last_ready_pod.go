@@ -17,16 +17,15 @@ const (
 	// podCreationTimeout is how long a controller may take to create a pod. If a workload has only one pod for longer, the Drainer assumes
 	// that no second pod will come.
 	podCreationTimeout = 30 * time.Second
-	// noSuccessorTimeout is how long a drain waits for a successor to be created after it has detached a pod from its ReplicaSet. Then the drain
-	// is given up.
+	// noSuccessorTimeout is how long a ReplicaSet has to create a successor for a detached pod. After that, the drain is abandoned.
 	//
-	// The ReplicaSet already gets the pod back after podCreationTimeout. If the ReplicaSet was scaled to zero, it deletes the pod in the
-	// remaining time, and the drain can continue.
+	// It is longer than podCreationTimeout, after which the pod is given back to its ReplicaSet. A ReplicaSet that was scaled to zero then
+	// has time to delete the pod, so that the drain can continue.
 	noSuccessorTimeout = 2 * podCreationTimeout
 	// successorBindTimeout is the minimum time that a drain waits for an unschedulable successor to get a node.
 	successorBindTimeout = 2 * time.Minute
-	// terminationReserve is how long before its deadline a drain stops waiting for an unschedulable successor. The old pod needs that time to
-	// terminate.
+	// terminationReserve is the time that a drain sets aside for the old pod to terminate. The drain stops waiting for an unschedulable
+	// successor this long before its deadline.
 	terminationReserve = 2 * time.Minute
 	// terminationReserveDivisor limits terminationReserve to a quarter of the drain's deadline.
 	terminationReserveDivisor = 4
@@ -51,8 +50,8 @@ func (b *batchBuilder) awaitSuccessorOrAcceptDowntime(pod *corev1.Pod, siblings 
 			return false
 		}
 		// The controller may be just about to create a sibling.
-		onlyPodSince := b.recordOnlyPod(pod)
-		if !b.workloads.step.reachedOrRequeue(onlyPodSince.Add(podCreationTimeout)) {
+		waitingSince := b.recordWaitForSibling(pod)
+		if !b.workloads.step.reachedOrRequeue(waitingSince.Add(podCreationTimeout)) {
 			return false
 		}
 		return b.acceptDowntimeOrGiveUp(pod, reason)
@@ -72,26 +71,26 @@ func (b *batchBuilder) noSuccessorReason(pod *corev1.Pod) string {
 	return podInfo.NoSuccessor(b.workloads.cluster)
 }
 
-// requestSuccessor makes a ReplicaSet create a successor for its only pod. The first call asks to detach the pod from the ReplicaSet. Later
-// calls wait for the successor to be created, and give up the drain after noSuccessorTimeout.
+// requestSuccessor makes a ReplicaSet create a successor for its only pod. The first call adds the pod to the batch's list of pods to
+// detach. Later calls wait for the successor to be created, and give up the drain after noSuccessorTimeout.
 func (b *batchBuilder) requestSuccessor(pod *corev1.Pod) {
-	_, alreadyWaiting := b.previousOnlyPodSince[pod.UID]
+	_, alreadyWaiting := b.previousAwaitingSiblingSince[pod.UID]
 	if !Released(pod) && !alreadyWaiting {
 		b.batch.toReleaseFromReplicaSet = append(b.batch.toReleaseFromReplicaSet, pod)
 		return
 	}
-	onlyPodSince := b.recordOnlyPod(pod)
-	b.workloads.step.requeueAt(onlyPodSince.Add(podCreationTimeout)) // at that time, the restorer gives the pod back to its ReplicaSet
-	if b.workloads.step.reachedOrRequeue(onlyPodSince.Add(noSuccessorTimeout)) {
+	waitingSince := b.recordWaitForSibling(pod)
+	b.workloads.step.requeueAt(waitingSince.Add(podCreationTimeout)) // at that time, the restorer gives the pod back to its ReplicaSet
+	if b.workloads.step.reachedOrRequeue(waitingSince.Add(noSuccessorTimeout)) {
 		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and its ReplicaSet has created no successor: "+
 			"a quota or an admission policy may forbid one", nameOf(pod))
 	}
 }
 
-// acceptDowntimeOrGiveUp handles a last Ready pod whose successor cannot start first. reason says why it cannot.
+// acceptDowntimeOrGiveUp handles a last Ready pod whose successor cannot start first. The reason parameter says what prevents that.
 //
-// With the Stay brake, it gives up the drain, unless the pod allows downtime. It returns true if the pod may be evicted, which requires that
-// no pod has made the drain give up.
+// If the Stay brake applies and the pod does not allow downtime, it abandons the drain. It returns true if the pod may be evicted, that is,
+// if neither this pod nor an earlier one has caused the drain to be abandoned.
 func (b *batchBuilder) acceptDowntimeOrGiveUp(pod *corev1.Pod, reason string) (mayEvict bool) {
 	if b.drain.instruction.Obeys(removal.Stay) && !eviction.Of(pod).AllowsDowntime {
 		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and no successor can start first: %s", nameOf(pod), reason)
@@ -99,18 +98,18 @@ func (b *batchBuilder) acceptDowntimeOrGiveUp(pod *corev1.Pod, reason string) (m
 	return b.batch.refusal == ""
 }
 
-// recordOnlyPod records that the pod is the only pod of its workload in this step. It returns the time since which that has been true.
-func (b *batchBuilder) recordOnlyPod(pod *corev1.Pod) time.Time {
-	since, wasOnlyPod := b.previousOnlyPodSince[pod.UID]
-	if !wasOnlyPod {
+// recordWaitForSibling records that the pod is its workload's only pod, and is waiting for a second one. It returns when that wait began.
+func (b *batchBuilder) recordWaitForSibling(pod *corev1.Pod) time.Time {
+	since, wasWaiting := b.previousAwaitingSiblingSince[pod.UID]
+	if !wasWaiting {
 		since = b.workloads.step.now
 	}
-	b.drain.onlyPodSince[pod.UID] = since
+	b.drain.awaitingSiblingSince[pod.UID] = since
 	return since
 }
 
-// spreadMayBlockSuccessor reports whether the pod's successor is unschedulable, perhaps because of the pod itself. That can happen after the
-// pod was detached from its ReplicaSet: it keeps running, so it still counts for a hard spread constraint.
+// spreadMayBlockSuccessor reports whether the pod's successor is unschedulable, perhaps because of the pod itself. A pod that is detached
+// from its ReplicaSet keeps running, so it still counts towards the skew of a hard spread constraint.
 func spreadMayBlockSuccessor(pod *corev1.Pod, livingSiblings []*corev1.Pod) bool {
 	if !Released(pod) || !hasHardDomainSpread(pod) {
 		return false

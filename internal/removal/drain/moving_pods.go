@@ -10,7 +10,7 @@ import (
 	"github.com/drover-sh/drover/internal/model/podspread"
 )
 
-// movingPods describes a number of equal pods that need a node, and the slots where they can go. A slot is the room for one such pod.
+// movingPods describes a group of identical pods that need a node, and the slots where they can go. A slot is the room for one such pod.
 type movingPods struct {
 	Resident
 	// count is the number of pods.
@@ -19,78 +19,80 @@ type movingPods struct {
 	slotsByHost map[*simulatedHost]int64
 	// totalSlots is the sum of slotsByHost.
 	totalSlots int64
-	// slotsAtRisk is how many of the slots other moving pods may use up.
+	// slotsAtRisk is how many of these slots could be taken by the pods of other groups.
 	slotsAtRisk int64
-	// mayReduceSpread is true if the scheduler could also put the pods on a host that leaves their workload in fewer zones, or on a single node.
-	// Such hosts are not in slotsByHost.
+	// mayReduceSpread is true if the pods also fit on a host that would reduce their workload to fewer zones or to a single node. Such
+	// hosts are not in slotsByHost.
 	mayReduceSpread bool
-	// nodesToTaint lists the nodes that need the steering taint before the eviction. Without it, the scheduler might choose one of them, and
-	// leave the workload in fewer zones or on a single node.
+	// nodesToTaint lists the nodes that need a temporary PreferNoSchedule taint before the eviction. Without the taint, the scheduler might
+	// choose one of them, and leave the workload in fewer zones or on a single node.
 	nodesToTaint []string
 	// noSlotReason explains why the pods fit nowhere, if totalSlots is zero.
 	noSlotReason string
 }
 
-// movingPodsFor returns the group of equal pods that the pod's successor belongs to. from is the pod's current host, or nil if the pod is
-// pending.
+// movingPodsFor returns the group of identical pods that the pod's successor belongs to. sourceHost is the pod's current host, or nil if the
+// pod is pending.
 //
-// If c.moving has no such group yet, it returns a new group with a count of zero. addPod adds that group to c.moving.
-func (c *placeCheck) movingPodsFor(from *simulatedHost, pod Resident, wait waitOptions) *movingPods {
+// If c.movingGroups has no such group yet, it returns a new group with a count of zero. addPod adds that group to c.movingGroups.
+func (c *placeCheck) movingPodsFor(sourceHost *simulatedHost, pod Resident, wait waitOptions) *movingPods {
 	successor := pod.successor()
-	for _, moving := range c.moving {
-		if moving.hasSamePlacesAs(successor) {
-			return moving
+	for _, group := range c.movingGroups {
+		if group.hasSameDestinationsAs(successor) {
+			return group
 		}
 	}
-	if from == nil {
+	if sourceHost == nil {
 		return c.newMovingPods(nil, successor, wait)
 	}
 	if domain := c.findUpcomingDomain(pod); domain != "" {
 		return &movingPods{Resident: successor, noSlotReason: "a first node in " + domain + " is on its way, and will count for its spread"}
 	}
 	// Search as if the pod had already left its host.
-	if slices.ContainsFunc(from.pods, func(other Resident) bool { return other.Name == pod.Name }) {
-		from.node.Release(&pod.Pod, 1)
-		defer from.node.Take(&pod.Pod, 1)
+	if slices.ContainsFunc(sourceHost.pods, func(other Resident) bool { return other.Name == pod.Name }) {
+		sourceHost.node.Release(&pod.Pod, 1)
+		defer sourceHost.node.Take(&pod.Pod, 1)
 	}
-	return c.newMovingPods(from, successor, wait)
+	return c.newMovingPods(sourceHost, successor, wait)
 }
 
 // newMovingPods finds the slots for a successor, and the nodes to taint so that the scheduler chooses one of these slots.
 //
-// Sometimes taints cannot do that. If the drain only saves cost, the pod then gets no slots and has to stay. In any other drain, the pod
-// moves without the taints.
-func (c *placeCheck) newMovingPods(from *simulatedHost, successor Resident, wait waitOptions) *movingPods {
-	moving, options := c.findSlots(from, successor, wait)
-	obstacle := c.steeringObstacle(moving, options)
-	if obstacle == "" || moving.totalSlots == 0 {
-		return moving
+// Sometimes taints cannot keep the scheduler away from the unwanted nodes. In a drain that only saves cost, the pod then gets no slots and
+// has to stay. In any other drain, the pod moves without the taints.
+func (c *placeCheck) newMovingPods(sourceHost *simulatedHost, successor Resident, wait waitOptions) *movingPods {
+	group, options := c.findSlots(sourceHost, successor, wait)
+	obstacle := c.steeringObstacle(group, options)
+	if obstacle == "" || group.totalSlots == 0 {
+		return group
 	}
-	if from.isRemovedToSaveCost() { // a saving is not worth the risk to the workload's spread
+	if sourceHost.isRemovedToSaveCost() { // a saving is not worth the risk to the workload's spread
 		return &movingPods{Resident: successor, noSlotReason: "the scheduler may choose one that narrows its spread, and " + obstacle}
 	}
-	// The node has to be replaced. It cannot wait until the unwanted nodes are full, so the drain accepts the risk.
-	moving.nodesToTaint = nil
-	return moving
+	// The node has to be replaced. The drain cannot wait for the unwanted nodes to fill up, so it accepts that the workload may end up less
+	// spread out.
+	group.nodesToTaint = nil
+	return group
 }
 
-// findSlots examines all hosts, and returns the slots for a successor. It also returns the nodes among which the scheduler would choose.
-func (c *placeCheck) findSlots(from *simulatedHost, successor Resident, wait waitOptions) (*movingPods, *podspread.Options) {
-	moving := &movingPods{Resident: successor, slotsByHost: map[*simulatedHost]int64{}}
-	spread := newSpreadCheck(c.sim, from, successor, wait)
+// findSlots examines all hosts, and returns the slots for a successor. It also returns a summary of the nodes that the scheduler could
+// pick, which tells whether taints can guide its choice.
+func (c *placeCheck) findSlots(sourceHost *simulatedHost, successor Resident, wait waitOptions) (*movingPods, *podspread.Options) {
+	group := &movingPods{Resident: successor, slotsByHost: map[*simulatedHost]int64{}}
+	spread := newSpreadCheck(c.sim, sourceHost, successor, wait)
 	options := spread.width.Options(successor.Tolerations)
 	refusals := map[string]int{}
 	for _, host := range c.sim.hosts {
-		refusal := host.schedulerRefusal(from, successor, spread)
+		refusal := host.schedulerRefusal(sourceHost, successor, spread)
 		if refusal == "" {
-			refusal = moving.addSchedulableHost(host, spread.width, &options)
+			refusal = group.addSchedulableHost(host, spread.width, &options)
 		}
-		if refusal != "" && host != from {
+		if refusal != "" && host != sourceHost {
 			refusals[refusal]++
 		}
 	}
-	moving.noSlotReason = summarizeRefusals(refusals)
-	return moving, &options
+	group.noSlotReason = summarizeRefusals(refusals)
+	return group, &options
 }
 
 // addSchedulableHost examines a host on which the scheduler could put the pods. Normally it adds the host's slots to m and returns "".
@@ -98,7 +100,8 @@ func (c *placeCheck) findSlots(from *simulatedHost, successor Resident, wait wai
 // It returns a refusal instead if the host would leave the workload in fewer zones or on a single node. If the scheduler might choose that
 // host, it also adds the host to nodesToTaint. A retiring host can be refused too, see retiringRefusal.
 //
-// It adds each host that gets slots or needs a taint to options, for steeringObstacle.
+// If the host has usable slots or needs a taint, it is also recorded in the options. The caller uses them to check that the taints will
+// work.
 func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, options *podspread.Options) (refusal string) {
 	isUnmanaged := host.Machine == ""
 	if width.needsSteeringTaint(host) {
@@ -119,19 +122,19 @@ func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, o
 	return ""
 }
 
-// steeringObstacle returns why the steering taint cannot keep the pods off the nodes in nodesToTaint. It returns "" if the taint will work,
-// or is not needed.
-func (c *placeCheck) steeringObstacle(moving *movingPods, options *podspread.Options) string {
+// steeringObstacle returns why a PreferNoSchedule taint cannot be used to keep the pods off the nodes in nodesToTaint. It returns "" if the
+// taint will work, or is not needed.
+func (c *placeCheck) steeringObstacle(group *movingPods, options *podspread.Options) string {
 	s := c.pass.step
-	if len(moving.nodesToTaint) > 0 && s.now.Before(s.steerer.forbiddenUntil) {
+	if len(group.nodesToTaint) > 0 && s.now.Before(s.steerer.forbiddenUntil) {
 		return "the manager may not set the taint " + podspread.Steering.Key
 	}
 	return options.Obstacle()
 }
 
 // schedulerRefusal returns why the scheduler would not put the successor on the host now. It returns "" if the scheduler could do so.
-func (h *simulatedHost) schedulerRefusal(from *simulatedHost, successor Resident, spread *spreadCheck) string {
-	if refusal := h.fitRefusal(from, successor); refusal != "" {
+func (h *simulatedHost) schedulerRefusal(sourceHost *simulatedHost, successor Resident, spread *spreadCheck) string {
+	if refusal := h.fitRefusal(sourceHost, successor); refusal != "" {
 		return refusal
 	}
 	return cmp.Or(h.affinityRefusal(successor), h.terminatingPodRefusal(successor), spread.hardConstraintRefusal(h))
@@ -151,11 +154,11 @@ func (h *Host) terminatingPodRefusal(pod Resident) string {
 	return refusal
 }
 
-// findUpcomingDomain returns a domain, such as a zone, that is about to get its first node and so could block the pod's successor. It
-// returns "" if there is no such domain. Only a pod with a volume and a hard spread constraint is at risk.
+// findUpcomingDomain returns a topology domain, such as a zone, that is about to get its first node. The new domain could block the pod's
+// successor. It returns "" if there is no such domain. Only a pod with a volume and a hard spread constraint is at risk.
 //
-// Once that node registers, the scheduler counts a new domain with zero pods. The volume keeps the successor out of that domain, and the
-// skew keeps it out of its own. So the successor could stay pending forever.
+// Once that node registers, the scheduler counts a new domain with zero pods. The successor cannot go to the new domain because of its
+// volume, nor to its current domain because of maxSkew. So the successor could stay pending forever.
 func (c *placeCheck) findUpcomingDomain(pod Resident) string {
 	if !pod.Zonal {
 		return ""
@@ -179,8 +182,8 @@ func (s *simulation) hasHostIn(topologyKey, domain string) bool {
 	return slices.ContainsFunc(s.hosts, func(host *simulatedHost) bool { return host.domain(topologyKey) == domain })
 }
 
-// hasSamePlacesAs reports whether the pod can go to the same hosts as the pods of m.
-func (m *movingPods) hasSamePlacesAs(pod Resident) bool {
+// hasSameDestinationsAs reports whether the pod can go to the same hosts as the pods of this group.
+func (m *movingPods) hasSameDestinationsAs(pod Resident) bool {
 	isSameKindOfPod := m.ProfileID == pod.ProfileID && m.workload == pod.workload
 	if !isSameKindOfPod || m.Pending != pod.Pending {
 		return false
@@ -188,7 +191,7 @@ func (m *movingPods) hasSamePlacesAs(pod Resident) bool {
 	if pod.Pending {
 		return true
 	}
-	// The places of a running pod with a volume or a group depend on the pod's current host.
+	// If a running pod has a volume or belongs to a pod group, its possible destinations depend on its current host.
 	return !pod.Zonal && pod.Group == nil
 }
 
@@ -224,7 +227,7 @@ func (m *movingPods) slotsTakenFrom(other *movingPods) (slots int64) {
 	return min(slots, other.totalSlots)
 }
 
-// deviceSlotsTakenFrom returns how many slots the other group loses on the host if one pod of this group gets its devices there.
+// deviceSlotsTakenFrom returns how many slots the other group loses if the host's devices are allocated to one pod of this group.
 func (m *movingPods) deviceSlotsTakenFrom(other *movingPods, host *simulatedHost) int64 {
 	freeDevices := host.node.Devices
 	if freeDevices == nil {

@@ -11,11 +11,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// phase says how far the drain of a node has come. A node without pods goes directly from phaseCordoned to phaseDrained.
+// phase is the stage that a node's drain has reached. A node without pods goes directly from phaseCordoned to phaseDrained.
 type phase int
 
 const (
-	// phaseInherited means that an earlier Drainer has tainted the node. That Drainer may already have reported the node as drained.
+	// phaseInherited means that the node was tainted by an earlier Drainer, for example before a restart. That Drainer may already have
+	// reported the node as drained.
 	phaseInherited phase = iota
 	// phaseCordoned means that the node is cordoned, and no pass has examined its pods since then.
 	phaseCordoned
@@ -35,7 +36,7 @@ type nodeDrain struct {
 	pods []*corev1.Pod
 	// departedPods are pods that have left the node, and whose successors may not exist yet.
 	departedPods []*corev1.Pod
-	// instruction is the last instruction that listed the node as a candidate.
+	// instruction is the most recent instruction that listed the node as a candidate.
 	instruction *Instruction
 	// listedInFeed is true while the instruction is in the feed and lists the node. It is false once the autoscaler has withdrawn the drain.
 	listedInFeed bool
@@ -44,25 +45,26 @@ type nodeDrain struct {
 	cordonInFlight bool
 	// actionInFlight is true while an action other than Cordon or Uncordon has no result yet.
 	actionInFlight bool
-	// dryRunPassed lists the pods whose eviction has just succeeded in a dry run.
+	// dryRunPassed lists the pods that passed the latest dry-run eviction. It is cleared when the drain starts its next action or has to
+	// wait.
 	dryRunPassed []*corev1.Pod
-	// evictErr is the error of the last attempt to evict pods, in a dry run or for real, or to detach them from their ReplicaSets.
+	// evictErr is the error from the last eviction, dry-run eviction, or attempt to detach pods from their ReplicaSets.
 	evictErr error
 	// podErrs maps a pod to the ErrWebhook or ErrNoSurge that actions have returned for it.
 	podErrs map[types.UID]error
 	// initialWidths records how many zones and nodes each workload had before this drain moved any of its pods.
 	initialWidths workloadWidths
-	// noPlaceReason says why a pod had no place on another node at the last attempt to evict it.
-	noPlaceReason string
-	// podsBoundDespiteCordon is the set of pods that were created after the evictions began, and were still bound to the node.
+	// noFitReason says why a pod did not fit on any other node in the last check before an eviction.
+	noFitReason string
+	// podsBoundDespiteCordon is the set of pods that were created after the evictions began, and were bound to the node despite its cordon.
 	podsBoundDespiteCordon sets.Set[types.UID]
 	// excludeSucceeded is true once an Exclude action has taken the node out of the load balancers.
 	excludeSucceeded bool
 	// failedExcludeAttempts counts the failed attempts to take the node out of the load balancers.
 	failedExcludeAttempts int
-	// onlyPodSince has an entry for each pod that is the only pod of its workload. The value is when the drain began to wait for a second pod.
-	onlyPodSince map[types.UID]time.Time
-	// pausedSince maps each current pause to the time when it began.
+	// awaitingSiblingSince maps each single-replica pod to the time when the drain began to wait for a second pod of its workload.
+	awaitingSiblingSince map[types.UID]time.Time
+	// pausedSince records when the drain stopped evicting each paused workload, by owner and reason.
 	pausedSince map[Pause]time.Time
 	// reportedPauses lists the pauses that this drain has already reported.
 	reportedPauses []Pause
@@ -75,8 +77,8 @@ type nodeDrain struct {
 	detachingSince time.Time
 	// withdrawnAt is when the instruction stopped listing the node. It is zero while the node is listed.
 	withdrawnAt time.Time
-	// nextPlaceSearchAt is the earliest time to search again for places for the node's pods.
-	nextPlaceSearchAt time.Time
+	// nextFitCheckAt is the earliest time to check again whether the node's pods fit on other nodes.
+	nextFitCheckAt time.Time
 	// nextEvictionAt is the earliest time to try again to evict pods, or to detach them from their ReplicaSets.
 	nextEvictionAt time.Time
 	// retryAt is the earliest time to try again to uncordon the node, to take it out of the load balancers, or to confirm that it is empty.
@@ -85,7 +87,8 @@ type nodeDrain struct {
 
 // update records the current state of the node and its pods, and whether the drain's instruction still lists the node.
 //
-// If it does, an inherited drain goes back to phaseCordoned, so that a pass examines it. So does a drained node that has got new pods.
+// While the node is listed, two kinds of drains go back to phaseCordoned so that a pass examines them: a drain that was inherited from an
+// earlier Drainer, and a finished drain whose node has received new pods.
 func (dr *nodeDrain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction, now time.Time) {
 	if len(pods) < len(dr.pods) {
 		dr.lastProgressAt = now
@@ -101,8 +104,8 @@ func (dr *nodeDrain) update(node *corev1.Node, pods []*corev1.Pod, instructions 
 	}
 	dr.instruction = instructions[index]
 	dr.withdrawnAt = time.Time{}
-	gotPodsAfterDrain := dr.phase == phaseDrained && len(pods) > 0
-	if dr.phase == phaseInherited || gotPodsAfterDrain {
+	receivedPodsAfterDrain := dr.phase == phaseDrained && len(pods) > 0
+	if dr.phase == phaseInherited || receivedPodsAfterDrain {
 		dr.phase = phaseCordoned
 	}
 }
@@ -144,7 +147,7 @@ func (dr *nodeDrain) addPodError(err PodError) {
 // successorCreationTimedOut reports whether the pod has been the only pod of its workload for podCreationTimeout. The ReplicaSet is then not
 // expected to create a successor any more.
 func (dr *nodeDrain) successorCreationTimedOut(pod *corev1.Pod, now time.Time) bool {
-	since, isOnlyPod := dr.onlyPodSince[pod.UID]
+	since, isOnlyPod := dr.awaitingSiblingSince[pod.UID]
 	return isOnlyPod && now.Sub(since) >= podCreationTimeout
 }
 
@@ -154,8 +157,8 @@ const maxExcludeAttempts = 3
 
 // needsLoadBalancerExclusion reports whether the node still has to be excluded from the load balancers.
 //
-// The node is excluded just before its last evictions, or else after them. It is not excluded earlier, because the load balancers may
-// need the node to reach the pods that still run there.
+// The node is excluded just before its last pods are evicted, or afterwards as a fallback. It must not be excluded earlier, because the
+// load balancers may need the node to reach the pods that still run there.
 func (dr *nodeDrain) needsLoadBalancerExclusion() bool {
 	if dr.excludeSucceeded || dr.failedExcludeAttempts >= maxExcludeAttempts {
 		return false

@@ -12,8 +12,8 @@ import (
 	"github.com/drover-sh/drover/internal/model/podspread"
 )
 
-// annotationCordoned marks a node that Drover has cordoned for a drain. A node without this annotation was cordoned by someone else, so it
-// stays cordoned when its drain ends.
+// annotationCordoned marks a node that Drover has cordoned for a drain. If a cordoned node lacks this annotation, someone else cordoned it,
+// and it stays cordoned when its drain ends.
 const annotationCordoned = "fleet.lucy.sh/cordoned-by-reclaim"
 
 // MarkCordoned cordons a node and adds the reclaim taint. The taint's value is the ID of the instruction.
@@ -29,7 +29,7 @@ func MarkCordoned(node *corev1.Node, instruction string, now time.Time) {
 	})
 }
 
-// ReclaimOf returns the ID of the instruction that the node is being drained for. It returns "" if the node has no reclaim taint.
+// ReclaimOf returns the ID of the instruction that requested the node's drain. It returns "" if the node has no reclaim taint.
 func ReclaimOf(node *corev1.Node) string { return reclaimTaint(node).Value }
 
 // reclaimTaint returns the taint that MarkCordoned has added to the node. It returns an empty taint if the node has none.
@@ -43,13 +43,12 @@ func reclaimTaint(node *corev1.Node) corev1.Taint {
 }
 
 // OfReclaim reports whether t is one of the taints that a drain causes: the reclaim taint, the cordon's taint or the closed taint. A Host
-// does not list these taints, and has Closed set instead.
+// omits these taints, and sets Host.Closed instead.
 func OfReclaim(t corev1.Taint) bool {
 	return t.Key == fleetv1alpha1.TaintReclaiming || t.Key == corev1.TaintNodeUnschedulable || isClosedTaint(t)
 }
 
-// excludedByDrover is the value that Drover gives to the label that excludes a node from load balancers. If the label has another value,
-// a user has set it.
+// excludedByDrover is the value that Drover sets on the exclude-from-external-load-balancers label. Any other value was set by a user.
 const excludedByDrover = "drover"
 
 // MarkExcluded takes a node out of the cloud's load balancers.
@@ -57,8 +56,8 @@ func MarkExcluded(node *corev1.Node) {
 	metav1.SetMetaDataLabel(&node.ObjectMeta, corev1.LabelNodeExcludeBalancers, excludedByDrover)
 }
 
-// MarkClosed taints a node so that it gets no new pods before its drain. It does not cordon the node, for two reasons: some operators treat
-// a cordon as the start of a drain, and users could not add a cordon of their own.
+// MarkClosed taints a node so that it gets no new pods before its drain. It does not cordon the node, for two reasons. Some Kubernetes
+// operators treat a cordon as the start of a drain. And users could not add their own cordon to a node that is already cordoned.
 func MarkClosed(node *corev1.Node) {
 	node.Spec.Taints = append(node.Spec.Taints, closedTaint)
 }

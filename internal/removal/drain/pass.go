@@ -22,15 +22,16 @@ import (
 type pass struct {
 	step          *step
 	nodeByMachine map[string]*corev1.Node
-	// hosts caches the results of hostFor, by node name.
+	// hosts caches the Host of each node, by node name.
 	hosts map[string]*Host
 	// fitCluster returns View.Fit, and caches the result.
 	fitCluster func() fit.Cluster
-	// awaitedClaims returns the claims on local volumes that StatefulSets still need, and caches the result.
+	// awaitedClaims returns the PersistentVolumeClaims that are bound to local volumes and that a StatefulSet still needs. It caches the
+	// result.
 	awaitedClaims func() eviction.AwaitedClaims
 	cluster       Cluster
 	// daemonsWithoutRoom maps a node's name to the DaemonSets whose pods do not fit on that node. The pass reserves no resources for these
-	// pods, so other pods may use what is free.
+	// pods, so other pods may use the node's free resources.
 	daemonsWithoutRoom map[string][]types.UID
 }
 
@@ -68,12 +69,12 @@ func findDaemonsWithoutRoom(pending []*corev1.Pod) map[string][]types.UID {
 	return daemonSets
 }
 
-// describePending returns a Resident for each pending pod that drains have to leave room for. It skips pods that wait for a volume,
+// describePending returns a Resident for each pending pod whose room must be reserved during drains. It skips pods that wait for a volume,
 // because the scheduler has already chosen their nodes.
 func (p *pass) describePending(pending []*corev1.Pod) (residents []Resident) {
 	s := p.step
 	for _, pod := range evictablePods(pending) {
-		if !waitsForRoom(pod, s.now) || s.volumeWaitReason(pod) != "" {
+		if !mustLeaveRoomFor(pod, s.now) || s.volumeWaitReason(pod) != "" {
 			continue
 		}
 		resident := ResidentOf(pod, p.fitCluster(), s.now)
@@ -146,21 +147,21 @@ func (p *pass) run(drains []*nodeDrain) {
 	p.startDrains(drains)
 }
 
-// returnToService cancels the drains of the kept hosts, and uncordons their nodes.
+// returnToService cancels the drains of the given hosts, and uncordons their nodes.
 func (p *pass) returnToService(kept []Kept) {
 	for _, k := range kept {
 		p.step.uncordon(p.step.drains[k.Host.Name], k.Reason)
 	}
 }
 
-// fulfil cordons or uncordons nodes until the instruction has the number of drains that it asks for. A candidate whose node is gone counts
-// towards that number, and fulfil reports it to the autoscaler.
+// fulfil cordons or uncordons nodes until the instruction has the number of drains that it asks for. Candidates whose nodes are gone count
+// towards that number, and are reported to the autoscaler.
 func (p *pass) fulfil(instruction *Instruction) {
 	candidates := p.classifyCandidates(instruction)
 	p.reportMissingNodes(instruction, candidates.withoutNode)
-	missing := instruction.Count - candidates.tainted - len(candidates.withoutNode)
+	missing := instruction.Count - candidates.taintedCount - len(candidates.withoutNode)
 	if missing > 0 {
-		p.cordonCandidates(instruction, candidates.free, missing)
+		p.cordonCandidates(instruction, candidates.eligible, missing)
 	} else {
 		excess := -missing
 		p.cancelDrains(candidates.reversible, excess)
@@ -171,12 +172,12 @@ func (p *pass) fulfil(instruction *Instruction) {
 type candidateStates struct {
 	// withoutNode lists the machines that have no node, and are not expected to get one.
 	withoutNode []string
-	// tainted counts the nodes that already have the reclaim taint of the instruction.
-	tainted int
+	// taintedCount is the number of nodes that already have the reclaim taint for the instruction.
+	taintedCount int
 	// reversible lists the drains of the instruction that can still be cancelled.
 	reversible []*nodeDrain
-	// free lists the nodes that may be chosen for a new drain.
-	free []*corev1.Node
+	// eligible lists the nodes that may be chosen for a new drain.
+	eligible []*corev1.Node
 }
 
 func (p *pass) classifyCandidates(instruction *Instruction) (states candidateStates) {
@@ -193,19 +194,19 @@ func (p *pass) classifyCandidates(instruction *Instruction) (states candidateSta
 			continue // this pass has already decided to cordon or uncordon the node
 		}
 		if ReclaimOf(node) == instruction.ID {
-			states.tainted++
+			states.taintedCount++
 			if dr != nil && dr.isReversible() {
 				states.reversible = append(states.reversible, dr)
 			}
-		} else if p.isFree(node, instruction) {
-			states.free = append(states.free, node)
+		} else if p.isEligible(node, instruction) {
+			states.eligible = append(states.eligible, node)
 		}
 	}
 	return states
 }
 
-// isFree reports whether the node may be chosen for a new drain of the instruction.
-func (p *pass) isFree(node *corev1.Node, instruction *Instruction) bool {
+// isEligible reports whether the node may be chosen for a new drain of the instruction.
+func (p *pass) isEligible(node *corev1.Node, instruction *Instruction) bool {
 	s := p.step
 	alreadyDraining := s.drains[node.Name] != nil || ReclaimOf(node) != ""
 	if alreadyDraining || s.feed.Terminating[machineOf(node)] {
@@ -216,10 +217,10 @@ func (p *pass) isFree(node *corev1.Node, instruction *Instruction) bool {
 	return !mustBackOff
 }
 
-// reportMissingNodes reports machines that have no node as kept, unless they are being terminated.
+// reportMissingNodes sends a StateKept report for each machine that has no node, unless the machine is being terminated.
 //
-// Such a node may have been deleted while the manager had no leader. Without a report, the autoscaler would wait for its drain forever.
-// The report does not say that the node is gone, because the node may still exist without its machine label.
+// The node may have been deleted while the manager had no leader. Without a report, the autoscaler would wait for its drain forever. The
+// report does not say that the node is gone, because the node may still exist without its machine label.
 func (p *pass) reportMissingNodes(instruction *Instruction, machines []string) {
 	for _, machine := range machines {
 		if p.step.feed.Terminating[machine] {
@@ -235,7 +236,7 @@ func (p *pass) reportMissingNodes(instruction *Instruction, machines []string) {
 	}
 }
 
-// cancelDrains uncordons the nodes of up to count drains. It prefers the nodes with the most running pods.
+// cancelDrains cancels at most count drains, and uncordons their nodes. It prefers the nodes with the most running pods.
 func (p *pass) cancelDrains(drains []*nodeDrain, count int) {
 	slices.SortStableFunc(drains, func(a, b *nodeDrain) int { return len(b.runningPods()) - len(a.runningPods()) })
 	for _, dr := range drains[:min(count, len(drains))] {
@@ -243,7 +244,8 @@ func (p *pass) cancelDrains(drains []*nodeDrain, count int) {
 	}
 }
 
-// cordonCandidates chooses up to count of the nodes and cordons them. It reports the nodes that it has examined and cannot drain.
+// cordonCandidates chooses at most count nodes and cordons them. It tells the autoscaler about the nodes that turned out not to be
+// drainable.
 func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, count int) {
 	s := p.step
 	candidates := make([]*Host, len(nodes))
@@ -260,7 +262,8 @@ func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, 
 	}
 	for _, k := range kept {
 		node := p.nodeByMachine[k.Host.Machine]
-		// The autoscaler withdraws the node when it gets this report. Back off, so that no drain starts only to be cancelled then.
+		// When the autoscaler gets this report, it removes the node from the instruction. Back off until then, because a drain that started
+		// in the meantime would only be cancelled.
 		s.backOffFromNode(node, shortDelay)
 		s.report(StateKept, node, instruction, k.Reason)
 	}
@@ -311,8 +314,8 @@ func (p *pass) cordon(host *Host, instruction *Instruction) {
 
 // startDrains starts the evictions on nodes that were cordoned before this pass.
 //
-// A drain without the Concurrency brake starts at once. The other drains queue for the limit of MaxConcurrentDrains. Before such a drain
-// starts, startDrains checks again that its pods fit elsewhere, together with the pods of the running drains.
+// A drain without the Concurrency brake starts at once. The other drains wait in a queue, so that at most MaxConcurrentDrains run at a
+// time. Before a queued drain starts, startDrains checks again that its pods fit elsewhere, together with the pods of the running drains.
 func (p *pass) startDrains(drains []*nodeDrain) {
 	s := p.step
 	var queued []*Host
@@ -351,10 +354,11 @@ func (p *pass) countsAsConcurrent(dr *nodeDrain) bool {
 	return len(dr.runningPods()) > 0 || p.step.now.Sub(dr.lastProgressAt) < p.step.config.DrainDeadline.Duration
 }
 
-// successorsToPlace returns the successor of each pod of a running drain that still needs a place on another node.
+// successorsToPlace returns the future successors of a running drain's pods. It skips those that no longer need room reserved on another
+// node.
 func (p *pass) successorsToPlace(dr *nodeDrain) (successors []Resident) {
 	for _, pod := range dr.pods {
-		if needsPlace(pod, p.step.now) {
+		if needsRoomElsewhere(pod, p.step.now) {
 			successors = append(successors, p.describe(pod, p.fitCluster(), p.step.now).successor())
 		}
 	}

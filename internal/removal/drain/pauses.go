@@ -45,10 +45,10 @@ func (p pausedPod) String() string {
 // replace its pods, even if its PodDisruptionBudget or its rollout strategy would allow more.
 func (w *workloads) pauseReason(dr *nodeDrain, pod *corev1.Pod, workload eviction.Workload) string {
 	status := w.replacementStatusOf(workload)
-	if status.lacksPods {
+	if status.hasTooFewPods {
 		return reasonReplicasMissing
 	}
-	if status.newPodsFail(pod.Spec.NodeName) {
+	if status.hasFailingNewPods(pod.Spec.NodeName) {
 		return reasonNewPodsFail
 	}
 	if status.missingSuccessors <= 0 {
@@ -60,7 +60,7 @@ func (w *workloads) pauseReason(dr *nodeDrain, pod *corev1.Pod, workload evictio
 	return ""
 }
 
-// allowedMissingSuccessors returns how many successors may still be missing when the drain evicts the pod.
+// allowedMissingSuccessors returns how many earlier evictions may still lack a successor without blocking this pod's eviction.
 //
 // Normally each evicted pod needs an available successor before the next eviction. The result counts the exceptions:
 //
@@ -79,8 +79,8 @@ func (w *workloads) allowedMissingSuccessors(dr *nodeDrain, pod *corev1.Pod, wor
 	return count
 }
 
-// lastingPauseReason returns why the pod's workload cannot spare the pod, neither now nor soon. It returns "" if the workload is healthy or
-// may still recover. The caller uses this to avoid starting a drain that would get stuck.
+// lastingPauseReason returns why the pod's workload cannot spare the pod, and is unlikely to be able to soon. It returns "" if the workload
+// is healthy or may still recover. The caller uses this to avoid starting a drain that would get stuck.
 func (w *workloads) lastingPauseReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
 	rollout := w.cluster.RolloutOf(podInfo.Workload)
 	if rollout.Ordered {
@@ -118,11 +118,11 @@ func (w *workloads) findBrokenPredecessor(pod *corev1.Pod, workload eviction.Wor
 func (w *workloads) replacementFailureReason(pod *corev1.Pod, workload eviction.Workload, rollout eviction.Rollout) string {
 	s := w.step
 	status := w.replacementStatusOf(workload)
-	// Missing pods are no failure for an ordered StatefulSet. It may just be waiting for an unready pod that this drain would replace.
-	if status.lacksPods && !rollout.Ordered {
+	// An ordered StatefulSet can lack pods without failing. It may just be waiting for an unready pod, which this drain would replace.
+	if status.hasTooFewPods && !rollout.Ordered {
 		return reasonReplicasMissing
 	}
-	if status.newPodsFail(pod.Spec.NodeName) {
+	if status.hasFailingNewPods(pod.Spec.NodeName) {
 		return reasonNewPodsFail
 	}
 	if status.missingSuccessors > 0 {
@@ -134,18 +134,18 @@ func (w *workloads) replacementFailureReason(pod *corev1.Pod, workload eviction.
 	return ""
 }
 
-// orderedSetPauseReason returns why a pod of an ordered StatefulSet must not be evicted now. It returns "" if the StatefulSet would recreate
-// the pod, or if the workload is not ordered. selected is the set of pods that are about to be evicted.
+// orderedSetPauseReason returns why a pod of an ordered StatefulSet must not be evicted now. It returns "" if the StatefulSet would
+// recreate the pod, or if the workload is not ordered. selectedPods are the pods that are about to be evicted.
 //
 // An ordered StatefulSet creates a pod only while all pods with lower ordinals are available. So two of its pods must not leave together:
 // the second pod would depend on the successor of the first.
-func (w *workloads) orderedSetPauseReason(pod *corev1.Pod, podInfo *eviction.Pod, selected map[types.UID]bool) string {
+func (w *workloads) orderedSetPauseReason(pod *corev1.Pod, podInfo *eviction.Pod, selectedPods map[types.UID]bool) string {
 	rollout := w.cluster.RolloutOf(podInfo.Workload)
 	if !rollout.Ordered {
 		return ""
 	}
 	for _, sibling := range w.siblingsOf(pod, podInfo) {
-		isBeingEvicted := selected[sibling.UID] || w.step.evictions.isEvicted(sibling, w.step.now)
+		isBeingEvicted := selectedPods[sibling.UID] || w.step.evictions.isEvicted(sibling, w.step.now)
 		isShuttingDown := isTerminating(sibling) && !w.isBroken(sibling)
 		if isBeingEvicted || isShuttingDown {
 			return reasonOutOfOrder(sibling)
@@ -157,8 +157,8 @@ func (w *workloads) orderedSetPauseReason(pod *corev1.Pod, podInfo *eviction.Pod
 	return ""
 }
 
-// reportPauses adds the pauses of a drain to the step's output. It reports each pause only once per drain. It first waits for
-// podCreationTimeout, because a short pause is normal while a controller creates a pod.
+// reportPauses tells the owners of workloads why the drain has stopped evicting their pods. Each pause is reported once per drain, and only
+// after it has lasted for podCreationTimeout. A shorter pause is normal while a controller creates a pod.
 func (s *step) reportPauses(dr *nodeDrain, pausedPods []pausedPod) {
 	previouslyPausedSince := dr.pausedSince
 	dr.pausedSince = map[Pause]time.Time{}

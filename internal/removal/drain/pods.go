@@ -49,23 +49,23 @@ func containsPod(pods []*corev1.Pod, pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pods, func(other *corev1.Pod) bool { return other.UID == pod.UID })
 }
 
-// filter returns a new list with the items for which keep returns true.
-func filter[T any](items []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
+// filter returns a new list with the items that satisfy the predicate.
+func filter[T any](items []T, predicate func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !predicate(item) })
 }
 
 const (
 	// maxPendingAge is how long drains leave room on the existing nodes for a pending pod. An older pod is probably not waiting for room.
 	maxPendingAge = 2 * time.Minute
-	// maxAgeWithoutConditions is the shorter limit for a pending pod that has no conditions. No scheduler has looked at such a pod. If that
-	// lasts longer, its scheduler is probably not running.
+	// maxAgeWithoutConditions is how long drains leave room for a pending pod that has no status conditions. No scheduler has looked at
+	// such a pod yet. After this time, its scheduler is probably not running.
 	maxAgeWithoutConditions = 15 * time.Second
 	// replacementDelay is how long a controller may take to replace an evicted pod.
 	replacementDelay = 2 * time.Second
 )
 
-// waitsForRoom reports whether drains have to leave room for a pending pod on the existing nodes.
-func waitsForRoom(pod *corev1.Pod, now time.Time) bool {
+// mustLeaveRoomFor reports whether drains must leave room on the existing nodes for this pending pod.
+func mustLeaveRoomFor(pod *corev1.Pod, now time.Time) bool {
 	if isTerminating(pod) || len(pod.Spec.SchedulingGates) > 0 {
 		return false
 	}
@@ -76,11 +76,11 @@ func waitsForRoom(pod *corev1.Pod, now time.Time) bool {
 	return now.Sub(pod.CreationTimestamp.Time) < maxAge
 }
 
-// needsPlace reports whether a pod on a draining node still needs a place on another node.
+// needsRoomElsewhere reports whether room must still be reserved on another node for a pod on a draining node.
 //
-// Most controllers replace a pod as soon as it is terminating. From then on its successor counts as a pending pod, so the old pod needs
-// no place. A StatefulSet replaces a pod only after the pod is gone.
-func needsPlace(pod *corev1.Pod, now time.Time) bool {
+// Most controllers replace a pod as soon as it is terminating. From then on its successor counts as a pending pod, so the old pod needs no
+// reservation. A StatefulSet replaces a pod only after the pod is gone.
+func needsRoomElsewhere(pod *corev1.Pod, now time.Time) bool {
 	if !isTerminating(pod) {
 		return true
 	}

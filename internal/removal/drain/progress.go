@@ -11,14 +11,14 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// advance moves a drain one step forward. If the drain has to be given up, it uncordons the node. Otherwise it reports the drain's state and
+// advance moves a drain one step forward. If the drain must be abandoned, it uncordons the node. Otherwise it reports the drain's state and
 // starts the next action. cordonsInFlight is true if other nodes may be about to be cordoned.
 func (s *step) advance(dr *nodeDrain, cordonsInFlight bool) {
 	var batch evictionBatch
 	if dr.phase == phaseEvicting {
 		s.recordDraining(dr.pods)
 		batch = s.workloads.nextBatch(dr)
-		s.reportPauses(dr, batch.paused)
+		s.reportPauses(dr, batch.pausedPods)
 	}
 	if refusal := cmp.Or(batch.refusal, s.giveUpReason(dr, batch)); refusal != "" {
 		s.backOffFromNode(dr.node, s.config.DrainDeadline.Duration)
@@ -38,7 +38,8 @@ func (s *step) advance(dr *nodeDrain, cordonsInFlight bool) {
 // startNextAction starts the action that a drain needs next. A drain evicts the node's pods, and then confirms that the node is empty.
 //
 // The node also has to leave the load balancers. Normally the caller does that just before the last evictions (see Action.Last). The
-// separate Exclude action is the fallback for a node that has no running pods and is still in the load balancers.
+// separate Exclude action is a fallback, in case the node is still in the load balancers after its last pod was evicted, or never had any
+// pods.
 func (s *step) startNextAction(dr *nodeDrain, batch evictionBatch, cordonsInFlight bool) {
 	switch {
 	case dr.needsLoadBalancerExclusion() && len(dr.runningPods()) == 0:
@@ -58,8 +59,8 @@ func (s *step) startNextAction(dr *nodeDrain, batch evictionBatch, cordonsInFlig
 	}
 }
 
-// evictBatch starts the next action for the pods of a batch. In order, a drain tries the evictions in a dry run, detaches single replicas
-// from their ReplicaSets, and evicts the pods. It starts nothing if all pods have to wait.
+// evictBatch starts the next action for the pods of a batch. A drain first tries the evictions in a dry run, then detaches single replicas
+// from their ReplicaSets, and finally evicts the pods. It starts nothing if all pods have to wait.
 //
 // The dry run covers all pods on the node. Otherwise the drain could evict some pods, and then get stuck at another pod's
 // PodDisruptionBudget. A drain without the WholeNode brake skips these steps and evicts at once.
@@ -78,14 +79,14 @@ func (s *step) evictBatch(dr *nodeDrain, batch evictionBatch) {
 	case len(batch.toReleaseFromReplicaSet) > 0:
 		s.startAction(dr, Action{Verb: Release, Pods: batch.toReleaseFromReplicaSet})
 	default:
-		s.evictPodsWithPlace(dr, batch)
+		s.evictPodsThatFit(dr, batch)
 	}
 }
 
 // mustWaitForRetry reports whether the drain has to wait before it acts on the batch. If so, it schedules a step for the end of the wait.
 //
-// The drain waits after a failed eviction, and after a search that has found no place for any pod. After a successful action, it waits only
-// if the batch could send the same request again. So a pod whose successor has just become Ready is evicted at once.
+// The drain waits after a failed eviction, and after a check found that no pod can move to another node yet. After a successful action, it
+// waits only if the batch could send the same request again. So a pod whose successor has just become Ready is evicted at once.
 func (s *step) mustWaitForRetry(dr *nodeDrain, batch evictionBatch) bool {
 	repeatsEviction := slices.ContainsFunc(batch.toEvict, func(pod *corev1.Pod) bool { return s.evictions.wasAttempted(pod, s.now) })
 	mayRepeatRequest := repeatsEviction || len(batch.toReleaseFromReplicaSet) > 0
@@ -93,13 +94,14 @@ func (s *step) mustWaitForRetry(dr *nodeDrain, batch evictionBatch) bool {
 	if isRetry && !s.reachedOrRequeue(dr.nextEvictionAt) {
 		return true
 	}
-	return !s.reachedOrRequeue(dr.nextPlaceSearchAt)
+	return !s.reachedOrRequeue(dr.nextFitCheckAt)
 }
 
-// needsDryRun reports whether the batch needs a dry run first, because one of the pods to evict has not just passed one.
+// needsDryRun reports whether the drain must try the evictions in a dry run first. It returns false if the latest dry run already covered
+// all pods to evict.
 //
-// Before the drain detaches a pod from its ReplicaSet, all running pods of the node must have passed. Otherwise the successor might start
-// for nothing.
+// If the batch detaches a pod from its ReplicaSet, the dry run must have covered all running pods on the node. Otherwise a successor might
+// be started for a drain that cannot finish.
 func (s *step) needsDryRun(dr *nodeDrain, batch evictionBatch) bool {
 	pods := batch.toEvict
 	if len(batch.toReleaseFromReplicaSet) > 0 {
@@ -110,7 +112,7 @@ func (s *step) needsDryRun(dr *nodeDrain, batch evictionBatch) bool {
 	})
 }
 
-// isExemptFromDryRun reports whether dry runs skip the pod. They skip a pod if its dry run is known to fail now, although its eviction can
+// isExemptFromDryRun reports whether dry runs skip the pod. A pod is skipped if a dry run is certain to fail now, but a real eviction can
 // succeed later.
 func (s *step) isExemptFromDryRun(dr *nodeDrain, batch evictionBatch, pod *corev1.Pod) bool {
 	if dr.isDeniedByWebhook(pod) || containsPod(batch.blockedByBudget, pod) {
@@ -120,11 +122,12 @@ func (s *step) isExemptFromDryRun(dr *nodeDrain, batch evictionBatch, pod *corev
 	return batch.awaitsSuccessor(pod) && eviction.NeedsOnePod(s.workloads.cluster.BudgetOf(pod))
 }
 
-// evictPodsWithPlace evicts the pods of a batch. If the Rollout brake applies, it evicts only the pods that have a place on another node. If
-// no pod can be evicted, it schedules the next attempt.
-func (s *step) evictPodsWithPlace(dr *nodeDrain, batch evictionBatch) {
+// evictPodsThatFit evicts the pods of a batch. If the Rollout brake applies, it evicts only the pods that fit on another node. If no pod
+// can be evicted, it schedules the next attempt.
+func (s *step) evictPodsThatFit(dr *nodeDrain, batch evictionBatch) {
 	pods := batch.toEvict
-	// A pod whose eviction a webhook has denied may never leave. Try that pod alone first, so that no other pod is evicted for nothing.
+	// If a webhook has denied a pod's eviction, that pod may never leave. Try it first and on its own, so that no other pod is evicted for
+	// nothing.
 	if i := slices.IndexFunc(pods, dr.isDeniedByWebhook); i >= 0 {
 		pods = pods[i : i+1]
 	}
@@ -132,22 +135,23 @@ func (s *step) evictPodsWithPlace(dr *nodeDrain, batch evictionBatch) {
 		if !s.ensurePlaceCheck() {
 			return
 		}
-		pods, dr.noPlaceReason = s.placeCheck.admit(dr.node.Name, pods)
+		pods, dr.noFitReason = s.placeCheck.admit(dr.node.Name, pods)
 		s.workloads.addToEvictionSeries(pods)
-		// This drain may have to wait until other drains no longer need their steering taints. Count their progress as its own, so that it
-		// is not given up as stalled.
+		// An eviction on this node is waiting for other drains to finish with their temporary taints. While those drains make progress, do
+		// not treat this drain as stalled.
 		if s.placeCheck.nodesWaitingForTaints.Has(dr.node.Name) {
 			dr.lastProgressAt = timeutil.Latest(dr.lastProgressAt, s.steerer.lastProgressAt)
 		}
 	}
 	if len(pods) == 0 {
-		s.postponePlaceSearch(dr)
+		s.postponeFitCheck(dr)
 		return
 	}
 	s.startAction(dr, Action{Verb: EvictAll, Pods: pods, Witnesses: batch.witnesses})
 }
 
-// ensurePlaceCheck builds s.placeCheck if this step has none yet. It returns false if it is too early to build a new placeCheck.
+// ensurePlaceCheck prepares this step's check of whether pods fit on other nodes. Building the check is expensive, so it returns false if
+// an earlier step built one too recently.
 func (s *step) ensurePlaceCheck() bool {
 	if s.placeCheck != nil {
 		return true
@@ -160,21 +164,21 @@ func (s *step) ensurePlaceCheck() bool {
 	return true
 }
 
-// postponePlaceSearch schedules the next search for places, after a search has allowed no eviction.
-func (s *step) postponePlaceSearch(dr *nodeDrain) {
+// postponeFitCheck schedules another check of whether the node's pods fit elsewhere. It is called when no pod could be evicted.
+func (s *step) postponeFitCheck(dr *nodeDrain) {
 	delay := s.config.EvictionRetry.Duration
-	if dr.noPlaceReason == "" { // the pods have places, and only wait for other pods that are about to be bound
+	if dr.noFitReason == "" { // the pods fit elsewhere, and are only waiting for other pods to be bound
 		delay = min(delay, replacementDelay)
 	}
 	dr.dryRunPassed = nil
-	dr.nextPlaceSearchAt = s.now.Add(delay)
-	s.requeueAt(dr.nextPlaceSearchAt)
+	dr.nextFitCheckAt = s.now.Add(delay)
+	s.requeueAt(dr.nextFitCheckAt)
 }
 
-// confirmEmpty starts the Confirm action, which asks the API server whether the node is really empty. Before that, it waits for volumes to
-// detach, for SettleTime to pass, and for a check whether unschedulable pods need the node.
+// confirmEmpty starts the Confirm action, which asks the API server whether the node is really empty. It first waits until the volumes are
+// detached, SettleTime has passed, and a pass has checked that no unschedulable pod needs the node.
 func (s *step) confirmEmpty(dr *nodeDrain) {
-	if s.waitForDetach(dr) {
+	if s.mustWaitForDetach(dr) {
 		s.requeueAt(s.now.Add(s.config.EvictionRetry.Duration))
 		return
 	}
@@ -192,11 +196,10 @@ func (s *step) confirmEmpty(dr *nodeDrain) {
 	s.startAction(dr, Action{Verb: Confirm})
 }
 
-// withdraw uncordons a node that its instruction no longer lists.
+// withdraw uncordons a node that the autoscaler no longer wants drained.
 //
-// An empty node may already have been reported as drained, so its machine may be terminating. Such a node first stays cordoned for
-// Drainer.hold. That wait is skipped if the feed lists the machine as upcoming, which means that the same host has come back as a new
-// machine.
+// An empty node may already have been reported as drained, so its machine may be terminating. Such a node stays cordoned for holdPeriod
+// first. There is no wait if the feed lists the machine as upcoming, because the same host has then rejoined as a new machine.
 func (s *step) withdraw(dr *nodeDrain) {
 	if dr.withdrawnAt.IsZero() {
 		dr.withdrawnAt = s.now
@@ -204,14 +207,14 @@ func (s *step) withdraw(dr *nodeDrain) {
 	mayBeReportedDrained := dr.phase == phaseDrained || dr.phase == phaseInherited
 	isUpcoming := s.feed.Upcoming[machineOf(dr.node)]
 	mayBeTerminating := mayBeReportedDrained && len(dr.pods) == 0 && !isUpcoming
-	if mayBeTerminating && !s.reachedOrRequeue(dr.withdrawnAt.Add(s.hold)) {
+	if mayBeTerminating && !s.reachedOrRequeue(dr.withdrawnAt.Add(s.holdPeriod)) {
 		return
 	}
 	s.uncordon(dr, "")
 }
 
-// uncordon starts an Uncordon action, unless the drain has to wait after a failed action. refusal says why the node cannot be drained.
-// It is empty if the autoscaler no longer wants the drain.
+// uncordon starts an Uncordon action, unless the drain has to wait after a failed action. The refusal parameter says why the node cannot be
+// drained. It is empty if the autoscaler no longer wants the drain.
 func (s *step) uncordon(dr *nodeDrain, refusal string) {
 	if s.reachedOrRequeue(dr.retryAt) {
 		s.startAction(dr, Action{Verb: Uncordon, Refusal: refusal})

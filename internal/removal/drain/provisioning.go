@@ -7,7 +7,7 @@ import (
 )
 
 // expectedPodsOn returns the pods that will be bound to the node as soon as their volumes are provisioned. The scheduler has already chosen
-// the node for them. So they use room there, and they keep the node from being drained.
+// the node for them. Such pods take up room on the node, and prevent its drain.
 func (s *step) expectedPodsOn(node string) []*corev1.Pod {
 	if s.expectedPods == nil {
 		s.expectedPods = map[string][]*corev1.Pod{}
@@ -29,8 +29,8 @@ func (s *step) volumeWaitReason(pod *corev1.Pod) string {
 	return ""
 }
 
-// expectedPodReason returns a reason to give up the drain of an empty node if an unbound pod waits for a volume there. That happens if the
-// scheduler chose the node for the pod just before the cordon.
+// expectedPodReason returns a reason to abandon the drain of an empty node if a pod is about to be bound there, and is only waiting for its
+// volume. That happens if the scheduler chose the node for the pod just before the cordon.
 func (s *step) expectedPodReason(dr *nodeDrain) string {
 	if len(dr.pods) > 0 || dr.phase == phaseDrained {
 		return ""

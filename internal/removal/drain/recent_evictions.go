@@ -16,7 +16,7 @@ const assumeEvictedFor = time.Minute
 type recentEvictions struct {
 	// inFlight is the set of pods whose eviction has no result yet.
 	inFlight map[types.UID]bool
-	// expiresAt maps a pod to the time when the Drainer forgets the pod's last eviction. A pod gets an entry when the eviction call returns.
+	// expiresAt is when the record of each pod's last eviction expires. A pod gets an entry when the eviction call returns.
 	expiresAt map[types.UID]time.Time
 	// failed is true for a pod whose last eviction has returned an error. Such a pod may keep running.
 	failed map[types.UID]bool
@@ -32,7 +32,7 @@ func (e recentEvictions) recordStart(pods []*corev1.Pod) {
 	}
 }
 
-// recordResult records the result of an action that has evicted the pods. It also removes expired entries.
+// recordResult records the result of an attempt to evict the pods. It also removes expired entries.
 func (e recentEvictions) recordResult(pods []*corev1.Pod, err error, now time.Time) {
 	maps.DeleteFunc(e.expiresAt, func(_ types.UID, expiresAt time.Time) bool { return !now.Before(expiresAt) })
 	maps.DeleteFunc(e.failed, func(uid types.UID, _ bool) bool { return e.expiresAt[uid].IsZero() })

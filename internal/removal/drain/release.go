@@ -12,21 +12,21 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// MarkReleased detaches a pod from its ReplicaSet, so that the ReplicaSet creates a successor while the pod keeps running. setOwner is the
-// controller of the ReplicaSet, or nil if it has none.
+// MarkReleased detaches a pod from its ReplicaSet, so that the ReplicaSet creates a successor while the pod keeps running. replicaSetOwner
+// is the controller of the ReplicaSet, or nil if it has none.
 //
-// MarkReleased gives the pod another controller, because a ReplicaSet ignores such pods. The labels do not change, so Services still select
-// the pod. The ReplicaSet remains an ordinary owner, so that MarkRestored can find it.
+// MarkReleased gives the pod a different controller, because a ReplicaSet ignores pods that are controlled by another object. The labels do
+// not change, so Services still select the pod. The ReplicaSet remains an ordinary owner, so that MarkRestored can find it.
 //
 // The new controller is the ReplicaSet's Deployment or Rollout. That keeps the counts of a PodDisruptionBudget correct, and the pod is
 // deleted together with that object. If the ReplicaSet has no such owner, the new controller is the node.
-func MarkReleased(pod *corev1.Pod, setOwner *metav1.OwnerReference, node *corev1.Node) {
+func MarkReleased(pod *corev1.Pod, replicaSetOwner *metav1.OwnerReference, node *corev1.Node) {
 	controller := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: ptr.To(true)}
-	if setOwner != nil && isDeploymentOrRollout(setOwner.Kind) {
-		controller.APIVersion = setOwner.APIVersion
-		controller.Kind = setOwner.Kind
-		controller.Name = setOwner.Name
-		controller.UID = setOwner.UID
+	if replicaSetOwner != nil && isDeploymentOrRollout(replicaSetOwner.Kind) {
+		controller.APIVersion = replicaSetOwner.APIVersion
+		controller.Kind = replicaSetOwner.Kind
+		controller.Name = replicaSetOwner.Name
+		controller.UID = replicaSetOwner.UID
 	}
 	replicaSet := metav1.GetControllerOfNoCopy(pod)
 	replicaSet.Controller = ptr.To(false)
@@ -47,8 +47,7 @@ func MarkRestored(pod *corev1.Pod) {
 // Released reports whether MarkReleased has detached the pod from its ReplicaSet.
 func Released(pod *corev1.Pod) bool { return pod.Annotations[fleetv1alpha1.AnnotationReleased] != "" }
 
-// originalReplicaSet returns the owner reference to the ReplicaSet that MarkReleased has detached the pod from. It returns nil if the pod is
-// not detached.
+// originalReplicaSet returns a detached pod's owner reference to its former ReplicaSet. It returns nil if the pod is not detached.
 //
 // It also returns nil if the ReplicaSet has been deleted. The garbage collector then removes the reference, but keeps the pod because it has
 // another owner.
@@ -71,7 +70,7 @@ func isDeploymentOrRollout(kind string) bool { return kind == "Deployment" || ki
 
 // restorer gives detached pods back to their ReplicaSets when no drain is going to evict them.
 //
-// It looks at all detached pods of the cluster, not only at the pods on draining nodes. So it also finds a pod after another program has
+// It looks at all detached pods of the cluster, not only at the pods on draining nodes. So a pod is restored even if another program has
 // removed the reclaim taint from its node.
 type restorer struct {
 	// inFlight is the set of pods whose Restore or Discard action has no result yet.
@@ -100,8 +99,8 @@ func (r *restorer) run(s *step) {
 	}
 }
 
-// needsRestore reports whether a detached pod should be given back to its ReplicaSet now. After an attempt to evict the pod, it returns
-// false for a while, and schedules a step for the end of that wait.
+// needsRestore reports whether a detached pod should be given back to its ReplicaSet now. If the pod's eviction was attempted recently, it
+// returns false and schedules a step to check again.
 func (s *step) needsRestore(pod *corev1.Pod) bool {
 	if isTerminating(pod) || s.drainAwaitsSuccessorOf(pod) {
 		return false
@@ -122,8 +121,8 @@ func (s *step) drainAwaitsSuccessorOf(pod *corev1.Pod) bool {
 	return !dr.successorCreationTimedOut(pod, s.now) && !s.workloads.isScaledToZero(pod)
 }
 
-// startAction starts the action that gives a detached pod back to its ReplicaSet. If the ReplicaSet has been deleted, it starts the action
-// that evicts the pod instead.
+// startAction starts a Restore action, which gives a detached pod back to its ReplicaSet. If the ReplicaSet has been deleted, it starts a
+// Discard action to evict the pod instead.
 func (r *restorer) startAction(s *step, pod *corev1.Pod) {
 	r.inFlight[pod.UID] = true
 	verb := Restore

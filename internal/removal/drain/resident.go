@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/model/volumes"
 )
 
-// Resident is a pod that needs a place on another node if its node is drained.
+// Resident is a pod that has to move to another node if its own node is drained.
 type Resident struct {
 	fit.Pod
 	// Name identifies the pod in messages. It has the form namespace/name.
@@ -30,8 +30,8 @@ type Resident struct {
 	Pending bool
 
 	workload eviction.Workload
-	// profileWithVolumes is the pod's profile plus the node requirements of its volumes. It says exactly where the pod can run, and so replaces
-	// the assumption of Zonal. It is nil if the pod has no volumes, or if any of them is unknown.
+	// profileWithVolumes is the pod's profile plus the node requirements of its volumes. It says exactly where the pod can run, so the pod
+	// need not be assumed to be tied to its current zone. It is nil if the pod has no volumes, or if any of them is unknown.
 	profileWithVolumes *capacity.Profile
 	// successorRequests are the resource requests of the pod's successor. They are set only if the pod may have been resized in place.
 	successorRequests capacity.Resources
@@ -84,7 +84,7 @@ func (r *Resident) addResizedRequests(pod *corev1.Pod, cluster eviction.Cluster)
 	granted := capacity.RequestsOf(eviction.Granted(pod))
 	template := cmp.Or(cluster.RolloutOf(r.workload).Template, &corev1.PodSpec{})
 	r.successorRequests = eviction.Resize(r.Resources, granted, capacity.RequestsOf(template))
-	// Like the scheduler, count the larger of the granted and the desired requests for the pod itself.
+	// For the running pod, do as the scheduler does: count the granted or the desired requests, whichever are larger.
 	r.Resources = eviction.Resize(r.Resources, granted, r.Resources)
 }
 

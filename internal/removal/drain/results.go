@@ -58,7 +58,8 @@ func (s *step) handleProgressResult(action *Action, retryDelay time.Duration) {
 	dr.actionInFlight = false
 	var podErr PodError
 	if !action.isEviction() && errors.As(action.Err, &podErr) {
-		// A dry run or a Release has failed for one pod. The next batch handles that pod differently, so the drain need not wait.
+		// A dry run, or detaching a pod from its ReplicaSet, has failed for one pod. The next batch handles that pod differently, so the
+		// drain need not wait.
 		dr.addPodError(podErr)
 		return
 	}
@@ -77,8 +78,8 @@ func (s *step) handleProgressResult(action *Action, retryDelay time.Duration) {
 	case action.Verb == DryRun && succeeded:
 		dr.dryRunPassed = action.Pods
 	default:
-		// This is an eviction, a Release or a failed dry run. The delay also applies after a success, because the view may not show the
-		// change yet.
+		// The action was an eviction, the detaching of pods (Release), or a failed dry run. The delay also applies after a success, because
+		// the view may not show the change yet.
 		dr.nextEvictionAt = s.now.Add(retryDelay)
 		dr.evictErr = action.Err
 	}
@@ -87,7 +88,7 @@ func (s *step) handleProgressResult(action *Action, retryDelay time.Duration) {
 // handleCordonResult records the result of cordoning or uncordoning a node, and schedules a pass. After a failure, the pass and the next
 // attempt wait for retryDelay.
 //
-// The drain ends if the node is not cordoned afterwards. If the node could not be drained, it is reported as kept.
+// The drain ends if the node is not cordoned afterwards. If the node could not be drained, the autoscaler gets a StateKept report.
 func (s *step) handleCordonResult(action *Action, retryDelay time.Duration) {
 	var delay time.Duration
 	if action.Err != nil {

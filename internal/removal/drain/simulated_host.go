@@ -6,8 +6,8 @@ import (
 
 // simulatedHost is the state of a host in a simulation. The simulation never changes the embedded Host.
 //
-// The methods whose names end in Refusal return why a pod cannot move to the host, or "" if it can. A refusal is worded to follow a
-// number of nodes, as in "3 are closed to pods".
+// The methods whose names end in Refusal return why a pod cannot move to the host, or "" if it can. Each reason is phrased so that a node
+// count can be put in front of it, as in "3 are closed to pods".
 type simulatedHost struct {
 	*Host
 	// node tracks the host's free resources in the simulation.
@@ -40,15 +40,15 @@ func (h *simulatedHost) isBeingDrained() bool {
 	return drainedBySimulation || h.Reclaiming || h.hasReclaimTaint
 }
 
-// awaitsPlannedPod reports whether the autoscaler's plan has another pod with this profile on the host, beyond the pods that are already
-// there.
+// awaitsPlannedPod reports whether the host has fewer pods with this profile than the autoscaler has planned for it.
 func (h *simulatedHost) awaitsPlannedPod(pod Resident) bool {
 	planned := int(h.plannedPods[pod.ProfileID])
 	return planned > 0 && planned > countProfile(h.pods, pod.ProfileID)
 }
 
-// fitRefusal returns why the pod does not fit on the host, or "" if it fits. from is the pod's current host, or nil if the pod is pending.
-func (h *simulatedHost) fitRefusal(from *simulatedHost, pod Resident) string {
+// fitRefusal returns why the pod does not fit on the host, or "" if it fits. sourceHost is the pod's current host, or nil if the pod is
+// pending.
+func (h *simulatedHost) fitRefusal(sourceHost *simulatedHost, pod Resident) string {
 	if h.closedInSimulation {
 		return "are closed to pods"
 	}
@@ -59,15 +59,15 @@ func (h *simulatedHost) fitRefusal(from *simulatedHost, pod Resident) string {
 	if volumesKnown && !pod.profileWithVolumes.MatchesLabels(h.Labels) {
 		return "cannot use its volumes"
 	}
-	if from == nil {
+	if sourceHost == nil {
 		return h.affinityRefusal(pod)
 	}
 	mustStayInZone := pod.Zonal && !volumesKnown
-	if mustStayInZone && h.zone() != from.zone() {
+	if mustStayInZone && h.zone() != sourceHost.zone() {
 		return "are in another zone than its volumes"
 	}
 	if pod.Group != nil {
-		if key := pod.Group.TopologyKey; key != "" && h.Labels[key] != from.Labels[key] {
+		if key := pod.Group.TopologyKey; key != "" && h.Labels[key] != sourceHost.Labels[key] {
 			return "are in another " + key + " than its group"
 		}
 	}
@@ -82,16 +82,16 @@ func (h *simulatedHost) affinityRefusal(pod Resident) string {
 	return "are not near a pod that its affinity selects"
 }
 
-// unplannedMoveRefusal returns why the pod must not move to a host that the autoscaler has not planned for it, or "" if it may. from is the
-// pod's current host, or nil if the pod is pending.
+// unplannedMoveRefusal applies the extra rules for a move that is not in the autoscaler's plan. It returns why the pod must not move to the
+// host, or "" if it may. sourceHost is the pod's current host, or nil if the pod is pending.
 //
 // A drain that saves cost must not fill an empty machine, because removing that machine would be the simpler saving. The host also has to
 // satisfy the pod's required affinity.
-func (h *simulatedHost) unplannedMoveRefusal(from *simulatedHost, pod Resident) string {
-	if from == nil {
+func (h *simulatedHost) unplannedMoveRefusal(sourceHost *simulatedHost, pod Resident) string {
+	if sourceHost == nil {
 		return ""
 	}
-	if from.isRemovedToSaveCost() && h.isUnusedMachine() {
+	if sourceHost.isRemovedToSaveCost() && h.isUnusedMachine() {
 		return "are empty and should go first"
 	}
 	if len(pod.Joins) > 0 {
@@ -100,7 +100,7 @@ func (h *simulatedHost) unplannedMoveRefusal(from *simulatedHost, pod Resident) 
 	return ""
 }
 
-// isUnusedMachine reports whether the autoscaler manages the host, and the host has no pods and is not planned to get any.
+// isUnusedMachine reports whether the autoscaler manages the host, and the host has neither running nor planned pods.
 func (h *Host) isUnusedMachine() bool {
 	return h.Machine != "" && len(h.Residents) == 0 && h.plannedPods == nil
 }

@@ -23,7 +23,8 @@ type simulation struct {
 	hostByName map[string]*simulatedHost
 	// targets lists the hosts on which the autoscaler plans to put evicted pods.
 	targets []*simulatedHost
-	// spreadPodHosts records where the pods with a spread or an anti-affinity are. It is indexed by workload, and then by the pod's name.
+	// spreadPodHosts records where the pods with a topology spread or an anti-affinity are running. It is indexed by workload, and then by
+	// the pod's name.
 	spreadPodHosts map[eviction.Workload]map[string]*simulatedHost
 }
 
@@ -80,8 +81,8 @@ func (s *simulation) recordHostOf(pod *Resident, host *simulatedHost) {
 	s.spreadPodHosts[pod.workload][pod.Name] = host
 }
 
-// placePending places the pending pods, the largest first. If a pod fits only on a host that is being drained, placePending reopens that
-// host and returns it as needed. It ignores pods that fit nowhere, because cancelling a drain would not help them.
+// placePending places the pending pods, the largest first. If a pod fits only on a host that is being drained, that host is reopened and
+// added to the result. It ignores pods that fit nowhere, because cancelling a drain would not help them.
 func (s *simulation) placePending(pending []Resident) (needed []Kept) {
 	// If one pod fits nowhere, other pods with the same profile do not fit either.
 	unfitProfiles := map[string]bool{}
@@ -105,7 +106,7 @@ func (s *simulation) placePending(pending []Resident) (needed []Kept) {
 }
 
 // reopenDrainingHostFor reopens and returns the first draining host that has room for a pending pod. It returns nil if there is none. It
-// skips drains without the Room brake, because these do not yield to pending pods.
+// skips drains without the Room brake, because those are never cancelled for a pending pod.
 func (s *simulation) reopenDrainingHostFor(pod Resident) *simulatedHost {
 	for _, host := range s.hosts {
 		closedForDrain := host.Reclaiming && host.closedInSimulation
@@ -141,17 +142,17 @@ func largestFirst(pods []Resident) []Resident {
 // tryDrain closes the host and moves all of its pods to other hosts. If that is not possible, it returns the reason and leaves the
 // simulation unchanged.
 func (s *simulation) tryDrain(host *Host) (reason string) {
-	from := s.hostByName[host.Name]
-	if from == nil {
+	sourceHost := s.hostByName[host.Name]
+	if sourceHost == nil {
 		return "the node does not exist"
 	}
-	if reason := unmovablePodsReason(host, from.pods); reason != "" {
+	if reason := unmovablePodsReason(host, sourceHost.pods); reason != "" {
 		return reason
 	}
-	wasClosed := from.closedInSimulation
-	from.closedInSimulation = true
-	if reason := s.moveAllPods(from, host.obeys(removal.Room)); reason != "" {
-		from.closedInSimulation = wasClosed
+	wasClosed := sourceHost.closedInSimulation
+	sourceHost.closedInSimulation = true
+	if reason := s.moveAllPods(sourceHost, host.obeys(removal.Room)); reason != "" {
+		sourceHost.closedInSimulation = wasClosed
 		return reason
 	}
 	return ""
@@ -159,23 +160,23 @@ func (s *simulation) tryDrain(host *Host) (reason string) {
 
 // moveAllPods moves the pods of a host to other hosts. If mustFit is true and a pod fits nowhere, it undoes all moves and returns the reason.
 // If mustFit is false, it drops such a pod from the simulation.
-func (s *simulation) moveAllPods(from *simulatedHost, mustFit bool) (reason string) {
+func (s *simulation) moveAllPods(sourceHost *simulatedHost, mustFit bool) (reason string) {
 	var moves []simulatedMove
-	for _, pod := range largestFirst(from.pods) {
-		from.node.Release(&pod.Pod, 1)
-		to, refusals := s.placePod(from, pod.successor())
-		if to != nil {
-			s.recordHostOf(&pod, to)
-			moves = append(moves, simulatedMove{pod: pod, to: to})
+	for _, pod := range largestFirst(sourceHost.pods) {
+		sourceHost.node.Release(&pod.Pod, 1)
+		destination, refusals := s.placePod(sourceHost, pod.successor())
+		if destination != nil {
+			s.recordHostOf(&pod, destination)
+			moves = append(moves, simulatedMove{pod: pod, destination: destination})
 			continue
 		}
 		if mustFit {
-			from.node.Take(&pod.Pod, 1)
-			s.undoMoves(from, moves)
+			sourceHost.node.Take(&pod.Pod, 1)
+			s.undoMoves(sourceHost, moves)
 			return unplacedPodReason(pod, refusals)
 		}
 	}
-	from.pods = nil
+	sourceHost.pods = nil
 	return ""
 }
 
@@ -189,20 +190,20 @@ func unplacedPodReason(pod Resident, refusalSummary string) string {
 
 // simulatedMove records that the simulation has moved a pod to another host.
 type simulatedMove struct {
-	pod Resident
-	to  *simulatedHost
+	pod         Resident
+	destination *simulatedHost
 }
 
 // undoMoves moves pods back to the host that they came from, in reverse order.
-func (s *simulation) undoMoves(from *simulatedHost, moves []simulatedMove) {
+func (s *simulation) undoMoves(sourceHost *simulatedHost, moves []simulatedMove) {
 	for _, move := range slices.Backward(moves) {
-		move.to.removeLastPod()
-		s.recordHostOf(&move.pod, from)
-		from.node.Take(&move.pod.Pod, 1)
+		move.destination.removeLastPod()
+		s.recordHostOf(&move.pod, sourceHost)
+		sourceHost.node.Take(&move.pod.Pod, 1)
 	}
 }
 
-// unmovablePodsReason returns why the pods must not leave the host, however much room other hosts have. It returns "" if they may leave.
+// unmovablePodsReason returns why the pods must stay on the host, even if other hosts have room. It returns "" if they may leave.
 func unmovablePodsReason(host *Host, pods []Resident) string {
 	// If pods share a ResourceClaim, none of their successors can start until all of these pods have ended.
 	if host.sharedClaim != "" && host.isRemovedToSaveCost() {
@@ -224,29 +225,29 @@ func unmovablePodsReason(host *Host, pods []Resident) string {
 }
 
 // placePod adds the pod to another host and returns that host. It prefers a host where the autoscaler has planned the pod. If the pod fits
-// nowhere, placePod returns nil and a summary of the refusals. from is the pod's current host, or nil if the pod is pending.
-func (s *simulation) placePod(from *simulatedHost, pod Resident) (to *simulatedHost, refusalSummary string) {
-	spread := newSpreadCheck(s, from, pod, waitOptions{forOwnNodeDeletion: true, forOtherNodeDeletions: true, forLaunches: true})
-	if target := s.findPlannedHost(from, pod, spread); target != nil {
+// nowhere, placePod returns nil and a summary of the refusals. sourceHost is the pod's current host, or nil if the pod is pending.
+func (s *simulation) placePod(sourceHost *simulatedHost, pod Resident) (destination *simulatedHost, refusalSummary string) {
+	spread := newSpreadCheck(s, sourceHost, pod, waitOptions{forOwnNodeDeletion: true, forOtherNodeDeletions: true, forLaunches: true})
+	if target := s.findPlannedHost(sourceHost, pod, spread); target != nil {
 		target.addPod(pod)
 		return target, ""
 	}
-	to, refusals := s.findAnyHost(from, pod, spread)
-	if to == nil {
+	destination, refusals := s.findAnyHost(sourceHost, pod, spread)
+	if destination == nil {
 		return nil, summarizeRefusals(refusals)
 	}
-	to.addPod(pod)
-	return to, ""
+	destination.addPod(pod)
+	return destination, ""
 }
 
-// findPlannedHost returns a host where the pod fits, and where the autoscaler's plan expects such a pod. It returns nil if there is no such
-// host.
-func (s *simulation) findPlannedHost(from *simulatedHost, pod Resident, spread *spreadCheck) *simulatedHost {
+// findPlannedHost returns a host that the autoscaler has planned for a pod with this profile, and where the pod fits. It returns nil if
+// there is no such host.
+func (s *simulation) findPlannedHost(sourceHost *simulatedHost, pod Resident, spread *spreadCheck) *simulatedHost {
 	// The autoscaler has checked affinities and spreads only for the final state, after all pods have moved. With the Rollout brake, pods
-	// move one after the other, so each single move has to keep the spread too.
-	mustCheckSpread := from != nil && from.hasRolloutBrake()
+	// move one after the other, so the spread must also hold after every single move.
+	mustCheckSpread := sourceHost != nil && sourceHost.hasRolloutBrake()
 	for _, host := range s.targets {
-		if !host.awaitsPlannedPod(pod) || host.fitRefusal(from, pod) != "" {
+		if !host.awaitsPlannedPod(pod) || host.fitRefusal(sourceHost, pod) != "" {
 			continue
 		}
 		if !mustCheckSpread || spread.refusal(host) == "" {
@@ -259,16 +260,16 @@ func (s *simulation) findPlannedHost(from *simulatedHost, pod Resident, spread *
 // findAnyHost returns the first host that the pod can move to. If there is no such host, it returns nil, and counts how many hosts have
 // refused the pod for each reason.
 //
-// It prefers a host that does not raise the skew of the pod's spread constraints, such as a host in the same zone. That leaves the room in
-// other zones to the pods that have to run there.
-func (s *simulation) findAnyHost(from *simulatedHost, pod Resident, spread *spreadCheck) (_ *simulatedHost, refusals map[string]int) {
+// It prefers a host that does not raise the skew of the pod's spread constraints, such as a host in the same zone. That saves the room in
+// other zones for the pods that have to run there.
+func (s *simulation) findAnyHost(sourceHost *simulatedHost, pod Resident, spread *spreadCheck) (_ *simulatedHost, refusals map[string]int) {
 	refusals = map[string]int{}
 	var fallback *simulatedHost
 	for _, host := range s.hosts {
-		if host == from {
+		if host == sourceHost {
 			continue
 		}
-		refusal := cmp.Or(host.fitRefusal(from, pod), host.unplannedMoveRefusal(from, pod), spread.refusal(host))
+		refusal := cmp.Or(host.fitRefusal(sourceHost, pod), host.unplannedMoveRefusal(sourceHost, pod), spread.refusal(host))
 		if refusal != "" {
 			refusals[refusal]++
 			continue

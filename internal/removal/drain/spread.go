@@ -9,21 +9,21 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-// spreadCheck decides to which hosts a pod may move. A move must not break the pod's hard spread constraints. It also must not leave the
+// spreadCheck decides which hosts a pod may move to. A move must not break the pod's hard spread constraints. It also must not leave the
 // workload in fewer zones, or on a single node.
 type spreadCheck struct {
-	// from is the host that the pod leaves. It is nil for a pending pod.
-	from  *simulatedHost
-	pod   Resident
-	width widthCheck
-	wait  waitOptions
-	// allowedDomains maps the topology key of each hard spread constraint to the set of domains that the constraint allows. The set is nil
-	// if the Resident was not built from a Pod object.
+	// sourceHost is the host that the pod leaves. It is nil for a pending pod.
+	sourceHost *simulatedHost
+	pod        Resident
+	width      widthCheck
+	wait       waitOptions
+	// allowedDomains holds the domains that each hard spread constraint allows, indexed by topology key. Each set of domains is nil if the
+	// Resident was not built from a Pod object.
 	allowedDomains map[string]map[string]bool
 }
 
-// waitOptions says which future events a spreadCheck may count on. They matter only for a hard spread by host name. The scheduler counts a
-// drained node until the node is deleted, so a successor may stay pending until then.
+// waitOptions says which future events a pod's move may wait for. The options matter only for a hard spread constraint by host name. The
+// scheduler counts a drained node until the node is deleted, so a successor may stay pending until then.
 type waitOptions struct {
 	// forOwnNodeDeletion is true if the successor may wait until the pod's own node is deleted.
 	forOwnNodeDeletion bool
@@ -33,17 +33,17 @@ type waitOptions struct {
 	forLaunches bool
 }
 
-// newSpreadCheck returns the check for a pod that leaves the host from. The caller must already have removed the pod from from.node.
-// For a pending pod, from is nil, and the check allows every host.
-func newSpreadCheck(sim *simulation, from *simulatedHost, pod Resident, wait waitOptions) *spreadCheck {
+// newSpreadCheck returns the check for a pod that leaves the source host. The caller must already have removed the pod from sourceHost.node.
+// For a pending pod, sourceHost is nil, and the check allows every host.
+func newSpreadCheck(sim *simulation, sourceHost *simulatedHost, pod Resident, wait waitOptions) *spreadCheck {
 	c := &spreadCheck{
-		from:           from,
+		sourceHost:     sourceHost,
 		pod:            pod,
-		width:          newWidthCheck(sim, from, pod),
+		width:          newWidthCheck(sim, sourceHost, pod),
 		wait:           wait,
 		allowedDomains: map[string]map[string]bool{},
 	}
-	if from == nil {
+	if sourceHost == nil {
 		return c
 	}
 	for _, constraint := range pod.Spread {
@@ -51,7 +51,7 @@ func newSpreadCheck(sim *simulation, from *simulatedHost, pod Resident, wait wai
 			continue
 		}
 		isIgnored := func(node string) bool { return c.ignoresHost(constraint, sim.hostByName[node]) }
-		c.allowedDomains[constraint.TopologyKey] = from.node.SpreadDomains(&pod.Pod, constraint, isIgnored)
+		c.allowedDomains[constraint.TopologyKey] = sourceHost.node.SpreadDomains(&pod.Pod, constraint, isIgnored)
 	}
 	return c
 }
@@ -67,7 +67,7 @@ func (c *spreadCheck) ignoresHost(constraint capacity.Spread, host *simulatedHos
 	if constraint.TopologyKey != corev1.LabelHostname || !host.isBeingDrained() {
 		return false
 	}
-	if host == c.from {
+	if host == c.sourceHost {
 		return c.mayWaitForOwnNode()
 	}
 	return c.mayWaitForOtherNode(host)
@@ -76,16 +76,16 @@ func (c *spreadCheck) ignoresHost(constraint capacity.Spread, host *simulatedHos
 // mayWaitForOwnNode reports whether the check may assume that the pod's current node has already been deleted. The successor may then stay
 // pending until that happens.
 func (c *spreadCheck) mayWaitForOwnNode() bool {
-	if !c.from.hasRolloutBrake() {
+	if !c.sourceHost.hasRolloutBrake() {
 		return true
 	}
-	if c.wait.forLaunches && c.getsNodesDuringDrain() {
+	if c.wait.forLaunches && c.expectsLaunchesDuringDrain() {
 		return true
 	}
-	// The Rollout brake normally forbids this wait. The exception is the workload's last pod on a node that is exchanged for a cheaper node.
-	// Without the exception, the exchange would need a separate node for each pod.
-	isLastPodOnNode := !c.width.siblingHosts.Has(c.from)
-	isExchangedForCheaperNode := c.from.isRemovedToSaveCost() && len(c.from.instruction.Targets) > 0
+	// The Rollout brake normally forbids leaving the successor pending. It is allowed if the node is being replaced by a cheaper one and
+	// this is the workload's last pod on it. Without this exception, the replacement would need a separate node for each pod.
+	isLastPodOnNode := !c.width.siblingHosts.Has(c.sourceHost)
+	isExchangedForCheaperNode := c.sourceHost.isRemovedToSaveCost() && len(c.sourceHost.instruction.Targets) > 0
 	return c.wait.forOwnNodeDeletion && isLastPodOnNode && isExchangedForCheaperNode
 }
 
@@ -95,17 +95,17 @@ func (c *spreadCheck) mayWaitForOtherNode(host *simulatedHost) bool {
 	if !c.wait.forOtherNodeDeletions {
 		return false
 	}
-	if !c.from.hasRolloutBrake() || len(host.Residents) == 0 {
+	if !c.sourceHost.hasRolloutBrake() || len(host.Residents) == 0 {
 		return true
 	}
 	// If the host has only pods of other workloads, its drain might in turn wait for this pod's node. Both drains would then be stuck.
 	return slices.ContainsFunc(host.Residents, func(other Resident) bool { return other.workload == c.pod.workload })
 }
 
-// getsNodesDuringDrain reports whether the autoscaler launches more nodes for the pod's workload while the drain runs. It does so if the
-// host has several pods with this profile, and is not removed to save cost.
-func (c *spreadCheck) getsNodesDuringDrain() bool {
-	return !c.from.isRemovedToSaveCost() && countProfile(c.from.Residents, c.pod.ProfileID) > 1
+// expectsLaunchesDuringDrain reports whether the autoscaler launches more nodes for the pod's workload while the drain runs. That happens if the
+// host has several pods with this profile, unless the drain only saves cost.
+func (c *spreadCheck) expectsLaunchesDuringDrain() bool {
+	return !c.sourceHost.isRemovedToSaveCost() && countProfile(c.sourceHost.Residents, c.pod.ProfileID) > 1
 }
 
 // refusal returns why the pod must not move to the host, or "" if it may. It checks the hard constraints, and that the workload stays in
@@ -114,7 +114,7 @@ func (c *spreadCheck) refusal(host *simulatedHost) string {
 	return cmp.Or(c.hardConstraintRefusal(host), c.width.refusal(host))
 }
 
-// hardConstraintRefusal returns why a hard spread constraint forbids the pod to move to the host. It returns "" if no constraint does.
+// hardConstraintRefusal returns why moving the pod to the host would break a hard spread constraint. It returns "" if it would not.
 func (c *spreadCheck) hardConstraintRefusal(host *simulatedHost) string {
 	for _, constraint := range c.pod.Spread {
 		key := constraint.TopologyKey
@@ -140,17 +140,17 @@ func (c *spreadCheck) constraintAllows(topologyKey string, host *simulatedHost) 
 		return true
 	}
 	// Without the Rollout brake the pod has to leave, so any move that cannot raise the skew is good enough.
-	return !c.from.hasRolloutBrake() && c.keepsSkew(topologyKey, host)
+	return !c.sourceHost.hasRolloutBrake() && c.keepsSkew(topologyKey, host)
 }
 
-// keepsSkew reports whether a move to the host is sure not to raise the skew for a topology key.
+// keepsSkew reports whether a move to the host is certain not to raise the skew for a topology key.
 func (c *spreadCheck) keepsSkew(topologyKey string, host *simulatedHost) bool {
 	if topologyKey == corev1.LabelHostname {
-		// The move is harmless if the new host has fewer such pods than the old host.
-		return countProfile(host.pods, c.pod.ProfileID) < countProfile(c.from.pods, c.pod.ProfileID)
+		// The move is harmless if the new host has fewer pods with this profile than the old host.
+		return countProfile(host.pods, c.pod.ProfileID) < countProfile(c.sourceHost.pods, c.pod.ProfileID)
 	}
 	// A move within the same domain changes no count.
-	return host.Labels[topologyKey] == c.from.Labels[topologyKey]
+	return host.Labels[topologyKey] == c.sourceHost.Labels[topologyKey]
 }
 
 // keepsAllSkews reports whether a move to the host cannot raise the skew of any hard spread constraint of the pod.

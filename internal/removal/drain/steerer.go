@@ -12,7 +12,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
 
-// steeringForbiddenBackoff is how long the Drainer does without steering taints after the API server has rejected one.
+// steeringForbiddenBackoff is how long the Drainer stops using steering taints after the API server rejects one.
 const steeringForbiddenBackoff = 10 * time.Minute
 
 // steerer manages the steering taint, a PreferNoSchedule taint that guides the scheduler while a pod moves. Before the pod's eviction, it
@@ -20,12 +20,13 @@ const steeringForbiddenBackoff = 10 * time.Minute
 //
 // One pod may need a taint on the only node that another pod can go to. Such pods move one after the other.
 type steerer struct {
-	// active maps a pod's namespace/name to its request, once that request may have its taints. It is nil before the first step.
-	active map[string]*taintRequest
+	// activeByPod holds the taint requests that have been granted, indexed by the pod's namespace/name. It is nil before the first step.
+	activeByPod map[string]*taintRequest
 	// oldestWaiting is the request that has waited longest to become active, or nil. New requests that conflict with it have to wait too, so
 	// that it does not starve.
 	oldestWaiting *taintRequest
-	// lastProgressAt is the last time that the move of any active request was seen under way. See taintRequest.lastActivityAt.
+	// lastProgressAt is the last time that any pod with a granted request was seen moving: it was terminating, or its workload had a
+	// pending pod.
 	lastProgressAt time.Time
 	// inFlight is the set of nodes whose Steer or Unsteer action has no result yet.
 	inFlight map[string]bool
@@ -39,13 +40,13 @@ func newSteerer() steerer { return steerer{inFlight: map[string]bool{}} }
 
 // ensureInitialized takes over the steering taints that an earlier Drainer has left. Only the first call does anything.
 //
-// The taints do not say which pods they are for. So it makes a request for each pod that may be moving: the pending pods, and the
+// The taints do not say which pods they are for. So a request is created for each pod that may be moving: the pending pods, and the
 // terminating pods on draining nodes.
 func (st *steerer) ensureInitialized(s *step) {
-	if st.active != nil {
+	if st.activeByPod != nil {
 		return
 	}
-	st.active = map[string]*taintRequest{}
+	st.activeByPod = map[string]*taintRequest{}
 	tainted := steeredNodeNames(s)
 	if tainted.Len() == 0 {
 		return
@@ -55,17 +56,18 @@ func (st *steerer) ensureInitialized(s *step) {
 		pods = append(pods, filter(s.view.PodsOn(node.Name), isTerminating)...)
 	}
 	for _, pod := range pods {
-		st.active[nameOf(pod)] = newTaintRequest(s, pod, tainted, nil)
+		st.activeByPod[nameOf(pod)] = newTaintRequest(s, pod, tainted, nil)
 	}
 }
 
-// tryStart makes the request active, so that run adds its taints. The request replaces any earlier request for the same pod. tryStart
-// returns false if the request has to wait, because it conflicts with an active request or with the oldest waiting request.
+// tryStart activates the request, so that its nodes are tainted at the end of the step. The request replaces any earlier request for the
+// same pod. tryStart returns false if the request has to wait, because it conflicts with an active request or with the oldest waiting
+// request.
 func (st *steerer) tryStart(s *step, request *taintRequest) bool {
 	st.ensureInitialized(s)
 	podName := nameOf(request.pod)
-	_, wasActive := st.active[podName]
-	delete(st.active, podName)
+	_, wasActive := st.activeByPod[podName]
+	delete(st.activeByPod, podName)
 	st.clearOutdatedWaiter(podName, s.now)
 
 	conflictsWithActive := !canRunTogether(append(st.activeRequests(), request)...)
@@ -77,7 +79,7 @@ func (st *steerer) tryStart(s *step, request *taintRequest) bool {
 		}
 		return false
 	}
-	st.active[podName] = request
+	st.activeByPod[podName] = request
 	return true
 }
 
@@ -92,7 +94,9 @@ func (st *steerer) clearOutdatedWaiter(requestingPod string, now time.Time) {
 	}
 }
 
-func (st *steerer) activeRequests() []*taintRequest { return slices.Collect(maps.Values(st.active)) }
+func (st *steerer) activeRequests() []*taintRequest {
+	return slices.Collect(maps.Values(st.activeByPod))
+}
 
 // isInEffect reports whether the taints of a request are in place, so that its pod may be evicted. The view has to show all of these taints.
 // The taints of other requests must also leave the successor a node to go to.
@@ -103,13 +107,13 @@ func (st *steerer) isInEffect(s *step, request *taintRequest) bool {
 			return false
 		}
 	}
-	return tainted.IsSuperset(request.nodesToTaint) && request.hasUntaintedDestination(tainted, len(st.active))
+	return tainted.IsSuperset(request.nodesToTaint) && request.hasUntaintedDestination(tainted, len(st.activeByPod))
 }
 
-// keepReason returns a reason not to drain the node if it is the only destination of an active request. Otherwise it returns "".
+// keepReason returns a reason not to drain the node if a moving pod's successor has no other node to go to. Otherwise it returns "".
 func (st *steerer) keepReason(node string) string {
-	for _, podName := range slices.Sorted(maps.Keys(st.active)) {
-		destinationSlots := st.active[podName].destinationSlots
+	for _, podName := range slices.Sorted(maps.Keys(st.activeByPod)) {
+		destinationSlots := st.activeByPod[podName].destinationSlots
 		if len(destinationSlots) == 1 && destinationSlots[node] > 0 {
 			return "the successor of pod " + podName + " needs it to keep its spread"
 		}
@@ -126,17 +130,17 @@ func steeredNodeNames(s *step) sets.Set[string] {
 	return names
 }
 
-// run drops the requests that have ended. Then it adds and removes steering taints, so that exactly the nodes of the active requests are
-// tainted.
+// run drops the requests that have ended. Then it adds and removes steering taints, so that a node is tainted only while an active request
+// needs that.
 func (st *steerer) run(s *step) {
 	st.ensureInitialized(s)
-	for podName, request := range st.active {
+	for podName, request := range st.activeByPod {
 		successorBound := request.observePods(s)
 		if successorBound || request.hasTimedOut(s.now) {
-			delete(st.active, podName)
+			delete(st.activeByPod, podName)
 		}
 	}
-	for _, active := range st.active {
+	for _, active := range st.activeByPod {
 		st.lastProgressAt = timeutil.Latest(st.lastProgressAt, active.lastActivityAt)
 	}
 	toTaint := allNodesToTaint(st.activeRequests())
@@ -166,7 +170,7 @@ func (st *steerer) startAction(s *step, verb Verb, node *corev1.Node) {
 }
 
 // handleResult records the result of adding or removing a steering taint. If the API server has rejected the taint, it drops the requests
-// for that node and sets forbiddenUntil. After any other error, it delays the next action.
+// for that node, and suspends the use of steering taints for a while. After any other error, it delays the next action.
 func (st *steerer) handleResult(s *step, action *Action) {
 	delete(st.inFlight, action.Node.Name)
 	err := action.Err
@@ -179,7 +183,7 @@ func (st *steerer) handleResult(s *step, action *Action) {
 	case viewWasStale:
 		st.retryAt = s.now.Add(shortDelay)
 	case wasRejected && action.Verb == Steer:
-		maps.DeleteFunc(st.active, func(_ string, active *taintRequest) bool { return active.nodesToTaint.Has(action.Node.Name) })
+		maps.DeleteFunc(st.activeByPod, func(_ string, active *taintRequest) bool { return active.nodesToTaint.Has(action.Node.Name) })
 		st.forbiddenUntil = s.now.Add(steeringForbiddenBackoff)
 	default:
 		st.retryAt = s.now.Add(s.config.EvictionRetry.Duration)

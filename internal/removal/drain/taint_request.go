@@ -13,8 +13,8 @@ import (
 	"github.com/drover-sh/drover/internal/model/podspread"
 )
 
-// taintRequestTimeout limits how long the taints of a request wait for the successor to get a node. They must not stay for long, because
-// they also turn other pods away.
+// taintRequestTimeout limits how long nodes stay tainted while a successor waits to be scheduled. The taints must not stay for long,
+// because they also keep other pods away.
 const taintRequestTimeout = 5 * time.Minute
 
 // taintRequest asks for steering taints while one pod moves. The taints keep the pod's successor away from the nodes that would leave its
@@ -23,13 +23,13 @@ type taintRequest struct {
 	pod *corev1.Pod
 	// nodesToTaint is the set of nodes that the successor has to avoid. It is empty if the scheduler avoids such nodes even without taints.
 	nodesToTaint sets.Set[string]
-	// destinationSlots maps each node that the successor may go to, to the number of such pods that fit there. It is nil for a request that was
-	// taken over from an earlier Drainer, because its destinations are unknown.
+	// destinationSlots lists the nodes that the successor may go to, and how many pods like it fit on each. It is nil for a request that
+	// was taken over from an earlier Drainer, because its destinations are unknown.
 	destinationSlots map[string]int64
 	// initiallyBound is the set of the workload's pods that already had a node when the request was made.
 	initiallyBound sets.Set[types.UID]
 	startedAt      time.Time
-	// lastActivityAt is the last time that the move was seen under way: the pod was terminating, or its workload had a pending pod.
+	// lastActivityAt is the last time that the move was seen to be in progress: the pod was terminating, or its workload had a pending pod.
 	lastActivityAt time.Time
 	// successorDueAt is the earliest time at which the controller can create the successor. taintRequestTimeout counts from this time.
 	successorDueAt time.Time
@@ -95,16 +95,17 @@ func canRunTogether(requests ...*taintRequest) bool {
 	return true
 }
 
-// hasTimedOut reports whether the request should stop waiting, because no successor has been created, or the successor gets no node.
+// hasTimedOut reports whether to drop the request because the successor was not created in time, or was not scheduled in time.
 func (r *taintRequest) hasTimedOut(now time.Time) bool {
 	creationTimedOut := now.Sub(timeutil.Latest(r.startedAt, r.lastActivityAt)) >= podCreationTimeout
 	bindingTimedOut := now.Sub(r.successorDueAt) >= taintRequestTimeout
 	return creationTimedOut || bindingTimedOut
 }
 
-// observePods updates lastActivityAt and successorDueAt from the pods of the workload. It reports whether the successor has a node.
+// observePods checks the workload's pods to see how far the move has progressed, and updates the request's timestamps. It reports whether
+// the successor has been bound to a node.
 //
-// A newly bound pod counts as the successor only if the controller can already have replaced the old pod. Otherwise it is just another
+// A newly bound pod counts as the successor only if the controller has had the chance to replace the old pod. Otherwise it is just another
 // replica.
 func (r *taintRequest) observePods(s *step) (successorBound bool) {
 	workload := eviction.WorkloadOf(r.pod)

@@ -12,12 +12,12 @@ import (
 type unavailableBudget struct {
 	workloads *workloads
 	drain     *nodeDrain
-	// remaining maps a limit to the number of pods that it still allows to become unavailable.
+	// remaining is how many more pods may become unavailable under each limit.
 	remaining map[limitKey]int
-	// losesPod is the set of workloads that already lose a pod in this batch.
-	losesPod map[eviction.Workload]bool
-	// paused lists the pods that take has refused because the evictions of their workloads are paused.
-	paused []pausedPod
+	// workloadsWithEviction is the set of workloads that already have a pod selected for eviction in this batch.
+	workloadsWithEviction map[eviction.Workload]bool
+	// pausedPods lists the pods that were denied budget because evictions are paused for their workloads.
+	pausedPods []pausedPod
 }
 
 // limitKey identifies a limit on the unavailable pods of a workload.
@@ -28,35 +28,35 @@ type limitKey struct {
 }
 
 func newUnavailableBudget(w *workloads, dr *nodeDrain) *unavailableBudget {
-	return &unavailableBudget{workloads: w, drain: dr, remaining: map[limitKey]int{}, losesPod: map[eviction.Workload]bool{}}
+	return &unavailableBudget{workloads: w, drain: dr, remaining: map[limitKey]int{}, workloadsWithEviction: map[eviction.Workload]bool{}}
 }
 
-// take reports whether the workload can spare a Ready pod now. If it can, take counts the pod as unavailable. If the workload's evictions
-// are paused, take adds the pod to b.paused.
+// take reports whether the workload can spare a Ready pod now. If so, the pod is charged to the budget. If evictions are paused for the
+// workload, the pod is added to b.pausedPods.
 //
-// This is the limit for all evictions that Drover makes by its own choice, for a saving or a replacement.
+// This limit applies to all evictions that Drover initiates, whether to save cost or to replace a node.
 func (b *unavailableBudget) take(pod *corev1.Pod, workload eviction.Workload) bool {
 	w := b.workloads
 	if !w.isReadyOnHealthyNode(pod) {
 		return true // the pod is already unavailable
 	}
 	if reason := w.pauseReason(b.drain, pod, workload); reason != "" {
-		b.paused = append(b.paused, pausedPod{pod: pod, reason: reason})
+		b.pausedPods = append(b.pausedPods, pausedPod{pod: pod, reason: reason})
 		return false
 	}
 	// Evict only one pod until the first successor is available.
-	if b.losesPod[workload] && w.replacementStatusOf(workload).availableSuccessors == 0 {
+	if b.workloadsWithEviction[workload] && w.replacementStatusOf(workload).availableSuccessors == 0 {
 		return false
 	}
 	if !b.takeFromLimit(pod, workload) {
 		return false
 	}
-	b.losesPod[workload] = true
+	b.workloadsWithEviction[workload] = true
 	return true
 }
 
-// takeWithSharedVolume is like take, for a pod that shares a volume with other pods. It applies only the workload's limit, and does not
-// wait for successors, because no successor can start until all pods on the volume have been evicted.
+// takeWithSharedVolume reports whether the workload can spare a pod that shares a volume with other pods. If so, the pod is charged to the
+// budget. It does not wait for successors, because none can start until all pods on the volume have been evicted.
 func (b *unavailableBudget) takeWithSharedVolume(pod *corev1.Pod, workload eviction.Workload) bool {
 	if !b.workloads.isReadyOnHealthyNode(pod) {
 		return true // the pod is already unavailable
@@ -69,7 +69,7 @@ func (b *unavailableBudget) takeWithSharedVolume(pod *corev1.Pod, workload evict
 func (b *unavailableBudget) takeFromLimit(pod *corev1.Pod, workload eviction.Workload) bool {
 	rollout := b.workloads.cluster.RolloutOf(workload)
 	pdb := b.workloads.cluster.BudgetOf(pod)
-	// If a webhook answers the eviction, the API server does not check the PodDisruptionBudget. The rollout strategy then sets the limit.
+	// If a webhook denies the eviction, the API server does not check the PodDisruptionBudget. The rollout strategy then sets the limit.
 	key := limitKey{workload: workload, byPDB: pdb != nil && !b.drain.isDeniedByWebhook(pod)}
 	if _, known := b.remaining[key]; !known {
 		if key.byPDB {
@@ -92,8 +92,8 @@ func (b *unavailableBudget) takeFromLimit(pod *corev1.Pod, workload eviction.Wor
 // allowedByRollout returns how many more pods the workload's rollout strategy allows to become unavailable. The result is negative if too
 // many pods are unavailable already.
 //
-// If the workload's desired replicas are unknown, it estimates them from the pods. For that, it keeps peakReplicas in the workload's history
-// up to date.
+// If the workload's desired replicas are unknown, it estimates them from the pods. The estimate uses the highest pod count seen so far,
+// which this method updates in the workload's history.
 func (b *unavailableBudget) allowedByRollout(workload eviction.Workload, rollout eviction.Rollout) int {
 	s := b.workloads.step
 	staying := 0
@@ -121,8 +121,8 @@ func (b *unavailableBudget) allowedByRollout(workload eviction.Workload, rollout
 
 // allowedByPDB returns how many more pods of the workload may be evicted under its PodDisruptionBudget.
 //
-// The API server enforces the budget, but it counts a pod as healthy as soon as the pod is Ready. allowedByPDB also waits for
-// minReadySeconds. If no pod is within that time, it allows all pods and leaves the decision to the API server.
+// The API server enforces the budget, but it counts a pod as healthy as soon as the pod is Ready. This method is stricter: it also waits
+// for minReadySeconds. If all Ready pods are past that time, it allows all pods and leaves the decision to the API server.
 func (b *unavailableBudget) allowedByPDB(pdb *policyv1.PodDisruptionBudget, workload eviction.Workload, rollout eviction.Rollout) int {
 	s := b.workloads.step
 	pods := b.workloads.podsOf(workload)

@@ -15,11 +15,11 @@ import (
 // detachTimeout limits how long an empty node waits for its volumes to detach. After six minutes, Kubernetes detaches them by force.
 const detachTimeout = 6 * time.Minute
 
-// waitForDetach returns true while an empty node has to wait for the volumes or devices of its evicted pods to be freed. It starts the timer
-// for detachTimeout when the wait begins.
+// mustWaitForDetach reports whether an empty node still holds volumes or devices of its evicted pods, so that the drain must wait. It starts
+// the timer for detachTimeout when the wait begins.
 //
 // If the machine were terminated earlier, the successors of these pods could not start until the Node object is deleted.
-func (s *step) waitForDetach(dr *nodeDrain) (mustWait bool) {
+func (s *step) mustWaitForDetach(dr *nodeDrain) (mustWait bool) {
 	if dr.instruction.Forced || !capacity.IsReady(dr.node) {
 		return false
 	}

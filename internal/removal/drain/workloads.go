@@ -38,16 +38,16 @@ func (w *workloads) podsOf(workload eviction.Workload) []*corev1.Pod {
 	return w.pods[workload]
 }
 
-// siblingsOf returns the other pods of the pod's workload, including terminating pods. It leaves out pods that can run only on the same node
-// as the pod, because they share a volume with it.
+// siblingsOf returns the other pods of the pod's workload, including terminating pods. It omits the pods that share a single-node volume
+// with this pod, because they cannot take over on another node.
 func (w *workloads) siblingsOf(pod *corev1.Pod, podInfo *eviction.Pod) []*corev1.Pod {
 	return filter(w.podsOf(podInfo.Workload), func(other *corev1.Pod) bool {
 		return other.UID != pod.UID && !podInfo.TiedTo(other, w.cluster)
 	})
 }
 
-// isReadyOnHealthyNode reports whether the pod is Ready, and its node is Ready and not going away. It checks the node because the pod's
-// status shows a problem of the node only after a delay.
+// isReadyOnHealthyNode reports whether the pod is Ready, and its node is Ready and not going away. The node is checked too, because a node
+// failure takes a while to show up in the pod's status.
 func (w *workloads) isReadyOnHealthyNode(pod *corev1.Pod) bool {
 	if !eviction.IsReady(pod) {
 		return false
@@ -56,7 +56,8 @@ func (w *workloads) isReadyOnHealthyNode(pod *corev1.Pod) bool {
 	return node != nil && capacity.IsReady(node) && !w.step.isGoingAway(node)
 }
 
-// isAvailable reports whether the pod has been Ready for minReadySeconds on a healthy node, and the Drainer has not just tried to evict it.
+// isAvailable reports whether the pod has been Ready for minReadySeconds on a healthy node. A pod is not available if the Drainer has
+// recently tried to evict it.
 func (w *workloads) isAvailable(pod *corev1.Pod, rollout eviction.Rollout) bool {
 	now := w.step.now
 	if !w.isReadyOnHealthyNode(pod) || w.step.evictions.wasAttempted(pod, now) {
@@ -71,7 +72,7 @@ func (w *workloads) isBroken(pod *corev1.Pod) bool {
 	return !brokenAt.IsZero() && !w.step.now.Before(brokenAt)
 }
 
-// isScaledToZero reports whether the pod's workload is known to want no replicas.
+// isScaledToZero reports whether the pod's workload is known to have zero desired replicas.
 func (w *workloads) isScaledToZero(pod *corev1.Pod) bool {
 	replicas := w.cluster.RolloutOf(eviction.WorkloadOf(pod)).Replicas
 	return ptr.Deref(replicas, 1) == 0
@@ -84,7 +85,7 @@ type workloadHistory struct {
 	peakReplicas int
 	// lastEvictionAt is when a pod of the workload was last evicted.
 	lastEvictionAt time.Time
-	// lastDrainingAt is the last time that a running drain had a pod of the workload on its node.
+	// lastDrainingAt is the last time that a pod of the workload was seen on a node whose pods were being evicted.
 	lastDrainingAt time.Time
 }
 
