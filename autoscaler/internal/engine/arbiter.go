@@ -11,9 +11,11 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// stockArbiter divides scarce machines fairly among clusters. It tells the planner which other clusters wait for free machines, so that
-// each plan leaves some for them. Otherwise the cluster that is planned first would get all free machines. That would favour clusters with
-// few needs, and the clusters of the replica that has freed the machines.
+// stockArbiter divides scarce machines fairly among clusters. It tells the planner which other clusters are waiting for free machines, so that
+// each plan leaves some machines for them.
+//
+// Without it, the cluster that is planned first would get all free machines. That would favour clusters with few needs, and clusters on the
+// replica that freed the machines.
 //
 // Clusters may have different names for the same stock. This file uses the common name, which is called the source. See
 // inventory.Usage.Source.
@@ -25,43 +27,44 @@ type stockArbiter struct {
 	contended map[inventory.Pool]contendedStock
 }
 
-// contendedStock describes the free machines of a pool for which clusters wait.
+// contendedStock describes the free machines in a pool that clusters are waiting for.
 type contendedStock struct {
 	free int32
-	// until is the deadline for the waiting clusters to launch their part of the free machines.
-	until time.Time
+	// heldUntil is the deadline for the waiting clusters to launch their share of the free machines.
+	heldUntil time.Time
 }
 
-// freeMachineHoldTime is how long newly freed machines are kept for the clusters that wait for them. It is enough for two exchanges
-// between replicas and one large plan. After this time, any cluster may take the machines, because a waiting cluster may need fewer than
-// it has estimated.
+// freeMachineHoldTime is how long newly freed machines are held for the clusters that are waiting for them. It is long enough for the replicas
+// to exchange their Shares twice, and for one large plan. After that, any cluster may take the machines, because a waiting cluster may need
+// fewer machines than it estimated.
 const freeMachineHoldTime = 15 * time.Second
 
-// waitingClusters returns the clusters for which the next plans have to leave free machines. The result names pools as the offered stock does.
+// waitingClusters returns the clusters that the next plans have to leave free machines for. The result uses the pool names of plannedStock,
+// which is the stock that the planner gets.
 //
-// It also updates a.contended. The hold time of a pool starts again whenever more of its machines have become free.
-func (a *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) (waiting []plan.Rival) {
+// It also updates a.contended. Whenever more machines of a pool become free, freeMachineHoldTime starts again for that pool.
+func (a *stockArbiter) waitingClusters(now time.Time, plannedStock *inventory.Stock) (waiting []plan.Rival) {
 	previous := a.contended
 	a.contended = map[inventory.Pool]contendedStock{}
 	for _, shortage := range a.listShortages() {
 		source := poolOfWant(shortage.Want)
-		stock := contendedStock{free: a.fleet.StockOf(shortage.ID).Free(source), until: previous[source].until}
+		stock := contendedStock{free: a.fleet.StockOf(shortage.ID).Free(source), heldUntil: previous[source].heldUntil}
 		if stock.free > previous[source].free {
-			stock.until = now.Add(freeMachineHoldTime)
+			stock.heldUntil = now.Add(freeMachineHoldTime)
 		}
 		a.contended[source] = stock
 
-		// A gang needs several machines at once. If they are within its cluster's guarantee, it collects them as they become free,
+		// A gang needs several machines at once. If the cluster's guarantee covers that many, the gang collects machines as they become free,
 		// without a time limit.
-		fewestUseful := shortage.AtOnce
-		isGang := fewestUseful > 1
+		neededAtOnce := shortage.AtOnce
+		isGang := neededAtOnce > 1
 		shortage.Collects = isGang && a.fitsGuarantee(shortage)
 		if shortage.Collects {
 			shortage.Machines = missingWithinGuarantee(shortage)
 		}
-		canLaunchInTime := fewestUseful <= stock.free && now.Before(stock.until)
+		canLaunchInTime := neededAtOnce <= stock.free && now.Before(stock.heldUntil)
 		if shortage.Collects || canLaunchInTime {
-			pool := offered.PoolOf(source)
+			pool := plannedStock.PoolOf(source)
 			shortage.Offering = pool.Offering
 			shortage.Domain = pool.Domain
 			waiting = append(waiting, shortage)
@@ -70,23 +73,23 @@ func (a *stockArbiter) waitingClusters(now time.Time, offered *inventory.Stock) 
 	return waiting
 }
 
-// missingWithinGuarantee returns how many of the machines that a cluster waits for are guaranteed to it.
+// missingWithinGuarantee returns how many machines a cluster is waiting for, but no more than it needs to reach its guarantee.
 func missingWithinGuarantee(shortage plan.Rival) int32 {
 	currentMachines := shortage.Has
 	return min(shortage.Machines, shortage.Guaranteed-currentMachines)
 }
 
-// fitsGuarantee reports whether a waiting cluster would stay within its guarantee if it got the fewest machines that it can use.
-// It returns false if the whole pool is too small for that.
+// fitsGuarantee reports whether a waiting cluster's guarantee covers its current machines plus the machines that it needs at once, such as for
+// a gang. It returns false if the whole pool has fewer machines than that.
 func (a *stockArbiter) fitsGuarantee(shortage plan.Rival) bool {
 	poolSize := a.fleet.StockOf(shortage.ID).Total(poolOfWant(shortage.Want))
 	currentMachines := shortage.Has
-	fewestUseful := shortage.AtOnce
-	return currentMachines+fewestUseful <= min(shortage.Guaranteed, poolSize)
+	neededAtOnce := shortage.AtOnce
+	return currentMachines+neededAtOnce <= min(shortage.Guaranteed, poolSize)
 }
 
-// owedToOthers returns how many free machines of each pool belong to other clusters than the given one. A dispatcher must not reserve
-// these machines. A machine belongs to a waiting cluster if it is within that cluster's guarantee, or if that cluster has preempted it.
+// owedToOthers returns how many free machines in each pool are set aside for clusters other than the given one. A dispatcher must not reserve
+// them. A machine is set aside for a waiting cluster if the cluster's guarantee covers it, or if the cluster has preempted it.
 func (a *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 	type clusterPool struct {
 		cluster string
@@ -98,7 +101,8 @@ func (a *stockArbiter) owedToOthers(cluster string) map[inventory.Pool]int32 {
 		if a.fitsGuarantee(shortage) {
 			owed[key] = max(owed[key], missingWithinGuarantee(shortage))
 		}
-		// Count preempted machines only for this replica's clusters. For other clusters, they are already subtracted from the free stock.
+		// Count preempted machines only for this replica's clusters. Machines that another replica's clusters preempt are already subtracted
+		// from the free stock.
 		if c := a.ownClusters[shortage.ID]; c != nil {
 			owed[key] = max(owed[key], machinesIn(c.claims.remote, key.pool))
 		}
@@ -133,8 +137,8 @@ func (a *stockArbiter) othersWaitFor(cluster string, pool inventory.Pool) bool {
 	return false
 }
 
-// wantsBySource translates a plan's requests for more machines to the common pool names (sources). Requests that then have the same pool
-// and priority are merged into one.
+// wantsBySource renames the pools in a plan's requests for more machines. It uses the names that all clusters share (sources), and merges
+// requests that end up with the same pool and priority.
 func wantsBySource(wants []plan.Want, usage *inventory.Usage) (merged []plan.Want) {
 	positions := map[plan.Want]int{}
 	for _, w := range wants {
@@ -180,7 +184,7 @@ func (a *stockArbiter) listShortages() (shortages []plan.Rival) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.peerClusters)) {
 		peer := a.peerClusters[id]
-		// The machines that the peer is preempting are already subtracted from the free stock. So count them as if the peer had them.
+		// Count the machines that the peer is preempting as its own, because they are already subtracted from the free stock.
 		countMachines := func(pool inventory.Pool) int32 { return peer.stayingMachines(pool) + machinesIn(peer.Claims, pool) }
 		addCluster(id, peer.ShortSince, peer.Wants, countMachines)
 	}

@@ -28,8 +28,8 @@ const MaxDue = 16
 // machines may have become available.
 const replanPeriod = 10 * time.Minute
 
-// Batches calls begin until no more clusters are due, and groups the clusters into batches. A cluster gets a separate batch if it is large or
-// has its own offerings. All other clusters are merged into the last batch.
+// Batches calls the function begin until no more clusters are due, and groups the clusters into batches. A cluster gets a batch of its own if
+// it is large or has its own offerings. All other clusters share the last batch.
 func Batches(begin func() (Batch, bool)) (batches []Batch) {
 	merged := Batch{}
 	for more := true; more; {

@@ -11,8 +11,8 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-// defaultBudget is the disruption budget that applies if the user has configured none. It limits only the drains of machines with pods,
-// and the percentage is taken of those machines.
+// defaultBudget is the disruption budget that applies if the user has configured none. It covers only machines that have pods: it limits their
+// drains, and is a percentage of their number.
 var defaultBudget = intstr.FromString("10%")
 
 // hasDefaultBudget reports whether the default budget applies to the removal of a machine. It applies if the machine has pods, and the
@@ -28,8 +28,8 @@ func (b *brakes) hasDefaultBudget(m *machine.Machine, kind removal.Removal) bool
 	return b.demand.HasPods(m)
 }
 
-// maySubstitute reports whether the cluster may drain m instead of the surplus machine that the plan has chosen. It returns false if m has
-// pods that the default budget protects. The chosen machine may be empty, and then its removal was never checked against that budget.
+// maySubstitute reports whether the cluster may drain m in place of the surplus machine that the plan chose. It may not if m has pods and the
+// default budget applies to m. The plan's machine may have been empty, in which case the removal was never checked against that budget.
 func (b *brakes) maySubstitute(m *machine.Machine) bool {
 	runningPods := b.demand.Last.Standing[m.ID]
 	return len(runningPods) == 0 || !b.hasDefaultBudget(m, surplusRemoval)
@@ -47,7 +47,7 @@ func (b *brakes) updateStoppingSince(now time.Time) {
 	}
 }
 
-// allowedByDefaultBudget returns how many more machines with pods the default budget allows to drain.
+// allowedByDefaultBudget returns how many more machines with pods may be drained under the default budget.
 func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 	withPods := 0
 	draining := 0
@@ -61,7 +61,8 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 	}
 	for _, inst := range b.reclaims.all {
 		if inst.isSaving() {
-			// The cluster selects the exempt candidates first, so only the remaining selections will use the budget.
+			// The cluster first drains the candidates that are exempt from the budget, such as empty machines. Only the drains beyond these
+			// will use the budget.
 			draining += int(max(inst.LeftToSelect-inst.exemptCandidates, 0))
 		}
 	}
@@ -87,8 +88,8 @@ func (b *brakes) usesDefaultBudget(now time.Time, m *machine.Machine) bool {
 	return !m.Unready(now)
 }
 
-// consolidationStep returns how many machines a consolidation may replace by new nodes at a time. More new nodes would only sit idle until
-// the default budget allows the drains. The result is the size of that budget, but at least 3.
+// consolidationStep returns how many machines a consolidation may replace with new nodes at a time. The result is the size of the default
+// budget, but at least 3. Any further new nodes would sit idle until that budget allowed more drains.
 //
 // It returns 0, which means no limit, if the default budget applies to no machine.
 func (b *brakes) consolidationStep() int32 {
@@ -110,16 +111,16 @@ func (b *brakes) hasNonZeroReplacementBudget(now time.Time, m *machine.Machine) 
 	return m.NodeGroup == nil || b.groups.budgetSize(now, m.NodeGroup, replacement.Cause) > 0
 }
 
-// replacementsAtOnce returns how many machines the policy allows to replace at a time. That is the smallest of Policy.MaxReplacements and
-// the disruption budgets, or 0 while removals are disabled. The removals in progress are not subtracted.
+// replacementsAtOnce returns how many machines may be replaced at a time under the policy. That is the smallest of Policy.MaxReplacements and
+// the disruption budgets, or 0 while removals are disabled. Removals in progress are not subtracted.
 func (b *brakes) replacementsAtOnce(now time.Time) int32 {
 	if b.disabledReason() != "" {
 		return 0
 	}
 	limit, _ := b.maxReplacements()
-	most := int32(limit)
+	allowed := int32(limit)
 	for _, budget := range b.Policy.DisruptionBudgets {
-		most = min(most, budgetSize(now, b.Scope, budget, b.machines.Count((*machine.Machine).Up)))
+		allowed = min(allowed, budgetSize(now, b.Scope, budget, b.machines.Count((*machine.Machine).Up)))
 	}
-	return most
+	return allowed
 }

@@ -48,13 +48,14 @@ func parseSchedule(budget configv1alpha1.DisruptionBudget) (_ cron.Schedule, val
 // mergeTime is how long the drains of a merge may take. A merge replaces several machines with cheaper new machines.
 const mergeTime = 30 * time.Minute
 
-// blocksMergesSoon reports whether a scheduled budget of 0 nodes starts within mergeTime. No merge should begin then, because the budget would
-// stop its drains, and its new nodes would stay empty.
+// blocksMergesSoon reports whether a scheduled budget of 0 nodes will become active within mergeTime. No merge should begin in that case: the
+// budget would stop the merge's drains, and the new nodes would stay empty.
 //
-// There is one exception, so that merges are possible in a short maintenance window. The function returns false during the first half of the
-// time in which the budget is inactive.
+// As an exception, it returns false during the first half of the window in which the budget is inactive. This keeps merges possible in a short
+// maintenance window.
 func blocksMergesSoon(now time.Time, budget configv1alpha1.DisruptionBudget) bool {
 	schedule, valid := parseSchedule(budget)
+	// Only a size of 0 matters here. Percentages are rounded up, so a total of 1 machine is enough to detect it.
 	size, _ := intstr.GetScaledValueFromIntOrPercent(&budget.Nodes, 1, true)
 	if !valid || size > 0 {
 		return false
@@ -64,8 +65,8 @@ func blocksMergesSoon(now time.Time, budget configv1alpha1.DisruptionBudget) boo
 	if nextStart.IsZero() || timeLeft >= mergeTime {
 		return false
 	}
-	// Half of the window has passed if the budget has already been inactive for timeLeft. That is the case if the budget has not
-	// started since lookBackTo.
+	// The window is at least half over if the budget has already been inactive for as long as timeLeft. That is true if the schedule has not
+	// fired since lookBackTo.
 	lookBackTo := now.UTC().Add(-timeLeft - budget.Duration.Duration)
 	inSecondHalf := schedule.Next(lookBackTo).After(now)
 	return inSecondHalf

@@ -12,13 +12,13 @@ import (
 type claims struct {
 	// claimant is the ID of the cluster that gets the freed stock.
 	claimant string
-	// local lists the drain instructions that were sent to clusters of this replica to free machines for the claimant.
+	// local lists the drain instructions that free machines for the claimant in this replica's clusters.
 	local []reclaimRef
-	// remote counts the machines that clusters of other replicas are asked to free for the claimant.
+	// remote counts the machines that the claimant asks for from clusters of other replicas.
 	remote []plan.Occupied
 }
 
-// reclaimRef identifies a drain instruction by the ID of the cluster that drains, and the ID of the instruction.
+// reclaimRef identifies a drain instruction. It holds the ID of the cluster that received the instruction, and the instruction's own ID.
 type reclaimRef struct{ cluster, reclaim string }
 
 // isDraining reports whether a machine is being drained for the claimant.

@@ -11,22 +11,23 @@ import (
 )
 
 const (
-	// searchPeriod is the usual pause between two searches for savings. A short Policy.ConsolidationDelay shortens it: see period.
+	// searchPeriod is the usual pause between two searches for savings. The pause is shorter if Policy.ConsolidationDelay is short. See
+	// consolidationSchedule.period.
 	searchPeriod = time.Minute
 	// mergePeriod is the minimum time between two searches for merges.
 	mergePeriod = 10 * time.Minute
 )
 
-// Consolidation waits while a cluster grows. The planner avoids moving a pod twice, so the machines from an early merge could not be
-// merged again with the machines that are launched later.
+// Consolidation is paused while a cluster is growing. The planner avoids moving a pod twice, so machines that are merged too early could not
+// be merged again with the machines that are launched later.
 const (
-	// growthStartFraction is the fraction of a cluster's machines that must be new for growth to start.
+	// growthStartFraction is the fraction of a cluster's machines that must be new for the cluster to count as growing.
 	growthStartFraction = 0.1
-	// minNewMachines is how many machines must be new for growth to start.
+	// minNewMachines is how many machines must be new for the cluster to count as growing.
 	minNewMachines = 3
-	// growthEndFraction is the fraction of new machines at or below which growth ends.
+	// growthEndFraction ends the growth: a cluster no longer counts as growing once at most this fraction of its machines is new.
 	growthEndFraction = 0.02
-	// maxGrowthWait is the longest time that savings wait for the growth to end.
+	// maxGrowthWait is the longest time that consolidation is paused for a growing cluster.
 	maxGrowthWait = 15 * time.Minute
 )
 
@@ -36,27 +37,28 @@ type consolidationSchedule struct {
 	brakes *brakes
 	// searchedAt is the time of the last search for savings.
 	searchedAt time.Time
-	// mergeSearchedAt is the time of the last search for merges. A search does not count if it found a saving that had to wait.
+	// mergeSearchedAt is the time of the last search for merges. It is not updated if the search found a saving that the plan was not yet
+	// allowed to carry out.
 	mergeSearchedAt time.Time
-	// wastefulSince is when a search first found that moving pods would save enough. It is zero if moving pods would not save enough.
-	wastefulSince time.Time
+	// savingFoundAt is when a search first found that moving pods would save enough money. It is zero while there is no such saving.
+	savingFoundAt time.Time
 	// needsSurvey is true if the planner has asked for the list of pods on each machine, either to search for savings or to carry one out.
 	needsSurvey bool
-	// growingSince is when the cluster started to grow. It is zero if the cluster does not grow.
+	// growingSince is when the cluster started to grow. It is zero if the cluster is not growing.
 	growingSince time.Time
 	// throttle delays the searches of a large cluster, whose search is spread over several plans.
 	throttle scaledown.SearchThrottle
 }
 
-// addToPlanInput tells the planner whether to search for savings (in.Review), whether it may move pods (in.Consolidate), and off how many
-// machines (in.MaxMoves). If mustWait is true, the plan moves no pods.
+// addToPlanInput tells the planner whether to search for savings (in.Review), whether it may move pods (in.Consolidate), and how many machines
+// it may empty (in.MaxMoves). If mustWait is true, the plan moves no pods.
 func (c *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, mustWait bool) {
-	hasFoundSaving := !c.wastefulSince.IsZero()
+	hasFoundSaving := !c.savingFoundAt.IsZero()
 	growing := c.waitsForGrowth(now, in)
 	paused := in.Held || mustWait || growing
 	in.Consolidate = false
 	if hasFoundSaving && !paused {
-		delayIsOver := !c.RequeueIfBefore(now, c.wastefulSince.Add(c.Policy.ConsolidationDelay))
+		delayIsOver := !c.RequeueIfBefore(now, c.savingFoundAt.Add(c.Policy.ConsolidationDelay))
 		in.Consolidate = delayIsOver
 	}
 	if moves := c.brakes.allowedByBudgets(now, consolidation); moves != unlimited {
@@ -91,9 +93,9 @@ func (c *consolidationSchedule) skipsSearch(now time.Time, in *plan.Cluster) boo
 	return isThrottled
 }
 
-// mayYield reports whether the runner may abort this plan when a new input arrives. That is allowed if the plan searches a large cluster
-// for savings, and that search can still wait.
-func (c *consolidationSchedule) mayYield(now time.Time, in *plan.Cluster) bool {
+// mayBeCancelled reports whether the runner may cancel a plan when a new input arrives. It may if the plan searches a large cluster for
+// savings, and the search is not overdue.
+func (c *consolidationSchedule) mayBeCancelled(now time.Time, in *plan.Cluster) bool {
 	return !in.Review.Skip && c.throttle.MayWait(now)
 }
 
@@ -103,8 +105,8 @@ func (c *consolidationSchedule) period() time.Duration {
 	return max(min(searchPeriod, 2*c.Policy.ConsolidationDelay), c.throttle.Pause())
 }
 
-// recordPlan updates the schedule with the result of a plan. If the plan has found a saving that it was not allowed to carry out, the
-// wait for Policy.ConsolidationDelay begins.
+// recordPlan updates the schedule with the result of a plan. If the plan found a saving but was not allowed to move pods, recordPlan starts
+// the wait for Policy.ConsolidationDelay.
 func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *plan.Plan) {
 	if hasMoreSteps := c.throttle.Record(now, in, p); hasMoreSteps {
 		c.RequeueAfter(now, c.period())
@@ -113,7 +115,7 @@ func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *p
 		return
 	}
 	asksForRunningPods := p.NeedsStanding
-	hasSearched := p.Reviewed // false if the planner could not search without knowing the running pods
+	hasSearched := p.Reviewed // false if the planner first needs to know where the pods run
 	hasFoundSaving := p.Wasteful
 	c.needsSurvey = asksForRunningPods && (!hasSearched || hasFoundSaving)
 	if !hasSearched {
@@ -121,20 +123,20 @@ func (c *consolidationSchedule) recordPlan(now time.Time, in *plan.Cluster, p *p
 	}
 	c.searchedAt = now
 	if savingMustWait := hasFoundSaving && !in.Consolidate; savingMustWait {
-		if c.wastefulSince.IsZero() {
-			c.wastefulSince = now
+		if c.savingFoundAt.IsZero() {
+			c.savingFoundAt = now
 			c.RequeueAfter(now, c.Policy.ConsolidationDelay)
 		}
 		return
 	}
-	c.wastefulSince = time.Time{}
+	c.savingFoundAt = time.Time{}
 	if in.Review.Merge {
 		c.mergeSearchedAt = now
 	}
 }
 
-// waitsForGrowth updates growingSince, and reports whether consolidation has to wait because the cluster grows. The wait ends after
-// maxGrowthWait, even if the cluster still grows.
+// waitsForGrowth updates growingSince, and reports whether consolidation has to wait because the cluster is growing. The wait ends after
+// maxGrowthWait, even if the cluster is still growing.
 func (c *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) bool {
 	newMachines := countNewMachines(in.Machines)
 	newFraction := float64(newMachines) / float64(max(1, len(in.Machines)))
@@ -148,8 +150,8 @@ func (c *consolidationSchedule) waitsForGrowth(now time.Time, in *plan.Cluster) 
 	return isGrowing && c.RequeueIfBefore(now, c.growingSince.Add(maxGrowthWait))
 }
 
-// countNewMachines counts the machines that the scheduler has not had time to fill yet. It skips the machines for a consolidation or a
-// trial, because they do not show that the demand grows.
+// countNewMachines counts the machines that the scheduler has not had time to fill yet. It skips machines that were launched for a
+// consolidation or a trial, because they are no sign of growing demand.
 func countNewMachines(machines []plan.Machine) (count int) {
 	for i := range machines {
 		m := &machines[i]

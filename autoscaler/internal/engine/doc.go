@@ -6,7 +6,7 @@
 //
 // # Files
 //
-// Each file uses only the files that are listed before it. A test in internal/harness/architecture checks that.
+// Each file depends only on files that are listed before it. A test in internal/harness/architecture enforces this order.
 //
 // Shared types and helpers:
 //
@@ -19,10 +19,10 @@
 //
 // The parts of a cluster that keep track of its demand:
 //
-//   - verdicts.go: whether the pods of each need get nodes, and why not
+//   - verdicts.go: whether the pods of each need get nodes, and if not, why
 //   - trend.go: whether the demand grows or falls
 //   - horizon.go: how long a saving would last
-//   - gang_backoff.go: the pause after a preemption for a gang has failed
+//   - gang_backoff.go: the pause that follows a failed preemption for a gang
 //   - upgrade.go: needs whose ID changes when the manager is upgraded
 //
 // The parts of a cluster that launch machines:
@@ -30,7 +30,7 @@
 //   - limit.go: what is left of each limit and quota
 //   - reservations.go: the stock that dispatchers have reserved
 //   - afford.go: which launches are still possible after the stock has shrunk
-//   - partial.go: machines whose gang or need is only partly launched
+//   - partial.go: machines of a gang or need that got only some of its machines
 //   - launch.go: adds the machines of a plan
 //
 // The parts of a cluster that remove machines:
@@ -39,7 +39,7 @@
 //   - nodegroups.go: the rules and budgets of node groups
 //   - brakes.go, brakes_default.go: how many removals may start
 //   - consolidation.go: when plans search for savings
-//   - retiring.go: machines that should run empty
+//   - retiring.go: machines that should become empty as their pods end
 //   - surplus.go: removes the machines that plans do not need
 //   - closing_order.go, closing.go: keeps new pods off machines that have to be replaced
 //   - renew.go: replaces prepaid machines that have no spare stock
@@ -49,7 +49,7 @@
 //
 // One cluster:
 //
-//   - cluster.go: joins the parts, and takes roll-ups and reports
+//   - cluster.go: connects the parts, and processes roll-ups and reports
 //   - plan_input.go: builds the planner's input
 //   - plan_apply.go: applies a plan
 //   - save.go, restore.go: converts the state to a record, and back
@@ -59,9 +59,9 @@
 //   - work.go: hands out the writes and provider calls that are due
 //   - arbiter.go: divides free machines among the clusters that wait
 //   - victims.go: the machines that a cluster can give up for another one
-//   - guarantee.go: gets a cluster its guaranteed number of machines
+//   - guarantee.go: preempts machines for a cluster that has fewer than its guarantee
 //   - preempt.go: turns a plan's claims into drains in other clusters
-//   - peers.go: exchanges shares with other replicas
+//   - peers.go: exchanges Share messages with other replicas
 //
 // The entry points:
 //
@@ -81,9 +81,9 @@
 //   - checkpoint: the form in which state is stored
 //   - scope: the policy, and when a cluster is planned, stored and published
 //   - rollups: what a cluster has sent
-//   - failures: what has gone wrong, and is avoided
+//   - failures: past failures, which later plans avoid
 //   - nodetemplate: what a new node will really have: resources, labels, devices and DaemonSets
-//   - lifecycle: how a machine gets from state to state
+//   - lifecycle: the state transitions of a machine
 //   - unmanaged: pods that are left to another autoscaler
 //   - scaledown: how long idle machines are kept, and when a large cluster is searched for savings
 //   - catalogue: the offerings in a feed

@@ -9,19 +9,19 @@ import (
 	"github.com/drover-sh/drover/internal/base/backoff"
 )
 
-// gangClaimBackoff pauses a cluster's preemptions after an attempt to preempt machines for a gang has failed. Such an attempt usually fails
-// because the other cluster refuses to drain some of the machines.
+// gangClaimBackoff pauses a cluster's preemptions after it has failed to preempt machines for a gang. The usual cause is that the other
+// cluster refuses to drain some of the machines.
 //
-// Without the pause, the attempt would be repeated whenever the other cluster may retry the drains. Each time, the gang would launch some of
-// its machines in vain.
+// Without the pause, the attempt would be repeated as soon as the other cluster was allowed to retry the drains. Each attempt would launch
+// some of the gang's machines for nothing.
 type gangClaimBackoff struct {
 	*scope.Scope
 	// hadClaims is true if the last plan asked to preempt machines of other clusters.
 	hadClaims bool
-	// failures counts the consecutive failed attempts to preempt machines for shortNeeds.
+	// failures counts the consecutive failed attempts to preempt machines for needsLackingMachines.
 	failures int
-	// shortNeeds lists the IDs of the needs that lacked machines in the last plan.
-	shortNeeds []string
+	// needsLackingMachines lists the IDs of the needs that lacked machines in the last plan.
+	needsLackingMachines []string
 	// retryAt is when the cluster may preempt machines again.
 	retryAt time.Time
 }
@@ -32,30 +32,30 @@ const maxClaimFailures = 5
 // update starts or ends the pause after a plan. An attempt has failed if the same gangs still wait for machines, but the plan no longer asks
 // to preempt any. The pause is doubled with each failure.
 //
-// The pause ends early if the set of needs that lack machines changes, or if it is no longer only gangs that wait.
+// The pause ends early if the set of needs that lack machines changes, or if gangs are no longer the only ones waiting.
 func (b *gangClaimBackoff) update(now time.Time, p *plan.Plan) {
-	var shortNeeds []string
+	var needsLackingMachines []string
 	for _, v := range p.Verdicts {
 		if isShort(v) {
-			shortNeeds = append(shortNeeds, v.NeedID)
+			needsLackingMachines = append(needsLackingMachines, v.NeedID)
 		}
 	}
 	isForSinglePods := func(w plan.Want) bool { return w.AtOnce == 1 }
 	onlyGangsWait := len(p.Wants) > 0 && !slices.ContainsFunc(p.Wants, isForSinglePods)
-	gaveUpClaims := b.hadClaims && len(p.Claims) == 0
+	stoppedPreempting := b.hadClaims && len(p.Claims) == 0
 	switch {
-	case !onlyGangsWait || !slices.Equal(shortNeeds, b.shortNeeds):
+	case !onlyGangsWait || !slices.Equal(needsLackingMachines, b.needsLackingMachines):
 		if now.Before(b.retryAt) {
 			b.Wake(now) // the pause ends early, so plan again with preemption
 		}
 		b.failures = 0
 		b.retryAt = time.Time{}
-	case gaveUpClaims:
+	case stoppedPreempting:
 		b.failures = min(b.failures+1, maxClaimFailures)
 		b.retryAt = b.RequeueAfter(now, backoff.Doubled(b.Policy.KeptBackoff, b.failures, backoff.NoLimit))
 	}
 	b.hadClaims = len(p.Claims) > 0
-	b.shortNeeds = shortNeeds
+	b.needsLackingMachines = needsLackingMachines
 }
 
 // isPaused reports whether the cluster has to wait before it preempts machines. If so, it also schedules a plan for the end of the pause.

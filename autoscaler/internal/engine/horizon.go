@@ -15,12 +15,13 @@ import (
 const (
 	// longestSaving is the longest time that a saving is expected to last.
 	longestSaving = scaledown.LongestSaving
-	// maxFallHorizon limits how long a saving is expected to last because of falling demand. There is a limit because the same pods may have
-	// to move again while the demand keeps falling.
+	// maxFallHorizon caps the expected duration of a saving when the estimate is based on falling demand. The cap is needed because the same
+	// pods may have to move again if the demand keeps falling.
 	maxFallHorizon = 80 * time.Minute
 	// steadyTolerance is the fraction of its pods that a machine may gain or lose and still count as unchanged.
 	steadyTolerance = 0.25
-	// unstableDemandDivisor shortens the expected duration of a saving on a machine whose needs shrink and grow again. See updateSteadyTime.
+	// unstableDemandDivisor divides the expected duration of a saving if the demand for a machine's pods tends to shrink and then grow again.
+	// See updateSteadyTime.
 	unstableDemandDivisor = 10
 	// movedPodsStayTime is how long pods stay on a machine after a consolidation has moved them there. See mayMoveAgain.
 	movedPodsStayTime = time.Hour
@@ -31,25 +32,25 @@ const (
 // savingHorizon estimates how long the saving from removing a machine would last. The planner evicts pods only if the money saved in that time
 // is more than the price of the evictions.
 //
-// The estimate assumes that the current situation will last as long again as it has lasted so far. It is the longest of three times:
+// The estimate assumes that the current situation will continue for as long as it has already lasted. It is the longest of three durations:
 //
 //   - how long the machine has had about the same number of pods,
 //   - how long ago the demand last grew again after a fall,
 //   - how long the demand has been falling.
 //
-// With this estimate, waiting never wastes much more money than the evictions would have cost. The state is kept only in memory, so a restart
-// counts as if the demand had just grown again.
+// With this estimate, the money lost by waiting is never much more than the evictions would have cost. The state is kept only in memory, so a
+// restart is treated as if the demand had just grown again.
 type savingHorizon struct {
 	demand *rollups.Demand
 	trend  trend
-	// returnedAt is when any need last grew after a fall. It is zero if that has never happened.
+	// returnedAt is when any need last grew again after a fall. It is zero if that has never happened.
 	returnedAt time.Time
 	// changedAt is when a need last grew or shrank.
 	changedAt time.Time
 	// totalPods is the number of pods in all needs.
 	totalPods int64
 	needs     map[string]needHistory
-	// returnedNeeds is the set of needs that have recently grown again after a fall. Recently means within longestSaving.
+	// returnedNeeds is the set of needs that have grown again after a fall within the last longestSaving.
 	returnedNeeds map[string]bool
 	prunedAt      time.Time
 }
@@ -61,7 +62,7 @@ type needHistory struct {
 	pods, peak int32
 	// fellAt is when the need fell below its peak. It is zero while the need is at its peak.
 	fellAt time.Time
-	// returnedAt is when the need last grew after a fall.
+	// returnedAt is when the need last grew again after a fall.
 	returnedAt time.Time
 }
 
@@ -69,7 +70,7 @@ type needHistory struct {
 // before each plan.
 func (h *savingHorizon) update(now time.Time) {
 	h.trend.advance(now, h.totalPods)
-	// A need that has disappeared has shrunk to 0 pods.
+	// Treat a need that has disappeared as if it had shrunk to 0 pods.
 	for id, history := range h.needs {
 		if history.pods > 0 && h.demand.Needs[id] == nil {
 			h.needs[id] = h.recordPodCount(now, id, 0)
@@ -95,8 +96,8 @@ func (h *savingHorizon) update(now time.Time) {
 	}
 }
 
-// prune deletes the history of each need that has no pods and fell below its peak more than historyRetention ago. It runs at most once per
-// historyRetention.
+// prune deletes old histories. A need's history is old if the need has no pods, and fell below its peak more than historyRetention ago. The
+// check runs at most once per historyRetention.
 func (h *savingHorizon) prune(now time.Time) {
 	if now.Sub(h.prunedAt) <= historyRetention {
 		return
@@ -134,9 +135,9 @@ func (h *savingHorizon) recordPodCount(now time.Time, need string, pods int32) n
 // The planner does not move such pods again.
 func holdsMovedPods(a plan.Allotment) bool { return a.Keeps > 0 }
 
-// recordMovedPods remembers how many pods the whole cluster had when a consolidation moved pods to the machine. mayMoveAgain compares that
-// number with the current one to detect a change of the demand.
-func (h *savingHorizon) recordMovedPods(m *machine.Machine) {
+// recordClusterSizeAtMove remembers the cluster's total number of pods at the time when a consolidation moved pods to the machine. Later,
+// mayMoveAgain compares it with the current total to detect a change in demand.
+func (h *savingHorizon) recordClusterSizeAtMove(m *machine.Machine) {
 	if !holdsMovedPods(m.Allotment) {
 		m.Steady.ClusterPodsAtMove = 0
 	} else if m.Steady.ClusterPodsAtMove == 0 {
@@ -145,7 +146,7 @@ func (h *savingHorizon) recordMovedPods(m *machine.Machine) {
 }
 
 // describe sets Retiring and SavingLasts in the planner's input for an Active machine. If a consolidation has moved pods to the machine, it
-// also tracks how long they have been there, and tells the planner when they may move again.
+// also tracks how long the pods have been there, and tells the planner once they may be moved again.
 func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Machine) {
 	in.Retiring = m.Retiring
 	podsFitElsewhere := in.Retiring != nil && in.Retiring.Fits
@@ -167,8 +168,8 @@ func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Mac
 // If the demand has changed since the move, the pods have to stay for movedPodsStayTime. If it has not changed, they have to stay twice as
 // long, and they must also fit on the other existing machines.
 func (h *savingHorizon) mayMoveAgain(now time.Time, steady *machine.Steadiness, podsFitElsewhere bool) bool {
-	// The evictions of the consolidation itself change the demand for a moment. So a change within drainTime after the move counts only if the
-	// cluster still has a different number of pods.
+	// The consolidation's own evictions change the demand briefly. So ignore changes within drainTime after the move, unless the cluster's
+	// total number of pods still differs from the total at the move.
 	const drainTime = movedPodsStayTime / 4
 	demandChanged := h.changedAt.Sub(steady.MovedPodsSince) > drainTime || h.totalPods != steady.ClusterPodsAtMove
 	age := now.Sub(steady.MovedPodsSince)
@@ -178,10 +179,10 @@ func (h *savingHorizon) mayMoveAgain(now time.Time, steady *machine.Steadiness, 
 	return podsFitElsewhere && age >= 2*movedPodsStayTime
 }
 
-// fallHorizon returns how long a saving is expected to last because the demand is falling.
+// fallHorizon estimates how long a saving would last, based on how long the demand has been falling.
 //
-// The limit is halved if the cluster's scheduler ignores plans. kube-scheduler sends evicted pods to the emptiest nodes. These nodes are
-// drained next, so the same pods would be evicted again.
+// The cap on the estimate is halved if the cluster's scheduler ignores Drover's plans. kube-scheduler sends evicted pods to the emptiest
+// nodes. These nodes are drained next, so the same pods would be evicted again.
 func (h *savingHorizon) fallHorizon() time.Duration {
 	if h.demand.IgnoresPlans {
 		return min(h.trend.fallDuration, maxFallHorizon/2)
@@ -202,8 +203,9 @@ func (h *savingHorizon) updateSteadyTime(now time.Time, m *machine.Machine, pods
 	}
 	steady.Retiring = podsFitElsewhere
 	steady.Most = max(steady.Most, pods)
-	// If the pods do not fit elsewhere, a saving needs new machines, which are sized for the current pods. They will not fit for long
-	// if these needs tend to shrink and grow again. That matters less if the machine has already lost half of its pods.
+	// If the pods do not fit on other machines, a saving requires new machines that are sized for the current pods. That size will soon be
+	// wrong if the demand for these pods tends to shrink and grow again, so shorten the estimate. This matters less if the machine has already
+	// lost half of its pods.
 	needsNewMachines := !podsFitElsewhere
 	hasMostOfItsPods := pods > steady.Most/2
 	if needsNewMachines && hasMostOfItsPods && maputil.Overlap(m.Allotment.Pods, h.returnedNeeds) {

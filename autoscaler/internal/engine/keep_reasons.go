@@ -20,7 +20,8 @@ import (
 	"github.com/drover-sh/drover/internal/removal/keepreason"
 )
 
-// keepReasons tells the cluster why machines are not removed. It only reports what the other parts have decided.
+// keepReasons tells the cluster why machines are not removed. It decides nothing itself, and only reports the decisions of the engine's other
+// parts.
 type keepReasons struct {
 	*scope.Scope
 	demand         *rollups.Demand
@@ -36,9 +37,9 @@ type keepReasons struct {
 
 // surplusMachine is the state of a machine that the plan does not need.
 type surplusMachine struct {
-	// instructed is true if the machine is counted in a drain instruction.
-	instructed bool
-	// delayEnd is when the machine has been surplus for long enough to be removed.
+	// drainRequested is true if the machine is counted in a drain instruction.
+	drainRequested bool
+	// delayEnd is when the machine will have been surplus for long enough to be removed.
 	delayEnd time.Time
 }
 
@@ -59,7 +60,7 @@ func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 	add := func(m *machine.Machine, reason keepreason.Stay) {
 		all = append(all, keptMachine{machine: m.ID, Stay: reason})
 	}
-	retiring := p.Retiring // the entries that the loop has not passed yet; both lists are sorted by machine ID
+	retiring := p.Retiring // sorted by machine ID like the loop below, which consumes it from the front
 	for _, m := range k.machines.Sorted() {
 		if m.State != machine.Active {
 			continue
@@ -95,8 +96,8 @@ func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 
 // departureReason returns the reason to show for a machine that is leaving, or that has to be replaced.
 func departureReason(m *machine.Machine) (reason keepreason.Stay, found bool) {
-	// A new template makes all machines due at once, and showing that would write to every Node. So unless the provider calls a machine
-	// outdated, it gets a reason only if its replacement is stuck.
+	// A new node template makes all machines due for replacement at once, and reporting that would cause a write to every Node. So report a
+	// due replacement only if it is stuck, or if the provider has marked the machine as outdated.
 	blockedByPods := m.DueState.Get().Held
 	wasRefused := m.Due() && m.Pauses.Get().Refusals > 0
 	switch {
@@ -115,7 +116,7 @@ func (k *keepReasons) holdsHeadroom(m *machine.Machine) bool {
 	return k.demand.HasHeadroom && k.demand.NeedOf(m.Allotment.Pods, isHeadroom) != nil
 }
 
-// leavingText returns the message for a machine that is leaving. A machine without a cause is leaving because a plan consolidates it.
+// leavingText returns the message for a machine that is being removed. If the machine has no removal cause yet, a plan is consolidating it.
 func leavingText(m *machine.Machine) string {
 	text := "cause " + string(cmp.Or(m.Cause, capacity.RemovalConsolidated))
 	if m.IsReplaced() {
@@ -126,7 +127,7 @@ func leavingText(m *machine.Machine) string {
 
 // brakeFacts holds the facts about one machine that firstBrake needs.
 type brakeFacts struct {
-	// retiring is true if the plan wants the machine to run empty.
+	// retiring is true if the plan wants the machine to become empty as its pods finish.
 	retiring bool
 	// noBudget is true if the policy's budgets, or the default budget, do not allow the machine's removal now.
 	noBudget bool
@@ -134,10 +135,10 @@ type brakeFacts struct {
 	noGroupBudget bool
 }
 
-// firstBrake returns the most important brake that keeps a machine, if there is one.
+// firstBrake returns the most important brake that prevents a machine's removal, if there is one.
 //
-// It reports a hold or a used-up budget only for machines that would otherwise be removed. Each restart of the autoscaler causes a hold,
-// and showing it on all machines would write to every Node twice.
+// It reports the Hold brake or an exhausted budget only for machines that would otherwise be removed. The Hold brake applies after each
+// restart of the autoscaler, so reporting it for all machines would cause two writes to every Node.
 func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeFacts) (brake keepreason.Stay, applies bool) {
 	state, isSurplus := k.surplusMachines[m.ID]
 	wouldBeRemoved := facts.retiring || isSurplus
@@ -160,7 +161,7 @@ func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeF
 		return keepreason.Stay{Reason: keepreason.Unused, Until: refusedUntil}, true
 	case now.Before(refusedUntil):
 		return keepreason.Stay{Reason: keepreason.Refusal, Until: refusedUntil}, true
-	case state.instructed:
+	case state.drainRequested:
 		return keepreason.Stay{}, false // no brake applies, because the drain is already requested
 	case now.Before(state.delayEnd):
 		return keepreason.Stay{Reason: keepreason.Delay, Until: state.delayEnd}, true
@@ -169,39 +170,39 @@ func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeF
 	case wouldBeRemoved && facts.noGroupBudget:
 		return noBudgetReason(m.NodeGroup), true
 	}
-	// Rate is the only remaining brake that can keep a surplus machine.
+	// If a surplus machine gets here, only the rate limit can be delaying its removal.
 	return keepreason.Stay{Reason: keepreason.Rate}, isSurplus
 }
 
-// matchSurplus decides which surplus machines are shown as being drained, and which are shown as waiting, and until when. This is needed
-// because a pool's instruction and its delays only count machines, and do not name them.
+// matchSurplus decides which surplus machines to show as being drained, and which to show as waiting for a delay to end. This is needed
+// because the engine tracks drains and delays only as counts for each pool, not for specific machines.
 //
-// Each machine keeps its position from the last plan, so that the reasons on the Nodes change as little as possible.
+// The machines keep their order from the last plan, so that the reasons shown on the Nodes change as little as possible.
 func (k *keepReasons) matchSurplus(sets []plan.ReclaimSet) map[string]surplusMachine {
 	matched := map[string]surplusMachine{}
 	for _, set := range sets {
 		pool := poolOfSet(set)
-		instructed := 0
+		requestedDrains := 0
 		if inst := k.reclaims.forSurplusIn(pool); inst != nil {
-			instructed = int(inst.LeftToSelect)
+			requestedDrains = int(inst.LeftToSelect)
 		}
 		ids := slices.SortedStableFunc(slices.Values(set.Surplus), k.compareByLastPlan)
 		delayEnds := k.surplus.delayEnds[pool]
 		for i := range min(len(ids), len(delayEnds)) {
-			matched[ids[i]] = surplusMachine{instructed: i < instructed, delayEnd: delayEnds[i]}
+			matched[ids[i]] = surplusMachine{drainRequested: i < requestedDrains, delayEnd: delayEnds[i]}
 		}
 	}
 	return matched
 }
 
-// compareByLastPlan compares two surplus machines by their state after the last plan. Machines with a drain instruction come first, and
-// then the machines whose delay ends earliest. Machines that were not surplus then come last.
+// compareByLastPlan orders two surplus machines by their state after the last plan. Machines with a drain instruction come first, followed by
+// the machines whose delay ends earliest. Machines that were not surplus in the last plan come last.
 func (k *keepReasons) compareByLastPlan(idA, idB string) int {
 	a, wasSurplusA := k.surplusMachines[idA]
 	b, wasSurplusB := k.surplusMachines[idB]
 	return cmp.Or(
 		capacity.CompareBools(wasSurplusB, wasSurplusA),
-		capacity.CompareBools(b.instructed, a.instructed),
+		capacity.CompareBools(b.drainRequested, a.drainRequested),
 		a.delayEnd.Compare(b.delayEnd),
 	)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// A plan.Occupied is a number of machines with one pool and one priority. The functions in this file call it a row.
+// A plan.Occupied counts machines that have the same pool and the same priority. The functions in this file call it a row.
 
 func poolOfRow(row plan.Occupied) inventory.Pool {
 	return inventory.Pool{Offering: row.Offering, Domain: row.Domain}
@@ -33,7 +33,7 @@ func machinesIn(rows []plan.Occupied, pool inventory.Pool) (total int32) {
 	return total
 }
 
-// renamePools returns a copy of the rows in which each pool is replaced by the result of rename.
+// renamePools returns a copy of the rows, with the function rename applied to each row's pool.
 func renamePools(rows []plan.Occupied, rename func(inventory.Pool) inventory.Pool) (renamed []plan.Occupied) {
 	for _, row := range rows {
 		pool := rename(poolOfRow(row))
@@ -44,7 +44,7 @@ func renamePools(rows []plan.Occupied, rename func(inventory.Pool) inventory.Poo
 	return renamed
 }
 
-// occupiedRows converts a map from occupiedKey to a number of machines into a sorted list of rows. It leaves out rows without machines.
+// occupiedRows converts machine counts, keyed by occupiedKey, into a sorted list of rows. It omits rows without machines.
 func occupiedRows(counts map[plan.Occupied]int32) (rows []plan.Occupied) {
 	for row, count := range counts {
 		row.Machines = count

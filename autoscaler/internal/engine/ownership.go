@@ -12,15 +12,15 @@ import (
 type Saved struct {
 	RollUps []*rollups.RollUp
 	Records []*checkpoint.Record
-	// Corrupt maps the ID of each cluster whose stored state is unreadable to the error.
+	// Corrupt holds the error for each cluster whose stored state is unreadable, by cluster ID.
 	Corrupt map[string]error
-	// Own reports whether the store was read for a cluster. A replica reads only the clusters that it owns. If Own is nil, the store was read
-	// for all clusters.
+	// Own reports whether a cluster's state was read from the store. A replica reads only the clusters that it owns. If Own is nil, all
+	// clusters were read.
 	Own func(cluster string) bool
 }
 
-// Restore loads the state that an earlier process has stored. Provider calls that the earlier process had not finished are still in the call
-// queue. A stored time in the future comes from a wrong clock. It is replaced by now, so that it delays no deadline.
+// Restore loads the state that an earlier process has stored. Unfinished provider calls of that process are still in the call queue. If a
+// stored time is in the future, a clock was wrong, so Restore replaces it with the current time to avoid delaying any deadline.
 //
 // A cluster with unreadable state is halted, because continuing without its state could launch all its machines again. Call Restore again
 // after its stored objects are repaired or removed. Such a call does not change the clusters that are already running.
@@ -36,7 +36,7 @@ func (e *Engine) Restore(now time.Time, saved Saved) {
 		if !skip[r.Cluster] {
 			c := e.cluster(r.Cluster, now)
 			c.demand.Restore(now, rollups.Detailed{RollUp: r})
-			c.demand.Survey = c.awaitsOmittedSurvey() // ask for a survey, or the next roll-up may have none either
+			c.demand.Survey = c.awaitsOmittedSurvey() // ask for a survey, because the next roll-up may not include one otherwise
 			c.SchedulePublish()
 			c.Wake(now)
 		}

@@ -9,11 +9,11 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// applyPlan carries out a plan for one cluster: it stores the allotments and verdicts, launches machines, and starts or cancels removals. in
-// is the input that the plan was made for. In a dry run, it only publishes the verdicts.
-func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
+// applyPlan carries out a plan for one cluster: it stores the allotments and verdicts, launches machines, and starts or cancels removals. In a
+// dry run, it only publishes the verdicts. planInput is the input from which the plan was made.
+func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, planInput *plan.Cluster, p *plan.Plan) {
 	c.memory = p.Memory
-	c.consolidation.recordPlan(now, in, p)
+	c.consolidation.recordPlan(now, planInput, p)
 	if !c.Policy.DryRun {
 		c.launcher.applyAllotments(now, p)
 	}
@@ -24,7 +24,7 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *pl
 	c.groups.restrictReclaims(now, p)
 	c.verdicts.set(now, p.Verdicts)
 	c.gangBackoff.update(now, p)
-	needsSurvey := c.needsSurvey(now, in, p)
+	needsSurvey := c.needsSurvey(now, planInput, p)
 	if !c.Policy.DryRun {
 		c.launcher.launch(now, offerings, c.expectedSizes, p)
 		c.machines.RecheckLaunches(c.demandIsCurrent)
@@ -34,7 +34,7 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *pl
 			lacksSurvey := !c.launcher.cancelLaunches(now, p.Cancel)
 			needsSurvey = needsSurvey || lacksSurvey
 		}
-		c.reclaims.withdrawNeeded(now, in, p.Allotments)
+		c.reclaims.withdrawNeeded(now, planInput, p.Allotments)
 	}
 	c.demand.SetSurvey(now, needsSurvey)
 	c.applyRemovals(now, p)
@@ -43,19 +43,19 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, in *pl
 // needsSurvey reports whether the next roll-ups have to include a survey, which says which pods run on each machine. That is the case if the
 // planner or any part of the cluster asks for one.
 func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) bool {
-	_, providerDrains := c.unmanagedPods.LastDrain()
+	_, providerIsDraining := c.unmanagedPods.LastDrain()
 	isUnschedulable := func(m plan.Machine) bool { return m.Unschedulable }
-	isUnproven := func(m *machine.Machine) bool { return m.Unproven }
+	mayHaveStartupTaint := func(m *machine.Machine) bool { return m.Unproven }
 	return p.NeedsStanding ||
 		c.consolidation.needsSurvey ||
 		c.replacer.needsSurvey() ||
 		c.setbacks.NeedsSurvey() ||
 		c.groups.needsSurvey ||
 		c.machines.Handover.NeedsSurvey(now, c.Scope) ||
-		providerDrains ||
+		providerIsDraining ||
 		c.machines.NodeHealth.MissesNodes(now, c.machines.Sorted()) ||
 		slices.ContainsFunc(in.Machines, isUnschedulable) ||
-		slices.ContainsFunc(c.machines.Sorted(), isUnproven)
+		slices.ContainsFunc(c.machines.Sorted(), mayHaveStartupTaint)
 }
 
 // applyRemovals carries out the part of a plan that removes machines, starts the drains for replacements, and terminates drained machines. If
@@ -91,7 +91,8 @@ func (c *cluster) terminateDrained(now time.Time) {
 			continue
 		}
 		c.machines.Terminate(now, m, "drained")
-		// If the scheduler has rejected the machine's pool, the removal does not show that the demand has fallen.
+		// If the machine was removed because the scheduler would not use its pool, the removal is no sign of falling demand. So it does not
+		// count toward flapping.
 		schedulerRejectedPool := c.setbacks.Tried(m)
 		if !schedulerRejectedPool {
 			c.flapping.Removed(now, m)
@@ -99,8 +100,8 @@ func (c *cluster) terminateDrained(now time.Time) {
 	}
 }
 
-// launchAffordable is called instead of applyPlan if the stock has become too small for a plan. It makes the launches for which there is still
-// stock. It skips the rest of the plan, which may depend on the other launches.
+// launchAffordable is called instead of applyPlan if the stock has shrunk too much for the whole plan. It makes the launches for which there
+// is still stock. It skips the rest of the plan, which may depend on the launches that were dropped.
 func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering, in *plan.Cluster, p *plan.Plan) {
 	if c.Policy.DryRun {
 		return
@@ -108,8 +109,8 @@ func (c *cluster) launchAffordable(now time.Time, offerings []capacity.Offering,
 	reduced := *p
 	reduced.Launches = affordableLaunches(p.Launches, in.Needs, c.Stock.Source, c.reservations.launchableFrom)
 	c.launcher.launch(now, offerings, c.expectedSizes, &reduced)
-	// If the roll-up is stale, mark the pending launches as unchecked, so that they wait for a plan with a fresh roll-up. Unlike applyPlan,
-	// never mark them as needed here, because only a whole plan can confirm that.
+	// If the roll-up is stale, make the pending launches wait until a plan with a fresh roll-up confirms them. Unlike applyPlan, this function
+	// never confirms launches, because only a whole plan can show that they are still needed.
 	if !c.demandIsCurrent {
 		c.machines.RecheckLaunches(false)
 	}

@@ -15,21 +15,21 @@ import (
 // delayForHandover returns true if the cluster must not be planned yet. In that case it sets a timer for the end of the delay, and asks the
 // cluster for a survey if one is needed.
 //
-// Plans are delayed while machines move between Drover and another autoscaler, until the provider's machine list and the roll-up both show the
-// move. They are also delayed while the provider drains a machine and there is no survey. A plan could otherwise launch machines for pods that
-// already have one.
+// Planning is delayed in two cases, because a plan could launch machines for pods that already have one. First, while machines are handed over
+// between Drover and another autoscaler, until both the provider's machine list and the roll-up show the handover. Second, while the provider
+// is draining a machine and the roll-up has no survey.
 func (c *cluster) delayForHandover(now time.Time) bool {
 	handover := &c.machines.Handover
 	until := handover.DelaysUntil(now, c.demand, c.machines)
-	drainedAt, providerDrains := c.unmanagedPods.LastDrain()
+	drainedAt, providerIsDraining := c.unmanagedPods.LastDrain()
 	hasSurvey := c.demand.Last.Standing != nil
-	if providerDrains && !hasSurvey {
+	if providerIsDraining && !hasSurvey {
 		until = timeutil.Latest(until, drainedAt.Add(c.Policy.SettleTime))
 	}
 	if !until.After(now) {
 		return false
 	}
-	needsSurvey := c.demand.Survey || providerDrains || handover.NeedsSurvey(now, c.Scope)
+	needsSurvey := c.demand.Survey || providerIsDraining || handover.NeedsSurvey(now, c.Scope)
 	c.demand.SetSurvey(now, needsSurvey)
 	c.PlanQueue.SetTimer(c.Scope, until)
 	return true
@@ -70,8 +70,8 @@ func (c *cluster) applyChangedNeeds(now time.Time) {
 // applyTimedRules makes the updates that do not depend on the result of a plan. For example, it enforces deadlines, ends expired pauses and
 // starts replacements.
 func (c *cluster) applyTimedRules(now time.Time) {
-	justFellSilent := c.demand.FallsSilent(now)
-	if justFellSilent {
+	rollUpsJustStopped := c.demand.FallsSilent(now)
+	if rollUpsJustStopped {
 		c.replacer.cancelAll("the cluster is silent")
 	}
 	c.demandIsCurrent = c.demand.Reported && !c.demand.Silent
@@ -96,8 +96,8 @@ func (c *cluster) applyTimedRules(now time.Time) {
 	c.replacer.start(now)
 }
 
-// runsUnplannedPods reports whether an adopted machine runs pods that are not in its allotment yet. A machine is adopted without an allotment,
-// and gets its first one from a survey.
+// runsUnplannedPods reports whether an adopted machine runs pods that are not in its allotment yet. An adopted machine starts without an
+// allotment, and gets its first one from the running pods in a survey.
 func (c *cluster) runsUnplannedPods(m *machine.Machine) bool {
 	survey := c.demand.Last.Standing
 	return m.Unplanned && m.State == machine.Active && len(survey[m.ID]) > 0
@@ -127,8 +127,8 @@ func (c *cluster) newPlanInput(now time.Time) *plan.Cluster {
 	}
 }
 
-// describeDemand updates the history of the demand. It then adds the expected growth, the needs and the survey of running pods to the
-// planner's input. It adds only the growth if there is no roll-up, or if all launches are paused.
+// describeDemand updates the history of the demand, and adds the expected growth to the planner's input. It also adds the needs and the survey
+// of running pods, unless there is no roll-up or all launches are paused.
 func (c *cluster) describeDemand(now time.Time, in *plan.Cluster) {
 	c.horizon.update(now)
 	survey := c.demand.Last.Standing
@@ -146,7 +146,8 @@ func (c *cluster) describeDemand(now time.Time, in *plan.Cluster) {
 	in.EvictionWeights = last.EvictionWeights
 }
 
-// timerSlack returns how long a plan for a routine timer may be delayed. The delay lets a large cluster handle several timers in one plan.
+// timerSlack returns how long a plan may be postponed if only a routine timer has triggered it. This lets a large cluster handle several
+// timers in one plan.
 //
 // It returns 0 if a delay could matter: if any demand still waits for a node, or if machines are being drained or are about to be.
 func (c *cluster) timerSlack() time.Duration {
@@ -172,10 +173,10 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			in.Replaced = append(in.Replaced, plan.Machine{ID: m.ID, Labels: m.KnownLabels()})
 		}
 		state, isCapacity := plannerStates[m.State]
-		if !isCapacity || m.Leaving() || c.isUnlikelyToServe(now, m, slowestStarts) {
+		if !isCapacity || m.Leaving() || c.isUnlikelyToRunPods(now, m, slowestStarts) {
 			continue
 		}
-		described := plan.Machine{
+		input := plan.Machine{
 			ID:            m.ID,
 			Offering:      m.Offering,
 			Domain:        m.Domain,
@@ -189,28 +190,28 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			Settled:       m.State == machine.Reclaiming,
 			Unschedulable: c.machines.NodeHealth.Unschedulable(now, m),
 		}
-		c.horizon.recordMovedPods(m)
+		c.horizon.recordClusterSizeAtMove(m)
 		if m.State == machine.Active {
-			described.Settled, described.Reused = c.demand.Settling(now, m, untried[m])
+			input.Settled, input.Reused = c.demand.Settling(now, m, untried[m])
 			recentlyRefusedDrain := c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
-			described.ReclaimRefused = recentlyRefusedDrain || c.machines.NodeHealth.Dead(now, m)
-			c.horizon.describe(now, m, &described)
+			input.ReclaimRefused = recentlyRefusedDrain || c.machines.NodeHealth.Dead(now, m)
+			c.horizon.describe(now, m, &input)
 		}
-		in.Machines = append(in.Machines, described)
+		in.Machines = append(in.Machines, input)
 	}
 }
 
-// isUnlikelyToServe reports whether a machine will probably never run pods, because its Node is missing or takes too long to start. The
-// planner then looks for other places for the pods.
-func (c *cluster) isUnlikelyToServe(now time.Time, m *machine.Machine, slowestStarts map[string]time.Duration) bool {
+// isUnlikelyToRunPods reports whether a machine will probably never run pods, because its Node is missing or is taking too long to start. Such
+// a machine is hidden from the planner, which then finds other machines for the pods.
+func (c *cluster) isUnlikelyToRunPods(now time.Time, m *machine.Machine, slowestStarts map[string]time.Duration) bool {
 	if c.lacksNode(now, m) || c.machines.NodeHealth.Vanished(m) {
 		return true
 	}
 	return c.machines.UnhealthyPools.Overdue(now, m, slowestStarts)
 }
 
-// lacksNode reports whether an adopted machine still has no Node, although the cluster has been reporting for the whole registration deadline.
-// If that deadline is still ahead, it schedules a plan for it.
+// lacksNode reports whether an adopted machine still has no Node after the cluster has been sending roll-ups for Policy.RegistrationDeadline.
+// If that time has not passed yet, it schedules a plan for when it will have.
 func (c *cluster) lacksNode(now time.Time, m *machine.Machine) bool {
 	return m.BeingAdopted() && c.ReportedFor(now, m.LaunchedAt, c.Policy.RegistrationDeadline)
 }
