@@ -125,11 +125,11 @@ func (c *claims) preempt(now time.Time, v victim, isForGuarantee bool) bool {
 	// Extend an earlier instruction for the same claimant, pool and priority, or add a new one.
 	priorityLimit := v.priority + 1 // the limit is exclusive, and has to allow the victim's own priority
 	inst := owner.reclaims.find(func(inst *instruction) bool {
-		sameKind := inst.BelowPriority == priorityLimit && inst.owed == isForGuarantee && inst.pool == m.Pool()
+		sameKind := inst.BelowPriority == priorityLimit && inst.isForGuarantee == isForGuarantee && inst.pool == m.Pool()
 		return sameKind && slices.Contains(c.local, reclaimRef{cluster: owner.ID, reclaim: inst.ID})
 	})
 	if inst == nil {
-		inst = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), BelowPriority: priorityLimit, owed: isForGuarantee}
+		inst = &instruction{Removal: preemptedRemoval, Reason: reason, pool: m.Pool(), BelowPriority: priorityLimit, isForGuarantee: isForGuarantee}
 		owner.reclaims.add(inst, fmt.Sprintf("%s in %s", m.Offering, m.Domain))
 		c.local = append(c.local, reclaimRef{cluster: owner.ID, reclaim: inst.ID})
 	}
