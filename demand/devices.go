@@ -159,8 +159,10 @@ func (d Devices) addClaimTemplate(claims *podClaims, pod *corev1.Pod, name strin
 // the first pod in status.reservedFor, or the oldest pod if the claim is not allocated yet.
 func (d Devices) addClaim(claims *podClaims, pod *corev1.Pod, claim *resourcev1.ResourceClaim) {
 	consumers := claim.Status.ReservedFor
+	countsForOtherPod := len(consumers) > 0 && consumers[0].UID != pod.UID
 	switch {
-	case len(consumers) > 0 && consumers[0].UID != pod.UID:
+	case countsForOtherPod:
+		// For this pod, the claim only restricts the choice of nodes, like a bound volume.
 		claims.claimsAsVolumes = append(claims.claimsAsVolumes, claimAsVolume(claim))
 	case claim.Status.Allocation != nil:
 		d.addAllocatedClaim(claims, claim)

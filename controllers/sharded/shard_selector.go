@@ -50,8 +50,8 @@ func (lw *listWatch) retryProbe(ctx context.Context) {
 	}
 }
 
-// detectUnfiltered checks a received object, which is in vn, against the query. If the query did not ask for that Virtual Node, it records
-// that the API server ignores shard selectors.
+// detectUnfiltered records that the API server ignores shard selectors, if it has sent an object that the query did not ask for. vn is the
+// Virtual Node of the received object.
 func (lw *listWatch) detectUnfiltered(m *sharding.Member, q query, vn sharding.VirtualNode) {
 	if q.shardSelector != "" && !q.shardVNs.Has(vn) {
 		lw.setUnfiltered(m, true)

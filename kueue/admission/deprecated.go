@@ -252,8 +252,8 @@ func (l *Ledger) Release(key string) { l.book.Release(key) }
 // Follow replaces the ledger's promises with the given ones. The caller passes the promises of all workloads that have passed the check.
 // If the Observe method has reduced the node counts of a promise, the reduced counts are kept.
 //
-// Any other promise ends, unless its key is in waitingKeys. A waiting workload keeps its promise, because a status write that returned an
-// error may still have succeeded.
+// Any other promise ends, unless its key is in waitingKeys. A waiting workload may already have passed the check: the write that set
+// the check to Ready can succeed although it returned an error.
 //
 // Deprecated: No Drover program calls it. See Ledger.
 func (l *Ledger) Follow(promises []Promise, waitingKeys map[string]bool) {

@@ -184,7 +184,7 @@ func (a *stockArbiter) listShortages() (shortages []plan.Rival) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.peerClusters)) {
 		peer := a.peerClusters[id]
-		// Count the machines that the peer is preempting as its own, because they are already subtracted from the free stock.
+		// Machines that the peer is preempting count as the peer's machines. The free stock already excludes them.
 		countMachines := func(pool inventory.Pool) int32 { return peer.stayingMachines(pool) + machinesIn(peer.Claims, pool) }
 		addCluster(id, peer.ShortSince, peer.Wants, countMachines)
 	}

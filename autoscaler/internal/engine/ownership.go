@@ -82,7 +82,7 @@ func (e *Engine) Forget(now time.Time, id string) bool {
 		return true
 	}
 	c.halted = ErrNotOwned
-	if c.Pending.Working || c.QueueEntry.Phase.Begun() {
+	if c.Pending.WorkInProgress || c.QueueEntry.Phase.Begun() {
 		return false
 	}
 	e.handOverToPeer(now, c)

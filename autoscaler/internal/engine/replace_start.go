@@ -51,7 +51,7 @@ func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 }
 
 // isCandidate reports whether the replacement of a machine could start now, if the budgets allow it. The machine must be Active, its pods
-// must be known, and the cluster must not have refused its drain recently.
+// must be known, and the cluster must not have refused its drain recently. After such a refusal, it schedules a plan for the end of the pause.
 func (r replacer) isCandidate(now time.Time, m *machine.Machine) bool {
 	if m.State != machine.Active || !r.hasCurrentPodInfo(now, m, m.DueState.Get().DueFor.Kind) {
 		return false

@@ -66,9 +66,9 @@ type roomForPending struct {
 	requested []*simulatedHost
 	// launched lists the starting machines that the provider has launched.
 	launched []*simulatedHost
-	// closed lists the nodes that the autoscaler wants closed. Nodes that are still open come last: the scheduler has already rejected
+	// toClose lists the nodes that the autoscaler wants closed. Nodes that are still open come last: the scheduler has already rejected
 	// them, perhaps because of a rule that this package does not check.
-	closed []*simulatedHost
+	toClose []*simulatedHost
 	// unfitProfiles is the set of profiles that fit on none of the closed nodes.
 	unfitProfiles map[string]bool
 }
@@ -77,8 +77,8 @@ type roomForPending struct {
 // this prefix.
 const startingHostPrefix = "~"
 
-// newRoomForPending simulates the cluster as if the starting machines were Ready, and the closed nodes were open.
-func newRoomForPending(p *pass, closedNodes []*corev1.Node) roomForPending {
+// newRoomForPending simulates the cluster as if the starting machines were Ready, and the nodes to close were open.
+func newRoomForPending(p *pass, nodesToClose []*corev1.Node) roomForPending {
 	starting := p.step.feed.Starting
 	hosts := p.cluster.Hosts()
 	for _, machine := range starting {
@@ -96,15 +96,15 @@ func newRoomForPending(p *pass, closedNodes []*corev1.Node) roomForPending {
 			room.requested = append(room.requested, host)
 		}
 	}
-	for _, node := range closedNodes {
+	for _, node := range nodesToClose {
 		usableIfReopened := !node.Spec.Unschedulable && capacity.IsReady(node)
 		if host := sim.hostByName[node.Name]; host != nil && usableIfReopened {
 			host.closedInSimulation = false
-			room.closed = append(room.closed, host)
+			room.toClose = append(room.toClose, host)
 		}
 	}
-	// Put the nodes that are really closed before the nodes that are still open.
-	slices.SortStableFunc(room.closed, func(a, b *simulatedHost) int { return capacity.CompareBools(b.Closed, a.Closed) })
+	// Nodes that are already closed come first.
+	slices.SortStableFunc(room.toClose, func(a, b *simulatedHost) int { return capacity.CompareBools(b.Closed, a.Closed) })
 	return room
 }
 
@@ -117,7 +117,7 @@ func (r roomForPending) reserveRoomFor(pod Resident, waitTime time.Duration) (ho
 	if r.unfitProfiles[pod.ProfileID] {
 		return nil
 	}
-	i := slices.IndexFunc(r.closed, func(host *simulatedHost) bool { return host.fitsWithPreemption(pod) })
+	i := slices.IndexFunc(r.toClose, func(host *simulatedHost) bool { return host.fitsWithPreemption(pod) })
 	if i < 0 {
 		r.unfitProfiles[pod.ProfileID] = true
 		return nil
@@ -128,8 +128,8 @@ func (r roomForPending) reserveRoomFor(pod Resident, waitTime time.Duration) (ho
 	if waitTime < machineLaunchTimeout && placeOnFirstFit(r.requested, pod) {
 		return nil
 	}
-	r.closed[i].addPod(pod)
-	return r.closed[i]
+	r.toClose[i].addPod(pod)
+	return r.toClose[i]
 }
 
 // placeOnFirstFit adds a pending pod to the first host where it fits. It returns false if the pod fits on no host.
