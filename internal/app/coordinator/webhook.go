@@ -55,7 +55,7 @@ func readGroups(in io.Reader, warnings io.Writer) ([]lbv1alpha1.WatchGroup, erro
 		return nil, err
 	}
 	manifests, err := decoding.ReadManifests("-", data)
-	if err := errors.Join(append(manifests.Warnings, err)...); err != nil {
+	if err := errors.Join(append(manifests.Warnings, err, manifests.CheckRepeatedKeys())...); err != nil {
 		if !startsWithList(data) { // released versions accept any text after a list
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func readGroups(in io.Reader, warnings io.Writer) ([]lbv1alpha1.WatchGroup, erro
 	}
 	var found []decoding.Object
 	for _, o := range manifests.Objects {
-		if o.Kind == "WatchGroup" || (o.Kind == "" && o.IsItem()) {
+		if isWatchGroup(o) {
 			found = append(found, o)
 		}
 	}
@@ -80,6 +80,14 @@ func readGroups(in io.Reader, warnings io.Writer) ([]lbv1alpha1.WatchGroup, erro
 		}
 	}
 	return groups, nil
+}
+
+// isWatchGroup also accepts an object whose kind is missing or misspelt. If such an object were skipped, its resources would get no rule.
+func isWatchGroup(o decoding.Object) bool {
+	if o.APIVersion == lbv1alpha1.GroupVersion.String() {
+		return o.Kind != "VirtualNodeSlice"
+	}
+	return strings.EqualFold(o.Kind, "WatchGroup") || (o.Kind == "" && o.IsItem())
 }
 
 // startsWithList reports whether the first document is a valid list of WatchGroups.

@@ -46,6 +46,8 @@ func TestErrorNamesInvalidInputForTheWebhook(t *testing.T) {
 		{"only other kinds", list("kind: Secret"), "", false, []string{"standard input", "WatchGroup", "1 Secret"}},
 		{"a list without its end", strings.Replace(list(parents), "kind: List\n", "", 1), "", false, []string{"its end may be missing"}},
 		{"groups without a separator", parents + parents, "", false, []string{"second kind"}},
+		{"a repeated key in an item", list(parents + "spec: {}\n"), "", false, []string{`"spec" already set`}},
+		{"items without a dash", list(parents + parents), "", false, []string{"second kind"}},
 		{"a field that does not exist", list(parents + "  vns: 7"), "", false, []string{"vns"}},
 		{"a missing authority", list(parents), "/nowhere/ca.crt", false, []string{"--ca-file", "/nowhere/ca.crt"}},
 		{"an empty authority", list(parents), empty, false, []string{"--ca-file", empty}},
@@ -79,6 +81,8 @@ func TestAllFormsOfTheSameWatchGroupsGiveTheSameWebhook(t *testing.T) {
 		{"a group without a list", parents, list(parents), false},
 		{"among other kinds", "kind: Secret\n---\n" + list("kind: Secret", parents), list(parents), false},
 		{"an item without a kind", list(strings.Replace(parents, "kind: WatchGroup\n", "", 1)), list(parents), false},
+		{"an item with a misspelt kind", list(strings.Replace(parents, "kind: WatchGroup", "kind: Watchgroup", 1)), list(parents), false},
+		{"a document without a kind", strings.Replace(parents, "kind: WatchGroup\n", "", 1), list(parents), false},
 		{"broken text after the list", list(parents) + "\n---\na: b: c", list(parents), true},
 		{"a list without items", "kind: WatchGroupList", list(), false},
 	} {

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kjson "sigs.k8s.io/json"
+	"sigs.k8s.io/yaml"
 )
 
 // Manifests is the content of a file with Kubernetes objects.
@@ -24,6 +25,9 @@ type Manifests struct {
 	HasList bool
 	// Warnings are mistakes that may hide objects, such as a missing separator. The caller must show them, or refuse the file.
 	Warnings []error
+
+	// documents are the file's documents, with their lists still whole.
+	documents []Object
 }
 
 // Object is a document, or an item of a list. It is not validated, and may have no kind.
@@ -52,7 +56,7 @@ func NameOf(path string) string {
 func ReadManifests(path string, data []byte) (*Manifests, error) {
 	s := &splitter{file: NameOf(path)}
 	err := s.split(data)
-	m := &Manifests{File: s.file, Warnings: s.warnings}
+	m := &Manifests{File: s.file, Warnings: s.warnings, documents: s.documents}
 	for _, document := range s.documents {
 		m.add(document, 0)
 	}
@@ -131,6 +135,16 @@ func (m *Manifests) addItems(list Object, array json.RawMessage, depth int) {
 
 func (m *Manifests) warn(o Object, message string) {
 	m.Warnings = append(m.Warnings, fmt.Errorf("%s: %s", o.Position, message))
+}
+
+// CheckRepeatedKeys returns an error if a key is repeated anywhere in the file. Objects have only the last value of such a key.
+func (m *Manifests) CheckRepeatedKeys() error {
+	for _, document := range m.documents {
+		if _, err := yaml.YAMLToJSONStrict(document.YAML()); err != nil {
+			return fmt.Errorf("%s: %w", m.File, err)
+		}
+	}
+	return nil
 }
 
 // OfKind returns the objects that have one of the kinds.

@@ -48,6 +48,7 @@ func TestAllFormsOfAFileGiveTheSameObject(t *testing.T) {
 		"before text":                  {text: strings.ReplaceAll(classJSON, `"`, "") + "\n{}", warning: "f, line 2"},
 		"JSON before text":             {text: classJSON + "\n}", warning: "f, line 2"},
 		"without a separator":          {text: pool + class, warning: "second kind"},
+		"items without a dash":         {text: "kind: List\nitems:\n- " + strings.ReplaceAll(pool+class, "\n", "\n  "), warning: "second kind"},
 		"a list without a kind":        {text: "items: [" + classJSON + "]", warning: "its end may be missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
