@@ -137,7 +137,7 @@ func (g *Group) NewClient(config *rest.Config, opts client.Options) (client.Clie
 		return client.New(config, opts)
 	}
 	if g.caches == nil {
-		return nil, errors.New("sharded.Group: ctrl.Options has its NewClient without its NewCache")
+		return nil, errors.New("sharded.Group: ctrl.Options.NewCache must be Group.NewCache if ctrl.Options.NewClient is Group.NewClient")
 	}
 	limitedConfig := rest.CopyConfig(config)
 	limitedConfig.RateLimiter = g.limiter
