@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"testing"
 	"time"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -97,13 +98,36 @@ func (c *cluster) denied(restarts []restart) []string {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		for line := range strings.SplitSeq(string(text), "\n") {
-			if denial.MatchString(line) && !duringRestart(line, restarts) {
-				found = append(found, filepath.Base(log)+": "+line)
-			}
+		for _, line := range deniedLines(string(text), restarts) {
+			found = append(found, filepath.Base(log)+": "+line)
 		}
 	}
 	return found
+}
+
+// deniedLines returns the lines of a log that report a missing permission outside the restarts. klog indents the further lines of an entry
+// with a tab, and only the entry's first line has the time.
+func deniedLines(log string, restarts []restart) (lines []string) {
+	var firstLine string
+	for line := range strings.SplitSeq(log, "\n") {
+		if !strings.HasPrefix(line, "\t") {
+			firstLine = line
+		}
+		if denial.MatchString(line) && !duringRestart(firstLine, restarts) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+func TestAllLinesOfALogEntryHaveItsTime(t *testing.T) {
+	begin := time.Date(time.Now().Year(), time.June, 1, 12, 0, 0, 0, time.Local)
+	const log = "E0601 12:00:01.000000 err=<\n\tcannot list resource \"during\"\n >\n" +
+		"E0601 12:05:00.000000 err=<\n\tcannot list resource \"after\"\n >\n"
+	got := deniedLines(log, []restart{{begin: begin, ready: begin.Add(time.Second)}})
+	if len(got) != 1 || !strings.Contains(got[0], "after") {
+		t.Errorf("got %q, want only the denial after the restart", got)
+	}
 }
 
 func duringRestart(line string, restarts []restart) bool {
