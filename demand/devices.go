@@ -32,7 +32,7 @@ type Devices struct {
 	Class func(name string) (*resourcev1.DeviceClass, error)
 	// Classes returns all DeviceClasses. If this field is nil, devices are only counted by class, and the selectors in claims are not evaluated.
 	Classes func() ([]*resourcev1.DeviceClass, error)
-	// Pods lists the pods of a namespace. It is used to find pods that share a ResourceClaim.
+	// Pods lists the pods of a namespace. Devices searches them for pods that share a ResourceClaim.
 	Pods func(namespace string) ([]*corev1.Pod, error)
 	// Offerings returns templates of the nodes that can be launched. An empty result means that the offerings are unknown.
 	Offerings func() []capacity.Template

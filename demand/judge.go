@@ -56,7 +56,7 @@ type Judge struct {
 	DaemonSets func(namespace string) ([]*appsv1.DaemonSet, error)
 	// Node returns the Node with the given name.
 	Node func(name string) (*corev1.Node, error)
-	// Clock is used to compute the age of an AvailableCapacity, which is compared with Freshness.
+	// Clock gives the current time. The Judge compares the age of each AvailableCapacity with Freshness.
 	Clock clock.PassiveClock
 
 	// templateCache holds the templates that the Offerings method last returned, as a map[specVersion]capacity.Template. Converting the

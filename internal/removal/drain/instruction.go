@@ -42,8 +42,8 @@ const (
 	// firstFeedTimeout is how long a new manager waits for the autoscaler's first message. After that, any pods that earlier drains
 	// detached are given back to their ReplicaSets.
 	firstFeedTimeout = 15 * time.Second
-	// closedNodesTimeout is how long nodes stay closed after the autoscaler's last message. The nodes must reopen, because nobody
-	// launches other nodes for pending pods while the autoscaler is down.
+	// closedNodesTimeout is how long nodes stay closed after the autoscaler's last message. While the autoscaler is down, it
+	// launches no nodes. Pending pods then need the room on the closed nodes.
 	closedNodesTimeout = 2 * time.Minute
 )
 

@@ -122,7 +122,7 @@ func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, o
 	return ""
 }
 
-// steeringObstacle returns why a PreferNoSchedule taint cannot be used to keep the pods off the nodes in nodesToTaint. It returns "" if the
+// steeringObstacle returns why a PreferNoSchedule taint cannot keep the pods off the nodes in nodesToTaint. It returns "" if the
 // taint will work, or is not needed.
 func (c *placeCheck) steeringObstacle(group *movingPods, options *podspread.Options) string {
 	s := c.pass.step
