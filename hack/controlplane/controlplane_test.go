@@ -106,7 +106,7 @@ func TestProgramsInAssetsAreNotBuilt(t *testing.T) {
 	for _, p := range notIn(programs, assets, &screen{out: &bytes.Buffer{}}) {
 		names = append(names, p.name)
 	}
-	want := "kwok kubectl kube-apiserver kube-controller-manager kueue"
+	want := "kwok kubectl kube-apiserver kube-controller-manager kube-scheduler kueue"
 	if got := strings.Join(names, " "); got != want {
 		t.Errorf("to build: %s, expected %s", got, want)
 	}

@@ -1,6 +1,6 @@
 // Command controlplane builds the control plane for tests and the playground from the modules in programs/go.mod: etcd, kube-apiserver,
-// kube-controller-manager, kubectl, kwok, and the controllers of Kueue, JobSet and LeaderWorkerSet. `make control-plane` runs it. With -own it
-// builds Drover's programs, for `make binaries`.
+// kube-controller-manager, kube-scheduler, kubectl, kwok, and the controllers of Kueue, JobSet and LeaderWorkerSet. `make control-plane` runs
+// it. With -own it builds Drover's programs, for `make binaries`.
 //
 // It does not build programs that are up to date, or in KUBEBUILDER_ASSETS. It uses only the standard library, so it starts without downloads.
 package main

@@ -38,6 +38,7 @@ var programs = []program{
 	{name: "kube-apiserver", pkg: "k8s.io/kubernetes/cmd/kube-apiserver", module: "k8s.io/kubernetes", weight: 380, asset: true},
 	{name: "kube-controller-manager", pkg: "k8s.io/kubernetes/cmd/kube-controller-manager", module: "k8s.io/kubernetes",
 		weight: 150},
+	{name: "kube-scheduler", pkg: "k8s.io/kubernetes/cmd/kube-scheduler", module: "k8s.io/kubernetes", weight: 15},
 	{name: "kueue", pkg: "sigs.k8s.io/kueue/cmd/kueue", module: "sigs.k8s.io/kueue", weight: 120, stamp: stampKueue},
 }
 
@@ -52,7 +53,6 @@ var nodePrograms = []program{
 	{name: "kubeadm", pkg: "k8s.io/kubernetes/cmd/kubeadm", module: "k8s.io/kubernetes", weight: 15},
 	{name: "kubelet", pkg: "k8s.io/kubernetes/cmd/kubelet", module: "k8s.io/kubernetes", weight: 60},
 	{name: "kube-proxy", pkg: "k8s.io/kubernetes/cmd/kube-proxy", module: "k8s.io/kubernetes", weight: 15},
-	{name: "kube-scheduler", pkg: "k8s.io/kubernetes/cmd/kube-scheduler", module: "k8s.io/kubernetes", weight: 15},
 }
 
 // ownPrograms are Drover's. Most of their packages are in the build cache after the control plane is built.
