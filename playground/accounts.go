@@ -3,12 +3,21 @@ package playground
 import (
 	"context"
 
+	"k8s.io/apiserver/pkg/authentication/user"
+
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 // createAccounts gives the manager and the coordinator the chart's roles and admission policies, which recognize them by their ServiceAccounts.
+// kube-scheduler gets the rights that it has in any cluster.
 func (p *Playground) createAccounts(ctx context.Context) (err error) {
-	files := chartFiles("manager", "service_account", "role", "role_bindings", "policy")
+	if p.KubeScheduler {
+		p.kubeSchedulerKubeconfig, err = p.cp.KubeconfigForUser(user.KubeScheduler)
+		if err != nil {
+			return err
+		}
+	}
+	files := chartFiles("manager", "service_account", "role", "role_bindings", "policy", "fallback")
 	if p.Kueue {
 		files = append(files, chartFiles("kueue", "role", "role_bindings", "policy")...)
 	}

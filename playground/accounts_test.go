@@ -2,7 +2,6 @@ package playground
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -16,15 +15,7 @@ import (
 )
 
 func TestTheManagerEvictsNoPodOfKubeSystem(t *testing.T) {
-	p, err := Start(t.Context(), Options{Dir: t.TempDir(), Console: NewConsole(os.Stdout)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := p.Stop(); err != nil {
-			t.Error(err)
-		}
-	})
+	p := startForTest(t, Options{})
 	config, err := clientcmd.BuildConfigFromFlags("", p.managerKubeconfig)
 	if err != nil {
 		t.Fatal(err)

@@ -21,27 +21,39 @@ func Play(ctx context.Context, console *Console, stories []Story, provider strin
 	})
 }
 
-// Up keeps a playground running until ctx ends.
+// Up is UpWithOptions for the options Console, Kueue and Provider.
 func Up(ctx context.Context, console *Console, kueue bool, provider string) error {
-	return with(ctx, Options{Console: console, Kueue: kueue, Provider: provider}, func(p *Playground) error {
-		console.Line(`
+	return UpWithOptions(ctx, Options{Console: console, Kueue: kueue, Provider: provider})
+}
+
+// UpWithOptions keeps a playground running until ctx ends. Without o.Dir, it uses a temporary directory.
+func UpWithOptions(ctx context.Context, o Options) error {
+	example := `bin/control-plane/kubectl create deployment web --image=any --replicas=50
+  bin/control-plane/kubectl set resources deployment web --requests=cpu=2`
+	if o.KubeScheduler || o.OwnPodsOnly {
+		example = "bin/control-plane/kubectl apply -f manifests/examples/pod.yaml   # only pods of drover-scheduler get nodes"
+	}
+	return with(ctx, o, func(p *Playground) error {
+		o.Console.Line(`
 export KUBECONFIG=%s
 
 Try:
-  bin/control-plane/kubectl create deployment web --image=any --replicas=50
-  bin/control-plane/kubectl set resources deployment web --requests=cpu=2
+  %s
   bin/control-plane/kubectl get capacityrequests,availablecapacity,upcomingnodes,nodes -A
 
-Ctrl-C ends it. Configuration and logs: %s`, p.Kubeconfig, p.Dir)
+Ctrl-C ends it. Configuration and logs: %s`, p.Kubeconfig, example, p.Dir)
 		<-ctx.Done()
 		return nil
 	})
 }
 
-// with starts a playground, calls do, and stops the playground. After a failure, it keeps the logs.
+// with starts a playground, calls do, and stops the playground. It deletes a temporary directory, except after a failure.
 func with(ctx context.Context, o Options, do func(*Playground) error) (err error) {
-	if o.Dir, err = os.MkdirTemp("", "drover-playground-"); err != nil {
-		return err
+	temporary := o.Dir == ""
+	if temporary {
+		if o.Dir, err = os.MkdirTemp("", "drover-playground-"); err != nil {
+			return err
+		}
 	}
 	p, err := Start(ctx, o)
 	if err == nil {
@@ -53,5 +65,8 @@ func with(ctx context.Context, o Options, do func(*Playground) error) (err error
 	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("%w\nlogs: %s", err, o.Dir)
 	}
-	return errors.Join(err, os.RemoveAll(o.Dir))
+	if temporary {
+		err = errors.Join(err, os.RemoveAll(o.Dir))
+	}
+	return err
 }

@@ -3,13 +3,11 @@ package playground
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/yaml"
@@ -23,9 +21,9 @@ import (
 // clusterID is the id of the playground's own cluster.
 const clusterID = "playground"
 
-// program is one of Drover's programs, with its configuration.
+// program is a program with its configuration.
 type program struct {
-	process.Spec // Path is relative to the repository's bin
+	process.Spec // a relative Path starts at the repository's bin
 	config       any
 	ready        string // URL of the readiness check
 	process      *process.Process
@@ -54,48 +52,15 @@ func (p *Playground) configure() ([]*program, error) {
 		p.service = &service{address: address(), authority: authority}
 	}
 	errs = append(errs, p.writeCertificates())
-	cert := func(secret, file string) string { return filepath.Join(p.Dir, "certificates", secret, file) }
 	meta := func(kind string) metav1.TypeMeta {
 		return metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: kind}
-	}
-	common := func() configv1alpha1.ComponentConfig {
-		return configv1alpha1.ComponentConfig{
-			LeaderElection:     configv1alpha1.LeaderElectionConfig{LeaderElect: ptr.To(false)},
-			MetricsBindAddress: address(), MetricsInsecure: true, HealthProbeBindAddress: address(),
-		}
 	}
 	spec := func(name string, args ...string) process.Spec {
 		return process.Spec{Name: name, Path: name, Args: args}
 	}
 
-	manager := &configv1alpha1.ManagerConfiguration{
-		TypeMeta: meta("ManagerConfiguration"), ClusterID: p.cluster,
-		Autoscaler: configv1alpha1.AutoscalerClient{
-			Address: p.service.address,
-			TLS: configv1alpha1.ClientTLS{
-				CAFile: cert("drover-manager-tls", "ca.crt"), CertFile: cert("drover-manager-tls", "tls.crt"), KeyFile: cert("drover-manager-tls", "tls.key"),
-			},
-			BackoffBase: &metav1.Duration{Duration: 200 * time.Millisecond}, BackoffMax: seconds(2),
-		},
-		RollUp:          configv1alpha1.RollUpConfig{Debounce: &metav1.Duration{Duration: 200 * time.Millisecond}, Period: seconds(1)},
-		Backstop:        configv1alpha1.BackstopConfig{Delay: seconds(2)},
-		Kueue:           configv1alpha1.KueueConfig{Enabled: p.Kueue},
-		ComponentConfig: common(),
-	}
-	if p.OwnPodsOnly {
-		manager.Backstop.SchedulerNames = []string{"drover-scheduler"}
-		manager.Nominations.SchedulerNames = []string{}
-	}
-	p.metrics = "http://" + manager.MetricsBindAddress + "/metrics"
-	scheduler := address()
-	_, securePort, _ := net.SplitHostPort(scheduler)
-	programs := []*program{
-		{Spec: spec("drover-manager", "--kubeconfig="+p.managerKubeconfig), config: manager, ready: "http://" + manager.HealthProbeBindAddress + "/readyz"},
-		{Spec: spec("drover-scheduler",
-			"--bind-address=127.0.0.1", "--secure-port="+securePort, "--cert-dir="+filepath.Join(p.Dir, "certificates"),
-			"--authentication-kubeconfig="+p.Kubeconfig, "--authorization-kubeconfig="+p.Kubeconfig,
-		), config: p.schedulerConfig(), ready: "https://" + scheduler + "/readyz"},
-	}
+	programs, err := p.clusterPrograms()
+	errs = append(errs, err)
 	if shared {
 		return programs, errors.Join(errs...)
 	}
@@ -103,8 +68,8 @@ func (p *Playground) configure() ([]*program, error) {
 	autoscaler := &configv1alpha1.AutoscalerConfiguration{
 		TypeMeta: meta("AutoscalerConfiguration"), ListenAddress: p.service.address,
 		TLS: configv1alpha1.ServerTLS{
-			CertFile: cert("drover-autoscaler-tls", "tls.crt"), KeyFile: cert("drover-autoscaler-tls", "tls.key"),
-			ClientCAFile: cert("drover-autoscaler-tls", "ca.crt"),
+			CertFile: p.certificate("drover-autoscaler-tls", "tls.crt"), KeyFile: p.certificate("drover-autoscaler-tls", "tls.key"),
+			ClientCAFile: p.certificate("drover-autoscaler-tls", "ca.crt"),
 		},
 		HealthProbeBindAddress: address(), MetricsBindAddress: address(),
 		State:    "file://" + filepath.ToSlash(filepath.Join(p.Dir, "state")) + "?create_dir=true",
@@ -114,7 +79,11 @@ func (p *Playground) configure() ([]*program, error) {
 		},
 	}
 	coordinator := &configv1alpha1.CoordinatorConfiguration{
-		TypeMeta: meta("CoordinatorConfiguration"), ComponentConfig: common(),
+		TypeMeta: meta("CoordinatorConfiguration"),
+		ComponentConfig: configv1alpha1.ComponentConfig{
+			LeaderElection:     configv1alpha1.LeaderElectionConfig{LeaderElect: ptr.To(false)},
+			MetricsBindAddress: address(), MetricsInsecure: true, HealthProbeBindAddress: address(),
+		},
 		Webhook:  configv1alpha1.LabelWebhookConfig{Enabled: ptr.To(false)}, // the backfill labels the objects instead
 		Backfill: configv1alpha1.BackfillConfig{QPS: 1000, Burst: 1000},
 	}
@@ -125,31 +94,9 @@ func (p *Playground) configure() ([]*program, error) {
 	return programs, errors.Join(append(errs, p.provider.setRacks())...)
 }
 
-// schedulerConfig has a second profile for the default scheduler's name, so that a user's manifests run unchanged.
-func (p *Playground) schedulerConfig() any {
-	type object = map[string]any
-	var profiles []object
-	for _, name := range []string{"drover-scheduler", corev1.DefaultSchedulerName} {
-		plugins := object{"multiPoint": object{"enabled": []object{{"name": "PlannedNodes"}}}}
-		if name != corev1.DefaultSchedulerName { // the manager's back-stop writes the requests for these pods, as in a real cluster
-			plugins["postFilter"] = object{"enabled": []object{{"name": "CapacityRequest"}}}
-		}
-		profiles = append(profiles, object{
-			"schedulerName": name, "plugins": plugins,
-			"pluginConfig": []object{
-				{"name": "NodeResourcesFit", "args": object{"scoringStrategy": object{
-					"type": "MostAllocated", "resources": []object{{"name": "cpu", "weight": 1}, {"name": "memory", "weight": 1}},
-				}}},
-				{"name": "PodTopologySpread", "args": object{"defaultingType": "List"}},
-			},
-		})
-	}
-	return object{
-		"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
-		"clientConnection": object{"kubeconfig": p.Kubeconfig, "qps": 500, "burst": 1000},
-		"leaderElection":   object{"leaderElect": false},
-		"profiles":         profiles,
-	}
+// certificate returns the path of a file that writeCertificates writes.
+func (p *Playground) certificate(secret, file string) string {
+	return filepath.Join(p.Dir, "certificates", secret, file)
 }
 
 func (p *Playground) writeCertificates() error {

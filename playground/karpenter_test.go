@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -23,15 +22,7 @@ import (
 // Karpenter launches nodes for the pods of the default scheduler. Drover launches nodes, also through Karpenter, for the pods of
 // drover-scheduler. Neither launches nodes for the other's pods.
 func TestKarpenterBesideDrover(t *testing.T) {
-	p, err := Start(t.Context(), Options{Dir: t.TempDir(), Console: NewConsole(os.Stdout), Provider: "karpenter", OwnPodsOnly: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := p.Stop(); err != nil {
-			t.Error(err)
-		}
-	})
+	p := startForTest(t, Options{Provider: "karpenter", OwnPodsOnly: true, KubeScheduler: true})
 	run := func(args ...string) {
 		t.Helper()
 		if out, err := p.kubectl(t.Context(), args...); err != nil {

@@ -39,11 +39,15 @@ type Options struct {
 	Provider string
 	// OwnPodsOnly makes Drover ignore the pods of other schedulers, for which another autoscaler launches nodes.
 	OwnPodsOnly bool
+	// KubeScheduler starts a plain kube-scheduler for the pods of default-scheduler, and leaves the chart's defaults as they are: Drover
+	// launches nodes only for the pods of drover-scheduler. Without it, drover-scheduler binds both kinds of pods, and Drover launches nodes
+	// for the pods of all schedulers, unless OwnPodsOnly is set.
+	KubeScheduler bool
 	// Console shows the progress.
 	Console *Console
 }
 
-// Playground is a control plane, Drover's programs and, by option, Kueue.
+// Playground is a control plane, Drover's programs and, by option, Kueue and kube-scheduler.
 type Playground struct {
 	Options
 	Kubeconfig string
@@ -60,8 +64,9 @@ type Playground struct {
 	autoscaler   *program // nil if this cluster uses the autoscaler of another playground
 	provider     provider
 
-	managerKubeconfig     string
-	coordinatorKubeconfig string
+	managerKubeconfig       string
+	coordinatorKubeconfig   string
+	kubeSchedulerKubeconfig string
 }
 
 func newPlayground(o Options, cluster, root string) *Playground {
@@ -167,10 +172,12 @@ func (p *Playground) run(ctx context.Context, group *process.Group, programs ...
 	return nil
 }
 
-// start starts a program. spec.Path is relative to the repository's bin.
+// start starts a program. A relative spec.Path starts at the repository's bin.
 func (p *Playground) start(group *process.Group, spec process.Spec) (*process.Process, error) {
 	program := spec.Path
-	spec.Path = filepath.Join(p.root, "bin", program)
+	if !filepath.IsAbs(program) {
+		spec.Path = filepath.Join(p.root, "bin", program)
+	}
 	if _, err := os.Stat(spec.Path); err != nil {
 		return nil, fmt.Errorf("program %s: not built yet: run `make binaries` (%w)", program, err)
 	}

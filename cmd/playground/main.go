@@ -34,7 +34,7 @@ func main() {
 func command() *cobra.Command {
 	console := playground.NewConsole(os.Stdout)
 	var provider string
-	var kueue bool
+	var kueue, kubeScheduler bool
 	checkProvider := func(*cobra.Command, []string) error {
 		if provider != "" && !slices.Contains(playground.Providers, provider) {
 			return fmt.Errorf("--provider %q: must be one of %s", provider, strings.Join(playground.Providers, ", "))
@@ -55,10 +55,12 @@ func command() *cobra.Command {
 	up := &cobra.Command{
 		Use: "up", Short: "Keep a playground running and print its KUBECONFIG", Args: cobra.NoArgs, PreRunE: checkProvider,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return playground.Up(cmd.Context(), console, kueue, provider)
+			return playground.UpWithOptions(cmd.Context(), playground.Options{Console: console, Kueue: kueue, Provider: provider, KubeScheduler: kubeScheduler})
 		},
 	}
 	up.Flags().BoolVar(&kueue, "kueue", false, "also run the Kueue manager")
+	up.Flags().BoolVar(&kubeScheduler, "kube-scheduler", false,
+		"also run a plain kube-scheduler; as with the chart's defaults, only pods of drover-scheduler get nodes")
 	for _, cmd := range []*cobra.Command{run, up} {
 		cmd.Flags().StringVar(&provider, "provider", "", "what launches the machines: "+strings.Join(playground.Providers, ", ")+" (make machines builds their controllers)")
 	}

@@ -17,6 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/client-go/discovery"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -25,6 +26,8 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/harness/localconfig"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -38,6 +41,8 @@ type fleetOptions struct {
 	values string
 	// nativeGangs lets the scheduler use the PodGroups of the suite's API server. Otherwise it runs as in most clusters, which lack them.
 	nativeGangs bool
+	// kubeScheduler also starts a plain kube-scheduler for the pods of default-scheduler, unless the cluster of -kubeconfig has its own.
+	kubeScheduler bool
 	// without are the programs that are not started.
 	without []string
 }
@@ -60,6 +65,9 @@ type fleet struct {
 	metrics map[string]string // metrics URLs
 	running map[string]*process.Process
 }
+
+// kubeScheduler is the name of the process of the plain kube-scheduler.
+const kubeScheduler = "kube-scheduler"
 
 const defaultOfferings = `
 apiVersion: config.drover.sh/v1alpha1
@@ -89,6 +97,14 @@ func startFleet(t *testing.T, o fleetOptions) *fleet {
 		if !slices.Contains(o.without, name) {
 			f.launch(name)
 		}
+	}
+	if o.kubeScheduler && !env.given {
+		kubeconfig, err := env.cp.KubeconfigForUser(user.KubeScheduler)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.configureKubeScheduler(kubeconfig, nil)
+		f.launch(kubeScheduler)
 	}
 	for name := range f.running {
 		f.waitReady(name)
@@ -300,6 +316,23 @@ func (f *fleet) configureScheduler() {
 	f.metrics["scheduler"] = "https://" + address(port) + "/metrics"
 }
 
+// configureKubeScheduler configures the process kubeScheduler with kube-scheduler's defaults, and with these fields.
+func (f *fleet) configureKubeScheduler(kubeconfig string, fields map[string]any) {
+	f.t.Helper()
+	local, err := localconfig.KubeScheduler(kubeconfig)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	for field, value := range fields {
+		if err := local.Set(field, value); err != nil {
+			f.t.Fatal(err)
+		}
+	}
+	f.args[kubeScheduler] = append(local.Flags, "--config="+f.writeYAML(kubeScheduler+".yaml", local.Config))
+	f.ready[kubeScheduler] = local.Ready
+	f.metrics[kubeScheduler] = local.Metrics
+}
+
 // start runs a program and waits until it is ready.
 func (f *fleet) start(name string) {
 	f.t.Helper()
@@ -310,16 +343,29 @@ func (f *fleet) start(name string) {
 // launch starts a program and does not wait.
 func (f *fleet) launch(name string) {
 	f.t.Helper()
-	built, _, _ := strings.Cut(name, "-")
-	if built == "scheduler" {
-		built = f.scheduler
-	}
 	// The name of a member is that of its pod.
-	p, err := f.group.Start(process.Spec{Name: name, Path: program(f.t, built), Args: f.args[name], Env: []string{"POD_NAME=" + name}})
+	p, err := f.group.Start(process.Spec{Name: name, Path: f.path(name), Args: f.args[name], Env: []string{"POD_NAME=" + name}})
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	f.running[name] = p
+}
+
+// path returns the path of the program of a process.
+func (f *fleet) path(name string) string {
+	f.t.Helper()
+	if name == kubeScheduler {
+		path, err := controlplane.Binary(kubeScheduler)
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		return path
+	}
+	built, _, _ := strings.Cut(name, "-")
+	if built == "scheduler" {
+		built = f.scheduler
+	}
+	return program(f.t, built)
 }
 
 func (f *fleet) waitReady(name string) {

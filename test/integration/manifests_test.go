@@ -426,7 +426,7 @@ func TestReadmeDeploys(t *testing.T) {
 	for _, m := range kindOf[corev1.ConfigMap](t, build(t, "default"), "ConfigMap") {
 		offerings += m.Data["offerings.yaml"]
 	}
-	startFleet(t, fleetOptions{offerings: offerings})
+	startFleet(t, fleetOptions{offerings: offerings, kubeScheduler: true})
 	staticNode(t, "small", "cpu", "1") // without a node, the back-stop would write the requests
 	ns := namespace(t, "example")
 	if out, err := enter(t.Context(), commands[2], "-n", ns); err != nil {

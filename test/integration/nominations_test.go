@@ -26,7 +26,10 @@ func TestKubeSchedulerFollowsThePlan(t *testing.T) {
 		c.Policy.SettleTime = nil // the default, as the scheduler is started again
 	}})
 	ns := namespace(t, "nominations")
-	f.startKubeScheduler(scheduler)
+	f.configureKubeScheduler(f.kubeconfig("scheduler"), map[string]any{
+		"profiles": []any{map[string]any{"schedulerName": scheduler}}, "clientConnection.qps": 500, "clientConnection.burst": 1000,
+	})
+	f.start(kubeScheduler)
 	stock := func(s *corev1.PodSpec) { s.SchedulerName = scheduler }
 	f.setOfferings(t, strings.ReplaceAll(defaultOfferings, "stock: 20", "stock: 0"))
 	waitAvailable(t, "cpu-16", 0)
@@ -37,11 +40,11 @@ func TestKubeSchedulerFollowsThePlan(t *testing.T) {
 
 	seen := record(t)
 	// A running kube-scheduler clears the nomination while the node is missing, and then races with the manager: see docs/reference/nominations.md.
-	f.takeDown("scheduler-stock")
+	f.takeDown(kubeScheduler)
 	f.setOfferings(t, defaultOfferings)
 	waitSchedulable(t, 3)
 	nominated := waitNominated(t, ns, "very-large")
-	f.start("scheduler-stock")
+	f.start(kubeScheduler)
 	waitRunning(t, ns, "small", 200)
 	if node := waitRunning(t, ns, "very-large", 1)[0].Spec.NodeName; node != nominated {
 		t.Errorf("the large pod runs on %s, and was nominated for %s", node, nominated)
@@ -85,23 +88,4 @@ func waitRequests(t *testing.T, ns string, n int) {
 		failure := list(ctx, &all, client.InNamespace(ns))
 		return len(all.Items) == n, fmt.Sprint(len(all.Items), failure)
 	})
-}
-
-// startKubeScheduler starts drover-scheduler with the default configuration, which makes it a kube-scheduler.
-func (f *fleet) startKubeScheduler(name string) {
-	f.t.Helper()
-	kubeconfig := f.kubeconfig("scheduler")
-	port := f.port()
-	f.args["scheduler-stock"] = []string{
-		"--config=" + f.writeYAML("scheduler-stock.yaml", map[string]any{
-			"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
-			"leaderElection":   map[string]any{"leaderElect": false},
-			"profiles":         []any{map[string]any{"schedulerName": name}},
-			"clientConnection": map[string]any{"kubeconfig": kubeconfig, "qps": 500, "burst": 1000},
-		}),
-		"--authentication-kubeconfig=" + kubeconfig, "--authorization-kubeconfig=" + kubeconfig,
-		"--bind-address=127.0.0.1", fmt.Sprintf("--secure-port=%d", port),
-	}
-	f.ready["scheduler-stock"] = "https://" + address(port) + "/readyz"
-	f.start("scheduler-stock")
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/localconfig"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -65,7 +65,7 @@ func (s *setup) autoscaler() *Program {
 		provider.Clusters = append(provider.Clusters, configv1alpha1.KWOKCluster{ID: c.ID, Kubeconfig: c.ControlPlane.Kubeconfig()})
 	}
 	health := s.address()
-	return s.program(process.Spec{Name: "drover-autoscaler", Path: s.bin("drover-autoscaler")}, "http://"+health, &configv1alpha1.AutoscalerConfiguration{
+	return s.program(process.Spec{Name: "drover-autoscaler", Path: s.bin("drover-autoscaler")}, "http://"+health+"/readyz", &configv1alpha1.AutoscalerConfiguration{
 		TypeMeta: kind("AutoscalerConfiguration"), ListenAddress: s.access.address, TLS: tls, HealthProbeBindAddress: health, MetricsBindAddress: s.address(),
 		State:    "file://" + filepath.ToSlash(filepath.Join(s.options.Dir, "state")) + "?create_dir=true",
 		Provider: configv1alpha1.ProviderConfig{KWOK: provider}, Policy: s.options.Policy,
@@ -85,48 +85,40 @@ func (s *setup) dispatcher() object {
 	return object{"enabled": true, "dispatcher": config}
 }
 
-// manager returns drover-manager. Its configuration has only the fields that are set, as the program may be of an older version.
-func (s *setup) manager(c *Cluster, path string, kueue object) *Program {
-	if path == "" {
-		path = s.bin("drover-manager")
+// manager returns drover-manager, with the chart's configuration. olderProgram is the path of another version, or empty.
+func (s *setup) manager(c *Cluster, olderProgram string, kueue object) *Program {
+	tls, tlsErr := s.access.manager(c.ID)
+	local, err := localconfig.Manager(c.ControlPlane.Kubeconfig(), localconfig.Connection{ClusterID: c.ID, Address: s.access.address, TLS: tls})
+	if err := errors.Join(tlsErr, err); err != nil {
+		s.err = errors.Join(s.err, err)
+		return nil
 	}
-	tls, err := s.access.manager(c.ID)
-	s.err = errors.Join(s.err, err)
-	health := s.address()
-	metrics := s.address()
-	c.Metrics = "http://" + metrics + "/metrics"
-	return s.program(process.Spec{Name: c.ID + "-drover-manager", Path: path, Args: []string{"--kubeconfig=" + c.ControlPlane.Kubeconfig()}}, "http://"+health, object{
-		"apiVersion": configv1alpha1.GroupVersion.String(), "kind": "ManagerConfiguration", "clusterID": c.ID,
-		"autoscaler":         object{"address": s.access.address, "tls": tls, "backoffBase": "200ms", "backoffMax": "2s"},
-		"rollUp":             object{"debounce": "200ms", "period": "1s"},
-		"kueue":              kueue,
-		"leaderElection":     object{"leaderElect": false},
-		"metricsBindAddress": metrics, "metricsInsecure": true, "healthProbeBindAddress": health,
-	})
+	local.Config["kueue"] = kueue
+	path := s.bin("drover-manager")
+	if olderProgram != "" {
+		path = olderProgram
+		delete(local.Config, "nodePoolFallback") // it would refuse this field
+	}
+	c.Metrics = local.Metrics
+	return s.program(process.Spec{Name: c.ID + "-drover-manager", Path: path, Args: local.Flags}, local.Ready, local.Config)
 }
 
 // scheduler returns drover-scheduler, with the chart's configuration.
 func (s *setup) scheduler(c *Cluster) *Program {
-	config := object{}
-	data, err := os.ReadFile(filepath.Join(s.root, "manifests/chart/config/scheduler.yaml"))
-	s.err = errors.Join(s.err, err, yaml.Unmarshal(data, &config))
-	kubeconfig := c.ControlPlane.Kubeconfig()
-	address := s.address()
-	config["clientConnection"] = object{"kubeconfig": kubeconfig, "qps": 500, "burst": 1000}
-	config["leaderElection"] = object{"leaderElect": false}
-	host, port, _ := net.SplitHostPort(address)
-	return s.program(process.Spec{Name: c.ID + "-drover-scheduler", Path: s.bin("drover-scheduler"), Args: []string{
-		"--bind-address=" + host, "--secure-port=" + port, "--cert-dir=" + filepath.Join(c.dir, "scheduler"),
-		"--authentication-kubeconfig=" + kubeconfig, "--authorization-kubeconfig=" + kubeconfig,
-	}}, "https://"+address, config)
+	local, err := localconfig.Scheduler(c.ControlPlane.Kubeconfig())
+	if err != nil {
+		s.err = errors.Join(s.err, err)
+		return nil
+	}
+	return s.program(process.Spec{Name: c.ID + "-drover-scheduler", Path: s.bin("drover-scheduler"), Args: local.Flags}, local.Ready, local.Config)
 }
 
-// program writes a program's configuration. health is the URL of the server with its readiness check.
-func (s *setup) program(spec process.Spec, health string, config any) *Program {
+// program writes a program's configuration. ready is the URL of its readiness check.
+func (s *setup) program(spec process.Spec, ready string, config any) *Program {
 	file := filepath.Join(s.options.Dir, spec.Name+".yaml")
 	s.err = errors.Join(s.err, writeYAML(file, config))
 	spec.Args = append(spec.Args, "--config="+file)
-	return &Program{group: s.group, spec: spec, ready: health + "/readyz"}
+	return &Program{group: s.group, spec: spec, ready: ready}
 }
 
 func (s *setup) bin(program string) string { return filepath.Join(s.root, "bin", program) }
