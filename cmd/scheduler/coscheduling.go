@@ -4,8 +4,10 @@ package main
 
 import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/cmd/kube-scheduler/app"
 	"k8s.io/kubernetes/pkg/scheduler/apis/config/scheme"
+	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 	pluginsconfig "sigs.k8s.io/scheduler-plugins/apis/config"
 	pluginsconfigv1 "sigs.k8s.io/scheduler-plugins/apis/config/v1"
 	"sigs.k8s.io/scheduler-plugins/pkg/coscheduling"
@@ -17,5 +19,7 @@ func init() {
 	// tests import the other plugins, so `go mod tidy` would need their modules.
 	utilruntime.Must(pluginsconfig.AddToScheme(scheme.Scheme))
 	utilruntime.Must(pluginsconfigv1.AddToScheme(scheme.Scheme))
+	// Coscheduling reads PodGroups with controller-runtime. Without a logger, that drops its errors and prints a stack trace.
+	ctrllog.SetLogger(klog.Background())
 	withPlugins = append(withPlugins, app.WithPlugin(coscheduling.Name, coscheduling.New))
 }
