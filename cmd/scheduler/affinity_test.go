@@ -363,9 +363,7 @@ func TestProfilesOfTheChart(t *testing.T) {
 		data = append(data, part...)
 	}
 	path := filepath.Join(t.TempDir(), "scheduler.yaml")
-	text := strings.ReplaceAll(string(data), "leaderElect: true", "leaderElect: false") +
-		"clientConnection:\n  kubeconfig: " + plane.Kubeconfig() + "\n"
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(forThisPlane(string(data))), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c, ns := newClient(t)

@@ -139,14 +139,20 @@ func configFile(t *testing.T, name string, replace ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.ReplaceAll(string(data), "leaderElect: true", "leaderElect: false") +
-		"clientConnection:\n  kubeconfig: " + plane.Kubeconfig() + "\n"
-	text = strings.NewReplacer(replace...).Replace(text)
+	text := strings.NewReplacer(replace...).Replace(forThisPlane(string(data)))
 	path := filepath.Join(t.TempDir(), "scheduler.yaml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// forThisPlane adds the control plane's kubeconfig to a configuration, and turns leader election off.
+func forThisPlane(config string) string {
+	return strings.NewReplacer(
+		"leaderElect: true", "leaderElect: false",
+		"clientConnection:\n", "clientConnection:\n  kubeconfig: "+plane.Kubeconfig()+"\n",
+	).Replace(config)
 }
 
 func newClient(t *testing.T) (client.Client, string) {

@@ -80,6 +80,24 @@ func TestOwnProfilesGetThePluginsForPodGroups(t *testing.T) {
 	}
 }
 
+// The benchmarks are measured at 500 requests per second.
+func TestTheSchedulerHasTheRateOfTheBenchmarks(t *testing.T) {
+	for values, want := range map[string]string{
+		"":                        "clientConnection: burst: 1000 qps: 500 ",
+		"vnaffinity.enabled=true": "clientConnection: burst: 1000 qps: 500 ",
+		coscheduling:              "clientConnection: burst: 1000 qps: 500 ",
+		"scheduler.config.clientConnection.qps=50": "clientConnection: burst: 1000 qps: 50 ",
+	} {
+		objects, err := Render(t.Context(), values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := texts(t, objects)["ConfigMap scheduler-config"]; !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s in it", values, got, want)
+		}
+	}
+}
+
 func TestASchedulerThatCannotRunIsRefused(t *testing.T) {
 	for _, c := range []struct{ cluster, values, want string }{
 		{"1.36.8", "scheduler.version=1.37", "scheduler.version: 1.37: must not be newer"},

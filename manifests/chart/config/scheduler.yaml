@@ -1,6 +1,10 @@
 # kube-scheduler's configuration with the plugins CapacityRequest and PlannedNodes, for pods with schedulerName: drover-scheduler.
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
+clientConnection:
+  # A pod that waits for a new node needs two requests. At kube-scheduler's default of 50, a burst of pods would wait for this limit.
+  qps: 500
+  burst: 1000
 leaderElection:
   leaderElect: true
   resourceName: drover-scheduler

@@ -2,6 +2,9 @@
 # the scheduler waits for it and schedules nothing.
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
+clientConnection:
+  qps: 500
+  burst: 1000
 leaderElection:
   leaderElect: true
   resourceName: drover-scheduler
