@@ -70,8 +70,9 @@ type PlannedNodes struct {
 	plans        *planTracker
 	specialNodes specialNodes
 	// cluster looks up the objects that determine whether a pod may be evicted.
-	cluster eviction.Cluster
-	pods    corelisters.PodLister
+	cluster   eviction.Cluster
+	unmovable unmovableCache
+	pods      corelisters.PodLister
 	// nodes is the cache of the scheduler's Node informer. It has the index identityIndex.
 	nodes  cache.Indexer
 	clock  clock.WithTicker

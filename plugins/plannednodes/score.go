@@ -101,7 +101,7 @@ func domainCombinations(nodes []fwk.NodeInfo, keys []string) []string {
 // Score gives the highest score to the nodes that PreScore prefers. If PreScore prefers no nodes, Score rates how well the node suits the pod.
 func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.Pod, nodeInfo fwk.NodeInfo) (int64, *fwk.Status) {
 	if suitability, err := state.Read(suitabilityKey); err == nil {
-		return suitability.(*suitabilityState).score(nodeInfo, p.cluster), nil
+		return suitability.(*suitabilityState).score(nodeInfo, &p.unmovable, p.cluster), nil
 	}
 	preferred, err := state.Read(preferredNodesKey)
 	if err == nil && preferred.(nodeNamesState).Has(nodeInfo.Node().Name) {

@@ -89,6 +89,9 @@ func NewPlugin(ctx context.Context, handle fwk.Handle, reservationTime time.Dura
 		namespace, _ := namespaceLister.Get(name) // an unknown namespace is nil
 		return namespace
 	}
+	if _, err := core.Namespaces().Informer().AddEventHandler(newEventHandler(p.unmovable.setNamespace, p.unmovable.deleteNamespace)); err != nil {
+		return nil, fmt.Errorf("watching namespaces: %w", err)
+	}
 	if _, err := core.Pods().Informer().AddEventHandler(newEventHandler(p.setPod, p.deletePod)); err != nil {
 		return nil, fmt.Errorf("watching pods: %w", err)
 	}

@@ -35,10 +35,10 @@ type suitabilityState struct {
 func (s *suitabilityState) Clone() fwk.StateData { return s }
 
 // score returns how well the node suits the pod. Higher is better.
-func (s *suitabilityState) score(nodeInfo fwk.NodeInfo, cluster eviction.Cluster) int64 {
+func (s *suitabilityState) score(nodeInfo fwk.NodeInfo, cache *unmovableCache, cluster eviction.Cluster) int64 {
 	score := maxAcceleratorScore * s.acceleratorFit(nodeInfo)
 	if s.unmovable {
-		if hasUnmovablePod(nodeInfo, cluster) {
+		if cache.hasUnmovablePod(nodeInfo, cluster) {
 			score += colocationScore
 		} else {
 			score += maxSizeScore * s.dominantShare(nodeInfo)
