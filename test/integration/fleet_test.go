@@ -290,7 +290,7 @@ func (f *fleet) configureScheduler() {
 		}
 	}
 	kubeconfig := f.kubeconfig("scheduler")
-	c["clientConnection"] = map[string]any{"kubeconfig": kubeconfig, "qps": 500, "burst": 1000}
+	c["clientConnection"].(map[string]any)["kubeconfig"] = kubeconfig
 	election := c["leaderElection"].(map[string]any)
 	election["leaseDuration"] = "15s"
 	election["renewDeadline"] = "10s"
