@@ -4,6 +4,9 @@
 namespace: fleet-system
 # The cluster's name in the fleet. The manager's certificate has to contain it.
 clusterID: cluster-1
+# What counts as demand, in the scheduler and the manager. RequestsOnly is for an autoscaler that does not label its nodes as Drover's does:
+# see docs/reference/protocol.md.
+demand: Total
 
 image:
   registry: "" # to which `make images` has pushed, such as registry.example.com/drover
@@ -17,12 +20,19 @@ pod: {}
 # the chart. docs/reference/configuration.md has all fields.
 scheduler:
   enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/reference/versions.md
+  # Sends new pods to drover-scheduler, without a change to their manifests: None, LabelledNamespaces (with drover.sh/scheduler=true), or
+  # AllNamespaces (except those with drover.sh/scheduler=false). See docs/guides/install.md.
+  defaultFor: None
   allowVersionSkew: false # installs it before 1.36, too, although Kubernetes does not support a scheduler that is newer than the API server
   version: Auto # of Kubernetes that it is built for: 1.36 or 1.37. Auto follows the cluster, but keeps 1.36 for Coscheduling
   featureGates: {} # such as DRAWorkloadResourceClaims: true. Those for PodGroups and DeviceTaintRules are on if the cluster has their API
   replicas: 2
   resources: {}
   config: {}
+
+# Adds the plugin Coscheduling to the scheduler, for gangs with the PodGroups of scheduler-plugins: see docs/guides/groups.md.
+coscheduling:
+  enabled: false
 
 # Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/guides/vnaffinity.md.
 vnaffinity:

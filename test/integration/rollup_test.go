@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"strconv"
 	"sync"
 	"testing"
 
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -60,26 +58,13 @@ func TestStoryRollUpOfTenThousand(t *testing.T) {
 		t.Fatalf("DROVER_REQUESTS: %q is not a positive multiple of 1000", os.Getenv("DROVER_REQUESTS"))
 	}
 	server := &documentsServer{}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := grpc.NewServer()
-	rpc.RegisterInfrastructureAutoscalerServer(s, server)
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(listener) }()
-	t.Cleanup(func() {
-		s.Stop()
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	})
+	address := serveRollUps(t, server)
 
 	ns := namespace(t, "ten-thousand")
 	f := startFleet(t, fleetOptions{
 		without: []string{"autoscaler", "scheduler"},
 		manager: func(c *configv1alpha1.ManagerConfiguration) {
-			c.Autoscaler.Address = listener.Addr().String()
+			c.Autoscaler.Address = address
 			c.Autoscaler.TLS = configv1alpha1.ClientTLS{Insecure: true}
 		},
 	})

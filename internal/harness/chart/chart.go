@@ -26,6 +26,7 @@ var Combinations = map[string]string{
 	"default":             "",
 	"cert-manager":        "certificates.issuer=CertManager",
 	"clusterapi":          "clusterapi.enabled=true,clusterapi.clusters[0].id=east,clusterapi.clusters[0].namespace=default",
+	"default-scheduler":   "scheduler.defaultFor=AllNamespaces",
 	"dispatcher":          "kueue.dispatcher=true",
 	"external-autoscaler": "autoscaler.enabled=false,manager.config.autoscaler.address=autoscaler.fleet.example:9443",
 	"kueue":               "kueue.enabled=true",

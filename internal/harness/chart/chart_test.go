@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite testdata/objects.txt")
+var rewrite = flag.Bool("rewrite", false, "rewrite the files that tests compare with the chart")
 
 // Each combination installs exactly the objects that testdata/objects.txt lists for it.
 func TestCombinationsInstallTheirObjects(t *testing.T) {

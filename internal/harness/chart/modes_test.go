@@ -186,6 +186,7 @@ func TestNotesSayWhatToDoNext(t *testing.T) {
 	}
 	for values, want := range map[string]string{
 		"":                                     "with schedulerName: drover-scheduler",
+		forLabelled:                            "New pods go to drover-scheduler, in namespaces with the label drover.sh/scheduler=true",
 		fileMode:                               "Restart the workloads",
 		fileMode + "karpenter.fence=false":     "WARNING: karpenter.fence is false",
 		nodePoolMode:                           "kubectl label nodepool NAME fleet.lucy.sh/managed=true",

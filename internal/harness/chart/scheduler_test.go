@@ -31,6 +31,7 @@ func TestTheSchedulerFollowsTheCluster(t *testing.T) {
 		"the same on 1.37":     {cluster: "1.37.3", values: old, next: true, gates: "DRAWorkloadResourceClaims=true"},
 		"a chosen version":     {cluster: "1.37.3" + beta, values: "scheduler.version=1.36", warning: ignores},
 		"Coscheduling, 1.37":   {cluster: "1.37.3" + beta, values: coscheduling, warning: ignores},
+		"the value, 1.37":      {cluster: "1.37.3" + beta, values: withCoscheduling, warning: ignores},
 		"Coscheduling, 1.38":   {cluster: "1.38.0", values: coscheduling, warning: "and this is v1.38.0"},
 		"a release's values":   {cluster: "1.37.3", values: "scheduler.version=null,scheduler.featureGates=null", next: true},
 	} {

@@ -1,7 +1,8 @@
 # Adds a node affinity to pods. Those of drover-scheduler run only on Drover's nodes, so they match no NodePool and Karpenter launches no nodes for
 # them. Other pods, except those of DaemonSets, run only on other nodes. Pods that already use the label are not changed.
 #
-# It needs Kubernetes 1.36. The chart omits it where Drover takes over NodePools, and where karpenter.fence is false.
+# It needs Kubernetes 1.36. The chart omits it where Drover takes over NodePools, and where karpenter.fence is false. With scheduler.defaultFor, it
+# adds the variables and the mutation of scheduler/default_scheduler.yaml.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata:

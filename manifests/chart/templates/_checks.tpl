@@ -79,6 +79,20 @@
 {{- end }}
 {{- end }}
 
+{{- define "drover.check.coscheduling" }}
+{{- if (.Values.coscheduling).enabled }}
+{{- if not (include "drover.installs" (list . "scheduler")) }}
+{{- fail "coscheduling.enabled: must be false where scheduler.enabled is false, and before Kubernetes 1.36: Coscheduling is a plugin of drover-scheduler" }}
+{{- end }}
+{{- if .Values.scheduler.config.profiles }}
+{{- fail "coscheduling.enabled: must be false where scheduler.config.profiles replaces the chart's profiles. Remove these profiles, or enable Coscheduling in them: see config/coscheduling.yaml in the chart" }}
+{{- end }}
+{{- if and (include "drover.live" .) (not (.Capabilities.APIVersions.Has "scheduling.x-k8s.io/v1alpha1/PodGroup")) }}
+{{- fail "coscheduling.enabled: true, but the cluster lacks the CRD podgroups.scheduling.x-k8s.io, so drover-scheduler would schedule no pods. First install that CRD of scheduler-plugins" }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "drover.check.standby" }}
 {{- $values := .Values.autoscaler }}
 {{- $standby := include "drover.standby" . }}

@@ -21,6 +21,7 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- $text = print $text "\n" (include "drover.file" (list $root "config/vnaffinity.yaml")) -}}
 {{- end -}}
 {{- $config := fromYaml $text -}}
+{{- if ($values.coscheduling).enabled }}{{ range $config.profiles }}{{ include "drover.addCoscheduling" (list $root .) }}{{ end }}{{ end -}}
 {{- if eq $name "manager" -}}
 {{- $_ := set $config "kueue" (dict "enabled" (or $values.kueue.enabled (not (empty $values.kueue.dispatcher)))) -}}
 {{- if $values.kueue.dispatcher -}}
@@ -82,6 +83,10 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- end -}}
 {{- if has $name (list "manager" "coordinator") }}{{ $_ := set $config "namespace" $values.namespace }}{{ end -}}
 {{- $config = mustMergeOverwrite $config (deepCopy (index $values $name).config) -}}
+{{- if include "drover.requestsOnly" $root -}}
+{{- if eq $name "manager" }}{{ $_ := set $config "demand" "RequestsOnly" }}{{ end -}}
+{{- range $config.profiles }}{{ include "drover.setRequestsOnly" . }}{{ end -}}
+{{- end -}}
 {{- if and (eq $name "autoscaler") $config.provider.karpenter }}{{ include "drover.addClusters" (list $root $config.provider.karpenter) }}{{ end -}}
 {{- if eq $name "scheduler" }}{{ range $config.profiles }}{{ include "drover.setGroupPlugins" (list $root (default dict .plugins)) }}{{ end }}{{ end -}}
 {{- if and (eq $name "autoscaler") $values.kueue.dispatcher -}}

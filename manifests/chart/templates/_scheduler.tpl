@@ -1,12 +1,27 @@
 {{/* Decisions about drover-scheduler that depend on the version and the APIs of the cluster. */}}
 
-{{/* drover.coscheduling returns whether a profile enables the plugin Coscheduling, which only the scheduler for 1.36 has. */}}
+{{/* drover.coscheduling returns whether the value or a profile of the user enables the plugin Coscheduling, which only the scheduler for 1.36 has. */}}
 {{- define "drover.coscheduling" -}}
-{{- $found := false -}}
+{{- $found := (.Values.coscheduling).enabled -}}
 {{- range .Values.scheduler.config.profiles -}}
 {{- range .plugins }}{{ range (default dict .).enabled }}{{ if eq (toString .name) "Coscheduling" }}{{ $found = true }}{{ end }}{{ end }}{{ end -}}
 {{- end -}}
 {{- if $found }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.addCoscheduling adds config/coscheduling.yaml to one of the chart's profiles. It prints nothing. */}}
+{{- define "drover.addCoscheduling" -}}
+{{- $added := (index . 0).Files.Get "config/coscheduling.yaml" | fromYaml -}}
+{{- $profile := index . 1 -}}
+{{- $_ := set $profile.plugins "queueSort" $added.queueSort -}}
+{{- $_ := set $profile "pluginConfig" (concat $profile.pluginConfig $added.pluginConfig) -}}
+{{- if eq $profile.schedulerName "drover-scheduler" -}}
+{{- range $point := $added.extensionPoints -}}
+{{- $set := default dict (get $profile.plugins $point) -}}
+{{- $_ := set $set "enabled" (append (default list $set.enabled) (dict "name" "Coscheduling")) -}}
+{{- $_ := set $profile.plugins $point $set -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/* drover.schedulerVersion returns the minor version of Kubernetes whose scheduler runs. */}}

@@ -1,6 +1,6 @@
 {{- /* Installs the files in the folder of each enabled part. */}}
 {{- $values := .Values }}
-{{- range list "version" "components" "standby" "storage" "fleet" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
+{{- range list "version" "components" "defaultFor" "coscheduling" "demand" "standby" "storage" "fleet" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
 {{- $kwok := and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled ($values.grpc).address)) }}
 {{- $devices := false }}
 {{- range $values.autoscaler.offerings }}{{ $devices = or $devices .devices }}{{ end }}
@@ -36,7 +36,13 @@
   "autoscaler/pod_disruption_budget.yaml" (not $values.autoscaler.enabled)
   "autoscaler/service.yaml" (not $values.autoscaler.enabled)
   "karpenter/fence.yaml" (not (include "drover.fence" .))
+  "scheduler/default_scheduler.yaml" (not (include "drover.defaultFor" .))
 }}
+{{- $replaced := dict }}
+{{- if include "drover.defaultFor" . }}
+{{- $_ := set $replaced "scheduler/default_scheduler.yaml" (include "drover.defaultSchedulerPolicy" .) }}
+{{- $_ := set $replaced "karpenter/fence.yaml" (include "drover.fenceAfterDefaultScheduler" .) }}
+{{- end }}
 {{- $additions := dict }}
 {{- with dig "serviceAccount" "annotations" dict $values.autoscaler }}
 {{- $_ := set $additions "autoscaler/service_account.yaml" (dict "metadata" (dict "annotations" .)) }}
@@ -45,7 +51,7 @@
 {{- if $enabled }}
 {{- range $path, $_ := $.Files.Glob (printf "%s/*.yaml" $part) }}
 {{- if not (get $omitted $path) }}
-{{- $text := include "drover.file" (list $ $path) }}
+{{- $text := get $replaced $path | default (include "drover.file" (list $ $path)) }}
 ---
 {{ with get $additions $path }}{{ mustMergeOverwrite (fromYaml $text) . | toYaml }}{{ else }}{{ $text }}{{ end }}
 {{- end }}
