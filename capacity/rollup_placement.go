@@ -127,7 +127,7 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		steps += int64(math.Round(weight * weightSteps))
 		s.weighed = s.weighed || weight != eviction.OrdinaryWeight
 		switch {
-		case len(p.awaitedClaims) > 0:
+		case len(p.awaitedClaims) > 0 || r.preemptions.preemptors[p] != nil: // it is not bound yet, so no drain can move it
 			s.pods[""]++
 		case counted == nil || p.terms.Protection != "" || n.doNotDrain || blocked(p) || pinned || eviction.TiedToNode(counted.profile.Group):
 			s.pods[""]++

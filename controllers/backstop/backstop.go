@@ -3,7 +3,7 @@
 //
 // It reconciles pods with condition PodScheduled=False and reason Unschedulable. Whether a new node could help depends on the pod, its
 // volumes, AvailableCapacity, and the message of the condition. Package demand writes the requests, for the plugin as well, so that a pod
-// gets only one. The plugin is first, as the back-stop waits for Delay.
+// gets only one. The plugin is first, as the back-stop waits for Delay. It also waits while pods that were preempted for a pod stop.
 //
 // The back-stop also writes an event about each pod that was created with a spec.nodeName that does not exist.
 //
@@ -124,6 +124,9 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 	}
 	if err := mgr.GetFieldIndexer().IndexField(context.Background(), &corev1.Pod{}, gangIndex, gangOf); err != nil {
 		return fmt.Errorf("indexing pods by their group: %w", err)
+	}
+	if err := mgr.GetFieldIndexer().IndexField(context.Background(), &corev1.Pod{}, victimIndex, nodeOfVictim); err != nil {
+		return fmt.Errorf("indexing preempted pods by their node: %w", err)
 	}
 	groups.OnChange(verifierOf(reader, writer))
 	share.forget = writer.Forget

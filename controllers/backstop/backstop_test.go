@@ -271,7 +271,7 @@ func running(pod *corev1.Pod) *corev1.Pod {
 }
 
 // unit returns a Reconciler with objects in memory. Its writer is not running.
-func unit(t *testing.T, config configv1alpha1.BackstopConfig, now time.Time, pod *corev1.Pod) *Reconciler {
+func unit(t *testing.T, config configv1alpha1.BackstopConfig, now time.Time, pods ...client.Object) *Reconciler {
 	t.Helper()
 	clock := clocktesting.NewFakeClock(now)
 	writer, err := demand.NewWriter(demand.Options{Source: "test", Requests: demand.NewRequests(nil), Clock: clock})
@@ -279,7 +279,8 @@ func unit(t *testing.T, config configv1alpha1.BackstopConfig, now time.Time, pod
 		t.Fatal(err)
 	}
 	return &Reconciler{
-		Reader: fake.NewClientBuilder().WithObjects(pod, builders.Node("there").Obj()).Build(),
+		Reader: fake.NewClientBuilder().WithObjects(pods...).WithObjects(builders.Node("there").Obj()).
+			WithIndex(&corev1.Pod{}, victimIndex, nodeOfVictim).Build(),
 		Writer: writer,
 		Serves: servesFor(config),
 		Delay:  delayOf(config),

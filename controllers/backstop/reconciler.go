@@ -16,7 +16,9 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/model/preemption"
 	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
@@ -58,12 +60,24 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if pod.Spec.NodeName != "" {
 		return ctrl.Result{}, r.warnWithoutNode(ctx, pod)
 	}
+	if left := r.waitForVictims(pod); left > 0 {
+		return ctrl.Result{RequeueAfter: left}, nil
+	}
 	r.Writer.Enqueue(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
 	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 {
 		// The pods that it selects are often created a moment later.
 		return ctrl.Result{RequeueAfter: min(max(r.Clock.Since(since), recheckAffinity), r.again())}, nil
 	}
 	return ctrl.Result{RequeueAfter: r.again()}, nil
+}
+
+// waitForVictims returns how much longer the pod waits for preempted pods to stop. It needs no new node until then.
+func (r *Reconciler) waitForVictims(pod *corev1.Pod) time.Duration {
+	if pod.Status.NominatedNodeName == "" {
+		return 0
+	}
+	victims, _ := read.Pods(r.Reader, client.MatchingFields{victimIndex: pod.Status.NominatedNodeName}) // after an error, the pod does not wait
+	return preemption.WaitEnd(pod, victims).Sub(r.Clock.Now())
 }
 
 // noNodes is the scheduler's message in a cluster without nodes. It calls no plugins then.
@@ -124,11 +138,25 @@ func (r *Reconciler) predicate() predicate.Predicate {
 	}
 	return predicate.Funcs{
 		CreateFunc: func(e event.CreateEvent) bool { return selected(e.Object) },
-		UpdateFunc: func(e event.UpdateEvent) bool { return selected(e.ObjectNew) },
+		UpdateFunc: func(e event.UpdateEvent) bool { return selected(e.ObjectNew) && !isRetryOfPreemptor(e) },
 		DeleteFunc: func(e event.DeleteEvent) bool {
 			r.Writer.Forget(e.Object.GetUID())
 			return false
 		},
 		GenericFunc: func(e event.GenericEvent) bool { return selected(e.Object) },
 	}
+}
+
+// isRetryOfPreemptor reports whether an unschedulable pod was updated, and keeps its nomination. The scheduler tries such a pod whenever
+// one of its victims has stopped. A reconcile at that moment could find the last victim gone and the pod not yet bound, and would request a
+// node. The pod is already requeued for the end of its wait.
+func isRetryOfPreemptor(e event.UpdateEvent) bool {
+	oldPod, oldOK := e.ObjectOld.(*corev1.Pod)
+	newPod, newOK := e.ObjectNew.(*corev1.Pod)
+	if !oldOK || !newOK || oldPod.UID != newPod.UID {
+		return false
+	}
+	before := preemption.AsPreemptor(oldPod)
+	after := preemption.AsPreemptor(newPod)
+	return before != nil && after != nil && before.Node == after.Node
 }

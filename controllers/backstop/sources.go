@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/model/preemption"
 )
 
 // gangIndex indexes pods by their PodGroup.
@@ -26,6 +27,16 @@ func gangOf(obj client.Object) []string {
 		if key := podgroups.KeyOf(pod); key != "" {
 			return []string{key}
 		}
+	}
+	return nil
+}
+
+// victimIndex indexes the pods that were preempted, and are still stopping, by their node.
+const victimIndex = "backstop.drover.sh/victim"
+
+func nodeOfVictim(obj client.Object) []string {
+	if pod, ok := obj.(*corev1.Pod); ok && preemption.AsVictim(pod) != nil {
+		return []string{pod.Spec.NodeName}
 	}
 	return nil
 }

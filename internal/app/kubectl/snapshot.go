@@ -72,6 +72,7 @@ func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
 	for _, pod := range all[*corev1.Pod](o) {
 		_ = s.rollup.UpsertPod(s.judge.Devices.WithDevices(pod))
 	}
+	s.rollup.CountPreemptorsAt(s.now)
 	s.gangResult = o.gangs.Apply(s.rollup)
 	s.needs = s.rollup.Snapshot().Needs
 	for _, pod := range all[*corev1.Pod](o) {

@@ -318,6 +318,20 @@ func (b *PodBuilder) Unschedulable(message string) *PodBuilder {
 	})
 }
 
+// UnschedulableSince adds the condition of a pod whose first attempt failed at the given time.
+func (b *PodBuilder) UnschedulableSince(at time.Time) *PodBuilder {
+	return b.Condition(corev1.PodCondition{
+		Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, LastTransitionTime: metav1.NewTime(at),
+	})
+}
+
+// Preempted makes the pod a victim of preemption that is still stopping.
+func (b *PodBuilder) Preempted(gracePeriodEnd time.Time) *PodBuilder {
+	return b.Terminating(gracePeriodEnd).Condition(corev1.PodCondition{
+		Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: corev1.PodReasonPreemptionByScheduler,
+	})
+}
+
 // Nominated sets the node that the pod is nominated to.
 func (b *PodBuilder) Nominated(node string) *PodBuilder {
 	b.pod.Status.NominatedNodeName = node

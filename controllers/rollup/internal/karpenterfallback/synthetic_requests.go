@@ -22,6 +22,7 @@ import (
 	"github.com/drover-sh/drover/controllers/rollup/internal/operator"
 	"github.com/drover-sh/drover/demand"
 	"github.com/drover-sh/drover/demand/read"
+	"github.com/drover-sh/drover/internal/model/preemption"
 	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
@@ -143,6 +144,9 @@ func (s *syntheticRequests) withoutRequest(ctx context.Context) ([]*corev1.Pod, 
 		if c == nil || s.judge.Clock.Since(c.LastTransitionTime.Time) < s.config.Backstop.Delay.Duration+patience {
 			return true
 		}
+		if s.judge.Clock.Since(s.waitEnd(ctx, pod)) < patience {
+			return true
+		}
 		key := client.ObjectKey{Namespace: pod.Namespace, Name: demand.Name(pod.Name, pod.UID)}
 		return s.cache.Get(ctx, key, &fleetv1alpha1.CapacityRequest{}, client.UnsafeDisableDeepCopy) == nil
 	})
@@ -150,6 +154,15 @@ func (s *syntheticRequests) withoutRequest(ctx context.Context) ([]*corev1.Pod, 
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID))
 	})
 	return pods, err
+}
+
+// waitEnd returns until when the back-stop writes no request for the pod because its victims are stopping. It may be zero.
+func (s *syntheticRequests) waitEnd(ctx context.Context, pod *corev1.Pod) time.Time {
+	if pod.Status.NominatedNodeName == "" {
+		return time.Time{}
+	}
+	others, _ := operator.PodsOn(ctx, s.cache, pod.Status.NominatedNodeName) // after an error, the pod does not wait
+	return preemption.WaitEnd(pod, others)
 }
 
 // ofBoundPods returns the synthetic requests of the pods that have got a node. Like requests, they last as long as their pods, which so stay in their rows.
