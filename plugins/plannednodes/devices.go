@@ -41,7 +41,23 @@ func (p *PlannedNodes) watchDevices(resources resourceinformers.Interface) error
 	if _, err := sliceInformer.AddEventHandler(newEventHandler(p.setResourceSlice, ignoreDeletion)); err != nil {
 		return fmt.Errorf("watching ResourceSlices: %w", err)
 	}
+	if _, err := resources.ResourceClaims().Informer().AddEventHandler(newEventHandler(p.setClaim, p.deleteClaim)); err != nil {
+		return fmt.Errorf("watching ResourceClaims: %w", err)
+	}
 	return nil
+}
+
+// setClaim handles a new or changed ResourceClaim. Its devices become free some time after its pod has ended.
+func (p *PlannedNodes) setClaim(oldClaim, newClaim *resourcev1.ResourceClaim) {
+	if oldClaim != nil && newClaim.Status.Allocation == nil {
+		p.deleteClaim(oldClaim)
+	}
+}
+
+func (p *PlannedNodes) deleteClaim(claim *resourcev1.ResourceClaim) {
+	if claim.Status.Allocation != nil {
+		p.plans.clusterChanged()
+	}
 }
 
 // setResourceSlice handles a new or changed ResourceSlice like a change of its Node.

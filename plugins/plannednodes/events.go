@@ -1,6 +1,8 @@
 package plannednodes
 
 import (
+	"maps"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
@@ -79,17 +81,29 @@ func (p *PlannedNodes) deleteNode(node *corev1.Node) {
 	p.plans.deleteNode(node.Name)
 }
 
-// setPod handles a new or changed pod. It ignores the updates of a pod that was already bound. For a new pod, oldPod is nil.
+// setPod handles a new or changed pod. For a new pod, oldPod is nil.
 func (p *PlannedNodes) setPod(oldPod, newPod *corev1.Pod) {
 	if oldPod == nil || oldPod.Spec.NodeName == "" {
 		p.plans.setPod(newPod)
+		return
 	}
+	if boundPodChanged(oldPod, newPod) {
+		p.plans.clusterChanged()
+	}
+}
+
+// boundPodChanged reports whether the update of a bound pod can make a pending pod fit. That is a change of its labels, or a resize.
+// The kubelet sets status.observedGeneration when it has seen the resize.
+func boundPodChanged(oldPod, newPod *corev1.Pod) bool {
+	return !maps.Equal(oldPod.Labels, newPod.Labels) ||
+		oldPod.Generation != newPod.Generation ||
+		oldPod.Status.ObservedGeneration != newPod.Status.ObservedGeneration
 }
 
 func (p *PlannedNodes) deletePod(pod *corev1.Pod) {
 	p.plans.deletePod(pod.UID)
 	if pod.Spec.NodeName != "" {
-		p.plans.podLeftNode()
+		p.plans.clusterChanged()
 	}
 }
 

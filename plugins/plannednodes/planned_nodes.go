@@ -15,12 +15,13 @@
 //   - A plan says how many places a machine has for each need. The node of that machine is a planned node for these pods.
 //   - An unmovable pod is a pod that no consolidation may evict.
 //   - To release a pod is to activate it, so that the scheduler tries it again.
-//   - A probe is a pod that is released to find out whether freed resources are enough for its need.
+//   - Pods of a need are equivalent if filters and preemption cannot tell them apart: see equivalenceKey.
+//   - A probe is a pod that is released to find out whether it fits now, and with it the equivalent pods.
 //
 // # Extension points
 //
-//   - PreEnqueue keeps a pod out of the queue while its planned node is being launched, or while another pod of the same need is
-//     retried. This only applies to pods that have failed before and have a CapacityRequest.
+//   - PreEnqueue keeps a pod out of the queue while its planned node is being launched, or while an equivalent pod is retried.
+//     This only applies to pods that have failed before and have a CapacityRequest, and for at most maxHold.
 //   - PreFilter restricts the pod to the nodes that are planned for it. If other filters reject all of these nodes, the next attempt tries all
 //     nodes.
 //   - Filter keeps other pods from using the room that a plan reserves. It also keeps an unmovable pod off a large retiring node,
@@ -59,7 +60,7 @@ const Name = "PlannedNodes"
 
 // These are the reasons that the plugin gives for a pod that it rejects.
 const (
-	reasonHeld           = "waiting for a node that is being launched for the pod, or until another pod of the same shape fits"
+	reasonHeld           = "waiting for a node that is being launched for the pod, or until an equivalent pod fits"
 	reasonNotPlannedNode = "node(s) were not launched for the pod, but others were"
 	reasonReserved       = "node(s) had room only for the pods that they were launched for"
 )

@@ -34,9 +34,11 @@ type planTracker struct {
 	// needs holds the needs that have at least one pending pod.
 	needs map[needID]*need
 	pods  map[types.UID]*trackedPod
+	// equivalence says for which pods the failure of another pod counts.
+	equivalence equivalence
 
-	// probeRoundsLeft is the number of probe rounds still to run. A round retries one pod of each need, to see whether it fits into
-	// resources that have become free.
+	// probeRoundsLeft is the number of probe rounds still to run. A round retries one pod with each equivalenceKey, to see
+	// whether it fits into resources that have become free.
 	probeRoundsLeft int
 	// lastProbeAt is when the last probe round started or, if later, when the tracker last noticed that the scheduler had tried a probe pod.
 	// The pause between rounds is measured from it.
@@ -84,24 +86,20 @@ func (t *planTracker) countPlaces(id needID, now time.Time) (usable int, morePla
 
 // tryHold decides whether to keep the pod out of the queue. If so, it records the reason and returns true.
 //
-// A pod is held while its planned node is not ready, or while another pod of its need is being retried. Otherwise every new node would
+// A pod is held while its planned node is not ready, or while an equivalent pod is being retried. Otherwise every new node would
 // trigger retries of thousands of waiting pods, which would delay all other pods.
 func (t *planTracker) tryHold(pod *corev1.Pod, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.pods[pod.UID]
-	isNominated := pod.Status.NominatedNodeName != ""
-	if p == nil || isNominated {
-		return false
-	}
-	if !p.canBeHeld() {
+	if p == nil || t.equivalence.isUnique(pod) || !p.canBeHeld() {
 		return false
 	}
 	if _, morePlacesSoon := t.countPlaces(p.need.needID, now); morePlacesSoon {
 		p.setWaitReason(heldForMachine)
 		return true
 	}
-	otherRetriedPods := len(p.need.retriedByQueue)
+	otherRetriedPods := p.need.retriedCounts[p.key]
 	if p.waitReason == attemptFailed {
 		otherRetriedPods-- // do not count the pod itself
 	}
@@ -142,6 +140,7 @@ func (t *planTracker) startAttempt(uid types.UID, checkNode nodeChecker) (planne
 	if p.isProbe {
 		t.probeAttempted = true
 	}
+	p.heldSince = time.Time{}
 	if p.waitReason == restrictedToPlannedNodes {
 		t.markDidNotFit(p) // the previous attempt failed on all of the pod's planned nodes
 	}
@@ -312,9 +311,9 @@ func (t *planTracker) assignToNode(p *trackedPod, nodeName string) {
 		places.taken++
 		return
 	}
-	// The pod fit on a node that was not planned for it, so another pod of the same need may fit too.
+	// The pod fit on a node that was not planned for it, so an equivalent pod may fit too.
 	if len(p.need.awaitingRelease) > 0 && !p.need.inGroupCycle {
-		p.need.extraPodRequested = true
+		p.need.extraPodKeys.Insert(p.key)
 		t.requestRelease()
 	}
 }

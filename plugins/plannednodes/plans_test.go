@@ -497,7 +497,7 @@ func waitingPods(n int) *world {
 func (w *world) churn(periods, periodsPerPod int) (idle int) {
 	for period := range periods {
 		w.clock.Step(releasePeriod)
-		w.plugin.plans.podLeftNode()
+		w.plugin.plans.clusterChanged()
 		w.requeue()
 		w.plugin.Release()
 		if next := w.next(); next == nil {

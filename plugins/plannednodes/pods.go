@@ -1,14 +1,17 @@
 package plannednodes
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/model/preemption"
 )
 
 // needID identifies a need.
@@ -47,9 +50,11 @@ type need struct {
 	awaitingRelease map[types.UID]*trackedPod
 	// retriedByQueue holds the pending pods that the scheduler's queue retries by itself.
 	retriedByQueue map[types.UID]*trackedPod
-	// extraPodRequested asks the plugin to activate one pod even if no planned node has room for it. It is set when a pod of the need is
-	// scheduled outside its plan, and when the pods are allowed onto retiring nodes again.
-	extraPodRequested bool
+	// retriedCounts counts the pods in retriedByQueue by their keys.
+	retriedCounts map[equivalenceKey]int
+	// extraPodKeys asks the plugin to activate one pod with each of these keys, even if no planned node has room for it. A key is added when
+	// such a pod is scheduled outside its plan or starts to preempt, and when the pods are allowed onto retiring nodes again.
+	extraPodKeys sets.Set[equivalenceKey]
 
 	// deferralStarted is true once Filter has kept a pod of the need off a large retiring node. deferredAt is when that first happened.
 	deferralStarted bool
@@ -62,9 +67,12 @@ type need struct {
 type trackedPod struct {
 	pod  *corev1.Pod
 	need *need
+	key  equivalenceKey
 	// hasCapacityRequest is true if the pod has a CapacityRequest.
 	hasCapacityRequest bool
 	waitReason         waitReason
+	// heldSince is since when the plugin has been responsible for retrying the pod. It is reset to zero when the scheduler tries the pod.
+	heldSince time.Time
 	// releasedAt is when the plugin activated the pod. It is reset to zero when the scheduler tries the pod.
 	releasedAt time.Time
 	// isProbe is true if the pod was activated because resources became free.
@@ -89,7 +97,7 @@ const (
 	attemptFailed
 	// heldForMachine means that PreEnqueue keeps the pod out of the queue until its planned node is ready.
 	heldForMachine
-	// heldForOtherPod means that PreEnqueue keeps the pod out of the queue while another pod of its need is retried.
+	// heldForOtherPod means that PreEnqueue keeps the pod out of the queue while an equivalent pod is retried.
 	heldForOtherPod
 	// restrictedToPlannedNodes means that the pod's last attempt only tried its planned nodes.
 	restrictedToPlannedNodes
@@ -110,17 +118,30 @@ func (p *trackedPod) setWaitReason(reason waitReason) {
 // indexByWaitReason puts the pod into n.retriedByQueue or n.awaitingRelease, depending on its waitReason. A pod that is not waiting is in
 // neither map.
 func (n *need) indexByWaitReason(p *trackedPod) {
-	delete(n.awaitingRelease, p.pod.UID)
-	delete(n.retriedByQueue, p.pod.UID)
+	n.removeFromIndex(p)
 	if p.waitReason == attemptFailed {
 		n.retriedByQueue[p.pod.UID] = p
+		n.retriedCounts[p.key]++
 	} else if p.waitReason != notWaiting {
 		n.awaitingRelease[p.pod.UID] = p
 	}
 }
 
-// podLeftNode handles the deletion of a bound pod.
-func (t *planTracker) podLeftNode() {
+// removeFromIndex undoes indexByWaitReason.
+func (n *need) removeFromIndex(p *trackedPod) {
+	delete(n.awaitingRelease, p.pod.UID)
+	if n.retriedByQueue[p.pod.UID] == nil {
+		return
+	}
+	delete(n.retriedByQueue, p.pod.UID)
+	n.retriedCounts[p.key]--
+	if n.retriedCounts[p.key] == 0 {
+		delete(n.retriedCounts, p.key)
+	}
+}
+
+// clusterChanged handles an event after which pending pods may fit, such as the deletion of a bound pod.
+func (t *planTracker) clusterChanged() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.scheduleProbes()
@@ -130,25 +151,63 @@ func (t *planTracker) podLeftNode() {
 func (t *planTracker) setPod(pod *corev1.Pod) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.equivalence.learnSelectors(pod) {
+		for _, p := range t.pods {
+			t.updateKey(p)
+		}
+	}
 	tracked := t.pods[pod.UID]
 	switch {
+	case pod.Spec.NodeName != "" && tracked == nil:
+		t.scheduleProbes() // the affinity of a pending pod may select this one
 	case pod.Spec.NodeName != "":
-		if tracked != nil {
-			t.assignToNode(tracked, pod.Spec.NodeName)
-			t.untrack(tracked)
-		}
+		t.assignToNode(tracked, pod.Spec.NodeName)
+		t.untrack(tracked)
 	case !canUsePlace(pod):
 		t.forgetPod(tracked)
 	case tracked == nil:
-		tracked = &trackedPod{}
+		tracked = &trackedPod{key: t.equivalence.keyOf(pod)}
 		t.pods[pod.UID] = tracked
 		t.setPodSpec(tracked, pod)
 	case tracked.assumed:
 		// Ignore the change. If binding fails, Unreserve makes the pod pending again.
 	case tracked.pod.Generation != pod.Generation:
 		t.setPodSpec(tracked, pod) // for example, the pod was resized
+		t.updateKey(tracked)
 	default:
+		mayHaveNewKey := keyInputsDiffer(tracked.pod, pod)
 		tracked.pod = pod
+		if mayHaveNewKey {
+			t.updateKey(tracked)
+		}
+	}
+}
+
+// keyInputsDiffer reports whether two versions of a pod with the same spec may have different equivalenceKeys.
+func keyInputsDiffer(a, b *corev1.Pod) bool {
+	return a.Status.NominatedNodeName != b.Status.NominatedNodeName ||
+		preemption.IsRoomTaken(a) != preemption.IsRoomTaken(b) ||
+		!maps.Equal(a.Labels, b.Labels) ||
+		!maps.Equal(a.Annotations, b.Annotations)
+}
+
+// updateKey computes the pod's equivalenceKey again. If the key changes, the pod may have been held for others, or others for this pod. So
+// one pod with the old key and one with the new key are retried.
+func (t *planTracker) updateKey(p *trackedPod) {
+	key := t.equivalence.keyOf(p.pod)
+	if key == p.key {
+		return
+	}
+	if p.assumed {
+		p.key = key
+		return
+	}
+	p.need.extraPodKeys.Insert(p.key, key)
+	p.need.removeFromIndex(p)
+	p.key = key
+	p.need.indexByWaitReason(p)
+	if len(p.need.awaitingRelease) > 0 {
+		t.requestRelease()
 	}
 }
 
@@ -202,8 +261,7 @@ func (t *planTracker) removePending(p *trackedPod) {
 		return // the pod is new, or it is assumed
 	}
 	delete(n.pending, p.pod.UID)
-	delete(n.awaitingRelease, p.pod.UID)
-	delete(n.retriedByQueue, p.pod.UID)
+	n.removeFromIndex(p)
 	if len(n.pending) == 0 {
 		delete(t.needs, n.needID)
 	}
@@ -250,6 +308,8 @@ func (t *planTracker) newNeed(id needID, pod *corev1.Pod, isGroup bool) *need {
 		pending:            map[types.UID]*trackedPod{},
 		awaitingRelease:    map[types.UID]*trackedPod{},
 		retriedByQueue:     map[types.UID]*trackedPod{},
+		retriedCounts:      map[equivalenceKey]int{},
+		extraPodKeys:       sets.New[equivalenceKey](),
 	}
 }
 

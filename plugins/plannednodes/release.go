@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 const (
@@ -20,8 +21,14 @@ const (
 	// probePeriod is the minimum pause after the scheduler has tried a probe pod, before the next probe round starts. Without this pause, a
 	// slow scheduler would never reach the end of its queue, which is where Coscheduling puts failed gangs.
 	probePeriod = time.Second
-	// probeRounds is how many times one pod of each need is retried after resources become free. Once is not enough, because the scheduler's
-	// cache may lag behind this plugin.
+	// maxProbePause is the longest pause between two probe rounds. The plugin does not watch everything that can make a pod fit, such as
+	// volumes and the labels of namespaces.
+	maxProbePause = time.Minute
+	// maxHold is how long a pod waits at most for the plugin to retry it, whatever has happened to equivalent pods. kube-scheduler retries
+	// all unschedulable pods after the same time.
+	maxHold = 5 * time.Minute
+	// probeRounds is how many probe rounds run after resources become free. One is not enough, because the scheduler's cache may lag behind
+	// this plugin.
 	probeRounds = 2
 
 	// maxDeferral is how long pods are kept off a retiring node if no machine is launched for them. It is shorter than the autoscaler's
@@ -67,15 +74,16 @@ func (t *planTracker) requestRelease() {
 	}
 }
 
-// scheduleProbes records that resources may have become free. The plugin will then retry one pod of each need.
+// scheduleProbes records that resources may have become free. The plugin will then retry one pod with each equivalenceKey.
 func (t *planTracker) scheduleProbes() { t.probeRoundsLeft = probeRounds }
 
 // release removes expired plans and returns the pods to activate:
 //
 //   - For each need, it returns as many pods as the ready planned nodes still have room for. This includes pods in back-off.
 //   - It returns the pods that were held for a planned node, if no such node is expected any more.
-//   - After resources become free, it returns all nominated pods, and one pod of each need as a probe. If the scheduler finds a node for
-//     that pod, the next call returns another pod of the need.
+//   - After resources become free, it returns one pod with each equivalenceKey as a probe. If the scheduler finds a node for that pod,
+//     the next call returns an equivalent pod.
+//   - It returns the pods that have waited for maxHold.
 func (t *planTracker) release(now time.Time) []*corev1.Pod {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,17 +96,21 @@ func (t *planTracker) release(now time.Time) []*corev1.Pod {
 	return released
 }
 
-// tryStartProbeRound reports whether to retry one pod of each need now, and if so, counts the round as started. That requires a scheduled
-// round, and a pause of probePeriod since the last probe.
+// tryStartProbeRound reports whether to run a probe round now, and if so, counts the round as started. That requires a pause of
+// probePeriod since the last probe if a round is scheduled, and of maxProbePause otherwise.
 func (t *planTracker) tryStartProbeRound(now time.Time) bool {
 	if t.probeAttempted {
 		t.lastProbeAt = now
 		t.probeAttempted = false
 	}
-	if t.probeRoundsLeft <= 0 || now.Sub(t.lastProbeAt) < probePeriod {
+	pause := maxProbePause
+	if t.probeRoundsLeft > 0 {
+		pause = probePeriod
+	}
+	if now.Sub(t.lastProbeAt) < pause {
 		return false
 	}
-	t.probeRoundsLeft--
+	t.probeRoundsLeft = max(0, t.probeRoundsLeft-1)
 	t.lastProbeAt = now
 	return true
 }
@@ -119,24 +131,48 @@ func (t *planTracker) releasePodsOfNeed(released []*corev1.Pod, n *need, isProbe
 	}
 	t.timeOutReleasedPods(candidates, now)
 
-	budget := releaseBudget{
-		places:          usablePlaces - countReleased(candidates),
-		morePlacesSoon:  morePlacesSoon,
-		isProbeRound:    isProbeRound,
-		extraPodAllowed: isProbeRound || n.extraPodRequested,
+	if isProbeRound {
+		n.requestOnePodOfEachKey()
 	}
-	n.extraPodRequested = false
-	if budget.places > 0 || budget.extraPodAllowed {
+	defer clear(n.extraPodKeys)
+	budget := releaseBudget{
+		places:         usablePlaces - countReleased(candidates),
+		morePlacesSoon: morePlacesSoon,
+		isProbeRound:   isProbeRound,
+		extraPodKeys:   n.extraPodKeys,
+	}
+	if budget.places > 0 || budget.extraPodKeys.Len() > 0 {
 		// Activate the oldest pods first. Random map order would make simulations unrepeatable.
 		slices.SortFunc(candidates, compareByAge)
 	}
 	for _, p := range candidates {
-		if !p.isReleased() && budget.tryRelease(p) {
+		if p.isReleased() {
+			continue
+		}
+		if budget.tryRelease(p) || p.isOverdue(now) {
 			p.releasedAt = now
 			released = append(released, p.pod)
 		}
 	}
 	return released
+}
+
+// requestOnePodOfEachKey asks for the activation of one among each set of equivalent pods.
+func (n *need) requestOnePodOfEachKey() {
+	for _, p := range n.awaitingRelease {
+		n.extraPodKeys.Insert(p.key)
+	}
+}
+
+// isOverdue reports whether the pod has waited for maxHold. The first call after an attempt starts that time.
+func (p *trackedPod) isOverdue(now time.Time) bool {
+	if p.waitReason == attemptFailed {
+		return false
+	}
+	if p.heldSince.IsZero() {
+		p.heldSince = now
+	}
+	return now.Sub(p.heldSince) >= maxHold
 }
 
 // releaseBudget limits how many pods of one need are activated at a time.
@@ -145,10 +181,10 @@ type releaseBudget struct {
 	places int
 	// morePlacesSoon is true if more planned nodes are about to become usable for the need.
 	morePlacesSoon bool
-	// isProbeRound is true if resources have become free, and one pod of every need is being retried.
+	// isProbeRound is true if the extra pods are probes.
 	isProbeRound bool
-	// extraPodAllowed is true if one more pod may be activated even though no planned node has room for it.
-	extraPodAllowed bool
+	// extraPodKeys has the keys for which one more pod may be activated even though no planned node has room for it.
+	extraPodKeys sets.Set[equivalenceKey]
 }
 
 // tryRelease reports whether to activate the pod, and charges the budget if the pod counts against it.
@@ -163,11 +199,8 @@ func (b *releaseBudget) tryRelease(p *trackedPod) bool {
 	if p.waitReason == attemptFailed {
 		return false // the scheduler's queue retries this pod
 	}
-	if b.isProbeRound && p.pod.Status.NominatedNodeName != "" {
-		return true // the freed resources may be on its nominated node
-	}
-	if b.extraPodAllowed {
-		b.extraPodAllowed = false
+	if b.extraPodKeys.Has(p.key) {
+		b.extraPodKeys.Delete(p.key)
 		p.isProbe = b.isProbeRound
 		return true
 	}
@@ -200,7 +233,7 @@ func (n *need) endDeferralIfExpired(now time.Time) {
 	isDeferred := n.deferralStarted && !n.deferralEnded
 	if isDeferred && now.Sub(n.deferredAt) >= maxDeferral {
 		n.deferralEnded = true
-		n.extraPodRequested = true
+		n.requestOnePodOfEachKey()
 	}
 }
 

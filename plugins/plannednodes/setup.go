@@ -92,6 +92,10 @@ func NewPlugin(ctx context.Context, handle fwk.Handle, reservationTime time.Dura
 	if _, err := core.Namespaces().Informer().AddEventHandler(newEventHandler(p.unmovable.setNamespace, p.unmovable.deleteNamespace)); err != nil {
 		return nil, fmt.Errorf("watching namespaces: %w", err)
 	}
+	p.plans.equivalence = equivalence{
+		hasUnknownFilters: sync.OnceValue(func() bool { return hasUnknownFilters(handle) }),
+		cluster:           p.cluster,
+	}
 	if _, err := core.Pods().Informer().AddEventHandler(newEventHandler(p.setPod, p.deletePod)); err != nil {
 		return nil, fmt.Errorf("watching pods: %w", err)
 	}
