@@ -36,6 +36,7 @@ import (
 	"github.com/drover-sh/drover/manifests"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
+	"github.com/drover-sh/drover/plugins/sharednodes"
 	"github.com/drover-sh/drover/plugins/untriedfirst"
 )
 
@@ -79,6 +80,11 @@ func configOf(name string) (*schedulerconfig.KubeSchedulerConfiguration, error) 
 	// This plugin writes to the API server. cluster.request takes its place, with the same Judge.
 	postFilter := &config.Profiles[0].Plugins.PostFilter
 	postFilter.Enabled = slices.DeleteFunc(postFilter.Enabled, func(p schedulerconfig.Plugin) bool { return p.Name == capacityrequest.Name })
+	// A simulated cluster has only one scheduler.
+	isSharedNodes := func(p schedulerconfig.Plugin) bool { return p.Name == sharednodes.Name }
+	postFilter.Enabled = slices.DeleteFunc(postFilter.Enabled, isSharedNodes)
+	multiPoint := &config.Profiles[0].Plugins.MultiPoint
+	multiPoint.Enabled = slices.DeleteFunc(multiPoint.Enabled, isSharedNodes)
 	return config, nil
 }
 

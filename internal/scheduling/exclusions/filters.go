@@ -28,7 +28,7 @@ type Framework interface {
 // neverAsked are the plugins whose rules a profile expresses, and those that can only judge a node that exists.
 var neverAsked = sets.New(
 	names.NodeName, names.NodeUnschedulable, names.TaintToleration, names.NodePorts, names.NodeResourcesFit, names.VolumeZone, "PlannedNodes",
-	names.VolumeRestrictions, names.VolumeBinding, names.NodeVolumeLimits, names.DynamicResources, names.NodeDeclaredFeatures,
+	names.VolumeRestrictions, names.VolumeBinding, names.NodeVolumeLimits, names.DynamicResources, names.NodeDeclaredFeatures, "SharedNodes",
 )
 
 // filters runs Filter plugins on template nodes.

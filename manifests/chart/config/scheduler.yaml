@@ -1,4 +1,4 @@
-# kube-scheduler's configuration with the plugins CapacityRequest and PlannedNodes, for pods with schedulerName: drover-scheduler.
+# kube-scheduler's configuration with Drover's plugins, for pods with schedulerName: drover-scheduler.
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
 clientConnection:
@@ -24,8 +24,10 @@ profiles:
       enabled:
       - name: PlannedNodes # reserves new nodes for the pods that they were launched for
         weight: 10 # scores pods with several hard spreads, pods that cannot be moved, and all pods if nodes have GPUs
+      - name: SharedNodes # respects the nominations of other schedulers
     postFilter:
       enabled:
+      - name: SharedNodes # before DefaultPreemption: ends preemption for a pod whose room another scheduler's pods have taken
       - name: CapacityRequest # after DefaultPreemption: runs only if preemption does not help
   pluginConfig:
   - name: CapacityRequest

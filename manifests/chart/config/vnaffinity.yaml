@@ -10,6 +10,9 @@
       - name: PrioritySort
       enabled:
       - name: UntriedFirst
+    multiPoint:
+      enabled:
+      - name: SharedNodes
     preFilter:
       enabled:
       - name: VNAffinity
@@ -18,6 +21,7 @@
       - name: VNAffinity
     postFilter:
       enabled:
+      - name: SharedNodes
       - name: CapacityRequest
     preScore:
       enabled:

@@ -1,0 +1,251 @@
+package sharednodes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	corelisters "k8s.io/client-go/listers/core/v1"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
+	"k8s.io/utils/clock"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/model/preemption"
+)
+
+// tracker follows what other schedulers nominate and bind, and what that means for this scheduler's pending pods. It is safe for concurrent
+// use.
+type tracker struct {
+	pods  corelisters.PodLister
+	clock clock.PassiveClock
+
+	mu sync.Mutex
+	// profiles has the names of this scheduler's profiles.
+	profiles sets.Set[string]
+
+	// nominated has the pods of other schedulers that are nominated for a node. A pod that is bound to that node stays until the
+	// scheduler's snapshot has it, because its room would otherwise look free for a moment.
+	nominated map[types.UID]*corev1.Pod
+	// endedNominations counts the nominations whose room has become free.
+	endedNominations uint64
+	// boundAt has the times at which the tracker saw the bindings of other schedulers. The condition PodScheduled has only whole seconds.
+	boundAt map[types.UID]time.Time
+
+	// rejected has this scheduler's pending pods that a nomination has kept off a node.
+	rejected map[types.UID]*corev1.Pod
+	// preemptors has this scheduler's pods that are nominated for a node.
+	preemptors map[types.UID]*corev1.Pod
+	// records has an entry for each pending pod for which PostFilter has run.
+	records map[types.UID]preemptionRecord
+}
+
+// preemptionRecord is what the tracker knows about preemption for one pod.
+type preemptionRecord struct {
+	// since is the time of the pod's last failed attempt without a nomination. If the pod is nominated, that attempt has preempted pods.
+	since time.Time
+	// roomTaken is true if other schedulers' pods have taken the room that was made for the pod.
+	roomTaken bool
+}
+
+func newTracker(pods corelisters.PodLister, clock clock.PassiveClock) *tracker {
+	return &tracker{
+		pods:       pods,
+		clock:      clock,
+		profiles:   sets.New[string](),
+		nominated:  map[types.UID]*corev1.Pod{},
+		boundAt:    map[types.UID]time.Time{},
+		rejected:   map[types.UID]*corev1.Pod{},
+		preemptors: map[types.UID]*corev1.Pod{},
+		records:    map[types.UID]preemptionRecord{},
+	}
+}
+
+func (t *tracker) addProfile(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.profiles.Insert(name)
+}
+
+// setPod handles a new or changed pod, and returns the pods to retry.
+func (t *tracker) setPod(pod *corev1.Pod, isNewlyBound bool) []*corev1.Pod {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.profiles.Has(pod.Spec.SchedulerName) {
+		t.setOwnPod(pod)
+		return nil
+	}
+	retry := t.setNomination(pod)
+	if isNewlyBound {
+		t.boundAt[pod.UID] = t.clock.Now()
+		// Do not let a preemptor wait for its remaining victims if its room is already lost.
+		retry = append(retry, t.preemptorsOn(pod.Spec.NodeName)...)
+	}
+	return retry
+}
+
+func (t *tracker) setOwnPod(pod *corev1.Pod) {
+	switch {
+	case pod.Spec.NodeName != "":
+		t.forgetOwnPod(pod.UID)
+	case pod.Status.NominatedNodeName != "":
+		t.preemptors[pod.UID] = pod
+	default:
+		delete(t.preemptors, pod.UID)
+	}
+}
+
+func (t *tracker) forgetOwnPod(uid types.UID) {
+	delete(t.rejected, uid)
+	delete(t.preemptors, uid)
+	delete(t.records, uid)
+}
+
+func (t *tracker) preemptorsOn(nodeName string) []*corev1.Pod {
+	var pods []*corev1.Pod
+	for _, pod := range t.preemptors {
+		if pod.Status.NominatedNodeName == nodeName {
+			pods = append(pods, pod)
+		}
+	}
+	return pods
+}
+
+// setNomination updates the nomination of another scheduler's pod. If that frees room, it returns the pods to retry.
+func (t *tracker) setNomination(pod *corev1.Pod) (retry []*corev1.Pod) {
+	if last := t.nominated[pod.UID]; last != nil && claimedNode(last) != claimedNode(pod) {
+		retry = t.endNomination(pod.UID)
+	}
+	isPending := pod.Spec.NodeName == ""
+	if claimedNode(pod) != "" && (isPending || t.nominated[pod.UID] != nil) {
+		t.nominated[pod.UID] = pod
+	}
+	return retry
+}
+
+// claimedNode returns the node that the pod is bound to or nominated for. It is empty for a pod that is being deleted.
+func claimedNode(pod *corev1.Pod) string {
+	if pod.DeletionTimestamp != nil {
+		return ""
+	}
+	return cmp.Or(pod.Spec.NodeName, pod.Status.NominatedNodeName)
+}
+
+// endNomination removes a nomination, and returns the pods to retry.
+func (t *tracker) endNomination(uid types.UID) []*corev1.Pod {
+	delete(t.nominated, uid)
+	t.endedNominations++
+	retry := slices.Collect(maps.Values(t.rejected))
+	clear(t.rejected)
+	return retry
+}
+
+// deletePod handles the deletion of a pod, and returns the pods to retry.
+func (t *tracker) deletePod(uid types.UID) []*corev1.Pod {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.forgetOwnPod(uid)
+	delete(t.boundAt, uid)
+	if t.nominated[uid] == nil {
+		return nil
+	}
+	return t.endNomination(uid)
+}
+
+// nominations are the nominations of other schedulers at one moment.
+type nominations struct {
+	byNode map[string][]*corev1.Pod
+	// ended is tracker.endedNominations at that moment.
+	ended uint64
+}
+
+// nominationsAgainst returns the nominations that the pod has to respect: those of pods with the same or a higher priority. It drops the
+// bound pods for which isInSnapshot returns true.
+func (t *tracker) nominationsAgainst(pod *corev1.Pod, isInSnapshot func(*corev1.Pod) bool) nominations {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.nominated) == 0 {
+		return nominations{}
+	}
+	byNode := map[string][]*corev1.Pod{}
+	for uid, other := range t.nominated {
+		if other.Spec.NodeName != "" && isInSnapshot(other) {
+			delete(t.nominated, uid)
+		} else if corev1helpers.PodPriority(other) >= corev1helpers.PodPriority(pod) {
+			byNode[claimedNode(other)] = append(byNode[claimedNode(other)], other)
+		}
+	}
+	return nominations{byNode: byNode, ended: t.endedNominations}
+}
+
+// markRejected records that one of the nominations has kept the pod off a node, so that the pod is retried when a nomination ends. It
+// returns true if one has already ended. The caller then has to retry the pod.
+func (t *tracker) markRejected(pod *corev1.Pod, seen nominations) (outdated bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.isPending(pod) {
+		t.rejected[pod.UID] = pod
+	}
+	return seen.ended != t.endedNominations
+}
+
+// isPending reports whether the cache still has the pod without a node. Otherwise the event that would remove the pod from the tracker may
+// have passed.
+func (t *tracker) isPending(pod *corev1.Pod) bool {
+	cached, err := t.pods.Pods(pod.Namespace).Get(pod.Name)
+	return err == nil && cached.UID == pod.UID && cached.Spec.NodeName == ""
+}
+
+// recordFailure records a failed attempt of the pod, and returns the pod's record.
+func (t *tracker) recordFailure(pod *corev1.Pod) preemptionRecord {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	record, known := t.records[pod.UID]
+	if !known {
+		// An earlier leader may have preempted for the pod, at any time since its first failure.
+		record = preemptionRecord{since: lastScheduledTransition(pod), roomTaken: preemption.IsRoomTaken(pod)}
+	}
+	if pod.Status.NominatedNodeName == "" {
+		record.since = t.clock.Now()
+	}
+	if t.isPending(pod) {
+		t.records[pod.UID] = record
+	}
+	return record
+}
+
+// recordRoomTaken records that no more pods may be preempted for the pod.
+func (t *tracker) recordRoomTaken(uid types.UID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if record, known := t.records[uid]; known {
+		record.roomTaken = true
+		t.records[uid] = record
+	}
+}
+
+// isBoundByOtherSince reports whether another scheduler has bound the pod at the given time or later.
+func (t *tracker) isBoundByOtherSince(pod *corev1.Pod, since time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.profiles.Has(pod.Spec.SchedulerName) {
+		return false
+	}
+	boundAt, seen := t.boundAt[pod.UID]
+	if !seen {
+		boundAt = lastScheduledTransition(pod)
+	}
+	return !boundAt.Before(since)
+}
+
+// lastScheduledTransition returns when the pod was bound or, if it is pending, when it first failed. It is zero if neither is known.
+func lastScheduledTransition(pod *corev1.Pod) time.Time {
+	if c := conditions.OfPod(pod, corev1.PodScheduled); c != nil {
+		return c.LastTransitionTime.Time
+	}
+	return time.Time{}
+}
