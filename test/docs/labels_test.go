@@ -28,6 +28,7 @@ var otherNames = map[string]string{
 	"backstop.drover.sh/upcoming":      "a hash key",
 	"kueue.drover.sh/promises":         "a hash key",
 	"backstop.drover.sh/gang":          "an index",
+	"backstop.drover.sh/victim":        "an index",
 	"capacityrequest.drover.sh/gang":   "an index",
 	"drover.sh/identities":             "an index",
 	"drover.sh/owner":                  "an index",

@@ -55,11 +55,13 @@ profiles:
       enabled:
       - name: PlannedNodes
         weight: 10
+      - name: SharedNodes
     permit:
       enabled:
       - name: Coscheduling
     postFilter:
       enabled:
+      - name: SharedNodes
       - name: CapacityRequest
       - name: Coscheduling
     preFilter:
