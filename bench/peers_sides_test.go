@@ -242,13 +242,19 @@ func (r *peerRound) startKubeScheduler() {
 // startScheduler starts drover-scheduler with a configuration file of the repository, or with the defaults, and without leader election.
 func (r *peerRound) startScheduler(name, file string) {
 	r.b.Helper()
+	r.launchScheduler(name, r.singleSchedulerConfig(file))
+}
+
+// singleSchedulerConfig returns the configuration of startScheduler.
+func (r *peerRound) singleSchedulerConfig(file string) map[string]any {
+	r.b.Helper()
 	config := map[string]any{"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
 	if file != "" {
 		config = r.schedulerConfig(file)
 	}
 	config["clientConnection"] = map[string]any{"kubeconfig": r.cp.Kubeconfig(), "qps": schedulerQPS, "burst": schedulerBurst}
 	config["leaderElection"] = map[string]any{"leaderElect": false}
-	r.launchScheduler(name, config)
+	return config
 }
 
 // schedulerConfig reads a scheduler's configuration of the repository.
@@ -266,15 +272,23 @@ func (r *peerRound) schedulerConfig(file string) (config map[string]any) {
 
 func (r *peerRound) launchScheduler(name string, config map[string]any) {
 	r.b.Helper()
+	spec, url := r.schedulerProcess(name, config)
+	r.launch(spec, url+"/readyz")
+}
+
+// schedulerProcess describes a process of drover-scheduler with the configuration, and returns the URL that it will serve.
+func (r *peerRound) schedulerProcess(name string, config map[string]any) (spec process.Spec, url string) {
+	r.b.Helper()
 	port := r.port()
-	r.launch(process.Spec{
+	spec = process.Spec{
 		Name: name, Path: filepath.Join(r.peers.root, "bin/drover-scheduler"),
 		Args: []string{
 			"--config=" + r.write(name+".yaml", config), "--bind-address=127.0.0.1", fmt.Sprint("--secure-port=", port),
 			"--cert-dir=" + filepath.Join(r.dir, "certificates"),
 			"--authentication-kubeconfig=" + r.cp.Kubeconfig(), "--authorization-kubeconfig=" + r.cp.Kubeconfig(),
 		},
-	}, fmt.Sprintf("https://127.0.0.1:%d/readyz", port))
+	}
+	return spec, fmt.Sprint("https://127.0.0.1:", port)
 }
 
 func (r *peerRound) port() int {
