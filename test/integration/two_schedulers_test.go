@@ -138,6 +138,23 @@ func TestTwoSchedulersKubeSchedulerTakesTheRoom(t *testing.T) {
 	node.expectPreempted(6)
 }
 
+// With scheduler.defaultFor, drover-scheduler also places the victims' replacements. So the urgent pod gets its room, even without stock.
+func TestTwoSchedulersWithTheValueNoRoomIsTaken(t *testing.T) {
+	f := startFleet(t, fleetOptions{
+		values: forLabelledNamespaces, kubeScheduler: true, offerings: strings.ReplaceAll(defaultOfferings, "stock: 20", "stock: 0"),
+	})
+	ns := namespace(t, "room-kept")
+	f.sendToDrover(ns)
+	node := fillNode(t, ns, 8, noScheduler)
+	pod(t, ns, "urgent", requests("cpu", "6"), node.urgent)
+	node.expectPreempted(6)
+	node.endVictims(3)
+	node.waitForRejection("low", "Insufficient cpu")
+	node.endVictims(3)
+	node.expectUrgentOnIt()
+	node.expectPreempted(6)
+}
+
 func TestTwoSchedulersDroverLeavesTheRoom(t *testing.T) {
 	startFleet(t, fleetOptions{kubeScheduler: true})
 	ns := namespace(t, "room-left")
