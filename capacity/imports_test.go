@@ -18,6 +18,7 @@ func TestTheCoreDoesNoIO(t *testing.T) {
 		"github.com/drover-sh/drover/api/", "github.com/drover-sh/drover/capacity", "github.com/drover-sh/drover/internal/model/eviction",
 		"github.com/drover-sh/drover/internal/model/podsetslice", "github.com/drover-sh/drover/internal/model/wellknown", "github.com/drover-sh/drover/internal/model/podspread",
 		"github.com/drover-sh/drover/internal/model/conditions", "github.com/drover-sh/drover/internal/model/devices", "github.com/drover-sh/drover/internal/model/preemption",
+		"github.com/drover-sh/drover/internal/base/timeutil",
 		"k8s.io/api/", "k8s.io/apimachinery/", "k8s.io/component-helpers/",
 	}
 	forbidden := []string{"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "net/http", "context"}

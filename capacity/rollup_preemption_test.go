@@ -61,8 +61,8 @@ func TestAPodThatWaitsForItsVictimsIsNotPending(t *testing.T) {
 func TestAPreemptorIsPendingAgain(t *testing.T) {
 	for name, change := range map[string]func(*Rollup) time.Time{
 		"when its victim is overdue": func(*Rollup) time.Time { return preemptedAt.Add(35 * time.Second) },
-		"when its victim is gone": func(r *Rollup) time.Time {
-			r.DeletePod(key("victim"))
+		"when it is nominated for a node without victims": func(r *Rollup) time.Time {
+			_ = r.UpsertPod(urgent("preemptor").Nominated("b").Obj())
 			return preemptedAt
 		},
 		"when it loses the nomination": func(r *Rollup) time.Time {
@@ -80,6 +80,20 @@ func TestAPreemptorIsPendingAgain(t *testing.T) {
 			expectTally(t, r, map[string]string{"1 CPU": "1, 1 pending"})
 		})
 	}
+}
+
+func TestAPreemptorIsNotPendingBetweenItsVictimsEndAndItsBinding(t *testing.T) {
+	preemptor := urgent("preemptor").Nominated("a").Obj()
+	r := withVictim(t, builders.Node("a"), preemptor)
+	r.CountPreemptorsAt(preemptedAt)
+	r.DeletePod(key("victim"))
+	if err := r.UpsertPod(preemptor); err != nil {
+		t.Fatal(err)
+	}
+	r.CountPreemptorsAt(preemptedAt.Add(time.Second))
+	expectTally(t, r, map[string]string{})
+	r.CountPreemptorsAt(preemptedAt.Add(35 * time.Second))
+	expectTally(t, r, map[string]string{"1 CPU": "1, 1 pending"})
 }
 
 func TestAPreemptorKeepsItsNode(t *testing.T) {

@@ -11,11 +11,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 
+	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 const (
-	// MaxWait is the longest that a preemption keeps a pod from getting a new node. It counts from the pod's first failed attempt.
+	// MaxWait is the longest that a preemption keeps a pod from getting a new node. It counts from the preemption, and not from the
+	// pod's first failed attempt, because a pod may have had a scheduling gate for hours.
 	MaxWait = time.Minute
 	// bindingTime is how long it may take after a victim's grace period until the kubelet has removed the victim, and the scheduler has
 	// bound the preemptor.
@@ -47,6 +49,7 @@ func AsPreemptor(pod *corev1.Pod) *Preemptor {
 // A Victim is a pod that a scheduler has preempted, and that is still stopping.
 type Victim struct {
 	priority       int32
+	preemptedAt    time.Time
 	gracePeriodEnd time.Time
 }
 
@@ -55,7 +58,11 @@ func AsVictim(pod *corev1.Pod) *Victim {
 	if pod.DeletionTimestamp == nil || !conditions.IsPreempted(pod) {
 		return nil
 	}
-	return &Victim{priority: corev1helpers.PodPriority(pod), gracePeriodEnd: pod.DeletionTimestamp.Time}
+	return &Victim{
+		priority:       corev1helpers.PodPriority(pod),
+		preemptedAt:    conditions.OfPod(pod, corev1.DisruptionTarget).LastTransitionTime.Time,
+		gracePeriodEnd: pod.DeletionTimestamp.Time,
+	}
 }
 
 // IsVictimOf reports whether the pod is a victim that may have been preempted for a pod of this priority.
@@ -67,20 +74,19 @@ func IsVictimOf(pod *corev1.Pod, priority int32) bool {
 // WaitEnd returns until when the preemptor waits for the victims on its node, and needs no new node. That is a moment after the last grace
 // period has ended, or after MaxWait. It returns the zero time if no victim has a lower priority than the preemptor.
 func (p *Preemptor) WaitEnd(victims []Victim) time.Time {
-	var last time.Time
+	var firstPreemption, lastStop time.Time
 	for _, victim := range victims {
-		if victim.priority < p.priority && victim.gracePeriodEnd.After(last) {
-			last = victim.gracePeriodEnd
+		if victim.priority < p.priority {
+			firstPreemption = timeutil.Earliest(firstPreemption, victim.preemptedAt)
+			lastStop = timeutil.Latest(lastStop, victim.gracePeriodEnd)
 		}
 	}
-	if last.IsZero() {
+	if lastStop.IsZero() {
 		return time.Time{}
 	}
-	end := last.Add(bindingTime)
-	if limit := p.unschedulableSince.Add(MaxWait); limit.Before(end) {
-		return limit
-	}
-	return end
+	// The victims may be older than the preemptor, if they were preempted for another pod.
+	start := timeutil.Latest(firstPreemption, p.unschedulableSince)
+	return timeutil.Earliest(lastStop.Add(bindingTime), start.Add(MaxWait))
 }
 
 // WaitEnd is Preemptor.WaitEnd for a pod and the pods on its nominated node. It returns the zero time if the pod is no preemptor.
@@ -103,6 +109,9 @@ func WaitEnd(pod *corev1.Pod, podsOnNode []*corev1.Pod) time.Time {
 // The scheduler stores the text in the pod's condition PodScheduled, in the same write that clears the nomination. A restarted scheduler
 // finds it there, so the text must not change between releases.
 const RoomTakenMessage = "pods of another scheduler took the room that preemption made for this pod, so no more pods are preempted for it"
+
+// RoomTakenKey is in the scheduler's cycle state if preemption was given up for the pod. Its value has no meaning.
+const RoomTakenKey = "SharedNodes/roomTaken"
 
 // IsRoomTaken reports whether drover-scheduler has given up preemption for the pod.
 func IsRoomTaken(pod *corev1.Pod) bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
@@ -16,6 +17,10 @@ func TestWaitEnd(t *testing.T) {
 		return builders.Pod("ns", "urgent").Priority(10).UnschedulableSince(start)
 	}
 	other := func() *builders.PodBuilder { return builders.Pod("ns", "other").Node("a") }
+	lateVictim := other().Terminating(at(3600)).Condition(corev1.PodCondition{
+		Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: corev1.PodReasonPreemptionByScheduler,
+		LastTransitionTime: metav1.NewTime(at(600)),
+	})
 	for _, c := range []struct {
 		name   string
 		pod    *builders.PodBuilder
@@ -25,6 +30,7 @@ func TestWaitEnd(t *testing.T) {
 		{"a victim", urgent().Nominated("a"), []*builders.PodBuilder{other().Preempted(at(30))}, at(35)},
 		{"the last victim", urgent().Nominated("a"), []*builders.PodBuilder{other().Preempted(at(40)), other().Preempted(at(2))}, at(45)},
 		{"a long grace period", urgent().Nominated("a"), []*builders.PodBuilder{other().Preempted(at(3600))}, at(60)},
+		{"a pod that had a gate, or was pending", urgent().Nominated("a"), []*builders.PodBuilder{lateVictim}, at(660)},
 		{"no victim", urgent().Nominated("a"), []*builders.PodBuilder{other(), other().Terminating(at(30))}, time.Time{}},
 		{"the victim of a higher priority", urgent().Nominated("a"), []*builders.PodBuilder{other().Priority(10).Preempted(at(30))}, time.Time{}},
 		{"no nomination", urgent(), []*builders.PodBuilder{other().Preempted(at(30))}, time.Time{}},
