@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	fwk "k8s.io/kube-scheduler/framework"
 	schedulerconfig "k8s.io/kubernetes/pkg/scheduler/apis/config"
@@ -40,6 +41,9 @@ func (e *equivalence) isUnique(pod *corev1.Pod) bool {
 	if preemption.IsRoomTaken(pod) {
 		return true // other pods may still preempt
 	}
+	if slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Ephemeral != nil }) {
+		return true // each pod has its own claim, whose volume may be in another zone
+	}
 	return e.hasUnknownFilters != nil && e.hasUnknownFilters()
 }
 
@@ -51,12 +55,26 @@ func (e *equivalence) keyOf(pod *corev1.Pod) equivalenceKey {
 	}
 	data, _ := withoutRuntimeFields(pod.Spec).Marshal() // it fails for no PodSpec
 	data = fmt.Appendf(data, "%q %t", pod.Namespace, mayBeUnmovable(pod, e.cluster))
+	data = fmt.Appendf(data, " %q", defaultSpreadOwner(pod))
 	for _, key := range sets.List(e.antiAffinityKeys.Union(ownSelectorKeys(pod))) {
 		if value, ok := pod.Labels[key]; ok {
 			data = fmt.Appendf(data, " %q=%q", key, value)
 		}
 	}
 	return sha256.Sum256(data)
+}
+
+// defaultSpreadOwner returns the controller over whose pods the default spread constraints of a scheduler profile would count. These may be
+// hard constraints. The result is empty if they do not apply.
+func defaultSpreadOwner(pod *corev1.Pod) types.UID {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner == nil || len(pod.Spec.TopologySpreadConstraints) > 0 {
+		return ""
+	}
+	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController"}, owner.Kind) {
+		return ""
+	}
+	return owner.UID
 }
 
 // learnSelectors adds the label keys of the pod's required anti-affinity. If it returns true, the keys of other pods may have changed.

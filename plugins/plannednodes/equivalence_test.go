@@ -52,6 +52,29 @@ func TestWhichPodsAreEquivalent(t *testing.T) {
 	}
 }
 
+func TestPodsWithEqualSpecsThatAreNotEquivalent(t *testing.T) {
+	var e equivalence
+	for _, c := range []struct {
+		name       string
+		ownerKind  string
+		volumes    []corev1.Volume
+		equivalent bool
+	}{
+		{"two Jobs", "Job", nil, true},
+		{"two ReplicaSets, which default constraints spread separately", "ReplicaSet", nil, false},
+		{"ephemeral volumes", "Job", []corev1.Volume{{VolumeSource: corev1.VolumeSource{Ephemeral: &corev1.EphemeralVolumeSource{}}}}, false},
+	} {
+		keyOf := func(name string) equivalenceKey {
+			pod := cpuPod(name, "1").Owner(c.ownerKind, name).Obj()
+			pod.Spec.Volumes = c.volumes
+			return e.keyOf(pod)
+		}
+		if got := keyOf("a") == keyOf("b"); got != c.equivalent {
+			t.Errorf("%s: equivalent: %v, want %v", c.name, got, c.equivalent)
+		}
+	}
+}
+
 // withLookalikes returns a world with ten pods of batch and a younger one of web. All have the same need, and node a will only accept web.
 // Another pod fills the node.
 func withLookalikes(web *builders.PodBuilder, prepare func(*world)) *world {
