@@ -46,6 +46,16 @@ func withLabel(key, value string) podChange {
 	return func(p *corev1.Pod) { p.Labels = map[string]string{key: value} }
 }
 
+func avoiding(app, topologyKey string) podChange {
+	return func(p *corev1.Pod) {
+		p.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
+			RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
+				TopologyKey: topologyKey, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": app}},
+			}},
+		}}
+	}
+}
+
 func withHostPort(p *corev1.Pod) {
 	p.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80, HostPort: 80}}
 }
@@ -149,13 +159,7 @@ func (s *sharedCluster) waitForVictims(want ...string) {
 
 func TestAPodThatFitsIsBoundBehindPodsOfTheSameSize(t *testing.T) {
 	s := newSharedCluster(t, "a")
-	s.bind("database", "2", "a", func(p *corev1.Pod) {
-		p.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
-			RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
-				TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "batch"}},
-			}},
-		}}
-	})
+	s.bind("database", "2", "a", avoiding("batch", corev1.LabelHostname))
 	s.bind("leaves", "2", "a")
 	var names []string
 	for i := range 10 {
@@ -244,14 +248,53 @@ func TestNoSecondSetIsPreemptedIfAnotherSchedulerTakesTheRoom(t *testing.T) {
 			if urgent := s.waitForMessage("urgent", preemption.RoomTakenMessage); urgent.Status.NominatedNodeName != "" {
 				t.Errorf("the pod is still nominated for %s", urgent.Status.NominatedNodeName)
 			}
+			s.waitForRequests("urgent")
 			s.end("a2")
 			s.waitForMessage("urgent", "excluded from a second preemption")
-			s.waitForRequests("urgent")
 			addNode(t, s.client, "new", "4")
 			s.waitForNodes(map[string]string{"urgent": "new"})
 			s.waitForVictims()
 		})
 	}
+}
+
+// The scheduler clears the nominations of a gang that it rejects.
+func TestNoSecondSetIsPreemptedAfterTheNominationWasCleared(t *testing.T) {
+	s := preemptOnA(t)
+	s.nominate(pod(s.namespace, "urgent", "3"), "")
+	s.bind("newcomer", "2", "a")
+	s.end("a1")
+	s.waitForMessage("urgent", preemption.RoomTakenMessage)
+	s.waitForVictims("a2")
+}
+
+func TestNoSecondSetIsPreemptedIfTheReplacementBlocksThePodFromAnotherNode(t *testing.T) {
+	s := newSharedCluster(t, "a", "b")
+	for _, name := range []string{"a", "b"} {
+		patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"rack":"1"}}}`))
+		if err := s.client.Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}, patch); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.bind("web", "1", "a", withLabel("app", "web"))
+	s.add("sign", "100") // its attempt shows that the scheduler has caught up
+	s.waitForMessage("sign", "Insufficient cpu")
+	s.add("urgent", "1", s.withPriority(10), avoiding("web", "rack"))
+	s.waitForVictims("web")
+	s.bind("replacement", "1", "b", withLabel("app", "web"))
+	s.end("web")
+	s.waitForMessage("urgent", preemption.RoomTakenMessage)
+	s.waitForVictims()
+}
+
+// The scheduler also nominates a pod while it waits for the pod's volumes.
+func TestAPodThatWasNominatedWithoutVictimsMayPreempt(t *testing.T) {
+	s := newSharedCluster(t, "a")
+	s.scheduler.stop(t)
+	s.nominate(s.add("urgent", "3", s.withPriority(10)), "a")
+	s.bind("newcomer", "2", "a")
+	s.scheduler = startScheduler(t, configFile(t, chartConfig))
+	s.waitForVictims("newcomer")
 }
 
 func TestAPreemptorKeepsItsNodeIfANewcomerLeavesEnoughRoom(t *testing.T) {

@@ -22,67 +22,84 @@ func (p *sharedNodes) PostFilter(
 	if err != nil || pod.UID != queued.UID {
 		return nil, fwk.NewStatus(fwk.Unschedulable)
 	}
-	record := p.tracker.recordFailure(pod)
+	record := p.tracker.preemptionOf(pod)
 	if !record.roomTaken && !p.isRoomTaken(ctx, state, pod, statuses, record) {
+		p.tracker.recordFailure(pod, readState(state).start)
 		return nil, fwk.NewStatus(fwk.Unschedulable)
 	}
 	p.tracker.recordRoomTaken(pod.UID)
-	state.Write(Name, &cycleState{preemptionEnded: true})
+	state.Write(preemption.RoomTakenKey, &cycleState{})
 	state.SetSkipFilterPlugins(state.GetSkipFilterPlugins().Clone().Delete(Name)) // PreFilter may have asked to skip Filter
 	return framework.NewPostFilterResultWithNominatedNode(""), fwk.NewStatus(fwk.Unschedulable, preemption.RoomTakenMessage)
 }
 
-// isRoomTaken reports whether the pod will not fit on its nominated node when the victims are gone, although it would without the pods that
-// other schedulers have bound or nominated there since the preemption.
+// isRoomTaken reports whether the pod will not fit on the node of its victims when they are gone, although it would without the pods that
+// other schedulers have bound or nominated since the preemption.
 //
 // If it would not fit even then, the cause is another one, such as a taint or a pod of this scheduler with a higher priority. The pod may
 // then preempt again, as with kube-scheduler.
 func (p *sharedNodes) isRoomTaken(
 	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, statuses fwk.NodeToStatusReader, record preemptionRecord,
 ) bool {
-	nodeName := pod.Status.NominatedNodeName
-	if nodeName == "" || statuses.Get(nodeName).Code() != fwk.Unschedulable {
+	if !record.hasVictims || statuses.Get(record.node).Code() != fwk.Unschedulable {
 		return false
 	}
-	nodeInfo, err := p.handle.SnapshotSharedLister().NodeInfos().Get(nodeName)
+	nodes := p.handle.SnapshotSharedLister().NodeInfos()
+	nodeInfo, err := nodes.Get(record.node)
 	if err != nil {
 		return false
 	}
-	var stopping, newcomers []fwk.PodInfo
-	for _, podInfo := range nodeInfo.GetPods() {
-		other := podInfo.GetPod()
-		hasLowerPriority := corev1helpers.PodPriority(other) < corev1helpers.PodPriority(pod)
-		if other.DeletionTimestamp != nil && hasLowerPriority {
-			stopping = append(stopping, podInfo)
-		} else if p.tracker.isBoundByOtherSince(other, record.since) {
-			newcomers = append(newcomers, podInfo)
-		}
+	t := &trial{handle: p.handle, state: state.Clone(), pod: pod, node: nodeInfo.Snapshot()}
+	isStopping := func(other *corev1.Pod) bool {
+		return other.DeletionTimestamp != nil && corev1helpers.PodPriority(other) < corev1helpers.PodPriority(pod)
 	}
-	if len(newcomers) == 0 && len(readState(state).nominations.byNode[nodeName]) == 0 {
+	if !t.remove(ctx, nodeInfo, isStopping) || !t.filter(ctx).IsRejected() {
 		return false
 	}
 
-	state = state.Clone()
-	nodeInfo = nodeInfo.Snapshot()
-	withoutVictims := p.removeAndFilter(ctx, state, pod, nodeInfo, stopping)
-	if !withoutVictims.IsRejected() {
+	// A pod on another node can take the room too, through an anti-affinity or a spread constraint.
+	allNodes, err := nodes.List()
+	if err != nil {
 		return false
 	}
-	state.Delete(Name) // drops the nominations of other schedulers
-	return p.removeAndFilter(ctx, state, pod, nodeInfo, newcomers).IsSuccess()
+	isNewcomer := func(other *corev1.Pod) bool {
+		return !isStopping(other) && p.tracker.isBoundByOtherSince(other, record.since)
+	}
+	for _, other := range allNodes {
+		if !t.remove(ctx, other, isNewcomer) {
+			return false
+		}
+	}
+	t.state.Delete(Name) // drops the nominations of other schedulers
+	return t.filter(ctx).IsSuccess()
 }
 
-// removeAndFilter removes pods from nodeInfo and from state, and then runs the Filter plugins.
-func (p *sharedNodes) removeAndFilter(
-	ctx context.Context, state fwk.CycleState, pod *corev1.Pod, nodeInfo fwk.NodeInfo, removed []fwk.PodInfo,
-) *fwk.Status {
-	for _, podInfo := range removed {
-		if err := nodeInfo.RemovePod(klog.FromContext(ctx), podInfo.GetPod()); err != nil {
-			return fwk.AsStatus(err)
+// A trial finds out whether a pod would fit on a node if some pods were gone. It has its own copies of the state and of the node.
+type trial struct {
+	handle fwk.Handle
+	state  fwk.CycleState
+	pod    *corev1.Pod
+	node   fwk.NodeInfo
+}
+
+// remove leaves the matching pods of one node of the snapshot out of the trial. It returns false if that fails.
+func (t *trial) remove(ctx context.Context, from fwk.NodeInfo, matches func(*corev1.Pod) bool) bool {
+	for _, podInfo := range from.GetPods() {
+		if !matches(podInfo.GetPod()) {
+			continue
 		}
-		if status := p.handle.RunPreFilterExtensionRemovePod(ctx, state, pod, podInfo, nodeInfo); !status.IsSuccess() {
-			return status
+		if from.Node().Name == t.node.Node().Name {
+			if err := t.node.RemovePod(klog.FromContext(ctx), podInfo.GetPod()); err != nil {
+				return false
+			}
+		}
+		if !t.handle.RunPreFilterExtensionRemovePod(ctx, t.state, t.pod, podInfo, from).IsSuccess() {
+			return false
 		}
 	}
-	return p.handle.RunFilterPluginsWithNominatedPods(ctx, state, pod, nodeInfo)
+	return true
+}
+
+func (t *trial) filter(ctx context.Context) *fwk.Status {
+	return t.handle.RunFilterPluginsWithNominatedPods(ctx, t.state, t.pod, t.node)
 }

@@ -19,12 +19,15 @@ package sharednodes
 import (
 	"context"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/klog/v2"
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
+
+	"github.com/drover-sh/drover/internal/model/preemption"
 )
 
 // Name is the name of the plugin used in the plugin registry and configurations.
@@ -71,9 +74,9 @@ func (p *sharedNodes) SignPod(context.Context, *corev1.Pod) ([]fwk.SignFragment,
 
 // cycleState is the plugin's state for one scheduling cycle. It is never modified.
 type cycleState struct {
+	// start is the time of PreFilter, which is just after the scheduler has taken its snapshot.
+	start       time.Time
 	nominations nominations
-	// preemptionEnded is true once PostFilter has decided that no more pods may be preempted for the pod.
-	preemptionEnded bool
 }
 
 // Clone implements fwk.StateData.
@@ -93,10 +96,10 @@ func (p *sharedNodes) PreFilter(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo,
 ) (*fwk.PreFilterResult, *fwk.Status) {
 	nominations := p.tracker.nominationsAgainst(pod, p.isInSnapshot)
+	state.Write(Name, &cycleState{start: p.tracker.clock.Now(), nominations: nominations})
 	if len(nominations.byNode) == 0 {
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
-	state.Write(Name, &cycleState{nominations: nominations})
 	return nil, nil
 }
 
@@ -115,10 +118,10 @@ func hasPod(nodeInfo fwk.NodeInfo, pod *corev1.Pod) bool {
 
 // Filter rejects a node if the pod would not fit there beside the pods that other schedulers have nominated for it.
 func (p *sharedNodes) Filter(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, nodeInfo fwk.NodeInfo) *fwk.Status {
-	own := readState(state)
-	if own.preemptionEnded {
+	if _, err := state.Read(preemption.RoomTakenKey); err == nil {
 		return fwk.NewStatus(fwk.UnschedulableAndUnresolvable, reasonNoPreemption)
 	}
+	own := readState(state)
 	nominated := own.nominations.byNode[nodeInfo.Node().Name]
 	if len(nominated) == 0 {
 		return nil

@@ -15,7 +15,6 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/internal/model/conditions"
-	"github.com/drover-sh/drover/internal/model/preemption"
 )
 
 // tracker follows what other schedulers nominate and bind, and what that means for this scheduler's pending pods. It is safe for concurrent
@@ -35,33 +34,28 @@ type tracker struct {
 	endedNominations uint64
 	// boundAt has the times at which the tracker saw the bindings of other schedulers. The condition PodScheduled has only whole seconds.
 	boundAt map[types.UID]time.Time
+	// lastVictimAt has the time at which the tracker last saw a preempted pod, by node.
+	lastVictimAt map[string]time.Time
 
 	// rejected has this scheduler's pending pods that a nomination has kept off a node.
 	rejected map[types.UID]*corev1.Pod
 	// preemptors has this scheduler's pods that are nominated for a node.
 	preemptors map[types.UID]*corev1.Pod
 	// records has an entry for each pending pod for which PostFilter has run.
-	records map[types.UID]preemptionRecord
-}
-
-// preemptionRecord is what the tracker knows about preemption for one pod.
-type preemptionRecord struct {
-	// since is the time of the pod's last failed attempt without a nomination. If the pod is nominated, that attempt has preempted pods.
-	since time.Time
-	// roomTaken is true if other schedulers' pods have taken the room that was made for the pod.
-	roomTaken bool
+	records map[types.UID]*preemptionRecord
 }
 
 func newTracker(pods corelisters.PodLister, clock clock.PassiveClock) *tracker {
 	return &tracker{
-		pods:       pods,
-		clock:      clock,
-		profiles:   sets.New[string](),
-		nominated:  map[types.UID]*corev1.Pod{},
-		boundAt:    map[types.UID]time.Time{},
-		rejected:   map[types.UID]*corev1.Pod{},
-		preemptors: map[types.UID]*corev1.Pod{},
-		records:    map[types.UID]preemptionRecord{},
+		pods:         pods,
+		clock:        clock,
+		profiles:     sets.New[string](),
+		nominated:    map[types.UID]*corev1.Pod{},
+		boundAt:      map[types.UID]time.Time{},
+		lastVictimAt: map[string]time.Time{},
+		rejected:     map[types.UID]*corev1.Pod{},
+		preemptors:   map[types.UID]*corev1.Pod{},
+		records:      map[types.UID]*preemptionRecord{},
 	}
 }
 
@@ -75,6 +69,9 @@ func (t *tracker) addProfile(name string) {
 func (t *tracker) setPod(pod *corev1.Pod, isNewlyBound bool) []*corev1.Pod {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if len(t.records) > 0 && conditions.IsPreempted(pod) {
+		t.lastVictimAt[pod.Spec.NodeName] = t.clock.Now()
+	}
 	if t.profiles.Has(pod.Spec.SchedulerName) {
 		t.setOwnPod(pod)
 		return nil
@@ -94,6 +91,9 @@ func (t *tracker) setOwnPod(pod *corev1.Pod) {
 		t.forgetOwnPod(pod.UID)
 	case pod.Status.NominatedNodeName != "":
 		t.preemptors[pod.UID] = pod
+		if record := t.records[pod.UID]; record != nil {
+			record.node = pod.Status.NominatedNodeName
+		}
 	default:
 		delete(t.preemptors, pod.UID)
 	}
@@ -103,6 +103,9 @@ func (t *tracker) forgetOwnPod(uid types.UID) {
 	delete(t.rejected, uid)
 	delete(t.preemptors, uid)
 	delete(t.records, uid)
+	if len(t.records) == 0 {
+		clear(t.lastVictimAt)
+	}
 }
 
 func (t *tracker) preemptorsOn(nodeName string) []*corev1.Pod {
@@ -198,54 +201,4 @@ func (t *tracker) markRejected(pod *corev1.Pod, seen nominations) (outdated bool
 func (t *tracker) isPending(pod *corev1.Pod) bool {
 	cached, err := t.pods.Pods(pod.Namespace).Get(pod.Name)
 	return err == nil && cached.UID == pod.UID && cached.Spec.NodeName == ""
-}
-
-// recordFailure records a failed attempt of the pod, and returns the pod's record.
-func (t *tracker) recordFailure(pod *corev1.Pod) preemptionRecord {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	record, known := t.records[pod.UID]
-	if !known {
-		// An earlier leader may have preempted for the pod, at any time since its first failure.
-		record = preemptionRecord{since: lastScheduledTransition(pod), roomTaken: preemption.IsRoomTaken(pod)}
-	}
-	if pod.Status.NominatedNodeName == "" {
-		record.since = t.clock.Now()
-	}
-	if t.isPending(pod) {
-		t.records[pod.UID] = record
-	}
-	return record
-}
-
-// recordRoomTaken records that no more pods may be preempted for the pod.
-func (t *tracker) recordRoomTaken(uid types.UID) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if record, known := t.records[uid]; known {
-		record.roomTaken = true
-		t.records[uid] = record
-	}
-}
-
-// isBoundByOtherSince reports whether another scheduler has bound the pod at the given time or later.
-func (t *tracker) isBoundByOtherSince(pod *corev1.Pod, since time.Time) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.profiles.Has(pod.Spec.SchedulerName) {
-		return false
-	}
-	boundAt, seen := t.boundAt[pod.UID]
-	if !seen {
-		boundAt = lastScheduledTransition(pod)
-	}
-	return !boundAt.Before(since)
-}
-
-// lastScheduledTransition returns when the pod was bound or, if it is pending, when it first failed. It is zero if neither is known.
-func lastScheduledTransition(pod *corev1.Pod) time.Time {
-	if c := conditions.OfPod(pod, corev1.PodScheduled); c != nil {
-		return c.LastTransitionTime.Time
-	}
-	return time.Time{}
 }
