@@ -337,6 +337,9 @@ func (t *planTracker) unassume(uid types.UID) {
 	if p := t.pods[uid]; p != nil && p.assumed {
 		t.unassignFromNode(p)
 		t.addPending(p)
+		if p.need.isGroup && !p.need.inGroupCycle {
+			p.setWaitReason(rejectedWithGang)
+		}
 		t.requestRelease()
 	}
 }

@@ -103,6 +103,9 @@ const (
 	restrictedToPlannedNodes
 	// rejectedByFilter means that this plugin's Filter has rejected a node for the pod.
 	rejectedByFilter
+	// rejectedWithGang means that the pod had a node, and lost it because its gang was incomplete. That can happen to all members in turn,
+	// and Coscheduling has no event that retries them.
+	rejectedWithGang
 )
 
 // setWaitReason records why the pod is waiting, and clears the record of any earlier activation.

@@ -83,6 +83,7 @@ func (t *planTracker) scheduleProbes() { t.probeRoundsLeft = probeRounds }
 //   - It returns the pods that were held for a planned node, if no such node is expected any more.
 //   - After resources become free, it returns one pod with each equivalenceKey as a probe. If the scheduler finds a node for that pod,
 //     the next call returns an equivalent pod.
+//   - In a probe round, it returns the members of a rejected gang whose planned nodes are ready.
 //   - It returns the pods that have waited for maxHold.
 func (t *planTracker) release(now time.Time) []*corev1.Pod {
 	t.mu.Lock()
@@ -141,6 +142,10 @@ func (t *planTracker) releasePodsOfNeed(released []*corev1.Pod, n *need, isProbe
 		isProbeRound:   isProbeRound,
 		extraPodKeys:   n.extraPodKeys,
 	}
+	if isProbeRound && n.isGroup {
+		plannedPlaces, _ := t.countPlaces(needID{profile: n.profile}, now) // also for members that did not fit at first
+		budget.retriesGang = plannedPlaces > 0
+	}
 	if budget.places > 0 || budget.extraPodKeys.Len() > 0 {
 		// Activate the oldest pods first. Random map order would make simulations unrepeatable.
 		slices.SortFunc(candidates, compareByAge)
@@ -183,6 +188,9 @@ type releaseBudget struct {
 	morePlacesSoon bool
 	// isProbeRound is true if the extra pods are probes.
 	isProbeRound bool
+	// retriesGang is true if the members of a rejected gang are activated. They wait for a probe round, because each rejected member
+	// also rejects the members that have found a node in the meantime.
+	retriesGang bool
 	// extraPodKeys has the keys for which one more pod may be activated even though no planned node has room for it.
 	extraPodKeys sets.Set[equivalenceKey]
 }
@@ -191,6 +199,10 @@ type releaseBudget struct {
 func (b *releaseBudget) tryRelease(p *trackedPod) bool {
 	if p.waitReason == heldForMachine && !b.morePlacesSoon {
 		return true // there is no machine left to wait for
+	}
+	if p.waitReason == rejectedWithGang {
+		p.isProbe = b.retriesGang
+		return b.retriesGang
 	}
 	if b.places > 0 {
 		b.places--
