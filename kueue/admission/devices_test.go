@@ -198,7 +198,7 @@ func TestDevicesRejectAWorkloadOnlyIfTheOfferingListsTooFew(t *testing.T) {
 				l.hint(c.hint)
 			}
 			l.submit(c.workload(l))
-			l.is("w", c.reason, c.requests, keepsQuota)
+			l.is("w", c.reason, c.requests, c.reason != ReasonPodTooLarge)
 		})
 	}
 }

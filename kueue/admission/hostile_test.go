@@ -148,15 +148,10 @@ func TestNoRejectionWithIncompleteHints(t *testing.T) {
 	small.Spec.Resources["nvidia.com/gpu"] = *ptrQ("1")
 	d := newMemoryPass(t, append(objs, reservedFor("w", 1, time.Second))...)
 	d.pass()
-	s := d.workload("w").Status.AdmissionChecks[0]
-	if s.State == kueue.CheckStateRejected {
-		t.Errorf("rejected while the catalog is being written: %s", s.Message)
-	}
+	d.expectTooLarge("w", false)
 	d.clock.SetTime(now.Add(10 * time.Second))
 	d.pass()
-	if s := d.workload("w").Status.AdmissionChecks[0]; s.State != kueue.CheckStateRejected {
-		t.Errorf("%s, want Rejected: the hints are complete: %s", s.State, s.Message)
-	}
+	d.expectTooLarge("w", true)
 }
 
 // An offering may also be renamed or missing for a moment.
@@ -174,7 +169,8 @@ func TestNoRejectionAfterAHintWasDeleted(t *testing.T) {
 	d.expect("w", kueue.CheckStatePending, "no offering has nodes that are large enough")
 	d.clock.SetTime(now.Add(10 * time.Second))
 	d.pass()
-	d.expect("w", kueue.CheckStateRejected, "gpu-small")
+	d.expect("w", kueue.CheckStatePending, "gpu-small")
+	d.expectTooLarge("w", true)
 }
 
 func ptrQ(s string) *resource.Quantity { q := resource.MustParse(s); return &q }

@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,6 +40,9 @@ func deactivationMessage(workload *kueue.Workload) string {
 	return ""
 }
 
+// timedOutRequest matches the messages of a ProvisioningRequest that has timed out, or whose booking has expired.
+var timedOutRequest = regexp.MustCompile(`the demand is withdrawn|their room is released|backoffLimitCount`)
+
 func (w *Why) addDeactivated(workload *kueue.Workload) {
 	active := ptr.Deref(workload.Spec.Active, true)
 	if active {
@@ -50,6 +54,9 @@ func (w *Why) addDeactivated(workload *kueue.Workload) {
 		w.add("kueue", "The cause: %s", message)
 	} else {
 		w.add("kueue", "Its spec.active was set to false. Kueue has recorded no cause.")
+	}
+	if timedOutRequest.MatchString(deactivationMessage(workload)) {
+		w.add("kueue", "Kueue has reached the limit of retries, retryStrategy.backoffLimitCount of the ProvisioningRequestConfig.")
 	}
 	patch := fmt.Sprintf("kubectl patch workloads.kueue.x-k8s.io -n %s %s", workload.Namespace, workload.Name)
 	if !active {

@@ -77,7 +77,7 @@ func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
 		chain = append(chain, SetStatus{Before: it.object, After: wl})
 	}
 	if d.State == kueue.CheckStateRetry {
-		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: workloads.RetriesOf(wl)})
+		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: workloads.RetriesOf(wl) + 1})
 	}
 	return chain
 }

@@ -49,8 +49,8 @@ const (
 	Yielding
 	// Leaving waits for Kueue to take its quota, and keeps capacity in other flavors. Reason MovingToFlavor.
 	Leaving
-	// Unfit can never run, so the check is Rejected and Kueue deactivates it. A variant, a growing elastic job and a workload of the class
-	// wait instead. Reason PodTooLarge, TooManyPods or NotAtomic.
+	// Unfit cannot run as the fleet is now. For the reason PodTooLarge it backs off at once. For TooManyPods and NotAtomic the check is
+	// Rejected, and Kueue deactivates it. A variant and a growing elastic job wait instead.
 	Unfit
 	// Passed has the condition True. Its pods without a node get capacity before all workloads that wait.
 	Passed
@@ -60,7 +60,7 @@ const (
 const (
 	// BackingOff has spec.active: false until the time in its annotation fleet.lucy.sh/queued-again-at.
 	BackingOff Phase = iota + Passed + 1
-	// Dormant stays inactive beyond that time: "it stays inactive until the known stock can carry it".
+	// Dormant stays inactive beyond that time: "it stays inactive until" the known stock can carry it, or a node is large enough.
 	Dormant
 	// Moving waits for quota in the flavors to which it is restricted. It keeps their capacity for 30 s.
 	Moving
@@ -134,12 +134,12 @@ var transitions = []struct {
 	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or
 	// standing. A standing one still gets launchTimeout if timeout is 0s, or if it began when the workload could collect.
 	// A variant and a growing elastic job never back off, and a workload with an approval only if it is larger than the stock.
-	// With the class, the ProvisioningRequest fails instead.
+	// With the class, the ProvisioningRequest fails instead, unless Kueue has no retry left.
 	{from: []Phase{Suspended, Waiting, Launching, TimedOut}, on: TimeIsUp, to: BackingOff},
 
 	// These are writes to the Workload, by Kueue or by the check. A pass does not look them up: it reads the phase from the Workload.
 	{from: []Phase{BackingOff, Dormant, Moving}, on: BetterFlavors, to: Moving}, // a flavor has got capacity, which also ends a back-off early
-	{from: []Phase{BackingOff, Dormant}, on: Hopeless, to: Dormant},             // Kueue would preempt for it, and all nodes and the stock are too few
+	{from: []Phase{BackingOff, Dormant}, on: Hopeless, to: Dormant},             // it is too large, or Kueue would preempt for it in vain
 	{from: []Phase{BackingOff, Dormant}, on: BackoffOver, to: Queued},
 	{from: []Phase{Moving}, on: NoFlavorHasCapacity, to: Queued}, // or it has got no quota there within timeout
 	{from: []Phase{Leaving}, on: QuotaReleased, to: Moving},

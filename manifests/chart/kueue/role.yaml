@@ -77,6 +77,7 @@ rules:
   - localqueues
   - multikueueclusters
   - multikueueconfigs
+  - provisioningrequestconfigs
   - resourceflavors
   verbs:
   - list

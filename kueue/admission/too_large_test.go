@@ -1,0 +1,158 @@
+package admission
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
+)
+
+// expectTooLarge checks whether a workload backs off because a pod fits no node and no offering.
+func (d *memoryPass) expectTooLarge(name string, want bool) {
+	d.t.Helper()
+	wl := d.workload(name)
+	state := wl.Status.AdmissionChecks[0]
+	backsOff := !workloads.QueuedAgainAt(wl).IsZero()
+	if state.State != kueue.CheckStatePending || backsOff != want || strings.Contains(state.Message, "it waits for a larger node") != want {
+		d.t.Errorf("%s is %s with %q, backs off: %t; want too large: %t", name, state.State, state.Message, backsOff, want)
+	}
+}
+
+func (d *memoryPass) chosen(name string) metav1.Condition {
+	d.t.Helper()
+	return ptr.Deref(apimeta.FindStatusCondition(d.workload(name).Status.Conditions, fleetv1alpha1.ConditionCapacityChosen), metav1.Condition{})
+}
+
+func (r *flavorRig) restart() { r.Pass = newPass(r.t, r.client, r.clock, booking.NewClaims()) }
+
+func withCheck(cq *kueue.ClusterQueue) {
+	cq.Spec.AdmissionChecksStrategy = &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{{Name: "check"}}}
+}
+
+func largeNode(flavor string) *corev1.Node {
+	return builders.Node("large").Label("type", flavor).Allocatable("nvidia.com/gpu", "16", "pods", "110").Ready().Obj()
+}
+
+func TestAWorkloadThatIsTooLargeRunsWhenANodeJoins(t *testing.T) {
+	for name, c := range map[string]struct {
+		join func(*flavorRig)
+		want string
+	}{
+		"in its flavor":     {join: func(r *flavorRig) { r.create(largeNode("a")) }, want: "admitted in a"},
+		"in another flavor": {join: func(r *flavorRig) { r.create(largeNode("c")) }, want: "admitted in c"},
+		"after a restart": {want: "admitted in a", join: func(r *flavorRig) {
+			r.restart()
+			r.settle("w")
+			r.is("w", "inactive", 1)
+			r.create(largeNode("a"))
+		}},
+		"the node is busy": {want: "waits in a", join: func(r *flavorRig) {
+			r.create(largeNode("a"), builders.Pod("jobs", "p").Requests("nvidia.com/gpu", "1").Node("large").Obj())
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newFlavorRig(t, hintMode, 4, 4, 4)
+			r.changeQueue(withCheck)
+			r.submit("w", 1, requesting("nvidia.com/gpu", "16"))
+			r.settle("w")
+			r.is("w", "inactive", 1)
+			r.wait(5 * time.Hour)
+			r.settle("w")
+			r.is("w", "inactive", 1) // it has taken no quota meanwhile
+			if got := r.chosen("w"); got.Reason != ReasonPodTooLarge || !strings.Contains(got.Message, "until a node or offering is large enough") {
+				t.Errorf("the condition says %s: %s", got.Reason, got.Message)
+			}
+
+			c.join(r)
+			r.settle("w")
+			r.wait(settle)
+			r.settle("w")
+			r.is("w", c.want, 1)
+		})
+	}
+}
+
+func TestAWorkloadThatIsTooLargeStaysInactiveWhileNothingIsLarger(t *testing.T) {
+	for name, change := range map[string]func(*flavorRig){
+		"another offering is added": func(r *flavorRig) {
+			small := builders.AvailableCapacity("cpu", 4).Requires("type", corev1.NodeSelectorOpIn, "cpu").Resources("cpu", "8").Obj()
+			small.CreationTimestamp.Time = r.clock.Now()
+			r.create(small)
+		},
+		"the stock is stale": func(r *flavorRig) { r.wait(48 * time.Hour) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newFlavorRig(t, hintMode, 4, 4, 4)
+			r.changeQueue(withCheck)
+			r.submit("w", 1, requesting("nvidia.com/gpu", "16"))
+			r.settle("w")
+			r.wait(time.Hour)
+			r.settle("w")
+			change(r)
+			for range 3 {
+				r.settle("w")
+				r.is("w", "inactive", 1)
+				r.wait(settle)
+			}
+		})
+	}
+}
+
+// The owner of such a workload may have submitted the job again.
+func TestAWorkloadThatAReleaseHasRejectedStaysInactive(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 4, 4, 4)
+	r.changeQueue(withCheck)
+	r.submit("w", 1, requesting("nvidia.com/gpu", "16"), annotated(workloads.AnnotationRetries, "2"), func(wl *kueue.Workload) {
+		wl.Annotations["fleet.lucy.sh/fallback"] = `{"localQueue":"","queue":"q","check":"check"}`
+		wl.Spec.Active = new(false)
+		wl.Status.Conditions = []metav1.Condition{
+			{Type: fleetv1alpha1.ConditionCapacityChosen, Status: metav1.ConditionFalse, Reason: ReasonPodTooLarge},
+			{Type: kueue.WorkloadRequeued, Status: metav1.ConditionFalse, Reason: "DeactivatedDueToAdmissionCheck"},
+		}
+	})
+	r.create(largeNode("a"))
+	for range 2 {
+		r.settle("w")
+		r.wait(time.Hour)
+	}
+	r.is("w", "inactive", 0)
+}
+
+// A patch that sets spec.active to false changes nothing during a back-off, so a user removes the annotation.
+func TestAWorkloadWithoutTheAnnotationOfItsBackoffStaysStopped(t *testing.T) {
+	for name, gpus := range map[string]string{"after its timeout": "8", "as it is too large": "16"} {
+		t.Run(name, func(t *testing.T) {
+			r := newFlavorRig(t, hintMode, 0, 0, 0)
+			r.changeQueue(withCheck)
+			r.submit("w", 1, requesting("nvidia.com/gpu", gpus))
+			r.wait(fleetv1alpha1.DefaultCheckTimeout)
+			r.settle("w")
+			r.is("w", "inactive", 1)
+
+			wl := r.workload("w")
+			r.update(wl, func() { delete(wl.Annotations, workloads.AnnotationQueuedAgain) })
+			r.create(largeNode("a"))
+			for range 3 {
+				r.settle("w")
+				r.is("w", "inactive", 1)
+				r.wait(time.Hour)
+				r.restart()
+			}
+
+			wl = r.workload("w")
+			r.update(wl, func() { wl.Spec.Active = new(true) })
+			r.settle("w")
+			r.is("w", "admitted in a", 1)
+		})
+	}
+}
