@@ -40,16 +40,28 @@ func bookingHolding(cr *fleetv1alpha1.CapacityRequest) bookingID {
 }
 
 // bookingsOf returns the bookings from which a pod may get a request.
+// Only its latest promises count: the pod of a copied job also has those of the original.
 func bookingsOf(p *corev1.Pod) (out []bookingID) {
+	var latest int64
 	for name, value := range p.Annotations {
-		if name == annotationConsumes && value != "" {
-			out = append(out, bookingID{namespace: p.Namespace, request: value})
-		} else if strings.HasPrefix(name, annotationPromise) {
-			var promise struct{ Workload types.UID }
-			if json.Unmarshal([]byte(value), &promise) == nil && promise.Workload != "" {
-				out = append(out, bookingID{namespace: p.Namespace, workload: promise.Workload})
-			}
+		if !strings.HasPrefix(name, annotationPromise) {
+			continue
 		}
+		var promise struct {
+			Workload types.UID
+			Reserved int64
+		}
+		if json.Unmarshal([]byte(value), &promise) != nil || promise.Workload == "" || promise.Reserved < latest {
+			continue
+		}
+		if promise.Reserved > latest {
+			out = nil
+			latest = promise.Reserved
+		}
+		out = append(out, bookingID{namespace: p.Namespace, workload: promise.Workload})
+	}
+	if request := p.Annotations[annotationConsumes]; request != "" {
+		out = append(out, bookingID{namespace: p.Namespace, request: request})
 	}
 	return out
 }

@@ -54,13 +54,25 @@ func (c *cluster) approved(wl *kueue.Workload) bool {
 // leavesToOthers reports whether one of Drover's checks leaves a pod set to another check, as both would wait for the same machines. The
 // class comes first, then mode Provision, then the name.
 func (c *cluster) leavesToOthers(k *checks.Check, wl *kueue.Workload, queue string, set *assess.PodSet, a *kueue.PodSetAssignment) bool {
-	if set.Annotated[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName {
+	if set.Annotated[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName && c.classServes(wl, set) {
 		return true
 	}
 	launches := func(k *checks.Check) bool { return k.Config.Mode == fleetv1alpha1.CapacityCheckProvision }
 	return slices.ContainsFunc(c.Checks, func(other *checks.Check) bool {
 		first := cmp.Or(capacity.CompareBools(launches(k), launches(other)), cmp.Compare(other.Object.Name, k.Object.Name)) < 0
 		return first && workloads.StateOf(wl, other.Object.Name) != nil && appliesTo(c.onFlavors(queue, other.Object.Name), a)
+	})
+}
+
+// classServes reports whether the ProvisioningRequest that a pod set names is for these pods: Kueue has made it for this workload, or a
+// user has made it and it holds room. A copied job names the request of the original.
+func (c *cluster) classServes(wl *kueue.Workload, set *assess.PodSet) bool {
+	if state, _ := workloads.ConsumedBy(wl); state != nil {
+		return true
+	}
+	name := set.Annotated[autoscalingv1.ProvisioningRequestPodAnnotationKey]
+	return c.Class != nil && slices.ContainsFunc(c.Class.Booked(), func(b booking.Booked) bool {
+		return b.Workload == nil && b.Request != nil && b.Request.Namespace == wl.Namespace && b.Request.Name == name
 	})
 }
 

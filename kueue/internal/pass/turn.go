@@ -26,6 +26,7 @@ type turn struct {
 func (t *turn) assess() {
 	t.world = t.backfill()
 	t.got = t.assessIn(t.world)
+	t.round.cluster.explainUnused(&t.w, &t.got)
 }
 
 // examine returns the events that are true of an assessed workload. The table in package phase says which of them applies.
