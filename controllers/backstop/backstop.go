@@ -18,6 +18,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -46,6 +47,9 @@ const minDelay = time.Millisecond
 type Options struct {
 	// Config has to have its defaults set.
 	Config configv1alpha1.BackstopConfig
+	// AlsoServes reports whether a pod is to get a node although Config does not select it, or disables the back-stop. It is asked again
+	// while the pod is unschedulable. Default: no such pod.
+	AlsoServes func(context.Context, *corev1.Pod) (bool, error)
 	// NoPlugin are the schedulers without the plugin CapacityRequest.
 	NoPlugin []string
 	// Namespace is that of AvailableCapacity and UpcomingNode. Default fleet-system.
@@ -60,9 +64,9 @@ type Options struct {
 	Clock clock.WithTicker
 }
 
-// SetupWithManager adds the back-stop to mgr, unless Config disables it. The manager's scheme needs corev1, storagev1 and fleet.lucy.sh.
+// SetupWithManager adds the back-stop to mgr, unless it would serve no pod. The manager's scheme needs corev1, storagev1 and fleet.lucy.sh.
 func SetupWithManager(mgr ctrl.Manager, opts Options) error {
-	if on := opts.Config.Enabled; on != nil && !*on {
+	if !ptr.Deref(opts.Config.Enabled, true) && opts.AlsoServes == nil {
 		return nil
 	}
 	if opts.Clock == nil {
@@ -121,6 +125,8 @@ func SetupWithManager(mgr ctrl.Manager, opts Options) error {
 		Delay:    delayOf(opts.Config),
 		NoPlugin: opts.NoPlugin,
 		Clock:    opts.Clock,
+
+		alsoServes: opts.AlsoServes,
 	}
 	if err := mgr.GetFieldIndexer().IndexField(context.Background(), &corev1.Pod{}, gangIndex, gangOf); err != nil {
 		return fmt.Errorf("indexing pods by their group: %w", err)
@@ -166,7 +172,7 @@ func delayOf(c configv1alpha1.BackstopConfig) time.Duration {
 
 // servesFor returns whether the back-stop is responsible for a pod.
 func servesFor(c configv1alpha1.BackstopConfig) func(*corev1.Pod) bool {
-	return func(pod *corev1.Pod) bool { return pending.Selected(c, pod) }
+	return func(pod *corev1.Pod) bool { return ptr.Deref(c.Enabled, true) && pending.Selected(c, pod) }
 }
 
 func pendingIn(reader client.Reader) func(*corev1.Pod) bool {

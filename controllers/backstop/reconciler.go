@@ -39,6 +39,9 @@ type Reconciler struct {
 	// NoPlugin are the schedulers without the plugin. There is no Delay for their pods, nor for any while there are no nodes.
 	NoPlugin []string
 	Clock    clock.PassiveClock
+
+	// alsoServes is Options.AlsoServes. It may be nil.
+	alsoServes func(context.Context, *corev1.Pod) (bool, error)
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -51,8 +54,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 	since, waits := waitsSince(pod)
-	if !r.Serves(pod) || !waits {
+	if !waits || !r.mayServe(pod) {
 		return ctrl.Result{}, nil
+	}
+	if !r.Serves(pod) {
+		served, err := r.askAlsoServes(ctx, pod)
+		if err != nil {
+			return ctrl.Result{}, err
+		}
+		if !served {
+			return ctrl.Result{RequeueAfter: r.soon(since)}, nil // no event of the pod shows that the answer has changed
+		}
 	}
 	if left := r.Delay - r.Clock.Since(since); left > 0 && !r.withoutPlugin(pod) {
 		return ctrl.Result{RequeueAfter: max(left, minDelay)}, nil
@@ -66,7 +78,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	r.Writer.Enqueue(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
 	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil && len(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution) > 0 {
 		// The pods that it selects are often created a moment later.
-		return ctrl.Result{RequeueAfter: min(max(r.Clock.Since(since), recheckAffinity), r.again())}, nil
+		return ctrl.Result{RequeueAfter: r.soon(since)}, nil
 	}
 	return ctrl.Result{RequeueAfter: r.again()}, nil
 }
@@ -78,6 +90,18 @@ func (r *Reconciler) waitForVictims(pod *corev1.Pod) time.Duration {
 	}
 	victims, _ := read.Pods(r.Reader, client.MatchingFields{victimIndex: pod.Status.NominatedNodeName}) // after an error, the pod does not wait
 	return preemption.WaitEnd(pod, victims).Sub(r.Clock.Now())
+}
+
+// mayServe reports whether the back-stop serves a pod, or has to ask alsoServes.
+func (r *Reconciler) mayServe(pod *corev1.Pod) bool {
+	return r.Serves(pod) || (r.alsoServes != nil && pod.Spec.NodeName == "")
+}
+
+// askAlsoServes limits the time of the call, which may wait for a cache.
+func (r *Reconciler) askAlsoServes(ctx context.Context, pod *corev1.Pod) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
+	defer cancel()
+	return r.alsoServes(ctx, pod)
 }
 
 // noNodes is the scheduler's message in a cluster without nodes. It calls no plugins then.
@@ -103,8 +127,13 @@ func (r *Reconciler) warnWithoutNode(ctx context.Context, pod *corev1.Pod) error
 // recheck is the requeue delay of unschedulable pods. There are no events for them, as failed attempts do not change the pod.
 const recheck = time.Minute
 
-// recheckAffinity is the first such delay for pods with required affinity. It doubles up to recheck.
-const recheckAffinity = 2 * time.Second
+// firstRecheck is the first such delay for a pod that depends on other objects.
+const firstRecheck = 2 * time.Second
+
+// soon returns a requeue delay that doubles from firstRecheck up to recheck, for a pod that has waited since the given time.
+func (r *Reconciler) soon(since time.Time) time.Duration {
+	return min(max(r.Clock.Since(since), firstRecheck), r.again())
+}
 
 func (r *Reconciler) again() time.Duration { return max(recheck, r.Delay) }
 
@@ -134,7 +163,7 @@ func (r *Reconciler) predicate() predicate.Predicate {
 		if pod.Spec.NodeName != "" && !waits {
 			r.Writer.Bound(pod)
 		}
-		return waits && r.Serves(pod)
+		return waits && r.mayServe(pod)
 	}
 	return predicate.Funcs{
 		CreateFunc: func(e event.CreateEvent) bool { return selected(e.Object) },

@@ -39,7 +39,7 @@ func (s *share) keys(r *Reconciler) sharded.Keys {
 		Of: func(req reconcile.Request) string { return s.keyOf(req.NamespacedName) },
 		List: func(ctx context.Context) (list []reconcile.Request, err error) {
 			err = s.pods(ctx, func(pod *corev1.Pod) {
-				if _, waits := waitsSince(pod); waits && r.Serves(pod) {
+				if _, waits := waitsSince(pod); waits && r.mayServe(pod) {
 					list = append(list, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(pod)})
 				}
 			})

@@ -55,6 +55,7 @@ func (p *Pass) readCheckSnapshot(ctx context.Context, cluster *booking.Cluster) 
 		PriorityClasses: priorityClasses.Items,
 		References:      booking.ReferencesOf(p.client),
 	}
+	snapshot.Fence = p.fence.Read(ctx, snapshot.Now)
 	if err := p.addChecks(ctx, snapshot, admissionChecks.Items); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ const (
 	ReasonProvisioning     = workloads.ReasonProvisioning
 	ReasonPodTooLarge      = "PodTooLarge"
 
+	ReasonLeftToKarpenter = "LeftToKarpenter"
 	ReasonLaunchTimeout   = "LaunchTimeout"
 	ReasonPreempting      = "Preempting"
 	ReasonPodsTerminating = workloads.ReasonPodsTerminating

@@ -21,6 +21,14 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - drover-karpenter-fence
+  resources:
+  - mutatingadmissionpolicies
+  verbs:
+  - get
+- apiGroups:
   - apps
   resources:
   - daemonsets

@@ -1,0 +1,144 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/kueue/internal/fence"
+	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/kueue/internal/promisemark"
+	"github.com/drover-sh/drover/kueue/internal/workloads"
+)
+
+// podIndex indexes the workloads that have passed a check, by the names and UIDs with which their pods refer to them.
+const podIndex = "checkedPods"
+
+// CheckedPods finds the pods whose workload has passed Drover's admission check or its ProvisioningRequest class. Such a pod has to get a
+// node, whichever scheduler it has: use Has as backstop.Options.AlsoServes.
+type CheckedPods struct {
+	mgr manager.Manager
+
+	mu      sync.Mutex
+	indexed bool
+}
+
+// NewCheckedPods returns a CheckedPods that reads mgr's cache. Kueue's CRDs must be installed.
+func NewCheckedPods(mgr manager.Manager) *CheckedPods { return &CheckedPods{mgr: mgr} }
+
+// Has reports whether the pod is one of them.
+func (c *CheckedPods) Has(ctx context.Context, pod *corev1.Pod) (bool, error) {
+	if err := c.addIndex(ctx); err != nil {
+		return false, fmt.Errorf("indexing workloads by their pods: %w", err)
+	}
+	return isChecked(ctx, c.mgr.GetClient(), pod)
+}
+
+// addIndex adds the index at the first call. With an index from its start, the manager would wait for Kueue before it runs any controller.
+func (c *CheckedPods) addIndex(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.indexed {
+		return nil
+	}
+	err := c.mgr.GetFieldIndexer().IndexField(ctx, &kueue.Workload{}, podIndex, keysOfWorkload)
+	c.indexed = err == nil
+	return err
+}
+
+// isChecked looks for the pod's workload. The pod's annotations alone prove nothing, as they stay in a copy of its job.
+func isChecked(ctx context.Context, cache client.Reader, pod *corev1.Pod) (bool, error) {
+	if fence.HasApplied(&pod.Spec) {
+		return false, nil
+	}
+	for _, key := range keysOfPod(pod) {
+		var list kueue.WorkloadList
+		err := cache.List(ctx, &list, client.InNamespace(pod.Namespace), client.MatchingFields{podIndex: key}, client.UnsafeDisableDeepCopy)
+		if err != nil {
+			return false, fmt.Errorf("looking for the workload of pod %s: %w", client.ObjectKeyFromObject(pod), err)
+		}
+		for i := range list.Items {
+			if workloads.IsOfOtherJob(pod, &list.Items[i]) {
+				continue
+			}
+			if passed, err := hasPassedDrover(ctx, cache, &list.Items[i]); passed || err != nil {
+				return passed, err
+			}
+		}
+	}
+	return false, nil
+}
+
+// keysOfWorkload returns the keys of a workload in podIndex. It has none unless it has quota and a check that is Ready.
+func keysOfWorkload(object client.Object) []string {
+	wl := object.(*kueue.Workload)
+	// The pods of an elastic job go on while the workload that replaces this one waits.
+	if (!workloads.Reserved(wl) && !podsets.Replaced(wl)) || !slices.ContainsFunc(wl.Status.AdmissionChecks, isReady) {
+		return nil
+	}
+	keys := []string{string(wl.UID), wl.Name, podsets.JobOf(wl).Name}
+	for _, owner := range wl.OwnerReferences {
+		keys = append(keys, string(owner.UID))
+	}
+	if _, request := workloads.ConsumedBy(wl); request != "" {
+		keys = append(keys, request)
+	}
+	if parent := flavors.Parent(wl); parent != nil {
+		keys = append(keys, parent.Name)
+	}
+	return keys
+}
+
+func isReady(state kueue.AdmissionCheckState) bool { return state.State == kueue.CheckStateReady }
+
+// hasPassedDrover reports whether the check or the class is Ready for a workload. That also holds without a promise: the workload may have run
+// before the check was added, or need none of the managedResources of the class.
+func hasPassedDrover(ctx context.Context, cache client.Reader, wl *kueue.Workload) (bool, error) {
+	for _, state := range wl.Status.AdmissionChecks {
+		if !isReady(state) {
+			continue
+		}
+		if is, err := isOfDrover(ctx, cache, string(state.Name)); is || client.IgnoreNotFound(err) != nil {
+			return is, err
+		}
+	}
+	return false, nil
+}
+
+// isOfDrover reports whether an AdmissionCheck is Drover's, or asks its class.
+func isOfDrover(ctx context.Context, cache client.Reader, name string) (bool, error) {
+	var check kueue.AdmissionCheck
+	if err := cache.Get(ctx, client.ObjectKey{Name: name}, &check); err != nil {
+		return false, fmt.Errorf("reading AdmissionCheck %s: %w", name, err)
+	}
+	if check.Spec.ControllerName == ControllerName {
+		return true, nil
+	}
+	config, err := booking.ConfigOf(ctx, cache, name)
+	return config.ProvisioningClassName == booking.ClassName, err
+}
+
+// keysOfPod returns the keys under which podIndex may have the pod's workload.
+func keysOfPod(pod *corev1.Pod) []string {
+	keys := []string{
+		string(pod.UID), pod.Annotations[kueue.WorkloadAnnotation], pod.Annotations[kueue.WorkloadSliceNameAnnotation],
+		pod.Annotations[autoscalingv1.ProvisioningRequestPodAnnotationKey],
+	}
+	if controller := metav1.GetControllerOfNoCopy(pod); controller != nil {
+		keys = append(keys, string(controller.UID))
+	}
+	for _, mark := range promisemark.OfPod(pod) {
+		keys = append(keys, string(mark.Workload))
+	}
+	return slices.DeleteFunc(keys, func(key string) bool { return key == "" })
+}
