@@ -43,7 +43,7 @@ func (p *Pass) readCheckSnapshot(ctx context.Context, cluster *booking.Cluster) 
 		queues          kueue.ClusterQueueList
 		priorityClasses schedulingv1.PriorityClassList
 	)
-	if err := booking.List(ctx, p.client, []client.ObjectList{&admissionChecks, &flavors, &queues, &priorityClasses}); err != nil {
+	if err := booking.List(ctx, p.client, []client.ObjectList{&admissionChecks, &flavors, &priorityClasses}); err != nil {
 		return nil, err
 	}
 	snapshot := &pass.Snapshot{
@@ -51,7 +51,6 @@ func (p *Pass) readCheckSnapshot(ctx context.Context, cluster *booking.Cluster) 
 		Now:             p.clock.Now(),
 		Random:          p.random,
 		Flavors:         flavors.Items,
-		Queues:          queues.Items,
 		PriorityClasses: priorityClasses.Items,
 		References:      booking.ReferencesOf(p.client),
 	}
@@ -59,7 +58,12 @@ func (p *Pass) readCheckSnapshot(ctx context.Context, cluster *booking.Cluster) 
 	if err := p.addChecks(ctx, snapshot, admissionChecks.Items); err != nil {
 		return nil, err
 	}
-	var err error
+	p.triggers.setChecks(snapshot)
+	err := booking.List(ctx, p.client, []client.ObjectList{&queues})
+	if err != nil {
+		return nil, err
+	}
+	snapshot.Queues = queues.Items
 	snapshot.Workloads, err = p.workloads.All(ctx)
 	if err != nil {
 		return nil, err

@@ -72,3 +72,10 @@ func QuotaChanged() predicate.Predicate {
 		return before.Generation != after.Generation || !equality.Semantic.DeepEqual(before.Status.FlavorsReservation, after.Status.FlavorsReservation)
 	}}
 }
+
+// BeforeOrAfter selects the events of objects that match. For an update, it is enough that one of the two versions does.
+func BeforeOrAfter(matches func(client.Object) bool) predicate.Predicate {
+	p := predicate.NewPredicateFuncs(matches)
+	p.UpdateFunc = func(e event.UpdateEvent) bool { return matches(e.ObjectOld) || matches(e.ObjectNew) }
+	return p
+}

@@ -28,6 +28,30 @@ type Result struct {
 // An Action is a write. It has one of the types in this file.
 type Action interface{ action() }
 
+// Later ends a chain with actions that give no workload capacity. They are carried out after all chains, or not at all: the next pass then
+// returns them again.
+type Later struct {
+	// Key is the same in each pass, and Queue is the workload's ClusterQueue.
+	Key, Queue string
+	Urgency    Urgency
+	Actions    []Action
+}
+
+// Urgency is the order of the actions in a Later. A lower one comes first.
+type Urgency int
+
+// The values of Urgency.
+const (
+	// FirstReason tells a workload why it waits, for the first time since it got or lost its quota.
+	FirstReason Urgency = iota
+	// NewReason replaces a reason, or a start that no longer holds.
+	NewReason
+	// BackOff releases the quota of a workload that has no capacity.
+	BackOff
+	// Refresh changes only the details of a message.
+	Refresh
+)
+
 // Actions on CapacityRequests. A key is that of a booking.
 type (
 	// Request writes the requests of a waiting workload. The outcome goes to Memory.Requested.
@@ -97,6 +121,7 @@ type (
 	}
 )
 
+func (Later) action()        {}
 func (Request) action()      {}
 func (RequestSpare) action() {}
 func (HandOver) action()     {}

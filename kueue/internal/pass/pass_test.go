@@ -62,16 +62,20 @@ func TestAPassGivesAWorkloadAPhaseAndReturnsItsWrites(t *testing.T) {
 	}{
 		"enough stock":         {"", withQuota(3, "8", 0), phase.Passed, "SetStatus Report"},
 		"mode Provision":       {fleetv1alpha1.CapacityCheckProvision, withQuota(3, "8", 0), phase.Launching, "Request SetStatus Report"},
-		"too little stock":     {"", withQuota(4, "8", 0), phase.Waiting, "SetStatus Report"},
-		"old, and would fit":   {"", withQuota(4, "8", time.Hour), phase.Collecting, "SetStatus Report"},
-		"old, and would not":   {"", withQuota(5, "8", time.Hour), phase.Waiting, "SetStatus SendBack Report"},
-		"larger than any node": {"", withQuota(1, "9", 0), phase.Unfit, "SetStatus Report"},
+		"too little stock":     {"", withQuota(4, "8", 0), phase.Waiting, "Later SetStatus Report"},
+		"old, and would fit":   {"", withQuota(4, "8", time.Hour), phase.Collecting, "Later SetStatus Report"},
+		"old, and would not":   {"", withQuota(5, "8", time.Hour), phase.Waiting, "Later SetStatus SendBack Report"},
+		"larger than any node": {"", withQuota(1, "9", 0), phase.Unfit, "Later SetStatus SendBack Report"},
 	} {
 		s := snapshotWith(test.mode, *test.workload.DeepCopy())
 		m := NewMemory()
 		var actions []string
 		for _, action := range slices.Concat(Decide(s, m).Chains...) {
 			actions = append(actions, reflect.TypeOf(action).Name())
+			later, _ := action.(Later)
+			for _, postponed := range later.Actions {
+				actions = append(actions, reflect.TypeOf(postponed).Name())
+			}
 		}
 		if got := m.histories["check/w"].phase; got != test.want || strings.Join(actions, " ") != test.actions {
 			t.Errorf("%s: phase %d with %v, want %d with %s", name, got, actions, test.want, test.actions)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/capacity/fit"
@@ -21,11 +23,18 @@ type schedule struct {
 	ends    *workloads.Ends
 	// launchTimeout is the longest of all checks. It bounds the launches of offerings that state no time.
 	launchTimeout time.Duration
+	// searches counts the workloads for which a slot was looked for, by ClusterQueue.
+	searches map[kueue.ClusterQueueReference]int
+	// isCut is true once a queue has more than maxStarts searches. The nodes of its other workloads have no known future.
+	isCut bool
 }
+
+// maxStarts is how many workloads of a ClusterQueue are shown a start. The start of a later one would change with each job that ends.
+const maxStarts = 50
 
 // newSchedule returns the schedule with the workloads that have passed.
 func (r *round) newSchedule() *schedule {
-	s := &schedule{cluster: r.cluster, ends: r.cluster.owners().Ends(r.now)}
+	s := &schedule{cluster: r.cluster, ends: r.cluster.owners().Ends(r.now), searches: map[kueue.ClusterQueueReference]int{}}
 	for _, check := range r.cluster.Checks {
 		s.launchTimeout = max(s.launchTimeout, check.Config.LaunchTimeout.Duration)
 	}

@@ -51,7 +51,7 @@ func stateActions(c *cluster, it *item, d Decision) (chain []Action) {
 	if !said {
 		chain = append(chain, Report{Workload: wl, State: d.State, Check: it.check, Reason: d.Reason, Message: d.Message, Waited: c.Now.Sub(it.w.Reserved)})
 	}
-	return chain
+	return postpone(it, d, chain)
 }
 
 // withState returns a copy of the workload with the state of its check. Retry does not change the state: see workloads.Store.SendBack.
@@ -79,7 +79,7 @@ func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
 	if d.State == kueue.CheckStateRetry {
 		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: workloads.RetriesOf(wl) + 1})
 	}
-	return chain
+	return postpone(it, d, chain)
 }
 
 // asReturn returns how a Retry sends its workload back.
