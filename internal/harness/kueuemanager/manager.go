@@ -165,6 +165,11 @@ func configuration(o Options, certDir string, port, health int) map[string]any {
 		"clientConnection": map[string]any{"qps": 500, "burst": 1000},
 		"integrations":     map[string]any{"frameworks": o.Frameworks},
 		"featureGates":     gates,
+		// These are the workers of Kueue's own manifests. Without this field, each kind has one.
+		"controller": map[string]any{"groupKindConcurrency": map[string]int{
+			"Job.batch": 5, "Pod": 5, "Workload.kueue.x-k8s.io": 10, "LocalQueue.kueue.x-k8s.io": 5, "Cohort.kueue.x-k8s.io": 1,
+			"ClusterQueue.kueue.x-k8s.io": 5, "ResourceFlavor.kueue.x-k8s.io": 1,
+		}},
 	}
 	if o.DispatcherName != "" {
 		c["multiKueue"] = map[string]any{"dispatcherName": o.DispatcherName}
