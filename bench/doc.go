@@ -27,6 +27,9 @@
 //
 // BenchmarkFallback measures how soon Kueue admits a job in its second flavor when the first is sold out. It needs `make binaries`.
 //
+// BenchmarkBacklog measures what 1,000 Jobs that wait at the admission check cost other queues. BenchmarkShape compares the check with one that
+// is Ready at once, for 1,000 short workloads. They need `make binaries`.
+//
 // BenchmarkReplicas measures how three replicas of the autoscaler divide clusters, work and memory.
 //
 // BenchmarkParkedKeys measures the cost of waiting keys for the dispatcher of a queue. It needs no cluster.

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -74,6 +75,7 @@ func BenchmarkFallback(b *testing.B) {
 
 type fallbackRig struct {
 	client.WithWatch
+	config    *rest.Config
 	dir       string
 	offerings string
 	rounds    int
@@ -95,6 +97,7 @@ func startFallbackRig(b *testing.B) *fallbackRig {
 		b.Fatal(err)
 	}
 	config.QPS = -1
+	r.config = config
 	scheme := kueuemanager.Scheme()
 	if err := fleetv1alpha1.AddToScheme(scheme); err != nil {
 		b.Fatal(err)
@@ -151,11 +154,9 @@ func (r *fallbackRig) until(b *testing.B, what string, list client.ObjectList, d
 	return time.Now()
 }
 
-// prepare adds the offerings and the queue of a round. Those of earlier rounds stay, and have other names.
-func (r *fallbackRig) prepare(b *testing.B, name string, c fallbackCase) {
-	for suffix, stock := range map[string]string{"first": c.stock, "second": "domains: [{name: a, stock: 4}]"} {
-		r.offerings += fmt.Sprintf("- {name: %s-%s, cost: 30, allocatable: {cpu: \"96\", memory: 1000Gi, nvidia.com/gpu: \"8\"}, %s}\n", name, suffix, stock)
-	}
+// offer adds lines to the offerings file.
+func (r *fallbackRig) offer(b *testing.B, lines string) {
+	r.offerings += lines
 	file := filepath.Join(r.dir, "offerings.yaml")
 	if err := os.WriteFile(file+".new", []byte(r.offerings), 0o600); err != nil {
 		b.Fatal(err)
@@ -163,6 +164,15 @@ func (r *fallbackRig) prepare(b *testing.B, name string, c fallbackCase) {
 	if err := os.Rename(file+".new", file); err != nil {
 		b.Fatal(err)
 	}
+}
+
+// prepare adds the offerings and the queue of a round. Those of earlier rounds stay, and have other names.
+func (r *fallbackRig) prepare(b *testing.B, name string, c fallbackCase) {
+	var lines string
+	for suffix, stock := range map[string]string{"first": c.stock, "second": "domains: [{name: a, stock: 4}]"} {
+		lines += fmt.Sprintf("- {name: %s-%s, cost: 30, allocatable: {cpu: \"96\", memory: 1000Gi, nvidia.com/gpu: \"8\"}, %s}\n", name, suffix, stock)
+	}
+	r.offer(b, lines)
 	r.create(b, strings.NewReplacer("NAME", name, "MODE", c.mode).Replace(fallbackQueue))
 	var hints fleetv1alpha1.AvailableCapacityList
 	r.until(b, "both offerings are published", &hints, func() bool {
