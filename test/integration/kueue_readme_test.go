@@ -40,19 +40,16 @@ func TestReadmeEnablesTheKueueCheck(t *testing.T) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
-	mustEnter := func(ctx context.Context, command pages.Command) string {
-		out, err := enter(ctx, command)
-		if err != nil && ctx.Err() == nil {
-			t.Fatalf("%s: %v\n%s", command, err, out)
-		}
-		return out
-	}
 	for _, command := range commands[:len(commands)-1] {
-		mustEnter(t.Context(), command)
+		mustEnter(t, command)
 	}
 	// A user repeats the command until there is a workload.
 	eventually(t, "the last command shows the admitted workload", func(ctx context.Context) (bool, string) {
-		out := mustEnter(ctx, commands[len(commands)-1])
+		last := commands[len(commands)-1]
+		out, err := enter(ctx, last)
+		if err != nil && ctx.Err() == nil {
+			t.Fatalf("%s: %v\n%s", last, err, out)
+		}
 		return strings.Contains(out, "ADMITTED"), out
 	})
 	eventually(t, "the example's workload is admitted", func(ctx context.Context) (bool, string) {

@@ -30,6 +30,14 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 		"member":    runningGangGetsTheMachineThatComesBack,
 		"hot-swap":  despiteOldCopies(evictedGangIsAdmittedAgainFirst),
 		"preferred": gangGetsTheRackThatItPrefers,
+
+		"kube-scheduler-check": func(n *tenant) { jobOfKubeSchedulerGetsItsNodes(n, n.newDefaultCheck()) },
+		"kube-scheduler-class": func(n *tenant) { jobOfKubeSchedulerGetsItsNodes(n, n.newClass()) },
+		"too-large-check":      func(n *tenant) { tooLargeJobRunsWhenAnOfferingFits(n, n.newDefaultCheck()) },
+		"too-large-class":      func(n *tenant) { tooLargeJobRunsWhenAnOfferingFits(n, n.newClass()) },
+		"class-retries":        waitingJobOutlastsTheRetriesOfTheClass,
+		"copies":               copiesOfAJobDoNotShareAPromise,
+		"stopped":              jobWithoutTheAnnotationOfItsBackoffStaysStopped,
 	})
 }
 

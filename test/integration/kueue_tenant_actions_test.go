@@ -245,9 +245,10 @@ type jobOption = func(*batchv1.Job)
 // addJob creates a Job for Drover's scheduler. Without options, each pod needs a whole node.
 func (n *tenant) addJob(name string, pods int32, options ...jobOption) {
 	n.t.Helper()
-	scheduler := func(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
-	n.job(name, pods, fmt.Sprint(gpusPerNode), append([]jobOption{scheduler}, options...)...)
+	n.job(name, pods, fmt.Sprint(gpusPerNode), append([]jobOption{withDroverScheduler}, options...)...)
 }
+
+func withDroverScheduler(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
 
 // urgentPods raises the priority for Kueue and for the scheduler.
 func urgentPods(j *batchv1.Job) { j.Spec.Template.Spec.PriorityClassName = urgentClass }

@@ -27,7 +27,7 @@ const (
 	urgentClass = "kueue-urgent"
 )
 
-// sharedCluster is Kueue, the scheduler, the manager and the autoscaler, for tests that run at the same time.
+// sharedCluster is Kueue, both schedulers, the manager and the autoscaler, for tests that run at the same time.
 type sharedCluster struct {
 	*kueueCluster
 	// cached keeps the polls of so many tests away from the API server.
@@ -52,7 +52,7 @@ type tenant struct {
 func startSharedCluster(t *testing.T) *sharedCluster {
 	t.Helper()
 	c := &sharedCluster{
-		kueueCluster: startKueueWithout(t).in(t, "kueue-tenants"),
+		kueueCluster: startKueueWith(t, fleetOptions{kubeScheduler: true}).in(t, "kueue-tenants"),
 		offerings:    map[string][]configv1alpha1.Offering{},
 		admissions:   map[string][]string{},
 		admitted:     map[types.UID]*kueue.Workload{},

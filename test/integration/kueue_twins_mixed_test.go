@@ -37,6 +37,7 @@ func newMixedPlan(seed uint64) mixedPlan {
 	for i := range 6 {
 		j := newTwinJob(r, fmt.Sprint("burst-", i), "", stocks{demandZone: p.stock[demandZone]})
 		j.hasHead = i%2 == 0
+		j.ofKubeScheduler = i%3 == 1
 		j.inOtherQueue = oneOf(r, false, true)
 		p.burst = append(p.burst, j)
 	}
@@ -124,11 +125,11 @@ func (n *tenant) addService(name string) {
 // addJobWithHead creates a JobSet. Workers that use all GPUs of a node leave no room there for its head.
 func (n *tenant) addJobWithHead(name string, pods, gpus int32, options ...jobOption) {
 	head := n.newJob(name, 1, "0", podsNeed(12, corev1.ResourceCPU))
-	workers := n.newJob(name, pods, "0", options...)
+	workers := n.newJob(name, pods, "0", append([]jobOption{withDroverScheduler}, options...)...)
 	workers.Spec.Template.Spec.Containers[0].Resources.Limits[corev1.ResourceCPU] = *resource.NewQuantity(7*int64(gpus), resource.DecimalSI)
 	part := func(name string, spec batchv1.JobSpec) any {
 		spec.Suspend = nil
-		spec.Template.Spec.SchedulerName = "drover-scheduler"
+		spec.Template.Spec.SchedulerName = workers.Spec.Template.Spec.SchedulerName
 		return map[string]any{"name": name, "template": map[string]any{"spec": spec}}
 	}
 	n.create(&unstructured.Unstructured{Object: map[string]any{

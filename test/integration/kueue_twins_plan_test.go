@@ -55,6 +55,9 @@ type twinJob struct {
 	inOtherQueue bool
 	// hasHead makes it a JobSet with a further pod.
 	hasHead bool
+	// ofKubeScheduler: with the check, its pods name no scheduler. Without the check, nobody would launch nodes for such pods, so these keep
+	// Drover's scheduler.
+	ofKubeScheduler bool
 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -118,6 +121,7 @@ func (p twinPlan) newRound(r *rand.Rand, name string) twinRound {
 	for i := range 4 {
 		j := newTwinJob(r, fmt.Sprint(name, "-burst-", i), oneOf(r, "", "", spotZone, demandZone), stock)
 		j.priority = oneOf(r, noPriority, noPriority, podPriority, workloadPriority)
+		j.ofKubeScheduler = i%2 == 1
 		if r.IntN(5) == 0 && j.usableNodes(stock) < quota {
 			j.gpus = gpusPerNode
 			j.pods = j.usableNodes(stock) + 1
@@ -185,6 +189,9 @@ func (p twinPlan) String() string {
 			text += fmt.Sprintf("\n  %s: %d × %d GPUs, %s", j.name, j.pods, j.gpus, j.priority)
 			if j.volumeZone != "" {
 				text += ", a volume in zone " + j.volumeZone
+			}
+			if j.ofKubeScheduler {
+				text += ", of default-scheduler"
 			}
 			if j.inOtherQueue {
 				text += ", in the other queue"

@@ -31,6 +31,7 @@ const twinSeedsEnv = "DROVER_TWIN_SEEDS"
 // TestKueueTwins gives the same random jobs to two equal queues with equal stock, of which one has the check. A job whose pods all run at
 // once without the check has to do so with it. By the seed, each queue is two in a cohort, and the quota with the check follows the stock.
 // The quota without the check is then written to equal the stock. Each seed also plays the twins of playMixedTwins.
+// The manager has the chart's backstop.schedulerNames, and some jobs are of default-scheduler.
 //
 // Which of two competing jobs starts first is a race on both sides. So a round has two parts. In the first, one thing happens at a time
 // and no job ends: jobs start, a node is lost, and an urgent job preempts. In the second, jobs compete, each side ends a job when it has
@@ -267,6 +268,10 @@ func (w *twins) submit(j twinJob) {
 		options = append(options, volumeIn(j.volumeZone))
 	}
 	for _, side := range w.sides() {
+		options := options
+		if j.ofKubeScheduler && side == w.checked {
+			options = append(slices.Clip(options), withoutScheduler)
+		}
 		if j.hasHead {
 			side.addJobWithHead(j.name, j.pods, j.gpus, options...)
 		} else {

@@ -77,7 +77,7 @@ func TestKueueWaits(t *testing.T) {
 		k.untilAdmitted("patient")
 	})
 
-	t.Run("a pod that fits on no node is rejected with the reason", func(t *testing.T) {
+	t.Run("a pod that fits on no node releases its quota with the reason", func(t *testing.T) {
 		k := all.in(t, "kueue-rejected")
 		k.hint("gpu", 5)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{}, "64", "gpu")

@@ -8,12 +8,10 @@ metadata:
   labels:
     kueue.x-k8s.io/queue-name: training
 spec:
-  suspend: true
   parallelism: 4
   completions: 4
   template:
     spec:
-      schedulerName: drover-scheduler
       restartPolicy: Never
       containers:
       - name: main

@@ -16,6 +16,8 @@ metadata:
 spec:
   nodeLabels:
     node.kubernetes.io/instance-type: a3-highgpu-8g
+  tolerations: # unlike the check, the class adds none
+  - {key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}
   topologyName: racks
 ---
 apiVersion: kueue.x-k8s.io/v1beta2
@@ -46,10 +48,12 @@ metadata:
 spec:
   namespaceSelector: {}
   resourceGroups:
-  - coveredResources: [nvidia.com/gpu]
+  - coveredResources: [cpu, memory, nvidia.com/gpu]
     flavors:
     - name: gpu-racks
       resources:
+      - {name: cpu, nominalQuota: "10000"}
+      - {name: memory, nominalQuota: 100Ti}
       - {name: nvidia.com/gpu, nominalQuota: "512"}
   admissionChecksStrategy:
     admissionChecks:
