@@ -52,7 +52,9 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 	withPods := 0
 	draining := 0
 	for _, m := range b.machines.Sorted() {
-		if m.Up() && b.demand.HasPods(m) {
+		// A machine that has just become Ready may be missing in the survey. The pods that are planned there may never come.
+		isNewerThanSurvey := len(b.demand.Last.Standing) > 0 && !b.demand.Last.Surveys(m.ID)
+		if m.Up() && b.demand.HasPods(m) && !isNewerThanSurvey {
 			withPods++
 		}
 		if b.usesDefaultBudget(now, m) {
