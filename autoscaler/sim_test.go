@@ -66,6 +66,8 @@ type operator struct {
 	// standing is what its roll-ups say about where pods run.
 	standing map[string]map[string]int32
 	silent   bool
+	// amend changes each roll-up before it is sent.
+	amend func(*fleetpb.ClusterCapacityNeeds)
 	// states describes its Nodes; nil: it does not, like a manager of an early release.
 	states func() *fleetpb.NodeStates
 	// nodes has the Ready nodes, and drain the draining nodes, by machine.
@@ -270,6 +272,9 @@ func (o *operator) message() *fleetpb.ClusterCapacityNeeds {
 	m.ClusterId = o.id
 	m.Session = "operator-of-" + o.id
 	m.Sequence = o.sequence
+	if o.amend != nil {
+		o.amend(m)
+	}
 	return m
 }
 

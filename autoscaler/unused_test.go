@@ -22,9 +22,9 @@ func surveyAll(w *world, withPod []string) {
 	}
 }
 
-// In nine minutes, each machine gets three attempts within the budget, and one beyond it.
-func TestReplacementsInVainSlowDownBeyondTheBudget(t *testing.T) {
-	for name, test := range map[string]struct{ machines, launches, slowed int }{"within": {4, 4 + 3*4, 0}, "beyond": {40, 40 + 40, 40}} {
+// The machines expire after 20 minutes. The pauses begin when a new machine is given back, and last for 15, 45 and 135 minutes.
+func TestAfterAReplacementInVainTheNextWaitsLongerEachTime(t *testing.T) {
+	for name, test := range map[string]struct{ machines, slowed int }{"within the budget": {4, 0}, "beyond the budget": {40, 40}} {
 		t.Run(name, func(t *testing.T) {
 			policy := testPolicy()
 			policy.ExpireAfter = 20 * time.Minute
@@ -40,12 +40,15 @@ func TestReplacementsInVainSlowDownBeyondTheBudget(t *testing.T) {
 				}
 				return ""
 			}
-			w.advance(29 * time.Minute)
-			launches := len(w.cloud.Launched())
-			slowed := w.engine().Status("east").Slowed
-			if launches != test.launches || slowed != test.slowed {
-				t.Errorf("got %d launches and %d pauses, want %d and %d", launches, slowed, test.launches, test.slowed)
+			w.advance(35 * time.Minute)
+			w.wantLaunches(2 * test.machines)
+			if got := w.engine().Status("east").Slowed; got != test.slowed {
+				t.Errorf("the status has %d pauses, want %d", got, test.slowed)
 			}
+			w.advance(45 * time.Minute)
+			w.wantLaunches(3 * test.machines)
+			w.advance(2 * time.Hour)
+			w.wantLaunches(4 * test.machines)
 		})
 	}
 }

@@ -2,18 +2,15 @@ package capacity
 
 import (
 	"reflect"
-	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity/internal/podset"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
-// This file finds the pods that their workload cannot spare.
+// This file finds the PodDisruptionBudgets of pods.
 
 // UpsertBudget adds or updates a PodDisruptionBudget.
 func (r *Rollup) UpsertBudget(b *policyv1.PodDisruptionBudget) {
@@ -87,66 +84,4 @@ func (r *Rollup) budgetBlocks(budgets *budgetIndex, p *pod) bool {
 	}
 	getsSuccessor := p.terms.NoSuccessor(r.evictions.cluster) == ""
 	return !eviction.NeedsOnePod(b) || !getsSuccessor
-}
-
-func (e *evictions) noteOutage(p *pod, object *corev1.Pod) {
-	workload := p.terms.Workload
-	at := eviction.BrokenAt(object)
-	if at.IsZero() && e.degraded.Has(workload) {
-		e.version++
-	}
-	if at.IsZero() || p.terminal || workload.Kind == "" || p.terms.EndsByItself() {
-		return
-	}
-	if e.down[workload] == nil {
-		e.down[workload] = map[*pod]time.Time{}
-	}
-	e.down[workload][p] = at
-}
-
-func (e *evictions) forgetOutage(p *pod) {
-	delete(e.down[p.terms.Workload], p)
-	if len(e.down[p.terms.Workload]) == 0 {
-		delete(e.down, p.terms.Workload)
-	}
-}
-
-// indispensable returns the pods that have to stay because replicas are broken.
-func (e *evictions) indispensable(budgets *budgetIndex, now time.Time) sets.Set[*pod] {
-	out := sets.New[*pod]()
-	for workload, down := range e.down {
-		serving := e.serving[workload]
-		if len(serving) == 0 {
-			for p, brokenAt := range down { // no successor starts first for a pod that is not Ready
-				if !now.Before(brokenAt) && needsAll(budgets.of(p)) {
-					out.Insert(p)
-				}
-			}
-			continue
-		}
-		health := eviction.Health{Rollout: e.cluster.RolloutOf(workload), Budget: budgets.of(serving[0]), Pods: len(serving) + len(down)}
-		for p, brokenAt := range down {
-			if !now.Before(brokenAt) {
-				health.AddBroken(p.nodeName())
-			}
-		}
-		for _, p := range serving {
-			draining := p.node != nil && p.node.draining // its drain knows how long to wait for a slow successor
-			if !draining && health.Keeps(p.nodeName()) {
-				out.Insert(p)
-			}
-		}
-	}
-	e.degraded = sets.New[eviction.Workload]()
-	for p := range out {
-		e.degraded.Insert(p.terms.Workload)
-	}
-	return out
-}
-
-func (p *pod) nodeName() string {
-	if p.node == nil {
-		return ""
-	}
-	return p.node.name
 }

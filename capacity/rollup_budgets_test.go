@@ -4,9 +4,13 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 func upsertAll(t *testing.T, r *capacity.Rollup, pods ...*corev1.Pod) {
@@ -42,6 +46,51 @@ func TestPodsStayWhileTheirWorkloadHasNoneToSpare(t *testing.T) {
 		upsertAll(t, r, webPod("w3", "1").Node("b").Condition(isReady).Obj())
 		if got := r.StandingAt(created.Add(test.age))["a"][""]; got != 0 {
 			t.Errorf("%s: %d pods stay when all are Ready", name, got)
+		}
+	}
+}
+
+func TestTheSurveyTellsAShortageOfReplicasFromAProtection(t *testing.T) {
+	created := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	pending := func(t *testing.T, r *capacity.Rollup) {
+		pod := webPod("w3", "1").Obj()
+		pod.CreationTimestamp.Time = created
+		upsertAll(t, r, pod)
+	}
+	missing := func(_ *testing.T, r *capacity.Rollup) {
+		r.UpsertDeployment(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: new(int32(3))}})
+	}
+	budget := func(_ *testing.T, r *capacity.Rollup) {
+		r.UpsertBudget(&policyv1.PodDisruptionBudget{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"},
+			Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
+			Status:     policyv1.PodDisruptionBudgetStatus{ExpectedPods: 3, DesiredHealthy: 2},
+		})
+	}
+	barePod := func(t *testing.T, r *capacity.Rollup) { upsertAll(t, r, builders.Pod("other", "bare").Node("a").Obj()) }
+	type changes []func(*testing.T, *capacity.Rollup)
+	type counts struct{ protected, degraded, indispensable int32 }
+	for name, test := range map[string]struct {
+		changes changes
+		age     time.Duration
+		want    counts
+	}{
+		"a pending replica":                     {changes{pending}, time.Hour, counts{1, 1, 0}},
+		"a replica that is not created":         {changes{missing}, time.Hour, counts{1, 1, 0}},
+		"one that may just be created":          {changes{missing}, time.Second, counts{}},
+		"a budget that needs the Ready pods":    {changes{pending, budget}, time.Hour, counts{1, 0, 1}},
+		"a protected pod":                       {changes{barePod}, time.Hour, counts{1, 0, 0}},
+		"a protected pod and a new pending one": {changes{barePod, pending}, time.Second, counts{1, 0, 1}},
+	} {
+		r := twoMachines()
+		upsertAll(t, r, webPod("w1", "1").Node("a").Condition(isReady).Obj(), webPod("w2", "1").Node("b").Condition(isReady).Obj())
+		r.SurveyAt(created)
+		for _, change := range test.changes {
+			change(t, r)
+		}
+		survey := r.SurveyAt(created.Add(test.age))
+		if got := (counts{survey.Pods["a"][""], survey.Degraded["a"], survey.Indispensable["a"]}); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}
 }

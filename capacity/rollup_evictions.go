@@ -16,18 +16,27 @@ type evictions struct {
 	serving map[eviction.Workload][]*pod
 	// down has the replicas that are not available, with the time from which they are broken.
 	down map[eviction.Workload]map[*pod]time.Time
-	// single are the StatefulSets with one replica. After a scale-down, their other pods end one by one.
-	single sets.Set[eviction.Workload]
+	// scales has the Deployments and StatefulSets that state their replicas.
+	scales map[eviction.Workload]scale
+	// incomplete has the workloads with too few pods in the last survey, each with the time of the last survey before that began.
+	incomplete map[eviction.Workload]time.Time
+	surveyedAt time.Time
 	// degraded are the workloads that had indispensable pods in the last survey.
 	degraded sets.Set[eviction.Workload]
 	// version changes when a pod stays or weighs differently.
 	version uint64
 }
 
+// scale is what a workload's object says about the number of its pods.
+type scale struct {
+	replicas int32
+	ordered  bool
+}
+
 func newEvictions() evictions {
 	store := eviction.NewStore()
 	return evictions{store: store, cluster: store.Cluster(), serving: map[eviction.Workload][]*pod{},
-		single: sets.New[eviction.Workload](), down: map[eviction.Workload]map[*pod]time.Time{}}
+		scales: map[eviction.Workload]scale{}, down: map[eviction.Workload]map[*pod]time.Time{}}
 }
 
 // set replaces the terms of a pod. Those of a deleted pod are the zero value.
@@ -87,16 +96,25 @@ func (e *evictions) lastChanged(p *pod) {
 
 // stays reports whether the pod must not be evicted to save money.
 func (e *evictions) stays(p *pod) bool {
-	last := len(e.serving[p.terms.Workload]) == 1 || e.single.Has(p.terms.Workload)
+	last := len(e.serving[p.terms.Workload]) == 1 || e.isSingle(p.terms.Workload)
 	return p.terms.Stays(e.cluster, p.terms.Serves() && last) != ""
 }
 
-// setSingle records whether a StatefulSet is to have one replica, and reports whether that changes the terms of its pods.
-func (e *evictions) setSingle(w eviction.Workload, single bool) (changed bool) {
-	changed = e.single.Has(w) != single && len(e.serving[w]) > 1
-	e.single.Delete(w)
-	if single {
-		e.single.Insert(w)
+// isSingle reports whether a StatefulSet is to have one replica. After a scale-down, its other pods end one by one.
+func (e *evictions) isSingle(w eviction.Workload) bool {
+	return !w.Replicated() && e.scales[w].replicas == 1
+}
+
+// setScale records the replicas of a workload, and reports whether that changes the terms of its pods. replicas is nil if they are unknown.
+func (e *evictions) setScale(w eviction.Workload, replicas *int32, ordered bool) (changed bool) {
+	wasSingle := e.isSingle(w)
+	last := e.scales[w]
+	delete(e.scales, w)
+	if replicas != nil {
+		e.scales[w] = scale{replicas: *replicas, ordered: ordered}
 	}
-	return changed
+	if e.scales[w] != last && e.degraded.Has(w) {
+		e.version++
+	}
+	return e.isSingle(w) != wasSingle && len(e.serving[w]) > 1
 }

@@ -28,6 +28,12 @@ type Survey struct {
 	Jobs map[string]int32
 	// Transient counts the protected pods that run to completion, or are protected only for a time. It is nil if there are none.
 	Transient map[string]int32
+	// Degraded counts the protected pods that are so only because their workload lacks a replica. They may move at a deadline of the
+	// user. It is nil if there are none.
+	Degraded map[string]int32
+	// Indispensable counts the pods that their workload cannot spare now, also if it is about to recover. Only machines with other
+	// protected pods than those of Degraded have an entry. It is nil if there are none.
+	Indispensable map[string]int32
 	// Local counts the pods with a local volume, terminating ones included. It is nil if there are none.
 	Local map[string]int32
 	// EvictionWeights is the sum of the weights of each machine's pods. A machine has no entry if each of its pods weighs 1.
@@ -40,6 +46,7 @@ type nodeSurvey struct {
 	epoch                               uint64
 	pods                                map[string]int32
 	unprotected, jobs, transient, local int32
+	degraded                            int32
 	weight                              float64
 	// weighed: a pod has another weight than the ordinary one. timed: a pod is protected for a time.
 	weighed, timed bool
@@ -58,11 +65,10 @@ func (r *Rollup) SurveyAt(now time.Time) Survey { return r.survey(now, now.Befor
 
 func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 	budgets := &budgetIndex{all: r.budgets}
-	indispensable := r.evictions.indispensable(budgets, now)
-	blocked := func(p *pod) bool { return indispensable.Has(p) || r.budgetBlocks(budgets, p) }
+	short := r.evictions.shortages(budgets, now)
 	unsteerable := r.unsteerable()
 	dependent := sets.New[*node]() // their survey depends on other nodes
-	for p := range indispensable.Union(unsteerable) {
+	for p := range unsteerable.Union(sets.KeySet(short.lasting)) {
 		dependent.Insert(p.node)
 	}
 	out := Survey{Pods: map[string]map[string]int32{}, Unprotected: map[string]int32{}, EvictionWeights: map[string]float64{}}
@@ -72,7 +78,7 @@ func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 			continue
 		}
 		if n.survey == nil || n.survey.timed || dependent.Has(n) || n.survey.epoch != r.surveyEpoch {
-			n.survey = r.surveyNode(n, inFuture, blocked, unsteerable)
+			n.survey = r.surveyNode(n, inFuture, short, unsteerable)
 			n.survey.timed = n.survey.timed || dependent.Has(n)
 		}
 		out.Pods[machine] = maps.Clone(n.survey.pods)
@@ -82,6 +88,10 @@ func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 		out.Jobs = withCount(out.Jobs, machine, n.survey.jobs)
 		out.Transient = withCount(out.Transient, machine, n.survey.transient)
 		out.Local = withCount(out.Local, machine, n.survey.local)
+		out.Degraded = withCount(out.Degraded, machine, n.survey.degraded)
+		if n.survey.pods[""] > n.survey.unprotected+n.survey.degraded {
+			out.Indispensable = withCount(out.Indispensable, machine, short.countIndispensable(n))
+		}
 		if n.survey.weighed {
 			out.EvictionWeights[machine] = n.survey.weight
 		}
@@ -104,7 +114,7 @@ func withCount(counts map[string]int32, machine string, n int32) map[string]int3
 // weightSteps is the number of steps in a weight of 1. Whole steps give the same sum in any order of the pods, which fractions do not.
 const weightSteps = 1e6
 
-func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func(*pod) bool, unsteerable sets.Set[*pod]) *nodeSurvey {
+func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, short *shortages, unsteerable sets.Set[*pod]) *nodeSurvey {
 	s := &nodeSurvey{epoch: r.surveyEpoch, pods: map[string]int32{}}
 	var steps int64
 	for _, p := range n.pods {
@@ -126,10 +136,12 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		weight := p.terms.Weight(r.evictions.cluster)
 		steps += int64(math.Round(weight * weightSteps))
 		s.weighed = s.weighed || weight != eviction.OrdinaryWeight
+		shortage := short.lasting[p]
+		blocked := (shortage != "" && !shortage.EndsAtDeadline()) || r.budgetBlocks(short.budgets, p)
 		switch {
 		case len(p.awaitedClaims) > 0 || r.preemptions.preemptors[p] != nil: // it is not bound yet, so no drain can move it
 			s.pods[""]++
-		case counted == nil || p.terms.Protection != "" || n.doNotDrain || blocked(p) || pinned || eviction.TiedToNode(counted.profile.Group):
+		case counted == nil || p.terms.Protection != "" || n.doNotDrain || blocked || pinned || eviction.TiedToNode(counted.profile.Group):
 			s.pods[""]++
 			if p.terms.EndsByItself() && !n.doNotDrain {
 				s.transient++
@@ -137,6 +149,9 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, blocked func
 		case inFuture(p.protected):
 			s.pods[""]++
 			s.transient++
+		case shortage != "":
+			s.pods[""]++
+			s.degraded++
 		case r.evictions.stays(p) || (r.running.shrunk(p) && !n.holdsTemplates) || unsteerable.Has(p):
 			s.pods[""]++
 			s.unprotected++
@@ -176,29 +191,33 @@ func (r *Rollup) DeleteNamespace(name string) {
 	r.reconsiderIf(r.evictions.store.SetNamespace(name, nil))
 }
 
-// UpsertDeployment adds or updates a Deployment. It reads the strategy and the requests. Unknown Deployments have the default strategy.
+// UpsertDeployment adds or updates a Deployment. It reads the replicas, the strategy and the requests. Unknown Deployments have the default strategy.
 func (r *Rollup) UpsertDeployment(d *appsv1.Deployment) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(types.NamespacedName{Namespace: d.Namespace, Name: d.Name}, d))
-	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: d.Namespace, Kind: "Deployment", Name: d.Name}, &d.Spec.Template.Spec))
+	workload := eviction.Workload{Namespace: d.Namespace, Kind: "Deployment", Name: d.Name}
+	r.reconsiderIf(r.evictions.setScale(workload, d.Spec.Replicas, false))
+	r.recountAll(r.running.setTemplate(workload, &d.Spec.Template.Spec))
 }
 
 // DeleteDeployment removes a Deployment if it is known.
 func (r *Rollup) DeleteDeployment(key types.NamespacedName) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(key, nil))
-	r.recountAll(r.running.setTemplate(eviction.Workload{Namespace: key.Namespace, Kind: "Deployment", Name: key.Name}, nil))
+	workload := eviction.Workload{Namespace: key.Namespace, Kind: "Deployment", Name: key.Name}
+	r.reconsiderIf(r.evictions.setScale(workload, nil, false))
+	r.recountAll(r.running.setTemplate(workload, nil))
 }
 
-// UpsertStatefulSet adds or updates a StatefulSet. It reads the replicas and the requests.
+// UpsertStatefulSet adds or updates a StatefulSet. It reads the replicas, their order and the requests.
 func (r *Rollup) UpsertStatefulSet(s *appsv1.StatefulSet) {
 	workload := eviction.Workload{Namespace: s.Namespace, Kind: "StatefulSet", Name: s.Name}
-	r.reconsiderIf(r.evictions.setSingle(workload, s.Spec.Replicas != nil && *s.Spec.Replicas == 1))
+	r.reconsiderIf(r.evictions.setScale(workload, s.Spec.Replicas, s.Spec.PodManagementPolicy != appsv1.ParallelPodManagement))
 	r.recountAll(r.running.setTemplate(workload, &s.Spec.Template.Spec))
 }
 
 // DeleteStatefulSet removes a StatefulSet if it is known.
 func (r *Rollup) DeleteStatefulSet(key types.NamespacedName) {
 	workload := eviction.Workload{Namespace: key.Namespace, Kind: "StatefulSet", Name: key.Name}
-	r.reconsiderIf(r.evictions.setSingle(workload, false))
+	r.reconsiderIf(r.evictions.setScale(workload, nil, false))
 	r.recountAll(r.running.setTemplate(workload, nil))
 }
 

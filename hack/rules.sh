@@ -37,6 +37,7 @@ status=0
 without 1-killed $engine/failures/node_health.go DownFor '!e.RequeueIfBefore(now, start.Add(limit))'
 without 2-excess internal/removal/drain/unavailable_budget.go take true
 without 546 internal/removal/drain/pauses.go pauseReason '""'         # the successor before further evictions
+without 600 internal/removal/drain/common_failure.go risksReadyPods false # the stop for a common cause
 without 548 $engine/failures/unused_launches.go slowDown ''                  # the budget for unused nodes
 without TestADelayedTerminationNeedsANodeThatIsStillDrained $engine/failures/node_health.go MayEnd true
 without 2-budget $engine/brakes_default.go hasDefaultBudget false

@@ -13,7 +13,8 @@ import (
 
 // deployment is the controller of a Deployment, and of its ReplicaSets.
 type deployment struct {
-	w *workload
+	w      *workload
+	object *appsv1.Deployment
 	// sets has the ReplicaSets, the newest last. There are several during a rolling update.
 	sets []*replicaSet
 	// replicas and rollouts are the workload's numbers at the last sync.
@@ -27,8 +28,8 @@ type replicaSet struct {
 }
 
 func newDeployment(w *workload) *deployment {
-	d := &deployment{w: w}
 	object := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name}}
+	d := &deployment{w: w, object: object}
 	object.Spec.Replicas = &w.replicas
 	object.Spec.Strategy.Type = w.Strategy
 	w.store(object)
@@ -47,6 +48,9 @@ func (d *deployment) add(hash string) {
 }
 
 func (d *deployment) sync() {
+	if d.replicas != d.w.Replicas {
+		d.w.c.rollup.UpsertDeployment(d.object) // its replicas change in place, without an event
+	}
 	if d.rollouts != d.w.rollouts {
 		d.add(revisionHash(d.w.Name, d.w.rollouts))
 	}

@@ -140,6 +140,14 @@ func (m move) succeededBy(p *pod) bool {
 	return !p.created.Before(m.at) && (p.workload.Kind != kindStatefulSet || p.Name == m.pod.Name)
 }
 
+// endsMove reports whether an evicted pod is replaced when p is bound. After an expiry, a replica that was pending may take its place.
+func (o *observer) endsMove(m move, p *pod) bool {
+	if o.expired(m.pod.node) && p.workload.Kind != kindStatefulSet && m.at.Sub(p.created) >= 5*time.Minute {
+		return true
+	}
+	return m.succeededBy(p) && !slices.ContainsFunc(p.workload.pods, m.awaits)
+}
+
 func (o *observer) bound(p *pod) {
 	o.outcomes.trials.Delete(p.node.machine)
 	w := p.workload
@@ -147,7 +155,7 @@ func (o *observer) bound(p *pod) {
 	if o.firstBoundAt[w].IsZero() {
 		o.firstBoundAt[w] = o.c.now()
 	}
-	if m, moving := o.moving[w]; moving && m.succeededBy(p) && !slices.ContainsFunc(w.pods, m.awaits) {
+	if m, moving := o.moving[w]; moving && o.endsMove(m, p) {
 		delete(o.moving, w)
 		if after.below(m.width) {
 			o.find(schedulersChoice, "the successor of %s goes from %s (expired: %t) to %s: width %v instead of %v", m.pod.Name, m.pod.node.Name,

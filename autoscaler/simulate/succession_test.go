@@ -3,7 +3,9 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -11,10 +13,11 @@ import (
 
 var succession = property{name: "succession", generate: randomUncooperativeCluster, judge: judgeSuccession}
 
-// TestNoWorkloadLosesASecondPodWithoutASuccessor replaces all nodes of random clusters in which new pods are refused, or crash.
+// TestNoWorkloadLosesASecondPodWithoutASuccessor replaces all nodes of random clusters in which new pods are refused, or crash. It
+// also checks the bound on the harm to all workloads together.
 func TestNoWorkloadLosesASecondPodWithoutASuccessor(t *testing.T) {
 	t.Parallel()
-	succession.check(t, max(faultyClusters/4, 1))
+	succession.check(t, max(faultyClusters/3, 1))
 }
 
 func randomUncooperativeCluster(seed uint64) string {
@@ -24,11 +27,18 @@ func randomUncooperativeCluster(seed uint64) string {
 	g.line("offerings: [{name: m, template: old, cost: 0.4, allocatable: {cpu: '8', memory: 32Gi}, domains: [{name: a, stock: 99}, {name: b, stock: 99}]}]")
 	g.line("clusters: [{id: c, scheduler: %s, pods: {start: %s, stop: 10s}}]", []string{schedulerStock, schedulerDrover}[seed%2], pick(g.Rand, "5s", "2m"))
 	g.line("events:")
-	for i := range 2 + g.IntN(3) {
+	// Many workloads have few replicas each, so that they are on different nodes.
+	workloads := 2 + g.IntN(3)
+	mostReplicas := 10
+	if seed%4 >= 2 {
+		workloads = 15 + g.IntN(25)
+		mostReplicas = 3
+	}
+	for i := range workloads {
 		selector := fmt.Sprintf("{matchLabels: {app: w%d}}", i)
 		kind := pick(g.Rand, kindDeployment, kindDeployment, kindStatefulSet, kindStatefulSet+", podManagementPolicy: Parallel")
 		g.line("- {cluster: c, create: {name: w%d, kind: %s, replicas: %d, template: {metadata: {labels: {app: w%[1]d}}, spec: {%[4]s}}}}",
-			i, kind, 1+g.IntN(10), join("%s", containersOf(pick(g.Rand, 250, 1000, 2000)), chartRules(g, selector)))
+			i, kind, 1+g.IntN(mostReplicas), join("%s", containersOf(pick(g.Rand, 250, 1000, 2000)), chartRules(g, selector)))
 		if g.chance(70) {
 			g.line("- {cluster: c, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: w%d}, spec: {selector: %s, %s}}}",
 				i, selector, pick(g.Rand, "maxUnavailable: 50%", "minAvailable: 1"))
@@ -36,11 +46,19 @@ func randomUncooperativeCluster(seed uint64) string {
 	}
 	g.line("- {at: 60m, cluster: c, fault: {kind: %s, for: 3h}}", pick(g.Rand, podsRefused, podsCrash))
 	g.line("- {at: 61m, offering: m, template: new}")
+	if g.chance(40) {
+		g.line("- {at: %dm, cluster: c, fault: {kind: %s, for: 1m}}", 70+g.IntN(60), managerDown)
+	}
+	if g.chance(40) {
+		g.line("- {at: %dm, fault: {kind: %s, for: 1m}}", 140+g.IntN(60), autoscalerDown)
+	}
 	return g.String()
 }
 
 func judgeSuccession(ctx context.Context, scenario *Scenario) (v verdict, err error) {
 	lost := sets.New[*workload]()
+	lostOn := map[*node]int{}
+	mostNodes := 0
 	result, err := runWith(ctx, scenario, watch{evicted: func(p *pod) {
 		faults := p.workload.c.faults
 		if p.phase != ready || (!faults.has(podsRefused) && !faults.has(podsCrash)) {
@@ -50,9 +68,29 @@ func judgeSuccession(ctx context.Context, scenario *Scenario) (v verdict, err er
 			v.findings = append(v.findings, finding{"2-unreplaced", fmt.Sprintf("pod %s is evicted, although the first has no successor", p.Name)})
 		}
 		lost.Insert(p.workload)
+		lostOn[p.node]++
+		mostNodes = max(mostNodes, nodesWithPods(p.workload.c))
 	}})
 	if err != nil {
 		return verdict{}, err
 	}
+	budget := (mostNodes + 9) / 10
+	if others := lostBeyond(budget, slices.Collect(maps.Values(lostOn))); others > 2 {
+		text := fmt.Sprintf("%d workloads have lost a pod, %d of them beyond a budget of %d nodes", lost.Len(), others, budget)
+		v.findings = append(v.findings, finding{"2-together", text})
+	}
 	return verdict{findings: append(v.findings, harmIn(result)...), figures: result.Figures}, nil
+}
+
+func nodesWithPods(c *cluster) int {
+	return len(slices.DeleteFunc(c.sortedNodes(), (*node).empty))
+}
+
+// lostBeyond sums the losses of all nodes but those with the most.
+func lostBeyond(nodes int, losses []int) (sum int) {
+	slices.Sort(losses)
+	for _, lost := range losses[:max(len(losses)-nodes, 0)] {
+		sum += lost
+	}
+	return sum
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -41,6 +42,8 @@ type workload struct {
 	ready   int
 	down    bool
 	changed bool
+	// lackedBefore is how many replicas were not Ready before Drover evicted a Ready pod. It is nil once the workload has recovered.
+	lackedBefore *int
 }
 
 // controller creates and deletes the pods of a workload.
@@ -147,6 +150,9 @@ func (w *workload) observe(p *pod, last phase) {
 	switch {
 	case p.phase == ready:
 		w.ready++
+		if w.lackedBefore != nil && w.Replicas-w.ready <= *w.lackedBefore {
+			w.lackedBefore = nil
+		}
 		w.c.record(func(f *figures) { f.running++ })
 		w.setDown(false)
 		if j, ok := w.controller.(*job); ok {
@@ -163,6 +169,9 @@ func (w *workload) disrupt(p *pod) {
 	if w.cannotSpare(p) {
 		w.c.record(func(f *figures) { f.ExcessEvictions++ })
 	}
+	if p.phase == ready && w.lackedBefore == nil && !drain.Released(p.Pod) {
+		w.lackedBefore = new(max(w.Replicas-w.ready, 0))
+	}
 	if j, ok := w.controller.(*job); ok {
 		j.lose(p)
 	} else if p.phase == ready && w.ready == 1 {
@@ -176,9 +185,8 @@ func (w *workload) cannotSpare(p *pod) bool {
 	if w.Kind == kindJob {
 		ns, _ := get[*corev1.Namespace](w.c.objects, "", p.Namespace)
 		const weight = fleetv1alpha1.AnnotationEvictionWeight
-		expired := !p.node.expiresAt.IsZero() && !w.c.now().Before(p.node.expiresAt)
 		weighed := p.Annotations[weight] != "" && eviction.CheckWeight(p) == nil
-		return !expired && !weighed && ns.Annotations[weight] == ""
+		return !w.hasExpired(p.node) && !weighed && ns.Annotations[weight] == ""
 	}
 	if p.phase != ready || slices.ContainsFunc(w.budgets.UnsortedList(), func(b *budget) bool { return b.selects(p) }) {
 		return false
@@ -187,7 +195,19 @@ func (w *workload) cannotSpare(p *pod) bool {
 	if w.Kind == kindStatefulSet {
 		most = 1
 	}
-	return w.Replicas-w.ready >= most
+	return w.Replicas-w.ready >= most && !w.movesAtDeadline(p)
+}
+
+// movesAtDeadline reports whether a pod may leave an expired node although its workload lacks replicas. These must have been lacking for
+// minutes, and not because of an eviction.
+func (w *workload) movesAtDeadline(p *pod) bool {
+	isNew := func(other *pod) bool { return other.phase < ready && w.c.now().Sub(other.created) < 5*time.Minute }
+	lacksSuccessor := w.lackedBefore != nil && w.Replicas-w.ready > *w.lackedBefore
+	return w.hasExpired(p.node) && !lacksSuccessor && !slices.ContainsFunc(w.pods, isNew)
+}
+
+func (w *workload) hasExpired(n *node) bool {
+	return !n.expiresAt.IsZero() && !w.c.now().Before(n.expiresAt)
 }
 
 func (w *workload) setDown(down bool) {

@@ -16,6 +16,8 @@ func SurveyToProto(s capacity.Survey) []*pb.MachinePods {
 		m.Local = s.Local[m.Machine]
 		m.Jobs = s.Jobs[m.Machine]
 		m.Transient = s.Transient[m.Machine]
+		m.Degraded = s.Degraded[m.Machine]
+		m.Indispensable = s.Indispensable[m.Machine]
 		if weight, weighed := s.EvictionWeights[m.Machine]; weighed {
 			m.EvictionWeight = &weight
 		}
@@ -49,6 +51,18 @@ func SurveyFromProto(in []*pb.MachinePods) (s capacity.Survey, err error) {
 		}
 		if n := m.GetLocal(); n < 0 {
 			return capacity.Survey{}, fmt.Errorf("standing[%d].local: %d: must not be negative", i, n)
+		}
+		if n := m.GetDegraded(); n < 0 || n > protected {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].degraded: %d: must be from 0 to the %d protected pods", i, n, protected)
+		}
+		if n := m.GetIndispensable(); n < 0 {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].indispensable: %d: must not be negative", i, n)
+		}
+		if m.GetDegraded() > 0 {
+			put(&s.Degraded, m.GetMachine(), m.GetDegraded())
+		}
+		if m.GetIndispensable() > 0 {
+			put(&s.Indispensable, m.GetMachine(), m.GetIndispensable())
 		}
 		if m.GetLocal() > 0 {
 			put(&s.Local, m.GetMachine(), m.GetLocal())

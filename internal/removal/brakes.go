@@ -55,6 +55,8 @@ const (
 	Stay
 	// Rollout: a pod is evicted only while its workload can spare it, and while it has a place that keeps the workload's spread.
 	Rollout
+	// Failures: no drain starts to evict Ready pods while several workloads lack the successors of evicted pods.
+	Failures
 )
 
 // Removal is the cause of a removal, with its urgency.
@@ -66,11 +68,11 @@ type Removal struct {
 
 // brakes has the brakes of each removal. docs/reference/removal.md shows the same table.
 var brakes = map[Removal][]Brake{
-	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout},
-	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout},
-	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Rollout},
+	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures},
+	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures},
+	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Rollout, Failures},
 	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements},
-	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Protection, Concurrency, WholeNode, Failures},
 	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, FailedDrain, Priority, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled, Refusal},
@@ -81,3 +83,6 @@ func (r Removal) Known() bool { return brakes[r] != nil }
 
 // Obeys reports whether a brake applies to the removal.
 func (r Removal) Obeys(b Brake) bool { return slices.Contains(brakes[r], b) }
+
+// MaxAwaited is how many workloads without successors the manager and the autoscaler tell each other about.
+const MaxAwaited = 256

@@ -37,7 +37,7 @@
 //
 //   - reclaims.go: the instructions to drain machines
 //   - nodegroups.go: the rules and budgets of node groups
-//   - brakes.go, brakes_default.go: how many removals may start
+//   - brakes.go, brakes_default.go, brakes_successors.go: which removals may start, and how many
 //   - consolidation.go: when plans search for savings
 //   - retiring.go: machines that should become empty as their pods end
 //   - surplus.go: removes the machines that plans do not need

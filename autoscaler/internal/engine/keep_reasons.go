@@ -155,6 +155,10 @@ func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeF
 		return groupReason("the budgets of " + m.GroupName() + " allow no repair now"), true
 	case facts.retiring && k.brakes.holdReason != "":
 		return keepreason.Stay{Reason: keepreason.Hold, Message: k.brakes.holdReason}, true
+	case k.brakes.isStopped(m):
+		return keepreason.Stay{Reason: keepreason.Stopped, Message: k.demand.Successors.StopReason()}, true
+	case k.demand.Successors.Keeps(m.ID) != "":
+		return keepreason.Stay{Reason: keepreason.NoSuccessor, Message: k.demand.Successors.Keeps(m.ID)}, true
 	case showsGroupRule:
 		return groupRule, true
 	case now.Before(k.unusedLaunches.KeptUntil(m)):

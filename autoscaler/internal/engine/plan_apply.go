@@ -50,6 +50,8 @@ func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) boo
 		c.consolidation.needsSurvey ||
 		c.replacer.needsSurvey() ||
 		c.setbacks.NeedsSurvey() ||
+		c.unusedLaunches.NeedsSurvey() ||
+		c.demand.Successors.StopReason() != "" ||
 		c.groups.needsSurvey ||
 		c.machines.Handover.NeedsSurvey(now, c.Scope) ||
 		providerIsDraining ||

@@ -11,11 +11,12 @@ import (
 // The cluster refuses to drain a machine with protected pods. If such a machine is outdated and has a termination grace period, the engine
 // terminates it without a drain. The provider then drains it, and deletes the protected pods after the grace period.
 
-// terminateIfBlocked terminates an outdated machine that has a grace period, if protected pods block its drain. It waits for two things:
+// terminateIfBlocked terminates an outdated machine that has a grace period, if protected pods block its drain. It waits for three things:
 //
 //  1. Ready machines must have room for all pods. That includes the protected pods, because the provider may evict them at once if it
 //     does not know of their protection.
-//  2. After that, the provider must list its machines again, and confirm that this machine still has the grace period.
+//  2. The workloads must be able to spare the pods, and earlier evictions must have their successors. The provider checks neither.
+//  3. After that, the provider must list its machines again, and confirm that this machine still has the grace period.
 //
 // If the disruption budget of the machine's node group has dropped to zero, it cancels the replacement instead.
 func (r replacer) terminateIfBlocked(now time.Time, m *machine.Machine) {
@@ -25,7 +26,7 @@ func (r replacer) terminateIfBlocked(now time.Time, m *machine.Machine) {
 	}
 	grace := &m.Grace
 	needsTermination := grace.Granted && r.demand.BlocksReplacement(m) // false if the replacement was just cancelled
-	if !needsTermination || r.brakes.stops(replacement) || r.waitsForNewMachines(m) {
+	if !needsTermination || r.brakes.stops(replacement) || r.waitsForNewMachines(m) || r.waitsForWorkloads(now, m) {
 		grace.DueSince = time.Time{}
 		return
 	}
@@ -37,6 +38,10 @@ func (r replacer) terminateIfBlocked(now time.Time, m *machine.Machine) {
 	if providerHasConfirmed {
 		r.machines.Terminate(now, m, m.ReplacedText()+"; the provider ends its protected pods after the grace period")
 	}
+}
+
+func (r replacer) waitsForWorkloads(now time.Time, m *machine.Machine) bool {
+	return r.demand.Last.Indispensable()[m.ID] > 0 || r.brakes.keepsPods(m) || r.RequeueIfBefore(now, r.demand.Successors.AwaitedUntil())
 }
 
 func (r replacer) groupForbidsReplacements(now time.Time, m *machine.Machine) bool {

@@ -18,11 +18,13 @@ import (
 func (r replacer) start(now time.Time) {
 	r.daemons.Update(now)
 	pendingDaemons := r.daemons.Due(now)
-	var candidates []*machine.Machine
 	for _, m := range r.machines.Sorted() {
-		r.cancelIfObsolete(m)
 		_, lacksRoom := pendingDaemons[m]
 		r.updateDueState(now, m, lacksRoom)
+	}
+	var candidates []*machine.Machine
+	for _, m := range r.machines.Sorted() {
+		r.cancelIfObsolete(now, m)
 		blockedByPods := m.DueState.Get().Held
 		if !m.Due() || blockedByPods || m.Leaving() {
 			continue
@@ -51,9 +53,10 @@ func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 }
 
 // isCandidate reports whether the replacement of a machine could start now, if the budgets allow it. The machine must be Active, its pods
-// must be known, and the cluster must not have refused its drain recently. After such a refusal, it schedules a plan for the end of the pause.
+// must be known and free to move, and the cluster must not have refused its drain recently. After such a refusal, it schedules a plan for the
+// end of the pause.
 func (r replacer) isCandidate(now time.Time, m *machine.Machine) bool {
-	if m.State != machine.Active || !r.hasCurrentPodInfo(now, m, m.DueState.Get().DueFor.Kind) {
+	if m.State != machine.Active || r.brakes.keepsPods(m) || !r.hasCurrentPodInfo(now, m, m.DueState.Get().DueFor.Kind) {
 		return false
 	}
 	recentlyRefused := r.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
@@ -123,7 +126,7 @@ func (r replacer) markAsLeaving(now time.Time, m *machine.Machine, pendingDaemon
 
 // cancelIfObsolete cancels the replacement of a machine if it is no longer necessary, or if pods now block it. The function does nothing once
 // the drain has started.
-func (r replacer) cancelIfObsolete(m *machine.Machine) {
+func (r replacer) cancelIfObsolete(now time.Time, m *machine.Machine) {
 	if !m.AwaitsReplacement() {
 		return
 	}
@@ -133,7 +136,16 @@ func (r replacer) cancelIfObsolete(m *machine.Machine) {
 		r.cancel(m, "no pod of a DaemonSet waits for room on it")
 	case kind == machine.ReplacedOutdated && m.Outdated == "":
 		r.cancel(m, "it is no longer outdated")
-	case r.isBlockedByPods(m, kind):
+	case r.brakes.keepsPods(m):
+		r.cancel(m, "evicted pods have no successors")
+	case r.isBlockedByPods(m, kind) && !r.awaitsRecovery(now, m):
 		r.cancel(m, "it has protected pods")
 	}
+}
+
+// awaitsRecovery reports whether a machine with a grace period keeps its replacement although a workload cannot spare its pods. The workload
+// may only be starting a pod, as in a rollout.
+func (r replacer) awaitsRecovery(now time.Time, m *machine.Machine) bool {
+	hasGracePeriod := m.ReplacedAsOutdated() && m.Grace.Granted
+	return hasGracePeriod && r.RequeueIfBefore(now, m.CausedAt.Add(r.Policy.RegistrationDeadline))
 }

@@ -37,6 +37,8 @@ type Status struct {
 	Slowed int
 	// RepairsHeld is true if repairs are held back because too many Nodes are not Ready.
 	RepairsHeld bool
+	// DrainsStopped is true if savings and replacements are stopped because the successors of several workloads have failed.
+	DrainsStopped bool
 	// CostPerHour is the cost of all machines that exist or are requested, at the current prices.
 	CostPerHour float64
 	// Needs lists the needs of the last roll-up, for computing the lower bound of the cost. The slice never changes, so it may be read without
@@ -62,6 +64,7 @@ func (c Control) Status(id string) Status {
 		Needs:          cl.devices.BoundNeeds(),
 		Barred:         cl.Barred(),
 		RepairsHeld:    cl.replacer.repairs.held,
+		DrainsStopped:  cl.demand.Successors.StopReason() != "",
 		Closed:         len(cl.replacer.closing.closedIDs()),
 		UnmatchedNodes: cl.machines.NodeHealth.UnmatchedNodes(),
 		UnusedNodes:    cl.unusedLaunches.Nodes(),

@@ -23,6 +23,7 @@ type Cluster struct {
 	Volumes     func() []*corev1.PersistentVolume
 	Volume      func(name string) *corev1.PersistentVolume
 	Budgets     func(namespace string) []*policyv1.PodDisruptionBudget
+	Quotas      func(namespace string) []*corev1.ResourceQuota
 	// InGang reports whether a pod is in a gang of Volcano or KAI.
 	InGang func(*corev1.Pod) bool
 }

@@ -49,6 +49,8 @@ type Pod struct {
 	gangByGroup bool
 	// obstacle is why its own spec lets no successor start first; empty if it does.
 	obstacle string
+	// onePerDomain: it allows no pod like itself in a domain that is larger than a node.
+	onePerDomain bool
 	// claims are the PersistentVolumeClaims that a successor would use, too.
 	claims []string
 }
@@ -56,6 +58,7 @@ type Pod struct {
 // Of reads a pod. It is cheap: for most pods it allocates nothing.
 func Of(pod *corev1.Pod) Pod {
 	p := Pod{Workload: WorkloadOf(pod), Ready: IsReady(pod), Protection: ProtectionOf(pod), obstacle: obstacleOf(pod), claims: claimsOf(pod)}
+	p.onePerDomain = exclusiveKeyOf(pod) != ""
 	p.AllowsDowntime = pod.Annotations[fleetv1alpha1.AnnotationAllowDowntime] == "true"
 	p.weight, p.weighed, _ = parseWeight(pod.Annotations) // CheckWeight reports the error
 	p.finite = p.Workload.Kind == "Job" || pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
@@ -145,7 +148,7 @@ func (p *Pod) Serves() bool { return p.Ready && !p.finite && p.Workload.Kind != 
 func (p *Pod) SameTerms(o *Pod) bool {
 	return p.Workload == o.Workload && p.Protection == o.Protection && p.weight == o.weight && p.weighed == o.weighed &&
 		p.AllowsDowntime == o.AllowsDowntime && p.finite == o.finite && p.gang == o.gang && p.gangByGroup == o.gangByGroup &&
-		p.obstacle == o.obstacle && slices.Equal(p.claims, o.claims)
+		p.obstacle == o.obstacle && p.onePerDomain == o.onePerDomain && slices.Equal(p.claims, o.claims)
 }
 
 // ProtectionOf returns why only a forced removal may evict the pod. It is empty if the pod has no such protection.

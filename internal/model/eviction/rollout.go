@@ -30,8 +30,10 @@ type Rollout struct {
 }
 
 // Precedes reports whether one pod has to be available before another is created. Their names differ only in the ordinal.
-func (r Rollout) Precedes(first, second *corev1.Pod) bool {
-	return r.Ordered && cmp.Or(cmp.Compare(len(first.Name), len(second.Name)), cmp.Compare(first.Name, second.Name)) < 0
+func (r Rollout) Precedes(first, second *corev1.Pod) bool { return r.precedes(first.Name, second.Name) }
+
+func (r Rollout) precedes(first, second string) bool {
+	return r.Ordered && cmp.Or(cmp.Compare(len(first), len(second)), cmp.Compare(first, second)) < 0
 }
 
 // ReadyLongEnough reports whether a Ready pod has been so for MinReady.
@@ -103,8 +105,9 @@ func (c Cluster) BudgetsAllow(pods []*corev1.Pod) bool {
 
 // BudgetNeedsScale reports whether the pod's PodDisruptionBudget is relative to the replicas of its controller. Such a budget allows no
 // eviction at all while the controller of one of its pods has no scale subresource.
-func (c Cluster) BudgetNeedsScale(pod *corev1.Pod) bool {
-	b := c.BudgetOf(pod)
+func (c Cluster) BudgetNeedsScale(pod *corev1.Pod) bool { return needsScale(c.BudgetOf(pod)) }
+
+func needsScale(b *policyv1.PodDisruptionBudget) bool {
 	return b != nil && (b.Spec.MaxUnavailable != nil || (b.Spec.MinAvailable != nil && b.Spec.MinAvailable.Type == intstr.String))
 }
 

@@ -25,6 +25,8 @@ type Workload struct{ Namespace, Kind, Name string }
 // Replicated reports whether a ReplicaSet creates the pods.
 func (w Workload) Replicated() bool { return w.Kind == kindDeployment || w.Kind == kindReplicaSet }
 
+func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }
+
 // WorkloadOf returns the pod's Deployment, which includes all of its ReplicaSets, or else the pod's controller.
 func WorkloadOf(pod *corev1.Pod) Workload {
 	owner := metav1.GetControllerOfNoCopy(pod)
@@ -127,10 +129,18 @@ func obstacleOf(pod *corev1.Pod) string {
 			}
 		}
 	}
+	if key := exclusiveKeyOf(pod); key != "" {
+		return "it allows no pod like itself in its " + key
+	}
+	return ""
+}
+
+// exclusiveKeyOf returns the topology key of a required anti-affinity of the pod to itself, other than the host name. It is empty if there is none.
+func exclusiveKeyOf(pod *corev1.Pod) string {
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for i := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 			if term := &a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[i]; term.TopologyKey != corev1.LabelHostname && selects(term, pod) {
-				return "it allows no pod like itself in its " + term.TopologyKey
+				return term.TopologyKey
 			}
 		}
 	}

@@ -25,6 +25,7 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 		feed.Upcoming[m.GetId()] = true
 	}
 	feed.Starting = startingFromProto(msg)
+	feed.Awaited = awaitedFromProto(msg.GetAwaited())
 	for _, id := range msg.GetTerminating() {
 		feed.Terminating[id] = true
 	}
@@ -51,8 +52,10 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 		feed.Instructions = append(feed.Instructions, &drain.Instruction{
 			ID: r.GetId(), Candidates: slices.Compact(slices.Sorted(slices.Values(r.GetCandidates()))), Count: int(max(r.GetCount(), 0)),
 			Removal: actual, Stated: actual == stated, Reason: r.GetReason(), Saving: saving, Below: r.Below, Targets: targets,
-			SparesJobs: r.GetSparesJobs(),
-			OnlyEmpty:  r.GetOnlyEmpty(),
+			SparesJobs:      r.GetSparesJobs(),
+			OnlyEmpty:       r.GetOnlyEmpty(),
+			AtDeadline:      r.GetAtDeadline(),
+			DespiteFailures: r.GetDespiteFailures(),
 		})
 	}
 	slices.SortFunc(feed.Instructions, func(a, b *drain.Instruction) int { return cmp.Compare(a.ID, b.ID) })

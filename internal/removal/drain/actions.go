@@ -17,7 +17,8 @@ import (
 // there is an instruction, a node that is tainted or has to be closed, or an evicted pod without a successor.
 //
 // Nodes, WithDevices and Fit may be expensive. A step calls them only when it chooses nodes to drain, before it evicts pods, and once per
-// RetryPeriod to check the closed nodes.
+// RetryPeriod to check the closed nodes. Nodes is also called once per RetryPeriod while drains are stopped, and when a machine is terminated
+// without a drain.
 type View interface {
 	// Tainted returns the nodes that have the reclaim taint. See ReclaimOf.
 	Tainted() []*corev1.Node
@@ -58,6 +59,8 @@ type Output struct {
 	Advice []SpreadAdvice
 	// Pauses tell the owners of workloads why a drain has stopped evicting their pods.
 	Pauses []Pause
+	// Successors tells the autoscaler whether evicted pods have been replaced. It is nil while the feed is unknown.
+	Successors *Successors
 	// Next is when the caller has to call Step again, even if nothing changes. It is zero if no such call is needed.
 	Next time.Time
 }

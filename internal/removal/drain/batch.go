@@ -149,7 +149,7 @@ func (b *batchBuilder) examine(pod *corev1.Pod) {
 // examineLastReadyPod handles a pod that has no available sibling to take over. It selects the pod for eviction if the drain accepts the
 // downtime. Otherwise it records that the pod waits for a successor.
 func (b *batchBuilder) examineLastReadyPod(pod *corev1.Pod, workload eviction.Workload, siblings []*corev1.Pod, sharesVolume bool) {
-	mayEvict := b.awaitSuccessorOrAcceptDowntime(pod, siblings)
+	mayEvict := b.awaitSuccessorOrAcceptDowntime(pod, b.workloads.siblingsToAwait(b.drain, pod, siblings))
 	// The limit on unavailable pods does not apply to pods that share a volume. No successor can start until all of them have left, so
 	// holding one back would only prolong the downtime.
 	if mayEvict && !sharesVolume {

@@ -55,15 +55,19 @@ func (w *workloads) isStalled(dr *nodeDrain) bool {
 // startupTimeout returns how long a new pod of the same workload may take to become Ready. That is 1.5 times the given pod's own startup
 // time, but at least startupDeadlineFactor times DrainDeadline.
 func (w *workloads) startupTimeout(pod *corev1.Pod) time.Duration {
-	minTimeout := startupDeadlineFactor * w.step.config.DrainDeadline.Duration
+	return max(startupDeadlineFactor*w.step.config.DrainDeadline.Duration, expectedStartup(pod))
+}
+
+// expectedStartup returns 1.5 times the time that the pod took to become Ready. It returns 0 if that is unknown.
+func expectedStartup(pod *corev1.Pod) time.Duration {
 	if pod.Status.StartTime == nil || !eviction.IsReady(pod) {
-		return minTimeout
+		return 0
 	}
 	startupTime := eviction.ReadySince(pod).Sub(pod.Status.StartTime.Time)
 	if startupTime <= 0 || startupTime > maxStartupTime {
-		return minTimeout
+		return 0
 	}
-	return max(minTimeout, startupTime+startupTime/2)
+	return startupTime + startupTime/2
 }
 
 // hasPodStartingElsewhere reports whether the workload has a starting pod on a node other than drainedNode.

@@ -49,6 +49,10 @@ type Drainer struct {
 	history map[eviction.Workload]workloadHistory
 	// evictionSeries tracks, for each workload, whether its evicted pods have been replaced.
 	evictionSeries map[eviction.Workload]*evictionSeries
+	// failures tracks whether the successors of several workloads fail together.
+	failures commonFailure
+	// hasReadFeed is true once a step has had a feed that is not Unknown.
+	hasReadFeed bool
 	// advisedAt maps a workload to the time of its last SpreadAdvice. Entries expire after adviceInterval.
 	advisedAt map[eviction.Workload]time.Time
 
@@ -112,12 +116,14 @@ type step struct {
 func (d *Drainer) Step(now time.Time, feed Feed, view View, finishedActions []*Action) Output {
 	s := &step{Drainer: d, now: now, view: view}
 	s.workloads = newWorkloads(s)
+	s.inheritEvictions(feed)
 	s.setFeed(feed)
 	for _, action := range finishedActions {
 		s.handleResult(action)
 	}
 	if !feed.Unknown {
 		s.runDrains()
+		s.out.Successors = s.describeSuccessors()
 	}
 	d.restorer.run(s)
 	d.closer.run(s)
@@ -145,6 +151,8 @@ func (s *step) runDrains() {
 	drains := s.syncDrains()
 	s.pruneHistory()
 	s.workloads.pruneEvictionSeries()
+	s.workloads.startSuccessorTimeouts()
+	s.updateFailures()
 	for _, dr := range drains {
 		if !dr.listedInFeed {
 			s.withdraw(dr)

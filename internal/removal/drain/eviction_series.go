@@ -2,6 +2,7 @@ package drain
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -35,6 +36,19 @@ type evictionSeries struct {
 	originalReplicas int
 	// originallyUnavailable is how many replicas were already unavailable when the series began.
 	originallyUnavailable int
+	// inherited counts the successors that were missing when the Drainer took the series over from an earlier Drainer.
+	inherited int
+	// timeout is how long the successors may take to become available, once no evicted pod is in their way.
+	timeout time.Duration
+	// failsAt is when that time ends. It is zero while an evicted pod is in their way.
+	failsAt time.Time
+	// isolated is true if a failure of the successors is no sign of a cause that other workloads share.
+	isolated bool
+}
+
+// hasFailed reports whether successors that are still missing have had their time.
+func (e *evictionSeries) hasFailed(now time.Time) bool {
+	return !e.failsAt.IsZero() && !now.Before(e.failsAt)
 }
 
 // addToEvictionSeries records that the evictions of these pods are starting, so that the Drainer expects their successors.
@@ -51,6 +65,8 @@ func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
 			s.evictionSeries[podInfo.Workload] = series
 		}
 		series.lastEvictionAt = s.now
+		series.failsAt = time.Time{}
+		series.timeout = max(s.config.DrainDeadline.Duration, expectedStartup(pod)) + w.cluster.RolloutOf(podInfo.Workload).MinReady
 		// Skip the pods that were created during the series. Evicting one lowers the count of available successors, so recording it here
 		// would count the loss twice.
 		if series.originalPods.Has(pod.UID) {
@@ -74,6 +90,9 @@ func (w *workloads) newEvictionSeries(workload eviction.Workload) *evictionSerie
 		if w.isAvailable(pod, rollout) {
 			available++
 		}
+		if pod.Spec.NodeName != "" && w.isBroken(pod) {
+			series.isolated = true // its pods did not work before the eviction
+		}
 	}
 	series.originalReplicas = int(ptr.Deref(rollout.Replicas, staying))
 	series.originallyUnavailable = max(0, series.originalReplicas-available)
@@ -93,9 +112,37 @@ func (w *workloads) pruneEvictionSeries() {
 		if replicasUnknown && s.now.Sub(series.lastEvictionAt) >= unknownReplicasTimeout {
 			return true
 		}
-		return len(w.podsOf(workload)) == 0 || w.replacementStatusOf(workload).missingSuccessors <= 0
+		if replicasUnknown && len(w.podsOf(workload)) == 0 {
+			return true // the workload was deleted
+		}
+		status := w.replacementStatusOf(workload)
+		if status.missingSuccessors <= 0 && status.availableSuccessors > 0 {
+			s.failures.lastReplacedAt = timeutil.Latest(s.failures.lastReplacedAt, series.lastEvictionAt)
+		}
+		return status.missingSuccessors <= 0
 	})
 	clear(w.statuses) // the cached statuses may depend on a removed series
+}
+
+// startSuccessorTimeouts sets failsAt in each series whose evicted pods are no longer in the way of their successors.
+func (w *workloads) startSuccessorTimeouts() {
+	for workload, series := range w.step.evictionSeries {
+		isInTheWay := func(pod *corev1.Pod) bool {
+			if isTerminating(pod) { // only a ReplicaSet replaces a pod that is still terminating
+				return !workload.Replicated() && !w.isBroken(pod)
+			}
+			_, isEvicted := series.evictedAt[pod.UID]
+			return (isEvicted && w.step.evictions.wasAttempted(pod, w.step.now)) || w.isOnDepartingNode(pod)
+		}
+		if series.failsAt.IsZero() && !slices.ContainsFunc(w.podsOf(workload), isInTheWay) {
+			series.failsAt = w.step.now.Add(series.timeout)
+		}
+	}
+}
+
+// successorHasFailed reports whether an evicted pod of the workload has had no available successor in time.
+func (w *workloads) successorHasFailed(workload eviction.Workload) bool {
+	return w.replacementStatusOf(workload).missingSuccessors > 0 && w.step.evictionSeries[workload].hasFailed(w.step.now)
 }
 
 // replacementStatus says how well a workload has replaced its evicted pods.
@@ -151,7 +198,7 @@ func (e *evictionSeries) countSuccessors(availablePods sets.Set[types.UID], roll
 	available = availablePods.Difference(e.originalPods).Len()
 	// If an evicted pod is still available, its eviction has failed. It needs no successor.
 	evicted := sets.KeySet(e.evictedAt).Difference(availablePods).Len()
-	notReplaced := evicted - available
+	notReplaced := evicted + e.inherited - available
 
 	// A workload that was scaled down needs fewer successors. So cap the result at the number of replicas that have become unavailable
 	// since the series began.

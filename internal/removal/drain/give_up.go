@@ -25,7 +25,10 @@ func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
 	if reason := s.workloads.keepReasonAfterCordon(dr.instruction, dr.pods); reason != "" {
 		return reason
 	}
-	hasPodsToEvict := dr.phase == phaseEvicting && len(dr.pods) > 0
+	if dr.phase != phaseEvicting {
+		return s.stopReasonFor(dr.instruction, dr.node)
+	}
+	hasPodsToEvict := len(dr.pods) > 0
 	if !hasPodsToEvict || !dr.instruction.Obeys(removal.WholeNode) {
 		return ""
 	}

@@ -23,6 +23,8 @@ type Feed struct {
 	Terminating map[string]bool
 	// Closed is the sorted list of machines that are not being drained yet, but should get no new pods.
 	Closed []string
+	// Awaited is the last Successors.Awaited that the autoscaler has received. Only a new Drainer reads it.
+	Awaited []Awaited
 	// Unknown is true if the autoscaler has sent nothing since the manager started. The Drainer then leaves the nodes of earlier drains
 	// as they are, because their machines may be terminating.
 	Unknown bool
@@ -79,6 +81,10 @@ type Instruction struct {
 	Stated bool
 	// SparesJobs is true if a node must not be drained while it has a pod that runs to completion.
 	SparesJobs bool
+	// AtDeadline is true if a deadline of the user has passed. The pods of a workload that lacks a replica then move one at a time.
+	AtDeadline bool
+	// DespiteFailures is true if the node may be the reason why successors fail. The Failures brake then does not apply.
+	DespiteFailures bool
 	// OnlyEmpty is true if only candidates without pods may be chosen.
 	OnlyEmpty bool
 	// Reason explains the instruction to users.

@@ -19,7 +19,7 @@ func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*cor
 			continue
 		}
 		if instruction.Obeys(removal.Rollout) {
-			if reason := w.unhealthyWorkloadReason(pod, &podInfo); reason != "" {
+			if reason := w.unhealthyWorkloadReason(instruction, pod, &podInfo); reason != "" {
 				return reason
 			}
 		}
@@ -76,24 +76,18 @@ func (w *workloads) isIrreplaceableLastReadyPod(pod *corev1.Pod, podInfo *evicti
 
 // unhealthyWorkloadReason returns a reason to keep the pod's node if the pod's workload is too unhealthy to spare the pod. Otherwise it
 // returns "". Without this check, a drain would evict the node's other pods for nothing, and then get stuck on this one.
-func (w *workloads) unhealthyWorkloadReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
-	if podInfo.Serves() && w.hasTooManyBrokenPods(pod, podInfo.Workload) {
-		return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
+func (w *workloads) unhealthyWorkloadReason(instruction *Instruction, pod *corev1.Pod, podInfo *eviction.Pod) string {
+	if podInfo.Serves() {
+		if w.movesAtDeadline(instruction, pod, podInfo.Workload) {
+			return ""
+		}
+		switch w.shortageOf(pod, podInfo.Workload) { // lastingPauseReason handles the other shortages, as it knows whether they are about to end
+		case eviction.ShortOfBudget, eviction.ShortOfReadyPods, eviction.ShortOfDomains:
+			return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
+		}
 	}
 	if reason := w.lastingPauseReason(pod, podInfo); reason != "" {
 		return pausedPod{pod: pod, reason: reason}.String()
 	}
 	return ""
-}
-
-// hasTooManyBrokenPods reports whether so many pods of the workload are broken that it cannot spare the given pod.
-func (w *workloads) hasTooManyBrokenPods(pod *corev1.Pod, workload eviction.Workload) bool {
-	pods := w.podsOf(workload)
-	health := eviction.Health{Rollout: w.cluster.RolloutOf(workload), Budget: w.cluster.BudgetOf(pod), Pods: len(pods)}
-	for _, other := range pods {
-		if w.isBroken(other) {
-			health.AddBroken(other.Spec.NodeName)
-		}
-	}
-	return health.Keeps(pod.Spec.NodeName)
 }

@@ -31,6 +31,14 @@ const (
 	terminationReserveDivisor = 4
 )
 
+// errQuota means that a ResourceQuota has room for the successor of a pod only when that pod is gone.
+var errQuota = errors.New("a ResourceQuota allows no further pod")
+
+// isLimitedByQuota reports whether the drain has found that only a quota keeps the pod's successor from starting first.
+func (dr *nodeDrain) isLimitedByQuota(pod *corev1.Pod) bool {
+	return errors.Is(dr.podErrs[pod.UID], errQuota)
+}
+
 // awaitSuccessorOrAcceptDowntime decides what happens to the last Ready pod of a workload. There are three outcomes:
 //
 //   - If a successor can start first, the pod waits. If no successor exists yet, the batch requests one.
@@ -67,6 +75,9 @@ func (b *batchBuilder) noSuccessorReason(pod *corev1.Pod) string {
 	if errors.Is(b.drain.podErrs[pod.UID], ErrNoSurge) {
 		return ErrNoSurge.Error()
 	}
+	if b.drain.isLimitedByQuota(pod) {
+		return errQuota.Error()
+	}
 	podInfo := eviction.Of(pod)
 	return podInfo.NoSuccessor(b.workloads.cluster)
 }
@@ -80,6 +91,9 @@ func (b *batchBuilder) requestSuccessor(pod *corev1.Pod) {
 		return
 	}
 	waitingSince := b.recordWaitForSibling(pod)
+	if b.workloads.cluster.OnlyQuotaForbidsSurge(eviction.WorkloadOf(pod)) {
+		b.drain.addPodError(PodError{Pod: pod.UID, Err: errQuota})
+	}
 	b.workloads.step.requeueAt(waitingSince.Add(podCreationTimeout)) // at that time, the restorer gives the pod back to its ReplicaSet
 	if b.workloads.step.reachedOrRequeue(waitingSince.Add(noSuccessorTimeout)) {
 		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and its ReplicaSet has created no successor: "+

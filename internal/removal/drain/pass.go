@@ -248,6 +248,7 @@ func (p *pass) cancelDrains(drains []*nodeDrain, count int) {
 // drainable.
 func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, count int) {
 	s := p.step
+	nodes = filter(nodes, func(node *corev1.Node) bool { return !s.waitsForSuccessors(instruction, node) })
 	candidates := make([]*Host, len(nodes))
 	for i, node := range nodes {
 		host := p.hostFor(node)
@@ -277,6 +278,9 @@ func (p *pass) keepReason(node *corev1.Node, instruction *Instruction) string {
 	s := p.step
 	if instruction.OnlyEmpty && p.hasActivePods(node) {
 		return "it was to go as an empty node, and has got pods"
+	}
+	if reason := s.stopReasonFor(instruction, node); reason != "" {
+		return reason
 	}
 	if reason := s.steerer.keepReason(node.Name); reason != "" && instruction.Obeys(removal.Rollout) {
 		return reason
@@ -328,7 +332,9 @@ func (p *pass) startDrains(drains []*nodeDrain) {
 		}
 		if dr.phase != phaseEvicting && dr.instruction.Obeys(removal.Concurrency) {
 			dr.phase = phaseQueued
-			queued = append(queued, p.hostFor(dr.node))
+			if !s.waitsForSuccessors(dr.instruction, dr.node) {
+				queued = append(queued, p.hostFor(dr.node))
+			}
 			continue
 		}
 		// The drain is already running, or does not have to queue. Keep room for its pods, as if their successors were pending.

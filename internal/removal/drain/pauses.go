@@ -14,9 +14,9 @@ import (
 
 // These are reasons to pause the evictions of a workload.
 const (
-	reasonReplicasMissing      = "its controller has not created all replicas, and a quota or an admission policy may forbid them"
+	reasonReplicasMissing      = string(eviction.ShortOfReplicas)
 	reasonSuccessorUnavailable = "the successor of an evicted pod is not available"
-	reasonNewPodsFail          = "its newest pods do not become Ready"
+	reasonNewPodsFail          = string(eviction.ShortOfNewPods)
 )
 
 // reasonOutOfOrder returns the reason to pause the evictions of an ordered StatefulSet while one of its pods is unavailable.
@@ -125,7 +125,11 @@ func (w *workloads) replacementFailureReason(pod *corev1.Pod, workload eviction.
 	if status.hasFailingNewPods(pod.Spec.NodeName) {
 		return reasonNewPodsFail
 	}
-	if status.missingSuccessors > 0 {
+	// The failed successor may be on this node, and then the drain replaces it.
+	isFailingHere := func(other *corev1.Pod) bool {
+		return other.Spec.NodeName == pod.Spec.NodeName && !eviction.IsReady(other)
+	}
+	if status.missingSuccessors > 0 && !slices.ContainsFunc(w.podsOf(workload), isFailingHere) {
 		waited := s.now.Sub(s.evictionSeries[workload].lastEvictionAt)
 		if waited >= s.config.DrainDeadline.Duration {
 			return reasonSuccessorUnavailable

@@ -136,7 +136,6 @@ func (s *step) evictPodsThatFit(dr *nodeDrain, batch evictionBatch) {
 			return
 		}
 		pods, dr.noFitReason = s.placeCheck.admit(dr.node.Name, pods)
-		s.workloads.addToEvictionSeries(pods)
 		// An eviction on this node is waiting for other drains to finish with their temporary taints. While those drains make progress, do
 		// not treat this drain as stalled.
 		if s.placeCheck.nodesWaitingForTaints.Has(dr.node.Name) {
@@ -146,6 +145,9 @@ func (s *step) evictPodsThatFit(dr *nodeDrain, batch evictionBatch) {
 	if len(pods) == 0 {
 		s.postponeFitCheck(dr)
 		return
+	}
+	if dr.instruction.Obeys(removal.Failures) {
+		s.workloads.addToEvictionSeries(pods)
 	}
 	s.startAction(dr, Action{Verb: EvictAll, Pods: pods, Witnesses: batch.witnesses})
 }

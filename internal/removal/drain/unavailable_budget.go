@@ -40,6 +40,10 @@ func (b *unavailableBudget) take(pod *corev1.Pod, workload eviction.Workload) bo
 	if !w.isReadyOnHealthyNode(pod) {
 		return true // the pod is already unavailable
 	}
+	if !b.workloadsWithEviction[workload] && w.isNextAtDeadline(b.drain, pod, workload) {
+		b.workloadsWithEviction[workload] = true
+		return true
+	}
 	if reason := w.pauseReason(b.drain, pod, workload); reason != "" {
 		b.pausedPods = append(b.pausedPods, pausedPod{pod: pod, reason: reason})
 		return false

@@ -56,6 +56,17 @@ func (w *workloads) isReadyOnHealthyNode(pod *corev1.Pod) bool {
 	return node != nil && capacity.IsReady(node) && !w.step.isGoingAway(node)
 }
 
+// isOnDepartingNode reports whether the pod's node is going away.
+func (w *workloads) isOnDepartingNode(pod *corev1.Pod) bool {
+	node := w.step.view.Node(pod.Spec.NodeName)
+	return node != nil && w.step.isGoingAway(node)
+}
+
+// shortageOf returns why the workload of a Ready pod has no pod to spare, if that is unlikely to change soon.
+func (w *workloads) shortageOf(pod *corev1.Pod, workload eviction.Workload) eviction.Shortage {
+	return w.cluster.HealthOf(pod, w.podsOf(workload), w.step.now).Shortage(eviction.ReplicaOf(pod))
+}
+
 // isAvailable reports whether the pod has been Ready for minReadySeconds on a healthy node. A pod is not available if the Drainer has
 // recently tried to evict it.
 func (w *workloads) isAvailable(pod *corev1.Pod, rollout eviction.Rollout) bool {

@@ -54,6 +54,8 @@ type world struct {
 	// notesExclusions: lines has the action Exclude, which is part of every drain.
 	notesExclusions bool
 
+	// successors is from the last step.
+	successors *drain.Successors
 	// lines has the actions, and the reports that are news.
 	lines    []string
 	reported map[string]string
@@ -104,6 +106,7 @@ func (w *world) step(results ...*drain.Action) {
 	for range 100 {
 		out := w.drainer.Step(w.now, w.feed, w, results)
 		w.next = out.Next
+		w.successors = out.Successors
 		results = nil
 		if !w.next.IsZero() && !w.next.After(w.now) {
 			w.t.Fatalf("at %s, the next step is at %s", w.now, w.next)

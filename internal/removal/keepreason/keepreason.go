@@ -34,8 +34,12 @@ const (
 	Leaving Reason = "Leaving"
 	// Group means that a rule of the machine's node group, such as a NodePool, keeps it. The message names both.
 	Group Reason = "Group"
-	// Unused means that a node for the machine's pods got none, beyond the cluster's budget for that.
+	// Unused means that a node for the machine's pods got none.
 	Unused Reason = "Unused"
+	// NoSuccessor means that the machine has a Ready pod of a workload whose evicted pod was not replaced. The message is that workload.
+	NoSuccessor Reason = "NoSuccessor"
+	// Stopped means that the successors of several workloads have failed. The message names some.
+	Stopped Reason = "Stopped"
 	// Outdated means that the machine has to be replaced, and that this has not begun.
 	Outdated Reason = "Outdated"
 )

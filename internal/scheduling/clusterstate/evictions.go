@@ -32,6 +32,7 @@ func ForEvictions(ctx context.Context, reader client.Reader, inGang func(*corev1
 		Volumes:    s.volumes,
 		DaemonSets: s.daemonSets,
 		Budgets:    s.budgets,
+		Quotas:     s.quotas,
 		InGang:     inGang,
 	}
 }
@@ -79,6 +80,12 @@ func (s *source) daemonSets() []*appsv1.DaemonSet {
 
 func (s *source) budgets(namespace string) []*policyv1.PodDisruptionBudget {
 	var list policyv1.PodDisruptionBudgetList
+	s.list(&list, client.InNamespace(namespace))
+	return read.Pointers(list.Items)
+}
+
+func (s *source) quotas(namespace string) []*corev1.ResourceQuota {
+	var list corev1.ResourceQuotaList
 	s.list(&list, client.InNamespace(namespace))
 	return read.Pointers(list.Items)
 }

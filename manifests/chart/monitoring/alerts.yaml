@@ -142,6 +142,14 @@ groups:
       summary: Too many nodes are not Ready.
       description: Cluster {{ $labels.cluster }} has more such nodes than may be replaced at a time. After 90 minutes, they are terminated one by one.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverrepairsheld
+  - alert: DroverDrainsStopped
+    expr: max by (cluster) (drover_autoscaler_cluster_drains_stopped) == 1
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: Evicted pods of several workloads have no successors.
+      description: In cluster {{ $labels.cluster }}, savings and replacements are stopped until new pods become Ready.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverdrainsstopped
   - alert: DroverDemandRefused
     expr: sum(increase(drover_autoscaler_rollups_total{result=~"refused|invalid"}[2m])) > 0
     for: 5m

@@ -27,6 +27,7 @@ tests:
   - {series: 'drover_autoscaler_unmatched_nodes{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_slowed_launches{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_cluster_repairs_held{cluster="east"}', values: 0x30 1x5 0x90}
+  - {series: 'drover_autoscaler_cluster_drains_stopped{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: drover_autoscaler_store_errors_total, values: 0x30 1x90}
   - {series: 'drover_autoscaler_rollups_total{result="refused"}', values: 0x30 1x90}
   - {series: 'drover_autoscaler_provider_surveys_total{result="error"}', values: 0x30 1x90}
@@ -56,6 +57,7 @@ tests:
   - {series: 'drover_autoscaler_unmatched_nodes{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_slowed_launches{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_cluster_repairs_held{cluster="east"}', values: 1x120}
+  - {series: 'drover_autoscaler_cluster_drains_stopped{cluster="east"}', values: 1x120}
   - {series: drover_autoscaler_store_errors_total, values: 0+1x120}
   - {series: 'drover_autoscaler_rollups_total{result="refused"}', values: 0+1x120}
   - {series: 'drover_autoscaler_provider_surveys_total{result="error"}', values: 0+1x120}
@@ -82,6 +84,7 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverNodeUnmatched",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesUnused",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverRepairsHeld",alertstate="firing",severity="critical",cluster="east"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverDrainsStopped",alertstate="firing",severity="critical",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverDemandRefused",alertstate="firing",severity="critical"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverMachinesNotListed",alertstate="firing",severity="critical"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverStateNotStored",alertstate="firing",severity="critical"}'}

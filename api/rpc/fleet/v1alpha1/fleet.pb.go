@@ -146,7 +146,9 @@ type ClusterCapacityNeeds struct {
 	// Tells two clusters with the same cluster_id apart: the UID of the namespace kube-system.
 	ClusterUid string `protobuf:"bytes,15,opt,name=cluster_uid,json=clusterUid,proto3" json:"cluster_uid,omitempty"`
 	// Not set if the cluster has no DeviceClass.
-	Devices       *ClusterDevices `protobuf:"bytes,16,opt,name=devices,proto3" json:"devices,omitempty"`
+	Devices *ClusterDevices `protobuf:"bytes,16,opt,name=devices,proto3" json:"devices,omitempty"`
+	// Not set until the sender has read FeedState.awaited, or if it is of an earlier release. The autoscaler then keeps the last value.
+	Successors    *Successors `protobuf:"bytes,17,opt,name=successors,proto3" json:"successors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -279,6 +281,207 @@ func (x *ClusterCapacityNeeds) GetDevices() *ClusterDevices {
 	return nil
 }
 
+func (x *ClusterCapacityNeeds) GetSuccessors() *Successors {
+	if x != nil {
+		return x.Successors
+	}
+	return nil
+}
+
+// Successors says whether the pods that drains have evicted were replaced.
+type Successors struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The workloads that lack the successor of an evicted pod. At most 256.
+	Awaited []*AwaitedWorkload `protobuf:"bytes,1,rep,name=awaited,proto3" json:"awaited,omitempty"`
+	// The machines that run a Ready pod of a workload whose successor has failed, each with the name of one such workload.
+	Kept map[string]string `protobuf:"bytes,2,rep,name=kept,proto3" json:"kept,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// If it is set, the successors of several workloads have failed, and the cluster starts no saving or replacement that evicts a Ready pod.
+	StopReason string `protobuf:"bytes,3,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
+	// With stop_reason: the machines without a Ready pod of a service, sorted.
+	WithoutReadyPods []string `protobuf:"bytes,4,rep,name=without_ready_pods,json=withoutReadyPods,proto3" json:"without_ready_pods,omitempty"`
+	// With stop_reason: the machines that run a failed successor, each with the creation time of the oldest one.
+	FailingSince  map[string]*timestamppb.Timestamp `protobuf:"bytes,5,rep,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Successors) Reset() {
+	*x = Successors{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Successors) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Successors) ProtoMessage() {}
+
+func (x *Successors) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Successors.ProtoReflect.Descriptor instead.
+func (*Successors) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Successors) GetAwaited() []*AwaitedWorkload {
+	if x != nil {
+		return x.Awaited
+	}
+	return nil
+}
+
+func (x *Successors) GetKept() map[string]string {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+func (x *Successors) GetStopReason() string {
+	if x != nil {
+		return x.StopReason
+	}
+	return ""
+}
+
+func (x *Successors) GetWithoutReadyPods() []string {
+	if x != nil {
+		return x.WithoutReadyPods
+	}
+	return nil
+}
+
+func (x *Successors) GetFailingSince() map[string]*timestamppb.Timestamp {
+	if x != nil {
+		return x.FailingSince
+	}
+	return nil
+}
+
+// AwaitedWorkload is a workload that lacks the successors of evicted pods.
+type AwaitedWorkload struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Kind      string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name      string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Missing   int32                  `protobuf:"varint,4,opt,name=missing,proto3" json:"missing,omitempty"`
+	// How many pods it wanted before the evictions, and how many of them were not available then.
+	Replicas    int32                  `protobuf:"varint,5,opt,name=replicas,proto3" json:"replicas,omitempty"`
+	Unavailable int32                  `protobuf:"varint,6,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
+	EvictedAt   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=evicted_at,json=evictedAt,proto3" json:"evicted_at,omitempty"`
+	// From this time on, the successors have failed. It is not set while an evicted pod is still in their way.
+	FailsAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=fails_at,json=failsAt,proto3" json:"fails_at,omitempty"`
+	// The failure is no sign of a cause that other workloads share.
+	Isolated      bool `protobuf:"varint,9,opt,name=isolated,proto3" json:"isolated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedWorkload) Reset() {
+	*x = AwaitedWorkload{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedWorkload) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedWorkload) ProtoMessage() {}
+
+func (x *AwaitedWorkload) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedWorkload.ProtoReflect.Descriptor instead.
+func (*AwaitedWorkload) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *AwaitedWorkload) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *AwaitedWorkload) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AwaitedWorkload) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AwaitedWorkload) GetMissing() int32 {
+	if x != nil {
+		return x.Missing
+	}
+	return 0
+}
+
+func (x *AwaitedWorkload) GetReplicas() int32 {
+	if x != nil {
+		return x.Replicas
+	}
+	return 0
+}
+
+func (x *AwaitedWorkload) GetUnavailable() int32 {
+	if x != nil {
+		return x.Unavailable
+	}
+	return 0
+}
+
+func (x *AwaitedWorkload) GetEvictedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EvictedAt
+	}
+	return nil
+}
+
+func (x *AwaitedWorkload) GetFailsAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FailsAt
+	}
+	return nil
+}
+
+func (x *AwaitedWorkload) GetIsolated() bool {
+	if x != nil {
+		return x.Isolated
+	}
+	return false
+}
+
 // ClusterDevices has the answers of Kubernetes' allocator. The autoscaler evaluates no claim itself.
 type ClusterDevices struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -296,7 +499,7 @@ type ClusterDevices struct {
 
 func (x *ClusterDevices) Reset() {
 	*x = ClusterDevices{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -308,7 +511,7 @@ func (x *ClusterDevices) String() string {
 func (*ClusterDevices) ProtoMessage() {}
 
 func (x *ClusterDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -321,7 +524,7 @@ func (x *ClusterDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDevices.ProtoReflect.Descriptor instead.
 func (*ClusterDevices) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ClusterDevices) GetSupplies() []*DeviceSupply {
@@ -377,7 +580,7 @@ type DeviceSupply struct {
 
 func (x *DeviceSupply) Reset() {
 	*x = DeviceSupply{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -389,7 +592,7 @@ func (x *DeviceSupply) String() string {
 func (*DeviceSupply) ProtoMessage() {}
 
 func (x *DeviceSupply) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -402,7 +605,7 @@ func (x *DeviceSupply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceSupply.ProtoReflect.Descriptor instead.
 func (*DeviceSupply) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DeviceSupply) GetTemplate() *DeviceTemplate {
@@ -473,7 +676,7 @@ type DeviceLimit struct {
 
 func (x *DeviceLimit) Reset() {
 	*x = DeviceLimit{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -485,7 +688,7 @@ func (x *DeviceLimit) String() string {
 func (*DeviceLimit) ProtoMessage() {}
 
 func (x *DeviceLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -498,7 +701,7 @@ func (x *DeviceLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLimit.ProtoReflect.Descriptor instead.
 func (*DeviceLimit) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DeviceLimit) GetCapacity() int64 {
@@ -529,7 +732,7 @@ type DeviceClass struct {
 
 func (x *DeviceClass) Reset() {
 	*x = DeviceClass{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +744,7 @@ func (x *DeviceClass) String() string {
 func (*DeviceClass) ProtoMessage() {}
 
 func (x *DeviceClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +757,7 @@ func (x *DeviceClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceClass.ProtoReflect.Descriptor instead.
 func (*DeviceClass) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DeviceClass) GetResource() string {
@@ -593,7 +796,7 @@ type DeviceTemplate struct {
 
 func (x *DeviceTemplate) Reset() {
 	*x = DeviceTemplate{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -605,7 +808,7 @@ func (x *DeviceTemplate) String() string {
 func (*DeviceTemplate) ProtoMessage() {}
 
 func (x *DeviceTemplate) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -618,7 +821,7 @@ func (x *DeviceTemplate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceTemplate.ProtoReflect.Descriptor instead.
 func (*DeviceTemplate) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DeviceTemplate) GetId() string {
@@ -657,7 +860,7 @@ type DeviceClaims struct {
 
 func (x *DeviceClaims) Reset() {
 	*x = DeviceClaims{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -669,7 +872,7 @@ func (x *DeviceClaims) String() string {
 func (*DeviceClaims) ProtoMessage() {}
 
 func (x *DeviceClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -682,7 +885,7 @@ func (x *DeviceClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceClaims.ProtoReflect.Descriptor instead.
 func (*DeviceClaims) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DeviceClaims) GetId() string {
@@ -726,7 +929,7 @@ type NodeStates struct {
 
 func (x *NodeStates) Reset() {
 	*x = NodeStates{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -738,7 +941,7 @@ func (x *NodeStates) String() string {
 func (*NodeStates) ProtoMessage() {}
 
 func (x *NodeStates) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -751,7 +954,7 @@ func (x *NodeStates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStates.ProtoReflect.Descriptor instead.
 func (*NodeStates) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *NodeStates) GetAbsent() []string {
@@ -817,7 +1020,7 @@ type ReadyNodes struct {
 
 func (x *ReadyNodes) Reset() {
 	*x = ReadyNodes{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -829,7 +1032,7 @@ func (x *ReadyNodes) String() string {
 func (*ReadyNodes) ProtoMessage() {}
 
 func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -842,7 +1045,7 @@ func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyNodes.ProtoReflect.Descriptor instead.
 func (*ReadyNodes) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReadyNodes) GetDrained() []string {
@@ -909,7 +1112,7 @@ type UnmatchedNode struct {
 
 func (x *UnmatchedNode) Reset() {
 	*x = UnmatchedNode{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +1124,7 @@ func (x *UnmatchedNode) String() string {
 func (*UnmatchedNode) ProtoMessage() {}
 
 func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,7 +1137,7 @@ func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmatchedNode.ProtoReflect.Descriptor instead.
 func (*UnmatchedNode) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UnmatchedNode) GetName() string {
@@ -994,7 +1197,7 @@ type CapacityQuota struct {
 
 func (x *CapacityQuota) Reset() {
 	*x = CapacityQuota{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1209,7 @@ func (x *CapacityQuota) String() string {
 func (*CapacityQuota) ProtoMessage() {}
 
 func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1222,7 @@ func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityQuota.ProtoReflect.Descriptor instead.
 func (*CapacityQuota) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CapacityQuota) GetName() string {
@@ -1065,14 +1268,19 @@ type MachinePods struct {
 	// How many of the protected pods, the others under the empty id, run to completion or are protected only for a time. Only in `standing`.
 	Transient int32 `protobuf:"varint,6,opt,name=transient,proto3" json:"transient,omitempty"`
 	// How many pods have a local volume there, terminating ones included. Only in `standing`.
-	Local         int32 `protobuf:"varint,7,opt,name=local,proto3" json:"local,omitempty"`
+	Local int32 `protobuf:"varint,7,opt,name=local,proto3" json:"local,omitempty"`
+	// How many of the protected pods are so only because their workload lacks a replica. They may move at a deadline. Only in `standing`.
+	Degraded int32 `protobuf:"varint,8,opt,name=degraded,proto3" json:"degraded,omitempty"`
+	// How many pods their workload cannot spare now. No grace period begins while there are any. Only in `standing`, and only for a machine
+	// that has other protected pods than degraded ones.
+	Indispensable int32 `protobuf:"varint,9,opt,name=indispensable,proto3" json:"indispensable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MachinePods) Reset() {
 	*x = MachinePods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1084,7 +1292,7 @@ func (x *MachinePods) String() string {
 func (*MachinePods) ProtoMessage() {}
 
 func (x *MachinePods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1097,7 +1305,7 @@ func (x *MachinePods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinePods.ProtoReflect.Descriptor instead.
 func (*MachinePods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MachinePods) GetMachine() string {
@@ -1145,6 +1353,20 @@ func (x *MachinePods) GetTransient() int32 {
 func (x *MachinePods) GetLocal() int32 {
 	if x != nil {
 		return x.Local
+	}
+	return 0
+}
+
+func (x *MachinePods) GetDegraded() int32 {
+	if x != nil {
+		return x.Degraded
+	}
+	return 0
+}
+
+func (x *MachinePods) GetIndispensable() int32 {
+	if x != nil {
+		return x.Indispensable
 	}
 	return 0
 }
@@ -1204,7 +1426,7 @@ type CapacityNeed struct {
 
 func (x *CapacityNeed) Reset() {
 	*x = CapacityNeed{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +1438,7 @@ func (x *CapacityNeed) String() string {
 func (*CapacityNeed) ProtoMessage() {}
 
 func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +1451,7 @@ func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityNeed.ProtoReflect.Descriptor instead.
 func (*CapacityNeed) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CapacityNeed) GetRequirements() []*NodeSelectorRequirement {
@@ -1405,7 +1627,7 @@ type PodTerm struct {
 
 func (x *PodTerm) Reset() {
 	*x = PodTerm{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1639,7 @@ func (x *PodTerm) String() string {
 func (*PodTerm) ProtoMessage() {}
 
 func (x *PodTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1652,7 @@ func (x *PodTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodTerm.ProtoReflect.Descriptor instead.
 func (*PodTerm) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PodTerm) GetTopologyKey() string {
@@ -1459,7 +1681,7 @@ type Exclusion struct {
 
 func (x *Exclusion) Reset() {
 	*x = Exclusion{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1693,7 @@ func (x *Exclusion) String() string {
 func (*Exclusion) ProtoMessage() {}
 
 func (x *Exclusion) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1706,7 @@ func (x *Exclusion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exclusion.ProtoReflect.Descriptor instead.
 func (*Exclusion) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Exclusion) GetOfferings() []string {
@@ -1513,7 +1735,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1747,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1760,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Membership) GetSet() string {
@@ -1573,7 +1795,7 @@ type TermPods struct {
 
 func (x *TermPods) Reset() {
 	*x = TermPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1585,7 +1807,7 @@ func (x *TermPods) String() string {
 func (*TermPods) ProtoMessage() {}
 
 func (x *TermPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1598,7 +1820,7 @@ func (x *TermPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermPods.ProtoReflect.Descriptor instead.
 func (*TermPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TermPods) GetTerm() *PodTerm {
@@ -1625,7 +1847,7 @@ type Domains struct {
 
 func (x *Domains) Reset() {
 	*x = Domains{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1637,7 +1859,7 @@ func (x *Domains) String() string {
 func (*Domains) ProtoMessage() {}
 
 func (x *Domains) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1650,7 +1872,7 @@ func (x *Domains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domains.ProtoReflect.Descriptor instead.
 func (*Domains) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Domains) GetTopologyKey() string {
@@ -1678,7 +1900,7 @@ type DomainPods struct {
 
 func (x *DomainPods) Reset() {
 	*x = DomainPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1912,7 @@ func (x *DomainPods) String() string {
 func (*DomainPods) ProtoMessage() {}
 
 func (x *DomainPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1925,7 @@ func (x *DomainPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainPods.ProtoReflect.Descriptor instead.
 func (*DomainPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DomainPods) GetTopologyKey() string {
@@ -1739,7 +1961,7 @@ type TopologySpread struct {
 
 func (x *TopologySpread) Reset() {
 	*x = TopologySpread{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1973,7 @@ func (x *TopologySpread) String() string {
 func (*TopologySpread) ProtoMessage() {}
 
 func (x *TopologySpread) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1986,7 @@ func (x *TopologySpread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologySpread.ProtoReflect.Descriptor instead.
 func (*TopologySpread) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TopologySpread) GetTopologyKey() string {
@@ -1827,7 +2049,7 @@ type NodeSelectorRequirement struct {
 
 func (x *NodeSelectorRequirement) Reset() {
 	*x = NodeSelectorRequirement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1839,7 +2061,7 @@ func (x *NodeSelectorRequirement) String() string {
 func (*NodeSelectorRequirement) ProtoMessage() {}
 
 func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1852,7 +2074,7 @@ func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelectorRequirement.ProtoReflect.Descriptor instead.
 func (*NodeSelectorRequirement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *NodeSelectorRequirement) GetKey() string {
@@ -1887,7 +2109,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1899,7 +2121,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1912,7 +2134,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Acknowledgement) GetAcknowledged() bool {
@@ -1938,7 +2160,7 @@ type RequirementSet struct {
 
 func (x *RequirementSet) Reset() {
 	*x = RequirementSet{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1950,7 +2172,7 @@ func (x *RequirementSet) String() string {
 func (*RequirementSet) ProtoMessage() {}
 
 func (x *RequirementSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1963,7 +2185,7 @@ func (x *RequirementSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementSet.ProtoReflect.Descriptor instead.
 func (*RequirementSet) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RequirementSet) GetRequirements() []*NodeSelectorRequirement {
@@ -1985,7 +2207,7 @@ type Toleration struct {
 
 func (x *Toleration) Reset() {
 	*x = Toleration{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2219,7 @@ func (x *Toleration) String() string {
 func (*Toleration) ProtoMessage() {}
 
 func (x *Toleration) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2232,7 @@ func (x *Toleration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Toleration.ProtoReflect.Descriptor instead.
 func (*Toleration) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Toleration) GetKey() string {
@@ -2052,7 +2274,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2064,7 +2286,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2077,7 +2299,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Taint) GetKey() string {
@@ -2112,7 +2334,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2124,7 +2346,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2137,7 +2359,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Group) GetName() string {
@@ -2165,7 +2387,7 @@ type AntiAffinity struct {
 
 func (x *AntiAffinity) Reset() {
 	*x = AntiAffinity{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2399,7 @@ func (x *AntiAffinity) String() string {
 func (*AntiAffinity) ProtoMessage() {}
 
 func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2412,7 @@ func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AntiAffinity.ProtoReflect.Descriptor instead.
 func (*AntiAffinity) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AntiAffinity) GetTopologyKey() string {
@@ -2229,7 +2451,7 @@ type DaemonOverhead struct {
 
 func (x *DaemonOverhead) Reset() {
 	*x = DaemonOverhead{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2463,7 @@ func (x *DaemonOverhead) String() string {
 func (*DaemonOverhead) ProtoMessage() {}
 
 func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2476,7 @@ func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaemonOverhead.ProtoReflect.Descriptor instead.
 func (*DaemonOverhead) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DaemonOverhead) GetNodeAffinity() []*RequirementSet {
@@ -2329,7 +2551,7 @@ type PendingDaemon struct {
 
 func (x *PendingDaemon) Reset() {
 	*x = PendingDaemon{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2341,7 +2563,7 @@ func (x *PendingDaemon) String() string {
 func (*PendingDaemon) ProtoMessage() {}
 
 func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2354,7 +2576,7 @@ func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingDaemon.ProtoReflect.Descriptor instead.
 func (*PendingDaemon) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PendingDaemon) GetResources() map[string]string {
@@ -2394,7 +2616,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2406,7 +2628,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2419,7 +2641,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SubscribeRequest) GetClusterId() string {
@@ -2458,14 +2680,16 @@ type FeedState struct {
 	// The templates of all offerings, sorted by id. The cluster answers each with a DeviceSupply.
 	DeviceTemplates []*DeviceTemplate `protobuf:"bytes,15,rep,name=device_templates,json=deviceTemplates,proto3" json:"device_templates,omitempty"`
 	// The machines of NodeStates.not_ready that no longer exist, sorted. The cluster deletes their Nodes once the kubelets are silent.
-	Ended         []string `protobuf:"bytes,16,rep,name=ended,proto3" json:"ended,omitempty"`
+	Ended []string `protobuf:"bytes,16,rep,name=ended,proto3" json:"ended,omitempty"`
+	// The last Successors.awaited of the cluster. An operator that has just started continues with them.
+	Awaited       []*AwaitedWorkload `protobuf:"bytes,20,rep,name=awaited,proto3" json:"awaited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FeedState) Reset() {
 	*x = FeedState{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2701,7 @@ func (x *FeedState) String() string {
 func (*FeedState) ProtoMessage() {}
 
 func (x *FeedState) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2714,7 @@ func (x *FeedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedState.ProtoReflect.Descriptor instead.
 func (*FeedState) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FeedState) GetClusterId() string {
@@ -2605,6 +2829,13 @@ func (x *FeedState) GetEnded() []string {
 	return nil
 }
 
+func (x *FeedState) GetAwaited() []*AwaitedWorkload {
+	if x != nil {
+		return x.Awaited
+	}
+	return nil
+}
+
 // RetiringMachine is a machine that the cluster does not need: it has no pods, or they fit on other machines. New pods should go there only
 // if they fit nowhere else, and workloads that shrink should lose their pods there first. Nothing is evicted for it.
 type RetiringMachine struct {
@@ -2620,7 +2851,7 @@ type RetiringMachine struct {
 
 func (x *RetiringMachine) Reset() {
 	*x = RetiringMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2863,7 @@ func (x *RetiringMachine) String() string {
 func (*RetiringMachine) ProtoMessage() {}
 
 func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2876,7 @@ func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetiringMachine.ProtoReflect.Descriptor instead.
 func (*RetiringMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RetiringMachine) GetId() string {
@@ -2687,7 +2918,7 @@ type StayingMachine struct {
 
 func (x *StayingMachine) Reset() {
 	*x = StayingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2699,7 +2930,7 @@ func (x *StayingMachine) String() string {
 func (*StayingMachine) ProtoMessage() {}
 
 func (x *StayingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2943,7 @@ func (x *StayingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StayingMachine.ProtoReflect.Descriptor instead.
 func (*StayingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StayingMachine) GetId() string {
@@ -2755,7 +2986,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +2998,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +3011,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -2832,7 +3063,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2844,7 +3075,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2857,7 +3088,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -2969,7 +3200,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3212,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3225,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Offering) GetName() string {
@@ -3105,14 +3336,18 @@ type Reclaim struct {
 	// For a replacement without a deadline: a pod that runs to completion keeps its machine.
 	SparesJobs bool `protobuf:"varint,11,opt,name=spares_jobs,json=sparesJobs,proto3" json:"spares_jobs,omitempty"`
 	// The candidates were empty in the last survey. The operator chooses none that has got pods since.
-	OnlyEmpty     bool `protobuf:"varint,12,opt,name=only_empty,json=onlyEmpty,proto3" json:"only_empty,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OnlyEmpty bool `protobuf:"varint,12,opt,name=only_empty,json=onlyEmpty,proto3" json:"only_empty,omitempty"`
+	// For a replacement at a deadline that the user has set: the pods of a workload that lacks a replica move one at a time.
+	AtDeadline bool `protobuf:"varint,13,opt,name=at_deadline,json=atDeadline,proto3" json:"at_deadline,omitempty"`
+	// For a replacement: the machine may be why successors fail, so Successors.stop_reason does not apply.
+	DespiteFailures bool `protobuf:"varint,14,opt,name=despite_failures,json=despiteFailures,proto3" json:"despite_failures,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3124,7 +3359,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3137,7 +3372,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Reclaim) GetId() string {
@@ -3217,6 +3452,20 @@ func (x *Reclaim) GetOnlyEmpty() bool {
 	return false
 }
 
+func (x *Reclaim) GetAtDeadline() bool {
+	if x != nil {
+		return x.AtDeadline
+	}
+	return false
+}
+
+func (x *Reclaim) GetDespiteFailures() bool {
+	if x != nil {
+		return x.DespiteFailures
+	}
+	return false
+}
+
 // Verdict is the autoscaler's answer to one need.
 type Verdict struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -3238,7 +3487,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3250,7 +3499,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3263,7 +3512,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -3339,7 +3588,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3351,7 +3600,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3364,7 +3613,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -3400,7 +3649,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3412,7 +3661,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3425,7 +3674,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -3486,7 +3735,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3498,7 +3747,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3511,7 +3760,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -3533,7 +3782,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04rest\x18\x03 \x01(\v2,.fleet.lucy.sh.v1alpha1.ClusterCapacityNeedsR\x04rest\x12\x14\n" +
 	"\x05needs\x18\x04 \x03(\fR\x05needs\x12=\n" +
 	"\achanged\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.MachinePodsR\achanged\x12\x18\n" +
-	"\aremoved\x18\x06 \x03(\tR\aremoved\"\xbd\x05\n" +
+	"\aremoved\x18\x06 \x03(\tR\aremoved\"\x81\x06\n" +
 	"\x14ClusterCapacityNeeds\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x128\n" +
@@ -3551,7 +3800,35 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x06period\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\x06period\x12\x1f\n" +
 	"\vcluster_uid\x18\x0f \x01(\tR\n" +
 	"clusterUid\x12@\n" +
-	"\adevices\x18\x10 \x01(\v2&.fleet.lucy.sh.v1alpha1.ClusterDevicesR\adevices\"\xda\x01\n" +
+	"\adevices\x18\x10 \x01(\v2&.fleet.lucy.sh.v1alpha1.ClusterDevicesR\adevices\x12B\n" +
+	"\n" +
+	"successors\x18\x11 \x01(\v2\".fleet.lucy.sh.v1alpha1.SuccessorsR\n" +
+	"successors\"\xd1\x03\n" +
+	"\n" +
+	"Successors\x12A\n" +
+	"\aawaited\x18\x01 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\x12@\n" +
+	"\x04kept\x18\x02 \x03(\v2,.fleet.lucy.sh.v1alpha1.Successors.KeptEntryR\x04kept\x12\x1f\n" +
+	"\vstop_reason\x18\x03 \x01(\tR\n" +
+	"stopReason\x12,\n" +
+	"\x12without_ready_pods\x18\x04 \x03(\tR\x10withoutReadyPods\x12Y\n" +
+	"\rfailing_since\x18\x05 \x03(\v24.fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntryR\ffailingSince\x1a7\n" +
+	"\tKeptEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a[\n" +
+	"\x11FailingSinceEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05value:\x028\x01\"\xbd\x02\n" +
+	"\x0fAwaitedWorkload\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x18\n" +
+	"\amissing\x18\x04 \x01(\x05R\amissing\x12\x1a\n" +
+	"\breplicas\x18\x05 \x01(\x05R\breplicas\x12 \n" +
+	"\vunavailable\x18\x06 \x01(\x05R\vunavailable\x129\n" +
+	"\n" +
+	"evicted_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tevictedAt\x125\n" +
+	"\bfails_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\afailsAt\x12\x1a\n" +
+	"\bisolated\x18\t \x01(\bR\bisolated\"\xda\x01\n" +
 	"\x0eClusterDevices\x12@\n" +
 	"\bsupplies\x18\x01 \x03(\v2$.fleet.lucy.sh.v1alpha1.DeviceSupplyR\bsupplies\x12 \n" +
 	"\vundescribed\x18\x02 \x03(\tR\vundescribed\x12=\n" +
@@ -3632,7 +3909,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tUsedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcf\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x91\x03\n" +
 	"\vMachinePods\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12A\n" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x12,\n" +
@@ -3640,7 +3917,9 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\vunprotected\x18\x04 \x01(\x05R\vunprotected\x12\x12\n" +
 	"\x04jobs\x18\x05 \x01(\x05R\x04jobs\x12\x1c\n" +
 	"\ttransient\x18\x06 \x01(\x05R\ttransient\x12\x14\n" +
-	"\x05local\x18\a \x01(\x05R\x05local\x1a7\n" +
+	"\x05local\x18\a \x01(\x05R\x05local\x12\x1a\n" +
+	"\bdegraded\x18\b \x01(\x05R\bdegraded\x12$\n" +
+	"\rindispensable\x18\t \x01(\x05R\rindispensable\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x12\n" +
@@ -3759,7 +4038,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x96\x06\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xd9\x06\n" +
 	"\tFeedState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -3778,7 +4057,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\astaying\x18\r \x03(\v2&.fleet.lucy.sh.v1alpha1.StayingMachineR\astaying\x12\x16\n" +
 	"\x06closed\x18\x0e \x03(\tR\x06closed\x12Q\n" +
 	"\x10device_templates\x18\x0f \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\x12\x14\n" +
-	"\x05ended\x18\x10 \x03(\tR\x05ended\"p\n" +
+	"\x05ended\x18\x10 \x03(\tR\x05ended\x12A\n" +
+	"\aawaited\x18\x14 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\"p\n" +
 	"\x0fRetiringMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x0fsaving_per_hour\x18\x02 \x01(\x01R\rsavingPerHour\x12%\n" +
@@ -3834,7 +4114,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	" \x01(\x05R\n" +
 	"summarizes\x12'\n" +
 	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\x12'\n" +
-	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\"\xe7\x02\n" +
+	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\"\xb3\x03\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -3851,7 +4131,10 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\vspares_jobs\x18\v \x01(\bR\n" +
 	"sparesJobs\x12\x1d\n" +
 	"\n" +
-	"only_empty\x18\f \x01(\bR\tonlyEmptyB\b\n" +
+	"only_empty\x18\f \x01(\bR\tonlyEmpty\x12\x1f\n" +
+	"\vat_deadline\x18\r \x01(\bR\n" +
+	"atDeadline\x12)\n" +
+	"\x10despite_failures\x18\x0e \x01(\bR\x0fdespiteFailuresB\b\n" +
 	"\x06_belowJ\x04\b\x05\x10\x06\"\xf2\x01\n" +
 	"\aVerdict\x12\x17\n" +
 	"\aneed_id\x18\x01 \x01(\tR\x06needId\x12\x14\n" +
@@ -3904,168 +4187,180 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*RollUpChange)(nil),            // 0: fleet.lucy.sh.v1alpha1.RollUpChange
 	(*ClusterCapacityNeeds)(nil),    // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	(*ClusterDevices)(nil),          // 2: fleet.lucy.sh.v1alpha1.ClusterDevices
-	(*DeviceSupply)(nil),            // 3: fleet.lucy.sh.v1alpha1.DeviceSupply
-	(*DeviceLimit)(nil),             // 4: fleet.lucy.sh.v1alpha1.DeviceLimit
-	(*DeviceClass)(nil),             // 5: fleet.lucy.sh.v1alpha1.DeviceClass
-	(*DeviceTemplate)(nil),          // 6: fleet.lucy.sh.v1alpha1.DeviceTemplate
-	(*DeviceClaims)(nil),            // 7: fleet.lucy.sh.v1alpha1.DeviceClaims
-	(*NodeStates)(nil),              // 8: fleet.lucy.sh.v1alpha1.NodeStates
-	(*ReadyNodes)(nil),              // 9: fleet.lucy.sh.v1alpha1.ReadyNodes
-	(*UnmatchedNode)(nil),           // 10: fleet.lucy.sh.v1alpha1.UnmatchedNode
-	(*CapacityQuota)(nil),           // 11: fleet.lucy.sh.v1alpha1.CapacityQuota
-	(*MachinePods)(nil),             // 12: fleet.lucy.sh.v1alpha1.MachinePods
-	(*CapacityNeed)(nil),            // 13: fleet.lucy.sh.v1alpha1.CapacityNeed
-	(*PodTerm)(nil),                 // 14: fleet.lucy.sh.v1alpha1.PodTerm
-	(*Exclusion)(nil),               // 15: fleet.lucy.sh.v1alpha1.Exclusion
-	(*Membership)(nil),              // 16: fleet.lucy.sh.v1alpha1.Membership
-	(*TermPods)(nil),                // 17: fleet.lucy.sh.v1alpha1.TermPods
-	(*Domains)(nil),                 // 18: fleet.lucy.sh.v1alpha1.Domains
-	(*DomainPods)(nil),              // 19: fleet.lucy.sh.v1alpha1.DomainPods
-	(*TopologySpread)(nil),          // 20: fleet.lucy.sh.v1alpha1.TopologySpread
-	(*NodeSelectorRequirement)(nil), // 21: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	(*Acknowledgement)(nil),         // 22: fleet.lucy.sh.v1alpha1.Acknowledgement
-	(*RequirementSet)(nil),          // 23: fleet.lucy.sh.v1alpha1.RequirementSet
-	(*Toleration)(nil),              // 24: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 25: fleet.lucy.sh.v1alpha1.Taint
-	(*Group)(nil),                   // 26: fleet.lucy.sh.v1alpha1.Group
-	(*AntiAffinity)(nil),            // 27: fleet.lucy.sh.v1alpha1.AntiAffinity
-	(*DaemonOverhead)(nil),          // 28: fleet.lucy.sh.v1alpha1.DaemonOverhead
-	(*PendingDaemon)(nil),           // 29: fleet.lucy.sh.v1alpha1.PendingDaemon
-	(*SubscribeRequest)(nil),        // 30: fleet.lucy.sh.v1alpha1.SubscribeRequest
-	(*FeedState)(nil),               // 31: fleet.lucy.sh.v1alpha1.FeedState
-	(*RetiringMachine)(nil),         // 32: fleet.lucy.sh.v1alpha1.RetiringMachine
-	(*StayingMachine)(nil),          // 33: fleet.lucy.sh.v1alpha1.StayingMachine
-	(*NodeShape)(nil),               // 34: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 35: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 36: fleet.lucy.sh.v1alpha1.Offering
-	(*Reclaim)(nil),                 // 37: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 38: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 39: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 40: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 41: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 42: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	nil,                             // 43: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	nil,                             // 44: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	nil,                             // 45: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	nil,                             // 46: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	nil,                             // 47: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 48: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 49: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 51: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 52: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 53: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 54: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 55: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 56: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 57: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 58: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 59: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 60: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 61: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 62: google.protobuf.Duration
+	(*Successors)(nil),              // 2: fleet.lucy.sh.v1alpha1.Successors
+	(*AwaitedWorkload)(nil),         // 3: fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	(*ClusterDevices)(nil),          // 4: fleet.lucy.sh.v1alpha1.ClusterDevices
+	(*DeviceSupply)(nil),            // 5: fleet.lucy.sh.v1alpha1.DeviceSupply
+	(*DeviceLimit)(nil),             // 6: fleet.lucy.sh.v1alpha1.DeviceLimit
+	(*DeviceClass)(nil),             // 7: fleet.lucy.sh.v1alpha1.DeviceClass
+	(*DeviceTemplate)(nil),          // 8: fleet.lucy.sh.v1alpha1.DeviceTemplate
+	(*DeviceClaims)(nil),            // 9: fleet.lucy.sh.v1alpha1.DeviceClaims
+	(*NodeStates)(nil),              // 10: fleet.lucy.sh.v1alpha1.NodeStates
+	(*ReadyNodes)(nil),              // 11: fleet.lucy.sh.v1alpha1.ReadyNodes
+	(*UnmatchedNode)(nil),           // 12: fleet.lucy.sh.v1alpha1.UnmatchedNode
+	(*CapacityQuota)(nil),           // 13: fleet.lucy.sh.v1alpha1.CapacityQuota
+	(*MachinePods)(nil),             // 14: fleet.lucy.sh.v1alpha1.MachinePods
+	(*CapacityNeed)(nil),            // 15: fleet.lucy.sh.v1alpha1.CapacityNeed
+	(*PodTerm)(nil),                 // 16: fleet.lucy.sh.v1alpha1.PodTerm
+	(*Exclusion)(nil),               // 17: fleet.lucy.sh.v1alpha1.Exclusion
+	(*Membership)(nil),              // 18: fleet.lucy.sh.v1alpha1.Membership
+	(*TermPods)(nil),                // 19: fleet.lucy.sh.v1alpha1.TermPods
+	(*Domains)(nil),                 // 20: fleet.lucy.sh.v1alpha1.Domains
+	(*DomainPods)(nil),              // 21: fleet.lucy.sh.v1alpha1.DomainPods
+	(*TopologySpread)(nil),          // 22: fleet.lucy.sh.v1alpha1.TopologySpread
+	(*NodeSelectorRequirement)(nil), // 23: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*Acknowledgement)(nil),         // 24: fleet.lucy.sh.v1alpha1.Acknowledgement
+	(*RequirementSet)(nil),          // 25: fleet.lucy.sh.v1alpha1.RequirementSet
+	(*Toleration)(nil),              // 26: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 27: fleet.lucy.sh.v1alpha1.Taint
+	(*Group)(nil),                   // 28: fleet.lucy.sh.v1alpha1.Group
+	(*AntiAffinity)(nil),            // 29: fleet.lucy.sh.v1alpha1.AntiAffinity
+	(*DaemonOverhead)(nil),          // 30: fleet.lucy.sh.v1alpha1.DaemonOverhead
+	(*PendingDaemon)(nil),           // 31: fleet.lucy.sh.v1alpha1.PendingDaemon
+	(*SubscribeRequest)(nil),        // 32: fleet.lucy.sh.v1alpha1.SubscribeRequest
+	(*FeedState)(nil),               // 33: fleet.lucy.sh.v1alpha1.FeedState
+	(*RetiringMachine)(nil),         // 34: fleet.lucy.sh.v1alpha1.RetiringMachine
+	(*StayingMachine)(nil),          // 35: fleet.lucy.sh.v1alpha1.StayingMachine
+	(*NodeShape)(nil),               // 36: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 37: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 38: fleet.lucy.sh.v1alpha1.Offering
+	(*Reclaim)(nil),                 // 39: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 40: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 41: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 42: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 43: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 44: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	nil,                             // 45: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	nil,                             // 46: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	nil,                             // 47: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	nil,                             // 48: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	nil,                             // 49: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	nil,                             // 50: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	nil,                             // 51: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 52: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 53: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 57: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 58: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 59: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 60: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 61: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 62: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 63: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 64: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 65: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 66: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	1,  // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	12, // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	61, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
-	13, // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
-	28, // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
-	12, // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	11, // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
-	8,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	62, // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
-	2,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
-	3,  // 10: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	5,  // 11: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
-	6,  // 12: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	42, // 13: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	4,  // 14: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
-	43, // 15: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	3,  // 16: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	3,  // 17: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	44, // 18: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	45, // 19: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	9,  // 20: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
-	10, // 21: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
-	46, // 22: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	61, // 23: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
-	21, // 24: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	47, // 25: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	48, // 26: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	49, // 27: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	21, // 28: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	50, // 29: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	20, // 30: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	24, // 31: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	26, // 32: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	27, // 33: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	23, // 34: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	19, // 35: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	23, // 36: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	14, // 37: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	14, // 38: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	15, // 39: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
-	16, // 40: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
-	17, // 41: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
-	18, // 42: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	23, // 43: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	7,  // 44: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
-	21, // 45: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	14, // 46: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	51, // 47: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	52, // 48: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	21, // 49: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	23, // 50: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	24, // 51: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	53, // 52: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	27, // 53: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	14, // 54: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	29, // 55: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	54, // 56: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	27, // 57: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	61, // 58: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	34, // 59: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	35, // 60: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	36, // 61: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	37, // 62: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	38, // 63: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	32, // 64: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	33, // 65: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	6,  // 66: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	61, // 67: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	55, // 68: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	56, // 69: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	25, // 70: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	57, // 71: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	61, // 72: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	61, // 73: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	58, // 74: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	61, // 75: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	21, // 76: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	62, // 77: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	12, // 78: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	40, // 79: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	59, // 80: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	60, // 81: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	1,  // 82: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	0,  // 83: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	30, // 84: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	39, // 85: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	22, // 86: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	22, // 87: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	31, // 88: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	41, // 89: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	86, // [86:90] is the sub-list for method output_type
-	82, // [82:86] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	14, // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	65, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	15, // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
+	30, // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
+	14, // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	13, // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
+	10, // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
+	66, // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	4,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
+	2,  // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
+	3,  // 11: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	44, // 12: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	45, // 13: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	65, // 14: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
+	65, // 15: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
+	5,  // 16: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	7,  // 17: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
+	8,  // 18: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	46, // 19: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	6,  // 20: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
+	47, // 21: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	5,  // 22: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	5,  // 23: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	48, // 24: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	49, // 25: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	11, // 26: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
+	12, // 27: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
+	50, // 28: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	65, // 29: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
+	23, // 30: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	51, // 31: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	52, // 32: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	53, // 33: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	23, // 34: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	54, // 35: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	22, // 36: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	26, // 37: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	28, // 38: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	29, // 39: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	25, // 40: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	21, // 41: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	25, // 42: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	16, // 43: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	16, // 44: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	17, // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
+	18, // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	19, // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	20, // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	25, // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	9,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
+	23, // 51: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	16, // 52: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	55, // 53: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	56, // 54: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	23, // 55: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	25, // 56: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	26, // 57: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	57, // 58: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	29, // 59: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	16, // 60: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	31, // 61: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	58, // 62: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	29, // 63: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	65, // 64: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	36, // 65: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	37, // 66: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	38, // 67: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	39, // 68: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	40, // 69: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	34, // 70: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	35, // 71: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	8,  // 72: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	3,  // 73: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	65, // 74: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	59, // 75: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	60, // 76: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	27, // 77: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	61, // 78: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	65, // 79: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	65, // 80: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	62, // 81: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	65, // 82: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	23, // 83: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	66, // 84: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	14, // 85: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	42, // 86: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	63, // 87: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	64, // 88: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	65, // 89: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
+	1,  // 90: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	0,  // 91: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	32, // 92: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	41, // 93: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	24, // 94: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	24, // 95: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	33, // 96: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	43, // 97: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	94, // [94:98] is the sub-list for method output_type
+	90, // [90:94] is the sub-list for method input_type
+	90, // [90:90] is the sub-list for extension type_name
+	90, // [90:90] is the sub-list for extension extendee
+	0,  // [0:90] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -4073,15 +4368,15 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 	if File_fleet_v1alpha1_fleet_proto != nil {
 		return
 	}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[12].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[37].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[14].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   61,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -22,6 +22,8 @@ const (
 	budgetPeriod   = 24 * time.Hour
 	// pauseFactor is by how much each pause is longer than the last.
 	pauseFactor = 3
+	// firstSourcePause is the first pause after a node was launched in vain for the pods of a machine.
+	firstSourcePause = 15 * time.Minute
 	// freeRounds is how many rounds of launches pods get without a pause if none is a round of trials.
 	freeRounds = 3
 	// roundsInPause is how many rounds further pods of the same need get during each pause.
@@ -29,7 +31,8 @@ const (
 )
 
 // UnusedLaunchBudget counts the new nodes that have got no pod, whatever the cause. Beyond the cluster's budget, it slows down further launches for the
-// same pending pods, or for the pods of the same machine. It is not stored, so each restart grants a new budget.
+// same pending pods. Running pods can wait, so launches for the pods of the same machine slow down at once. It is not stored, so each restart
+// grants a new budget.
 type UnusedLaunchBudget struct {
 	*scope.Scope
 	demand   *rollups.Demand
@@ -81,9 +84,9 @@ func (s *series) fail(now time.Time, m *machine.Machine, trial bool) {
 }
 
 // pause begins a pause, unless one is in progress.
-func (u *UnusedLaunchBudget) pause(now time.Time, s *series, id string) {
+func (u *UnusedLaunchBudget) pause(now time.Time, s *series, id string, shortest time.Duration) {
 	if !now.Before(s.pausedUntil) {
-		s.lastPause = min(max(pauseFactor*s.lastPause, retryFirst), retryMax)
+		s.lastPause = min(max(pauseFactor*s.lastPause, shortest), retryMax)
 		s.pausedUntil = now.Add(s.lastPause)
 		s.pausedAfter = s.rounds
 		u.Note("", fmt.Sprintf("launches for the pods of %s pause for %s: %d nodes of the last day got no pod", id, s.lastPause, len(u.counted)))
@@ -129,8 +132,9 @@ func (u *UnusedLaunchBudget) Describe(now time.Time, in *plan.Cluster) {
 			failed = append(failed, l)
 		}
 	}
-	if len(u.counted) >= u.budget() {
-		for _, l := range failed {
+	for _, l := range failed {
+		u.keepSources(now, l, in)
+		if u.isUsedUp() {
 			u.slowDown(now, l)
 		}
 	}
@@ -151,8 +155,18 @@ func (u *UnusedLaunchBudget) Describe(now time.Time, in *plan.Cluster) {
 	in.Unpaused = u.missed.byOffering()
 }
 
-func (u *UnusedLaunchBudget) budget() int {
-	return max(leastBudget, len(u.machines.ByID)/nodesPerUnused)
+func (u *UnusedLaunchBudget) isUsedUp() bool {
+	return len(u.counted) >= max(leastBudget, len(u.machines.ByID)/nodesPerUnused)
+}
+
+// NeedsSurvey reports whether a machine that was launched for running pods has got none so far. Only a survey shows whether it does.
+func (u *UnusedLaunchBudget) NeedsSurvey() bool {
+	for _, l := range u.launches {
+		if len(l.sources) > 0 && !l.unused {
+			return true
+		}
+	}
+	return false
 }
 
 // prune ends the series whose pods run, or whose machine is gone.
@@ -211,22 +225,30 @@ func (u *UnusedLaunchBudget) endSeries(l *launch, pods map[string]int32) {
 	}
 }
 
-// slowDown pauses what would repeat a launch. The first round of trials is no repetition, and no pause delays the user's deadlines.
+// slowDown pauses what would repeat a launch. The first round of trials is no repetition.
 func (u *UnusedLaunchBudget) slowDown(now time.Time, l *launch) {
 	for _, id := range slices.Sorted(maps.Keys(l.needs)) {
 		if s := l.needs[id]; s.tried || s.rounds >= freeRounds {
-			u.pause(now, s, id)
+			u.pause(now, s, id, retryFirst)
 		}
 	}
+}
+
+// keepSources keeps the pods on the machines for which a launch was in vain. No pause lasts beyond the expiry of a machine.
+func (u *UnusedLaunchBudget) keepSources(now time.Time, l *launch, in *plan.Cluster) {
 	for _, id := range slices.Sorted(maps.Keys(l.sources)) {
 		s := l.sources[id]
 		m := u.machines.ByID[id]
-		if m.State == machine.Active && !m.Grace.Granted {
-			u.pause(now, s, id)
-			if expiry := m.RequestedAt.Add(u.Policy.ExpireAfter); expiry.After(now) {
-				s.pausedUntil = timeutil.Earliest(s.pausedUntil, expiry)
-			}
-			m.Pauses.Edit().DoNotMoveUntil = timeutil.Latest(m.Pauses.Get().DoNotMoveUntil, s.pausedUntil)
+		if m.State != machine.Active || !u.demand.HasPods(m) {
+			continue
+		}
+		u.pause(now, s, id, firstSourcePause)
+		if expiry := m.RequestedAt.Add(u.Policy.ExpireAfter); expiry.After(now) {
+			s.pausedUntil = timeutil.Earliest(s.pausedUntil, expiry)
+		}
+		m.Pauses.Edit().DoNotMoveUntil = timeutil.Latest(m.Pauses.Get().DoNotMoveUntil, s.pausedUntil)
+		if i := slices.IndexFunc(in.Machines, func(input plan.Machine) bool { return input.ID == id }); i >= 0 {
+			in.Machines[i].ReclaimRefused = u.RequeueIfBefore(now, s.pausedUntil)
 		}
 	}
 }
@@ -244,9 +266,13 @@ func (s *series) until() time.Time {
 	return s.pausedUntil
 }
 
-// Slowed counts the needs and the machines that are in a pause.
+// Slowed counts the needs that are in a pause. Beyond the budget, it also counts such machines.
 func (u *UnusedLaunchBudget) Slowed(now time.Time) (n int) {
-	for _, all := range []map[string]*series{u.needs, u.sources} {
+	counted := []map[string]*series{u.needs}
+	if u.isUsedUp() {
+		counted = append(counted, u.sources)
+	}
+	for _, all := range counted {
 		for _, s := range all {
 			if now.Before(s.pausedUntil) {
 				n++

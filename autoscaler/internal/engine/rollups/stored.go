@@ -11,6 +11,7 @@ import (
 func (r Detailed) WithoutSurvey() *fleetpb.ClusterCapacityNeeds {
 	out := delta.ShallowCopy(r.Message)
 	out.Standing = nil
+	out.Successors = nil
 	if out.GetNodes().GetReady() != nil { // only a current roll-up is evidence
 		out.Nodes = proto.CloneOf(out.GetNodes())
 		out.Nodes.Ready = nil

@@ -78,7 +78,7 @@ func strip(obj any) (any, error) {
 			UpdatedNumberScheduled: o.Status.UpdatedNumberScheduled, NumberUnavailable: o.Status.NumberUnavailable}
 	case *appsv1.Deployment:
 		o.Labels = nil
-		o.Status = appsv1.DeploymentStatus{}
+		o.Status = appsv1.DeploymentStatus{Conditions: eviction.DeploymentFailures(o)}
 		o.Spec = appsv1.DeploymentSpec{Strategy: o.Spec.Strategy, Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds,
 			Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *appsv1.StatefulSet:
@@ -88,7 +88,7 @@ func strip(obj any) (any, error) {
 			PodManagementPolicy: o.Spec.PodManagementPolicy, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *appsv1.ReplicaSet:
 		o.Labels = nil
-		o.Status = appsv1.ReplicaSetStatus{}
+		o.Status = appsv1.ReplicaSetStatus{Conditions: o.Status.Conditions} // its only condition is ReplicaFailure
 		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}
 	case *resourcev1.ResourceClaim:
 		o.Spec.Devices.Config = nil

@@ -1,7 +1,6 @@
-# A filter that Drover does not know rejects a service on the cheap offering, so its pods get the dear one. Every twelve minutes, Drover
-# launches a cheap node again and evicts a pod, which returns to the dear node. Only the budget for unused nodes slows that down.
-# Right: Drover tries the cheap offering once more, and then leaves the pods alone for a day.
-# known fault: evictions <= 3
+# A filter that Drover does not know rejects a service on the cheap offering, so its pods get the dear one. Each attempt to save launches a
+# cheap node and evicts a pod, which returns to the dear node. So the pauses between the attempts grow.
+# expect: evictions <= 3
 # expect: pending == 0
 # expect: excessEvictions == 0
 seed: 1

@@ -1,0 +1,115 @@
+package autoscaler
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/removal/keepreason"
+)
+
+func (w *world) setTemplate(template string) {
+	offering := small(100)
+	offering.Template = template
+	w.cloud.SetOfferings(offering)
+}
+
+// withBadTemplate returns a cluster whose drains are stopped. It has two machines of a good template, and one of the current, bad template.
+// Each has a Ready pod. Successors fail on the bad machine, and on the first good one.
+func withBadTemplate(t *testing.T) (w *world, good []string, bad string) {
+	w = newWorld(t, testPolicy(), small(100))
+	w.setTemplate("good")
+	w.active("east", 2)
+	good = w.existing()
+	successors := &fleetpb.Successors{StopReason: "three workloads fail"}
+	w.operator("east").amend = func(m *fleetpb.ClusterCapacityNeeds) { m.Successors = proto.CloneOf(successors) }
+	w.advance(time.Minute)
+	w.setTemplate("bad")
+	w.advance(time.Minute)
+	w.active("east", 3)
+	bad = w.existing()[2]
+	now := timestamppb.New(w.clock.Now())
+	successors.FailingSince = map[string]*timestamppb.Timestamp{bad: now, good[0]: now}
+	w.advance(time.Hour)
+	w.wantLaunches(3)
+	return w, good, bad
+}
+
+func TestNothingIsReplacedWhileDrainsAreStopped(t *testing.T) {
+	w, good, _ := withBadTemplate(t)
+	w.start() // the autoscaler forgets when the template has changed
+	w.advance(time.Hour)
+	w.wantLaunches(3)
+	isShown := func(m *fleetpb.StayingMachine) bool { return m.Id == good[1] && m.Reason == string(keepreason.Stopped) }
+	if staying := w.feed("east").Staying; !w.engine().Status("east").DrainsStopped || !slices.ContainsFunc(staying, isShown) {
+		t.Errorf("the status or the feed does not show the stop: %v", staying)
+	}
+
+	w.operator("east").amend = func(m *fleetpb.ClusterCapacityNeeds) { m.Successors = &fleetpb.Successors{} }
+	w.advance(time.Hour)
+	if left := w.existing(); slices.Contains(left, good[0]) || slices.Contains(left, good[1]) {
+		t.Errorf("after the stop, the cluster has %v, want none of %v", left, good)
+	}
+}
+
+func TestACorrectedTemplateReplacesTheBadMachineWhileDrainsAreStopped(t *testing.T) {
+	w, good, bad := withBadTemplate(t)
+	w.setTemplate("corrected")
+	w.advance(time.Hour)
+	if left := w.existing(); slices.Contains(left, bad) || !slices.Contains(left, good[0]) || !slices.Contains(left, good[1]) {
+		t.Errorf("the cluster has %v, want %v without %s", left, good, bad)
+	}
+}
+
+func TestAnInterruptedMachineIsReplacedWhileDrainsAreStopped(t *testing.T) {
+	w, good, _ := withBadTemplate(t)
+	before := w.existing()
+	w.cloud.Interrupt(good[1])
+	w.advance(time.Minute)
+	w.wantReplaced(before, 1)
+}
+
+func TestNoGracePeriodBeginsWhileEvictionsArePaused(t *testing.T) {
+	for name, pause := range map[string]func(*fleetpb.ClusterCapacityNeeds){
+		"a workload has no pod to spare": func(m *fleetpb.ClusterCapacityNeeds) {
+			for _, pods := range m.Standing {
+				pods.Indispensable = 1
+			}
+		},
+		"a successor is still starting": func(m *fleetpb.ClusterCapacityNeeds) {
+			m.Successors.Awaited = []*fleetpb.AwaitedWorkload{{Name: "web", Missing: 1, FailsAt: timestamppb.New(epoch.Add(2 * time.Hour))}}
+		},
+		"a successor has failed": func(m *fleetpb.ClusterCapacityNeeds) {
+			m.Successors.Kept = map[string]string{m.Standing[0].Machine: "web", m.Standing[1].Machine: "web"}
+		},
+		"drains are stopped": func(m *fleetpb.ClusterCapacityNeeds) { m.Successors.StopReason = "three workloads fail" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := withGracePeriods(t, new(true))
+			hasBegun := func() bool {
+				return slices.ContainsFunc(w.notes, func(note string) bool { return strings.Contains(note, "after the grace period") })
+			}
+			paused := true
+			w.operator("east").amend = func(m *fleetpb.ClusterCapacityNeeds) {
+				m.Successors = &fleetpb.Successors{}
+				if paused {
+					pause(m)
+				}
+			}
+			w.advance(time.Hour)
+			if hasBegun() {
+				t.Fatal("a grace period has begun during the pause")
+			}
+			paused = false
+			w.advance(time.Hour)
+			if !hasBegun() {
+				t.Error("no grace period has begun after the pause")
+			}
+		})
+	}
+}

@@ -1,0 +1,121 @@
+package drain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// This file is the Failures brake. The other rules protect one workload at a time. With a bad node image, they would still let each
+// workload of the cluster lose a pod.
+
+const (
+	// severalWorkloads is how many workloads without successors point to a cause that they share.
+	severalWorkloads = 3
+	// isolatedAfter keeps unrelated failures from adding up over weeks. A failure stops counting when a pod that was evicted this much later
+	// has got its successor.
+	isolatedAfter = 24 * time.Hour
+)
+
+// commonFailure is the state of the Failures brake.
+type commonFailure struct {
+	// suspected is true while several workloads have no successor yet. New drains wait.
+	suspected bool
+	// stopReason is set while the successors of several workloads have failed. New drains are refused.
+	stopReason string
+	// hasWaitingDrains is true if a drain has waited since suspected became true.
+	hasWaitingDrains bool
+	// lastReplacedAt is the time of the latest eviction that has got its successor.
+	lastReplacedAt time.Time
+	// withoutReadyPods caches Successors.WithoutReadyPods until nextScanAt.
+	withoutReadyPods []string
+	nextScanAt       time.Time
+}
+
+// updateFailures counts the workloads that lack successors, and schedules a pass if that lets drains start or stops them.
+func (s *step) updateFailures() {
+	f := &s.failures
+	var failed []eviction.Workload
+	unproven := 0
+	for _, workload := range s.awaitedWorkloads() {
+		series := s.evictionSeries[workload]
+		s.requeueAt(series.failsAt)
+		if f.lastReplacedAt.Sub(series.lastEvictionAt) >= isolatedAfter {
+			series.isolated = true
+		}
+		switch {
+		case series.isolated || series.failsAt.IsZero():
+		case series.hasFailed(s.now):
+			failed = append(failed, workload)
+		case s.workloads.replacementStatusOf(workload).availableSuccessors == 0:
+			unproven++
+		}
+	}
+	wasStopped := f.stopReason != ""
+	f.stopReason = ""
+	if len(failed) >= severalWorkloads {
+		f.stopReason = fmt.Sprintf("evicted pods of %d workloads have no available successor, among them %s and %s", len(failed), failed[0], failed[1])
+	}
+	isStopped := f.stopReason != ""
+	f.suspected = !isStopped && len(failed)+unproven >= severalWorkloads
+	if isStopped != wasStopped || (f.hasWaitingDrains && !f.suspected) {
+		f.hasWaitingDrains = false
+		s.schedulePassIn(0)
+	}
+	if f.hasWaitingDrains {
+		s.pollSuccessors()
+	}
+}
+
+// pollSuccessors asks for another step, because Step is not called when a pod on another node becomes Ready.
+func (s *step) pollSuccessors() { s.requeueAt(s.now.Add(s.config.EvictionRetry.Duration)) }
+
+// awaitedWorkloads returns the workloads that lack the successor of an evicted pod, sorted.
+func (s *step) awaitedWorkloads() (awaited []eviction.Workload) {
+	for workload := range s.evictionSeries {
+		if s.workloads.replacementStatusOf(workload).missingSuccessors > 0 {
+			awaited = append(awaited, workload)
+		}
+	}
+	slices.SortFunc(awaited, func(a, b eviction.Workload) int {
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
+	})
+	return awaited
+}
+
+// waitsForSuccessors reports whether the drain of a node has to wait for the outcome of earlier drains. If so, a pass follows the wait.
+func (s *step) waitsForSuccessors(instruction *Instruction, node *corev1.Node) bool {
+	if !s.failures.suspected || !s.risksReadyPods(instruction, node) {
+		return false
+	}
+	s.failures.hasWaitingDrains = true
+	s.pollSuccessors()
+	return true
+}
+
+// stopReasonFor returns why the drain of a node must not start. It returns "" unless the successors of several workloads have failed.
+func (s *step) stopReasonFor(instruction *Instruction, node *corev1.Node) string {
+	if s.failures.stopReason == "" || !s.risksReadyPods(instruction, node) {
+		return ""
+	}
+	return s.failures.stopReason
+}
+
+// risksReadyPods reports whether the Failures brake applies to the drain of a node.
+func (s *step) risksReadyPods(instruction *Instruction, node *corev1.Node) bool {
+	return instruction.Obeys(removal.Failures) && !instruction.DespiteFailures && len(s.servingPodsOn(node)) > 0
+}
+
+// servingPodsOn returns the Ready replicas of services that a drain of the node would evict.
+func (s *step) servingPodsOn(node *corev1.Node) []*corev1.Pod {
+	return filter(s.view.PodsOn(node.Name), func(pod *corev1.Pod) bool {
+		podInfo := eviction.Of(pod)
+		return Evictable(pod) && podInfo.Serves()
+	})
+}

@@ -1,0 +1,146 @@
+package drain_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// database is the only pod of a StatefulSet.
+func database(name string) *builders.PodBuilder { return member(name+"-0", "StatefulSet", name) }
+
+// recreate adds the successor of a database to node x. It is not Ready.
+func (w *world) recreate(name string) {
+	w.add(database(name).UID("second-" + name).Node("x"))
+	w.pods[name+"-0"].Status.Conditions = nil
+}
+
+// loseDatabases replaces node a with so many databases, whose successors do not become Ready. Node b has the database other.
+func loseDatabases(w *world, count int) {
+	serving(w)
+	w.add(database("other").Node("b"))
+	for i := range count {
+		w.add(database(fmt.Sprint("db", i)).Node("a"))
+	}
+	w.send(reclaim("r", replaced, 1, "a"))
+	w.wait(40 * time.Second)
+	for i := range count {
+		w.recreate(fmt.Sprint("db", i))
+	}
+	delete(w.nodes, "a")
+	w.send()
+	w.wait(20 * time.Second)
+	w.skip()
+}
+
+func TestNoDrainStartsWhileTheSuccessorsOfSeveralWorkloadsFail(t *testing.T) {
+	const refused = "Kept b: evicted pods of 3 workloads have no available successor, among them StatefulSet ns/db0 and StatefulSet ns/db1"
+	afterAnHour := func(lost int, next func(*world)) func(*world) {
+		return func(w *world) {
+			loseDatabases(w, lost)
+			w.wait(59 * time.Minute)
+			next(w)
+			w.only("cordon", "Kept")
+		}
+	}
+	drainB := func(why removal.Removal) func(*world) {
+		return func(w *world) { w.send(reclaim("s", why, 1, "b")) }
+	}
+	check(t, []rule{
+		{"a replacement is refused", afterAnHour(3, drainB(replaced)), "1h0m0s " + refused},
+		{"two workloads are not enough", afterAnHour(2, drainB(replaced)), "1h0m0s cordon b other-0"},
+		{"an interruption goes on", afterAnHour(3, drainB(notified)), "1h0m0s cordon b other-0"},
+		{"so does preemption", afterAnHour(3, func(w *world) {
+			instruction := reclaim("s", removal.Removal{Cause: capacity.RemovalPreempted}, 1, "b")
+			instruction.Below = new(int32(100))
+			w.send(instruction)
+		}), "1h0m0s cordon b other-0"},
+		{"and the drain of a node without a Ready pod", afterAnHour(3, func(w *world) {
+			w.send(reclaim("s", replaced, 1, "x"))
+		}), "1h0m0s cordon x db0-0"},
+		{"and of a node that may be the cause", afterAnHour(3, func(w *world) {
+			instruction := reclaim("s", replaced, 1, "b")
+			instruction.DespiteFailures = true
+			w.send(instruction)
+		}), "1h0m0s cordon b other-0"},
+		{"drains resume when a successor is Ready", afterAnHour(3, func(w *world) {
+			w.becomeReady("db2-0")
+			drainB(replaced)(w)
+		}), "1h0m0s cordon b other-0"},
+		{"a restart forgets nothing", afterAnHour(3, func(w *world) {
+			w.feed.Awaited = w.successors.Awaited
+			w.drainer = nil
+			drainB(replaced)(w)
+		}), "1h0m0s " + refused},
+		{"a drain waits while the successors start", func(w *world) {
+			loseDatabases(w, 3)
+			drainB(replaced)(w)
+			w.wait(time.Minute)
+			w.becomeReady("db0-0")
+			w.wait(5 * time.Second)
+			w.only("cordon", "Kept")
+		}, "2m5s cordon b other-0"},
+	})
+}
+
+func TestWorkloadsThatWereBrokenBeforeStopNoDrain(t *testing.T) {
+	w := newWorld(t)
+	serving(w)
+	names := []string{"one", "two", "three"}
+	for _, name := range names {
+		w.add(member(name+"-a", "ReplicaSet", name).Node("a"))
+		w.add(member(name+"-b", "ReplicaSet", name).Node("b"))
+		w.add(builders.Pod("ns", name+"-broken").Owner("ReplicaSet", name).Node("x"))
+	}
+	w.cluster.Budgets = func(string) []*policyv1.PodDisruptionBudget {
+		return []*policyv1.PodDisruptionBudget{{
+			Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
+			Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 9, DesiredHealthy: 1, DisruptionsAllowed: 5},
+		}}
+	}
+	w.wait(time.Hour)
+	w.send(reclaim("r", replaced, 1, "a"))
+	w.wait(time.Hour)
+	if got := w.successors; len(got.Awaited) != len(names) || got.StopReason != "" {
+		t.Errorf("%d workloads lack a successor, with the stop %q; want %d, and no stop", len(got.Awaited), got.StopReason, len(names))
+	}
+}
+
+func TestTheAutoscalerLearnsWhereSuccessorsFail(t *testing.T) {
+	w := newWorld(t)
+	loseDatabases(w, 3)
+	w.wait(time.Hour)
+	if diff := cmp.Diff(map[string]time.Time{"x": start.Add(40 * time.Second)}, w.successors.FailingSince); diff != "" {
+		t.Errorf("machines with failed successors (-want +got):\n%s", diff)
+	}
+	if got := w.successors.WithoutReadyPods; !slices.Equal(got, []string{"x"}) {
+		t.Errorf("the machines without a Ready pod are %v, want x", got)
+	}
+}
+
+// With a termination grace period, the provider evicts the pods.
+func TestTheSuccessorsOfAMachineThatEndsWithoutADrainCountToo(t *testing.T) {
+	w := newWorld(t)
+	names := []string{"db0", "db1", "db2"}
+	serving(w, database(names[0]), database(names[1]), database(names[2]))
+	w.step()
+	w.feed.Terminating = map[string]bool{"a": true}
+	w.step()
+	for _, name := range names {
+		w.recreate(name)
+	}
+	w.step()
+	w.wait(time.Hour)
+	if w.successors.StopReason == "" {
+		t.Errorf("drains go on, although %d workloads lack a successor", len(w.successors.Awaited))
+	}
+}

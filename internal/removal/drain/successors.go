@@ -1,0 +1,156 @@
+package drain
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/base/maputil"
+	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// Successors tells the autoscaler whether evicted pods have been replaced, so that it launches no node for a drain that would be refused.
+type Successors struct {
+	// Awaited lists the workloads that lack a successor. The autoscaler passes them on to the next Drainer.
+	Awaited []Awaited
+	// Kept maps a machine to a workload whose successor has failed, and that has a Ready pod there.
+	Kept map[string]eviction.Workload
+	// StopReason is set while the successors of several workloads have failed. The fields below are set only then.
+	StopReason string
+	// WithoutReadyPods is the sorted list of machines whose drain would evict no Ready replica of a service.
+	WithoutReadyPods []string
+	// FailingSince maps a machine to the creation time of the oldest failed successor that runs there.
+	FailingSince map[string]time.Time
+}
+
+// Awaited is a workload that lacks the successors of evicted pods. See evictionSeries for the fields.
+type Awaited struct {
+	Workload                       eviction.Workload
+	Missing, Replicas, Unavailable int
+	EvictedAt, FailsAt             time.Time
+	Isolated                       bool
+}
+
+func (s *step) describeSuccessors() *Successors {
+	out := &Successors{StopReason: s.failures.stopReason, WithoutReadyPods: s.machinesWithoutReadyPods()}
+	for _, workload := range s.awaitedWorkloads() {
+		series := s.evictionSeries[workload]
+		if len(out.Awaited) < removal.MaxAwaited {
+			out.Awaited = append(out.Awaited, Awaited{
+				Workload:    workload,
+				Missing:     s.workloads.replacementStatusOf(workload).missingSuccessors,
+				Replicas:    series.originalReplicas,
+				Unavailable: series.originallyUnavailable,
+				EvictedAt:   series.lastEvictionAt,
+				FailsAt:     series.failsAt,
+				Isolated:    series.isolated,
+			})
+		}
+		if series.hasFailed(s.now) {
+			s.describeFailure(out, workload)
+		}
+	}
+	return out
+}
+
+// describeFailure adds the machines of a workload whose successor has failed. A machine that runs a failed successor is not kept, because
+// its drain gives that pod another chance.
+func (s *step) describeFailure(out *Successors, workload eviction.Workload) {
+	withReadyPod := sets.New[string]()
+	withFailedPod := sets.New[string]()
+	for _, pod := range s.workloads.podsOf(workload) {
+		node := s.view.Node(pod.Spec.NodeName)
+		if node == nil || machineOf(node) == "" || isTerminating(pod) {
+			continue
+		}
+		machine := machineOf(node)
+		if eviction.IsReady(pod) {
+			withReadyPod.Insert(machine)
+			continue
+		}
+		withFailedPod.Insert(machine)
+		if out.StopReason != "" {
+			maputil.Put(&out.FailingSince, machine, timeutil.Earliest(out.FailingSince[machine], pod.CreationTimestamp.Time))
+		}
+	}
+	for machine := range withReadyPod.Difference(withFailedPod) {
+		maputil.Put(&out.Kept, machine, workload)
+	}
+}
+
+// machinesWithoutReadyPods returns Successors.WithoutReadyPods. That reads all pods, so the result is kept for RetryPeriod.
+func (s *step) machinesWithoutReadyPods() []string {
+	f := &s.failures
+	if f.stopReason == "" {
+		f.nextScanAt = time.Time{}
+		return nil
+	}
+	if s.reachedOrRequeue(f.nextScanAt) {
+		f.withoutReadyPods = nil
+		for _, node := range s.view.Nodes() {
+			if machine := machineOf(node); machine != "" && len(s.servingPodsOn(node)) == 0 {
+				f.withoutReadyPods = append(f.withoutReadyPods, machine)
+			}
+		}
+		slices.Sort(f.withoutReadyPods)
+		f.nextScanAt = s.now.Add(s.config.RetryPeriod.Duration)
+		s.requeueAt(f.nextScanAt)
+	}
+	return f.withoutReadyPods
+}
+
+// inheritEvictions makes the Drainer expect the successors of pods that it has not evicted itself. Call it before the feed is stored.
+func (s *step) inheritEvictions(next Feed) {
+	switch {
+	case next.Unknown:
+	case s.hasReadFeed:
+		s.expectProviderEvictions(next)
+	default:
+		s.hasReadFeed = true
+		for _, awaited := range next.Awaited {
+			s.evictionSeries[awaited.Workload] = s.workloads.resumeSeries(awaited)
+		}
+	}
+}
+
+// resumeSeries continues the series of an earlier Drainer. Each pod that is not available now counts as a successor once it is.
+func (w *workloads) resumeSeries(awaited Awaited) *evictionSeries {
+	series := w.newEvictionSeries(awaited.Workload)
+	rollout := w.cluster.RolloutOf(awaited.Workload)
+	for _, pod := range w.podsOf(awaited.Workload) {
+		if !w.isAvailable(pod, rollout) {
+			series.originalPods.Delete(pod.UID)
+		}
+	}
+	series.inherited = awaited.Missing
+	series.originalReplicas = awaited.Replicas
+	series.originallyUnavailable = awaited.Unavailable
+	series.lastEvictionAt = awaited.EvictedAt
+	series.timeout = w.step.config.DrainDeadline.Duration
+	series.failsAt = awaited.FailsAt
+	series.isolated = awaited.Isolated
+	return series
+}
+
+// expectProviderEvictions expects successors for the Ready pods of machines that are terminated without a drain. The provider evicts these
+// pods, within the termination grace period of their node.
+func (s *step) expectProviderEvictions(next Feed) {
+	undrained := sets.KeySet(next.Terminating).Difference(sets.KeySet(s.feed.Terminating))
+	for _, dr := range s.drains {
+		undrained.Delete(machineOf(dr.node))
+	}
+	if undrained.Len() == 0 {
+		return
+	}
+	var pods []*corev1.Pod
+	for _, node := range s.view.Nodes() {
+		if undrained.Has(machineOf(node)) {
+			pods = append(pods, filter(s.servingPodsOn(node), s.workloads.isReadyOnHealthyNode)...)
+		}
+	}
+	s.workloads.addToEvictionSeries(pods)
+}
