@@ -33,16 +33,23 @@ type podRules struct {
 	budgets []*policyv1.PodDisruptionBudget
 	// serving counts the Ready pods of each workload.
 	serving map[eviction.Workload]int
-	claims  sharedClaims
+	// pods has the pods of each workload that have not terminated.
+	pods   map[eviction.Workload][]*corev1.Pod
+	claims sharedClaims
 }
 
 func newPodRules(o *objects, now time.Time) *podRules {
 	r := &podRules{now: now, budgets: all[*policyv1.PodDisruptionBudget](o), serving: map[eviction.Workload]int{}}
+	r.pods = map[eviction.Workload][]*corev1.Pod{}
 	r.claims = sharedClaimsOf(all[*corev1.Pod](o))
 	r.cluster = o.forEvictions()
 	for _, pod := range all[*corev1.Pod](o) {
-		if p := eviction.Of(pod); p.Serves() {
+		p := eviction.Of(pod)
+		if p.Serves() {
 			r.serving[p.Workload]++
+		}
+		if !capacity.IsTerminal(pod) {
+			r.pods[p.Workload] = append(r.pods[p.Workload], pod)
 		}
 	}
 	return r
@@ -87,6 +94,15 @@ func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
 	}
 	return p.Stays(r.cluster, r.hasOneReplica(p.Workload)),
 		"Run a second replica of the workload, or " + allowDowntime
+}
+
+// shortage returns why the workload of a Ready pod has no pod to spare. It is empty if the workload has one.
+func (r *podRules) shortage(pod *corev1.Pod) (eviction.Workload, eviction.Shortage) {
+	p := eviction.Of(pod)
+	if !p.Serves() {
+		return p.Workload, ""
+	}
+	return p.Workload, r.cluster.HealthOf(pod, r.pods[p.Workload], r.now).Shortage(eviction.ReplicaOf(pod))
 }
 
 // hasOneReplica is also true for a StatefulSet that is being scaled down to one pod.
