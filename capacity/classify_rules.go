@@ -144,6 +144,7 @@ var rules = map[string][]rule{
 	pluginCoscheduling: {
 		{contains: "enough sibling pods", effect: waits, reason: ReasonGroupWaiting},
 		{contains: "gated pods", effect: waits, reason: ReasonGroupWaiting},
+		{contains: "PodGroup not found", effect: waits, reason: ReasonGroupWaiting},
 		// A PodGroup in back-off is not listed: one of its pods had no room, so all of them need new nodes.
 	},
 	pluginCapacityScheduling: {{contains: "ElasticQuota", effect: never, reason: ReasonOverQuota,

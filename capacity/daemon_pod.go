@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/model/preemption"
 )
 
 // NodeWithoutRoom returns the node of a DaemonSet's pod if the scheduler has found too few free resources there, or a host port in use, and
@@ -65,7 +66,10 @@ func classifyDaemon(pod *corev1.Pod, facts Facts) *Decision {
 		return silent(ReasonTiedToNode, "the pod of a DaemonSet can run only on its own node, which Drover replaces only for lack of room")
 	}
 	problem := "node " + node + " has no room for this pod of a DaemonSet (" + facts.Rejections[at].Reason + ")"
-	const advice = "free room on the node, or give the DaemonSet a priority that preempts other pods"
+	advice := "free room on the node"
+	if !preemption.IsRoomTaken(pod) {
+		advice += ", or give the DaemonSet a priority that preempts other pods"
+	}
 	if facts.Node != nil {
 		if n, err := facts.Node(node); err == nil && !IsManaged(n.Labels) {
 			return no(ReasonTiedToNode, "%s, and Drover does not replace nodes that it has not launched: %s", problem, advice)

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/preemption"
 )
 
 const noCPU = "0/9 nodes are available: 1 Insufficient cpu, 8 node(s) didn't satisfy plugin(s) [NodeAffinity]."
@@ -103,6 +104,21 @@ func TestTheEventOfADaemonSetsPodSaysWhetherItsNodeIsReplaced(t *testing.T) {
 			Node:      func(string) (*corev1.Node, error) { return tc.node, nil }})
 		if d.Request || d.Silent != tc.silent || d.Reason != tc.reason || !strings.Contains(d.Message, tc.says) {
 			t.Errorf("%s: %+v, want no request, the reason %s, and %q", name, d, tc.reason, tc.says)
+		}
+	}
+}
+
+func TestADaemonSetThatHasLostItsRoomIsNotToldToPreempt(t *testing.T) {
+	const advice = "a priority that preempts"
+	for message, want := range map[string]bool{noCPU: true, noCPU + " " + preemption.RoomTakenMessage: false} {
+		pod := agentFor(0, "1").Obj()
+		pod.Status.Conditions = []corev1.PodCondition{{
+			Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: message,
+		}}
+		d := Classify(pod, Facts{Rejections: RejectionsOfMessage(message),
+			Node: func(string) (*corev1.Node, error) { return builders.Node("n0").Obj(), nil }})
+		if strings.Contains(d.Message, advice) != want {
+			t.Errorf("after %q: got %q, want the advice to preempt: %t", message, d.Message, want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 var pluginTexts = []struct{ text, plugin string }{
 	{text: "enough sibling pods", plugin: pluginCoscheduling},
 	{text: "gated pods in the same PodGroup", plugin: pluginCoscheduling},
+	{text: "PodGroup not found", plugin: pluginCoscheduling},
 	{text: "waiting for minCount pods", plugin: pluginGangScheduling},
 	{text: "waiting for pods's pod group", plugin: pluginGangScheduling},
 	{text: "didn't match Pod's required features", plugin: pluginNodeDeclaredFeatures},

@@ -22,6 +22,8 @@ func TestRejectionsOfMessage(t *testing.T) {
 			[]Rejection{{Plugin: pluginCoscheduling, Nodes: 3, Reason: "pre-filter pod p cannot find enough sibling pods, " +
 				"current pods number: 1, minMember of group: 4"}},
 			ReasonGroupWaiting},
+		{"a missing PodGroup", "0/1 nodes are available: 1 PodGroup not found.",
+			[]Rejection{{Plugin: pluginCoscheduling, Nodes: 1, Reason: "PodGroup not found"}}, ReasonGroupWaiting},
 		{"a gang in back-off", "0/3 nodes are available: podGroup shop/g failed recently. ",
 			[]Rejection{{Nodes: 3, Reason: "podGroup shop/g failed recently"}}, ReasonNewNodeHelps},
 		{"a device that is in use", "0/3 nodes are available: resourceclaim in use.",
