@@ -44,7 +44,7 @@ func TestNoPodsAreSentToASchedulerThatDoesNotRun(t *testing.T) {
 func TestNewPodsGetTheSchedulerOfTheirNamespace(t *testing.T) {
 	c := startCluster(t)
 	c.helm("install", "drover", Dir, "--set", forLabelled)
-	c.addNamespaces(map[string]string{"in": "true", "out": "false", "misspelt": "yes"})
+	c.addNamespaces(map[string]string{"in": "true", "out": "false", "capital": "False", "misspelt": "yes"})
 	for _, ns := range []string{"kube-system", system} {
 		c.check(c.kubectl("label", "namespace", ns, "drover.sh/scheduler=true"))
 	}
@@ -59,6 +59,7 @@ func TestNewPodsGetTheSchedulerOfTheirNamespace(t *testing.T) {
 		{"a namespace without the label", podIn("default"), kubeScheduler, droverScheduler},
 		{"another value of the label", podIn("misspelt"), kubeScheduler, droverScheduler},
 		{"a namespace that opts out", podIn("out"), kubeScheduler, kubeScheduler},
+		{"False for false", podIn("capital"), kubeScheduler, kubeScheduler},
 		{"kube-system", podIn("kube-system"), kubeScheduler, kubeScheduler},
 		{"Drover's namespace", podIn(system), kubeScheduler, kubeScheduler},
 		{"a DaemonSet", podIn("in", ofDaemonSet), droverScheduler, droverScheduler},

@@ -27,6 +27,7 @@ func TestOneValueSetsTheDemandOfBothPrograms(t *testing.T) {
 		"a profile with null args":     {values: requestsOnly, profiles: withArgs(`null`), scheduler: 1, manager: 1},
 		"a profile with other args":    {values: requestsOnly, profiles: withArgs(`{` + head + `,"qps":7}`), scheduler: 1, manager: 1, keeps: "qps: 7"},
 		"a profile without the plugin": {values: requestsOnly, profiles: `[{"schedulerName":"plain"}]`, manager: 1},
+		"only the manager's config":    {values: "manager.config.demand=RequestsOnly", scheduler: 1, manager: 1},
 		"config without the value": {values: "manager.config.demand=RequestsOnly", profiles: withArgs(`{` + head + `,"demand":"RequestsOnly"}`),
 			scheduler: 1, manager: 1},
 		"the manager's config differs": {values: requestsOnly + "manager.config.demand=Total", refusal: "manager.config.demand: Total: must not be set"},

@@ -20,7 +20,7 @@ spec:
       operations: [CREATE]
   variables:
   - name: namespaceLabel
-    expression: "namespaceObject.metadata.?labels[?'drover.sh/scheduler'].orValue('')"
+    expression: "namespaceObject.metadata.?labels[?'drover.sh/scheduler'].orValue('').lowerAscii()"
   - name: inSelectedNamespace
     expression: "variables.allNamespaces ? variables.namespaceLabel != 'false' : variables.namespaceLabel == 'true'"
   # Drover's own pods, and those that they need, have to start while drover-scheduler does not run.

@@ -1,8 +1,9 @@
 {{/* The value `demand`. Its default changes nothing, so that the fields `demand` in the components' `config` still apply. */}}
 
-{{/* drover.requestsOnly returns whether only CapacityRequests count as demand. */}}
+{{/* drover.requestsOnly returns whether only CapacityRequests count as demand. The chart's own profiles also follow the manager's `config`. */}}
 {{- define "drover.requestsOnly" -}}
-{{- if eq (toString .Values.demand) "RequestsOnly" }}true{{ end -}}
+{{- $followsManager := and (not .Values.scheduler.config.profiles) (eq (toString .Values.manager.config.demand) "RequestsOnly") -}}
+{{- if or (eq (toString .Values.demand) "RequestsOnly") $followsManager }}true{{ end -}}
 {{- end -}}
 
 {{/* drover.setRequestsOnly sets the demand in a profile that has the plugin CapacityRequest, also in a profile of the user. It prints nothing. */}}
