@@ -12,7 +12,7 @@ import (
 // explainPreemption adds what preemption has done for a pending pod. It returns true if the pod waits for its victims, and needs no node.
 func (s *clusterSnapshot) explainPreemption(w *Why, pod *corev1.Pod) (waits bool) {
 	if preemption.IsRoomTaken(pod) {
-		w.add("remedy", "If the pod gets no new node, free room for it or create it again. To prevent this, give the other pods to the same "+
+		w.add("remedy", "If the pod stays pending, create it again: the new pod may preempt. To prevent this, give the other pods to the same "+
 			"scheduler: see scheduler.defaultFor in the chart's values.")
 		return false
 	}
