@@ -48,6 +48,8 @@ func startCPUCluster(b *testing.B, root, schedulerName, program, configFile stri
 	spec, url := r.schedulerProcess(schedulerName, r.singleSchedulerConfig(configFile))
 	spec.Path = program
 	spec.Args = append(spec.Args, "--authorization-always-allow-paths=/readyz,/metrics,/debug/pprof/*")
+	// With asynchronous preemption, Kubernetes 1.36 sometimes keeps a pod out of the queue for five minutes if a victim has no grace period.
+	spec.Args = append(spec.Args, "--feature-gates=SchedulerAsyncPreemption=false")
 	spec.Env = []string{"GOGC=", "GOMEMLIMIT="} // the Makefile sets both, and the chart does not
 	r.launch(spec, url+"/readyz")
 	c.scheduler = r.running[schedulerName]
