@@ -28,7 +28,9 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 	facts.Templates = allocated.all
 	decision := capacity.Classify(pod, facts)
 	if !decision.Request {
-		return decision
+		// The message may name an offering that does not admit the pod. It must not say that this offering lacks devices that it has.
+		facts.Templates = withCoveredDevices(classes, allocated.all, profile)
+		return capacity.Classify(pod, facts)
 	}
 	facts.Templates = allocated.matching
 	if len(allocated.matching) > 0 && capacity.Classify(pod, facts).Request {
@@ -74,6 +76,19 @@ func allocateInOfferings(classes *allocation.Classes, offerings []capacity.Templ
 		firstErr = cmp.Or(firstErr, err)
 	}
 	return result, firstErr
+}
+
+// withCoveredDevices returns the offerings. To those that do not admit the pod, it adds the device requests that are left to the allocator.
+func withCoveredDevices(classes *allocation.Classes, offerings []capacity.Template, profile capacity.Profile) []capacity.Template {
+	covered := slices.Clone(offerings)
+	for i := range covered {
+		offering := &covered[i]
+		if !offering.Admits(profile) {
+			node := allocation.OfOffering(classes, offering.Devices, offering.Allocatable)
+			offering.Allocatable = offering.Allocatable.Add(node.Covers(&profile))
+		}
+	}
+	return covered
 }
 
 // noDevicesMessage returns a message saying that no offering has the devices that the pod needs. If an offering does have the devices,
