@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/klog/v2"
 	"sigs.k8s.io/yaml"
 
 	"github.com/drover-sh/drover/internal/base/decoding"
@@ -32,6 +33,8 @@ type Configuration interface {
 
 // Load reads the YAML file at path into c, sets defaults and validates it. Unknown fields, duplicate fields and a wrong apiVersion or kind
 // are errors, too. Errors name the file, the field and the value. Files of earlier releases are converted.
+//
+// Only the first YAML document is used. If the file has more, Load writes a warning to klog.
 func Load(path string, c Configuration) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -40,10 +43,11 @@ func Load(path string, c Configuration) error {
 	if err := Decode(data, c); err != nil {
 		return fmt.Errorf("configuration file %s: %w", path, err)
 	}
+	decoding.WarnOfLaterDocuments(klog.Background(), path, data)
 	return nil
 }
 
-// Decode is Load for data in memory.
+// Decode is Load for data in memory. It writes no warning.
 func Decode(data []byte, c Configuration) error {
 	var meta metav1.TypeMeta
 	if err := yaml.Unmarshal(data, &meta); err != nil {

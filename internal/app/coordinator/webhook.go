@@ -48,7 +48,7 @@ func WriteWebhook(in io.Reader, out, warnings io.Writer, namespace, caFile strin
 	return refused
 }
 
-// readGroups ignores other kinds.
+// readGroups ignores other kinds, with a warning.
 func readGroups(in io.Reader, warnings io.Writer) ([]lbv1alpha1.WatchGroup, error) {
 	data, err := io.ReadAll(in)
 	if err != nil {
@@ -72,6 +72,10 @@ func readGroups(in io.Reader, warnings io.Writer) ([]lbv1alpha1.WatchGroup, erro
 	isEmptyList := !hasItems && (manifests.HasList || startsWithList(data))
 	if len(found) == 0 && !isEmptyList {
 		return nil, manifests.Missing("object of the kind WatchGroup")
+	}
+	isUsed := func(o decoding.Object) bool { return isWatchGroup(o) || isEmptyList }
+	for _, warning := range manifests.Ignored(isUsed) {
+		fmt.Fprintln(warnings, "Warning:", warning)
 	}
 	groups := make([]lbv1alpha1.WatchGroup, len(found))
 	for i, o := range found {

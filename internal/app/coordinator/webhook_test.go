@@ -79,7 +79,7 @@ func TestAllFormsOfTheSameWatchGroupsGiveTheSameWebhook(t *testing.T) {
 		warns          bool
 	}{
 		{"a group without a list", parents, list(parents), false},
-		{"among other kinds", "kind: Secret\n---\n" + list("kind: Secret", parents), list(parents), false},
+		{"among other kinds", "kind: Secret\n---\n" + list("kind: Secret", parents), list(parents), true},
 		{"an item without a kind", list(strings.Replace(parents, "kind: WatchGroup\n", "", 1)), list(parents), false},
 		{"an item with a misspelt kind", list(strings.Replace(parents, "kind: WatchGroup", "kind: Watchgroup", 1)), list(parents), false},
 		{"a document without a kind", strings.Replace(parents, "kind: WatchGroup\n", "", 1), list(parents), false},

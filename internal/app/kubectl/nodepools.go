@@ -17,6 +17,7 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/base/decoding"
+	"github.com/drover-sh/drover/internal/base/folder"
 	"github.com/drover-sh/drover/internal/cloud/ec2"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
 )
@@ -58,7 +59,7 @@ func readKarpenter(ctx context.Context, reader client.Reader, files []string, st
 	}
 	k.clusterPools = maps.Clone(k.pools)
 	for _, path := range files {
-		if err := k.readFile(path, stdin); err != nil {
+		if err := k.readPath(path, stdin); err != nil {
 			return nil, fmt.Errorf("--filename: %w", err)
 		}
 	}
@@ -80,35 +81,65 @@ func (k *karpenterObjects) list(ctx context.Context, reader client.Reader, kind 
 	return byName, nil
 }
 
-// readFile ignores other kinds, so that it can read all manifests of a chart.
-func (k *karpenterObjects) readFile(path string, stdin io.Reader) error {
-	data, err := readInput(path, stdin)
+// readPath reads a file, or the files of a folder.
+func (k *karpenterObjects) readPath(path string, stdin io.Reader) error {
+	files, warning, err := folder.Files(path)
 	if err != nil {
 		return err
 	}
+	if warning != "" {
+		k.note("Warning: --filename: %s", warning)
+	}
+	all := decoding.Manifests{File: decoding.NameOf(path)}
+	for _, file := range files {
+		objects, err := k.readFile(file, stdin)
+		if err != nil {
+			return err
+		}
+		all.Objects = append(all.Objects, objects...)
+	}
+	if !slices.ContainsFunc(all.Objects, isKarpenterObject) {
+		return all.Missing("NodePool and no EC2NodeClass")
+	}
+	for _, warning := range all.Ignored(isKarpenterObject) { // no error, so that the file may have all manifests of a chart
+		k.note("Warning: --filename: %v", warning)
+	}
+	return nil
+}
+
+func isKarpenterObject(o decoding.Object) bool {
+	return o.Kind == nodePoolKind.Kind || o.Kind == ec2ClassKind.Kind || o.GroupVersionKind() == overlayKind
+}
+
+// readFile adds the objects of Karpenter, and returns all objects of the file.
+func (k *karpenterObjects) readFile(path string, stdin io.Reader) ([]decoding.Object, error) {
+	data, err := readInput(path, stdin)
+	if err != nil {
+		return nil, err
+	}
 	manifests, err := decoding.ReadManifests(path, data)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, warning := range manifests.Warnings {
 		k.note("Warning: --filename: %v", warning)
 	}
-	found := slices.DeleteFunc(manifests.OfKind(nodePoolKind.Kind, ec2ClassKind.Kind, overlayKind.Kind), func(o decoding.Object) bool {
-		return o.Kind == overlayKind.Kind && o.GroupVersionKind() != overlayKind
-	})
-	if len(found) == 0 {
-		return manifests.Missing("NodePool and no EC2NodeClass")
+	if warning := manifests.Overwritten(); warning != nil {
+		k.note("Warning: --filename: %v", warning)
 	}
-	for _, o := range found {
+	for _, o := range manifests.Objects {
+		if !isKarpenterObject(o) {
+			continue
+		}
 		object, err := o.Unstructured()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := k.add(object); err != nil {
-			return fmt.Errorf("%s: %w", o.Position, err)
+			return nil, fmt.Errorf("%s: %w", o.Position, err)
 		}
 	}
-	return nil
+	return manifests.Objects, nil
 }
 
 func readInput(path string, stdin io.Reader) ([]byte, error) {

@@ -22,13 +22,18 @@ func TestAllFormsOfAFileGiveTheSamePlan(t *testing.T) {
 	want := c.run("plan", "--prices=aws", poolFile(t, plain))
 	wantLines(t, want, "The NodePools are only in files")
 	for name, text := range map[string]string{
-		"among others":      "Pulled: example.com/a:1\n---\nreplicas: 1\n---\nkind: Secret\n---\n" + plain,
+		"from Helm":         "Pulled: example.com/a:1\n---\n" + plain,
 		"concatenated JSON": "\ufeff" + strings.Join(items, "\r\n"),
 		"a typed list":      "{apiVersion: karpenter.sh/v1, kind: NodePoolList, items: [" + untypedPool + "]}\n---\n" + items[1],
 	} {
 		if got := c.run("plan", "--prices=aws", poolFile(t, text)); got != want {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 		}
+	}
+	among := poolFile(t, "replicas: 1\n---\nkind: Nodepool\n---\n"+plain)
+	for _, flag := range []string{among, strings.TrimSuffix(among, "/pools.yaml")} {
+		wantLines(t, c.run("plan", "--prices=aws", flag), "The NodePools are only in files", "pools.yaml, line 1: the object has no kind",
+			"other objects are ignored: 1 Nodepool")
 	}
 	wantLines(t, c.run("plan", "--prices=aws", poolFile(t, "items: ["+strings.Join(items, ",")+"]")), "its end may be missing")
 	wantLines(t, c.run("plan", "--prices=aws", poolFile(t, "kind: Secret")), "pools.yaml has no NodePool and no EC2NodeClass; found: 1 Secret")

@@ -28,6 +28,7 @@ type Manifests struct {
 
 	// documents are the file's documents, with their lists still whole.
 	documents []Object
+	repeated  []repeatedKey
 }
 
 // Object is a document, or an item of a list. It is not validated, and may have no kind.
@@ -56,14 +57,14 @@ func NameOf(path string) string {
 func ReadManifests(path string, data []byte) (*Manifests, error) {
 	s := &splitter{file: NameOf(path)}
 	err := s.split(data)
-	m := &Manifests{File: s.file, Warnings: s.warnings, documents: s.documents}
+	m := &Manifests{File: s.file, Warnings: s.warnings, documents: s.documents, repeated: s.repeated}
 	for _, document := range s.documents {
 		m.add(document, 0)
 	}
 	return m, err
 }
 
-// ReadOne returns the only object of a kind in a file, and ignores other kinds.
+// ReadOne returns the only object of a kind in a file, and warns of other kinds.
 //
 // If the file's first document has the kind, further objects of the kind and broken documents are only warnings. Released commands accept such files.
 func ReadOne(path string, data []byte, kind string) (_ Object, warnings []error, _ error) {
@@ -75,11 +76,12 @@ func ReadOne(path string, data []byte, kind string) (_ Object, warnings []error,
 	if len(found) > 1 {
 		err = fmt.Errorf("%s has %d objects of the kind %s (%s), but must have only one", m.File, len(found), kind, namesOf(found))
 	}
+	warnings = append(m.Warnings, m.Ignored(func(o Object) bool { return o.Kind == kind })...)
 	if err == nil {
-		return found[0], m.Warnings, nil
+		return found[0], warnings, nil
 	}
 	if first := m.Objects[0]; first.Kind == kind && !first.IsItem() {
-		return first, append(m.Warnings, fmt.Errorf("only the first document is used: %w", err)), nil
+		return first, append(warnings, fmt.Errorf("only the first document is used: %w", err)), nil
 	}
 	return Object{}, nil, err
 }
@@ -159,15 +161,19 @@ func (m *Manifests) OfKind(kinds ...string) (objects []Object) {
 
 // Missing returns the error for a file that lacks what a command wants. The error says what the file has instead.
 func (m *Manifests) Missing(wanted string) error {
+	return fmt.Errorf("%s has no %s; found: %s", m.File, wanted, cmp.Or(countKinds(m.Objects), "no objects"))
+}
+
+func countKinds(objects []Object) string {
 	counts := map[string]int{}
-	for _, o := range m.Objects {
+	for _, o := range objects {
 		counts[cmp.Or(o.Kind, "without a kind")]++
 	}
 	var found []string
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
 		found = append(found, fmt.Sprint(counts[kind], " ", kind))
 	}
-	return fmt.Errorf("%s has no %s; found: %s", m.File, wanted, cmp.Or(strings.Join(found, ", "), "no objects"))
+	return strings.Join(found, ", ")
 }
 
 func namesOf(objects []Object) string {

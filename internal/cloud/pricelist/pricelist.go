@@ -2,7 +2,9 @@
 package pricelist
 
 import (
+	"cmp"
 	"embed"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -47,29 +49,68 @@ type List struct {
 	Warnings []string
 }
 
-// Parse checks the OfferingList in a file.
+// Parse checks and joins the OfferingLists in a file.
+//
+// If the file starts with a valid list, a mistake after it is only a warning, and only that list is used. Released commands accept such files.
 func Parse(name string, data []byte) (*List, error) {
-	var decoded configv1alpha1.OfferingList
-	object, warnings, err := decoding.ReadOne(name, data, decoded.Kind())
-	if err != nil {
-		return nil, fmt.Errorf("price list %w", err)
+	kind := new(configv1alpha1.OfferingList).Kind()
+	manifests, broken := decoding.ReadManifests(name, data)
+	found := manifests.OfKind(kind)
+	if len(found) == 0 {
+		return nil, fmt.Errorf("price list %w", cmp.Or(broken, manifests.Missing(kind)))
 	}
-	if err := configv1alpha1.Decode(object.YAML(), &decoded); err != nil {
+	first, err := decode(found[0])
+	if err != nil {
 		return nil, fmt.Errorf("price list %s: %w", name, err)
 	}
-	if len(decoded.Offerings) == 0 {
-		return nil, fmt.Errorf("price list %s: offerings: Required value", name)
-	}
-	for i := range decoded.Offerings {
-		if decoded.Offerings[i].Cost == 0 { // a plan would use only this type
-			return nil, fmt.Errorf("price list %s: offerings[%d].cost: Required value", name, i)
+	warnings := append(manifests.Warnings, manifests.Ignored(func(o decoding.Object) bool { return o.Kind == kind })...)
+	offerings, err := join(first, found[1:])
+	err = cmp.Or(err, broken)
+	if err != nil {
+		if start := manifests.Objects[0]; start.Kind != kind || start.IsItem() {
+			return nil, fmt.Errorf("price list %w", err)
 		}
+		offerings = first
+		warnings = append(warnings, fmt.Errorf("only the first document is used: %w", err))
 	}
-	list := &List{Title: titleOf(name, data), Offerings: decoded.Offerings}
+	list := &List{Title: titleOf(name, data), Offerings: offerings}
 	for _, warning := range warnings {
 		list.Warnings = append(list.Warnings, fmt.Sprintf("Warning: --prices: %v.", warning))
 	}
 	return list, nil
+}
+
+func decode(object decoding.Object) ([]configv1alpha1.Offering, error) {
+	var list configv1alpha1.OfferingList
+	if err := configv1alpha1.Decode(object.YAML(), &list); err != nil {
+		return nil, err
+	}
+	if len(list.Offerings) == 0 {
+		return nil, errors.New("offerings: Required value")
+	}
+	for i := range list.Offerings {
+		if list.Offerings[i].Cost == 0 { // a plan would use only this type
+			return nil, fmt.Errorf("offerings[%d].cost: Required value", i)
+		}
+	}
+	return list.Offerings, nil
+}
+
+// join returns the offerings, followed by those of the later lists.
+func join(offerings []configv1alpha1.Offering, later []decoding.Object) ([]configv1alpha1.Offering, error) {
+	for _, object := range later {
+		more, err := decode(object)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", object.Position, err)
+		}
+		for i := range more {
+			if slices.ContainsFunc(offerings, func(o configv1alpha1.Offering) bool { return o.Name == more[i].Name }) {
+				return nil, fmt.Errorf("%s: offerings[%d].name: %q: an earlier list has it, too", object.Position, i, more[i].Name)
+			}
+		}
+		offerings = slices.Concat(offerings, more)
+	}
+	return offerings, nil
 }
 
 func titleOf(name string, data []byte) string {
