@@ -65,7 +65,7 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			return nil
 		},
 	}
-	command.Flags().VarP(&flags.files, "filename", "f", "Kubernetes objects (may be repeated), or a scenario; - reads standard input")
+	command.Flags().VarP(&flags.files, "filename", "f", "a file or folder with Kubernetes objects (may be repeated), or a scenario; - reads standard input")
 	command.Flags().StringVar(&flags.prices, "prices", "", "aws, azure, gcp or an offerings file (default: the cloud of the Nodes in the input, else aws)")
 	command.Flags().StringVarP(&flags.namespace, "namespace", "n", "", "namespace of the objects that name none")
 	command.Flags().StringVarP(&output, "output", "o", "", "json: one JSON object; html: one page with plots; scenario: the scenario, without running it")

@@ -117,7 +117,8 @@ func joinEqualPods(workloads []*workload) (joined []*workload) {
 			template, _ := json.Marshal(w.Template) // it was read from JSON
 			g.template = string(template)
 		}
-		if equal := first[g]; equal != nil {
+		_, isCustom := customKinds[w.source.kind] // its pod sets stay apart
+		if equal := first[g]; equal != nil && !isCustom {
 			equal.Name = w.owner.name
 			equal.Replicas++
 			continue

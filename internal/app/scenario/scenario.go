@@ -16,6 +16,7 @@ import (
 	"strings"
 	"unicode"
 
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
@@ -46,6 +47,7 @@ type fields = map[string]any
 type converter struct {
 	*Objects
 	limitRanges    []*corev1.LimitRange
+	autoscalers    []*autoscalingv2.HorizontalPodAutoscaler
 	defaultClasses struct{ priority, storage string }
 	// kept are the objects of the simulated cluster.
 	kept      map[key]fields
@@ -55,6 +57,7 @@ type converter struct {
 // Convert returns the scenario for the objects.
 func Convert(in *Objects, prices Prices) (*File, error) {
 	c := &converter{Objects: in, limitRanges: all[*corev1.LimitRange](in), kept: map[key]fields{}, scheduler: "stock"}
+	c.autoscalers = all[*autoscalingv2.HorizontalPodAutoscaler](in)
 	c.defaultClasses.priority = defaultPriorityClass(in)
 	c.defaultClasses.storage = defaultStorageClass(in)
 	c.remarks.addCounts("Other kinds are ignored", in.others)

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
-	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,7 +23,11 @@ const (
 	kindJob         = "Job"
 	kindCronJob     = "CronJob"
 
-	annotationHook = "helm.sh/hook"
+	annotationHook  = "helm.sh/hook"
+	labelKueueQueue = "kueue.x-k8s.io/queue-name"
+
+	finishedJobs  = "Finished Jobs"
+	suspendedJobs = "Suspended Jobs"
 )
 
 // workload is the field create of an event, or a DaemonSet.
@@ -50,13 +53,20 @@ type workload struct {
 // workloads returns the workloads, in which each pod counts once.
 func (c *converter) workloads() (workloads []*workload) {
 	newest := c.newestPods()
+	owners := c.customOwners()
+	podsOfCustom := owners.groupPods(all[*corev1.Pod](c.Objects))
 	for _, o := range all[metav1.Object](c.Objects) {
 		w := workloadOf(o)
-		if w == nil || c.rootOf(o) != w.source {
+		resource, isCustom := o.(*custom)
+		if (w == nil && !isCustom) || owners.of(o) != nil || c.rootOf(o) != keyOf(o) {
 			continue
 		}
 		if why := whyLeftOut(o); why != "" {
-			c.remarks.add(why+" are left out", w.source.String())
+			c.remarks.add(why+" are left out", keyOf(o).String())
+			continue
+		}
+		if isCustom {
+			workloads = append(workloads, c.workloadsOf(resource, podsOfCustom[resource])...)
 			continue
 		}
 		if pod := newest[w.source]; pod != nil {
@@ -65,8 +75,10 @@ func (c *converter) workloads() (workloads []*workload) {
 		if w.Kind == kindDaemonSet && w.source != w.owner {
 			c.remarks.add("Missing DaemonSets are assumed to have no node affinity", w.Namespace+"/"+w.Name)
 		}
-		w.Template = c.templateOf(w)
 		workloads = append(workloads, w)
+	}
+	for _, w := range workloads {
+		w.Template = c.templateOf(w)
 	}
 	workloads = joinEqualPods(c.withoutRunningCronJobs(workloads))
 	c.autoscale(workloads)
@@ -133,6 +145,8 @@ func whyLeftOut(object metav1.Object) string {
 		return "Objects that are being deleted"
 	}
 	switch o := object.(type) {
+	case *custom:
+		return o.leftOut
 	case *corev1.Pod:
 		if capacity.IsTerminal(o) {
 			return "Finished pods"
@@ -142,10 +156,10 @@ func whyLeftOut(object metav1.Object) string {
 		}
 	case *batchv1.Job:
 		if slices.ContainsFunc(o.Status.Conditions, endsJob) {
-			return "Finished Jobs"
+			return finishedJobs
 		}
-		if ptr.Deref(o.Spec.Suspend, false) && o.Labels["kueue.x-k8s.io/queue-name"] == "" { // Kueue resumes its Jobs
-			return "Suspended Jobs"
+		if ptr.Deref(o.Spec.Suspend, false) && o.Labels[labelKueueQueue] == "" { // Kueue resumes its Jobs
+			return suspendedJobs
 		}
 	case *batchv1.CronJob:
 		if ptr.Deref(o.Spec.Suspend, false) {
@@ -170,18 +184,25 @@ func (c *converter) withoutRunningCronJobs(workloads []*workload) []*workload {
 	return slices.DeleteFunc(workloads, func(w *workload) bool { return running.Has(w.source) })
 }
 
-// autoscale keeps replicas in the range of their HorizontalPodAutoscaler. Like that, it leaves a workload with 0 replicas alone.
+// autoscale skips custom resources, whose replicas are groups of pods.
 func (c *converter) autoscale(workloads []*workload) {
-	for _, hpa := range all[*autoscalingv2.HorizontalPodAutoscaler](c.Objects) {
-		ref := hpa.Spec.ScaleTargetRef
-		target := key{kind: qualified(ref.APIVersion, ref.Kind), namespace: hpa.Namespace, name: ref.Name}
-		for _, w := range workloads {
-			if w.source == target && w.Replicas > 0 {
-				w.Replicas = max(min(w.Replicas, hpa.Spec.MaxReplicas), ptr.Deref(hpa.Spec.MinReplicas, 1))
-				c.remarks.add("HorizontalPodAutoscalers see no load", fmt.Sprintf("%s has %d of at most %d replicas", target, w.Replicas, hpa.Spec.MaxReplicas))
-			}
+	for _, w := range workloads {
+		if _, isCustom := customKinds[w.source.kind]; !isCustom {
+			w.Replicas = c.withinAutoscaler(w.source, w.Replicas)
 		}
 	}
+}
+
+// withinAutoscaler keeps replicas in the range of their HorizontalPodAutoscaler. Like that, it leaves a workload with 0 replicas alone.
+func (c *converter) withinAutoscaler(target key, replicas int32) int32 {
+	for _, hpa := range c.autoscalers {
+		ref := hpa.Spec.ScaleTargetRef
+		if replicas > 0 && target == (key{kind: qualified(ref.APIVersion, ref.Kind), namespace: hpa.Namespace, name: ref.Name}) {
+			replicas = max(min(replicas, hpa.Spec.MaxReplicas), ptr.Deref(hpa.Spec.MinReplicas, 1))
+			c.remarks.add("HorizontalPodAutoscalers see no load", fmt.Sprintf("%s has %d of at most %d replicas", target, replicas, hpa.Spec.MaxReplicas))
+		}
+	}
+	return replicas
 }
 
 // timeJobs gives the Jobs a duration, which no manifest has. Short ones start late, so that the first nodes are not sized for them.

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func writeFiles(t *testing.T, files map[string]string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestAFolderStandsForItsYAMLAndJSONFiles(t *testing.T) {
+	dir := writeFiles(t, map[string]string{
+		"web.yaml": controller("Deployment", "web", "", small), "api.yml": controller("Deployment", "api", "", small), "README.md": "notes",
+		"pod.json":    `{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {"containers": [{"name": "c"}]}}`,
+		"old/db.yaml": controller("Deployment", "db", "", small),
+	})
+	_, remarks := simulated(t, "", "-f", dir, "-o", "scenario")
+	checkContains(t, remarks, "Workloads: 2 Deployment, 1 Pod.", "are not read: old.")
+	_, problem := simulated(t, "", "-f", writeFiles(t, map[string]string{"README.md": "notes"}))
+	checkContains(t, problem, "has no file that ends with .json, .yaml, .yml")
+}
+
+func TestEachDocumentOfAPriceListIsReadOrNamed(t *testing.T) {
+	list := func(name string, cores int) string {
+		return fmt.Sprintf("{apiVersion: config.drover.sh/v1alpha1, kind: OfferingList, offerings: "+
+			"[{name: %s, allocatable: {cpu: '%d'}, cost: 1, domains: [{name: a, stock: 9}]}]}\n", name, cores)
+	}
+	app := controller("Deployment", "web", "", "containers: [{name: c, resources: {requests: {cpu: 8}}}]")
+	for second, want := range map[string]string{
+		list("large", 16): "No pod is pending",
+		list("small", 16): `line 3: offerings[0].name: "small": an earlier list has it, too`,
+		strings.Replace(list("large", 16), "cost", "costs", 1): "only the first document is used",
+		"offerings: []":       "line 3: the object has no kind, and is ignored",
+		"kind: Offeringslist": "other objects are ignored: 1 Offeringslist",
+	} {
+		dir := writeFiles(t, map[string]string{"prices.yaml": list("small", 4) + "---\n" + second})
+		out, remarks := simulated(t, app, "--prices", filepath.Join(dir, "prices.yaml"))
+		checkContains(t, out+remarks, want)
+	}
+}
+
+func TestARepeatedKeyIsNamed(t *testing.T) {
+	_, remarks := simulated(t, controller("Deployment", "web", "replicas: 1, replicas: 2", small), "-o", "scenario")
+	checkContains(t, remarks, `the key "replicas" is repeated, and only its last value counts`)
+}
