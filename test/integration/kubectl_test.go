@@ -78,6 +78,10 @@ Shortfalls:
   WORKLOADS      REASON
   kubectl/train  The autoscaler cannot serve 1 pod of this shape: no stock left of gpu-8 (zone-a); the nearest offering is gpu-8
 
+Other pending pods:
+  PODS  WORKLOAD     REASON
+  1     kubectl/web  nodes are on the way for such pods
+
 Offerings:
   OFFERING  AVAILABLE  CONFIDENCE  COST/H
   cpu-16    19         High        1

@@ -108,7 +108,12 @@ func (c *command) why() *cobra.Command {
 				return err
 			}
 			kinds := append(droverKinds(), &kueue.WorkloadList{})
-			explain := func(s *clusterSnapshot) (*Why, error) { return s.explain(namespace, parseTarget(args[0], mapper)) }
+			explain := func(s *clusterSnapshot) (*Why, error) {
+				if err := s.readCreators(cmd.Context(), reader, namespace); err != nil {
+					return nil, err
+				}
+				return s.explain(namespace, parseTarget(args[0], mapper))
+			}
 			if name, isNode := nodeNamed(args[0]); isNode {
 				kinds = nodeKinds()
 				explain = func(s *clusterSnapshot) (*Why, error) { return explainNode(s, name) }
@@ -124,6 +129,7 @@ func (c *command) why() *cobra.Command {
 			}
 			w.addLoweredQuota(cmd.Context(), reader)
 			w.addOutages(cmd.Context(), reader)
+			w.addOtherNodePools(cmd.Context(), reader)
 			if unread := o.forbidden(); len(unread) > 0 {
 				w.add("rights", "You may not read %s. The output lacks them.", strings.Join(unread, ", "))
 			}
@@ -182,7 +188,7 @@ func (c *command) status() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Shows cost, evictions, demand, machines, shortfalls, offerings and groups",
+		Short: "Shows cost, evictions, demand, machines, shortfalls, other pending pods, offerings and groups",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			reader, err := c.cluster.reader()

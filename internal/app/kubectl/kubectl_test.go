@@ -57,7 +57,7 @@ func TestTranscripts(t *testing.T) {
 				return ""
 			case "cluster":
 				objects := c.decode(t, d.Input)
-				c.Reader = fake.NewClientBuilder().WithScheme(scheme(t)).WithObjects(objects...).Build()
+				c.Reader = readerOf(t, objects)
 				return fmt.Sprintf("%d objects", len(objects))
 			case "forbid":
 				for _, kind := range strings.Fields(d.Input) {
@@ -76,6 +76,12 @@ func TestTranscripts(t *testing.T) {
 			return ""
 		})
 	})
+}
+
+func readerOf(t *testing.T, objects []client.Object) client.Reader {
+	t.Helper()
+	typeOf := func(event client.Object) []string { return []string{event.(*corev1.Event).Type} }
+	return fake.NewClientBuilder().WithScheme(scheme(t)).WithObjects(objects...).WithIndex(&corev1.Event{}, "type", typeOf).Build()
 }
 
 func scheme(t *testing.T) *runtime.Scheme {

@@ -9,7 +9,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 )
 
 // The functions in this file return objects in YAML. Their arguments meta and spec are further fields.
@@ -65,7 +64,7 @@ const (
 func clusterOf(t *testing.T, objects ...string) *testCluster {
 	t.Helper()
 	c := &testCluster{refuses: map[string]error{}}
-	c.Reader = fake.NewClientBuilder().WithScheme(scheme(t)).WithObjects(c.decode(t, strings.Join(objects, "\n---\n"))...).Build()
+	c.Reader = readerOf(t, c.decode(t, strings.Join(objects, "\n---\n")))
 	return c
 }
 

@@ -61,6 +61,8 @@ type clusterSnapshot struct {
 	// slowed has the needs whose launches pause.
 	slowed   []string
 	upcoming []*fleetv1alpha1.UpcomingNode
+	// creators is empty unless the command why has read it for its namespace.
+	creators creators
 }
 
 func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {

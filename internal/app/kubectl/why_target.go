@@ -96,6 +96,7 @@ func (t target) find(objects []reference) (reference, bool) {
 
 var shortNames = map[string]string{
 	"pod": "po", "deployment": "deploy", "replicaset": "rs", "statefulset": "sts", "daemonset": "ds", "capacityrequest": "cr", "workload": "wl",
+	"cronjob": "cj", "replicationcontroller": "rc",
 }
 
 // namesOf returns the names of a kind that need no discovery.
@@ -104,14 +105,20 @@ func namesOf(kind string) []string {
 	return []string{kind, kind + "s", cmp.Or(shortNames[kind], kind)}
 }
 
-// ownersOfPod returns the controller of a pod, after the owners of that controller that the pod's labels name.
-func ownersOfPod(pod *corev1.Pod) (owners []reference) {
-	if name := pod.Labels["leaderworkerset.sigs.k8s.io/name"]; name != "" {
+// ownersByLabels returns the workloads that an object is a part of, according to its labels.
+func ownersByLabels(object metav1.Object) (owners []reference) {
+	if name := object.GetLabels()["leaderworkerset.sigs.k8s.io/name"]; name != "" {
 		owners = append(owners, reference{kind: schema.GroupKind{Group: "leaderworkerset.x-k8s.io", Kind: "LeaderWorkerSet"}, name: name})
 	}
-	if name := pod.Labels["jobset.sigs.k8s.io/jobset-name"]; name != "" {
+	if name := object.GetLabels()["jobset.sigs.k8s.io/jobset-name"]; name != "" {
 		owners = append(owners, reference{kind: schema.GroupKind{Group: "jobset.x-k8s.io", Kind: "JobSet"}, name: name})
 	}
+	return owners
+}
+
+// ownersOfPod returns the controller of a pod, after the owners of that controller that the pod's labels name.
+func ownersOfPod(pod *corev1.Pod) []reference {
+	owners := ownersByLabels(pod)
 	if kind, name := ownerOf(pod); kind == "Deployment" {
 		owners = append(owners, reference{kind: schema.GroupKind{Group: appsv1.GroupName, Kind: kind}, name: name})
 	}

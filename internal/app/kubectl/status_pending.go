@@ -1,0 +1,163 @@
+package kubectl
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/model/eviction"
+)
+
+// PendingPods are pods of one workload that are pending for the same reason, and that are no shortfall.
+type PendingPods struct {
+	Workload string `json:"workload"`
+	Pods     int    `json:"pods"`
+	Reason   string `json:"reason"`
+}
+
+// wait says why a pod is pending. It is the short form of what explainPod says.
+type wait struct {
+	reason string
+	// shortNeed is the ID of the pod's need, if no node can be launched for it.
+	shortNeed string
+}
+
+// noNodeFits has the reasons of the decisions that no node which can be launched would take a pod.
+var noNodeFits = sets.New(capacity.ReasonNoOffering, capacity.ReasonNoOfferingMatches, capacity.ReasonNoOfferingTolerated,
+	capacity.ReasonNoOfferingLargeEnough, capacity.ReasonNoOfferingHasTopology, capacity.ReasonNoOfferingHasDevices, capacity.ReasonTiedToNode)
+
+// waitFinder has what is needed for each pending pod, and too slow to compute each time.
+type waitFinder struct {
+	*clusterSnapshot
+	volumes    eviction.Cluster
+	schedulers sets.Set[string]
+}
+
+// addPending puts each pending pod into a shortfall, or among the other pending pods.
+func (s *clusterSnapshot) addPending(out *Status) {
+	s.indexForJudge()
+	finder := waitFinder{clusterSnapshot: s, volumes: s.forEvictions(), schedulers: s.knownSchedulers()}
+	short := map[wait][]string{}
+	others := map[PendingPods]int{}
+	for _, pod := range all[*corev1.Pod](s.objects) {
+		switch w := finder.waitOf(pod); {
+		case w.reason == "":
+		case w.shortNeed == "":
+			others[PendingPods{Workload: workloadOf(pod), Reason: w.reason}]++
+		case w.reason != s.short[w.shortNeed]: // the shortfalls of the roll-up are listed already
+			short[w] = append(short[w], workloadOf(pod))
+		}
+	}
+	var shortfalls []Shortfall
+	for w, workloads := range short {
+		shortfalls = append(shortfalls, Shortfall{Need: w.shortNeed, Workloads: sets.List(sets.New(workloads...)), Reason: w.reason})
+	}
+	slices.SortFunc(shortfalls, func(a, b Shortfall) int {
+		return cmp.Or(slices.Compare(a.Workloads, b.Workloads), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Need, b.Need))
+	})
+	out.Shortfalls = append(out.Shortfalls, shortfalls...)
+	out.Pending = []PendingPods{}
+	for group, pods := range others {
+		group.Pods = pods
+		out.Pending = append(out.Pending, group)
+	}
+	slices.SortFunc(out.Pending, func(a, b PendingPods) int {
+		return cmp.Or(cmp.Compare(b.Pods, a.Pods), cmp.Compare(a.Workload, b.Workload), cmp.Compare(a.Reason, b.Reason))
+	})
+}
+
+// indexForJudge keeps the judge from copying all offerings, and all pods of a namespace, for each pod.
+func (s *clusterSnapshot) indexForJudge() {
+	inNamespace := map[string][]*corev1.Pod{}
+	each(s.objects, func(pod *corev1.Pod) { inNamespace[pod.Namespace] = append(inNamespace[pod.Namespace], pod) })
+	s.judge.Pods = func(namespace string) ([]*corev1.Pod, error) { return inNamespace[namespace], nil }
+	s.judge.Devices.Pods = s.judge.Pods
+	s.judge.Templates = sync.OnceValue(s.judge.Templates)
+}
+
+// waitOf returns no reason for a pod that is not pending.
+func (f waitFinder) waitOf(pod *corev1.Pod) wait {
+	if pod.Spec.NodeName != "" || pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
+		return wait{reason: f.startProblem(pod)}
+	}
+	claim, _ := f.volumes.Provisioning(pod)
+	hold, held := f.gangResult.Held[pod]
+	unscheduled := conditions.Unscheduled(pod)
+	request := find[*fleetv1alpha1.CapacityRequest](f.objects, pod.Namespace, demand.Name(pod.Name, pod.UID))
+	switch {
+	case claim != "":
+		return wait{reason: "the scheduler has chosen a node, and waits for the volume of the claim " + claim}
+	case len(pod.Spec.SchedulingGates) > 0:
+		return wait{reason: fmt.Sprintf("the pod is held by the scheduling gate %q", pod.Spec.SchedulingGates[0].Name)}
+	case unscheduled != nil && unscheduled.Reason == corev1.PodReasonSchedulerError:
+		return wait{reason: "the scheduler has failed: " + unscheduled.Message}
+	case held:
+		return wait{reason: hold.Message}
+	case request != nil:
+		return f.waitOfRequest(request)
+	case unscheduled == nil && !f.schedulers.Has(schedulerOf(pod)):
+		return wait{reason: fmt.Sprintf("no pod shows that a scheduler named %q runs: check spec.schedulerName", schedulerOf(pod))}
+	case unscheduled == nil:
+		return wait{reason: schedulerOf(pod) + " has not tried the pod yet"}
+	}
+	return f.waitWithoutRequest(pod)
+}
+
+const nodesOnTheWay = "nodes are on the way for such pods"
+
+func (f waitFinder) waitOfRequest(request *fleetv1alpha1.CapacityRequest) wait {
+	need := f.needOfRequest(request)
+	machines, _ := f.machines(need)
+	switch {
+	case f.short[need] != "":
+		return wait{reason: f.short[need], shortNeed: need}
+	case request.Status.Phase != fleetv1alpha1.CapacityRequestAcknowledged:
+		return wait{reason: "the autoscaler has not accepted the request for a node yet"}
+	case len(machines) > 0:
+		return wait{reason: nodesOnTheWay}
+	}
+	return wait{reason: "the autoscaler has the request, and the scheduler has not bound the pod yet"}
+}
+
+func (f waitFinder) waitWithoutRequest(pod *corev1.Pod) wait {
+	d := f.judge.Decide(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
+	need := f.judge.Profile(pod).ID()
+	machines, _ := f.machines(need)
+	switch {
+	case pod.Status.NominatedNodeName != "" && len(machines) == 0:
+		return wait{reason: "the scheduler has nominated a node, and waits for room there"}
+	case !d.Silent && noNodeFits.Has(d.Reason):
+		return wait{reason: d.Message, shortNeed: need}
+	case !d.Request:
+		return wait{reason: d.Message}
+	case len(machines) > 0:
+		return wait{reason: nodesOnTheWay}
+	case f.rollup.DemandOf(client.ObjectKeyFromObject(pod)).Booked:
+		return wait{reason: "room is booked for the pod, and the scheduler has not bound it yet"}
+	case f.unread[reflect.TypeFor[*fleetv1alpha1.CapacityRequest]()] != nil:
+		return wait{reason: "a new node would help; you may not see whether one is asked for"}
+	}
+	return wait{reason: "a new node would help, but the pod has no request for one"}
+}
+
+func printPending(out io.Writer, pending []PendingPods) {
+	if len(pending) == 0 {
+		return
+	}
+	rows := []string{"PODS\tWORKLOAD\tREASON"}
+	for _, p := range pending {
+		rows = append(rows, fmt.Sprintf("%d\t%s\t%s", p.Pods, p.Workload, p.Reason))
+	}
+	table(out, "Other pending pods:", shorten(rows, 2*maxRows))
+}

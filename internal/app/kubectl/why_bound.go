@@ -1,0 +1,56 @@
+package kubectl
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+)
+
+// explainBound explains a pod that has the name of a node.
+func (s *clusterSnapshot) explainBound(w *Why, pod *corev1.Pod) {
+	node := find[*corev1.Node](s.objects, "", pod.Spec.NodeName)
+	if node == nil {
+		w.add("pod", "%s cannot run: %s.", pod.Name, missingNode(pod))
+		return
+	}
+	w.add("pod", "%s has node %s.", pod.Name, node.Name)
+	if problem := s.startProblem(pod); problem != "" {
+		w.add("pod", "It does not start: %s. See kubectl describe pod -n %s %s", problem, pod.Namespace, pod.Name)
+	}
+	if machine := node.Labels[fleetv1alpha1.LabelMachine]; machine != "" {
+		verb := "launched"
+		if inNodePool(node) {
+			verb = "manages"
+		}
+		w.add("machine", "Drover %s the node as machine %s (%s).", verb, machine, instanceTypeOf(node.Labels))
+	}
+}
+
+func missingNode(pod *corev1.Pod) string {
+	return fmt.Sprintf("spec.nodeName is %q, and no such node exists", pod.Spec.NodeName)
+}
+
+// startProblem returns why a bound pod stays in the phase Pending. It is empty for a pod that starts as usual.
+func (s *clusterSnapshot) startProblem(pod *corev1.Pod) string {
+	if pod.Spec.NodeName == "" || pod.Status.Phase != corev1.PodPending || pod.DeletionTimestamp != nil {
+		return ""
+	}
+	node := find[*corev1.Node](s.objects, "", pod.Spec.NodeName)
+	if node == nil {
+		return missingNode(pod)
+	}
+	if !capacity.IsReady(node) {
+		return "its node is not Ready"
+	}
+	for _, container := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		waiting := container.State.Waiting
+		if waiting != nil && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, waiting.Reason) {
+			return fmt.Sprintf("container %s waits with %s", container.Name, waiting.Reason)
+		}
+	}
+	return ""
+}

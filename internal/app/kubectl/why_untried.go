@@ -1,0 +1,43 @@
+package kubectl
+
+import (
+	"cmp"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/model/conditions"
+)
+
+// droverScheduler is the name of Drover's scheduler in the chart.
+const droverScheduler = "drover-scheduler"
+
+func schedulerOf(pod *corev1.Pod) string {
+	return cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName)
+}
+
+// knownSchedulers returns the two usual names, and the schedulers that have bound or tried a pod. No object lists the schedulers of a cluster.
+func (s *clusterSnapshot) knownSchedulers() sets.Set[string] {
+	names := sets.New(corev1.DefaultSchedulerName, droverScheduler)
+	for _, pod := range all[*corev1.Pod](s.objects) {
+		if pod.Spec.NodeName != "" || conditions.IsUnschedulable(pod) {
+			names.Insert(schedulerOf(pod))
+		}
+	}
+	return names
+}
+
+// explainUntried gives the remedy for a pod that its scheduler has not tried.
+func (s *clusterSnapshot) explainUntried(w *Why, pod *corev1.Pod) {
+	name := schedulerOf(pod)
+	known := s.knownSchedulers()
+	if !known.Has(name) {
+		w.add("remedy", "Check spec.schedulerName: no pod shows that a scheduler named %q runs. Other names are %s.", name, firstOf(sets.List(known), maxRows))
+		return
+	}
+	if machines, _ := s.machines(s.judge.Profile(pod).ID()); len(machines) > 0 { // the scheduler may hold the pod back for that node
+		s.explainUpcoming(w, machines[0])
+		return
+	}
+	w.add("remedy", "If this lasts, check that the scheduler %s runs, and read its log.", name)
+}
