@@ -40,7 +40,8 @@ type Plan struct {
 	Now   Fleet      `json:"now"`
 	// Drover is what the planner's savings leave of the present nodes, with the nodes that it launches.
 	Drover Fleet `json:"drover"`
-	// SavingPerHour is the part of the difference between Now and Drover that the plan claims.
+	// SavingPerHour is the part of the difference between Now and Drover that the plan claims. The whole plan assumes that the
+	// namespace kube-system allows evictions.
 	SavingPerHour float64 `json:"savingPerHour"`
 	// Repacked has new nodes for all pods that may move. Drover would not get there from the present nodes. It is absent unless it costs less.
 	Repacked *Fleet `json:"repacked,omitempty"`
@@ -52,6 +53,8 @@ type Plan struct {
 	Waiting int32 `json:"waiting"`
 	// Unplaced are pods for which the plan has no node. The most frequent reason comes first.
 	Unplaced []Unplaced `json:"unplaced,omitempty"`
+	// Unpriced has the names of the nodes without a price. No cost includes them.
+	Unpriced []string `json:"unpriced,omitempty"`
 	// Blockers keep nodes from being replaced. Those that keep the most nodes come first.
 	Blockers []Blocker `json:"blockers,omitempty"`
 	// WithoutBlockers is what Drover would run if the blockers were gone. It is absent if there are none.
@@ -257,7 +260,7 @@ func (pb *planBuilder) groupOf(node *corev1.Node) NodeGroup {
 func (pb *planBuilder) priceOf(node *corev1.Node) float64 {
 	t := pb.prices.find(node)
 	if t == nil {
-		return 0
+		return pb.prices.elsewhere[node.Name]
 	}
 	return domainOf(&t.Offering, node.Labels[corev1.LabelTopologyZone]).Cost
 }

@@ -42,6 +42,8 @@ type blockerSearch struct {
 	survey    moveSurvey
 	rules     *podRules
 	awaited   eviction.AwaitedClaims
+	// labelAssumed: the pods of kube-system may be evicted, whatever its labels are.
+	labelAssumed bool
 }
 
 func newBlockerSearch(o *objects, unmanaged map[string]string, now time.Time) *blockerSearch {
@@ -87,6 +89,9 @@ func (s *blockerSearch) ofPod(pod *corev1.Pod) []blocker {
 		if len(found) == 0 {
 			found = apply(pod, s.otherReason)
 		}
+	}
+	if s.labelAssumed {
+		return found
 	}
 	return append(found, apply(pod, s.rules.admission)...)
 }
@@ -154,7 +159,6 @@ func (b *Blocker) add(node *corev1.Node, pod *corev1.Pod) {
 // blockersByKind has the blockers that only the objects of a kind show.
 var blockersByKind = map[string]string{
 	"Deployments":          "the strategies of Deployments",
-	"Namespaces":           "the pods of kube-system",
 	"PersistentVolumes":    "local volumes",
 	"PodDisruptionBudgets": "PodDisruptionBudgets",
 	"StatefulSets":         "the replicas of StatefulSets",

@@ -57,7 +57,7 @@ status: {phase: Bound}`)
 		"protected node":                {node: doNotDisrupt, objects: []string{replica}, want: "a: the node carries"},
 		"protected empty node":          {node: doNotDisrupt, want: "a: the node carries"},
 		"node that is taken over":       {node: takenOver, objects: []string{replica}},
-		"kube-system":                   {objects: []string{yamlSystemPod("")}, want: "is in kube-system"},
+		"kube-system":                   {objects: []string{yamlSystemPod("")}},
 		"kube-system with its label":    {objects: []string{yamlSystemPod(labelAllowEviction + `: "true"`)}},
 		"ReadWriteOnce":                 {objects: []string{withClaim, volume, claim("ReadWriteOnce")}, want: "only one node can use"},
 		"ReadWriteMany":                 {objects: []string{withClaim, volume, claim("ReadWriteMany")}},

@@ -45,7 +45,7 @@ It works without Drover in the cluster, and changes nothing.`,
 	cmd.Flags().StringVar(&flags.prices, "prices", "", "aws, azure, gcp, or a file in the same format; empty: Karpenter's, or those of the nodes' cloud")
 	cmd.Flags().StringVar(&flags.metrics, "metrics", "", "file with the metrics of Karpenter's leader on AWS; empty: read them through the API server")
 	cmd.Flags().StringSliceVarP(&flags.files, "filename", "f", nil,
-		"manifests with NodePools and EC2NodeClasses, which replace those of the same name in the plan; - reads standard input")
+		"file or folder with NodePools and EC2NodeClasses, which replace those of the same name in the plan; - reads standard input")
 	cmd.Flags().BoolVar(&flags.ignoreNodePools, "ignore-nodepools", false, "plan with the price list alone, as in a cluster without Karpenter")
 	cmd.MarkFlagsMutuallyExclusive("prices", "metrics")
 	cmd.MarkFlagsMutuallyExclusive("ignore-nodepools", "metrics")
@@ -76,23 +76,22 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if list == nil {
-		name := flags.prices
-		if name == "" {
-			name = cloudOf(all[*corev1.Node](o))
-			if name == "" {
-				name = "aws"
-				notes = append(notes, "No node's providerID names a cloud that has a price list here. The plan takes instance types of AWS; --prices takes others.")
-			}
-		}
-		if list, err = readPrices(name); err != nil {
-			return nil, err
-		}
+	var listNotes []string
+	switch {
+	case list != nil:
+	case flags.prices == "":
+		list, listNotes, err = defaultPrices(all[*corev1.Node](o))
+	default:
+		list, err = readPrices(flags.prices)
+	}
+	if err != nil {
+		return nil, err
 	}
 	search := newBlockerSearch(o, unmanagedNodes(all[*corev1.Node](o), list), c.clock.Now())
-	p := makePlan(o, list, search.blockers(), c.clock.Now())
+	p := makePlan(o, list, search.assumingLabel().blockers(), c.clock.Now())
+	p.noteAssumedLabel(search, list, c.clock.Now())
 	p.Differences = findDifferences(list, search)
-	p.Notes = slices.Concat(notes, list.doubts(), p.Notes)
+	p.Notes = slices.Concat(notes, listNotes, list.doubts(), p.Notes)
 	return p, nil
 }
 

@@ -44,6 +44,8 @@ func unmanagedNodes(nodes []*corev1.Node, p *prices) map[string]string {
 			reasons[node.Name] = "is in no NodePool of the plan"
 		case system != "" && system != "linux":
 			reasons[node.Name] = "runs " + system
+		case p.elsewhere[node.Name] > 0:
+			reasons[node.Name] = "is in another cloud"
 		case priced && p.find(node) == nil:
 			reasons[node.Name] = keptUnpriced
 		}

@@ -12,15 +12,17 @@ import (
 
 // addNotes explains limitations of the figures.
 func (pb *planBuilder) addNotes() {
-	var bare, spot, unpriced, devices int
+	var bare, spot, devices int
+	var unpriced []string
 	for _, pod := range pb.pods[""] {
 		if pb.usesDevice(pod) {
 			devices++
 		}
 	}
 	for _, node := range pb.nodes {
-		if pb.prices.find(node) == nil {
-			unpriced++
+		if pb.prices.find(node) == nil && pb.prices.elsewhere[node.Name] == 0 {
+			pb.Unpriced = append(pb.Unpriced, node.Name)
+			unpriced = append(unpriced, fmt.Sprintf("%s (%s)", node.Name, instanceTypeOf(node.Labels)))
 		}
 		if !pb.isExample(node) {
 			continue
@@ -41,9 +43,11 @@ func (pb *planBuilder) addNotes() {
 	}
 	note(bare, "%s no CPU or no memory. The plan has no room for what they really use, and costs too little.", count(bare, "pod requests", "pods request"))
 	if pb.Now.Total.CostPerHour > 0 {
-		note(unpriced, "%s without a price in the list, and counted as 0 in both sums.", count(unpriced, "node is", "nodes are"))
+		note(len(unpriced), "%s without a price in the list, and left out of all costs: %s.", count(len(unpriced), "node is", "nodes are"),
+			firstOf(unpriced, maxRows))
 	} else {
-		note(unpriced, "No node has a price in the list, so the plan shows a start on new nodes, and no saving. Nodes that stay count as 0.")
+		note(len(unpriced), "No node has a price in the list, so the plan shows a start on new nodes, and no saving. All costs leave out %s.",
+			firstOf(unpriced, maxRows))
 	}
 	note(spot, "%s. The price list has on-demand prices, so the plan claims no saving there.", count(spot, "node is a spot node", "nodes are spot nodes"))
 	note(devices, "%s a GPU or another device. Where no model is named, the plan takes the cheapest.", count(devices, "pod without a node requests",

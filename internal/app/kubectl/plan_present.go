@@ -160,7 +160,7 @@ func (p *present) start() *steps {
 func (p *present) ignoresPlans() bool {
 	pods := slices.DeleteFunc(all[*corev1.Pod](p.objects), isPerNode)
 	total := len(pods)
-	others := slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return pod.Spec.SchedulerName == "drover-scheduler" })
+	others := slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return pod.Spec.SchedulerName == droverScheduler })
 	return 2*len(others) > total
 }
 

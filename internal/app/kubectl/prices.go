@@ -39,6 +39,8 @@ type prices struct {
 	replacesAll bool
 	// editedClasses: node classes are from files, so new nodes may differ from the running ones.
 	editedClasses bool
+	// elsewhere has the prices of the nodes that are in another cloud than the list, by node.
+	elsewhere map[string]float64
 	// warnings are about the parts of the user's file that are ignored.
 	warnings []string
 }
