@@ -53,7 +53,7 @@ func noTemplate(p Profile, templates []Template, topologyLabelMissing bool) *Dec
 		problem = "no offering fits the pod"
 	}
 	message := problem + "; " + nearest.describe(p)
-	// Whether a smaller request or another offering is the smaller change, only the user knows.
+	// Only the user knows whether a smaller request or another offering is the smaller change.
 	large := slices.DeleteFunc(misfits, func(m misfit) bool { return len(m.lacking) > 0 })
 	if len(nearest.lacking) > 0 && len(large) > 0 {
 		other := slices.MinFunc(large, compareMisfits)

@@ -28,9 +28,7 @@ func (d Devices) classify(pod *corev1.Pod, facts capacity.Facts) capacity.Decisi
 	facts.Templates = allocated.all
 	decision := capacity.Classify(pod, facts)
 	if !decision.Request {
-		// The message may name an offering that does not admit the pod. It must not say that this offering lacks devices that it has.
-		facts.Templates = withCoveredDevices(classes, allocated.all, profile)
-		return capacity.Classify(pod, facts)
+		return classifyRefused(classes, pod, facts)
 	}
 	facts.Templates = allocated.matching
 	if len(allocated.matching) > 0 && capacity.Classify(pod, facts).Request {
@@ -78,17 +76,32 @@ func allocateInOfferings(classes *allocation.Classes, offerings []capacity.Templ
 	return result, firstErr
 }
 
-// withCoveredDevices returns the offerings. To those that do not admit the pod, it adds the device requests that are left to the allocator.
-func withCoveredDevices(classes *allocation.Classes, offerings []capacity.Template, profile capacity.Profile) []capacity.Template {
-	covered := slices.Clone(offerings)
-	for i := range covered {
-		offering := &covered[i]
-		if !offering.Admits(profile) {
-			node := allocation.OfOffering(classes, offering.Devices, offering.Allocatable)
-			offering.Allocatable = offering.Allocatable.Add(node.Covers(&profile))
+// classifyRefused returns the decision for a pod that capacity.Classify refuses. Its message may name an offering that does not admit the
+// pod. It must not say that this offering lacks devices that it has, and should advise a toleration for an offering whose devices match.
+func classifyRefused(classes *allocation.Classes, pod *corev1.Pod, facts capacity.Facts) capacity.Decision {
+	profile := capacity.ProfileOfPod(pod)
+	facts.Templates = slices.Clone(facts.Templates)
+	var matching []capacity.Template
+	for i := range facts.Templates {
+		offering := &facts.Templates[i]
+		if offering.Admits(profile) {
+			continue
+		}
+		node := allocation.OfOffering(classes, offering.Devices, offering.Allocatable)
+		offering.Allocatable = offering.Allocatable.Add(node.Covers(&profile))
+		if len(offering.Devices) > 0 && node.Room(&profile, 1) > 0 {
+			matching = append(matching, *offering)
 		}
 	}
-	return covered
+	decision := capacity.Classify(pod, facts)
+	if decision.Reason != capacity.ReasonNoOfferingTolerated || len(matching) == 0 {
+		return decision
+	}
+	facts.Templates = matching
+	if better := capacity.Classify(pod, facts); better.Reason == decision.Reason {
+		decision.Message = better.Message
+	}
+	return decision
 }
 
 // noDevicesMessage returns a message saying that no offering has the devices that the pod needs. If an offering does have the devices,

@@ -58,3 +58,17 @@ func TestARepeatedKeyIsNamed(t *testing.T) {
 	_, remarks := simulated(t, controller("Deployment", "web", "replicas: 1, replicas: 2", small), "-o", "scenario")
 	checkContains(t, remarks, `the key "replicas" is repeated, and only its last value counts`)
 }
+
+func TestTheReasonOfAGPUPodWithoutATolerationNamesTheTaint(t *testing.T) {
+	const scenario = `
+until: 10m
+offerings:
+- {name: cpu, allocatable: {cpu: "16"}, cost: 0.7, domains: [{name: a, stock: 10}]}
+- {name: gpu, allocatable: {cpu: "16", nvidia.com/gpu: "1"}, taints: [{key: dedicated, value: ml, effect: NoSchedule}], cost: 3, domains: [{name: a, stock: 10}]}
+clusters: [{id: main}]
+events:
+- {cluster: main, create: {name: train, template: {spec: {containers: [{name: c, resources: {limits: {nvidia.com/gpu: "1"}}}]}}}}
+`
+	out, _ := simulated(t, scenario)
+	checkContains(t, out, "the taint dedicated=ml:NoSchedule of gpu")
+}

@@ -106,6 +106,9 @@ func TestWhyNamesTheTaintOfAnOfferingWithTheDevices(t *testing.T) {
 	tainted := strings.Replace(gpuOffering(t, "h", gpus("H100", 8, "")), "nodeTemplate: {", "nodeTemplate: {taints: [{key: gpu, effect: NoSchedule}], ", 1)
 	c := clusterOf(t, yamlClasses(), gpuOffering(t, "a", gpus("A100", 8, "")), tainted, waiting("p", 1, selectedH100))
 	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "h has such devices, but the pod does not tolerate its taint gpu:NoSchedule")
+	other := strings.Replace(gpuOffering(t, "a", gpus("A100", 8, "")), "nodeTemplate: {", "nodeTemplate: {taints: [{key: old, effect: NoSchedule}], ", 1)
+	c = clusterOf(t, yamlClasses(), other, tainted, waiting("p", 1, selectedH100))
+	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "h carries gpu:NoSchedule")
 }
 
 func TestWhyExplainsAnErrorOfTheScheduler(t *testing.T) {
