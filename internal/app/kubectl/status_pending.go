@@ -106,12 +106,24 @@ func (f waitFinder) waitOf(pod *corev1.Pod) wait {
 		return wait{reason: hold.Message}
 	case request != nil:
 		return f.waitOfRequest(request)
-	case unscheduled == nil && !f.schedulers.Has(schedulerOf(pod)):
-		return wait{reason: fmt.Sprintf("no pod shows that a scheduler named %q runs: check spec.schedulerName", schedulerOf(pod))}
 	case unscheduled == nil:
-		return wait{reason: schedulerOf(pod) + " has not tried the pod yet"}
+		return f.waitOfUntried(pod)
 	}
 	return f.waitWithoutRequest(pod)
+}
+
+func (f waitFinder) waitOfUntried(pod *corev1.Pod) wait {
+	name := schedulerOf(pod)
+	if !f.schedulers.Has(name) {
+		return wait{reason: fmt.Sprintf("no pod shows that a scheduler named %q runs: check spec.schedulerName", name)}
+	}
+	if machines, _ := f.machines(f.judge.Profile(pod).ID()); len(machines) > 0 { // the scheduler may hold the pod back for them
+		return wait{reason: nodesOnTheWay}
+	}
+	if f.isOverdue(pod) {
+		return wait{reason: name + " has not tried the pod, and may be down"}
+	}
+	return wait{reason: name + " has not tried the pod yet"}
 }
 
 const nodesOnTheWay = "nodes are on the way for such pods"

@@ -62,7 +62,7 @@ func TestWhyExplainsThePodsThatDoNotExist(t *testing.T) {
 		"a misspelt scheduler": {"p", []string{yamlPod("p", "", "", "", "schedulerName: drover")},
 			[]string{"not would help", `a scheduler named "drover"`, "drover-scheduler"}},
 		"a scheduler that has bound pods": {"p", []string{yamlPod("p", "", "", "", "schedulerName: own"), yamlPod("q", "a", "", "", "schedulerName: own")},
-			[]string{"not would help", "not spec.schedulerName", "check that the scheduler own runs"}},
+			[]string{"not would help", "not spec.schedulerName", "The scheduler own may be down"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := clusterOf(t, append(tc.objects, yamlNode("a", ""))...)

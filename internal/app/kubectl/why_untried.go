@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"cmp"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -39,5 +40,15 @@ func (s *clusterSnapshot) explainUntried(w *Why, pod *corev1.Pod) {
 		s.explainUpcoming(w, machines[0])
 		return
 	}
+	if s.isOverdue(pod) {
+		w.add("remedy", "The scheduler %s may be down: check that it runs, and read its log.", name)
+		return
+	}
 	w.add("remedy", "If this lasts, check that the scheduler %s runs, and read its log.", name)
+}
+
+// isOverdue reports whether a running scheduler would usually have tried the pod by now.
+func (s *clusterSnapshot) isOverdue(pod *corev1.Pod) bool {
+	const usualWait = 30 * time.Second
+	return s.now.Sub(pod.CreationTimestamp.Time) > usualWait
 }
