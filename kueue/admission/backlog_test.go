@@ -193,7 +193,8 @@ func TestABacklogCostsFewWritesForEachJobThatEnds(t *testing.T) {
 }
 
 func TestAnotherQueueDoesNotWaitForTheWritesOfABacklog(t *testing.T) {
-	const jobs, waiting = 200, 200 - 32
+	const jobs = 200
+	const waiting = jobs - 32
 	for name, c := range map[string]struct {
 		// cause makes a write due for each waiting workload. Afterwards, these have the reason.
 		cause  func(*backlog)
