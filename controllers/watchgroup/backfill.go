@@ -77,7 +77,7 @@ type feed struct {
 	informer cache.SharedIndexInformer
 	cancel   context.CancelFunc
 
-	unlabelled int                            // number of objects in the informer
+	unlabelled map[string]int                 // number of objects in the informer, by namespace
 	pending    map[cache.ObjectName]time.Time // creation times of the objects that take part
 	delivered  string                         // the newest resourceVersion of an object that the watch has delivered
 	lists      map[listKey]*childList
@@ -88,6 +88,21 @@ type feed struct {
 	watchErr              error // the last one
 	firstFailed, lastFail time.Time
 	failedAt              string // the resourceVersion that the watch had reached at firstFailed
+}
+
+// count changes the number of unlabelled objects in the namespace of an object.
+func (f *feed) count(o any, added int) {
+	name, err := cache.DeletionHandlingObjectToName(o)
+	if err != nil {
+		return
+	}
+	if f.unlabelled == nil {
+		f.unlabelled = make(map[string]int)
+	}
+	f.unlabelled[name.Namespace] += added
+	if f.unlabelled[name.Namespace] == 0 {
+		delete(f.unlabelled, name.Namespace)
+	}
 }
 
 // watchFailed records an error of the watch.
@@ -264,7 +279,7 @@ func (b *Backfill) enqueue(f *feed, o any) {
 // delivered handles an object that the watch has delivered. added is the change in the number of objects.
 func (b *Backfill) delivered(f *feed, o any, added int) {
 	b.mu.Lock()
-	f.unlabelled += added
+	f.count(o, added)
 	if m, err := meta.Accessor(o); err == nil && (f.delivered == "" || newer(m.GetResourceVersion(), f.delivered)) {
 		f.delivered = m.GetResourceVersion()
 	}
@@ -276,7 +291,7 @@ func (b *Backfill) delivered(f *feed, o any, added int) {
 // take part only now, if they have more than maxDepth owners.
 func (b *Backfill) removed(f *feed, o any) {
 	b.mu.Lock()
-	f.unlabelled--
+	f.count(o, -1)
 	b.mu.Unlock()
 	b.enqueue(f, o)
 	if unknown, ok := o.(cache.DeletedFinalStateUnknown); ok {

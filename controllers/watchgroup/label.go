@@ -47,14 +47,16 @@ type lineage struct {
 
 // takesPart reports whether an object has to be labelled.
 func takesPart(s scheme, o metav1.Object, owner lineage) bool {
-	switch s.optIn {
+	switch s.optInFor(o.GetNamespace()) {
 	case lbv1alpha1.OptInAll:
 		return true
 	case lbv1alpha1.OptInOwned:
 		return owner.takesPart
-	default:
+	case lbv1alpha1.OptInAnnotated:
 		a := o.GetAnnotations()
 		return sharding.OptedIn(a[sharding.AnnotationLoadBalanced], a[sharding.AnnotationHashKey], owner.takesPart)
+	default:
+		return false // no group covers its namespace
 	}
 }
 

@@ -34,7 +34,8 @@ type state struct {
 	// pending counts the objects that take part and have no valid label, and oldest is the first creation time of them.
 	pending int
 	oldest  time.Time
-	// labelled and unlabelled are whether there are such objects. Unlabelled ones may not take part.
+	// labelled and unlabelled are whether there are such objects. Unlabelled ones count only in namespaces that a group covers, and may
+	// not take part.
 	labelled, unlabelled bool
 	err                  string
 }
@@ -57,7 +58,9 @@ func (b *Backfill) states(now time.Time) map[schema.GroupResource]state {
 	for gr, f := range b.feeds {
 		s := f.audit.invalid
 		s.labelled = f.labelled
-		s.unlabelled = f.unlabelled > 0
+		for namespace := range f.unlabelled {
+			s.unlabelled = s.unlabelled || b.schemes[gr].optInFor(namespace) != ""
+		}
 		if f.audit.listed && f.informer.HasSynced() {
 			s.buckets = f.audit.buckets
 		}
@@ -223,7 +226,7 @@ func (b *Backfill) countIn(ctx context.Context, group *lbv1alpha1.WatchGroup, vn
 			return 0, err
 		}
 		if err := b.pages(ctx, mapping, metav1.NamespaceAll, options, func(o *metav1.PartialObjectMetadata) error {
-			if in(o) {
+			if covers(group, o.Namespace) && in(o) {
 				n++
 			}
 			return nil

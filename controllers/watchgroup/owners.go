@@ -33,6 +33,9 @@ func NewOwners(client metadata.Interface, mapper meta.RESTMapper) *Owners {
 // lineage returns what an object of a resource with scheme s inherits. namespace is that of the object.
 func (w *Owners) lineage(ctx context.Context, all map[schema.GroupResource]scheme, s scheme, namespace string,
 	o metav1.Object) (lineage, error) {
+	if s.optInFor(o.GetNamespace()) == "" {
+		return lineage{}, nil // the object cannot take part, so its owners do not matter
+	}
 	return w.climb(ctx, all, s, namespace, metav1.GetControllerOfNoCopy(o), maxDepth)
 }
 

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/sharding"
@@ -23,12 +24,53 @@ type refusal struct {
 // A scheme says how the objects of a resource are labelled. It is the same for all groups that have the resource.
 type scheme struct {
 	buckets sharding.Buckets
-	// optIn says which objects take part. If groups differ, the policy that selects the most objects applies.
+	// optIn says which objects take part in all namespaces. It is empty if all groups have spec.namespaces. If groups differ, the policy
+	// that selects the most objects applies.
 	optIn lbv1alpha1.OptInPolicy
+	// optInByNamespace is the same for groups with spec.namespaces. Cluster-scoped objects have the key "".
+	optInByNamespace map[string]lbv1alpha1.OptInPolicy
 	// group is the first group that has the resource.
 	group string
 	// siblings are all resources of the groups that have this one, including itself.
 	siblings map[schema.GroupResource]bool
+}
+
+// optInFor returns which objects of a namespace take part. It is empty if no group covers the namespace.
+func (s scheme) optInFor(namespace string) lbv1alpha1.OptInPolicy {
+	return widest(s.optIn, s.optInByNamespace[namespace])
+}
+
+// include makes the objects take part that a policy selects in these namespaces. No namespaces mean all of them.
+func (s *scheme) include(policy lbv1alpha1.OptInPolicy, namespaces []string) {
+	if len(namespaces) == 0 {
+		s.optIn = widest(s.optIn, policy)
+		return
+	}
+	if s.optInByNamespace == nil {
+		s.optInByNamespace = make(map[string]lbv1alpha1.OptInPolicy)
+	}
+	for _, namespace := range append([]string{metav1.NamespaceNone}, namespaces...) {
+		s.optInByNamespace[namespace] = widest(s.optInByNamespace[namespace], policy)
+	}
+}
+
+// widest returns the policy that selects more objects. An empty policy selects none.
+func widest(a, b lbv1alpha1.OptInPolicy) lbv1alpha1.OptInPolicy {
+	ascending := []lbv1alpha1.OptInPolicy{lbv1alpha1.OptInOwned, lbv1alpha1.OptInAnnotated, lbv1alpha1.OptInAll}
+	if slices.Index(ascending, a) > slices.Index(ascending, b) {
+		return a
+	}
+	return b
+}
+
+// covers reports whether the objects of a namespace can take part in a group. Cluster-scoped objects always can.
+func covers(group *lbv1alpha1.WatchGroup, namespace string) bool {
+	return len(group.Spec.Namespaces) == 0 || namespace == metav1.NamespaceNone || slices.Contains(group.Spec.Namespaces, namespace)
+}
+
+// shareANamespace reports whether some namespace is covered by both groups.
+func shareANamespace(a, b *lbv1alpha1.WatchGroup) bool {
+	return len(a.Spec.Namespaces) == 0 || slices.ContainsFunc(a.Spec.Namespaces, func(namespace string) bool { return covers(b, namespace) })
 }
 
 // rank orders groups that compete for a resource: first groups whose current spec has been accepted, then groups that have been edited
@@ -69,9 +111,7 @@ func schemes(groups []lbv1alpha1.WatchGroup) (map[schema.GroupResource]scheme, m
 			if !ok {
 				s = scheme{buckets: wire.Buckets(g.Spec), group: name(g), siblings: make(map[schema.GroupResource]bool)}
 			}
-			if s.optIn != lbv1alpha1.OptInAll && (s.optIn != lbv1alpha1.OptInAnnotated || res.OptIn == lbv1alpha1.OptInAll) {
-				s.optIn = res.OptIn
-			}
+			s.include(res.OptIn, g.Spec.Namespaces)
 			for _, sibling := range resources {
 				s.siblings[sibling.GroupResource()] = true
 			}
@@ -85,6 +125,11 @@ func schemes(groups []lbv1alpha1.WatchGroup) (map[schema.GroupResource]scheme, m
 func refuse(g *lbv1alpha1.WatchGroup, accepted map[schema.GroupResource]scheme) *refusal {
 	if _, err := wire.Coordinator("check", g.Spec); err != nil {
 		return &refusal{reason: lbv1alpha1.ReasonInvalid, message: err.Error()}
+	}
+	for i, namespace := range g.Spec.Namespaces {
+		if faults := validation.IsDNS1123Label(namespace); len(faults) > 0 {
+			return &refusal{reason: lbv1alpha1.ReasonInvalid, message: fmt.Sprintf("spec.namespaces[%d]: %q: %s", i, namespace, faults[0])}
+		}
 	}
 	if !labelsObjects(g) {
 		return nil // its objects have no labels on which groups could disagree
@@ -105,8 +150,8 @@ func labelsObjects(g *lbv1alpha1.WatchGroup) bool {
 	return !byRange(g) && g.Spec.OptIn != lbv1alpha1.OptInNone
 }
 
-// transferable returns the resources of a group that no other group labels. A refused group counts, as its members keep working.
-func transferable(group *lbv1alpha1.WatchGroup, all []lbv1alpha1.WatchGroup) []string {
+// transferable returns the resources of a group whose objects no other group labels. A refused group counts, as its members keep working.
+func transferable(mapper meta.RESTMapper, group *lbv1alpha1.WatchGroup, all []lbv1alpha1.WatchGroup) []string {
 	if !labelsObjects(group) {
 		return nil
 	}
@@ -117,7 +162,9 @@ func transferable(group *lbv1alpha1.WatchGroup, all []lbv1alpha1.WatchGroup) []s
 			continue
 		}
 		for _, res := range other.Spec.Resources {
-			shared[res.GroupResource()] = true
+			if shareANamespace(group, other) || !isNamespaced(mapper, res.GroupResource()) {
+				shared[res.GroupResource()] = true
+			}
 		}
 	}
 	var own []string
@@ -127,6 +174,12 @@ func transferable(group *lbv1alpha1.WatchGroup, all []lbv1alpha1.WatchGroup) []s
 		}
 	}
 	return own
+}
+
+// isNamespaced reports whether a resource is known to be namespaced.
+func isNamespaced(mapper meta.RESTMapper, gr schema.GroupResource) bool {
+	mapping, err := mappingOf(mapper, gr)
+	return err == nil && mapping.Scope.Name() == meta.RESTScopeNameNamespace
 }
 
 func name(g *lbv1alpha1.WatchGroup) string { return g.Namespace + "/" + g.Name }

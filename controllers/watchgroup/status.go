@@ -150,7 +150,7 @@ func setProblem(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, co
 func (r *reporter) patchStatus(ctx context.Context, group *lbv1alpha1.WatchGroup,
 	change func(*lbv1alpha1.WatchGroupStatus)) error {
 	before := group.DeepCopy()
-	group.Status.TransferableResources = transferable(group, r.groups)
+	group.Status.TransferableResources = transferable(r.client.RESTMapper(), group, r.groups)
 	group.Status.ObservedGeneration = group.Generation
 	change(&group.Status)
 	r.metrics.record(group)

@@ -154,6 +154,15 @@ type WatchGroupSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Resources []Resource `json:"resources,omitempty"`
 
+	// Namespaces limits the group to the objects in these namespaces, and to cluster-scoped objects. No other object is labelled, or
+	// sent to the webhook. The cache of each member has to be limited to them, too. If it is empty, the group covers all namespaces.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=256
+	// +kubebuilder:validation:items:MaxLength=63
+	// +kubebuilder:validation:items:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	Namespaces []string `json:"namespaces,omitempty"`
+
 	// OptIn is the policy for all resources, in groups of release b39c076. It applies in place of the default of the resources' optIn.
 	// With None, no object is labelled. In new groups, set optIn of each resource instead.
 	// +optional
@@ -297,8 +306,8 @@ const (
 	// ConditionEmpty is True while no object takes part, so that the members have nothing to reconcile. Groups whose objects carry
 	// no label do not have it.
 	ConditionEmpty = "Empty"
-	// ConditionLabelledLate is True while the API server does not call the coordinator's webhook for all resources of the group, so that
-	// objects are labelled a moment after their creation. Groups whose objects carry no label do not have it.
+	// ConditionLabelledLate is True while the API server does not call the coordinator's webhook for all resources of the group, or its
+	// calls fail, so that objects are labelled a moment after their creation. Groups whose objects carry no label do not have it.
 	ConditionLabelledLate = "LabelledLate"
 	// ConditionUnprotected is True while the admission policy that refuses changes of the labels is not installed. Groups whose objects
 	// carry no label do not have it.
@@ -411,7 +420,7 @@ type WatchGroupStatus struct {
 }
 
 // WatchGroup is a set of members, the replicas of one controller, that share the objects of some resources. The members' Leases, Pods and
-// VirtualNodeSlices are in its namespace. The objects may be in any namespace.
+// VirtualNodeSlices are in its namespace. The objects may be in any namespace, unless spec.namespaces limits them.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status

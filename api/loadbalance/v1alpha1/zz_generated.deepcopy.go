@@ -342,6 +342,11 @@ func (in *WatchGroupSpec) DeepCopyInto(out *WatchGroupSpec) {
 		*out = make([]Resource, len(*in))
 		copy(*out, *in)
 	}
+	if in.Namespaces != nil {
+		in, out := &in.Namespaces, &out.Namespaces
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	in.Lease.DeepCopyInto(&out.Lease)
 	if in.NewcomerGrace != nil {
 		in, out := &in.NewcomerGrace, &out.NewcomerGrace

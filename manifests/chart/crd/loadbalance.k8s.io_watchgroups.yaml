@@ -76,7 +76,7 @@ spec:
       openAPIV3Schema:
         description: |-
           WatchGroup is a set of members, the replicas of one controller, that share the objects of some resources. The members' Leases, Pods and
-          VirtualNodeSlices are in its namespace. The objects may be in any namespace.
+          VirtualNodeSlices are in its namespace. The objects may be in any namespace, unless spec.namespaces limits them.
         properties:
           apiVersion:
             description: |-
@@ -170,6 +170,17 @@ spec:
                     < duration(self.leaseDuration)
                 - message: retryPeriod must be shorter than renewDeadline
                   rule: duration(self.retryPeriod) < duration(self.renewDeadline)
+              namespaces:
+                description: |-
+                  Namespaces limits the group to the objects in these namespaces, and to cluster-scoped objects. No other object is labelled, or
+                  sent to the webhook. The cache of each member has to be limited to them, too. If it is empty, the group covers all namespaces.
+                items:
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                  type: string
+                maxItems: 256
+                type: array
+                x-kubernetes-list-type: set
               newcomerGrace:
                 default: 10s
                 description: |-
