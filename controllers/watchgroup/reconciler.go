@@ -43,6 +43,8 @@ type Reconciler struct {
 	Now func() sharding.Instant
 
 	trackers trackers
+	// probe is nil if nothing checks that calls of the webhook succeed.
+	probe *webhookProbe
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -73,7 +75,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	}
 	status := &reporter{
 		client: r.Client, recorder: r.Recorder, metrics: r.Metrics, backfill: r.Backfill, groups: all.Items,
-		webhook: webhookCheck{client: r.Client, certFile: r.WebhookCertFile},
+		webhook: webhookCheck{client: r.Client, certFile: r.WebhookCertFile, probe: r.probe},
 	}
 	if group.DeletionTimestamp == nil {
 		if why := refusalOf(ctx, r.Client.RESTMapper(), group, all.Items); why != nil {

@@ -63,17 +63,17 @@ func SetupWithManager(mgr manager.Manager, o Options) error {
 	}
 	owners := NewOwners(objects, mgr.GetRESTMapper())
 	changes := make(chan event.GenericEvent, 1)
+	changed := func() {
+		select {
+		case changes <- event.GenericEvent{Object: &lbv1alpha1.WatchGroup{}}:
+		default:
+		}
+	}
 	var backfill *Backfill
 	if o.Backfill {
 		backfill = &Backfill{
 			Groups: mgr.GetClient(), Metadata: objects, Mapper: mgr.GetRESTMapper(), Owners: owners, Metrics: o.Metrics,
-			Limit: rate.NewLimiter(rate.Limit(o.QPS), o.Burst), AuditPeriod: o.AuditPeriod,
-			Changed: func() {
-				select {
-				case changes <- event.GenericEvent{Object: &lbv1alpha1.WatchGroup{}}:
-				default:
-				}
-			},
+			Limit: rate.NewLimiter(rate.Limit(o.QPS), o.Burst), AuditPeriod: o.AuditPeriod, Changed: changed,
 		}
 		if err := mgr.Add(backfill); err != nil {
 			return fmt.Errorf("adding the backfill: %w", err)
@@ -86,6 +86,10 @@ func SetupWithManager(mgr manager.Manager, o Options) error {
 		}
 		if o.Webhook {
 			r.WebhookCertFile = o.WebhookCertFile
+			r.probe = newWebhookProbe(mgr.GetClient(), changed)
+			if err := mgr.Add(manager.RunnableFunc(r.probe.run)); err != nil {
+				return fmt.Errorf("adding the probe of the webhook: %w", err)
+			}
 		}
 		if err := r.setup(mgr, changes); err != nil {
 			return fmt.Errorf("setting up the coordinator: %w", err)

@@ -78,10 +78,10 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 	}
 	sum := summarize(v, int(group.Spec.WithDefaults().VirtualNodes))
 	unownedObjects := r.countUnowned(ctx, group, t, v, sum.unowned)
-	var withoutWebhook string
+	var labelledLate metav1.Condition
 	if r.webhook.certFile != "" {
 		var err error
-		if withoutWebhook, err = r.webhook.problem(ctx, group); err != nil {
+		if labelledLate, err = r.webhook.condition(ctx, group); err != nil {
 			return err
 		}
 		v.timer.at(v.timer.now + certificatePeriod)
@@ -117,7 +117,7 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 		}
 		r.reportObjects(group, s)
 		r.reportPolicy(group, s)
-		r.webhook.report(group, s, withoutWebhook)
+		r.webhook.report(group, s, labelledLate)
 		if byRange(group) {
 			r.reportRanges(group, s, v)
 		}

@@ -35,6 +35,9 @@ var _ admission.Handler = &Labeler{}
 
 // Handle implements admission.Handler.
 func (l *Labeler) Handle(ctx context.Context, req admission.Request) admission.Response {
+	if isProbe(req) {
+		return answerProbe()
+	}
 	outcome, patch, err := l.decide(ctx, req)
 	l.Metrics.Admissions.WithLabelValues(outcome).Inc()
 	if err != nil {
