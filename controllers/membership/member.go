@@ -152,7 +152,15 @@ func Compare(a, b sharding.Version) (int, error) {
 }
 
 // Use sets the caches of a group that has resources. It is called before Run.
-func (e *Member) Use(c Caches) { e.caches = c }
+//
+// The member expects one watch for each resource of the group. Caches with other watches, such as one for each namespace, also have the
+// method Resources() []sharding.Resource. It returns a name for each watch, which replaces the resource in all calls and versions.
+func (e *Member) Use(c Caches) {
+	e.caches = c
+	if named, ok := c.(interface{ Resources() []sharding.Resource }); ok {
+		e.m = sharding.NewMember(e.options.Member, e.options.Address, named.Resources(), Compare, e.Policy)
+	}
+}
 
 // Name returns the process's name in the group.
 func (e *Member) Name() string { return e.options.Member }

@@ -24,7 +24,7 @@ import (
 // the manager starts.
 //
 // The result is an ordinary controller if the manager's cache was not created by a Group, or if the kind passed to For is not in the
-// WatchGroup. An ordinary controller cannot watch kinds that are in the WatchGroup.
+// WatchGroup. An ordinary controller can watch kinds that are in the WatchGroup only with Options.CompleteReads.
 type Builder struct {
 	inner     *builder.Builder
 	mgr       manager.Manager
@@ -35,11 +35,18 @@ type Builder struct {
 	options   controller.Options
 	// shardedByObject is true if the kind passed to For is in the group. Build sets it.
 	shardedByObject bool
+	// watchesAll has the objects that the inner builder has got for watches that need the events of all members.
+	watchesAll map[client.Object]bool
 }
 
 // ControllerManagedBy returns a Builder. Use it instead of the function of controller-runtime with the same name.
 func ControllerManagedBy(m manager.Manager) *Builder {
-	return &Builder{inner: builder.ControllerManagedBy(m), mgr: m}
+	b := &Builder{mgr: m, watchesAll: make(map[client.Object]bool)}
+	if m != nil { // leave it to controller-runtime's builder to reject a nil manager
+		m = builderManager{Manager: m, builder: b}
+	}
+	b.inner = builder.ControllerManagedBy(m)
+	return b
 }
 
 // For works like builder.Builder.For. For a kind of the group, the reconciler is called only on the member that owns the object.
@@ -51,31 +58,41 @@ func (b *Builder) For(obj client.Object, opts ...builder.ForOption) *Builder {
 
 // Owns works like builder.Builder.Owns. If the WatchGroup has spec.shardKey UID, Owns is not supported and Build returns an error: an
 // object and its children have different UIDs, so different members may own them.
+//
+// The member gets the events of its own objects, because children are in the Virtual Node of their controller owner. With
+// builder.MatchEveryOwner and Options.CompleteReads, it gets those of all objects.
 func (b *Builder) Owns(obj client.Object, opts ...builder.OwnsOption) *Builder {
 	b.owned = append(b.owned, obj)
+	if slices.Contains(opts, builder.OwnsOption(builder.MatchEveryOwner)) {
+		obj, opts = watchAll(b, obj, opts)
+	}
 	b.inner.Owns(obj, opts...)
 	return b
 }
 
-// Watches works like builder.Builder.Watches. For a kind of the group, the handler is called only for objects that this member owns.
+// Watches works like builder.Builder.Watches. With Options.CompleteReads, the handler is called for all objects, unless opts has OwnObjects.
+// When the member takes objects over, the handler gets a Create event for each of them, even if it knows them already.
 //
-// If the kind passed to For is in the group, a List in the handler returns only objects that this member owns, because requests for
-// objects of other members are dropped anyway.
+// Without Options.CompleteReads, the handler is called only for those objects of the group's kinds that this member owns. If the kind
+// passed to For is in the group, a List in the handler also returns only these.
 func (b *Builder) Watches(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
 	b.watched = append(b.watched, obj)
+	if slices.ContainsFunc(opts, isOwnObjects) {
+		opts = slices.DeleteFunc(slices.Clone(opts), isOwnObjects)
+	} else {
+		obj, opts = watchAll(b, obj, opts)
+	}
 	b.inner.Watches(obj, ownedOnlyHandler{inner: h, builder: b}, opts...)
 	return b
 }
 
 // WatchesMetadata works like builder.Builder.WatchesMetadata.
 func (b *Builder) WatchesMetadata(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
-	b.watched = append(b.watched, obj)
-	b.inner.WatchesMetadata(obj, ownedOnlyHandler{inner: h, builder: b}, opts...)
-	return b
+	return b.Watches(obj, h, append(slices.Clip(opts), builder.OnlyMetadata)...)
 }
 
 // An ownedOnlyHandler wraps an event handler, so that a List in the handler returns only the objects that this member owns.
-// It changes nothing unless the kind passed to For is in the group.
+// It changes nothing with Options.CompleteReads, or if the kind passed to For is not in the group.
 type ownedOnlyHandler struct {
 	inner   handler.EventHandler
 	builder *Builder
@@ -107,7 +124,8 @@ func (h ownedOnlyHandler) Generic(ctx context.Context, e event.GenericEvent, q r
 	h.inner.Generic(h.markContext(ctx), e, q)
 }
 
-// WatchesRawSource works like builder.Builder.WatchesRawSource. A List in the source's handlers returns the objects of all members.
+// WatchesRawSource works like builder.Builder.WatchesRawSource. A List in the source's handlers returns the objects of all members. A
+// source.Kind has the events of all objects only with Options.CompleteReads. Any other source has to send its events on every member.
 func (b *Builder) WatchesRawSource(src source.Source) *Builder {
 	b.inner.WatchesRawSource(src)
 	return b
@@ -189,9 +207,9 @@ func (b *Builder) wrapByObject(c *groupCache, k *kind, r reconcile.Reconciler) (
 			sharding.ShardByNamespace)
 	}
 	b.shardedByObject = true
-	guarded := &guardedReconciler{inner: r, kind: k}
+	guarded := &guardedReconciler{inner: r, kind: k, reader: c.reader}
 	// This source produces no events. It exists only to get access to the controller's queue.
-	b.inner.WatchesRawSource(source.Func(func(_ context.Context, q requestQueue) error {
+	b.inner.WatchesRawSource(source.Func(func(ctx context.Context, q requestQueue) error {
 		c.caches.trackProgress(&guarded.progress, k, q)
 		return nil
 	}))
@@ -199,8 +217,11 @@ func (b *Builder) wrapByObject(c *groupCache, k *kind, r reconcile.Reconciler) (
 }
 
 // checkNoGroupKindWatched returns an error if the controller watches a kind that is in the WatchGroup. A controller that is not sharded by
-// object must not do that, because it would miss the events for other members' objects.
+// object must not do that, because it would miss the events for other members' objects, unless reads are complete.
 func (b *Builder) checkNoGroupKindWatched(c *groupCache) error {
+	if c.caches.completeReads {
+		return nil
+	}
 	for _, obj := range slices.Concat(b.owned, b.watched) {
 		k, err := c.kindOf(obj)
 		if err != nil {
@@ -208,7 +229,7 @@ func (b *Builder) checkNoGroupKindWatched(c *groupCache) error {
 		}
 		if k != nil {
 			return fmt.Errorf("the controller watches %s, and would miss the events of other members of WatchGroup %s: "+
-				"it needs For with a kind of the group, and has For(%T)", k.resource, c.caches.Group(), b.forObject)
+				"it needs Options.CompleteReads, or For with a kind of the group, and has For(%T)", k.resource, c.caches.Group(), b.forObject)
 		}
 	}
 	return nil

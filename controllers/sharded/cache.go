@@ -75,8 +75,15 @@ func (c *groupCache) List(ctx context.Context, list client.ObjectList, opts ...c
 	return c.reader.list(ctx, k, list, opts...)
 }
 
-// GetInformer implements cache.Informers. For a kind of the group, handlers are called only for objects that this member owns.
+// GetInformer implements cache.Informers. For a kind of the group, handlers are called for all objects if Options.CompleteReads is set,
+// and otherwise only for objects that this member owns.
 func (c *groupCache) GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (
+	cache.Informer, error) {
+	return c.informerFor(ctx, obj, c.caches.completeReads, opts)
+}
+
+// informerFor returns the informer for the kind of obj. If the kind is in the group, complete says whether it has all objects.
+func (c *groupCache) informerFor(ctx context.Context, obj client.Object, complete bool, opts []cache.InformerGetOption) (
 	cache.Informer, error) {
 	k, err := c.kindOf(obj)
 	if err != nil {
@@ -85,7 +92,7 @@ func (c *groupCache) GetInformer(ctx context.Context, obj client.Object, opts ..
 	if k == nil {
 		return c.Cache.GetInformer(ctx, obj, opts...)
 	}
-	return informer{notifier: k.notifier, convert: k.conversionTo(obj)}, nil
+	return k.newInformer(obj, complete), nil
 }
 
 // GetInformerForKind implements cache.Informers.
@@ -98,7 +105,7 @@ func (c *groupCache) GetInformerForKind(ctx context.Context, gvk schema.GroupVer
 	if k == nil {
 		return c.Cache.GetInformerForKind(ctx, gvk, opts...)
 	}
-	return informer{notifier: k.notifier, convert: k.conversionTo(nil)}, nil
+	return k.newInformer(nil, c.caches.completeReads), nil
 }
 
 // RemoveInformer implements cache.Informers. Informers of the group's kinds cannot be removed.
@@ -129,6 +136,8 @@ func (c *groupCache) IndexField(ctx context.Context, obj client.Object, field st
 func (c *groupCache) Start(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer c.caches.stop()
+	c.caches.logWarnings()
 	standardCacheErr := make(chan error, 1)
 	go func() {
 		err := c.Cache.Start(ctx)

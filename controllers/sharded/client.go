@@ -61,14 +61,20 @@ func (g *guard) delete(ctx context.Context, _ client.WithWatch, obj client.Objec
 func (g *guard) deleteAllOf(ctx context.Context, _ client.WithWatch, obj client.Object, opts ...client.DeleteAllOfOption) error {
 	var options client.DeleteAllOfOptions
 	options.ApplyOptions(opts)
-	w := write{verb: "delete all of", object: getterFor(obj), noVersion: true, isDeleteAllOf: true}
+	w := write{verb: "delete all of", object: getterFor(obj), namespace: options.Namespace, noVersion: true, isDeleteAllOf: true}
 	w.vn, w.hasVN = g.caches.mapping.virtualNodeOfKey(client.ObjectKey{Namespace: options.Namespace})
-	if g.kindOf(obj) != nil && !isUnguarded(ctx) {
+	k := g.kindOf(obj)
+	if k != nil && k.covers(options.Namespace) && !isUnguarded(ctx) {
 		j := jobFrom(ctx)
 		_, usesLabels := g.caches.mapping.(labelMapping)
 		if usesLabels && j.reconcilesObject() {
 			w.vn = j.Ticket.VN
 			w.hasVN = true
+			if g.caches.completeReads {
+				if err := g.deleteOutsideOf(ctx, k, w.vn, &options); err != nil {
+					return err
+				}
+			}
 			selector := restrictToVirtualNode(options.LabelSelector, w.vn)
 			opts = append(slices.Clip(opts), client.MatchingLabelsSelector{Selector: selector})
 		}
@@ -78,6 +84,26 @@ func (g *guard) deleteAllOf(ctx context.Context, _ client.WithWatch, obj client.
 	}
 	w.send = func(ctx context.Context) error { return g.writer.DeleteAllOf(ctx, obj, opts...) }
 	return g.send(ctx, w)
+}
+
+// deleteOutsideOf deletes, one by one, the objects that a DeleteAllOf selects outside of vn. These include objects without a label. It fails
+// with ErrNotOwned if another member owns one of them.
+func (g *guard) deleteOutsideOf(ctx context.Context, k *kind, vn sharding.VirtualNode, options *client.DeleteAllOfOptions) error {
+	selectors := &client.ListOptions{LabelSelector: options.LabelSelector, FieldSelector: options.FieldSelector}
+	selected, err := k.listLive(ctx, g.caches.transfers.apiReader, k.newMetadataList, options.Namespace, selectors)
+	if err != nil {
+		return fmt.Errorf("delete all of %s: %w", k.resource, err)
+	}
+	for _, obj := range selected {
+		if g.caches.isInAny(obj, sharding.SetOf(vn)) {
+			continue
+		}
+		obj.GetObjectKind().SetGroupVersionKind(k.gvk)
+		if err := g.delete(ctx, nil, obj, &options.DeleteOptions); client.IgnoreNotFound(err) != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // restrictToVirtualNode returns a selector for the objects in vn that match selector. A nil selector matches all objects.

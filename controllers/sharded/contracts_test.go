@@ -56,6 +56,7 @@ func TestObjectsAreResynced(t *testing.T) {
 // Such a controller would run on the leader, and get only the events of the leader's objects.
 func TestAControllerThatIsNotShardedCannotWatchTheGroup(t *testing.T) {
 	w := newWorld(t)
+	w.completeReads = false
 	w.build = func(p *participant) error {
 		pods := func() *sharded.Builder { return sharded.ControllerManagedBy(p.mgr).For(&corev1.Pod{}) }
 		r := reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil })

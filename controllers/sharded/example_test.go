@@ -26,7 +26,7 @@ func (r *webReconciler) Reconcile(ctx context.Context, req reconcile.Request) (r
 // POD_NAME, POD_NAMESPACE and POD_UID in the environment, and the WatchGroup "webs" lists deployments and configmaps
 // as its resources.
 func Example() {
-	shards := sharded.New(sharded.Options{WatchGroup: "webs"})
+	shards := sharded.New(sharded.Options{WatchGroup: "webs", CompleteReads: true})
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
 		NewCache:  shards.NewCache,
 		NewClient: shards.NewClient,
@@ -49,7 +49,7 @@ func Example() {
 // Two more lines add a readiness check, and let a member continue to work until other members have taken over its
 // objects.
 func ExampleGroup_LeaveOn() {
-	shards := sharded.New(sharded.Options{WatchGroup: "webs"})
+	shards := sharded.New(sharded.Options{WatchGroup: "webs", CompleteReads: true})
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
 		NewCache:  shards.NewCache,
 		NewClient: shards.NewClient,
@@ -72,6 +72,15 @@ func ExampleUnguarded() {
 	defaults.Namespace = "default"
 	defaults.Name = "defaults"
 	if err := c.Create(sharded.Unguarded(context.Background()), defaults); client.IgnoreAlreadyExists(err) != nil {
+		os.Exit(1)
+	}
+}
+
+// A List of children needs no objects of other members. With OwnObjects, the member does not have to cache them.
+func ExampleOwnObjects() {
+	var c client.Client // of a manager with a Group
+	var children corev1.ConfigMapList
+	if err := c.List(context.Background(), &children, client.MatchingLabels{"web": "shop"}, sharded.OwnObjects); err != nil {
 		os.Exit(1)
 	}
 }

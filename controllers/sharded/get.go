@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -49,6 +50,9 @@ func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, dst cli
 	if !k.namespaced {
 		key.Namespace = ""
 	}
+	if err := k.checkCovers(key.Namespace); err != nil {
+		return fmt.Errorf("get %s %s: %w", k.resource, key, err)
+	}
 	j := jobFrom(ctx)
 	var cached client.Object
 	var source sharding.Source
@@ -80,7 +84,7 @@ func (k *kind) getCached(m *sharding.Member, j *job, key client.ObjectKey) (clie
 		}
 		vn = j.Ticket.VN // assume the Virtual Node of the reconcile, because most reads of a reconcile stay within it
 	}
-	source := m.Read(k.resource, vn)
+	source := m.Read(k.resourceIn(key.Namespace), vn)
 	if source != sharding.FromCache || obj == nil {
 		return nil, source
 	}
@@ -142,9 +146,9 @@ func (r *reader) checkLiveObject(j *job, k *kind, key client.ObjectKey, obj clie
 	}
 	var owned bool
 	r.caches.DoWork(func(m *sharding.Member) {
-		owned = m.Read(k.resource, vn) != sharding.FromServer
+		owned = m.Read(k.resourceIn(key.Namespace), vn) != sharding.FromServer
 		if j != nil && owned {
-			m.Saw(vn, k.resource, versionOf(obj))
+			m.Saw(vn, k.resourceIn(key.Namespace), versionOf(obj))
 		}
 		j.recordRead(k, key, vn, obj, sharding.FromServer)
 	})
@@ -162,6 +166,20 @@ func (r *reader) recordReadWithoutVirtualNode(j *job, k *kind, key client.Object
 			j.recordRead(k, key, j.Ticket.VN, obj, sharding.FromServer)
 		}
 	})
+}
+
+// exists asks the API server whether an object exists.
+func (r *reader) exists(ctx context.Context, k *kind, key client.ObjectKey) (bool, error) {
+	if key.Name == "" || (k.namespaced && key.Namespace == "") || len(rest.IsValidPathSegmentName(key.Name)) > 0 {
+		return false, nil // a controller may use such keys for work that belongs to no object
+	}
+	release, err := r.acquireLiveReadSlot(ctx, "miss")
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	err = r.apiReader.Get(ctx, key, k.newMetadata())
+	return err == nil, client.IgnoreNotFound(err)
 }
 
 // acquireLiveReadSlot waits until fewer than MaxLiveReads reads from the API server are running. It counts the read in a metric, labelled
@@ -184,7 +202,7 @@ func (j *job) recordRead(k *kind, key client.ObjectKey, vn sharding.VirtualNode,
 	}
 	record := history.Record{
 		Kind:       history.Read,
-		Resource:   k.resource,
+		Resource:   k.resourceIn(key.Namespace),
 		Object:     storeKey(key),
 		VN:         vn,
 		Root:       j.key,

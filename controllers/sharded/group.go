@@ -39,8 +39,8 @@ func (g *Group) isDisabled() bool { return g == nil || g.options.WatchGroup == "
 
 // NewCache creates the manager's cache. Set it as NewCache in ctrl.Options. It reads the WatchGroup once.
 //
-// For the kinds in the WatchGroup, NewCache uses only the transforms from opts. It returns an error if opts has selectors or namespaces
-// that would hide objects of these kinds.
+// For the kinds in the WatchGroup, NewCache uses only the namespaces and the transforms from opts. It returns an error if opts has
+// selectors for these kinds, or if the WatchGroup has spec.namespaces and opts does not limit the cache to them.
 func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, error) {
 	if g.isDisabled() {
 		return cache.New(config, opts)
@@ -103,6 +103,7 @@ func (g *Group) newGroupCache(config *rest.Config, opts cache.Options, member *m
 		return nil, err
 	}
 	g.caches = newCaches(member, vnMapping, kinds)
+	g.caches.completeReads = g.options.CompleteReads
 	if byLabel, ok := vnMapping.(labelMapping); ok {
 		g.caches.transfers, err = newTransfers(g.caches, byLabel.buckets, limitedConfig, clientOptions)
 		if err != nil {
@@ -223,11 +224,12 @@ func (g *Group) RecordSnapshots() {
 	if g.caches == nil {
 		return
 	}
-	for _, k := range g.caches.kinds {
-		record := history.Record{Kind: history.Snapshot, Resource: k.resource}
-		for _, item := range k.store.indexer.List() {
-			obj := item.(client.Object)
-			record.Objects = append(record.Objects, storeKeyOf(obj)+"@"+obj.GetResourceVersion())
+	for resource, lw := range g.caches.listWatches {
+		record := history.Record{Kind: history.Snapshot, Resource: resource}
+		for _, item := range lw.kind.store.indexer.List() {
+			if obj := item.(client.Object); lw.covers(obj.GetNamespace()) {
+				record.Objects = append(record.Objects, storeKeyOf(obj)+"@"+obj.GetResourceVersion())
+			}
 		}
 		g.caches.DoWork(func(*sharding.Member) { g.caches.Record(record) })
 	}

@@ -42,6 +42,8 @@ type write struct {
 	send func(context.Context) error
 	// object returns the object being written. After the request, that object contains the API server's response.
 	object objectGetter
+	// namespace is that of the written objects. Only a DeleteAllOf has to set it.
+	namespace string
 	// noVersion is true if the resourceVersion after the write is treated as unknown, usually because the response does not contain it.
 	noVersion bool
 	// isCreate is true if the write creates an object.
@@ -82,7 +84,13 @@ func (g *guard) send(ctx context.Context, w write) error {
 	if err := g.limiter.Wait(ctx); err != nil {
 		return err
 	}
+	if !w.isDeleteAllOf {
+		w.namespace = obj.GetNamespace()
+	}
 	k := g.kindOf(obj)
+	if k != nil && !k.covers(w.namespace) {
+		k = nil // no member caches or owns the object
+	}
 	j := jobFrom(ctx)
 	needsCheck := j != nil || k != nil
 	if isUnguarded(ctx) || !needsCheck {
@@ -185,12 +193,13 @@ func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) err
 	if k == nil {
 		return j.Send(ctx, w.send)
 	}
+	resource := k.resourceIn(w.namespace)
 	key := storeKeyOf(obj)
 	cached, wasCached := k.store.get(key)
 	if w.isDelete {
 		watchWillReportDeletion := wasCached && cached.GetDeletionTimestamp() == nil
 		if watchWillReportDeletion {
-			return j.sendDeletion(ctx, k, key, w)
+			return j.sendDeletion(ctx, resource, key, w)
 		}
 	}
 	if err := j.Send(ctx, w.send); err != nil {
@@ -198,41 +207,41 @@ func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) err
 	}
 	response, err := w.object()
 	if err != nil || w.noVersion {
-		j.reportUnknownVersion(k)
+		j.reportUnknownVersion(resource)
 		return nil
 	}
 	if removedLastFinalizer(response) && !isSameObject(cached, response) {
-		j.reportUnknownVersion(k) // the deletion's version is not in the response, and this object is not in the cache
+		j.reportUnknownVersion(resource) // the deletion's version is not in the response, and this object is not in the cache
 		return nil
 	}
 	j.requeueIfUnlabelled(response)
-	j.reportResponse(k, key, response)
+	j.reportResponse(k, resource, key, response)
 	return nil
 }
 
 // sendDeletion deletes a cached object, and delays any handoff of its Virtual Node until the watch reports the deletion.
-func (j *job) sendDeletion(ctx context.Context, k *kind, key string, w write) error {
-	j.caches.DoWork(func(m *sharding.Member) { m.Deleting(j.Ticket, k.resource, key) })
+func (j *job) sendDeletion(ctx context.Context, resource sharding.Resource, key string, w write) error {
+	j.caches.DoWork(func(m *sharding.Member) { m.Deleting(j.Ticket, resource, key) })
 	err := j.Send(ctx, w.send)
 	succeeded := err == nil
-	j.caches.DoWork(func(m *sharding.Member) { m.DeletionAnswered(j.Ticket, k.resource, key, succeeded, membership.Now()) })
+	j.caches.DoWork(func(m *sharding.Member) { m.DeletionAnswered(j.Ticket, resource, key, succeeded, membership.Now()) })
 	return err
 }
 
 // reportUnknownVersion tells the member that a write has succeeded, but that its resourceVersion is not known.
-func (j *job) reportUnknownVersion(k *kind) {
-	j.caches.DoWork(func(m *sharding.Member) { m.Wrote(j.Ticket, k.resource, "") })
+func (j *job) reportUnknownVersion(resource sharding.Resource) {
+	j.caches.DoWork(func(m *sharding.Member) { m.Wrote(j.Ticket, resource, "") })
 }
 
 // reportResponse tells the member the resourceVersion of a successful write. If the write deleted an object that is still cached, any
 // handoff of the Virtual Node is delayed until the watch reports the deletion.
-func (j *job) reportResponse(k *kind, key string, response client.Object) {
+func (j *job) reportResponse(k *kind, resource sharding.Resource, key string, response client.Object) {
 	j.caches.DoWork(func(m *sharding.Member) {
-		m.Wrote(j.Ticket, k.resource, versionOf(response))
+		m.Wrote(j.Ticket, resource, versionOf(response))
 		cached, _ := k.store.get(key)
 		if removedLastFinalizer(response) && isSameObject(cached, response) {
-			m.Deleting(j.Ticket, k.resource, key)
-			m.DeletionAnswered(j.Ticket, k.resource, key, true, membership.Now())
+			m.Deleting(j.Ticket, resource, key)
+			m.DeletionAnswered(j.Ticket, resource, key, true, membership.Now())
 		}
 	})
 }

@@ -73,7 +73,7 @@ func follow(t *testing.T) *follower {
 	f := &follower{handlers: make(map[sharding.Resource]*handler), last: map[sharding.Resource]map[sharding.VirtualNode]sharding.Version{parents: {}, children: {}}}
 	w.build = func(p *participant) error {
 		for r, obj := range map[sharding.Resource]client.Object{parents: &corev1.ConfigMap{}, children: &corev1.Secret{}} {
-			informer, err := p.mgr.GetCache().GetInformer(t.Context(), obj)
+			informer, err := sharded.OwnInformer(t.Context(), p.mgr.GetCache(), obj)
 			if err != nil {
 				return err
 			}
@@ -463,7 +463,7 @@ func testPendingObjects(t *testing.T, settled bool) {
 	h := &handler{state: make(map[string]string)}
 	w.build = func(p *participant) error {
 		if p.name == "a" {
-			informer, err := p.mgr.GetCache().GetInformer(t.Context(), &corev1.ConfigMap{})
+			informer, err := sharded.OwnInformer(t.Context(), p.mgr.GetCache(), &corev1.ConfigMap{})
 			if err != nil {
 				return err
 			}

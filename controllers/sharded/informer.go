@@ -1,6 +1,8 @@
 package sharded
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -18,10 +20,43 @@ var _ cache.Informer = informer{}
 // An informer calls event handlers for the objects that the member serves. When the member starts to serve a Virtual Node, the handlers
 // are called for all objects of that Virtual Node, as for an initial list. After that, they are called for every change. No handler is
 // called when a Virtual Node moves to another member.
+//
+// A complete informer also calls them for all other objects: see relay.go.
 type informer struct {
 	*notifier
 	// convert converts a cached object to the Go type that the handlers expect.
 	convert conversion
+	// fullCaches is empty unless the informer is complete.
+	fullCaches []*fullCache
+	// synced is closed when the member has started, and fullCaches are filled.
+	synced <-chan struct{}
+}
+
+// newInformer returns an informer whose handlers get objects of the same Go type as like. like may be nil.
+func (k *kind) newInformer(like client.Object, complete bool) informer {
+	i := informer{notifier: k.notifier, convert: k.conversionTo(like), synced: k.caches.Started()}
+	if !complete {
+		return i
+	}
+	var checkers []toolscache.DoneChecker
+	for _, lw := range k.listWatches {
+		full := lw.fullCache(formOf(like))
+		i.fullCaches = append(i.fullCaches, full)
+		checkers = append(checkers, full.HasSyncedChecker())
+	}
+	synced := make(chan struct{})
+	i.synced = synced
+	k.caches.whenDone(checkers, func() { close(synced) })
+	return i
+}
+
+// whenDone calls f in another goroutine when all checkers are done, unless the caches stop first.
+func (c *caches) whenDone(checkers []toolscache.DoneChecker, f func()) {
+	go func() {
+		if toolscache.WaitFor(c.lifetime, "", checkers...) {
+			f()
+		}
+	}()
 }
 
 // A notifier passes the events of one kind to all event handlers of that kind.
@@ -48,6 +83,25 @@ type notification struct {
 	finalStateUnknown bool
 }
 
+// object returns the latest state of the object.
+func (n notification) object() client.Object {
+	if n.newObj != nil {
+		return n.newObj
+	}
+	return n.oldObj
+}
+
+// notifyComplete is like notify, but only for the handlers of complete informers.
+func (n *notifier) notifyComplete(change notification) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for l := range n.listeners {
+		if len(l.informer.fullCaches) > 0 {
+			l.add(change)
+		}
+	}
+}
+
 // notify queues the notifications for every handler. It must not block, because the caller holds the member's lock.
 func (n *notifier) notify(notifications []notification) {
 	n.mu.Lock()
@@ -70,10 +124,29 @@ func (n *notifier) stop() {
 // AddEventHandler implements cache.Informer. The handler is also called for all objects that the member already serves.
 func (i informer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
 	l := &listener{informer: i, handler: h, queue: workqueue.NewTyped[*[]notification](), synced: make(chan struct{})}
+	ctx, cancel := context.WithCancel(i.kind.caches.lifetime)
+	l.stopRelays = cancel
 	var err error
 	// The member's lock keeps the objects from changing while the listener is added.
 	i.kind.caches.Look(func(m *sharding.Member) { err = i.startListener(l, m.Served()) })
-	return l, err
+	if err != nil {
+		return l, err
+	}
+	endOfInitialList := notification{}
+	if len(i.fullCaches) == 0 {
+		l.add(endOfInitialList)
+		return l, nil
+	}
+	var relays []toolscache.DoneChecker
+	for _, full := range i.fullCaches {
+		synced, err := startRelay(ctx, full, l)
+		if err != nil {
+			return l, errors.Join(err, i.RemoveEventHandler(l))
+		}
+		relays = append(relays, synced)
+	}
+	i.kind.caches.whenDone(relays, func() { l.add(endOfInitialList) })
+	return l, nil
 }
 
 // startListener registers a listener and starts its goroutine. The listener first receives all objects in the Virtual Nodes that the member
@@ -89,9 +162,7 @@ func (n *notifier) startListener(l *listener, served sharding.Set) error {
 	for _, obj := range n.kind.store.objectsIn(served) {
 		notifications = append(notifications, notification{newObj: obj, inInitialList: n.kind.wasHandled(obj)})
 	}
-	endOfInitialList := notification{}
-	notifications = append(notifications, endOfInitialList)
-	l.queue.Add(&notifications)
+	l.add(notifications...)
 	go l.run()
 	return nil
 }
@@ -117,6 +188,7 @@ func (i informer) RemoveEventHandler(handle toolscache.ResourceEventHandlerRegis
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	delete(i.listeners, l)
+	l.stopRelays()
 	l.queue.ShutDown()
 	return nil
 }
@@ -126,13 +198,13 @@ func (i informer) AddIndexers(indexers toolscache.Indexers) error {
 	return i.kind.addIndexers(indexers)
 }
 
-// HasSynced implements cache.Informer. It returns true as soon as the cache has started. There is no initial list to wait for: the
+// HasSynced implements cache.Informer. It does not wait for the member's own objects: the
 // member owns nothing before the start, and may get objects at any later time.
 func (i informer) HasSynced() bool { return toolscache.IsDone(i.HasSyncedChecker()) }
 
 // HasSyncedChecker implements cache.Informer.
 func (i informer) HasSyncedChecker() toolscache.DoneChecker {
-	return doneChecker{name: "sharded cache of " + string(i.kind.resource), done: i.kind.caches.Started()}
+	return doneChecker{name: "sharded cache of " + string(i.kind.resource), done: i.synced}
 }
 
 // IsStopped implements cache.Informer.
@@ -159,7 +231,12 @@ type listener struct {
 	queue    workqueue.TypedInterface[*[]notification]
 	// synced is closed when the handler has been called for all objects of the initial list.
 	synced chan struct{}
+	// stopRelays ends the events from the informer's fullCaches.
+	stopRelays context.CancelFunc
 }
+
+// add queues calls of the handler.
+func (l *listener) add(notifications ...notification) { l.queue.Add(&notifications) }
 
 // run waits until the member has started. It then calls the handler for each queued notification, until the queue is shut down.
 func (l *listener) run() {
@@ -205,7 +282,7 @@ func (l *listener) convert(obj client.Object) client.Object {
 }
 
 // HasSynced implements toolscache.ResourceEventHandlerRegistration. It returns true once the handler has been called for all objects
-// that the member served when the handler was added.
+// that the member served when the handler was added, and for all other objects if the informer is complete.
 func (l *listener) HasSynced() bool { return toolscache.IsDone(l.HasSyncedChecker()) }
 
 // HasSyncedChecker implements toolscache.ResourceEventHandlerRegistration.

@@ -35,6 +35,8 @@ type job struct {
 	kind *kind
 	// key is the store key of the reconciled object.
 	key string
+	// resource names the watch that has the reconciled object.
+	resource sharding.Resource
 	// mustRepeat is true if the reconcile has to run again immediately. This happens when it adopts a child: transferring the child changes
 	// its resourceVersion, so the adopting write can fail with a conflict.
 	mustRepeat atomic.Bool
@@ -148,7 +150,7 @@ func (j *job) end() {
 		if j.reconcilesObject() {
 			j.kind.holdsByKey.remove(j.key)
 			if !j.sessionEnded() {
-				j.caches.Record(history.Record{Kind: history.Finished, Resource: j.kind.resource, Object: j.key, VN: j.Ticket.VN})
+				j.caches.Record(history.Record{Kind: history.Finished, Resource: j.resource, Object: j.key, VN: j.Ticket.VN})
 			}
 		}
 		if p := j.progress; p != nil {

@@ -37,8 +37,8 @@ type Keys struct {
 // takeoverRetryDelay is the delay with which a request is requeued when Takeover returns false.
 const takeoverRetryDelay = 50 * time.Millisecond
 
-// ByKey divides the controller's requests by keys. The kinds passed to For, Owns and Watches must not be in the group, and the group's
-// spec.handoff must be Exclusive.
+// ByKey divides the controller's requests by keys. The group's spec.handoff must be Exclusive. The kind passed to For must not be in the
+// group. Without Options.CompleteReads, that also holds for the kinds passed to Owns and Watches.
 func (b *Builder) ByKey(keys Keys) *Builder {
 	b.keys = &keys
 	return b

@@ -18,14 +18,18 @@ type kind struct {
 	resource   sharding.Resource
 	gvk        schema.GroupVersionKind
 	namespaced bool
-	newList    func() client.ObjectList
+	// existsWithoutOwner is false if the group selects only those objects of the kind that have an owner.
+	existsWithoutOwner bool
+	newList            func() client.ObjectList
+	newObject          func() client.Object
 	// transform is nil if the cache's options have no transform for the kind.
 	transform toolscache.TransformFunc
 
-	caches    *caches
-	listWatch *listWatch
-	store     *store
-	notifier  *notifier
+	caches *caches
+	// listWatches has one element for each namespace if the cache is limited to namespaces, and otherwise one for all of them.
+	listWatches []*listWatch
+	store       *store
+	notifier    *notifier
 
 	// The member's lock guards the fields below.
 
@@ -33,9 +37,6 @@ type kind struct {
 	holdsByKey holdCounts[string]
 	// holdsByVN counts the running DeleteAllOf requests in each Virtual Node. They delay the transfer of all objects of this kind there.
 	holdsByVN holdCounts[sharding.VirtualNode]
-	// handledByAll is the resourceVersion up to which all members had handled all events when this kind was last listed. It is empty if
-	// unknown.
-	handledByAll sharding.Version
 }
 
 // put adds obj to the cache or updates it there. It calls the event handlers if the member serves vn. It does nothing if the cache
@@ -53,15 +54,29 @@ func (k *kind) put(m *sharding.Member, vn sharding.VirtualNode, obj client.Objec
 	hasTransferRequest := transferRequestOf(obj) != "" // read before the transform, which may remove annotations
 	obj = k.applyTransform(obj)
 	k.store.put(obj, vn)
+	k.listWatchOf(obj).sawChange(version)
 	if hasTransferRequest && k.caches.transfers != nil {
 		k.store.transferStages[storeKeyOf(obj)] = transferRequested
 	}
 	if obj.GetDeletionTimestamp() != nil {
-		m.Deleted(k.resource, storeKeyOf(obj), version)
+		m.Deleted(k.listWatchOf(obj).resource, storeKeyOf(obj), version)
 	}
+	k.reportChange(m, notification{oldObj: old, newObj: obj, vn: vn, version: version})
 	if m.Served().Has(vn) {
-		k.notify(notification{oldObj: old, newObj: obj, vn: vn, version: version})
 		k.caches.transfers.enqueueIfNeeded(k, obj, vn)
+	}
+}
+
+// reportChange calls the event handlers for a change in the cache, if the member serves its Virtual Node.
+func (k *kind) reportChange(m *sharding.Member, n notification) {
+	if m.Served().Has(n.vn) {
+		k.notify(n)
+		return
+	}
+	k.listWatchOf(n.object()).skipHandlersUpTo(n.version)
+	if m.Held().Has(n.vn) && !m.Owned().Has(n.vn) {
+		// While the Virtual Node is drained, reconciles of other objects still read this object from this cache.
+		k.notifier.notifyComplete(n)
 	}
 }
 
@@ -91,19 +106,20 @@ func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Ve
 	if err != nil {
 		return
 	}
-	m.Deleted(k.resource, storeKeyOf(obj), version)
+	m.Deleted(k.listWatchOf(old).resource, storeKeyOf(obj), version)
+	if !finalStateUnknown {
+		k.listWatchOf(old).sawChange(version)
+	}
 	if k.mayHaveBeenTransferred(m, storeKeyOf(old), vn) {
 		k.removeTransferred(old, vn)
 		return
 	}
 	k.store.removeDeleted(old, vn)
-	if m.Served().Has(vn) {
-		k.notify(notification{oldObj: obj, vn: vn, version: version, finalStateUnknown: finalStateUnknown})
-	}
+	k.reportChange(m, notification{oldObj: obj, vn: vn, version: version, finalStateUnknown: finalStateUnknown})
 }
 
-// replace replaces the cached objects in vns with the result of a list request.
-func (k *kind) replace(m *sharding.Member, vns sharding.Set, listed []client.Object, listVersion sharding.Version) {
+// replace replaces the cached objects in vns with the result of a list request of lw.
+func (k *kind) replace(m *sharding.Member, lw *listWatch, vns sharding.Set, listed []client.Object, listVersion sharding.Version) {
 	listedKeys := make(map[string]bool, len(listed))
 	for _, obj := range listed {
 		vn, err := k.caches.mapping.virtualNodeOf(obj)
@@ -114,7 +130,7 @@ func (k *kind) replace(m *sharding.Member, vns sharding.Set, listed []client.Obj
 	}
 	const finalStateUnknown = true
 	for _, cached := range k.store.objectsIn(vns) {
-		if !listedKeys[storeKeyOf(cached)] {
+		if lw.covers(cached.GetNamespace()) && !listedKeys[storeKeyOf(cached)] {
 			k.remove(m, cached, listVersion, finalStateUnknown)
 		}
 	}
@@ -160,18 +176,16 @@ func (k *kind) notify(notifications ...notification) {
 		return
 	}
 	for _, n := range notifications {
-		obj := n.newObj
-		if obj == nil {
-			obj = n.oldObj
-		}
-		k.caches.Record(history.Record{Kind: history.Delivered, Resource: k.resource, Object: storeKeyOf(obj), VN: n.vn, Version: n.version})
+		obj := n.object()
+		k.caches.Record(history.Record{Kind: history.Delivered, Resource: k.listWatchOf(obj).resource, Object: storeKeyOf(obj), VN: n.vn, Version: n.version})
 	}
 }
 
 // wasHandled reports whether the previous owner is known to have handled the last change to obj. Only such objects may be queued at low
 // priority, which controllers do for objects that are marked as part of an initial list.
 func (k *kind) wasHandled(obj client.Object) bool {
-	return k.handledByAll != "" && !isOlder(k.handledByAll, versionOf(obj))
+	handled := k.listWatchOf(obj).handledByAll
+	return handled != "" && !isOlder(handled, versionOf(obj))
 }
 
 // locate finds the Virtual Node of the object with this key, without asking the API server. It also returns the object if it is cached. It
@@ -182,6 +196,9 @@ func (k *kind) wasHandled(obj client.Object) bool {
 //  3. the Virtual Node that the object had before it was deleted
 //  4. the object's cached children, which are in the same Virtual Node
 func (k *kind) locate(key client.ObjectKey) (cached client.Object, vn sharding.VirtualNode, found bool) {
+	if !k.covers(key.Namespace) {
+		return nil, 0, false
+	}
 	name := storeKey(key)
 	if obj, ok := k.store.get(name); ok {
 		vn, err := k.caches.mapping.virtualNodeOf(obj)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -15,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
+	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/sharding"
 	"github.com/drover-sh/drover/sharding/wire"
@@ -23,8 +25,8 @@ import (
 // newKinds returns a kind for each resource in the spec of the WatchGroup.
 func newKinds(config *rest.Config, m *membership.Member, vnMapping mapping, opts cache.Options) ([]*kind, error) {
 	hasDefaultSelector := opts.DefaultLabelSelector != nil || opts.DefaultFieldSelector != nil
-	if len(opts.DefaultNamespaces) > 0 || hasDefaultSelector {
-		return nil, errors.New("sharded cache: DefaultNamespaces, DefaultLabelSelector and DefaultFieldSelector would hide " +
+	if hasDefaultSelector {
+		return nil, errors.New("sharded cache: DefaultLabelSelector and DefaultFieldSelector would hide " +
 			"objects of the WatchGroup from its members: set them by kind, for other kinds")
 	}
 	watchClient, err := newWatchClient(config, opts)
@@ -44,7 +46,13 @@ func newKinds(config *rest.Config, m *membership.Member, vnMapping mapping, opts
 			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q is cluster-scoped: its objects have no namespace, as "+
 				"spec.shardKey %q needs", m.Group(), i, resource, byHash.ranges.Key)
 		}
-		k.listWatch = &listWatch{kind: k, client: watchClient, stopWatch: func() {}}
+		namespaces, err := namespacesFor(k, m.Spec.Namespaces, opts)
+		if err != nil {
+			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q: %w", m.Group(), i, resource, err)
+		}
+		k.listWatches = newListWatches(k, watchClient, namespaces)
+		k.existsWithoutOwner = r.OptIn != lbv1alpha1.OptInOwned
+		k.newObject = newObjectFunc(opts.Scheme, k.gvk)
 		k.newList = newListFunc(opts.Scheme, k.gvk)
 		kinds = append(kinds, k)
 	}
@@ -83,7 +91,7 @@ func newKind(resource schema.GroupResource, opts cache.Options) (*kind, error) {
 }
 
 // transformFor returns the transform that opts.ByObject sets for a kind, or else the default transform. It returns an error if
-// opts.ByObject restricts the kind to some namespaces or by a selector.
+// opts.ByObject restricts the kind by a selector.
 func transformFor(groupKind schema.GroupKind, opts cache.Options) (toolscache.TransformFunc, error) {
 	transform := opts.DefaultTransform
 	for obj, objOpts := range opts.ByObject {
@@ -91,15 +99,43 @@ func transformFor(groupKind schema.GroupKind, opts cache.Options) (toolscache.Tr
 		if err != nil || gvk.GroupKind() != groupKind {
 			continue
 		}
-		hasSelector := objOpts.Label != nil || objOpts.Field != nil
-		if len(objOpts.Namespaces) > 0 || hasSelector {
-			return nil, fmt.Errorf("cache.Options.ByObject[%T]: namespaces and selectors would hide objects from the members", obj)
+		if objOpts.Label != nil || objOpts.Field != nil {
+			return nil, fmt.Errorf("cache.Options.ByObject[%T]: selectors would hide objects from the members: remove them, as each "+
+				"member caches only its own objects, or leave the kind out of the group", obj)
 		}
 		if objOpts.Transform != nil {
 			transform = objOpts.Transform
 		}
 	}
 	return transform, nil
+}
+
+// newObjectFunc is like newListFunc, for a single object.
+func newObjectFunc(scheme *runtime.Scheme, gvk schema.GroupVersionKind) func() client.Object {
+	return func() client.Object {
+		if typed, err := scheme.New(gvk); err == nil {
+			if obj, ok := typed.(client.Object); ok {
+				return obj
+			}
+		}
+		obj := &unstructured.Unstructured{}
+		obj.SetGroupVersionKind(gvk)
+		return obj
+	}
+}
+
+// newMetadata returns an empty object for the metadata of the kind.
+func (k *kind) newMetadata() client.Object {
+	obj := &metav1.PartialObjectMetadata{}
+	obj.SetGroupVersionKind(k.gvk)
+	return obj
+}
+
+// newMetadataList returns an empty list for the metadata of the kind.
+func (k *kind) newMetadataList() client.ObjectList {
+	list := &metav1.PartialObjectMetadataList{}
+	list.SetGroupVersionKind(k.gvk.GroupVersion().WithKind(k.gvk.Kind + "List"))
+	return list
 }
 
 // newListFunc returns a function that creates an empty list for a kind. The list is typed if the scheme knows the kind, and unstructured

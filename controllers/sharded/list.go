@@ -27,7 +27,7 @@ func (r *reader) list(ctx context.Context, k *kind, dst client.ObjectList, opts 
 	if options.Continue != "" {
 		return fmt.Errorf("list %s: the cache does not support continue", k.resource)
 	}
-	objs, err := r.listObjects(ctx, k, &options)
+	objs, err := r.listObjects(ctx, k, dst, &options, slices.ContainsFunc(opts, isOwnObjects))
 	if err != nil {
 		return fmt.Errorf("list %s: %w", k.resource, err)
 	}
@@ -56,33 +56,61 @@ func (r *reader) list(ctx context.Context, k *kind, dst client.ObjectList, opts 
 	return nil
 }
 
-// listObjects returns the objects that match options. In a reconcile or an event handler, it returns only objects that the member owns.
-// Elsewhere, such as in a webhook, it returns the objects of all members.
-func (r *reader) listObjects(ctx context.Context, k *kind, options *client.ListOptions) ([]client.Object, error) {
+// listObjects returns the objects that match options. ownOnly is true if the caller has passed OwnObjects. Without Options.CompleteReads,
+// a reconcile or an event handler also gets only objects that the member owns.
+func (r *reader) listObjects(ctx context.Context, k *kind, dst client.ObjectList, options *client.ListOptions, ownOnly bool) (
+	[]client.Object, error) {
+	if options.Namespace != metav1.NamespaceAll {
+		if err := k.checkCovers(options.Namespace); err != nil {
+			return nil, err
+		}
+	}
 	j := jobFrom(ctx)
 	inEventHandler := ctx.Value(listOwnedOnlyKey{}) != nil
-	if j.reconcilesObject() || inEventHandler {
+	switch {
+	case ownOnly:
 		return r.listOwned(ctx, j, k, options)
+	case r.caches.completeReads && r.caches.hasStarted():
+		return r.listComplete(ctx, j, k, formForList(dst, options), options)
+	case j.reconcilesObject() || inEventHandler:
+		return r.listOwned(ctx, j, k, options)
+	default:
+		return r.listLive(ctx, k, options)
 	}
-	return r.listLive(ctx, k, options)
 }
 
 // listOwned waits until the cache of a kind is complete. It then returns the matching objects from the Virtual Nodes that the member owns
 // or is draining. j is nil outside of a reconcile.
 func (r *reader) listOwned(ctx context.Context, j *job, k *kind, options *client.ListOptions) (found []client.Object, err error) {
+	err = r.whenComplete(ctx, j, k, func(m *sharding.Member) error {
+		found, err = k.selectHeld(m, options)
+		return err
+	})
+	return found, err
+}
+
+// selectHeld returns the cached objects that match options, from the Virtual Nodes that the member owns or is draining. The caller holds
+// the member's lock.
+func (k *kind) selectHeld(m *sharding.Member, options *client.ListOptions) ([]client.Object, error) {
+	held := m.Held()
+	return selectObjects(k.store.indexer, options, func(obj client.Object) bool { return k.caches.isInAny(obj, held) })
+}
+
+// whenComplete waits until the cache of a kind is complete for all of the member's Virtual Nodes, and calls read under the member's lock.
+// j is nil outside of a reconcile.
+func (r *reader) whenComplete(ctx context.Context, j *job, k *kind, read func(*sharding.Member) error) (err error) {
 	waitErr := r.waitUntil(ctx, func(m *sharding.Member) (done bool) {
 		// Fail if the member has lost the job's Virtual Node. The cache drops its objects, so they would look deleted.
 		if err = j.checkStillOwner(m); err != nil {
 			return true
 		}
-		if !m.Missing(k.resource).Empty() {
+		if slices.ContainsFunc(k.listWatches, func(lw *listWatch) bool { return !m.Missing(lw.resource).Empty() }) {
 			return false
 		}
-		held := m.Held()
-		found, err = selectObjects(k.store.indexer, options, func(obj client.Object) bool { return r.caches.isInAny(obj, held) })
+		err = read(m)
 		return true
 	})
-	return found, errors.Join(waitErr, err)
+	return errors.Join(waitErr, err)
 }
 
 // listLive returns the matching objects of all members, from the API server.
@@ -92,11 +120,7 @@ func (r *reader) listLive(ctx context.Context, k *kind, options *client.ListOpti
 		return nil, err
 	}
 	defer release()
-	list := k.newList()
-	if err := r.apiReader.List(ctx, list, &client.ListOptions{Namespace: options.Namespace, LabelSelector: options.LabelSelector}); err != nil {
-		return nil, err
-	}
-	objs, err := itemsOf(list)
+	objs, err := k.listLive(ctx, r.apiReader, k.newList, options.Namespace, &client.ListOptions{LabelSelector: options.LabelSelector})
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,8 @@ package sharded
 
 import (
 	"cmp"
+	"context"
+	"maps"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,6 +25,13 @@ type caches struct {
 	metrics     *metrics
 	kinds       []*kind // sorted by resource
 	byGroupKind map[schema.GroupKind]*kind
+	// listWatches has those of all kinds, by the name that the sharding.Member has for them.
+	listWatches map[sharding.Resource]*listWatch
+	// completeReads is Options.CompleteReads.
+	completeReads bool
+	// lifetime ends when the manager's cache stops.
+	lifetime context.Context
+	stop     context.CancelFunc
 	// transfers moves children to their parent's Virtual Node. It is nil if the WatchGroup's selector is "ShardRange".
 	transfers *transfers
 
@@ -38,10 +47,15 @@ func newCaches(m *membership.Member, vnMapping mapping, kinds []*kind) *caches {
 		metrics:     newMetrics(m.Group().Name, m.Name()),
 		kinds:       kinds,
 		byGroupKind: make(map[schema.GroupKind]*kind),
+		listWatches: make(map[sharding.Resource]*listWatch),
 	}
+	c.lifetime, c.stop = context.WithCancel(context.Background())
 	slices.SortFunc(kinds, func(a, b *kind) int { return cmp.Compare(a.resource, b.resource) })
 	for _, k := range kinds {
 		c.byGroupKind[k.gvk.GroupKind()] = k
+		for _, lw := range k.listWatches {
+			c.listWatches[lw.resource] = lw
+		}
 		k.caches = c
 		k.store = newStore(c)
 		k.holdsByKey = make(holdCounts[string])
@@ -52,13 +66,35 @@ func newCaches(m *membership.Member, vnMapping mapping, kinds []*kind) *caches {
 	return c
 }
 
-func (c *caches) kindForResource(r sharding.Resource) *kind {
-	i := slices.IndexFunc(c.kinds, func(k *kind) bool { return k.resource == r })
-	return c.kinds[i]
+// Resources returns the names of all watches, for membership.Member.Use.
+func (c *caches) Resources() []sharding.Resource { return slices.Collect(maps.Keys(c.listWatches)) }
+
+func (c *caches) hasStarted() bool {
+	select {
+	case <-c.Started():
+		return true
+	default:
+		return false
+	}
+}
+
+// logWarnings logs, once for each kind, the settings with which a controller may not behave as it does with one replica.
+func (c *caches) logWarnings() {
+	for _, k := range c.kinds {
+		if !c.completeReads {
+			c.Log.Info("warning: lists in reconciles and event handlers have only this member's objects, and watches miss all others: "+
+				"set sharded.Options.CompleteReads", "resource", k.resource)
+		}
+		_, usesLabels := c.mapping.(labelMapping)
+		if usesLabels && k.isLimitedToNamespaces() && len(c.Spec.Namespaces) == 0 {
+			c.Log.Info("warning: the cache is limited to namespaces, but the coordinator labels objects in all namespaces: "+
+				"set spec.namespaces of the WatchGroup", "resource", k.resource)
+		}
+	}
 }
 
 // parentOf returns the kind and the key of the controller owner of obj. The kind is nil if obj has no controller owner, or if the
-// owner's kind is not in the group.
+// member does not cache the owner's kind in that namespace.
 func (c *caches) parentOf(obj client.Object) (*kind, client.ObjectKey) {
 	owner := metav1.GetControllerOfNoCopy(obj)
 	if owner == nil {
@@ -68,6 +104,9 @@ func (c *caches) parentOf(obj client.Object) (*kind, client.ObjectKey) {
 	key := client.ObjectKey{Name: owner.Name}
 	if k != nil && k.namespaced {
 		key.Namespace = obj.GetNamespace()
+	}
+	if k != nil && !k.covers(key.Namespace) {
+		return nil, client.ObjectKey{}
 	}
 	return k, key
 }
@@ -88,14 +127,15 @@ func (c *caches) isSettledIn(k *kind, key string, vn sharding.VirtualNode) (sett
 // watches, and starts to serve Virtual Nodes.
 func (c *caches) Proceed(next sharding.Ready) {
 	for resource, vns := range next.Forget {
-		c.kindForResource(resource).store.forget(vns)
+		lw := c.listWatches[resource]
+		lw.kind.store.forget(lw, vns)
 		c.Record(history.Record{Kind: history.Dropped, Resource: resource, VNs: vns})
 	}
 	for _, l := range next.Lists {
-		go c.kindForResource(l.Resource).listWatch.listIntoCache(c.Session(), l)
+		go c.listWatches[l.Resource].listIntoCache(c.Session(), l)
 	}
 	for _, w := range next.Watches {
-		c.kindForResource(w.Resource).listWatch.restartWatch(w)
+		c.listWatches[w.Resource].restartWatch(w)
 	}
 	if !next.Serve.Empty() {
 		c.startServing(next.Serve)
@@ -120,7 +160,9 @@ func (c *caches) startServing(vns sharding.Set) {
 func (c *caches) Clear() {
 	for _, k := range c.kinds {
 		k.store.clear()
-		k.listWatch.listDelay = 0
+	}
+	for _, lw := range c.listWatches {
+		lw.reset()
 	}
 }
 

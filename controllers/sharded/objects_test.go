@@ -367,6 +367,7 @@ func TestInformersHaveTheRequestedType(t *testing.T) {
 	metadata.SetGroupVersionKind(kind)
 	w := newWorld(t)
 	w.build = buildNothing
+	w.cache.DefaultNamespaces = map[string]cache.Config{w.Namespace: {}} // a complete informer would have the API server's own ConfigMaps
 	w.users(3, 1)
 	a := w.join("a", nil)
 	w.shared(a)
@@ -594,6 +595,7 @@ func TestWritesOutsideOfAReconcile(t *testing.T) {
 // In a reconcile, DeleteAllOf deletes only objects of the same Virtual Node.
 func TestDeleteAllOfIsLimitedToTheVirtualNode(t *testing.T) {
 	w := newWorld(t)
+	w.completeReads = false
 	secret := func(name string, vn sharding.VirtualNode, mine string) *corev1.Secret {
 		o := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name, Labels: map[string]string{sharding.LabelVirtualNode: vn.LabelValue(), "mine": mine}}}
 		if err := w.Client.Create(t.Context(), o); err != nil {

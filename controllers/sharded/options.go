@@ -20,8 +20,8 @@ const (
 	RefuseRead UnownedReads = "Refuse"
 )
 
-// Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, only WatchGroup has to be set. See
-// membership.Options for details of the fields WatchGroup through Record.
+// Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, set only WatchGroup and
+// CompleteReads. See membership.Options for details of the fields WatchGroup through Record.
 type Options struct {
 	// WatchGroup is the name of the WatchGroup. If it is empty, the manager is not sharded.
 	WatchGroup string
@@ -39,6 +39,13 @@ type Options struct {
 	// Record, if set, is called for each action of the member. Package sharding/history can check these records.
 	Record func(history.Record)
 
+	// CompleteReads makes lists and watches of the group's kinds include all objects, as they do with one replica. Set it in every new
+	// program. The first List or Watches of a kind makes the member cache the whole kind, unless the call has the option OwnObjects.
+	// For and Owns never do.
+	//
+	// Without it, a List in a reconcile or in a handler of Watches returns only the member's own objects, and handlers get no events for
+	// other objects. The member logs a warning for each kind.
+	CompleteReads bool
 	// UnownedReads says how Get handles an object that another member owns. It defaults to ReadLive.
 	UnownedReads UnownedReads
 	// MaxLiveReads limits how many reads of the group's kinds go to the API server at the same time. Zero means 16.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
@@ -15,9 +16,9 @@ import (
 // objects with a newer version first. To find that version, the member regularly adds a marker request to each controller's queue, and
 // remembers the resourceVersions of its caches at that moment.
 
-// markerRequest is an empty request that measures the progress of a queue. When it is dequeued, all earlier requests have been dequeued
-// too, except for delayed requests and those with a lower priority.
-var markerRequest reconcile.Request
+// markerRequest is a request for no object that measures the progress of a queue. When it is dequeued, all earlier requests have been dequeued
+// too, except for delayed requests and those with a lower priority. No namespace can have its name.
+var markerRequest = reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "progress marker"}}
 
 type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
@@ -66,9 +67,9 @@ func (c *caches) Handled(m *sharding.Member) sharding.Versions {
 		}
 	}
 	handled := make(sharding.Versions)
-	for _, k := range c.kinds {
-		if version, ok := c.oldestHandledVersion(k); ok {
-			handled[k.resource] = version
+	for resource, lw := range c.listWatches {
+		if version, ok := c.oldestHandledVersion(lw); ok {
+			handled[resource] = version
 		}
 	}
 	return handled
@@ -80,18 +81,18 @@ func (c *caches) addMarker(m *sharding.Member, p *queueProgress) {
 	p.versionsAtPreviousMarker = p.versionsAtLastMarker
 	p.versionsAtLastMarker = make(sharding.Versions)
 	p.lastMarkerDequeued = false
-	for _, k := range c.kinds {
-		p.versionsAtLastMarker[k.resource] = cmp.Or(m.Seen(k.resource), p.versionsAtPreviousMarker[k.resource])
+	for resource := range c.listWatches {
+		p.versionsAtLastMarker[resource] = cmp.Or(m.Seen(resource), p.versionsAtPreviousMarker[resource])
 	}
 	p.queue.Add(markerRequest)
 }
 
-// oldestHandledVersion returns the resourceVersion up to which every controller has handled the events of a kind. It returns false if that
+// oldestHandledVersion returns the resourceVersion up to which every controller has handled the events of a watch. It returns false if that
 // version is unknown for at least one controller.
-func (c *caches) oldestHandledVersion(k *kind) (sharding.Version, bool) {
+func (c *caches) oldestHandledVersion(lw *listWatch) (sharding.Version, bool) {
 	var versions []sharding.Version
 	for _, p := range c.progress {
-		versions = append(versions, cmp.Or(p.handledVersions[k.resource], k.handledByAll))
+		versions = append(versions, cmp.Or(p.handledVersions[lw.resource], lw.handledByAll))
 	}
 	if slices.Contains(versions, "") {
 		return "", false

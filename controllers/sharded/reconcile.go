@@ -20,6 +20,7 @@ var _ reconcile.Reconciler = (*guardedReconciler)(nil)
 type guardedReconciler struct {
 	inner    reconcile.Reconciler
 	kind     *kind
+	reader   *reader
 	progress queueProgress
 }
 
@@ -33,13 +34,20 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 	if !g.kind.namespaced {
 		key.Namespace = ""
 	}
+	err := g.claimIfMissing(ctx, key)
+	if errors.Is(err, ErrBlocked) {
+		return reconcile.Result{RequeueAfter: g.kind.caches.Policy.RetryPeriod}, nil
+	}
+	if err != nil {
+		return reconcile.Result{}, err
+	}
 	unowned, err := g.isUnownedParent(ctx, key)
 	if err != nil || unowned {
 		return reconcile.Result{}, err
 	}
 	reconcileRequest := func(ctx context.Context) (reconcile.Result, error) { return g.inner.Reconcile(ctx, req) }
 	for {
-		j, err := g.beginJob(key)
+		j, _, err := g.beginJob(key)
 		if err != nil {
 			return requeueOrDrop(ctx, err, g.kind.caches.Policy.RetryPeriod)
 		}
@@ -70,10 +78,14 @@ func (g *guardedReconciler) isUnownedParent(ctx context.Context, key client.Obje
 	return parent.inTransit() || !c.ownsOrIsDraining(parent.vn), nil
 }
 
-// beginJob begins the reconcile of an object. It returns an error if the member may not reconcile the object now.
-func (g *guardedReconciler) beginJob(key client.ObjectKey) (j *job, err error) {
-	g.kind.caches.DoWork(func(*sharding.Member) { j, err = g.beginJobLocked(key) })
-	return j, err
+// beginJob begins the reconcile of an object. It returns an error if the member may not reconcile the object now. exists is false if the
+// object is not in the cache.
+func (g *guardedReconciler) beginJob(key client.ObjectKey) (j *job, exists bool, err error) {
+	g.kind.caches.DoWork(func(*sharding.Member) {
+		j, err = g.beginJobLocked(key)
+		_, exists = g.kind.store.get(storeKey(key))
+	})
+	return j, exists, err
 }
 
 // beginJobLocked does the work of beginJob. The caller holds the member's lock.
@@ -91,12 +103,13 @@ func (g *guardedReconciler) beginJobLocked(key client.ObjectKey) (*job, error) {
 		return nil, err
 	}
 	j := &job{Work: work, caches: k.caches, kind: k, key: storeKey(key), progress: &g.progress, markersAtStart: g.progress.markersDequeued}
+	j.resource = k.resourceIn(key.Namespace)
 	g.progress.runningReconciles[j.markersAtStart]++
 	k.holdsByKey.add(j.key)
 	if _, wasDeleted := k.store.recentlyDeleted.Get(j.key); wasDeleted {
 		k.store.recentlyDeleted.Set(j.key, vn, deletedTTL) // keep remembering the Virtual Node, because the request may be retried
 	}
-	k.caches.Record(history.Record{Kind: history.Started, Resource: k.resource, Object: j.key, VN: vn})
+	k.caches.Record(history.Record{Kind: history.Started, Resource: j.resource, Object: j.key, VN: vn})
 	return j, nil
 }
 

@@ -26,7 +26,7 @@ func (lw *listWatch) probeShardSelector(ctx context.Context) (answered bool) {
 	selectNothing, _ := byHash.ranges.Selector(nil)
 	q := query{shardSelector: selectNothing}
 	list := lw.kind.newList()
-	if err := lw.client.List(ctx, list, q.listOptions(metav1.ListOptions{Limit: 1})); err != nil {
+	if err := lw.client.List(ctx, list, q.listOptions(metav1.ListOptions{Limit: 1}), client.InNamespace(lw.namespace)); err != nil {
 		return false
 	}
 	lw.kind.caches.Do(func(m *sharding.Member) {
@@ -61,7 +61,8 @@ func (lw *listWatch) detectUnfiltered(m *sharding.Member, q query, vn sharding.V
 // setUnfiltered records whether the API server ignores shard selectors. When the value changes, it updates the metric. When it becomes
 // true, it also logs a message.
 func (lw *listWatch) setUnfiltered(m *sharding.Member, isUnfiltered bool) {
-	changed := m.SetUnfiltered(lw.kind.resource, isUnfiltered)
+	// The watches of all namespaces have the same result, and the status of a slice has room for one of each kind.
+	changed := m.SetUnfiltered(lw.kind.listWatches[0].resource, isUnfiltered)
 	if !changed {
 		return
 	}

@@ -132,14 +132,12 @@ func (s *store) removeFromVN(vn sharding.VirtualNode, key string) {
 	}
 }
 
-// forget removes all objects of vns from the store, without remembering them as deleted.
-func (s *store) forget(vns sharding.Set) {
-	for vn := range vns.All() {
-		for key, obj := range s.byVN[vn] {
-			_ = s.indexer.Delete(obj)
-			delete(s.transferStages, key)
+// forget removes the objects of vns that lw has listed or watched, without remembering them as deleted.
+func (s *store) forget(lw *listWatch, vns sharding.Set) {
+	for vn, obj := range s.objectsIn(vns) {
+		if lw.covers(obj.GetNamespace()) {
+			s.remove(obj, vn)
 		}
-		delete(s.byVN, vn)
 	}
 }
 

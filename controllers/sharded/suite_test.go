@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -27,6 +28,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/membership"
@@ -37,7 +39,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	log.SetLogger(logr.Discard())
+	log.SetLogger(funcr.New(func(_, line string) { logged.add(line) }, funcr.Options{}))
 	members.Main(m)
 }
 
@@ -58,13 +60,17 @@ type world struct {
 	build  func(*participant) error // adds the controllers of a member
 	cache  cache.Options
 	spaces []string // the namespaces of the parents
+	// completeReads is the option of all members.
+	completeReads bool
+	// config is the user of all members.
+	config *rest.Config
 }
 
 func newWorld(t *testing.T) *world { return newWorldOn(t, members.Shared(t), nil) }
 
 func newWorldOn(t *testing.T, s *members.Server, change func(*lbv1alpha1.WatchGroupSpec)) *world {
 	g := members.New(t, s, change)
-	w := &world{Group: g, build: buildParents, spaces: []string{g.Namespace}}
+	w := &world{Group: g, build: buildParents, spaces: []string{g.Namespace}, completeReads: hasCompleteReads(t), config: s.Config}
 	t.Cleanup(func() {
 		for _, space := range w.spaces {
 			for _, obj := range []client.Object{&corev1.ConfigMap{}, &corev1.Secret{}} {
@@ -91,11 +97,12 @@ func (w *world) join(name string, change func(*sharded.Options)) *participant {
 	w.T.Helper()
 	p := &participant{world: w, name: name}
 	o := sharded.Options{WatchGroup: members.Name, Namespace: w.Namespace, Member: name, LeaveTimeout: 4 * time.Second, Record: w.Tape.Add}
+	o.CompleteReads = w.completeReads
 	if change != nil {
 		change(&o)
 	}
 	p.group = sharded.New(o)
-	config := rest.CopyConfig(w.Server.Config)
+	config := rest.CopyConfig(w.config)
 	config.Wrap(p.gate.Wrap)
 	var err error
 	p.mgr, err = ctrl.NewManager(config, ctrl.Options{
@@ -103,6 +110,7 @@ func (w *world) join(name string, change func(*sharded.Options)) *participant {
 		// The priority queue of controller-runtime v0.24 may deadlock when it is shut down.
 		Controller:              ctrlconfig.Controller{SkipNameValidation: ptr.To(true), UsePriorityQueue: ptr.To(false)},
 		Cache:                   w.cache,
+		Logger:                  logr.Discard(),
 		GracefulShutdownTimeout: ptr.To(2 * members.Patience),
 	})
 	if err != nil {
@@ -202,11 +210,19 @@ func (r *parentReconciler) orphan(ctx context.Context, req reconcile.Request, er
 }
 
 func (r *parentReconciler) wrote(ctx context.Context, res sharding.Resource, obj client.Object, deleted bool) {
-	r.Tape.Add(history.Record{Kind: history.Wrote, Actor: history.Reconciler, Member: r.name, Session: sharded.SessionOf(ctx), VN: r.vnOf(obj), Resource: res,
+	r.Tape.Add(history.Record{Kind: history.Wrote, Actor: history.Reconciler, Member: r.name, Session: sharded.SessionOf(ctx), VN: r.vnOf(obj), Resource: r.watchOf(res, obj.GetNamespace()),
 		Object: key(obj), Version: sharding.Version(obj.GetResourceVersion()), Deleted: deleted})
 }
 
 func key(obj client.Object) string { return client.ObjectKeyFromObject(obj).String() }
+
+// watchOf returns the name under which members record the objects of a resource in a namespace.
+func (w *world) watchOf(r sharding.Resource, namespace string) sharding.Resource {
+	if len(w.cache.DefaultNamespaces) == 0 {
+		return r
+	}
+	return r + "/" + sharding.Resource(namespace)
+}
 
 // vnOf returns the Virtual Node of an object.
 func (w *world) vnOf(obj client.Object) sharding.VirtualNode {
@@ -255,7 +271,7 @@ func (w *world) user(name string, generation int) error {
 		err = w.Client.Create(context.Background(), parent)
 	}
 	if err == nil {
-		w.Tape.Append(history.Record{Kind: history.Wrote, Actor: history.User, VN: w.vnOf(parent), Resource: parents, Object: key(parent),
+		w.Tape.Append(history.Record{Kind: history.Wrote, Actor: history.User, VN: w.vnOf(parent), Resource: w.watchOf(parents, parent.Namespace), Object: key(parent),
 			Version: sharding.Version(parent.ResourceVersion)})
 	}
 	return err
@@ -354,14 +370,17 @@ func (p *participant) caches(r sharding.Resource, vns sharding.Set) error {
 	}
 	p.group.RecordSnapshots()
 	var have []string
-	for _, rec := range slices.Backward(p.Tape.All()) {
-		if rec.Kind == history.Snapshot && rec.Member == p.name && rec.Resource == r {
-			for _, o := range rec.Objects {
-				if slices.ContainsFunc(p.spaces, func(ns string) bool { return len(o) > len(ns) && o[:len(ns)+1] == ns+"/" }) {
-					have = append(have, o)
+	records := p.Tape.All()
+	for _, space := range p.spaces {
+		for _, rec := range slices.Backward(records) {
+			if rec.Kind == history.Snapshot && rec.Member == p.name && rec.Resource == p.watchOf(r, space) {
+				for _, o := range rec.Objects {
+					if strings.HasPrefix(o, space+"/") {
+						have = append(have, o)
+					}
 				}
+				break
 			}
-			break
 		}
 	}
 	slices.Sort(want)
@@ -390,7 +409,11 @@ func items(list client.ObjectList) (objs []client.Object) {
 func (w *world) check() {
 	w.T.Helper()
 	records := slices.DeleteFunc(w.Tape.All(), func(r history.Record) bool { return r.Kind == history.Snapshot })
-	violations := history.Check(records, history.Options{Compare: membership.Compare, Roots: []sharding.Resource{parents}})
+	var roots []sharding.Resource
+	for _, space := range w.spaces {
+		roots = append(roots, w.watchOf(parents, space))
+	}
+	violations := history.Check(records, history.Options{Compare: membership.Compare, Roots: roots})
 	for i, v := range violations {
 		if i < 10 {
 			w.T.Error(v)

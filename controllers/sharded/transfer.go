@@ -230,5 +230,5 @@ func (t *transfers) patchMetadata(ctx context.Context, j *job, obj *liveObject, 
 	// Report a label change without its resourceVersion, to force the next owner of the old Virtual Node to list it again. That owner may
 	// run an older Drover version without transfers, whose watch may leave the object in the cache.
 	changesLabels := field == labelsField
-	return j.send(ctx, obj.kind, target, write{send: send, object: getterFor(target), noVersion: changesLabels})
+	return j.send(ctx, obj.kind, target, write{send: send, object: getterFor(target), namespace: obj.Namespace, noVersion: changesLabels})
 }

@@ -285,13 +285,12 @@ func (t *transfers) readChildren(ctx context.Context, obj *liveObject) ([]*liveO
 		if obj.kind.namespaced && !k.namespaced {
 			continue // a namespaced object cannot own a cluster-scoped object
 		}
-		var list metav1.PartialObjectMetadataList
-		list.SetGroupVersionKind(k.gvk.GroupVersion().WithKind(k.gvk.Kind + "List"))
-		if err := t.apiReader.List(ctx, &list, client.InNamespace(obj.Namespace), inSameVN); err != nil {
+		listed, err := k.listLive(ctx, t.apiReader, k.newMetadataList, obj.Namespace, inSameVN)
+		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", k.resource, err)
 		}
-		for i := range list.Items {
-			child := &liveObject{PartialObjectMetadata: &list.Items[i], kind: k, vn: obj.vn}
+		for _, item := range listed {
+			child := &liveObject{PartialObjectMetadata: item.(*metav1.PartialObjectMetadata), kind: k, vn: obj.vn}
 			if metav1.IsControlledBy(child, obj) && !hasHashKey(child) {
 				children = append(children, child)
 			}

@@ -23,10 +23,16 @@ const (
 	noVirtualNode sharding.VirtualNode = -1
 )
 
-// A listWatch lists and watches the objects of a kind, and puts them into the kind's cache.
+// A listWatch lists and watches the objects of a kind in one namespace or in all, and puts them into the kind's cache.
 type listWatch struct {
 	kind   *kind
 	client client.WithWatch
+	// namespace is empty for all namespaces.
+	namespace string
+	// resource is the name by which the sharding.Member knows this watch: see namespaces.go.
+	resource sharding.Resource
+	// fullCaches has the objects of all members, if Options.CompleteReads has needed them.
+	fullCaches fullCaches
 
 	// The member's lock guards the fields below.
 
@@ -34,6 +40,33 @@ type listWatch struct {
 	stopWatch context.CancelFunc
 	// listDelay is how long the next list waits before it starts. It is zero unless the last list has failed.
 	listDelay time.Duration
+	// handledByAll is the resourceVersion up to which all members had handled all events at the last list. It is empty if unknown.
+	handledByAll sharding.Version
+	// newestChange is the resourceVersion of the newest change of an object that the controllers may have seen.
+	newestChange sharding.Version
+	// skippedUpTo is the newest resourceVersion up to which the cache may have changed without a call of the event handlers.
+	skippedUpTo sharding.Version
+}
+
+// sawChange records the resourceVersion of a change of an object. The caller holds the member's lock.
+func (lw *listWatch) sawChange(version sharding.Version) {
+	if isOlder(lw.newestChange, version) {
+		lw.newestChange = version
+	}
+}
+
+// skipHandlersUpTo records that the event handlers may not be called for changes up to a version. The caller holds the member's lock.
+func (lw *listWatch) skipHandlersUpTo(version sharding.Version) {
+	if isOlder(lw.skippedUpTo, version) {
+		lw.skippedUpTo = version
+	}
+}
+
+// reset forgets what belongs to a session. The caller holds the member's lock.
+func (lw *listWatch) reset() {
+	lw.listDelay = 0
+	lw.newestChange = ""
+	lw.skippedUpTo = ""
 }
 
 // listIntoCache lists the objects of the Virtual Nodes in l.VNs, and replaces their cached objects with the result. It discards the result
@@ -49,12 +82,12 @@ func (lw *listWatch) listIntoCache(session context.Context, l sharding.List) {
 	c.metrics.lists(k.resource).Inc()
 	c.DoWork(func(*sharding.Member) {
 		if session.Err() == nil {
-			c.Record(history.Record{Kind: history.Listed, Resource: k.resource, VNs: l.VNs})
+			c.Record(history.Record{Kind: history.Listed, Resource: lw.resource, VNs: l.VNs})
 		}
 	})
-	handledVersion, err := c.HandledByAll(session, k.resource)
+	handledVersion, err := c.HandledByAll(session, lw.resource)
 	if err != nil {
-		c.LogRetry(err, "pending objects are not known, so all are queued at normal priority", "resource", k.resource)
+		c.LogRetry(err, "pending objects are not known, so all are queued at normal priority", "resource", lw.resource)
 	}
 	// If no Lease reports a handled version, the group is new. Treat all listed objects as handled, which gives them low priority.
 	groupIsNew := err == nil && handledVersion == ""
@@ -66,7 +99,7 @@ func (lw *listWatch) listIntoCache(session context.Context, l sharding.List) {
 		if session.Err() != nil {
 			return
 		}
-		k.handledByAll = handledVersion
+		lw.handledByAll = handledVersion
 		if listErr != nil {
 			m.ListFailed(l)
 			lw.backOffAfterFailedList(l, listErr)
@@ -84,17 +117,18 @@ func (lw *listWatch) applyList(m *sharding.Member, l sharding.List, objs []clien
 		return
 	}
 	lw.listDelay = 0
-	lw.kind.replace(m, vns, objs, version)
+	lw.skipHandlersUpTo(version)
+	lw.kind.replace(m, lw, vns, objs, version)
 	if !vns.Empty() {
-		lw.kind.caches.Record(history.Record{Kind: history.Filled, Resource: lw.kind.resource, VNs: vns})
+		lw.kind.caches.Record(history.Record{Kind: history.Filled, Resource: lw.resource, VNs: vns})
 	}
 }
 
 // backOffAfterFailedList logs a failed list, and increases the delay before the next list. The caller holds the member's lock.
 func (lw *listWatch) backOffAfterFailedList(l sharding.List, err error) {
 	k := lw.kind
-	k.caches.LogRetry(err, "list failed", "resource", k.resource)
-	k.caches.Record(history.Record{Kind: history.Lost, Resource: k.resource, VNs: l.VNs})
+	k.caches.LogRetry(err, "list failed", "resource", lw.resource)
+	k.caches.Record(history.Record{Kind: history.Lost, Resource: lw.resource, VNs: l.VNs})
 	lw.listDelay = membership.Longer(lw.listDelay)
 }
 
@@ -108,7 +142,8 @@ func (lw *listWatch) list(ctx context.Context, vns sharding.Set) (all []client.O
 	continueToken := ""
 	for {
 		page := lw.kind.newList()
-		if err := lw.client.List(ctx, page, q.listOptions(metav1.ListOptions{Limit: pageSize, Continue: continueToken})); err != nil {
+		options := q.listOptions(metav1.ListOptions{Limit: pageSize, Continue: continueToken})
+		if err := lw.client.List(ctx, page, options, client.InNamespace(lw.namespace)); err != nil {
 			return nil, "", err
 		}
 		if err := checkShardSelector(q, page); err != nil {
@@ -152,7 +187,7 @@ func (lw *listWatch) restartWatch(w sharding.Watch) {
 		lw.stopWatch = cancel
 		go lw.runWatch(ctx, w)
 	}
-	c.metrics.watched(w.Resource).Set(float64(w.VNs.Len()))
+	c.metrics.watched(lw.kind.resource).Set(float64(w.VNs.Len()))
 }
 
 // runWatch watches the objects of the Virtual Nodes in w, and reconnects with back-off. It returns when ctx ends, or when the watch's
@@ -161,7 +196,7 @@ func (lw *listWatch) runWatch(ctx context.Context, w sharding.Watch) {
 	k := lw.kind
 	q, err := k.caches.mapping.queryFor(w.VNs)
 	if err != nil {
-		k.caches.Log.Error(err, "cannot watch", "resource", k.resource)
+		k.caches.Log.Error(err, "cannot watch", "resource", lw.resource)
 		return
 	}
 	startVersion := w.From
@@ -180,7 +215,7 @@ func (lw *listWatch) runWatch(ctx context.Context, w sharding.Watch) {
 			lw.reportWatchLost(ctx, w)
 			return
 		case err != nil:
-			k.caches.LogRetry(err, "watch failed", "resource", k.resource)
+			k.caches.LogRetry(err, "watch failed", "resource", lw.resource)
 		}
 		delay = membership.Longer(delay)
 		if lastVersion != startVersion {
@@ -195,7 +230,7 @@ func (lw *listWatch) reportWatchLost(ctx context.Context, w sharding.Watch) {
 	c := lw.kind.caches
 	c.Do(func(m *sharding.Member) {
 		if ctx.Err() == nil {
-			c.Record(history.Record{Kind: history.Lost, Resource: lw.kind.resource, VNs: w.VNs})
+			c.Record(history.Record{Kind: history.Lost, Resource: lw.resource, VNs: w.VNs})
 			m.Lost(w)
 		}
 	})
@@ -208,7 +243,7 @@ func (lw *listWatch) watchOnce(ctx context.Context, w sharding.Watch, q query, s
 	k := lw.kind
 	lastVersion = startVersion
 	options := q.listOptions(metav1.ListOptions{ResourceVersion: string(startVersion), AllowWatchBookmarks: true})
-	stream, err := lw.client.Watch(ctx, k.newList(), options)
+	stream, err := lw.client.Watch(ctx, k.newList(), options, client.InNamespace(lw.namespace))
 	if err != nil {
 		return lastVersion, err
 	}
@@ -229,7 +264,7 @@ func (lw *listWatch) watchOnce(ctx context.Context, w sharding.Watch, q query, s
 		if err != nil {
 			// The event's resourceVersion cannot be compared with other versions. Report the watch as expired, so that the member lists
 			// again.
-			k.caches.Log.Error(err, "event refused, listing again", "resource", k.resource)
+			k.caches.Log.Error(err, "event refused, listing again", "resource", lw.resource)
 			return lastVersion, apierrors.NewResourceExpired(err.Error())
 		}
 		lastVersion = versionOf(obj)

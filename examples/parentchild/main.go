@@ -139,6 +139,7 @@ func controllerCommand() *cobra.Command {
 func runController(ctx context.Context, config *rest.Config, options ctrl.Options, o sharded.Options,
 	r *controller.Reconciler, workers int,
 ) error {
+	o.CompleteReads = true              // sharded
 	group := sharded.New(o)             // sharded
 	options.NewCache = group.NewCache   // sharded
 	options.NewClient = group.NewClient // sharded

@@ -1,7 +1,7 @@
 // Package controller is a simple controller that can run sharded: for each Parent it creates or adopts one Child, while the Gate is open.
 //
 // Only two things make it a sharded controller: sharded.ControllerManagedBy in SetupWithManager, and the manager's cache and
-// client, which main.go sets. Start reading at Reconciler.
+// client, which main.go sets. The option sharded.OwnObjects in allParents only saves memory. Start reading at Reconciler.
 package controller
 
 import (
@@ -124,10 +124,11 @@ func (r *Reconciler) open(ctx context.Context, namespace string) (bool, error) {
 	return err == nil && gate.Spec.Open, client.IgnoreNotFound(err)
 }
 
-// allParents returns requests for all Parents in the namespace of a Gate. The replica drops those that it does not own.
+// allParents returns requests for the Parents in the namespace of a Gate. Each replica needs only its own, and so caches no others.
 func (r *Reconciler) allParents(ctx context.Context, gate client.Object) []reconcile.Request {
 	var parents v1alpha1.ParentList
-	if err := r.Client.List(ctx, &parents, client.InNamespace(gate.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
+	err := r.Client.List(ctx, &parents, client.InNamespace(gate.GetNamespace()), client.UnsafeDisableDeepCopy, sharded.OwnObjects)
+	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Parents not listed after the gate has changed")
 		return nil
 	}

@@ -1,0 +1,525 @@
+package sharded_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	ctrlhandler "sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	"github.com/drover-sh/drover/controllers/sharded"
+	"github.com/drover-sh/drover/internal/harness/members"
+	"github.com/drover-sh/drover/sharding"
+)
+
+// newCompleteWorld returns a world whose members have Options.CompleteReads.
+func newCompleteWorld(t *testing.T) *world {
+	w := newWorld(t)
+	w.completeReads = true
+	return w
+}
+
+// must fails the test if a request has failed.
+func (w *world) must(err error) {
+	w.T.Helper()
+	if err != nil {
+		w.T.Fatal(err)
+	}
+}
+
+func (w *world) named(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Namespace: w.Namespace, Name: name}
+}
+
+// indexWanted adds the index "wanted" of parents.
+func indexWanted(p *participant) error {
+	return p.mgr.GetFieldIndexer().IndexField(context.Background(), &corev1.ConfigMap{}, "wanted", func(o client.Object) []string {
+		return []string{o.(*corev1.ConfigMap).Data[wanted]}
+	})
+}
+
+// names lists parents with a member's client, and returns their sorted names.
+func (p *participant) names(ctx context.Context, opts ...client.ListOption) ([]string, error) {
+	var list corev1.ConfigMapList
+	err := p.mgr.GetClient().List(ctx, &list, append(opts, client.InNamespace(p.Namespace))...)
+	var names []string
+	for _, item := range list.Items {
+		names = append(names, item.Name)
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+// A valve holds back the events of some watches.
+type valve struct {
+	selects func(*http.Request) bool
+	closed  sync.RWMutex
+}
+
+// valveFor puts a valve into the watches of parents of all members that join later: into those for their own objects, or for all objects.
+func (w *world) valveFor(ownObjects bool) *valve {
+	v := &valve{selects: func(r *http.Request) bool {
+		q := r.URL.Query()
+		return q.Has("watch") && strings.HasSuffix(r.URL.Path, "/configmaps") && q.Has("labelSelector") == ownObjects
+	}}
+	w.config = rest.CopyConfig(w.config)
+	w.config.Wrap(func(next http.RoundTripper) http.RoundTripper { return valveTransport{next, v} })
+	return v
+}
+
+// close holds events back until the returned function is called, or the test ends.
+func (v *valve) close(t *testing.T) (open func()) {
+	v.closed.Lock()
+	open = sync.OnceFunc(v.closed.Unlock)
+	t.Cleanup(open)
+	return open
+}
+
+type valveTransport struct {
+	next  http.RoundTripper
+	valve *valve
+}
+
+func (v valveTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := v.next.RoundTrip(r)
+	if err == nil && v.valve.selects(r) {
+		response.Body = valveBody{response.Body, v.valve}
+	}
+	return response, err
+}
+
+type valveBody struct {
+	io.ReadCloser
+	valve *valve
+}
+
+func (b valveBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.valve.closed.RLock()
+	defer b.valve.closed.RUnlock()
+	return n, err
+}
+
+// Two parents share each database. A finalizer drops the database unless a list by an index finds another user. Programs that set nothing
+// get the lists of earlier releases, and one warning for each kind.
+func TestAFinalizerFindsTheUsersOfOtherMembers(t *testing.T) {
+	for name, complete := range map[string]bool{"complete": true, "default": false} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.completeReads = complete
+			var dropped journal
+			w.build = func(p *participant) error {
+				return errors.Join(indexWanted(p), reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
+					var parent corev1.ConfigMap
+					if err := p.mgr.GetClient().Get(ctx, req.NamespacedName, &parent); err != nil || parent.DeletionTimestamp == nil {
+						return client.IgnoreNotFound(err)
+					}
+					users, err := p.names(ctx, client.MatchingFields{"wanted": parent.Data[wanted]})
+					if err != nil {
+						return err
+					}
+					if slices.Equal(users, []string{req.Name}) {
+						dropped.add(parent.Data[wanted])
+					}
+					parent.Finalizers = nil
+					return client.IgnoreNotFound(p.mgr.GetClient().Update(ctx, &parent))
+				})(p))
+			}
+			a := w.join(name+"-a", nil)
+			b := w.join(name+"-b", nil)
+			w.shared(a, b)
+			for database, otherUser := range map[string]sharding.VirtualNode{"same-member": w.firstOf(a.name), "other-member": w.firstOf(b.name), "unused": -1} {
+				data := map[string]string{wanted: database}
+				if otherUser >= 0 {
+					w.create(&corev1.ConfigMap{Data: data}, "user-of-"+database, otherUser, nil)
+				}
+				leaving := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Finalizers: []string{"example.com/database"}}, Data: data}
+				w.must(w.Client.Delete(t.Context(), w.create(leaving, database, w.firstOf(a.name), nil)))
+				eventually(t, "the finalizer has run", func() error {
+					if err := w.Client.Get(t.Context(), client.ObjectKeyFromObject(leaving), leaving); !apierrors.IsNotFound(err) {
+						return fmt.Errorf("get: %w", err)
+					}
+					return nil
+				})
+			}
+			for database, want := range map[string]bool{"same-member": false, "other-member": !complete, "unused": true} {
+				if got := dropped.count(database) > 0; got != want {
+					t.Errorf("database %s is dropped: %t, want %t", database, got, want)
+				}
+			}
+			for _, resource := range []string{"configmaps", "secrets"} {
+				if n := logged.count(`"`+a.name+`"`, "set sharded.Options.CompleteReads", resource); n > 1 || (n == 0) != complete {
+					t.Errorf("%d warnings for %s", n, resource)
+				}
+			}
+		})
+	}
+}
+
+// Each kind of watch reports the changes of a Secret that has no label, or belongs to another member, to the parents on all members.
+func TestParentsFollowASharedSecret(t *testing.T) {
+	w := newCompleteWorld(t)
+	var seen journal
+	inThisTest := predicate.NewPredicateFuncs(func(o client.Object) bool { return o.GetNamespace() == w.Namespace })
+	asUnstructured := &unstructured.Unstructured{}
+	asUnstructured.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
+	watches := map[string]func(*participant, *sharded.Builder, ctrlhandler.EventHandler){
+		"typed": func(_ *participant, b *sharded.Builder, h ctrlhandler.EventHandler) {
+			b.Watches(&corev1.Secret{}, h, builder.WithPredicates(predicate.ResourceVersionChangedPredicate{}))
+		},
+		"metadata": func(_ *participant, b *sharded.Builder, h ctrlhandler.EventHandler) {
+			b.WatchesMetadata(&corev1.Secret{}, h)
+		},
+		"unstructured": func(_ *participant, b *sharded.Builder, h ctrlhandler.EventHandler) { b.Watches(asUnstructured, h) },
+		"raw": func(p *participant, b *sharded.Builder, h ctrlhandler.EventHandler) {
+			b.WatchesRawSource(source.Kind[client.Object](p.mgr.GetCache(), &corev1.Secret{}, h))
+		},
+		"every-owner": func(_ *participant, b *sharded.Builder, _ ctrlhandler.EventHandler) {
+			b.Owns(&corev1.Secret{}, builder.MatchEveryOwner, builder.OnlyMetadata)
+		},
+	}
+	w.build = func(p *participant) error {
+		toParents := ctrlhandler.EnqueueRequestsFromMapFunc(func(ctx context.Context, _ client.Object) (requests []reconcile.Request) {
+			names, _ := p.names(ctx, client.MatchingFields{"wanted": "1"}) // fails only when the member stops
+			for _, name := range names {
+				requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKey{Namespace: w.Namespace, Name: name}})
+			}
+			return requests
+		})
+		errs := []error{indexWanted(p)}
+		for how, watch := range watches {
+			b := sharded.ControllerManagedBy(p.mgr).Named(how).For(&corev1.ConfigMap{}).WithEventFilter(inThisTest)
+			watch(p, b, toParents)
+			errs = append(errs, b.Complete(reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+				var secrets corev1.SecretList
+				err := p.mgr.GetClient().List(ctx, &secrets, client.InNamespace(w.Namespace))
+				for _, secret := range secrets.Items {
+					seen.add(fmt.Sprintf("%s: %s sees %s at %s.", how, req.Name, secret.Name, secret.Annotations[observed]))
+				}
+				return reconcile.Result{}, err
+			})))
+		}
+		return errors.Join(errs...)
+	}
+	w.shared(w.join("a", nil), w.join("b", nil))
+	unlabelled := &corev1.Secret{ObjectMeta: w.named("unlabelled")}
+	ofA := &corev1.Secret{ObjectMeta: w.named("secret-of-a")}
+	ofA.Labels = labelsOf(w.firstOf("a"))
+	for _, member := range []string{"a", "b"} {
+		parent := w.create(parentWithData(), "parent-of-"+member, w.firstOf(member), nil)
+		w.must(controllerutil.SetOwnerReference(parent, unlabelled, members.Scheme()))
+		w.must(controllerutil.SetOwnerReference(parent, ofA, members.Scheme()))
+	}
+	for _, secret := range []*corev1.Secret{unlabelled, ofA} {
+		w.must(w.Client.Create(t.Context(), secret))
+		for _, password := range []string{"old", "new"} {
+			w.annotate(secret, observed, password)
+			for how := range watches {
+				for _, parent := range []string{"parent-of-a", "parent-of-b"} {
+					seen.await(t, fmt.Sprintf("%s: %s sees %s at %s.", how, parent, secret.Name, password))
+				}
+			}
+		}
+	}
+}
+
+// watchingParents builds a controller whose second watch of parents writes its events into a journal.
+func watchingParents(events *journal, opts ...builder.WatchesOption) func(*participant) error {
+	return func(p *participant) error {
+		note := func(verb string, o client.Object) {
+			events.add(fmt.Sprintf("%s: %s %s %s.", p.name, verb, o.GetName(), o.GetAnnotations()[observed]))
+		}
+		type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
+		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Watches(&corev1.ConfigMap{}, ctrlhandler.Funcs{
+			CreateFunc: func(_ context.Context, e event.CreateEvent, _ queue) { note("create", e.Object) },
+			UpdateFunc: func(_ context.Context, e event.UpdateEvent, _ queue) { note("update", e.ObjectNew) },
+			DeleteFunc: func(_ context.Context, e event.DeleteEvent, _ queue) { note("delete", e.Object) },
+		}, opts...).Complete(reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil }))
+	}
+}
+
+// awaitEvents waits until the handlers of these members have got all earlier events, from both of their caches.
+func (w *world) awaitEvents(events *journal, mark string, names ...string) {
+	for _, owner := range names {
+		w.create(&corev1.ConfigMap{}, mark+"-of-"+owner, w.firstOf(owner), nil)
+	}
+	w.must(w.Client.Create(w.T.Context(), &corev1.ConfigMap{ObjectMeta: w.named(mark + "-unlabelled")}))
+	for _, member := range names {
+		events.await(w.T.(*testing.T), member+": create "+mark+"-of-"+member)
+		events.await(w.T.(*testing.T), member+": create "+mark+"-unlabelled")
+	}
+}
+
+// A handler may count events, as controllers with expectations do.
+func TestAHandlerGetsEachChangeOnce(t *testing.T) {
+	w := newCompleteWorld(t)
+	var events journal
+	w.build = watchingParents(&events)
+	w.shared(w.join("a", nil), w.join("b", nil))
+	w.awaitEvents(&events, "first", "a", "b")
+	parent := w.create(&corev1.ConfigMap{}, "parent", w.firstOf("a"), nil)
+	w.annotate(parent, observed, "1")
+	w.must(w.Client.Delete(t.Context(), parent))
+	w.awaitEvents(&events, "last", "a", "b")
+	for _, member := range []string{"a", "b"} {
+		for _, change := range []string{"create parent .", "update parent 1.", "delete parent 1."} {
+			if n := events.count(member + ": " + change); n != 1 {
+				t.Errorf("%s got %q %d times", member, change, n)
+			}
+		}
+	}
+}
+
+func TestAHandlerGetsAChangeThatTheMembersOwnWatchMissesInAHandoff(t *testing.T) {
+	w := newCompleteWorld(t)
+	var events journal
+	w.build = watchingParents(&events)
+	ownWatch := w.valveFor(true)
+	w.shared(w.join("a", nil))
+	parent := w.create(&corev1.ConfigMap{}, "parent", 0, nil)
+	w.awaitEvents(&events, "first", "a")
+	w.Stop()
+	ownWatch.close(t)
+	w.must(w.Client.Delete(t.Context(), parent))
+	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("later")}))
+	events.await(t, "create later")
+	if events.count("delete parent") > 0 {
+		t.Error("the handler was called while a reconcile would still have read the object")
+	}
+	w.Write("a", func(s *sharding.Slice) {
+		s.Owned = s.Owned.Minus(sharding.SetOf(0))
+		s.Grants = nil
+	})
+	events.await(t, "delete parent")
+}
+
+// For, Owns and calls with OwnObjects make a member cache nothing else.
+func TestOwnObjectsNeedsNoCacheOfTheWholeKind(t *testing.T) {
+	w := newCompleteWorld(t)
+	var events journal
+	w.build = func(p *participant) error {
+		return errors.Join(buildParents(p), watchingParents(&events, sharded.OwnObjects)(p))
+	}
+	a := w.join("frugal-a", nil)
+	w.shared(a, w.join("frugal-b", nil))
+	w.create(&corev1.ConfigMap{}, "other", w.firstOf("frugal-b"), nil)
+	w.create(&corev1.ConfigMap{}, "own", w.firstOf(a.name), nil)
+	events.await(t, "frugal-a: create own")
+	if names, err := a.names(t.Context(), sharded.OwnObjects); err != nil || !slices.Equal(names, []string{"own"}) {
+		t.Errorf("listed %v, %v", names, err)
+	}
+	if events.count("frugal-a: create other") > 0 || logged.count("frugal-a", "caching all objects") > 0 {
+		t.Error("the member has got an object of another member")
+	}
+	if names, err := a.names(t.Context()); err != nil || !slices.Equal(names, []string{"other", "own"}) {
+		t.Errorf("without the option, listed %v, %v", names, err)
+	}
+	logged.await(t, "frugal-a", "caching all objects")
+}
+
+func TestAListHasAllObjectsInEachForm(t *testing.T) {
+	w := newCompleteWorld(t)
+	w.build = indexWanted
+	a := w.join("a", nil)
+	w.shared(a, w.join("b", nil))
+	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("unlabelled"), Data: map[string]string{wanted: "1"}}))
+	w.create(parentWithData(), "other", w.firstOf("b"), nil)
+	w.create(parentWithData(), "own", w.firstOf("a"), nil)
+	eventually(t, "a has its object", func() error { return a.caches(parents, w.Slice("a").Owned) })
+	for _, list := range []client.ObjectList{&corev1.ConfigMapList{}, &metav1.PartialObjectMetadataList{}, &unstructured.UnstructuredList{}} {
+		for _, test := range []struct {
+			option client.ListOption
+			want   int
+		}{
+			{client.MatchingLabels{}, 3},
+			{client.MatchingFields{"wanted": "1"}, 3},
+			{client.MatchingFields{"wanted": "2"}, 0},
+			{client.HasLabels{sharding.LabelVirtualNode}, 2},
+			{client.Limit(1), 1},
+		} {
+			list.GetObjectKind().SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMapList"))
+			err := a.mgr.GetCache().List(t.Context(), list, client.InNamespace(w.Namespace), test.option)
+			if n := meta.LenList(list); err != nil || n != test.want {
+				t.Errorf("%T with %v: %d objects, %v; want %d", list, test.option, n, err, test.want)
+			}
+		}
+	}
+	if _, err := a.names(t.Context(), client.MatchingFields{"unknown": "1"}); err == nil || !strings.Contains(err.Error(), "field:unknown") {
+		t.Errorf("a list by a field without an index: %v", err)
+	}
+}
+
+// With one replica, a reconcile that sees a change of a kind also sees all earlier ones.
+func TestAListWaitsUntilOtherObjectsAreAsFreshAsTheMembersOwn(t *testing.T) {
+	w := newCompleteWorld(t)
+	w.build = buildNothing
+	fullWatch := w.valveFor(false)
+	a := w.join("a", nil)
+	w.shared(a)
+	_, err := a.names(t.Context())
+	w.must(err)
+	open := fullWatch.close(t)
+	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("earlier")}))
+	w.create(&corev1.ConfigMap{}, "own", 0, nil)
+	w.shared(a)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if names, err := a.names(ended); !errors.Is(err, sharded.ErrBlocked) {
+		t.Errorf("listed %v, %v; want ErrBlocked", names, err)
+	}
+	open()
+	if names, err := a.names(t.Context()); err != nil || !slices.Equal(names, []string{"earlier", "own"}) {
+		t.Errorf("listed %v, %v", names, err)
+	}
+}
+
+func TestAListHasAnObjectThatIsOnItsWayIntoTheMembersCache(t *testing.T) {
+	w := newCompleteWorld(t)
+	var events journal
+	w.build = watchingParents(&events)
+	ownWatch := w.valveFor(true)
+	a := w.join("a", nil)
+	w.shared(a)
+	parent := &corev1.ConfigMap{ObjectMeta: w.named("parent")}
+	w.must(w.Client.Create(t.Context(), parent))
+	events.await(t, "create parent")
+	ownWatch.close(t)
+	parent.Labels = labelsOf(0)
+	w.must(w.Client.Update(t.Context(), parent))
+	events.await(t, "update parent")
+	if names, err := a.names(t.Context()); err != nil || !slices.Equal(names, []string{"parent"}) {
+		t.Errorf("listed %v, %v", names, err)
+	}
+}
+
+// The cache of the whole kind takes no part in handoffs, so it can be behind the previous owner.
+func TestAListLacksAnObjectThatWasDeletedBeforeTheHandoff(t *testing.T) {
+	w := newCompleteWorld(t)
+	w.build = buildNothing
+	fullWatch := w.valveFor(false)
+	a := w.join("a", nil)
+	w.shared(a)
+	w.Stop()
+	f := &follower{participant: a}
+	all := sharding.Span(0, members.VirtualNodes)
+	settled := func() { eventually(t, "the slice is settled", f.isSettled) }
+	w.Write("a", func(s *sharding.Slice) {
+		s.Owned = nil
+		s.Grants = nil
+	})
+	settled()
+	parent := w.create(&corev1.ConfigMap{}, "parent", 0, nil)
+	if names, err := a.names(t.Context()); err != nil || len(names) != 1 {
+		t.Fatalf("listed %v, %v", names, err)
+	}
+	fullWatch.close(t)
+	w.must(w.Client.Delete(t.Context(), parent))
+	f.grant(all, nil)
+	settled()
+	if names, err := a.names(t.Context()); err != nil || len(names) != 0 {
+		t.Errorf("listed %v, %v", names, err)
+	}
+}
+
+func (f *follower) isSettled() error {
+	if s := f.Slice(f.name); s.Status.Epoch != s.Epoch || s.Status.Settled != s.Epoch {
+		return fmt.Errorf("status %+v", s.Status)
+	}
+	return nil
+}
+
+// A handler may ask for an object so that the reconciler creates it, or use a fixed key for work that belongs to no object.
+func TestOneMemberReconcilesARequestForAnObjectThatDoesNotExist(t *testing.T) {
+	w := newCompleteWorld(t)
+	var calls journal
+	missing := []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: w.Namespace, Name: "missing"}}, {}}
+	w.build = func(p *participant) error {
+		enqueue := ctrlhandler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
+			if o.GetNamespace() != w.Namespace {
+				return nil
+			}
+			return append(slices.Clone(missing), reconcile.Request{NamespacedName: client.ObjectKeyFromObject(o)})
+		})
+		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Watches(&corev1.Secret{}, enqueue).Complete(reconcile.Func(
+			func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+				calls.add(fmt.Sprintf("%s: %q", p.name, req.Name))
+				return reconcile.Result{}, nil
+			}))
+	}
+	w.shared(w.join("a", nil), w.join("b", nil))
+	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("takes-no-part")}))
+	w.must(w.Client.Create(t.Context(), &corev1.Secret{ObjectMeta: w.named("takes-no-part")}))
+	for _, member := range []string{"a", "b"} { // their queues keep the order
+		w.create(&corev1.ConfigMap{}, "last-of-"+member, w.firstOf(member), nil)
+		calls.await(t, "last-of-"+member)
+	}
+	for _, name := range []string{`"missing"`, `""`} {
+		calls.await(t, name)
+		if calls.count("a: "+name) > 0 && calls.count("b: "+name) > 0 {
+			t.Errorf("both members have reconciled %s", name)
+		}
+	}
+	if calls.count("takes-no-part") > 0 {
+		t.Error("an object without a label was reconciled")
+	}
+}
+
+func TestDeleteAllOfDeletesEverythingOrFails(t *testing.T) {
+	w := newCompleteWorld(t)
+	var results journal
+	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
+		err := p.mgr.GetClient().DeleteAllOf(ctx, &corev1.Secret{}, client.InNamespace(w.Namespace))
+		results.add(fmt.Sprintf("%s: ok %t, not owned %t", req.Name, err == nil, errors.Is(err, sharded.ErrNotOwned)))
+		return nil
+	})
+	w.shared(w.join("a", nil), w.join("b", nil))
+	w.must(w.Client.Create(t.Context(), &corev1.Secret{ObjectMeta: w.named("unlabelled")}))
+	w.create(&corev1.Secret{}, "same-virtual-node", w.firstOf("a"), nil)
+	w.create(&corev1.Secret{}, "same-member", w.Slice("a").Owned.Minus(sharding.SetOf(w.firstOf("a")))[0].First, nil)
+	w.create(&corev1.ConfigMap{}, "first", w.firstOf("a"), nil)
+	results.await(t, "first: ok true")
+	var left corev1.SecretList
+	if err := w.Client.List(t.Context(), &left, client.InNamespace(w.Namespace)); err != nil || len(left.Items) > 0 {
+		t.Errorf("%d objects are left, %v", len(left.Items), err)
+	}
+	w.create(&corev1.Secret{}, "other-member", w.firstOf("b"), nil)
+	w.create(&corev1.ConfigMap{}, "second", w.firstOf("a"), nil)
+	results.await(t, "second: ok false, not owned true")
+}
+
+func TestAControllerThatIsNotShardedGetsAllEventsOfTheGroup(t *testing.T) {
+	w := newCompleteWorld(t)
+	w.build = buildNothing
+	a := w.join("a", nil)
+	w.shared(a, w.join("b", nil))
+	var calls journal
+	w.must(sharded.ControllerManagedBy(a.mgr).Named("report").Watches(&corev1.Secret{}, &ctrlhandler.EnqueueRequestForObject{}).Complete(
+		reconcile.Func(func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+			calls.add(req.Name)
+			return reconcile.Result{}, nil
+		})))
+	for _, member := range []string{"a", "b"} {
+		w.create(&corev1.Secret{}, "of-"+member, w.firstOf(member), nil)
+		calls.await(t, "of-"+member)
+	}
+}
