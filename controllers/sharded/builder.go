@@ -2,6 +2,7 @@ package sharded
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -37,6 +38,8 @@ type Builder struct {
 	shardedByObject bool
 	// watchesAll has the objects that the inner builder has got for watches that need the events of all members.
 	watchesAll map[client.Object]bool
+	// onLost is the argument of OnLost, or nil.
+	onLost func(context.Context, reconcile.Request)
 }
 
 // ControllerManagedBy returns a Builder. Use it instead of the function of controller-runtime with the same name.
@@ -183,6 +186,9 @@ func (b *Builder) wrapIfSharded(r reconcile.Reconciler) (reconcile.Reconciler, e
 	if !inGroup {
 		return nil, nil
 	}
+	if b.keys != nil && b.onLost != nil {
+		return nil, errors.New("controller by keys: OnLost is for the objects of a kind of the group: use Keys.Lost")
+	}
 	if b.keys != nil {
 		return b.wrapByKey(c, r)
 	}
@@ -208,9 +214,13 @@ func (b *Builder) wrapByObject(c *groupCache, k *kind, r reconcile.Reconciler) (
 	}
 	b.shardedByObject = true
 	guarded := &guardedReconciler{inner: r, kind: k, reader: c.reader}
+	if b.onLost != nil {
+		guarded.losses = newLossReporter(k, b.onLost)
+	}
 	// This source produces no events. It exists only to get access to the controller's queue.
 	b.inner.WatchesRawSource(source.Func(func(ctx context.Context, q requestQueue) error {
 		c.caches.trackProgress(&guarded.progress, k, q)
+		guarded.losses.start(ctx, q)
 		return nil
 	}))
 	return guarded, nil

@@ -8,7 +8,7 @@
 //
 // What changes for a reconciler:
 //
-//   - It is called only for objects that this member owns.
+//   - It is called only for objects that this member owns. Builder.OnLost reports the objects that move to another member.
 //   - Get reads objects that this member owns from the cache. It reads from the API server if another member owns the object, or if
 //     the cache does not have the object. So NotFound means that the object does not exist.
 //   - List and Watches include all objects, so the member caches the whole kind, unless the call has the option OwnObjects. List waits
@@ -29,7 +29,7 @@
 //
 //   - member_caches.go and watch.go fill the cache of each kind, which is in kind.go. namespaces.go limits it to some namespaces.
 //   - informer.go calls the event handlers. progress.go tracks which events were handled, which sets the priority of objects after a handoff.
-//   - reconcile.go drops the requests for objects of other members.
+//   - reconcile.go drops the requests for objects of other members. lost.go reports the objects that have left.
 //   - get.go and list.go handle reads, and guard.go checks writes.
 //   - full_cache.go has the objects of other members. list_complete.go adds them to lists, and relay.go to events.
 //   - transfer.go explains how a child is moved to the Virtual Node of its parent.

@@ -3,6 +3,7 @@ package sharded_test
 import (
 	"context"
 	"os"
+	"sync"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -81,6 +82,23 @@ func ExampleOwnObjects() {
 	var c client.Client // of a manager with a Group
 	var children corev1.ConfigMapList
 	if err := c.List(context.Background(), &children, client.MatchingLabels{"web": "shop"}, sharded.OwnObjects); err != nil {
+		os.Exit(1)
+	}
+}
+
+// A controller that runs a goroutine for each object ends it when another member takes the object over.
+func ExampleBuilder_OnLost() {
+	var mgr ctrl.Manager // with a Group
+	var pollers sync.Map // the reconciler stores a context.CancelFunc for each request
+	err := sharded.ControllerManagedBy(mgr).
+		For(&appsv1.Deployment{}).
+		OnLost(func(_ context.Context, req reconcile.Request) {
+			if stop, ok := pollers.LoadAndDelete(req); ok {
+				stop.(context.CancelFunc)()
+			}
+		}).
+		Complete(&webReconciler{mgr.GetClient()})
+	if err != nil {
 		os.Exit(1)
 	}
 }

@@ -94,6 +94,12 @@ func (j *job) isReconcileOf(k *kind, key string) bool {
 // sessionEnded reports whether the session in which the job began has ended.
 func (j *job) sessionEnded() bool { return j.Session.Err() != nil }
 
+// wasInterrupted reports whether the job may have ended before its work was done, even if it has no error.
+func (j *job) wasInterrupted() (interrupted bool) {
+	j.caches.Look(func(*sharding.Member) { interrupted = j.abandoned || j.sessionEnded() })
+	return interrupted
+}
+
 // checkStillOwner returns an error if the job reconciles an object, and the member has lost the job's Virtual Node. j may be nil.
 func (j *job) checkStillOwner(m *sharding.Member) error {
 	switch {

@@ -50,6 +50,7 @@ func (k *kind) put(m *sharding.Member, vn sharding.VirtualNode, obj client.Objec
 	changedVirtualNode := wasCached && !k.store.hasIn(vn, storeKeyOf(obj))
 	if changedVirtualNode {
 		k.caches.transfers.enqueueChildren(k, storeKeyOf(obj))
+		k.caches.checkForLoss(k, storeKeyOf(obj))
 	}
 	hasTransferRequest := transferRequestOf(obj) != "" // read before the transform, which may remove annotations
 	obj = k.applyTransform(obj)
@@ -166,6 +167,7 @@ func (k *kind) removeIfTransferredTo(vn sharding.VirtualNode, obj client.Object)
 // be transferred too.
 func (k *kind) removeTransferred(obj client.Object, vn sharding.VirtualNode) {
 	k.store.remove(obj, vn)
+	k.caches.checkForLoss(k, storeKeyOf(obj))
 	k.caches.transfers.enqueueChildren(k, storeKeyOf(obj))
 }
 

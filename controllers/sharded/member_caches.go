@@ -37,6 +37,8 @@ type caches struct {
 
 	// progress tracks the work queue of each controller that is sharded by object. The member's lock guards it.
 	progress []*queueProgress
+	// lossReporters has one element for each controller with Builder.OnLost. The member's lock guards it.
+	lossReporters []*lossReporter
 }
 
 // newCaches creates an empty cache for each kind, and registers the caches with the member.

@@ -22,6 +22,8 @@ type guardedReconciler struct {
 	kind     *kind
 	reader   *reader
 	progress queueProgress
+	// losses is nil unless the controller has Builder.OnLost.
+	losses *lossReporter
 }
 
 // Reconcile implements reconcile.Reconciler.
@@ -34,6 +36,7 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 	if !g.kind.namespaced {
 		key.Namespace = ""
 	}
+	g.losses.reportIfLost(ctx, key)
 	err := g.claimIfMissing(ctx, key)
 	if errors.Is(err, ErrBlocked) {
 		return reconcile.Result{RequeueAfter: g.kind.caches.Policy.RetryPeriod}, nil
@@ -47,11 +50,16 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 	}
 	reconcileRequest := func(ctx context.Context) (reconcile.Result, error) { return g.inner.Reconcile(ctx, req) }
 	for {
-		j, _, err := g.beginJob(key)
+		j, exists, err := g.beginJob(key)
 		if err != nil {
 			return requeueOrDrop(ctx, err, g.kind.caches.Policy.RetryPeriod)
 		}
 		result, err := j.run(ctx, reconcileRequest)
+		if !exists && err == nil && result.IsZero() && !j.wasInterrupted() {
+			g.losses.forget(key) // the reconciler has handled the deletion
+		} else if !exists {
+			g.losses.reportIfLost(ctx, key) // another member may own a new object with this name
+		}
 		// If adopting a child failed with a conflict, retry immediately. Otherwise another parent could adopt the child while the request
 		// waits in the queue.
 		if !j.mustRepeat.Load() {
@@ -104,6 +112,7 @@ func (g *guardedReconciler) beginJobLocked(key client.ObjectKey) (*job, error) {
 	}
 	j := &job{Work: work, caches: k.caches, kind: k, key: storeKey(key), progress: &g.progress, markersAtStart: g.progress.markersDequeued}
 	j.resource = k.resourceIn(key.Namespace)
+	g.losses.remember(key, j)
 	g.progress.runningReconciles[j.markersAtStart]++
 	k.holdsByKey.add(j.key)
 	if _, wasDeleted := k.store.recentlyDeleted.Get(j.key); wasDeleted {
