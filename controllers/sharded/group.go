@@ -174,6 +174,9 @@ func newWriter(config *rest.Config, opts client.Options, timeout time.Duration) 
 
 // Ready is a healthz.Checker. It fails until the member holds its Lease and has started working on all Virtual Nodes in its first
 // VirtualNodeSlice. It also fails while the member is without its Lease, or is leaving the group.
+//
+// Do not use it as the readiness check of Pods that serve the conversion webhook of a kind of the group, unless the webhook's Service has
+// publishNotReadyAddresses. After an outage, no member could list its objects before another one is ready.
 func (g *Group) Ready(*http.Request) error {
 	switch {
 	case g.isDisabled():

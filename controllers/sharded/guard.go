@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -94,13 +95,27 @@ func (g *guard) send(ctx context.Context, w write) error {
 	j := jobFrom(ctx)
 	needsCheck := j != nil || k != nil
 	if isUnguarded(ctx) || !needsCheck {
-		return w.send(ctx)
+		return g.explainTimeout(ctx, w.send(ctx))
 	}
 	err = g.sendChecked(ctx, j, k, obj, w)
 	if isOwnershipError(err) {
 		return fmt.Errorf("%s %T %s: %w", w.verb, obj, client.ObjectKeyFromObject(obj), err)
 	}
-	return err
+	return g.explainTimeout(ctx, err)
+}
+
+// explainTimeout adds the cause and the remedy to the error of a write that has reached the group's time limit. It returns other errors
+// unchanged.
+func (g *guard) explainTimeout(ctx context.Context, err error) error {
+	var netErr net.Error
+	clientGaveUp := errors.As(err, &netErr) && netErr.Timeout()
+	timedOut := clientGaveUp || apierrors.IsTimeout(err)
+	if !timedOut || ctx.Err() != nil {
+		return err
+	}
+	return fmt.Errorf("%w: a write may take at most spec.lease.requestTimeout (%s) of WatchGroup %s: if an admission webhook needs longer, "+
+		"raise requestTimeout and leaseDuration (%s) by the same amount, and restart the members",
+		err, g.caches.Policy.RequestTimeout, g.caches.Group(), g.caches.Policy.LeaseDuration)
 }
 
 // isOwnershipError reports whether err is one of the reasons why a member may not write now.

@@ -3,6 +3,7 @@ package sharded
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -21,6 +22,9 @@ const (
 	pageSize = 5000
 	// noVirtualNode is passed to sharding.Member.Event for a bookmark, and for an object without a Virtual Node.
 	noVirtualNode sharding.VirtualNode = -1
+
+	conversionAdvice = "list failed, because a conversion webhook does not answer. If the members serve it, their readiness must not depend " +
+		"on Group.Ready, which waits for this list: remove that check, or set publishNotReadyAddresses in the webhook's Service"
 )
 
 // A listWatch lists and watches the objects of a kind in one namespace or in all, and puts them into the kind's cache.
@@ -127,7 +131,11 @@ func (lw *listWatch) applyList(m *sharding.Member, l sharding.List, objs []clien
 // backOffAfterFailedList logs a failed list, and increases the delay before the next list. The caller holds the member's lock.
 func (lw *listWatch) backOffAfterFailedList(l sharding.List, err error) {
 	k := lw.kind
-	k.caches.LogRetry(err, "list failed", "resource", lw.resource)
+	if strings.Contains(err.Error(), "conversion webhook") { // the API server has no reason or cause for this
+		k.caches.Log.Error(err, conversionAdvice, "resource", lw.resource)
+	} else {
+		k.caches.LogRetry(err, "list failed", "resource", lw.resource)
+	}
 	k.caches.Record(history.Record{Kind: history.Lost, Resource: lw.resource, VNs: l.VNs})
 	lw.listDelay = membership.Longer(lw.listDelay)
 }
