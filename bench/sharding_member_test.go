@@ -27,6 +27,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	crcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
@@ -98,6 +100,10 @@ type memberConfig struct {
 	Beat time.Duration
 	// Plain runs the sample's reconciler with controller-runtime alone.
 	Plain bool
+	// PartialReads leaves out sharded.Options.CompleteReads, as programs for v0.5.0 do.
+	PartialReads bool
+	// CachesAll makes the member cache all Parents and Children, as lists without sharded.OwnObjects do.
+	CachesAll bool
 }
 
 // A message is a report of a member to the benchmark. At is from recording.Now.
@@ -118,6 +124,7 @@ type usage struct {
 	WatchEvents int64  // of these, without bookmarks
 	Watched     int    // Virtual Nodes that the watches select, of Parents and of Children
 	Reconciles  int
+	Created     int64 // new Parents and Children that have entered a cache; an object that enters two caches counts twice
 }
 
 // A reporter sends messages to the benchmark's socket.
@@ -127,7 +134,18 @@ type reporter struct {
 	conn   net.Conn
 	out    *json.Encoder
 
-	watchBytes, watchEvents atomic.Int64
+	watchBytes, watchEvents, created atomic.Int64
+}
+
+// countCreated is the transform of the caches. It counts the Parents and Children that have not been changed yet.
+func (b *reporter) countCreated(obj any) (any, error) {
+	switch obj.(type) {
+	case *v1alpha1.Parent, *v1alpha1.Child:
+		if obj.(client.Object).GetGeneration() == 1 {
+			b.created.Add(1)
+		}
+	}
+	return obj, nil
 }
 
 func (b *reporter) tell(m message) {
@@ -144,7 +162,7 @@ func (b *reporter) answer() {
 		debug.FreeOSMemory() // also frees objects with finalizers
 		var mem runtime.MemStats
 		runtime.ReadMemStats(&mem)
-		u := usage{Heap: mem.HeapAlloc, WatchBytes: b.watchBytes.Load(), WatchEvents: b.watchEvents.Load()}
+		u := usage{Heap: mem.HeapAlloc, WatchBytes: b.watchBytes.Load(), WatchEvents: b.watchEvents.Load(), Created: b.created.Load()}
 		if text, err := os.ReadFile("/proc/self/statm"); err == nil {
 			if fields := strings.Fields(string(text)); len(fields) > 1 {
 				pages, _ := strconv.ParseUint(fields[1], 10, 64)
@@ -205,22 +223,30 @@ func runMember(ctx context.Context, text string) error {
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		return err
 	}
+	options := ctrl.Options{Scheme: scheme, Metrics: server.Options{BindAddress: "0"}, Cache: cache.Options{DefaultTransform: b.countCreated}}
 	if c.Plain {
-		return runPlain(ctx, config, scheme, c.Workers)
+		return runPlain(ctx, config, options, c.Workers)
 	}
 	group := sharded.New(sharded.Options{
-		WatchGroup: c.Group, Namespace: namespace, Member: c.Name, Pod: c.Pod,
+		WatchGroup: c.Group, Namespace: namespace, Member: c.Name, Pod: c.Pod, CompleteReads: !c.PartialReads,
 		Record: func(r history.Record) {
 			if r.Kind == history.Settled {
 				b.tell(message{At: recording.Now(), Settled: r.VNs})
 			}
 		},
 	})
-	mgr, err := ctrl.NewManager(config, ctrl.Options{
-		Scheme: scheme, Metrics: server.Options{BindAddress: "0"}, NewCache: group.NewCache, NewClient: group.NewClient,
-	})
+	options.NewCache = group.NewCache
+	options.NewClient = group.NewClient
+	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return err
+	}
+	if c.CachesAll {
+		for _, obj := range []client.Object{&v1alpha1.Parent{}, &v1alpha1.Child{}} {
+			if _, err := mgr.GetCache().GetInformer(ctx, obj); err != nil {
+				return err
+			}
+		}
 	}
 	if err := setUpController(mgr, c, b); err != nil {
 		return err

@@ -3,13 +3,11 @@ package bench
 import (
 	"context"
 
-	kruntime "k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	crcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
@@ -17,8 +15,8 @@ import (
 )
 
 // runPlain runs the sample's reconciler and watches with the builder, cache and client of controller-runtime.
-func runPlain(ctx context.Context, config *rest.Config, scheme *kruntime.Scheme, workers int) error {
-	mgr, err := ctrl.NewManager(config, ctrl.Options{Scheme: scheme, Metrics: server.Options{BindAddress: "0"}})
+func runPlain(ctx context.Context, config *rest.Config, options ctrl.Options, workers int) error {
+	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return err
 	}

@@ -23,18 +23,41 @@ import (
 //   - cores: how many these processes used together. If other programs take cores, compare only the CPU times.
 //
 // heap-MB and resident-MB are the mean of the members at the end, after a garbage collection. The second includes the large test binary.
+//
+// create-cpu/plain and patch-cpu/plain divide the CPU time of the mean member by that of the plain replica. cached/all divides its cached
+// objects by all objects, which the plain replica caches. Members have Options.CompleteReads, and list only their own objects. In two more
+// sides, three members lack that option, or cache all objects.
 func BenchmarkUnlimited(b *testing.B) {
-	b.Run("plain", func(b *testing.B) { runUnlimited(b, 1, memberConfig{Plain: true}) })
-	for _, members := range []int{1, 3, 9} {
-		b.Run(fmt.Sprint("members=", members), func(b *testing.B) { runUnlimited(b, members, memberConfig{}) })
+	var plain replicaCPU
+	b.Run("plain", func(b *testing.B) { plain = runUnlimited(b, 1, memberConfig{Plain: true}) })
+	for _, side := range []struct {
+		name    string
+		members int
+		config  memberConfig
+	}{
+		{"members=1", 1, memberConfig{}},
+		{"members=3", 3, memberConfig{}},
+		{"members=3,partial-reads", 3, memberConfig{PartialReads: true}},
+		{"members=3,caches-all", 3, memberConfig{CachesAll: true}},
+		{"members=9", 9, memberConfig{}},
+	} {
+		b.Run(side.name, func(b *testing.B) {
+			member := runUnlimited(b, side.members, side.config)
+			if plain.create > 0 { // -bench may have left that side out
+				b.ReportMetric(member.create/plain.create, "create-cpu/plain")
+				b.ReportMetric(member.patch/plain.patch, "patch-cpu/plain")
+			}
+		})
 	}
 }
 
-func runUnlimited(b *testing.B, members int, config memberConfig) {
+// replicaCPU has the CPU time of the mean replica of a side, in seconds.
+type replicaCPU struct{ create, patch float64 }
+
+func runUnlimited(b *testing.B, members int, config memberConfig) (cpu replicaCPU) {
 	const allWorkers = 18
 	r := startSharded(b, rigOptions{virtualNodes: 1000, webhook: !config.Plain, noCoordinator: config.Plain})
 	r.gate(false)
-	r.populate(size("DROVER_BENCH_OBJECTS", 2000), false)
 	config.QPS = -1
 	config.Workers = allWorkers / members
 	for i := range members {
@@ -43,31 +66,38 @@ func runUnlimited(b *testing.B, members int, config memberConfig) {
 	}
 	if !config.Plain {
 		r.quiet(members)
+		r.narrowed()
 	}
+	r.populate(size("DROVER_BENCH_OBJECTS", 2000), false) // after the handoffs, so that no object leaves a cache
 	r.awaitReconciles(r.parents)
-	r.measureWrites("create", "v")
+	cpu.create = r.measureWrites("create", "v") / float64(members)
 
 	before := r.totalUsage().Reconciles
 	r.gate(false)
 	r.awaitReconciles(before + r.parents)
 	r.setParents("w")
 	r.awaitReconciles(before + 2*r.parents)
-	r.measureWrites("patch", "w")
+	cpu.patch = r.measureWrites("patch", "w") / float64(members)
 
 	total := r.totalUsage()
+	if !config.Plain {
+		b.ReportMetric(float64(total.Created)/float64(members)/float64(2*r.parents), "cached/all")
+	}
 	b.ReportMetric(float64(total.Heap)/1e6/float64(members), "heap-MB")
 	b.ReportMetric(float64(total.Resident)/1e6/float64(members), "resident-MB")
 	b.ReportMetric(0, "ns/op")
 	r.stopMembers() // a member that is killed writes no profile
+	return cpu
 }
 
-// totalUsage adds up the memory and the reconciles of all members.
+// totalUsage adds up the memory, the reconciles and the new objects of all members.
 func (r *shardedRig) totalUsage() (total usage) {
 	for name := range r.members {
 		u := r.usageOf(name)
 		total.Heap += u.Heap
 		total.Resident += u.Resident
 		total.Reconciles += u.Reconciles
+		total.Created += u.Created
 	}
 	return total
 }
@@ -90,8 +120,8 @@ func (r *shardedRig) setParents(value string) {
 	})
 }
 
-// measureWrites opens the gate, and reports what it takes until all Children have the value.
-func (r *shardedRig) measureWrites(verb, value string) {
+// measureWrites opens the gate, and reports what it takes until all Children have the value. It returns the CPU time of all members.
+func (r *shardedRig) measureWrites(verb, value string) (membersCPU float64) {
 	r.b.Helper()
 	ctx, cancel := context.WithTimeout(r.b.Context(), waitTimeout)
 	defer cancel()
@@ -119,13 +149,15 @@ func (r *shardedRig) measureWrites(verb, value string) {
 	}
 	seconds := time.Since(start).Seconds()
 	total := 0.0
-	for program, after := range r.cpuByProgram() {
-		used := after - before[program]
+	after := r.cpuByProgram()
+	for program := range after {
+		used := after[program] - before[program]
 		total += used
 		r.b.ReportMetric(1000*used/float64(r.parents), verb+"-ms-"+program)
 	}
 	r.b.ReportMetric(float64(r.parents)/seconds, verb+"/s")
 	r.b.ReportMetric(total/seconds, verb+"-cores")
+	return after["members"] - before["members"]
 }
 
 // cpuByProgram returns CPU times in seconds.
