@@ -370,26 +370,39 @@ func TestAListHasAllObjectsInEachForm(t *testing.T) {
 }
 
 // With one replica, a reconcile that sees a change of a kind also sees all earlier ones.
-func TestAListWaitsUntilOtherObjectsAreAsFreshAsTheMembersOwn(t *testing.T) {
-	w := newCompleteWorld(t)
-	w.build = buildNothing
-	fullWatch := w.valveFor(false)
-	a := w.join("a", nil)
-	w.shared(a)
-	_, err := a.names(t.Context())
-	w.must(err)
-	open := fullWatch.close(t)
-	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("earlier")}))
-	w.create(&corev1.ConfigMap{}, "own", 0, nil)
-	w.shared(a)
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	if names, err := a.names(ended); !errors.Is(err, sharded.ErrBlocked) {
-		t.Errorf("listed %v, %v; want ErrBlocked", names, err)
-	}
-	open()
-	if names, err := a.names(t.Context()); err != nil || !slices.Equal(names, []string{"earlier", "own"}) {
-		t.Errorf("listed %v, %v", names, err)
+func TestAListIsAsFreshAsWhatTheMemberHasSeen(t *testing.T) {
+	for name, seeLater := range map[string]func(*world, *participant){
+		"in its cache": func(w *world, a *participant) {
+			w.create(&corev1.ConfigMap{}, "later", 0, nil)
+			w.shared(a)
+		},
+		"by a Get from the API server": func(w *world, a *participant) {
+			later := &corev1.ConfigMap{ObjectMeta: w.named("later")}
+			w.must(w.Client.Create(w.T.Context(), later))
+			w.must(a.mgr.GetClient().Get(w.T.Context(), client.ObjectKeyFromObject(later), later))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newCompleteWorld(t)
+			w.build = buildNothing
+			fullWatch := w.valveFor(false)
+			a := w.join("a", nil)
+			w.shared(a)
+			_, err := a.names(t.Context())
+			w.must(err)
+			open := fullWatch.close(t)
+			w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("earlier")}))
+			seeLater(w, a)
+			ended, cancel := context.WithCancel(t.Context())
+			cancel()
+			if names, err := a.names(ended); !errors.Is(err, sharded.ErrBlocked) {
+				t.Errorf("listed %v, %v; want ErrBlocked", names, err)
+			}
+			open()
+			if names, err := a.names(t.Context()); err != nil || !slices.Equal(names, []string{"earlier", "later"}) {
+				t.Errorf("listed %v, %v", names, err)
+			}
+		})
 	}
 }
 

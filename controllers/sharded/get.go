@@ -129,6 +129,9 @@ func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, ass
 	if err != nil {
 		return err
 	}
+	if r.caches.completeReads { // a later list must not be older than this object
+		r.caches.DoWork(func(*sharding.Member) { k.listWatchIn(key.Namespace).sawChange(versionOf(dst)) })
+	}
 	return r.checkLiveObject(jobFrom(ctx), k, key, dst)
 }
 
