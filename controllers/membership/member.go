@@ -151,14 +151,18 @@ func Compare(a, b sharding.Version) (int, error) {
 	return resourceversion.CompareResourceVersion(string(a), string(b))
 }
 
-// Use sets the caches of a group that has resources. It is called before Run.
-//
-// The member expects one watch for each resource of the group. Caches with other watches, such as one for each namespace, also have the
-// method Resources() []sharding.Resource. It returns a name for each watch, which replaces the resource in all calls and versions.
+// NamedWatches is an optional interface of Caches whose watches are not one for each resource of the group, but for example one for each
+// resource and namespace.
+type NamedWatches interface {
+	// WatchNames returns a name for each watch. It replaces the name of the resource in all calls and versions.
+	WatchNames() []sharding.Resource
+}
+
+// Use sets the caches of a group that has resources. They may implement NamedWatches. It is called before Run.
 func (e *Member) Use(c Caches) {
 	e.caches = c
-	if named, ok := c.(interface{ Resources() []sharding.Resource }); ok {
-		e.m = sharding.NewMember(e.options.Member, e.options.Address, named.Resources(), Compare, e.Policy)
+	if named, ok := c.(NamedWatches); ok {
+		e.m = sharding.NewMember(e.options.Member, e.options.Address, named.WatchNames(), Compare, e.Policy)
 	}
 }
 

@@ -31,7 +31,7 @@ type Builder struct {
 	mgr       manager.Manager
 	forObject client.Object   // the argument of For
 	owned     []client.Object // the arguments of Owns
-	watched   []client.Object // the arguments of Watches and WatchesMetadata
+	watched   []client.Object // the arguments of Watches, WatchesOwn and WatchesMetadata
 	keys      *Keys           // the argument of ByKey, or nil
 	options   controller.Options
 	// shardedByObject is true if the kind passed to For is in the group. Build sets it.
@@ -73,18 +73,25 @@ func (b *Builder) Owns(obj client.Object, opts ...builder.OwnsOption) *Builder {
 	return b
 }
 
-// Watches works like builder.Builder.Watches. With Options.CompleteReads, the handler is called for all objects, unless opts has OwnObjects.
+// Watches works like builder.Builder.Watches. With Options.CompleteReads, the handler is called for all objects.
 // When the member takes objects over, the handler gets a Create event for each of them, even if it knows them already.
 //
 // Without Options.CompleteReads, the handler is called only for those objects of the group's kinds that this member owns. If the kind
 // passed to For is in the group, a List in the handler also returns only these.
 func (b *Builder) Watches(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
+	obj, opts = watchAll(b, obj, opts)
+	return b.watch(obj, h, opts)
+}
+
+// WatchesOwn is like Watches, but the handler is called only for the objects that this member owns, so the member need not cache the whole
+// kind. Use it if the handler enqueues only the object itself or its controller owners. It equals Watches if obj or the kind passed to For
+// is not in the group.
+func (b *Builder) WatchesOwn(obj client.Object, h handler.EventHandler, opts ...builder.WatchesOption) *Builder {
+	return b.watch(obj, h, opts)
+}
+
+func (b *Builder) watch(obj client.Object, h handler.EventHandler, opts []builder.WatchesOption) *Builder {
 	b.watched = append(b.watched, obj)
-	if slices.ContainsFunc(opts, isOwnObjects) {
-		opts = slices.DeleteFunc(slices.Clone(opts), isOwnObjects)
-	} else {
-		obj, opts = watchAll(b, obj, opts)
-	}
 	b.inner.Watches(obj, ownedOnlyHandler{inner: h, builder: b}, opts...)
 	return b
 }

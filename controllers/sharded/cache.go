@@ -129,7 +129,13 @@ func (c *groupCache) IndexField(ctx context.Context, obj client.Object, field st
 	if k == nil {
 		return c.Cache.IndexField(ctx, obj, field, extract)
 	}
-	return k.addIndexers(toolscache.Indexers{fieldIndexName(field): fieldIndexFunc(k.conversionTo(obj), extract)})
+	if err := k.addIndexers(toolscache.Indexers{fieldIndexName(field): fieldIndexFunc(k.conversionTo(obj), extract)}); err != nil {
+		return err
+	}
+	if formOf(obj) == onlyMetadata {
+		k.metadataIndexes.Store(field, true)
+	}
+	return nil
 }
 
 // Start implements cache.Informers. It returns when the member has left the group.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -61,6 +62,7 @@ func (g *guard) delete(ctx context.Context, _ client.WithWatch, obj client.Objec
 func (g *guard) deleteAllOf(ctx context.Context, _ client.WithWatch, obj client.Object, opts ...client.DeleteAllOfOption) error {
 	var options client.DeleteAllOfOptions
 	options.ApplyOptions(opts)
+	options.ListOptions.Raw = options.ListOptions.Raw.DeepCopy() // AsListOptions writes the selectors into it
 	w := write{verb: "delete all of", object: getterFor(obj), namespace: options.Namespace, noVersion: true, isDeleteAllOf: true}
 	w.vn, w.hasVN = g.caches.mapping.virtualNodeOfKey(client.ObjectKey{Namespace: options.Namespace})
 	k := g.kindOf(obj)
@@ -70,34 +72,41 @@ func (g *guard) deleteAllOf(ctx context.Context, _ client.WithWatch, obj client.
 		if usesLabels && j.reconcilesObject() {
 			w.vn = j.Ticket.VN
 			w.hasVN = true
-			if g.caches.completeReads {
-				if err := g.deleteOutsideOf(ctx, k, w.vn, &options); err != nil {
-					return err
-				}
+			selector, err := labels.Parse(options.AsListOptions().LabelSelector)
+			if err == nil && g.caches.completeReads {
+				err = g.deleteOutsideOf(ctx, k, w.vn, &options)
 			}
-			selector := restrictToVirtualNode(options.LabelSelector, w.vn)
-			opts = append(slices.Clip(opts), client.MatchingLabelsSelector{Selector: selector})
+			if err != nil {
+				return fmt.Errorf("%s %T: %w", w.verb, obj, err)
+			}
+			options.LabelSelector = restrictToVirtualNode(selector, w.vn)
 		}
 		if !w.hasVN {
 			return fmt.Errorf("%s %T: the request cannot be limited to one Virtual Node: %w", w.verb, obj, ErrNotOwned)
 		}
 	}
-	w.send = func(ctx context.Context) error { return g.writer.DeleteAllOf(ctx, obj, opts...) }
+	w.send = func(ctx context.Context) error { return g.writer.DeleteAllOf(ctx, obj, &options) }
 	return g.send(ctx, w)
 }
 
-// deleteOutsideOf deletes, one by one, the objects that a DeleteAllOf selects outside of vn. These include objects without a label. It fails
-// with ErrNotOwned if another member owns one of them.
+// deleteOutsideOf deletes, one by one, the objects that a DeleteAllOf selects outside of vn. These include objects without a label. If another
+// member owns one of them, it deletes nothing, and fails with ErrNotOwned.
 func (g *guard) deleteOutsideOf(ctx context.Context, k *kind, vn sharding.VirtualNode, options *client.DeleteAllOfOptions) error {
-	selectors := &client.ListOptions{LabelSelector: options.LabelSelector, FieldSelector: options.FieldSelector}
-	selected, err := k.listLive(ctx, g.caches.transfers.apiReader, k.newMetadataList, options.Namespace, selectors)
-	if err != nil {
-		return fmt.Errorf("delete all of %s: %w", k.resource, err)
+	if k.namespaced && options.Namespace == metav1.NamespaceAll {
+		return nil // the API server refuses to delete a collection in all namespaces
 	}
-	for _, obj := range selected {
-		if g.caches.isInAny(obj, sharding.SetOf(vn)) {
-			continue
+	selected, err := k.listLive(ctx, g.caches.transfers.apiReader, k.newMetadataList, options.Namespace, &options.ListOptions)
+	if err != nil {
+		return err
+	}
+	outside := slices.DeleteFunc(selected, func(obj client.Object) bool { return g.caches.isInAny(obj, sharding.SetOf(vn)) })
+	for _, obj := range outside {
+		objectVN, err := g.caches.mapping.virtualNodeOf(obj)
+		if err == nil && !g.caches.ownsOrIsDraining(objectVN) {
+			return fmt.Errorf("%s: %w", storeKeyOf(obj), ErrNotOwned)
 		}
+	}
+	for _, obj := range outside {
 		obj.GetObjectKind().SetGroupVersionKind(k.gvk)
 		if err := g.delete(ctx, nil, obj, &options.DeleteOptions); client.IgnoreNotFound(err) != nil {
 			return err
@@ -106,12 +115,9 @@ func (g *guard) deleteOutsideOf(ctx context.Context, k *kind, vn sharding.Virtua
 	return nil
 }
 
-// restrictToVirtualNode returns a selector for the objects in vn that match selector. A nil selector matches all objects.
+// restrictToVirtualNode returns a selector for the objects in vn that match selector.
 func restrictToVirtualNode(selector labels.Selector, vn sharding.VirtualNode) labels.Selector {
 	inVN := labels.SelectorFromSet(labels.Set{sharding.LabelVirtualNode: vn.LabelValue()})
-	if selector == nil {
-		return inVN
-	}
 	requirements, _ := inVN.Requirements()
 	return selector.Add(requirements...)
 }

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -243,30 +244,29 @@ func TestParentsFollowASharedSecret(t *testing.T) {
 	}
 }
 
+// A watchMethod is Builder.Watches or Builder.WatchesOwn.
+type watchMethod func(*sharded.Builder, client.Object, ctrlhandler.EventHandler, ...builder.WatchesOption) *sharded.Builder
+
 // watchingParents builds a controller whose second watch of parents writes its events into a journal.
-func watchingParents(events *journal, opts ...builder.WatchesOption) func(*participant) error {
+func watchingParents(events *journal, watch watchMethod) func(*participant) error {
 	return func(p *participant) error {
 		note := func(verb string, o client.Object) {
 			events.add(fmt.Sprintf("%s: %s %s %s.", p.name, verb, o.GetName(), o.GetAnnotations()[observed]))
 		}
 		type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
-		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Watches(&corev1.ConfigMap{}, ctrlhandler.Funcs{
+		return watch(sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}), &corev1.ConfigMap{}, ctrlhandler.Funcs{
 			CreateFunc: func(_ context.Context, e event.CreateEvent, _ queue) { note("create", e.Object) },
 			UpdateFunc: func(_ context.Context, e event.UpdateEvent, _ queue) { note("update", e.ObjectNew) },
 			DeleteFunc: func(_ context.Context, e event.DeleteEvent, _ queue) { note("delete", e.Object) },
-		}, opts...).Complete(reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil }))
+		}).Complete(reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil }))
 	}
 }
 
-// awaitEvents waits until the handlers of these members have got all earlier events, from both of their caches.
+// awaitEvents waits until the handlers of these members have got all earlier events.
 func (w *world) awaitEvents(events *journal, mark string, names ...string) {
-	for _, owner := range names {
-		w.create(&corev1.ConfigMap{}, mark+"-of-"+owner, w.firstOf(owner), nil)
-	}
-	w.must(w.Client.Create(w.T.Context(), &corev1.ConfigMap{ObjectMeta: w.named(mark + "-unlabelled")}))
+	w.must(w.Client.Create(w.T.Context(), &corev1.ConfigMap{ObjectMeta: w.named(mark)}))
 	for _, member := range names {
-		events.await(w.T.(*testing.T), member+": create "+mark+"-of-"+member)
-		events.await(w.T.(*testing.T), member+": create "+mark+"-unlabelled")
+		events.await(w.T.(*testing.T), member+": create "+mark)
 	}
 }
 
@@ -274,7 +274,7 @@ func (w *world) awaitEvents(events *journal, mark string, names ...string) {
 func TestAHandlerGetsEachChangeOnce(t *testing.T) {
 	w := newCompleteWorld(t)
 	var events journal
-	w.build = watchingParents(&events)
+	w.build = watchingParents(&events, (*sharded.Builder).Watches)
 	w.shared(w.join("a", nil), w.join("b", nil))
 	w.awaitEvents(&events, "first", "a", "b")
 	parent := w.create(&corev1.ConfigMap{}, "parent", w.firstOf("a"), nil)
@@ -290,35 +290,118 @@ func TestAHandlerGetsEachChangeOnce(t *testing.T) {
 	}
 }
 
-func TestAHandlerGetsAChangeThatTheMembersOwnWatchMissesInAHandoff(t *testing.T) {
+// A handler may keep the last state of each object. Here the member's own watch is ahead, and the object is labelled late.
+func TestAHandlerGetsTheChangesOfAnObjectInTheirOrder(t *testing.T) {
 	w := newCompleteWorld(t)
 	var events journal
-	w.build = watchingParents(&events)
-	ownWatch := w.valveFor(true)
-	w.shared(w.join("a", nil))
-	parent := w.create(&corev1.ConfigMap{}, "parent", 0, nil)
+	w.build = watchingParents(&events, (*sharded.Builder).Watches)
+	fullWatch := w.valveFor(false)
+	a := w.join("a", nil)
+	w.shared(a)
 	w.awaitEvents(&events, "first", "a")
-	w.Stop()
-	ownWatch.close(t)
+	open := fullWatch.close(t)
+	parent := &corev1.ConfigMap{ObjectMeta: w.named("parent")}
+	w.must(w.Client.Create(t.Context(), parent))
+	parent.Labels = labelsOf(0)
+	w.must(w.Client.Update(t.Context(), parent))
+	w.annotate(parent, observed, "1")
+	w.shared(a)
 	w.must(w.Client.Delete(t.Context(), parent))
-	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("later")}))
-	events.await(t, "create later")
-	if events.count("delete parent") > 0 {
-		t.Error("the handler was called while a reconcile would still have read the object")
+	w.shared(a)
+	open()
+	w.awaitEvents(&events, "last", "a")
+	want := []string{"a: create parent .", "a: update parent .", "a: update parent 1.", "a: delete parent 1."}
+	if got := events.matching(" parent "); !slices.Equal(got, want) {
+		t.Errorf("events %q, want %q", got, want)
 	}
-	w.Write("a", func(s *sharding.Slice) {
-		s.Owned = s.Owned.Minus(sharding.SetOf(0))
-		s.Grants = nil
-	})
-	events.await(t, "delete parent")
 }
 
-// For, Owns and calls with OwnObjects make a member cache nothing else.
+// The member has dropped the requests from the earlier events.
+func TestAHandlerIsCalledAgainForTheObjectsOfATakeover(t *testing.T) {
+	w := newCompleteWorld(t)
+	var events journal
+	w.build = watchingParents(&events, (*sharded.Builder).Watches)
+	a := w.join("a", nil)
+	b := w.join("b", nil)
+	w.shared(a, b)
+	w.create(&corev1.ConfigMap{}, "stays", w.firstOf("a"), nil)
+	w.create(&corev1.ConfigMap{}, "moves", w.firstOf("b"), nil)
+	w.awaitEvents(&events, "first", "a")
+	b.stop()
+	w.shared(a)
+	w.awaitEvents(&events, "last", "a")
+	for name, want := range map[string]int{"stays": 1, "moves": 2} {
+		if got := events.count("a: create " + name); got != want {
+			t.Errorf("%d Create events of %q, want %d", got, name, want)
+		}
+	}
+}
+
+// The member's own watch is behind. A list must not combine its old objects with newer ones of other members.
+func TestNoReadIsOlderThanAnEvent(t *testing.T) {
+	w := newCompleteWorld(t)
+	var events journal
+	w.build = func(p *participant) error {
+		return errors.Join(indexWanted(p), watchingParents(&events, (*sharded.Builder).Watches)(p))
+	}
+	ownWatch := w.valveFor(true)
+	a := w.join("a", nil)
+	w.shared(a)
+	parent := w.create(&corev1.ConfigMap{}, "parent", 0, nil).(*corev1.ConfigMap)
+	w.shared(a)
+	open := ownWatch.close(t)
+	parent.Data = map[string]string{wanted: "1"}
+	w.must(w.Client.Update(t.Context(), parent))
+	events.await(t, "update parent")
+
+	var read corev1.ConfigMap
+	if err := a.mgr.GetClient().Get(t.Context(), client.ObjectKeyFromObject(parent), &read); err != nil || read.Data[wanted] != "1" {
+		t.Errorf("got %v, %v", read.Data, err)
+	}
+	changed := client.MatchingFields{"wanted": "1"}
+	if names, err := a.names(t.Context(), changed); err != nil || len(names) != 1 {
+		t.Errorf("listed %v, %v", names, err)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if names, err := a.names(ended, changed, sharded.OwnObjects); !errors.Is(err, sharded.ErrBlocked) {
+		t.Errorf("listed the own objects %v, %v; want ErrBlocked", names, err)
+	}
+	open()
+	if names, err := a.names(t.Context(), changed, sharded.OwnObjects); err != nil || len(names) != 1 {
+		t.Errorf("listed the own objects %v, %v", names, err)
+	}
+}
+
+// Operators do this so that they never hold the data of all Secrets.
+func TestAListOfMetadataByAnIndexCachesOnlyMetadata(t *testing.T) {
+	w := newCompleteWorld(t)
+	secret := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}}
+	w.build = func(p *participant) error {
+		return p.mgr.GetFieldIndexer().IndexField(t.Context(), secret, "name", func(o client.Object) []string { return []string{o.GetName()} })
+	}
+	w.must(w.Client.Create(t.Context(), &corev1.Secret{ObjectMeta: w.named("found")}))
+	a := w.join("only-metadata", nil)
+	w.shared(a)
+	list := &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "SecretList"}}
+	eventually(t, "the Secret is listed", func() error {
+		err := a.mgr.GetClient().List(t.Context(), list, client.InNamespace(w.Namespace), client.MatchingFields{"name": "found"})
+		if err != nil || len(list.Items) != 1 {
+			return errors.Join(err, fmt.Errorf("%d objects", len(list.Items)))
+		}
+		return nil
+	})
+	if got := logged.matching(a.name, "caching all objects"); len(got) != 1 || !strings.Contains(got[0], `"onlyMetadata"=true`) {
+		t.Errorf("logged %q", got)
+	}
+}
+
+// For, Owns, WatchesOwn and lists with OwnObjects make a member cache nothing else.
 func TestOwnObjectsNeedsNoCacheOfTheWholeKind(t *testing.T) {
 	w := newCompleteWorld(t)
 	var events journal
 	w.build = func(p *participant) error {
-		return errors.Join(buildParents(p), watchingParents(&events, sharded.OwnObjects)(p))
+		return errors.Join(buildParents(p), watchingParents(&events, (*sharded.Builder).WatchesOwn)(p))
 	}
 	a := w.join("frugal-a", nil)
 	w.shared(a, w.join("frugal-b", nil))
@@ -409,7 +492,7 @@ func TestAListIsAsFreshAsWhatTheMemberHasSeen(t *testing.T) {
 func TestAListHasAnObjectThatIsOnItsWayIntoTheMembersCache(t *testing.T) {
 	w := newCompleteWorld(t)
 	var events journal
-	w.build = watchingParents(&events)
+	w.build = watchingParents(&events, (*sharded.Builder).Watches)
 	ownWatch := w.valveFor(true)
 	a := w.join("a", nil)
 	w.shared(a)
@@ -497,42 +580,69 @@ func TestOneMemberReconcilesARequestForAnObjectThatDoesNotExist(t *testing.T) {
 	}
 }
 
-func TestDeleteAllOfDeletesEverythingOrFails(t *testing.T) {
+func TestDeleteAllOfDeletesWhatOneReplicaWouldOrFails(t *testing.T) {
 	w := newCompleteWorld(t)
+	inNamespace := client.InNamespace(w.Namespace)
+	rawSelector := &client.DeleteAllOfOptions{ListOptions: client.ListOptions{Raw: &metav1.ListOptions{LabelSelector: "app=none"}}}
+	all := []string{"other-member", "same-member", "same-virtual-node", "unlabelled"}
+	tests := []struct {
+		name    string
+		options []client.DeleteAllOfOption
+		result  string
+		left    []string
+	}{
+		{"raw-selector", []client.DeleteAllOfOption{inNamespace, rawSelector}, "ok true", all},
+		{"no-namespace", []client.DeleteAllOfOption{client.MatchingFields{"metadata.name": "unlabelled"}}, "ok false, not owned false", all},
+		{"all-members", []client.DeleteAllOfOption{inNamespace}, "ok false, not owned true", all},
+		{"this-member", []client.DeleteAllOfOption{inNamespace, client.MatchingFieldsSelector{
+			Selector: fields.OneTermNotEqualSelector("metadata.name", "other-member"),
+		}}, "ok true", []string{"other-member"}},
+	}
 	var results journal
 	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
-		err := p.mgr.GetClient().DeleteAllOf(ctx, &corev1.Secret{}, client.InNamespace(w.Namespace))
-		results.add(fmt.Sprintf("%s: ok %t, not owned %t", req.Name, err == nil, errors.Is(err, sharded.ErrNotOwned)))
+		for _, test := range tests {
+			if test.name == req.Name {
+				err := p.mgr.GetClient().DeleteAllOf(ctx, &corev1.Secret{}, test.options...)
+				results.add(fmt.Sprintf("%s: ok %t, not owned %t", req.Name, err == nil, errors.Is(err, sharded.ErrNotOwned)))
+			}
+		}
 		return nil
 	})
 	w.shared(w.join("a", nil), w.join("b", nil))
 	w.must(w.Client.Create(t.Context(), &corev1.Secret{ObjectMeta: w.named("unlabelled")}))
 	w.create(&corev1.Secret{}, "same-virtual-node", w.firstOf("a"), nil)
 	w.create(&corev1.Secret{}, "same-member", w.Slice("a").Owned.Minus(sharding.SetOf(w.firstOf("a")))[0].First, nil)
-	w.create(&corev1.ConfigMap{}, "first", w.firstOf("a"), nil)
-	results.await(t, "first: ok true")
-	var left corev1.SecretList
-	if err := w.Client.List(t.Context(), &left, client.InNamespace(w.Namespace)); err != nil || len(left.Items) > 0 {
-		t.Errorf("%d objects are left, %v", len(left.Items), err)
-	}
 	w.create(&corev1.Secret{}, "other-member", w.firstOf("b"), nil)
-	w.create(&corev1.ConfigMap{}, "second", w.firstOf("a"), nil)
-	results.await(t, "second: ok false, not owned true")
+	for _, test := range tests {
+		w.create(&corev1.ConfigMap{}, test.name, w.firstOf("a"), nil)
+		results.await(t, test.name+": "+test.result)
+		var secrets corev1.SecretList
+		w.must(w.Client.List(t.Context(), &secrets, inNamespace))
+		var left []string
+		for _, secret := range secrets.Items {
+			left = append(left, secret.Name)
+		}
+		if !slices.Equal(left, test.left) {
+			t.Errorf("%s: %v are left, want %v", test.name, left, test.left)
+		}
+	}
 }
 
-func TestAControllerThatIsNotShardedGetsAllEventsOfTheGroup(t *testing.T) {
+// Such a controller works for all members, so OwnObjects and WatchesOwn do not limit it.
+func TestAControllerThatIsNotShardedGetsAllObjectsOfTheGroup(t *testing.T) {
 	w := newCompleteWorld(t)
 	w.build = buildNothing
 	a := w.join("a", nil)
 	w.shared(a, w.join("b", nil))
 	var calls journal
-	w.must(sharded.ControllerManagedBy(a.mgr).Named("report").Watches(&corev1.Secret{}, &ctrlhandler.EnqueueRequestForObject{}).Complete(
-		reconcile.Func(func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
-			calls.add(req.Name)
-			return reconcile.Result{}, nil
+	w.must(sharded.ControllerManagedBy(a.mgr).Named("report").WatchesOwn(&corev1.ConfigMap{}, &ctrlhandler.EnqueueRequestForObject{}).Complete(
+		reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+			names, err := a.names(ctx, sharded.OwnObjects)
+			calls.add(fmt.Sprintf("%s is listed: %t", req.Name, slices.Contains(names, req.Name)))
+			return reconcile.Result{}, err
 		})))
 	for _, member := range []string{"a", "b"} {
-		w.create(&corev1.Secret{}, "of-"+member, w.firstOf(member), nil)
-		calls.await(t, "of-"+member)
+		w.create(&corev1.ConfigMap{}, "of-"+member, w.firstOf(member), nil)
+		calls.await(t, "of-"+member+" is listed: true")
 	}
 }

@@ -11,8 +11,8 @@
 //   - It is called only for objects that this member owns. Builder.OnLost reports the objects that move to another member.
 //   - Get reads objects that this member owns from the cache. It reads from the API server if another member owns the object, or if
 //     the cache does not have the object. So NotFound means that the object does not exist.
-//   - List and Watches include all objects, so the member caches the whole kind, unless the call has the option OwnObjects. List waits
-//     while the caches are incomplete. Without Options.CompleteReads, a reconcile and its handlers get only the member's own objects.
+//   - List and Watches include all objects, so the member caches the whole kind. OwnObjects and Builder.WatchesOwn avoid that. List
+//     waits while the caches are incomplete. Without Options.CompleteReads, a reconcile and its handlers get only the member's own objects.
 //   - A write fails with ErrFenced or ErrNotOwned once the member may not write any more. Writes need the context that
 //     Reconcile was called with.
 //   - A write that adopts an existing child first transfers the child to this member. An Update then fails once with a conflict,
@@ -31,7 +31,7 @@
 //   - informer.go calls the event handlers. progress.go tracks which events were handled, which sets the priority of objects after a handoff.
 //   - reconcile.go drops the requests for objects of other members. lost.go reports the objects that have left.
 //   - get.go and list.go handle reads, and guard.go checks writes.
-//   - full_cache.go has the objects of other members. list_complete.go adds them to lists, and relay.go to events.
+//   - full_cache.go has the objects of all members, for list_complete.go and for the events in relay.go. freshness.go keeps reads in order.
 //   - transfer.go explains how a child is moved to the Virtual Node of its parent.
 //
 // # Terms in the comments

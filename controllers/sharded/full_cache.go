@@ -4,21 +4,16 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/sharding"
 )
-
-// catchUpPeriod is how often a list checks whether a full cache has reached a resourceVersion.
-const catchUpPeriod = 2 * time.Millisecond
 
 // A form says how much of each object a full cache has.
 type form int
@@ -38,10 +33,15 @@ func formOf(like runtime.Object) form {
 	}
 }
 
-// formForList returns the form that a list needs. An index may read any field.
-func formForList(dst client.ObjectList, options *client.ListOptions) form {
-	if options.FieldSelector != nil && !options.FieldSelector.Empty() {
-		return wholeObjects
+// formForList returns the form that a list needs. An index may read any field, unless IndexField has got it for metadata.
+func (k *kind) formForList(dst client.ObjectList, options *client.ListOptions) form {
+	if options.FieldSelector == nil {
+		return formOf(dst)
+	}
+	for _, requirement := range options.FieldSelector.Requirements() {
+		if _, readsOnlyMetadata := k.metadataIndexes.Load(requirement.Field); !readsOnlyMetadata {
+			return wholeObjects
+		}
 	}
 	return formOf(dst)
 }
@@ -100,36 +100,13 @@ func (lw *listWatch) startFullCache(f form) *fullCache {
 		}
 		return obj, nil
 	})
-	k.caches.Log.Info("caching all objects of a kind, for a list or a watch without sharded.OwnObjects", "resource", lw.resource,
+	k.caches.Log.Info("caching all objects of a kind, for a list or a watch that is not limited to the member's own", "resource", lw.resource,
 		"onlyMetadata", f == onlyMetadata)
 	go func() {
 		<-k.caches.Started()
 		informer.RunWithContext(k.caches.lifetime)
 	}()
 	return &fullCache{SharedIndexInformer: informer, listWatch: lw}
-}
-
-// version returns the resourceVersion that the cache has reached. It is empty if client-go's feature gate AtomicFIFO is off.
-func (f *fullCache) version() sharding.Version {
-	return sharding.Version(f.GetStore().LastStoreSyncResourceVersion())
-}
-
-// catchUp waits until the cache is filled, and has every change that the controllers may have seen in another cache of the kind.
-// With one replica, a reconcile that sees a change also sees all earlier changes of that kind.
-func (f *fullCache) catchUp(ctx context.Context) error {
-	var newest sharding.Version
-	f.listWatch.kind.caches.Look(func(*sharding.Member) { newest = f.listWatch.newestChange })
-	hasCaughtUp := func(context.Context) (bool, error) {
-		if !f.HasSynced() {
-			return false, nil
-		}
-		version := f.version()
-		return newest == "" || version == "" || !isOlder(version, newest), nil
-	}
-	if err := wait.PollUntilContextCancel(ctx, catchUpPeriod, true, hasCaughtUp); err != nil {
-		return fmt.Errorf("%w: %w", ErrBlocked, context.Cause(ctx))
-	}
-	return nil
 }
 
 // addIndexesFor copies the indexes that a field selector needs from the member's cache. selector may be nil.

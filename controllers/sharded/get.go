@@ -88,7 +88,7 @@ func (k *kind) getCached(m *sharding.Member, j *job, key client.ObjectKey) (clie
 	if source != sharding.FromCache || obj == nil {
 		return nil, source
 	}
-	if j.isInWrongVirtualNode(k, key, vn) {
+	if j.isInWrongVirtualNode(k, key, vn) || k.listWatchOf(obj).isBehindFullCacheIn(m, vn) {
 		return nil, source
 	}
 	j.recordRead(k, key, vn, obj, sharding.FromCache)

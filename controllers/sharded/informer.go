@@ -21,7 +21,7 @@ var _ cache.Informer = informer{}
 // are called for all objects of that Virtual Node, as for an initial list. After that, they are called for every change. No handler is
 // called when a Virtual Node moves to another member.
 //
-// A complete informer also calls them for all other objects: see relay.go.
+// A complete informer calls them for all objects instead, from the full caches: see relay.go.
 type informer struct {
 	*notifier
 	// convert converts a cached object to the Go type that the handlers expect.
@@ -49,6 +49,8 @@ func (k *kind) newInformer(like client.Object, complete bool) informer {
 	k.caches.whenDone(checkers, func() { close(synced) })
 	return i
 }
+
+func (i informer) isComplete() bool { return len(i.fullCaches) > 0 }
 
 // whenDone calls f in another goroutine when all checkers are done, unless the caches stop first.
 func (c *caches) whenDone(checkers []toolscache.DoneChecker, f func()) {
@@ -91,23 +93,15 @@ func (n notification) object() client.Object {
 	return n.oldObj
 }
 
-// notifyComplete is like notify, but only for the handlers of complete informers.
-func (n *notifier) notifyComplete(change notification) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for l := range n.listeners {
-		if len(l.informer.fullCaches) > 0 {
-			l.add(change)
-		}
-	}
-}
-
-// notify queues the notifications for every handler. It must not block, because the caller holds the member's lock.
+// notify queues the notifications for the handlers of all informers that are not complete. It must not block, because the caller holds the
+// member's lock.
 func (n *notifier) notify(notifications []notification) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for l := range n.listeners {
-		l.queue.Add(&notifications)
+		if !l.informer.isComplete() {
+			l.queue.Add(&notifications)
+		}
 	}
 }
 
@@ -126,6 +120,7 @@ func (i informer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache
 	l := &listener{informer: i, handler: h, queue: workqueue.NewTyped[*[]notification](), synced: make(chan struct{})}
 	ctx, cancel := context.WithCancel(i.kind.caches.lifetime)
 	l.stopRelays = cancel
+	l.relayed = make(map[string]client.Object)
 	var err error
 	// The member's lock keeps the objects from changing while the listener is added.
 	i.kind.caches.Look(func(m *sharding.Member) { err = i.startListener(l, m.Served()) })
@@ -133,7 +128,7 @@ func (i informer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache
 		return l, err
 	}
 	endOfInitialList := notification{}
-	if len(i.fullCaches) == 0 {
+	if !i.isComplete() {
 		l.add(endOfInitialList)
 		return l, nil
 	}
@@ -149,8 +144,8 @@ func (i informer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache
 	return l, nil
 }
 
-// startListener registers a listener and starts its goroutine. The listener first receives all objects in the Virtual Nodes that the member
-// serves. The caller holds the member's lock.
+// startListener registers a listener and starts its goroutine. Unless its informer is complete, the listener first receives all objects in
+// the Virtual Nodes that the member serves. The caller holds the member's lock.
 func (n *notifier) startListener(l *listener, served sharding.Set) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -158,12 +153,15 @@ func (n *notifier) startListener(l *listener, served sharding.Set) error {
 		return fmt.Errorf("informer of %s has stopped", n.kind.resource)
 	}
 	n.listeners[l] = true
+	go l.run()
+	if l.informer.isComplete() {
+		return nil
+	}
 	var notifications []notification
 	for _, obj := range n.kind.store.objectsIn(served) {
 		notifications = append(notifications, notification{newObj: obj, inInitialList: n.kind.wasHandled(obj)})
 	}
 	l.add(notifications...)
-	go l.run()
 	return nil
 }
 
@@ -233,6 +231,8 @@ type listener struct {
 	synced chan struct{}
 	// stopRelays ends the events from the informer's fullCaches.
 	stopRelays context.CancelFunc
+	// relayed has the last state of each object that these events have had, by store key. The member's lock guards it.
+	relayed map[string]client.Object
 }
 
 // add queues calls of the handler.

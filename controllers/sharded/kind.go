@@ -3,6 +3,7 @@ package sharded
 import (
 	"fmt"
 	"iter"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -30,6 +31,8 @@ type kind struct {
 	listWatches []*listWatch
 	store       *store
 	notifier    *notifier
+	// metadataIndexes has, as its keys, the fields for which IndexField has got only metadata.
+	metadataIndexes sync.Map
 
 	// The member's lock guards the fields below.
 
@@ -62,22 +65,9 @@ func (k *kind) put(m *sharding.Member, vn sharding.VirtualNode, obj client.Objec
 	if obj.GetDeletionTimestamp() != nil {
 		m.Deleted(k.listWatchOf(obj).resource, storeKeyOf(obj), version)
 	}
-	k.reportChange(m, notification{oldObj: old, newObj: obj, vn: vn, version: version})
 	if m.Served().Has(vn) {
+		k.notify(notification{oldObj: old, newObj: obj, vn: vn, version: version})
 		k.caches.transfers.enqueueIfNeeded(k, obj, vn)
-	}
-}
-
-// reportChange calls the event handlers for a change in the cache, if the member serves its Virtual Node.
-func (k *kind) reportChange(m *sharding.Member, n notification) {
-	if m.Served().Has(n.vn) {
-		k.notify(n)
-		return
-	}
-	k.listWatchOf(n.object()).skipHandlersUpTo(n.version)
-	if m.Held().Has(n.vn) && !m.Owned().Has(n.vn) {
-		// While the Virtual Node is drained, reconciles of other objects still read this object from this cache.
-		k.notifier.notifyComplete(n)
 	}
 }
 
@@ -116,7 +106,9 @@ func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Ve
 		return
 	}
 	k.store.removeDeleted(old, vn)
-	k.reportChange(m, notification{oldObj: obj, vn: vn, version: version, finalStateUnknown: finalStateUnknown})
+	if m.Served().Has(vn) {
+		k.notify(notification{oldObj: obj, vn: vn, version: version, finalStateUnknown: finalStateUnknown})
+	}
 }
 
 // replace replaces the cached objects in vns with the result of a list request of lw.

@@ -100,8 +100,8 @@ func transformFor(groupKind schema.GroupKind, opts cache.Options) (toolscache.Tr
 			continue
 		}
 		if objOpts.Label != nil || objOpts.Field != nil {
-			return nil, fmt.Errorf("cache.Options.ByObject[%T]: selectors would hide objects from the members: remove them, as each "+
-				"member caches only its own objects, or leave the kind out of the group", obj)
+			return nil, fmt.Errorf("cache.Options.ByObject[%T]: selectors would hide objects from the members: leave the kind out of the "+
+				"group, or move them into each List and predicate", obj)
 		}
 		if objOpts.Transform != nil {
 			transform = objOpts.Transform

@@ -68,10 +68,10 @@ func (r *reader) listObjects(ctx context.Context, k *kind, dst client.ObjectList
 	j := jobFrom(ctx)
 	inEventHandler := ctx.Value(listOwnedOnlyKey{}) != nil
 	switch {
-	case ownOnly:
+	case ownOnly && !isOrdinaryReconcile(ctx):
 		return r.listOwned(ctx, j, k, options)
 	case r.caches.completeReads && r.caches.hasStarted():
-		return r.listComplete(ctx, j, k, formForList(dst, options), options)
+		return r.listComplete(ctx, j, k, k.formForList(dst, options), options)
 	case j.reconcilesObject() || inEventHandler:
 		return r.listOwned(ctx, j, k, options)
 	default:
@@ -82,18 +82,17 @@ func (r *reader) listObjects(ctx context.Context, k *kind, dst client.ObjectList
 // listOwned waits until the cache of a kind is complete. It then returns the matching objects from the Virtual Nodes that the member owns
 // or is draining. j is nil outside of a reconcile.
 func (r *reader) listOwned(ctx context.Context, j *job, k *kind, options *client.ListOptions) (found []client.Object, err error) {
+	for _, lw := range k.listWatchesFor(options.Namespace) {
+		if err := lw.awaitOwnCache(ctx); err != nil {
+			return nil, err
+		}
+	}
 	err = r.whenComplete(ctx, j, k, func(m *sharding.Member) error {
-		found, err = k.selectHeld(m, options)
+		held := m.Held()
+		found, err = selectObjects(k.store.indexer, options, func(obj client.Object) bool { return k.caches.isInAny(obj, held) })
 		return err
 	})
 	return found, err
-}
-
-// selectHeld returns the cached objects that match options, from the Virtual Nodes that the member owns or is draining. The caller holds
-// the member's lock.
-func (k *kind) selectHeld(m *sharding.Member, options *client.ListOptions) ([]client.Object, error) {
-	held := m.Held()
-	return selectObjects(k.store.indexer, options, func(obj client.Object) bool { return k.caches.isInAny(obj, held) })
 }
 
 // whenComplete waits until the cache of a kind is complete for all of the member's Virtual Nodes, and calls read under the member's lock.

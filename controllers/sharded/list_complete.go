@@ -8,10 +8,10 @@ import (
 	"github.com/drover-sh/drover/sharding"
 )
 
-// listComplete returns the matching objects of all members, and those without a label. The member's own objects come from its own cache,
-// which has everything that their previous owner has read or written. All others come from the full caches. j is nil outside of a reconcile.
+// listComplete returns the matching objects of all members, and those without a label. All come from the full caches, so that the result is
+// one state of the kind, as with one replica. j is nil outside of a reconcile.
 func (r *reader) listComplete(ctx context.Context, j *job, k *kind, f form, options *client.ListOptions) ([]client.Object, error) {
-	// Wait for a handoff first, so that the objects of the full caches do not get old meanwhile.
+	// The member's own cache waits for the previous owner's writes. The full caches then wait until they are as new as that cache.
 	if err := r.whenComplete(ctx, j, k, func(*sharding.Member) error { return nil }); err != nil {
 		return nil, err
 	}
@@ -23,49 +23,73 @@ func (r *reader) listComplete(ctx context.Context, j *job, k *kind, f form, opti
 		}
 		all = append(all, listed...)
 	}
-	var own, others, vanished []client.Object
-	err := r.whenComplete(ctx, j, k, func(m *sharding.Member) (err error) {
-		own, err = k.selectHeld(m, options)
-		others, vanished = k.withoutOwn(m, all)
-		return err
+	var compared comparison
+	err := r.whenComplete(ctx, j, k, func(m *sharding.Member) error {
+		compared = k.compareWithOwnCache(m, all)
+		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	for _, obj := range vanished {
+	k.recordNewerReads(j, compared.newer)
+	found := append(compared.agreed, compared.newer...)
+	for _, obj := range compared.missing {
 		exists, err := r.exists(ctx, k, client.ObjectKeyFromObject(obj))
 		if err != nil {
 			return nil, err
 		}
 		if exists {
-			others = append(others, obj)
+			found = append(found, obj)
 		}
 	}
-	return append(own, others...), nil
+	return found, nil
 }
 
-// withoutOwn returns those objects of a full cache for which the member's own cache cannot answer. It returns an object as vanished if the
-// own cache has dropped it without seeing its deletion: it was deleted before a handoff, or has been transferred and still exists. The
-// caller holds the member's lock.
-func (k *kind) withoutOwn(m *sharding.Member, all []client.Object) (others, vanished []client.Object) {
+// A comparison divides the objects of a full cache by what the member's own cache says about them.
+type comparison struct {
+	// newer has the member's own objects whose last change its own cache has not reached yet.
+	newer []client.Object
+	// missing has the member's own objects that its own cache does not have any more. The full cache does not wait for a deletion from
+	// before a handoff, as the member does not know its resourceVersion. But such an object may also have been transferred.
+	missing []client.Object
+	// agreed has all others.
+	agreed []client.Object
+}
+
+// compareWithOwnCache compares objects of a full cache with the member's own cache. The caller holds the member's lock.
+func (k *kind) compareWithOwnCache(m *sharding.Member, objs []client.Object) (c comparison) {
 	held := m.Held()
-	for _, obj := range all {
-		key := storeKeyOf(obj)
-		if cached, ok := k.store.get(key); ok && k.caches.isInAny(cached, held) {
-			continue
-		}
-		if !k.caches.isInAny(obj, held) || k.listWatchOf(obj).isBehind(m, versionOf(obj)) {
-			others = append(others, obj)
-			continue
-		}
-		if _, wasDeleted := k.store.recentlyDeleted.Get(key); !wasDeleted {
-			vanished = append(vanished, obj)
+	for _, obj := range objs {
+		_, isCached := k.store.get(storeKeyOf(obj))
+		switch {
+		case !k.caches.isInAny(obj, held):
+			c.agreed = append(c.agreed, obj)
+		case k.listWatchOf(obj).isBehind(m, versionOf(obj)):
+			c.newer = append(c.newer, obj)
+		case isCached:
+			c.agreed = append(c.agreed, obj)
+		default:
+			c.missing = append(c.missing, obj)
 		}
 	}
-	return others, vanished
+	return c
 }
 
-// isBehind reports whether the member's own cache may lack the change with this version. The caller holds the member's lock.
-func (lw *listWatch) isBehind(m *sharding.Member, version sharding.Version) bool {
-	return isOlder(m.Seen(lw.resource), version)
+// recordNewerReads records that a list has returned own objects that are newer than the member's own cache. Later reads, and the next owner,
+// must not see an older state. j is nil outside of a reconcile.
+func (k *kind) recordNewerReads(j *job, objs []client.Object) {
+	if len(objs) == 0 {
+		return
+	}
+	k.caches.DoWork(func(m *sharding.Member) {
+		held := m.Held()
+		for _, obj := range objs {
+			lw := k.listWatchOf(obj)
+			lw.sawInFullCache(obj, versionOf(obj))
+			vn, err := k.caches.mapping.virtualNodeOf(obj)
+			if err == nil && j != nil && held.Has(vn) {
+				m.Saw(vn, lw.resource, versionOf(obj))
+			}
+		}
+	})
 }

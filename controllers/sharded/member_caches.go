@@ -15,7 +15,10 @@ import (
 	"github.com/drover-sh/drover/sharding/history"
 )
 
-var _ membership.Caches = (*caches)(nil)
+var (
+	_ membership.Caches       = (*caches)(nil)
+	_ membership.NamedWatches = (*caches)(nil)
+)
 
 // caches holds one cache for each kind in the WatchGroup. They contain the objects that this member owns or is about to own. They are
 // updated under the member's lock, so that they stay consistent with the sharding.Member.
@@ -68,8 +71,8 @@ func newCaches(m *membership.Member, vnMapping mapping, kinds []*kind) *caches {
 	return c
 }
 
-// Resources returns the names of all watches, for membership.Member.Use.
-func (c *caches) Resources() []sharding.Resource { return slices.Collect(maps.Keys(c.listWatches)) }
+// WatchNames implements membership.NamedWatches.
+func (c *caches) WatchNames() []sharding.Resource { return slices.Collect(maps.Keys(c.listWatches)) }
 
 func (c *caches) hasStarted() bool {
 	select {
@@ -155,6 +158,7 @@ func (c *caches) startServing(vns sharding.Set) {
 			c.transfers.enqueueIfNeeded(k, obj, vn)
 		}
 		k.notify(notifications...)
+		k.notifier.repeatForTakeover(notifications)
 	}
 }
 

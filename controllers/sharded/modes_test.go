@@ -7,6 +7,7 @@ import (
 	"path"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -56,21 +57,19 @@ func (j *journal) add(line string) {
 	j.lines = append(j.lines, line)
 }
 
-// count returns how many lines contain all of these texts.
-func (j *journal) count(texts ...string) (n int) {
+// matching returns the lines that contain all of these texts.
+func (j *journal) matching(texts ...string) (lines []string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, line := range j.lines {
-		matches := true
-		for _, text := range texts {
-			matches = matches && strings.Contains(line, text)
-		}
-		if matches {
-			n++
+		if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(line, text) }) {
+			lines = append(lines, line)
 		}
 	}
-	return n
+	return lines
 }
+
+func (j *journal) count(texts ...string) int { return len(j.matching(texts...)) }
 
 // await waits until a line contains all of these texts.
 func (j *journal) await(t *testing.T, texts ...string) {

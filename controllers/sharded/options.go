@@ -40,8 +40,8 @@ type Options struct {
 	Record func(history.Record)
 
 	// CompleteReads makes lists and watches of the group's kinds include all objects, as they do with one replica. Set it in every new
-	// program. The first List or Watches of a kind makes the member cache the whole kind, unless the call has the option OwnObjects.
-	// For and Owns never do.
+	// program. The first List or Watches of a kind makes the member cache the whole kind, but For, Owns, Builder.WatchesOwn and a
+	// List with OwnObjects do not.
 	//
 	// Without it, a List in a reconcile or in a handler of Watches returns only the member's own objects, and handlers get no events for
 	// other objects. The member logs a warning for each kind.

@@ -7,32 +7,34 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
-// OwnObjects is an option of List, and of Watches and WatchesMetadata of this package's Builder. It limits the call to the objects that
-// this member owns, so that Options.CompleteReads does not make the member cache the whole kind. Use it where no other object can matter:
+// OwnObjects is an option of List. It limits the list to the objects that this member owns, so that Options.CompleteReads does not make
+// the member cache the whole kind. Use it where no other object can matter:
 //
-//   - to list or watch the children of the reconciled objects;
+//   - to list objects whose controller owner is the reconciled object;
 //   - in a handler, to list the objects that it enqueues.
 //
 // The member does not own an object before it is labelled, or if it does not take part in the group. The option has no effect for kinds
-// outside of the group, for reads that bypass the cache, or if the manager is not sharded.
-var OwnObjects interface {
-	client.ListOption
-	builder.WatchesOption
-} = ownObjects{}
+// outside of the group, for reads that bypass the cache, or in the reconciles of a controller that is not sharded by object.
+var OwnObjects client.ListOption = ownObjects{}
 
-// ownObjects is the type of OwnObjects. It embeds an option only to implement builder.WatchesOption, which has an unexported parameter
-// type. Builder.Watches does not pass it on.
-type ownObjects struct{ builder.Predicates }
+type ownObjects struct{}
 
 // ApplyToList implements client.ListOption. The cache looks for the option itself.
 func (ownObjects) ApplyToList(*client.ListOptions) {}
 
-func isOwnObjects[Option any](option Option) bool {
-	_, is := any(option).(ownObjects)
+func isOwnObjects(option client.ListOption) bool {
+	_, is := option.(ownObjects)
 	return is
+}
+
+// isOrdinaryReconcile reports whether ctx belongs to a reconcile of a controller that is not sharded by object. The children of its
+// objects are not the member's own.
+func isOrdinaryReconcile(ctx context.Context) bool {
+	return controller.ReconcileIDFromContext(ctx) != "" && !jobFrom(ctx).reconcilesObject()
 }
 
 // The builder of controller-runtime asks the manager's cache for the informer of each watch, and passes only the watched object. So a

@@ -46,31 +46,14 @@ type listWatch struct {
 	listDelay time.Duration
 	// handledByAll is the resourceVersion up to which all members had handled all events at the last list. It is empty if unknown.
 	handledByAll sharding.Version
-	// newestChange is the resourceVersion of the newest change of an object that the controllers may have seen.
-	newestChange sharding.Version
-	// skippedUpTo is the newest resourceVersion up to which the cache may have changed without a call of the event handlers.
-	skippedUpTo sharding.Version
-}
-
-// sawChange records the resourceVersion of a change of an object. The caller holds the member's lock.
-func (lw *listWatch) sawChange(version sharding.Version) {
-	if isOlder(lw.newestChange, version) {
-		lw.newestChange = version
-	}
-}
-
-// skipHandlersUpTo records that the event handlers may not be called for changes up to a version. The caller holds the member's lock.
-func (lw *listWatch) skipHandlersUpTo(version sharding.Version) {
-	if isOlder(lw.skippedUpTo, version) {
-		lw.skippedUpTo = version
-	}
+	// seen keeps reads in order if there are full caches: see freshness.go.
+	seen seenVersions
 }
 
 // reset forgets what belongs to a session. The caller holds the member's lock.
 func (lw *listWatch) reset() {
 	lw.listDelay = 0
-	lw.newestChange = ""
-	lw.skippedUpTo = ""
+	lw.seen = seenVersions{}
 }
 
 // listIntoCache lists the objects of the Virtual Nodes in l.VNs, and replaces their cached objects with the result. It discards the result
@@ -121,7 +104,6 @@ func (lw *listWatch) applyList(m *sharding.Member, l sharding.List, objs []clien
 		return
 	}
 	lw.listDelay = 0
-	lw.skipHandlersUpTo(version)
 	lw.kind.replace(m, lw, vns, objs, version)
 	if !vns.Empty() {
 		lw.kind.caches.Record(history.Record{Kind: history.Filled, Resource: lw.resource, VNs: vns})

@@ -79,7 +79,9 @@ func unfiltered(v *view) string {
 		if m.slice == nil || m.slice.Session == "" || m.state.Session != m.slice.Session || m.slice.Status.Session != m.slice.Session {
 			continue
 		}
-		for _, r := range m.slice.Status.Unfiltered {
+		for _, watch := range m.slice.Status.Unfiltered {
+			resource, _, _ := strings.Cut(string(watch), "/") // a namespace may follow
+			r := sharding.Resource(resource)
 			members[r] = append(members[r], id)
 		}
 	}

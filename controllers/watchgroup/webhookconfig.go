@@ -69,7 +69,7 @@ func WebhookConfiguration(groups []lbv1alpha1.WatchGroup, to admissionregistrati
 		SideEffects:             ptr.To(admissionregistrationv1.SideEffectClassNone),
 		FailurePolicy:           ptr.To(admissionregistrationv1.Ignore),
 		MatchPolicy:             ptr.To(admissionregistrationv1.Equivalent),
-		ReinvocationPolicy:      ptr.To(admissionregistrationv1.IfNeededReinvocationPolicy), // another webhook may add the annotation
+		ReinvocationPolicy:      ptr.To(admissionregistrationv1.IfNeededReinvocationPolicy), // another webhook may change the hash key
 		TimeoutSeconds:          ptr.To(timeoutSeconds(labelling)),
 		MatchConditions:         matchConditions(labelling),
 	}

@@ -1,7 +1,7 @@
 // Package adoption tests that the controller managers of JobSet and LeaderWorkerSet run sharded after the changes in
 // docs/guides/sharded-controller.md, in their default configuration with webhooks and certificates. It builds them from the
 // module cache, and compares the resulting objects with those of the unchanged programs. Their code is not part of
-// this repository. Start reading at TestAdoption.
+// this repository. The flag -complete-reads=false runs them as programs that set no option. Start reading at TestAdoption.
 package adoption
 
 import (

@@ -93,7 +93,8 @@ type Grant struct {
 
 // KnownVersions are resourceVersions by resource.
 type KnownVersions struct {
-	// Versions has keys such as "resource.group", or "resource" for the core group.
+	// Versions has keys such as "resource.group", or "resource" for the core group. If the member is limited to namespaces,
+	// "/namespace" follows.
 	// +optional
 	Versions map[string]string `json:"versions,omitempty"`
 }
@@ -129,8 +130,8 @@ type VirtualNodeSliceStatus struct {
 	// +optional
 	Leaving bool `json:"leaving,omitempty"`
 
-	// Unfiltered has the resources of which the API server sends the member objects that it did not select, as "resource.group", or
-	// "resource" for the core group. No decision depends on it.
+	// Unfiltered has the resources of which the API server sends the member objects that it did not select, named like the keys of
+	// KnownVersions. No decision depends on it.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=64

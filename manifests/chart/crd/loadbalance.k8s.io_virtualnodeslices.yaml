@@ -154,8 +154,9 @@ spec:
                         versions:
                           additionalProperties:
                             type: string
-                          description: Versions has keys such as "resource.group",
-                            or "resource" for the core group.
+                          description: |-
+                            Versions has keys such as "resource.group", or "resource" for the core group. If the member is limited to namespaces,
+                            "/namespace" follows.
                           type: object
                       type: object
                     virtualNodes:
@@ -265,8 +266,9 @@ spec:
                         versions:
                           additionalProperties:
                             type: string
-                          description: Versions has keys such as "resource.group",
-                            or "resource" for the core group.
+                          description: |-
+                            Versions has keys such as "resource.group", or "resource" for the core group. If the member is limited to namespaces,
+                            "/namespace" follows.
                           type: object
                       type: object
                     virtualNodes:
@@ -295,8 +297,8 @@ spec:
                 type: integer
               unfiltered:
                 description: |-
-                  Unfiltered has the resources of which the API server sends the member objects that it did not select, as "resource.group", or
-                  "resource" for the core group. No decision depends on it.
+                  Unfiltered has the resources of which the API server sends the member objects that it did not select, named like the keys of
+                  KnownVersions. No decision depends on it.
                 items:
                   type: string
                 maxItems: 64
