@@ -126,9 +126,10 @@ func TestKubectlAppliesTheWebhook(t *testing.T) {
 		return &out
 	}
 	group := strings.Replace(parents, "namespace: example", "namespace: default", 1)
+	const probe = `["virtualnodeslices"]` // the second webhook gets only the coordinator's dry runs
 	for _, test := range []struct{ verb, group, want string }{
-		{"apply", group, `["parents"]`},
-		{"apply", group + "  - {group: example.com, resource: children}\n", `["children","parents"]`},
+		{"apply", group, `["parents"] ` + probe},
+		{"apply", group + "  - {group: example.com, resource: children}\n", `["children","parents"] ` + probe},
 		{"delete", group, ""},
 	} {
 		kubectl(strings.NewReader(test.group), test.verb, "-f", "-")
