@@ -69,6 +69,7 @@ func TestEachPodOfACustomResourceCountsOnce(t *testing.T) {
 		{"a PyTorchJob", pyTorchJob(torchRoles, "") + boundPod("p"+ownedBy("kubeflow.org/v1", "PyTorchJob", "torch"), ""), "1 torch-master, 3 torch-worker"},
 		{"a role in lower case", pyTorchJob("worker: {replicas: 2, "+templateWith(gpus)+"}", ""), "2 torch-worker"},
 		{"a RayJob on an existing cluster", manifest("ray.io/v1", "RayJob", "job", "spec: {clusterSelector: {ray.io/cluster: ray}}"), "1 job-submitter"},
+		{"a RayJob that selects a cluster and describes one", rayJob("clusterSelector: {ray.io/cluster: ray}", ""), "1 job-submitter"},
 		{"a finished PyTorchJob", web + pyTorchJob(torchRoles, "status: {conditions: [{type: Succeeded, status: 'True'}]}"), "1 web"},
 	} {
 		in, err := (&inputFlags{files: []string{"-"}}).load(strings.NewReader(c.input))
@@ -95,17 +96,21 @@ func TestCustomResourcesGetNodesOrAMessage(t *testing.T) {
 	}
 	admitted := boundPod("p, labels: {training.kubeflow.org/replica-type: worker}"+ownedBy("kubeflow.org/v1", "PyTorchJob", "torch"), "")
 	for input, want := range map[string]string{
-		pyTorchJob("Worker: {replicas: two, "+templateWith(gpus)+"}", ""):            `spec.pytorchReplicaSpecs.Worker.replicas: Invalid value: "two"`,
-		pyTorchJob("Worker: {replicas: -1, "+templateWith(gpus)+"}", ""):             "Worker.replicas: Invalid value: -1",
-		pyTorchJob("Worker: {replicas: 1}", ""):                                      "spec.pytorchReplicaSpecs.Worker.template: Required value",
-		pyTorchJob("", ""):                                                           "it has no pod template",
-		strings.Replace(ray, "headGroupSpec", "headGroup", 1):                        "spec.headGroupSpec: Required value",
-		pyTorchJob(torchRoles, "") + admitted:                                        "Requests are from the newest pod",
-		strings.Replace(jobSet("", ""), "gpu: 8", "gpu: x", 1):                       `replicatedJobs[0].template.spec.template.spec.containers[0].resources.limits`,
-		strings.Replace(jobSet("", ""), "limits", "limit", 1):                        `unknown field "spec.containers[0].resources.limit"`,
-		strings.Replace(jobSet("", ""), "replicas: 2", "dependsOn: []", 1):           "dependsOn is ignored",
-		leaderWorkerSet("replicas: 2000000000", "size: 9, "+workerTemplate):          "more than 150000 pods",
-		strings.Replace(ray, "spec: {", "spec: {enableInTreeAutoscaling: true, ", 1): "name: autoscaler",
+		pyTorchJob("Worker: {replicas: two, "+templateWith(gpus)+"}", ""):                        `spec.pytorchReplicaSpecs.Worker.replicas: Invalid value: "two"`,
+		pyTorchJob("Worker: {replicas: -1, "+templateWith(gpus)+"}", ""):                         "Worker.replicas: Invalid value: -1",
+		pyTorchJob("Worker: {replicas: 1}", ""):                                                  "spec.pytorchReplicaSpecs.Worker.template: Required value",
+		pyTorchJob("", ""):                                                                       "it has no pod template",
+		strings.Replace(ray, "headGroupSpec", "headGroup", 1):                                    "spec.headGroupSpec: Required value",
+		strings.Replace(ray, "workerGroupSpecs", "workerGroupSpec", 1):                           `unknown field "spec.workerGroupSpec"`,
+		strings.Replace(ray, "replicas", "replica", 1):                                           `unknown field "spec.workerGroupSpecs[0].replica"`,
+		strings.Replace(ray, "replicas: 4", "replicas: 5", 1):                                    "has 5 of GPU_a",
+		strings.Replace(ray, "headGroupSpec", "enableInTreeAutoscaling: true, headGroupSpec", 1): "Ray's autoscaler sees no load",
+		pyTorchJob(torchRoles, "") + admitted:                                                    "Requests are from the newest pod",
+		strings.Replace(jobSet("", ""), "gpu: 8", "gpu: x", 1):                                   `replicatedJobs[0].template.spec.template.spec.containers[0].resources.limits`,
+		strings.Replace(jobSet("", ""), "limits", "limit", 1):                                    `unknown field "spec.containers[0].resources.limit"`,
+		strings.Replace(jobSet("", ""), "replicas: 2", "dependsOn: []", 1):                       "dependsOn is ignored",
+		leaderWorkerSet("replicas: 2000000000", "size: 9, "+workerTemplate):                      "more than 150000 pods",
+		strings.Replace(ray, "spec: {", "spec: {enableInTreeAutoscaling: true, ", 1):             "name: autoscaler",
 	} {
 		out, remarks := simulated(t, input, "-o", "scenario")
 		checkContains(t, out+remarks, want)

@@ -40,8 +40,8 @@ type podSet struct {
 	base workload
 }
 
-// unsimulated matches the settings of JobSets and LeaderWorkerSets that decide where or when pods run.
-var unsimulated = regexp.MustCompile(`"(dependsOn|[a-z0-9./]+/(subgroup-)?exclusive-topology)"`)
+// unsimulated matches the settings that decide where or when pods run, and that the simulation lacks.
+var unsimulated = regexp.MustCompile(`"(dependsOn|volumeClaimPolicies|[a-z0-9./-]+/((subgroup-)?exclusive|podset-slice-required)-topology)"`)
 
 func (in *Objects) decodeCustom(d decoding.Object, kind string) error {
 	object := value{content: d.JSON, mistakes: &mistakes{}}
@@ -60,6 +60,9 @@ func (in *Objects) decodeCustom(d decoding.Object, kind string) error {
 	for _, match := range unsimulated.FindAllSubmatch(d.JSON, -1) {
 		in.remarks.add("Warning: "+string(match[1])+" is ignored, so the price may be wrong", d.Kind+" "+d.Name)
 	}
+	if hasRayAutoscaler(object) {
+		in.remarks.add("Ray's autoscaler sees no load, so no group grows towards its maxReplicas", d.Kind+" "+d.Name)
+	}
 	return in.add(o, d.Position, object.mistakes.unknown)
 }
 
@@ -67,8 +70,9 @@ func (in *Objects) decodeCustom(d decoding.Object, kind string) error {
 func (r *podSetRule) podSetsIn(object value) (sets []podSet) {
 	found := object.at(cmp.Or(r.at, r.each, r.byName))
 	switch {
+	case r.unless != "" && len(object.at(r.unless).keys()) > 0:
 	case !found.exists():
-		if r.optional == nil || !r.optional(object) {
+		if !r.optional {
 			found.fail(field.Required(found.path, ""))
 		}
 	case r.each != "":
@@ -138,6 +142,7 @@ func (c *converter) workloadsOf(o *custom, pods []*corev1.Pod) (workloads []*wor
 		}
 		groups := int64(c.withinAutoscaler(keyOf(o), int32(set.groups)))
 		total := min(groups*min(set.pods, math.MaxInt32), math.MaxInt32) // Convert refuses more than maxPods
+		c.remarks.add("Pods of custom resources", fmt.Sprintf("%s has %d of %s", keyOf(o), total, set.name))
 		// Each group needs a domain of its own choice.
 		copies := int64(1)
 		if set.base.Template.Annotations[eviction.AnnotationRequiredTopology] != "" && total <= maxPods {

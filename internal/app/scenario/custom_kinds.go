@@ -22,8 +22,10 @@ type customKind struct {
 type podSetRule struct {
 	// A rule has one of three paths: at leads to one set, each to a list of sets, and byName to a map from names to sets.
 	at, each, byName string
-	// optional reports whether the object may lack that path. nil stands for false.
-	optional func(object value) bool
+	// optional: the object may lack that path.
+	optional bool
+	// unless is the path of a map. If that has entries, the rule does not apply.
+	unless string
 	// name is the name of the set at the path at. nameField has the name of a set in a list.
 	name, nameField string
 	// template has the paths at which the template may be. The first that exists counts.
@@ -74,14 +76,13 @@ func podsOfReplicatedJob(set value) int64 {
 
 // rayPodSets returns the rules for the spec of a RayCluster at a path.
 func rayPodSets(cluster string) []podSetRule {
-	usesExistingCluster := func(object value) bool { return object.at("spec.clusterSelector").exists() }
-	always := func(value) bool { return true }
+	const existingCluster = "spec.clusterSelector"
 	addSidecars := func(object, _ value, w *workload) { addRaySidecars(object, object.at(cluster), &w.Template.Spec) }
 	return []podSetRule{
-		{at: cluster + ".headGroupSpec", optional: usesExistingCluster, name: "head", template: []string{"template"}, complete: addSidecars,
+		{at: cluster + ".headGroupSpec", unless: existingCluster, name: "head", template: []string{"template"}, complete: addSidecars,
 			labels: map[string]string{"ray.io/node-type": "head"}},
-		{each: cluster + ".workerGroupSpecs", optional: always, nameField: "groupName", template: []string{"template"}, pods: podsOfRayWorkers,
-			labels: map[string]string{"ray.io/node-type": "worker", "ray.io/group": setName}},
+		{each: cluster + ".workerGroupSpecs", optional: true, unless: existingCluster, nameField: "groupName", template: []string{"template"},
+			pods: podsOfRayWorkers, labels: map[string]string{"ray.io/node-type": "worker", "ray.io/group": setName}},
 	}
 }
 
@@ -101,8 +102,12 @@ func requesting(name, cpu, memory string) corev1.Container {
 	return corev1.Container{Name: name, Resources: corev1.ResourceRequirements{Requests: requests}}
 }
 
+func hasRayAutoscaler(object value) bool {
+	return object.at("spec.enableInTreeAutoscaling").isTrue() || object.at("spec.rayClusterSpec.enableInTreeAutoscaling").isTrue()
+}
+
 func addRaySidecars(object, cluster value, head *corev1.PodSpec) {
-	if cluster.at("enableInTreeAutoscaling").isTrue() {
+	if hasRayAutoscaler(object) {
 		autoscaler := requesting("autoscaler", "500m", "512Mi")
 		if own := cluster.at("autoscalerOptions.resources"); own.exists() {
 			autoscaler.Resources = corev1.ResourceRequirements{}

@@ -26,7 +26,7 @@ type value struct {
 // mistakes are those of one object.
 type mistakes struct {
 	first error
-	// unknown has the unknown fields of its templates.
+	// unknown has the unknown fields of its templates, and the misspelt ones elsewhere.
 	unknown []string
 }
 
@@ -42,8 +42,17 @@ func (v value) at(path string) value {
 	return v
 }
 
+// child records the keys that look like a misspelt name. It cannot tell other unknown keys from those that are not read.
 func (v value) child(name string) value {
-	return value{path: v.path.Child(name), content: v.fields()[name], mistakes: v.mistakes}
+	fields := v.fields()
+	singular := func(key string) string { return strings.TrimSuffix(strings.ToLower(key), "s") }
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		unknown := fmt.Sprintf("unknown field %q", v.path.Child(key))
+		if fields[name] == nil && singular(key) == singular(name) && !slices.Contains(v.mistakes.unknown, unknown) {
+			v.mistakes.unknown = append(v.mistakes.unknown, unknown)
+		}
+	}
+	return value{path: v.path.Child(name), content: fields[name], mistakes: v.mistakes}
 }
 
 func (v value) keys() []string { return slices.Sorted(maps.Keys(v.fields())) }
