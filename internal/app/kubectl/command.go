@@ -109,10 +109,12 @@ func (c *command) why() *cobra.Command {
 			}
 			kinds := append(droverKinds(), &kueue.WorkloadList{})
 			explain := func(s *clusterSnapshot) (*Why, error) {
-				if err := s.readCreators(cmd.Context(), reader, namespace); err != nil {
+				t := parseTarget(args[0], mapper)
+				if err := s.readCreators(cmd.Context(), reader, namespace, t); err != nil {
 					return nil, err
 				}
-				return s.explain(namespace, parseTarget(args[0], mapper))
+				s.readOtherNodePools(cmd.Context(), reader)
+				return s.explain(namespace, t)
 			}
 			if name, isNode := nodeNamed(args[0]); isNode {
 				kinds = nodeKinds()
@@ -129,7 +131,7 @@ func (c *command) why() *cobra.Command {
 			}
 			w.addLoweredQuota(cmd.Context(), reader)
 			w.addOutages(cmd.Context(), reader)
-			w.addOtherNodePools(cmd.Context(), reader)
+			w.addStartFailure(cmd.Context(), reader)
 			if unread := o.forbidden(); len(unread) > 0 {
 				w.add("rights", "You may not read %s. The output lacks them.", strings.Join(unread, ", "))
 			}
@@ -200,6 +202,7 @@ func (c *command) status() *cobra.Command {
 				return err
 			}
 			o.readGangs(cmd.Context(), reader)
+			o.readOtherNodePools(cmd.Context(), reader)
 			s := newClusterSnapshot(o, c.clock)
 			if !s.installed() {
 				return fmt.Errorf("drover is not installed in this cluster; kubectl drover plan needs no installation")
@@ -247,6 +250,9 @@ func (c *command) follow(ctx context.Context, out io.Writer, reader client.Reade
 			return err
 		}
 		o.unread = before.unread
+		if len(before.otherNodePools) > 0 { // most clusters lack the kind
+			o.readOtherNodePools(ctx, direct)
+		}
 		o.readGangs(ctx, direct)
 		var text strings.Builder
 		if err := c.print(&text, newClusterSnapshot(o, c.clock).status()); err != nil {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -29,8 +31,10 @@ type controller struct {
 	owners []reference
 	// wanted is the number of pods that it should have now.
 	wanted int32
-	// failure is the message of its condition ReplicaFailure.
+	// failure is the message of its condition ReplicaFailure. Kubernetes keeps the first message while any error lasts.
 	failure string
+	// failed: it is a Job that has failed for good.
+	failed bool
 	// rule is a sentence about a setting or a state because of which it creates no pods. It may be empty.
 	rule string
 }
@@ -137,10 +141,11 @@ func (c *controller) setJob(job *batchv1.Job) {
 	for _, condition := range job.Status.Conditions {
 		switch {
 		case condition.Status != corev1.ConditionTrue:
-		case condition.Type == batchv1.JobComplete:
+		case condition.Type == batchv1.JobComplete || condition.Type == batchv1.JobSuccessCriteriaMet:
 			c.rule = "It is complete."
 			return
-		case condition.Type == batchv1.JobFailed:
+		case condition.Type == batchv1.JobFailed || condition.Type == batchv1.JobFailureTarget:
+			c.failed = true
 			c.rule = fmt.Sprintf("It has failed with %s: %s.", condition.Reason, condition.Message)
 			return
 		}
@@ -158,8 +163,25 @@ func (c *controller) setJob(job *batchv1.Job) {
 	case parallelism == 0:
 		c.rule = "Its parallelism is 0."
 	case job.Spec.Completions != nil:
-		c.wanted = min(parallelism, *job.Spec.Completions-job.Status.Succeeded)
+		ended := job.Status.Succeeded + countIndexes(ptr.Deref(job.Status.FailedIndexes, ""))
+		c.wanted = min(parallelism, *job.Spec.Completions-ended)
 	case job.Status.Succeeded == 0: // without completions, no pod is created after the first success
 		c.wanted = parallelism
 	}
+}
+
+// countIndexes counts the indexes in a list such as "1,3-5".
+func countIndexes(list string) (n int32) {
+	for interval := range strings.SplitSeq(list, ",") {
+		from, to, isRange := strings.Cut(interval, "-")
+		if !isRange {
+			to = from
+		}
+		first, firstErr := strconv.ParseInt(from, 10, 32)
+		last, lastErr := strconv.ParseInt(to, 10, 32)
+		if firstErr == nil && lastErr == nil {
+			n += int32(last - first + 1)
+		}
+	}
+	return n
 }

@@ -31,11 +31,24 @@ type wait struct {
 	reason string
 	// shortNeed is the ID of the pod's need, if no node can be launched for it.
 	shortNeed string
+	// cause is Shortfall.Cause.
+	cause string
 }
 
-// noNodeFits has the reasons of the decisions that no node which can be launched would take a pod.
-var noNodeFits = sets.New(capacity.ReasonNoOffering, capacity.ReasonNoOfferingMatches, capacity.ReasonNoOfferingTolerated,
-	capacity.ReasonNoOfferingLargeEnough, capacity.ReasonNoOfferingHasTopology, capacity.ReasonNoOfferingHasDevices, capacity.ReasonTiedToNode)
+// noNodeFits reports whether a decision says that no node which can be launched would take the pod. No node is launched for a DaemonSet.
+func noNodeFits(pod *corev1.Pod, d capacity.Decision) bool {
+	reasons := []string{capacity.ReasonNoOffering, capacity.ReasonNoOfferingMatches, capacity.ReasonNoOfferingTolerated,
+		capacity.ReasonNoOfferingLargeEnough, capacity.ReasonNoOfferingHasTopology, capacity.ReasonNoOfferingHasDevices, capacity.ReasonTiedToNode}
+	return slices.Contains(reasons, d.Reason) && !isPerNode(pod)
+}
+
+// topWorkloadOf is workloadOf, but returns the JobSet or the LeaderWorkerSet of a pod that has one.
+func topWorkloadOf(pod *corev1.Pod) string {
+	if owners := ownersByLabels(pod); len(owners) > 0 {
+		return pod.Namespace + "/" + owners[0].name
+	}
+	return workloadOf(pod)
+}
 
 // waitFinder has what is needed for each pending pod, and too slow to compute each time.
 type waitFinder struct {
@@ -54,14 +67,14 @@ func (s *clusterSnapshot) addPending(out *Status) {
 		switch w := finder.waitOf(pod); {
 		case w.reason == "":
 		case w.shortNeed == "":
-			others[PendingPods{Workload: workloadOf(pod), Reason: w.reason}]++
+			others[PendingPods{Workload: topWorkloadOf(pod), Reason: w.reason}]++
 		case w.reason != s.short[w.shortNeed]: // the shortfalls of the roll-up are listed already
-			short[w] = append(short[w], workloadOf(pod))
+			short[w] = append(short[w], topWorkloadOf(pod))
 		}
 	}
 	var shortfalls []Shortfall
 	for w, workloads := range short {
-		shortfalls = append(shortfalls, Shortfall{Need: w.shortNeed, Workloads: sets.List(sets.New(workloads...)), Reason: w.reason})
+		shortfalls = append(shortfalls, Shortfall{Need: w.shortNeed, Workloads: sets.List(sets.New(workloads...)), Reason: w.reason, Cause: w.cause})
 	}
 	slices.SortFunc(shortfalls, func(a, b Shortfall) int {
 		return cmp.Or(slices.Compare(a.Workloads, b.Workloads), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Need, b.Need))
@@ -149,14 +162,20 @@ func (f waitFinder) waitWithoutRequest(pod *corev1.Pod) wait {
 	switch {
 	case pod.Status.NominatedNodeName != "" && len(machines) == 0:
 		return wait{reason: "the scheduler has nominated a node, and waits for room there"}
-	case !d.Silent && noNodeFits.Has(d.Reason):
-		return wait{reason: d.Message, shortNeed: need}
+	case capacity.NodeWithoutRoom(pod) != "": // the message has the name of the node, so each pod would get a row
+		return wait{reason: "the node of this DaemonSet's pod has no room for it"}
+	case f.leftToKarpenter(pod, d) != "":
+		return wait{reason: f.leftToKarpenter(pod, d)}
+	case noNodeFits(pod, d):
+		return wait{reason: d.Message, shortNeed: need, cause: d.Reason}
 	case !d.Request:
 		return wait{reason: d.Message}
 	case len(machines) > 0:
 		return wait{reason: nodesOnTheWay}
 	case f.rollup.DemandOf(client.ObjectKeyFromObject(pod)).Booked:
 		return wait{reason: "room is booked for the pod, and the scheduler has not bound it yet"}
+	case f.judge.Offerings() == nil:
+		return wait{reason: "the pod fits on no node; the offerings are unknown"}
 	case f.unread[reflect.TypeFor[*fleetv1alpha1.CapacityRequest]()] != nil:
 		return wait{reason: "a new node would help; you may not see whether one is asked for"}
 	}

@@ -1,10 +1,13 @@
 package kubectl
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -19,6 +22,7 @@ func (s *clusterSnapshot) explainBound(w *Why, pod *corev1.Pod) {
 	}
 	w.add("pod", "%s has node %s.", pod.Name, node.Name)
 	if problem := s.startProblem(pod); problem != "" {
+		w.stuck = pod
 		w.add("pod", "It does not start: %s. See kubectl describe pod -n %s %s", problem, pod.Namespace, pod.Name)
 	}
 	if machine := node.Labels[fleetv1alpha1.LabelMachine]; machine != "" {
@@ -52,5 +56,20 @@ func (s *clusterSnapshot) startProblem(pod *corev1.Pod) string {
 			return fmt.Sprintf("container %s waits with %s", container.Name, waiting.Reason)
 		}
 	}
+	const usualStart = 2 * time.Minute
+	if started := pod.Status.StartTime; started != nil && s.now.Sub(started.Time) > usualStart {
+		return "its containers have not started after two minutes on the node"
+	}
 	return ""
+}
+
+// addStartFailure adds what the kubelet says about a pod that does not start, such as FailedMount.
+func (w *Why) addStartFailure(ctx context.Context, reader client.Reader) {
+	if w.stuck == nil {
+		return
+	}
+	event := readLastEvent(ctx, reader, w.stuck, "Failed")
+	if event != nil && event.Reason != "FailedScheduling" {
+		w.add("pod", "Its last failure was %s: %s", event.Reason, event.Message)
+	}
 }

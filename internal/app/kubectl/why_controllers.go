@@ -25,8 +25,11 @@ type creators struct {
 	failures []*corev1.Event
 }
 
-// readCreators sets s.creators for a namespace.
-func (s *clusterSnapshot) readCreators(ctx context.Context, reader client.Reader, namespace string) error {
+// readCreators sets s.creators for a namespace, unless the target is a pod.
+func (s *clusterSnapshot) readCreators(ctx context.Context, reader client.Reader, namespace string, t target) error {
+	if find[*corev1.Pod](s.objects, namespace, t.name) != nil && t.matches(reference{kind: podKind, name: t.name}) {
+		return nil
+	}
 	o, err := readObjects(ctx, reader, controllerKinds(), client.InNamespace(namespace))
 	if err != nil {
 		return err
@@ -88,11 +91,20 @@ func (c *creators) of(t target) (kind string, found []*controller) {
 func (c *creators) lastFailure(t target, pods []*corev1.Pod) *corev1.Event {
 	for _, event := range c.failures {
 		isLater := func(pod *corev1.Pod) bool { return pod.CreationTimestamp.After(timeOf(event)) }
-		if t.matches(subjectOf(event)) && !slices.ContainsFunc(pods, isLater) {
+		if c.isAbout(event, t) && !slices.ContainsFunc(pods, isLater) {
 			return event
 		}
 	}
 	return nil
+}
+
+// isAbout reports whether an event is about the target, or about one of its ReplicaSets.
+func (c *creators) isAbout(event *corev1.Event, t target) bool {
+	subject := subjectOf(event)
+	isReplicaSetOfTarget := func(other *controller) bool {
+		return other.reference == subject && subject.kind.Kind == "ReplicaSet" && slices.ContainsFunc(other.owners, t.matches)
+	}
+	return t.matches(subject) || slices.ContainsFunc(c.controllers, isReplicaSetOfTarget)
 }
 
 // hasPodCount reports whether it is known how many pods an object should have. That is not so for a CronJob or a custom resource.
@@ -122,11 +134,15 @@ func isUnfinished(pod *corev1.Pod) bool { return !capacity.IsTerminal(pod) }
 
 func isStopping(pod *corev1.Pod) bool { return isUnfinished(pod) && pod.DeletionTimestamp != nil }
 
-// explainIdle explains a target that needs no pod. If the target is not among its controllers, the first of them stands for it.
+// explainIdle explains a target that needs no pod. It names the target itself and its failed parts, or else its first part.
 func explainIdle(w *Why, t target, controllers []*controller) {
-	at := slices.IndexFunc(controllers, func(c *controller) bool { return t.matches(c.reference) })
-	c := controllers[max(at, 0)]
-	w.add("controller", "%s", strings.TrimSpace(c.String()+" needs no pod now. "+c.rule))
+	named := slices.DeleteFunc(slices.Clone(controllers), func(c *controller) bool { return !c.failed && !t.matches(c.reference) })
+	if len(named) == 0 {
+		named = controllers[:1]
+	}
+	for _, c := range named[:min(len(named), maxRows)] {
+		w.add("controller", "%s", strings.TrimSpace(c.String()+" needs no pod now. "+c.rule))
+	}
 }
 
 func (s *clusterSnapshot) explainLack(w *Why, c *controller, pods []*corev1.Pod) {
@@ -137,10 +153,10 @@ func (s *clusterSnapshot) explainLack(w *Why, c *controller, pods []*corev1.Pod)
 	event := s.creators.lastFailure(exactly(c.reference), own)
 	stopping := slices.IndexFunc(own, isStopping)
 	switch {
-	case c.failure != "":
-		w.add("controller", "%s has the failure: %s", c, c.failure)
 	case event != nil:
 		s.addFailure(w, event)
+	case c.failure != "":
+		w.add("controller", "The first error of %s was: %s", c, c.failure)
 	case stopping >= 0:
 		w.add("controller", "It may wait until the pod %s is gone, which is being deleted.", own[stopping].Name)
 	case c.rule != "":

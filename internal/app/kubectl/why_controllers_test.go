@@ -22,6 +22,9 @@ func TestWhyExplainsThePodsThatDoNotExist(t *testing.T) {
 	ownedBy := func(apiVersion, kind string) string {
 		return fmt.Sprintf("ownerReferences: [{apiVersion: %s, kind: %s, name: w, uid: u, controller: true}]", apiVersion, kind)
 	}
+	ended := func(condition string) string {
+		return "status: {conditions: [{type: " + condition + ", status: 'True'}]}"
+	}
 	const failure = "\nstatus: {conditions: [{type: ReplicaFailure, status: 'True', message: exceeded quota}]}"
 	replica := yamlPod("p", "a", "ReplicaSet", "", "")
 	stateful := yamlPod("p", "a", "StatefulSet", "creationTimestamp: '2026-01-01T11:30:00Z'", "")
@@ -36,8 +39,16 @@ func TestWhyExplainsThePodsThatDoNotExist(t *testing.T) {
 		"some are missing":  {"deploy/w", []string{replica, apps("Deployment", "w", "spec: {replicas: 5}"+failure)}, []string{"lacks 4 of 5 pods", "exceeded quota"}},
 		"all are missing":   {"w", []string{apps("Deployment", "w", failure)}, []string{"Deployment shop/w", "lacks 1 of 1 pod", "exceeded quota"}},
 		"a blocked rollout": {"deploy/w", []string{replica, apps("Deployment", "w", failure)}, []string{"not lacks", "exceeded quota"}},
-		"no replicas":       {"deploy/w", []string{apps("Deployment", "w", "spec: {replicas: 0}")}, []string{"scaled to 0"}},
-		"no known cause":    {"deploy/w", []string{apps("Deployment", "w", "")}, []string{"No condition and no event"}},
+		"a second mistake after the first": {"deploy/w", []string{apps("Deployment", "w", strings.Replace(failure, "exceeded quota", "no account", 1)),
+			apps("ReplicaSet", "w-h, "+ownedBy("apps/v1", "Deployment"), ""), yamlWarning("apps/v1", "ReplicaSet", "w-h", "FailedCreate", "11:50")},
+			[]string{"exceeded quota", "not no account"}},
+		"indexes that have failed for good": {"job/w-h", []string{job("", "spec: {completions: 10, parallelism: 10}\nstatus: {succeeded: 5, failedIndexes: '1,3-5'}")},
+			[]string{"lacks 1 of 1 pod"}},
+		"a failed part": {"jobset/w", []string{strings.Replace(job(ownedBy("jobset.x-k8s.io/v1alpha2", "JobSet"), ended("Complete")), "w-h", "w-a", 1),
+			job(ownedBy("jobset.x-k8s.io/v1alpha2", "JobSet"), ended("FailureTarget"))}, []string{"Job w-h needs no pod now. It has failed", "not complete"}},
+		"containers that do not start": {"p", []string{strings.Replace(replica, "phase: Running", "phase: Pending", 1)}, []string{"have not started"}},
+		"no replicas":                  {"deploy/w", []string{apps("Deployment", "w", "spec: {replicas: 0}")}, []string{"scaled to 0"}},
+		"no known cause":               {"deploy/w", []string{apps("Deployment", "w", "")}, []string{"No condition and no event"}},
 		"a recent warning": {"sts/w-h", []string{stateful, ordered, yamlWarning("apps/v1", "StatefulSet", "w-h", "FailedCreate", "11:50")},
 			[]string{"lacks 2 of 3 pods", "10m ago, it reported: exceeded quota"}},
 		"a warning before the last pod": {"sts/w-h", []string{stateful, ordered, yamlWarning("apps/v1", "StatefulSet", "w-h", "FailedCreate", "11:20")},

@@ -17,11 +17,8 @@ import (
 
 // explainOtherNodes names a node that is not Drover's and that suits the pod, and what keeps the pod off it.
 func (s *clusterSnapshot) explainOtherNodes(w *Why, pod *corev1.Pod, d capacity.Decision) {
-	if !noNodeFits.Has(d.Reason) || isPerNode(pod) {
+	if !noNodeFits(pod, d) {
 		return
-	}
-	if d.Reason != capacity.ReasonTiedToNode {
-		w.misfit = d.Message
 	}
 	profile := s.judge.Profile(pod)
 	nodes := slices.DeleteFunc(all[*corev1.Node](s.objects), func(node *corev1.Node) bool {
@@ -61,23 +58,21 @@ func closedTo(pod *corev1.Pod, node *corev1.Node) string {
 	return "has the taint " + taint.ToString() + ", which the pod does not tolerate"
 }
 
-// addOtherNodePools names the NodePools that are left to Karpenter. Their instance types need not be among the offerings.
-func (w *Why) addOtherNodePools(ctx context.Context, reader client.Reader) {
-	if w.misfit == "" {
-		return
-	}
+// readOtherNodePools finds the NodePools that are left to Karpenter. Their instance types need not be among the offerings.
+func (o *objects) readOtherNodePools(ctx context.Context, reader client.Reader) {
 	list := nodepoollease.NewList()
 	_ = reader.List(ctx, list) // most clusters have no NodePools
-	var names []string
 	for _, pool := range read.Pointers(list.Items) {
 		if !nodepoollease.Taken(pool) {
-			names = append(names, pool.GetName())
+			o.otherNodePools = append(o.otherNodePools, pool.GetName())
 		}
 	}
-	if len(names) == 0 {
-		return
+}
+
+// leftToKarpenter returns the reason for a pod that no offering fits, if Karpenter may still launch a node for it. Otherwise it returns "".
+func (o *objects) leftToKarpenter(pod *corev1.Pod, d capacity.Decision) string {
+	if len(o.otherNodePools) == 0 || !noNodeFits(pod, d) || d.Reason == capacity.ReasonTiedToNode {
+		return ""
 	}
-	request := slices.IndexFunc(w.Chain, func(link Link) bool { return link.About == "request" })
-	w.Chain[request].Says = "There is none, because no node of Drover's would help: " + w.misfit + "."
-	w.add("fallback", "Karpenter may still launch a node for the pod, in a NodePool that is not taken over: %s.", firstOf(names, maxRows))
+	return d.Message + "; Karpenter may still launch a node in a NodePool that is not taken over: " + firstOf(o.otherNodePools, 3)
 }

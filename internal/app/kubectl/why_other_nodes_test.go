@@ -26,6 +26,10 @@ func TestWhyNamesOtherNodesForAPodThatNoOfferingFits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := clusterOf(t, append(tc.objects, offering, pod)...)
 			wantLines(t, c.run("why", "p", "-n", "shop"), append(tc.want, "the nearest, tiny")...)
+			isShortfall := !strings.Contains(c.run("status"), "Shortfalls: none")
+			if isShortfall == strings.Contains(name, "Karpenter") {
+				t.Errorf("the pod is a shortfall: %v", isShortfall)
+			}
 		})
 	}
 }
