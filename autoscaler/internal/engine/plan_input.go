@@ -194,7 +194,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 		if m.State == machine.Active {
 			input.Settled, input.Reused = c.demand.Settling(now, m, untried[m])
 			recentlyRefusedDrain := c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
-			input.ReclaimRefused = recentlyRefusedDrain || c.brakes.keepsPods(m) || c.machines.NodeHealth.Dead(now, m)
+			input.ReclaimRefused = recentlyRefusedDrain || c.brakes.keepsPods(m) || c.replacer.isAboutToReplace(now, m) || c.machines.NodeHealth.Dead(now, m)
 			c.horizon.describe(now, m, &input)
 		}
 		in.Machines = append(in.Machines, input)

@@ -52,6 +52,13 @@ func (r replacer) takeOverDrain(now time.Time, m *machine.Machine) {
 	}
 }
 
+// isAboutToReplace reports whether a machine with pods has expired, and only waits for its turn. No saving moves these pods meanwhile,
+// because a saving may leave a successor pending until the old Node is gone.
+func (r replacer) isAboutToReplace(now time.Time, m *machine.Machine) bool {
+	due := m.DueState.Get()
+	return due.DueFor.Kind == machine.ReplacedExpired && !due.Held && r.demand.HasPods(m) && r.brakes.hasNonZeroReplacementBudget(now, m)
+}
+
 // isCandidate reports whether the replacement of a machine could start now, if the budgets allow it. The machine must be Active, its pods
 // must be known and free to move, and the cluster must not have refused its drain recently. After such a refusal, it schedules a plan for the
 // end of the pause.

@@ -1,6 +1,5 @@
 # property: safety
 # finding: 3-placeless
-# finding: vain
 seed: 394
 until: 220m
 policy: {replacement: {expireAfter: 80m}}
