@@ -18,8 +18,14 @@ func (lingering) Terminate(context.Context, provider.Ref) error { return nil }
 
 // withGracePeriods returns two outdated machines with a budget of one. Each runs a protected pod and a small unprotected one.
 func withGracePeriods(t *testing.T, granted *bool) *world {
-	large := member(budget("1", capacity.RemovalReplaced))
-	w := newWorld(t, testPolicy(), large)
+	w := outdatedWithGracePeriods(t, testPolicy(), "1", granted)
+	w.want("east", states{Active: 2, Requested: 1})
+	return w
+}
+
+func outdatedWithGracePeriods(t *testing.T, policy Policy, nodes string, granted *bool) *world {
+	large := member(budget(nodes, capacity.RemovalReplaced))
+	w := newWorld(t, policy, large)
 	e := &edited{}
 	job := cpuNeed(7, 2)
 	web := cpuNeed(1, 2)
@@ -42,7 +48,6 @@ func withGracePeriods(t *testing.T, granted *bool) *world {
 	}
 	w.inventoryChanged()
 	w.advance(90 * time.Second)
-	w.want("east", states{Active: 2, Requested: 1})
 	return w
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/removal/keepreason"
@@ -72,6 +73,32 @@ func TestAnInterruptedMachineIsReplacedWhileDrainsAreStopped(t *testing.T) {
 	w.cloud.Interrupt(good[1])
 	w.advance(time.Minute)
 	w.wantReplaced(before, 1)
+}
+
+func TestAStopEndsIfTheManagerNoLongerReportsSuccessors(t *testing.T) {
+	w, _, _ := withBadTemplate(t)
+	w.operator("east").amend = nil
+	for _, want := range []bool{true, false} {
+		w.advance(10 * time.Minute)
+		if got := w.engine().Status("east").DrainsStopped; got != want {
+			t.Errorf("drains are stopped: %t, want %t", got, want)
+		}
+	}
+}
+
+func TestAGracePeriodWaitsForTheSuccessorsOfTheLastOne(t *testing.T) {
+	policy := testPolicy()
+	policy.MaxReplacements = intstr.FromInt32(2)
+	w := outdatedWithGracePeriods(t, policy, "2", new(true))
+	w.want("east", states{Active: 2, Requested: 2})
+	w.operator("east").amend = func(m *fleetpb.ClusterCapacityNeeds) {
+		m.Successors = &fleetpb.Successors{}
+		if w.states("east")[Terminating] > 0 {
+			m.Successors.Awaited = []*fleetpb.AwaitedWorkload{{Name: "web", Missing: 1, FailsAt: timestamppb.New(epoch.Add(time.Hour))}}
+		}
+	}
+	w.advance(10 * time.Minute)
+	w.want("east", states{Active: 3, Terminating: 1})
 }
 
 func TestNoGracePeriodBeginsWhileEvictionsArePaused(t *testing.T) {

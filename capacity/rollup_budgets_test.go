@@ -60,12 +60,14 @@ func TestTheSurveyTellsAShortageOfReplicasFromAProtection(t *testing.T) {
 	missing := func(_ *testing.T, r *capacity.Rollup) {
 		r.UpsertDeployment(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"}, Spec: appsv1.DeploymentSpec{Replicas: new(int32(3))}})
 	}
-	budget := func(_ *testing.T, r *capacity.Rollup) {
-		r.UpsertBudget(&policyv1.PodDisruptionBudget{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"},
-			Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
-			Status:     policyv1.PodDisruptionBudgetStatus{ExpectedPods: 3, DesiredHealthy: 2},
-		})
+	budget := func(desired int32) func(*testing.T, *capacity.Rollup) {
+		return func(_ *testing.T, r *capacity.Rollup) {
+			r.UpsertBudget(&policyv1.PodDisruptionBudget{
+				ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"},
+				Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
+				Status:     policyv1.PodDisruptionBudgetStatus{ExpectedPods: 3, DesiredHealthy: desired},
+			})
+		}
 	}
 	barePod := func(t *testing.T, r *capacity.Rollup) { upsertAll(t, r, builders.Pod("other", "bare").Node("a").Obj()) }
 	type changes []func(*testing.T, *capacity.Rollup)
@@ -75,12 +77,14 @@ func TestTheSurveyTellsAShortageOfReplicasFromAProtection(t *testing.T) {
 		age     time.Duration
 		want    counts
 	}{
-		"a pending replica":                     {changes{pending}, time.Hour, counts{1, 1, 0}},
-		"a replica that is not created":         {changes{missing}, time.Hour, counts{1, 1, 0}},
-		"one that may just be created":          {changes{missing}, time.Second, counts{}},
-		"a budget that needs the Ready pods":    {changes{pending, budget}, time.Hour, counts{1, 0, 1}},
-		"a protected pod":                       {changes{barePod}, time.Hour, counts{1, 0, 0}},
-		"a protected pod and a new pending one": {changes{barePod, pending}, time.Second, counts{1, 0, 1}},
+		"a pending replica":                      {changes{pending}, time.Hour, counts{1, 1, 0}},
+		"a replica that is not created":          {changes{missing}, time.Hour, counts{1, 1, 0}},
+		"one that may just be created":           {changes{missing}, time.Second, counts{}},
+		"a budget that needs the Ready pods":     {changes{pending, budget(2)}, time.Hour, counts{1, 0, 1}},
+		"a budget that blocks in any case":       {changes{pending, budget(3)}, time.Hour, counts{1, 0, 0}},
+		"a protected pod and an old pending one": {changes{barePod, pending}, time.Hour, counts{2, 1, 0}},
+		"a protected pod":                        {changes{barePod}, time.Hour, counts{1, 0, 0}},
+		"a protected pod and a new pending one":  {changes{barePod, pending}, time.Second, counts{1, 0, 1}},
 	} {
 		r := twoMachines()
 		upsertAll(t, r, webPod("w1", "1").Node("a").Condition(isReady).Obj(), webPod("w2", "1").Node("b").Condition(isReady).Obj())

@@ -21,8 +21,8 @@ type evictions struct {
 	// incomplete has the workloads with too few pods in the last survey, each with the time of the last survey before that began.
 	incomplete map[eviction.Workload]time.Time
 	surveyedAt time.Time
-	// degraded are the workloads that had indispensable pods in the last survey.
-	degraded sets.Set[eviction.Workload]
+	// short are the workloads that had no pod to spare in the last survey.
+	short sets.Set[eviction.Workload]
 	// version changes when a pod stays or weighs differently.
 	version uint64
 }
@@ -113,7 +113,7 @@ func (e *evictions) setScale(w eviction.Workload, replicas *int32, ordered bool)
 	if replicas != nil {
 		e.scales[w] = scale{replicas: *replicas, ordered: ordered}
 	}
-	if e.scales[w] != last && e.degraded.Has(w) {
+	if e.scales[w] != last && e.short.Has(w) {
 		e.version++
 	}
 	return e.isSingle(w) != wasSingle && len(e.serving[w]) > 1

@@ -20,7 +20,7 @@ const creationTime = 30 * time.Second
 func (e *evictions) noteOutage(p *pod, object *corev1.Pod) {
 	workload := p.terms.Workload
 	at := eviction.BrokenAt(object)
-	if at.IsZero() && e.degraded.Has(workload) {
+	if at.IsZero() && e.short.Has(workload) {
 		e.version++
 	}
 	if at.IsZero() || p.terminal || workload.Kind == "" || p.terms.EndsByItself() {
@@ -46,14 +46,19 @@ type shortages struct {
 	lasting map[*pod]eviction.Shortage
 	// current has the health of each workload that has a Ready pod and lacks another. Its starting pods count as broken.
 	current map[eviction.Workload]*eviction.Health
+	// movable has the pods of lasting that may leave at a deadline without a drain: no other pod of their workload starts, or is on their node.
+	movable sets.Set[*pod]
+	// incomplete is evictions.incomplete.
+	incomplete map[eviction.Workload]time.Time
 	// unhealthy counts the pods of each budget that are not Ready. A budget may select several workloads.
 	unhealthy map[*policyv1.PodDisruptionBudget]int32
 }
 
 func (e *evictions) shortages(budgets *budgetIndex, now time.Time) *shortages {
 	s := &shortages{budgets: budgets, lasting: map[*pod]eviction.Shortage{}, current: map[eviction.Workload]*eviction.Health{},
-		unhealthy: map[*policyv1.PodDisruptionBudget]int32{}}
+		unhealthy: map[*policyv1.PodDisruptionBudget]int32{}, movable: sets.New[*pod]()}
 	e.findIncomplete(now)
+	s.incomplete = e.incomplete
 	for workload := range sets.KeySet(e.down).Union(sets.KeySet(e.incomplete)) {
 		hasReadyPod := len(e.serving[workload]) > 0
 		for p, brokenAt := range e.down[workload] {
@@ -69,9 +74,9 @@ func (e *evictions) shortages(budgets *budgetIndex, now time.Time) *shortages {
 			s.addReadyPods(e, workload, now)
 		}
 	}
-	e.degraded = sets.New[eviction.Workload]()
+	e.short = sets.New[eviction.Workload]()
 	for p := range s.lasting {
-		e.degraded.Insert(p.terms.Workload)
+		e.short.Insert(p.terms.Workload)
 	}
 	return s
 }
@@ -115,10 +120,14 @@ func (s *shortages) addReadyPods(e *evictions, workload eviction.Workload, now t
 		}
 	}
 	s.current[workload] = &current
+	onNode := layoutOf(serving).nodes
 	for _, p := range serving {
 		draining := p.node != nil && p.node.draining // its drain knows how long to wait for a slow successor
 		if shortage := lasting.Shortage(p.replica()); shortage != "" && !draining {
 			s.lasting[p] = shortage
+		}
+		if s.lasting[p].EndsAtDeadline() && lasting.Starting == 0 && onNode[p.node] == 1 {
+			s.movable.Insert(p)
 		}
 	}
 }
@@ -140,13 +149,17 @@ func (s *shortages) isIndispensable(p *pod) bool {
 	if !p.terms.Serves() {
 		return s.lasting[p] != "" && eviction.NeedsOnePod(s.budgets.of(p))
 	}
-	if health := s.current[p.terms.Workload]; health != nil && health.Shortage(p.replica()) != "" {
-		return true
-	}
-	if len(s.unhealthy) == 0 {
+	health := s.current[p.terms.Workload]
+	if health == nil && len(s.unhealthy) == 0 {
 		return false
 	}
 	budget := s.budgets.of(p)
+	if _, lacksPods := s.incomplete[p.terms.Workload]; !lacksPods && needsAll(budget) && !eviction.NeedsOnePod(budget) {
+		return false // the budget would block even if all pods were Ready
+	}
+	if health != nil && health.Shortage(p.replica()) != "" && !s.movable.Has(p) {
+		return true
+	}
 	return s.unhealthy[budget] > 0 && budget.Status.ExpectedPods-s.unhealthy[budget] <= budget.Status.DesiredHealthy
 }
 

@@ -25,17 +25,25 @@ func (b *brakes) isStopped(m *machine.Machine) bool {
 // remedy. A machine that was outdated before is different: its replacement would only continue the rotation that has failed.
 func (b *brakes) mayCauseFailures(m *machine.Machine) bool {
 	changedAt := m.DueState.Get().DueSince
-	if !hasOldTemplate(m) || !b.demand.Successors.FailedBefore(m.ID, changedAt) {
+	if !m.Due() || !b.hasOldTemplate(m) || !b.demand.Successors.FailedBefore(m.ID, changedAt) {
 		return false
 	}
 	// After a restart, each old template seems to have just changed. But successors may already fail with the current one.
 	return !slices.ContainsFunc(b.machines.Sorted(), func(other *machine.Machine) bool {
-		isCurrent := other.GroupName() == m.GroupName() && other.RequestedAt.After(m.RequestedAt) && !other.Due()
-		return isCurrent && b.demand.Successors.FailedBefore(other.ID, changedAt)
+		isNewer := other.GroupName() == m.GroupName() && other.RequestedAt.After(m.RequestedAt) && other.RequestedAt.Before(changedAt)
+		return isNewer && b.demand.Successors.FailedBefore(other.ID, changedAt) && !b.hasOldTemplate(other)
 	})
 }
 
-func hasOldTemplate(m *machine.Machine) bool {
-	kind := m.DueState.Get().DueFor.Kind
-	return kind == machine.ReplacedTemplate || kind == machine.ReplacedOutdated
+func (b *brakes) hasOldTemplate(m *machine.Machine) bool {
+	return m.Outdated != "" || b.changedTemplate(m) != ""
+}
+
+// changedTemplate returns the current template of a machine's offering, if the machine was created from another one.
+func (b *brakes) changedTemplate(m *machine.Machine) string {
+	o := b.Offering(m.Offering)
+	if o == nil || m.Template == "" || o.TemplateFor(b.ID) == m.Template {
+		return ""
+	}
+	return o.TemplateFor(b.ID)
 }

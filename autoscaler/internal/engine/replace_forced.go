@@ -37,11 +37,19 @@ func (r replacer) terminateIfBlocked(now time.Time, m *machine.Machine) {
 	providerHasConfirmed := grace.ListedAt.Sub(grace.DueSince) >= machine.ProtectionLag
 	if providerHasConfirmed {
 		r.machines.Terminate(now, m, m.ReplacedText()+"; the provider ends its protected pods after the grace period")
+		r.brakes.graceBeganAt = now
 	}
 }
 
+// graceInterval is the least time between the beginnings of two grace periods. In that time, the manager reports the successors that the
+// pods of the first machine need. Otherwise the provider could evict all replicas of a workload at once.
+const graceInterval = 15 * time.Second
+
 func (r replacer) waitsForWorkloads(now time.Time, m *machine.Machine) bool {
-	return r.demand.Last.Indispensable()[m.ID] > 0 || r.brakes.keepsPods(m) || r.RequeueIfBefore(now, r.demand.Successors.AwaitedUntil())
+	if r.demand.Last.Indispensable()[m.ID] > 0 || r.brakes.keepsPods(m) {
+		return true
+	}
+	return r.RequeueIfBefore(now, r.brakes.graceBeganAt.Add(graceInterval)) || r.RequeueIfBefore(now, r.demand.Successors.AwaitedUntil())
 }
 
 func (r replacer) groupForbidsReplacements(now time.Time, m *machine.Machine) bool {

@@ -3,11 +3,13 @@ package drain
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -18,9 +20,14 @@ import (
 const (
 	// severalWorkloads is how many workloads without successors point to a cause that they share.
 	severalWorkloads = 3
-	// isolatedAfter keeps unrelated failures from adding up over weeks. A failure stops counting when a pod that was evicted this much later
-	// has got its successor.
+	// isolatedAfter keeps unrelated failures from adding up over weeks. A failure stops counting when new pods work this much later.
 	isolatedAfter = 24 * time.Hour
+	// maxExcused is how many workloads in that time do not count because they had a broken pod before. If there are more, the common cause
+	// may have broken these pods.
+	maxExcused = 5
+	// restoredPodCountsFor is how long the failed successor of an only replica counts after its drain was given up. That successor is
+	// deleted, so only another drain can show that the cause has ended.
+	restoredPodCountsFor = time.Hour
 )
 
 // commonFailure is the state of the Failures brake.
@@ -31,8 +38,10 @@ type commonFailure struct {
 	stopReason string
 	// hasWaitingDrains is true if a drain has waited since suspected became true.
 	hasWaitingDrains bool
-	// lastReplacedAt is the time of the latest eviction that has got its successor.
-	lastReplacedAt time.Time
+	// workedAt is the latest time at which a new pod is known to have worked.
+	workedAt time.Time
+	// onlyReplicas has the workloads whose detached pod has a failed successor, each with the time until which it counts.
+	onlyReplicas map[eviction.Workload]time.Time
 	// withoutReadyPods caches Successors.WithoutReadyPods until nextScanAt.
 	withoutReadyPods []string
 	nextScanAt       time.Time
@@ -46,7 +55,7 @@ func (s *step) updateFailures() {
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
 		s.requeueAt(series.failsAt)
-		if f.lastReplacedAt.Sub(series.lastEvictionAt) >= isolatedAfter {
+		if f.workedAt.Sub(series.lastEvictionAt) >= isolatedAfter {
 			series.isolated = true
 		}
 		switch {
@@ -57,10 +66,13 @@ func (s *step) updateFailures() {
 			unproven++
 		}
 	}
+	failed = append(failed, s.failedOnlyReplicas()...)
+	slices.SortFunc(failed, compareWorkloads)
+	failed = slices.Compact(failed)
 	wasStopped := f.stopReason != ""
 	f.stopReason = ""
 	if len(failed) >= severalWorkloads {
-		f.stopReason = fmt.Sprintf("evicted pods of %d workloads have no available successor, among them %s and %s", len(failed), failed[0], failed[1])
+		f.stopReason = fmt.Sprintf("pods of %d workloads have no available successor, among them %s and %s", len(failed), failed[0], failed[1])
 	}
 	isStopped := f.stopReason != ""
 	f.suspected = !isStopped && len(failed)+unproven >= severalWorkloads
@@ -73,6 +85,40 @@ func (s *step) updateFailures() {
 	}
 }
 
+// failedOnlyReplicas returns the workloads whose successor was to start first, and has failed. They have lost no pod, and have no series.
+func (s *step) failedOnlyReplicas() []eviction.Workload {
+	f := &s.failures
+	w := &s.workloads
+	for _, dr := range s.drains {
+		for _, pod := range filter(dr.pods, Released) {
+			workload := eviction.WorkloadOf(pod)
+			hasFailed := func(successor *corev1.Pod) bool {
+				isLate := s.now.Sub(successor.CreationTimestamp.Time) >= w.successorTimeout(pod)
+				return isLate && successor.Spec.NodeName != "" && !eviction.IsReady(successor) && !isTerminating(successor)
+			}
+			hasTakenOver := func(successor *corev1.Pod) bool { return successor.UID != pod.UID && eviction.IsReady(successor) }
+			if slices.ContainsFunc(w.podsOf(workload), hasTakenOver) {
+				delete(f.onlyReplicas, workload)
+			} else if slices.ContainsFunc(w.podsOf(workload), hasFailed) {
+				maputil.Put(&f.onlyReplicas, workload, s.now.Add(restoredPodCountsFor))
+			}
+		}
+	}
+	maps.DeleteFunc(f.onlyReplicas, func(_ eviction.Workload, until time.Time) bool { return s.reachedOrRequeue(until) })
+	return slices.Collect(maps.Keys(f.onlyReplicas))
+}
+
+// mayExcuseAnother reports whether one more workload may be left out of the count because it had a broken pod before its eviction.
+func (s *step) mayExcuseAnother() bool {
+	excused := 0
+	for _, series := range s.evictionSeries {
+		if series.isolated && s.now.Sub(series.lastEvictionAt) < isolatedAfter {
+			excused++
+		}
+	}
+	return excused < maxExcused
+}
+
 // pollSuccessors asks for another step, because Step is not called when a pod on another node becomes Ready.
 func (s *step) pollSuccessors() { s.requeueAt(s.now.Add(s.config.EvictionRetry.Duration)) }
 
@@ -83,10 +129,12 @@ func (s *step) awaitedWorkloads() (awaited []eviction.Workload) {
 			awaited = append(awaited, workload)
 		}
 	}
-	slices.SortFunc(awaited, func(a, b eviction.Workload) int {
-		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
-	})
+	slices.SortFunc(awaited, compareWorkloads)
 	return awaited
+}
+
+func compareWorkloads(a, b eviction.Workload) int {
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
 }
 
 // waitsForSuccessors reports whether the drain of a node has to wait for the outcome of earlier drains. If so, a pass follows the wait.

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -43,7 +41,7 @@ func loseDatabases(w *world, count int) {
 }
 
 func TestNoDrainStartsWhileTheSuccessorsOfSeveralWorkloadsFail(t *testing.T) {
-	const refused = "Kept b: evicted pods of 3 workloads have no available successor, among them StatefulSet ns/db0 and StatefulSet ns/db1"
+	const refused = "Kept b: pods of 3 workloads have no available successor, among them StatefulSet ns/db0 and StatefulSet ns/db1"
 	afterAnHour := func(lost int, next func(*world)) func(*world) {
 		return func(w *world) {
 			loseDatabases(w, lost)
@@ -76,6 +74,15 @@ func TestNoDrainStartsWhileTheSuccessorsOfSeveralWorkloadsFail(t *testing.T) {
 			w.becomeReady("db2-0")
 			drainB(replaced)(w)
 		}), "1h0m0s cordon b other-0"},
+		{"or when a pod works a day later", afterAnHour(3, func(w *world) {
+			w.add(database("early").Node("x"))
+			drainB(replaced)(w)
+			w.send()
+			w.wait(24 * time.Hour)
+			w.add(database("late").Node("x"))
+			w.wait(time.Hour)
+			drainB(replaced)(w)
+		}), "1h0m0s " + refused + "; 26h0m0s cordon b other-0"},
 		{"a restart forgets nothing", afterAnHour(3, func(w *world) {
 			w.feed.Awaited = w.successors.Awaited
 			w.drainer = nil
@@ -92,34 +99,64 @@ func TestNoDrainStartsWhileTheSuccessorsOfSeveralWorkloadsFail(t *testing.T) {
 	})
 }
 
-func TestWorkloadsThatWereBrokenBeforeStopNoDrain(t *testing.T) {
+func TestOnlyAFewWorkloadsThatWereBrokenBeforeStopNoDrain(t *testing.T) {
+	for broken, stops := range map[int]bool{5: false, 8: true} {
+		w := newWorld(t)
+		for _, node := range []string{"a", "b", "x"} {
+			w.node(node, 32)
+		}
+		for i := range broken {
+			name := fmt.Sprint("web", i)
+			w.add(member(name+"-a", "ReplicaSet", name).Node("a"))
+			w.add(member(name+"-b", "ReplicaSet", name).Node("b"))
+			w.add(builders.Pod("ns", name+"-broken").Owner("ReplicaSet", name).Node("x"))
+		}
+		w.wait(time.Hour)
+		w.send(atDeadline("r", "a"))
+		w.wait(time.Hour)
+		if got := w.successors; len(got.Awaited) != broken || (got.StopReason != "") != stops {
+			t.Errorf("%d of %d workloads lack a successor, and the stop is %q; want one: %t", len(got.Awaited), broken, got.StopReason, stops)
+		}
+	}
+}
+
+func TestFailedSuccessorsOfOnlyReplicasStopDrainsForAWhile(t *testing.T) {
 	w := newWorld(t)
-	serving(w)
 	names := []string{"one", "two", "three"}
+	serving(w)
 	for _, name := range names {
-		w.add(member(name+"-a", "ReplicaSet", name).Node("a"))
-		w.add(member(name+"-b", "ReplicaSet", name).Node("b"))
-		w.add(builders.Pod("ns", name+"-broken").Owner("ReplicaSet", name).Node("x"))
+		w.add(member(name, "ReplicaSet", name).Node("a"))
 	}
-	w.cluster.Budgets = func(string) []*policyv1.PodDisruptionBudget {
-		return []*policyv1.PodDisruptionBudget{{
-			Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
-			Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 9, DesiredHealthy: 1, DisruptionsAllowed: 5},
-		}}
-	}
-	w.wait(time.Hour)
 	w.send(reclaim("r", replaced, 1, "a"))
-	w.wait(time.Hour)
-	if got := w.successors; len(got.Awaited) != len(names) || got.StopReason != "" {
-		t.Errorf("%d workloads lack a successor, with the stop %q; want %d, and no stop", len(got.Awaited), got.StopReason, len(names))
+	for _, name := range names {
+		w.add(builders.Pod("ns", name+"-next").Owner("ReplicaSet", name).Node("x"))
 	}
+	w.wait(61 * time.Minute)
+	w.send()
+	if w.successors.StopReason == "" {
+		t.Error("drains go on after three successors have failed")
+	}
+	w.wait(time.Hour)
+	if reason := w.successors.StopReason; reason != "" {
+		t.Errorf("an hour after the pods were restored, drains are still stopped: %s", reason)
+	}
+}
+
+func TestAnOperatorWhoseSuccessorCrashesLosesNoFurtherPodAtADeadline(t *testing.T) {
+	check(t, []rule{{"also after a day", func(w *world) {
+		serving(w, member("a0", "Kafka", "log"), member("a1", "Kafka", "log"), member("a2", "Kafka", "log"))
+		w.send(atDeadline("r", "a"))
+		w.add(builders.Pod("ns", "a0").UID("second").Owner("Kafka", "log").Node("x"))
+		w.wait(30 * time.Hour)
+		w.only("evict")
+	}, "0s evict a a0"}})
 }
 
 func TestTheAutoscalerLearnsWhereSuccessorsFail(t *testing.T) {
 	w := newWorld(t)
 	loseDatabases(w, 3)
 	w.wait(time.Hour)
-	if diff := cmp.Diff(map[string]time.Time{"x": start.Add(40 * time.Second)}, w.successors.FailingSince); diff != "" {
+	if diff := cmp.Diff(map[string]time.Time{"x": start.Add(30 * time.Second)}, w.successors.FailingSince); diff != "" {
 		t.Errorf("machines with failed successors (-want +got):\n%s", diff)
 	}
 	if got := w.successors.WithoutReadyPods; !slices.Equal(got, []string{"x"}) {

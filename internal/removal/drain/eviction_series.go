@@ -66,7 +66,7 @@ func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
 		}
 		series.lastEvictionAt = s.now
 		series.failsAt = time.Time{}
-		series.timeout = max(s.config.DrainDeadline.Duration, expectedStartup(pod)) + w.cluster.RolloutOf(podInfo.Workload).MinReady
+		series.timeout = w.successorTimeout(pod)
 		// Skip the pods that were created during the series. Evicting one lowers the count of available successors, so recording it here
 		// would count the loss twice.
 		if series.originalPods.Has(pod.UID) {
@@ -74,6 +74,11 @@ func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
 		}
 		delete(w.statuses, podInfo.Workload) // the cached status is outdated
 	}
+}
+
+// successorTimeout returns how long the successor of a pod may take to become available.
+func (w *workloads) successorTimeout(pod *corev1.Pod) time.Duration {
+	return max(w.step.config.DrainDeadline.Duration, expectedStartup(pod)) + w.cluster.RolloutOf(eviction.WorkloadOf(pod)).MinReady
 }
 
 // newEvictionSeries returns a series that begins with the current pods of the workload.
@@ -91,7 +96,7 @@ func (w *workloads) newEvictionSeries(workload eviction.Workload) *evictionSerie
 			available++
 		}
 		if pod.Spec.NodeName != "" && w.isBroken(pod) {
-			series.isolated = true // its pods did not work before the eviction
+			series.isolated = w.step.mayExcuseAnother() // its pods did not work before the eviction
 		}
 	}
 	series.originalReplicas = int(ptr.Deref(rollout.Replicas, staying))
@@ -100,7 +105,7 @@ func (w *workloads) newEvictionSeries(workload eviction.Workload) *evictionSerie
 }
 
 // pruneEvictionSeries removes the series that have ended. A series ends when no drain is working on its workload and all successors are
-// available. If the workload's desired replicas are unknown, it waits for the successors for at most unknownReplicasTimeout.
+// available. If the workload's desired replicas are unknown, it waits for their creation for at most unknownReplicasTimeout.
 func (w *workloads) pruneEvictionSeries() {
 	s := w.step
 	maps.DeleteFunc(s.evictionSeries, func(workload eviction.Workload, series *evictionSeries) bool {
@@ -109,7 +114,9 @@ func (w *workloads) pruneEvictionSeries() {
 			return false
 		}
 		replicasUnknown := w.cluster.RolloutOf(workload).Replicas == nil
-		if replicasUnknown && s.now.Sub(series.lastEvictionAt) >= unknownReplicasTimeout {
+		isFailedSuccessor := func(pod *corev1.Pod) bool { return !series.originalPods.Has(pod.UID) && !eviction.IsReady(pod) }
+		mayBeScaledDown := replicasUnknown && !slices.ContainsFunc(w.podsOf(workload), isFailedSuccessor)
+		if mayBeScaledDown && s.now.Sub(series.lastEvictionAt) >= unknownReplicasTimeout {
 			return true
 		}
 		if replicasUnknown && len(w.podsOf(workload)) == 0 {
@@ -117,7 +124,7 @@ func (w *workloads) pruneEvictionSeries() {
 		}
 		status := w.replacementStatusOf(workload)
 		if status.missingSuccessors <= 0 && status.availableSuccessors > 0 {
-			s.failures.lastReplacedAt = timeutil.Latest(s.failures.lastReplacedAt, series.lastEvictionAt)
+			s.failures.workedAt = timeutil.Latest(s.failures.workedAt, series.lastEvictionAt)
 		}
 		return status.missingSuccessors <= 0
 	})

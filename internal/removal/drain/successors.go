@@ -23,7 +23,7 @@ type Successors struct {
 	StopReason string
 	// WithoutReadyPods is the sorted list of machines whose drain would evict no Ready replica of a service.
 	WithoutReadyPods []string
-	// FailingSince maps a machine to the creation time of the oldest failed successor that runs there.
+	// FailingSince maps a machine that runs failed successors to the time of the earliest eviction that they were to make up for.
 	FailingSince map[string]time.Time
 }
 
@@ -36,7 +36,7 @@ type Awaited struct {
 }
 
 func (s *step) describeSuccessors() *Successors {
-	out := &Successors{StopReason: s.failures.stopReason, WithoutReadyPods: s.machinesWithoutReadyPods()}
+	out := &Successors{StopReason: s.failures.stopReason}
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
 		if len(out.Awaited) < removal.MaxAwaited {
@@ -54,6 +54,14 @@ func (s *step) describeSuccessors() *Successors {
 			s.describeFailure(out, workload)
 		}
 	}
+	if out.StopReason == "" {
+		s.failures.nextScanAt = time.Time{}
+		return out
+	}
+	if s.reachedOrRequeue(s.failures.nextScanAt) {
+		s.scanReadyPods(out.FailingSince)
+	}
+	out.WithoutReadyPods = s.failures.withoutReadyPods
 	return out
 }
 
@@ -74,7 +82,7 @@ func (s *step) describeFailure(out *Successors, workload eviction.Workload) {
 		}
 		withFailedPod.Insert(machine)
 		if out.StopReason != "" {
-			maputil.Put(&out.FailingSince, machine, timeutil.Earliest(out.FailingSince[machine], pod.CreationTimestamp.Time))
+			maputil.Put(&out.FailingSince, machine, timeutil.Earliest(out.FailingSince[machine], s.evictionSeries[workload].lastEvictionAt))
 		}
 	}
 	for machine := range withReadyPod.Difference(withFailedPod) {
@@ -82,25 +90,33 @@ func (s *step) describeFailure(out *Successors, workload eviction.Workload) {
 	}
 }
 
-// machinesWithoutReadyPods returns Successors.WithoutReadyPods. That reads all pods, so the result is kept for RetryPeriod.
-func (s *step) machinesWithoutReadyPods() []string {
+// scanReadyPods finds the machines without Ready pods, and the latest pod that has worked. That reads all pods, so the result is kept for
+// RetryPeriod. Pods on older nodes than the failing ones prove nothing, as these nodes may have another image.
+func (s *step) scanReadyPods(failing map[string]time.Time) {
 	f := &s.failures
-	if f.stopReason == "" {
-		f.nextScanAt = time.Time{}
-		return nil
-	}
-	if s.reachedOrRequeue(f.nextScanAt) {
-		f.withoutReadyPods = nil
-		for _, node := range s.view.Nodes() {
-			if machine := machineOf(node); machine != "" && len(s.servingPodsOn(node)) == 0 {
-				f.withoutReadyPods = append(f.withoutReadyPods, machine)
-			}
+	nodes := s.view.Nodes()
+	var newestFailing time.Time
+	for _, node := range nodes {
+		if _, fails := failing[machineOf(node)]; fails {
+			newestFailing = timeutil.Latest(newestFailing, node.CreationTimestamp.Time)
 		}
-		slices.Sort(f.withoutReadyPods)
-		f.nextScanAt = s.now.Add(s.config.RetryPeriod.Duration)
-		s.requeueAt(f.nextScanAt)
 	}
-	return f.withoutReadyPods
+	f.withoutReadyPods = nil
+	for _, node := range filter(nodes, func(node *corev1.Node) bool { return machineOf(node) != "" }) {
+		pods := s.servingPodsOn(node)
+		if len(pods) == 0 {
+			f.withoutReadyPods = append(f.withoutReadyPods, machineOf(node))
+		}
+		if node.CreationTimestamp.Time.Before(newestFailing) {
+			continue
+		}
+		for _, pod := range pods {
+			f.workedAt = timeutil.Latest(f.workedAt, pod.CreationTimestamp.Time)
+		}
+	}
+	slices.Sort(f.withoutReadyPods)
+	f.nextScanAt = s.now.Add(s.config.RetryPeriod.Duration)
+	s.requeueAt(f.nextScanAt)
 }
 
 // inheritEvictions makes the Drainer expect the successors of pods that it has not evicted itself. Call it before the feed is stored.

@@ -147,7 +147,7 @@ type ClusterCapacityNeeds struct {
 	ClusterUid string `protobuf:"bytes,15,opt,name=cluster_uid,json=clusterUid,proto3" json:"cluster_uid,omitempty"`
 	// Not set if the cluster has no DeviceClass.
 	Devices *ClusterDevices `protobuf:"bytes,16,opt,name=devices,proto3" json:"devices,omitempty"`
-	// Not set until the sender has read FeedState.awaited, or if it is of an earlier release. The autoscaler then keeps the last value.
+	// Not set until the sender has read FeedState.awaited, or if it is of an earlier release. The autoscaler then keeps the last value for a while.
 	Successors    *Successors `protobuf:"bytes,17,opt,name=successors,proto3" json:"successors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -299,7 +299,7 @@ type Successors struct {
 	StopReason string `protobuf:"bytes,3,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
 	// With stop_reason: the machines without a Ready pod of a service, sorted.
 	WithoutReadyPods []string `protobuf:"bytes,4,rep,name=without_ready_pods,json=withoutReadyPods,proto3" json:"without_ready_pods,omitempty"`
-	// With stop_reason: the machines that run a failed successor, each with the creation time of the oldest one.
+	// With stop_reason: the machines that run a failed successor, each with the time of the earliest eviction that lacks one there.
 	FailingSince  map[string]*timestamppb.Timestamp `protobuf:"bytes,5,rep,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

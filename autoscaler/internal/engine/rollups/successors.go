@@ -14,8 +14,19 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
+const (
+	// evictionTime is how long a provider may take to evict a pod. A pod that stays longer waits for the end of its node's grace period.
+	evictionTime = 2 * time.Minute
+	// successorsKeptFor is how long the last Successors apply while roll-ups lack them. The manager may have been rolled back.
+	successorsKeptFor = 15 * time.Minute
+)
+
 // Successors is what a cluster has said about the successors of evicted pods. With the zero value, none is missing.
-type Successors struct{ message *fleetpb.Successors }
+type Successors struct {
+	message *fleetpb.Successors
+	// absentSince is the time of the first roll-up without the field, if the last one had none.
+	absentSince time.Time
+}
 
 // Awaited returns the workloads that lack a successor. The feed repeats them, so that they survive a restart of the manager.
 func (s Successors) Awaited() []*fleetpb.AwaitedWorkload { return s.message.GetAwaited() }
@@ -23,9 +34,11 @@ func (s Successors) Awaited() []*fleetpb.AwaitedWorkload { return s.message.GetA
 // AwaitedUntil returns the time by which each missing successor will be available, or will have failed.
 func (s Successors) AwaitedUntil() (until time.Time) {
 	for _, workload := range s.Awaited() {
+		end := workload.GetEvictedAt().AsTime().Add(evictionTime)
 		if failsAt := workload.GetFailsAt(); failsAt != nil {
-			until = timeutil.Latest(until, failsAt.AsTime())
+			end = failsAt.AsTime()
 		}
+		until = timeutil.Latest(until, end)
 	}
 	return until
 }
@@ -42,7 +55,7 @@ func (s Successors) LacksReadyPods(machine string) bool {
 	return found
 }
 
-// FailedBefore reports whether the machine runs a failed successor that was created before a time. That is known only with a StopReason.
+// FailedBefore reports whether the machine runs a failed successor of an eviction before a time. That is known only with a StopReason.
 func (s Successors) FailedBefore(machine string, t time.Time) bool {
 	since := s.message.GetFailingSince()[machine]
 	return since != nil && since.AsTime().Before(t)
@@ -51,7 +64,15 @@ func (s Successors) FailedBefore(machine string, t time.Time) bool {
 // updateSuccessors takes the field of a roll-up. next is nil if the manager does not know the earlier evictions yet.
 func (d *Demand) updateSuccessors(now time.Time, next *fleetpb.Successors) {
 	last := cmp.Or(d.Successors.message, &fleetpb.Successors{})
-	if next == nil || proto.Equal(last, next) {
+	if next == nil {
+		d.Successors.absentSince = timeutil.Earliest(d.Successors.absentSince, now)
+		if now.Sub(d.Successors.absentSince) < successorsKeptFor {
+			return
+		}
+		next = &fleetpb.Successors{}
+	}
+	d.Successors.absentSince = time.Time{}
+	if proto.Equal(last, next) {
 		return
 	}
 	d.Successors = Successors{message: next}
