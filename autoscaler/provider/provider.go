@@ -116,6 +116,11 @@ type Instance struct {
 	HasGracePeriod bool
 	// NoRepair is why the machine must not be terminated for a Node that is not Ready, as text for users; empty if it may.
 	NoRepair string
+	// Foreign: the provider has no record of launching the machine, so it may belong to somebody else. The autoscaler manages it only if it has
+	// requested the machine itself, or if the cluster has its Node.
+	Foreign bool
+	// TerminateError is why the last attempt to terminate the machine has failed, as text for users.
+	TerminateError string
 }
 
 // Offering is a kind of machine that the provider can launch.
@@ -179,7 +184,8 @@ type Interface interface {
 	// Launch launches machines of one offering in one domain of a cluster. It is idempotent: a second request with the same
 	// ID has no effect except that the event may be repeated. This also holds during and after the launch, and after a
 	// restart of the provider. For a terminated machine it does nothing, or sends LaunchFailed or Terminated. A call has all
-	// machines of a group; if one cannot be launched, LaunchFailed is sent for each of them.
+	// machines of a group; if one cannot be launched, LaunchFailed is sent for each of them. A member that runs already may get Launched
+	// before all of these events, and is then listed as Outdated: the autoscaler drains it.
 	//
 	// When the machine's Node registers, it must have the labels and taints of the request, and the label fleet.lucy.sh/provisioned
 	// (v1alpha1.LabelProvisioned) with any value: the cluster's manager may label and drain only nodes with this label. With the machine's
@@ -198,4 +204,11 @@ type Interface interface {
 
 	// Offerings returns the current offerings. It is called often, so it must not send network requests.
 	Offerings(ctx context.Context) ([]Offering, error)
+}
+
+// ClusterForgetter is an optional interface of a provider that counts the stock by its own records of machines.
+type ClusterForgetter interface {
+	// ForgetCluster is called when a cluster has left the fleet. The provider stops counting its machines against the stock, and ends none of
+	// them. It is idempotent, and succeeds for an unknown cluster.
+	ForgetCluster(ctx context.Context, cluster string) error
 }

@@ -130,14 +130,16 @@ func providerFlags(scripts, offerings, state string) string {
 		"--offerings %s --state %s", scripts, testdata+offerings, dir+state)
 }
 
-func startProvider(t *testing.T, scripts, offerings string) provider {
+// startProvider starts a provider with the scripts of an example. Further flags replace those for the scripts.
+func startProvider(t *testing.T, scripts, offerings string, more ...string) provider {
 	t.Helper()
-	group, err := process.NewGroup(dir + scripts)
+	group, err := process.NewGroup(dir + t.Name())
 	if err != nil {
 		t.Fatal(err)
 	}
-	flags := providerFlags(scripts, offerings, scripts+"/state") +
+	flags := providerFlags(scripts, offerings, t.Name()+"/state") +
 		fmt.Sprintf(" --listen %s --tls.certFile %stls/tls.crt --tls.keyFile %[2]stls/tls.key --tls.clientCAFile %[2]stls/ca.crt", address(), dir)
+	flags = strings.Join(append([]string{flags}, more...), " ")
 	fmt.Println("$ bin/drover-provider-command", flags, "&")
 	p, err := group.Start(process.Spec{Name: "provider", Path: "bin/drover-provider-command", Args: strings.Fields(flags)})
 	if err != nil {

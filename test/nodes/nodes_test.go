@@ -208,6 +208,27 @@ func TestKubeletsOnHosts(t *testing.T) {
 	switchOff()
 }
 
+// The launch command fails after its kubelet has joined and runs a pod. The machine stays until the pod is gone.
+func TestKubeletsOutlastAFailedLaunchCommand(t *testing.T) {
+	useCluster(t)
+	install(t)
+	p := startProvider(t, "kind", "offerings.yaml", "--launch", testdata+"fails-late/launch")
+	do(t, "kubectl apply -f "+testdata+"late.yaml")
+	eventually(t, "the launch command has failed", func() bool { return len(p.machines("could not set a label")) > 0 })
+	id := p.machines("could not set a label")[0]
+	eventually(t, "the provider has decided about the machine", func() bool { return slices.Contains(p.machines("(?:Launched|/terminate)"), id) })
+	if slices.Contains(p.machines("/terminate"), id) {
+		t.Fatalf("the terminate command has run for %s, which runs a pod", id)
+	}
+	await(t, "condition=Ready", "node/"+id+" pod/late")
+	p.expectLaunches(t, 1)
+
+	say("Without the pod, the autoscaler ends the machine.")
+	do(t, "kubectl delete pod late")
+	eventually(t, "the machine has ended", func() bool { return slices.Contains(p.machines("Terminated"), id) })
+	await(t, "delete", "node/"+id)
+}
+
 // The scripts for kind pass the conformance test, with the check of the Node. The provider is killed for each restart.
 func TestKubeletsConform(t *testing.T) {
 	useCluster(t)

@@ -79,6 +79,7 @@ func (c *cluster) applyTimedRules(now time.Time) {
 		c.machines.DropStalePlans(now)
 	}
 	c.groups.update(now)
+	c.machines.UpdateForeign(now)
 	c.machines.Expire(now)
 	c.machines.UpdateEnded()
 	c.machines.Reprice()

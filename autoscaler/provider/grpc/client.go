@@ -46,8 +46,9 @@ var (
 
 // Provider implements provider.Interface with calls to a server.
 type Provider struct {
-	client pb.ProviderClient
-	log    logr.Logger
+	client   pb.ProviderClient
+	clusters pb.ClustersClient
+	log      logr.Logger
 
 	mu        sync.Mutex
 	answer    *pb.OfferingsResponse // the last one; nil if there was none yet
@@ -76,7 +77,7 @@ func FromConfig(cfg *configv1alpha1.GRPCProvider, log logr.Logger) (*Provider, e
 
 // New returns the provider that a connection leads to.
 func New(conn grpc.ClientConnInterface, log logr.Logger) *Provider {
-	return &Provider{client: pb.NewProviderClient(conn), log: log, open: make(chan struct{})}
+	return &Provider{client: pb.NewProviderClient(conn), clusters: pb.NewClustersClient(conn), log: log, open: make(chan struct{})}
 }
 
 // Run implements provider.Interface.
@@ -222,6 +223,15 @@ func (p *Provider) List(ctx context.Context, cluster string) ([]provider.Instanc
 		p.log.Error(err, "Ignoring invalid parts of the provider's list", "cluster", cluster)
 	}
 	return instances, nil
+}
+
+// ForgetCluster implements provider.ClusterForgetter. It succeeds if the server does not have that optional service.
+func (p *Provider) ForgetCluster(ctx context.Context, cluster string) error {
+	_, err := p.clusters.Forget(ctx, &pb.ForgetRequest{Cluster: cluster})
+	if status.Code(err) == codes.Unimplemented {
+		return nil
+	}
+	return err
 }
 
 // failed converts the error of a call to one of package provider.

@@ -22,6 +22,9 @@ const maxBehind = 10_000
 func Register(server grpc.ServiceRegistrar, p provider.Interface) (sink func(provider.Event)) {
 	s := &service{provider: p, streams: map[chan *pb.Event]bool{}}
 	pb.RegisterProviderServer(server, s)
+	if forgetter, is := p.(provider.ClusterForgetter); is {
+		pb.RegisterClustersServer(server, clustersService{forgetter: forgetter})
+	}
 	return s.send
 }
 
@@ -117,7 +120,8 @@ func (s *service) List(ctx context.Context, in *pb.ListRequest) (*pb.ListRespons
 		instances, err := s.provider.List(ctx, in.GetCluster())
 		for _, i := range instances {
 			out.Instances = append(out.Instances, &pb.Instance{Machine: machineTo(i.Request), Launched: i.Launched,
-				ProviderId: i.ProviderID, NodeName: i.NodeName, Interrupted: i.Interrupted})
+				ProviderId: i.ProviderID, NodeName: i.NodeName, Interrupted: i.Interrupted,
+				Outdated: i.Outdated, Foreign: i.Foreign, TerminateError: i.TerminateError})
 		}
 		return err
 	})
@@ -133,4 +137,14 @@ func (s *service) Offerings(ctx context.Context, _ *pb.OfferingsRequest) (*pb.Of
 		}
 		return err
 	})
+}
+
+type clustersService struct {
+	pb.UnimplementedClustersServer
+	forgetter provider.ClusterForgetter
+}
+
+// Forget implements pb.ClustersServer.
+func (s clustersService) Forget(ctx context.Context, in *pb.ForgetRequest) (*pb.ForgetResponse, error) {
+	return &pb.ForgetResponse{}, call(ctx, func() error { return s.forgetter.ForgetCluster(ctx, in.GetCluster()) })
 }

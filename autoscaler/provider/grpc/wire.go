@@ -83,7 +83,8 @@ func instancesFrom(cluster string, in []*pb.Instance) (out []provider.Instance, 
 		}
 		if request.Cluster == cluster && checkID(request.ID) == nil {
 			out = append(out, provider.Instance{Request: request, Launched: m.GetLaunched(), ProviderID: m.GetProviderId(),
-				NodeName: m.GetNodeName(), Interrupted: m.GetInterrupted()})
+				NodeName: m.GetNodeName(), Interrupted: m.GetInterrupted(),
+				Outdated: m.GetOutdated(), Foreign: m.GetForeign(), TerminateError: m.GetTerminateError()})
 		}
 	}
 	return out, errs

@@ -38,6 +38,86 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ForgetRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetRequest) Reset() {
+	*x = ForgetRequest{}
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetRequest) ProtoMessage() {}
+
+func (x *ForgetRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetRequest.ProtoReflect.Descriptor instead.
+func (*ForgetRequest) Descriptor() ([]byte, []int) {
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ForgetRequest) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
+type ForgetResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetResponse) Reset() {
+	*x = ForgetResponse{}
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetResponse) ProtoMessage() {}
+
+func (x *ForgetResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetResponse.ProtoReflect.Descriptor instead.
+func (*ForgetResponse) Descriptor() ([]byte, []int) {
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{1}
+}
+
 // Machine is a machine as the autoscaler requests it. It has everything that a provider needs to launch it.
 type Machine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -64,7 +144,7 @@ type Machine struct {
 
 func (x *Machine) Reset() {
 	*x = Machine{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[0]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -76,7 +156,7 @@ func (x *Machine) String() string {
 func (*Machine) ProtoMessage() {}
 
 func (x *Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[0]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -89,7 +169,7 @@ func (x *Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Machine.ProtoReflect.Descriptor instead.
 func (*Machine) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{0}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Machine) GetId() string {
@@ -173,7 +253,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[1]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -185,7 +265,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[1]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -198,7 +278,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{1}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Taint) GetKey() string {
@@ -231,7 +311,7 @@ type LaunchRequest struct {
 
 func (x *LaunchRequest) Reset() {
 	*x = LaunchRequest{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[2]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -243,7 +323,7 @@ func (x *LaunchRequest) String() string {
 func (*LaunchRequest) ProtoMessage() {}
 
 func (x *LaunchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[2]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -256,7 +336,7 @@ func (x *LaunchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaunchRequest.ProtoReflect.Descriptor instead.
 func (*LaunchRequest) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{2}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LaunchRequest) GetMachines() []*Machine {
@@ -274,7 +354,7 @@ type LaunchResponse struct {
 
 func (x *LaunchResponse) Reset() {
 	*x = LaunchResponse{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[3]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -286,7 +366,7 @@ func (x *LaunchResponse) String() string {
 func (*LaunchResponse) ProtoMessage() {}
 
 func (x *LaunchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[3]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -299,7 +379,7 @@ func (x *LaunchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaunchResponse.ProtoReflect.Descriptor instead.
 func (*LaunchResponse) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{3}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{5}
 }
 
 type TerminateRequest struct {
@@ -312,7 +392,7 @@ type TerminateRequest struct {
 
 func (x *TerminateRequest) Reset() {
 	*x = TerminateRequest{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[4]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -324,7 +404,7 @@ func (x *TerminateRequest) String() string {
 func (*TerminateRequest) ProtoMessage() {}
 
 func (x *TerminateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[4]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -337,7 +417,7 @@ func (x *TerminateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminateRequest.ProtoReflect.Descriptor instead.
 func (*TerminateRequest) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{4}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TerminateRequest) GetId() string {
@@ -362,7 +442,7 @@ type TerminateResponse struct {
 
 func (x *TerminateResponse) Reset() {
 	*x = TerminateResponse{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[5]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -374,7 +454,7 @@ func (x *TerminateResponse) String() string {
 func (*TerminateResponse) ProtoMessage() {}
 
 func (x *TerminateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[5]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -387,7 +467,7 @@ func (x *TerminateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TerminateResponse.ProtoReflect.Descriptor instead.
 func (*TerminateResponse) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{5}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{7}
 }
 
 type ListRequest struct {
@@ -399,7 +479,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[6]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -411,7 +491,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[6]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -424,7 +504,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{6}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListRequest) GetCluster() string {
@@ -443,7 +523,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[7]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -455,7 +535,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[7]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -468,7 +548,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{7}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListResponse) GetInstances() []*Instance {
@@ -489,14 +569,21 @@ type Instance struct {
 	ProviderId string `protobuf:"bytes,3,opt,name=provider_id,json=providerId,proto3" json:"provider_id,omitempty"`
 	NodeName   string `protobuf:"bytes,4,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// The provider is going to end the machine.
-	Interrupted   bool `protobuf:"varint,5,opt,name=interrupted,proto3" json:"interrupted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Interrupted bool `protobuf:"varint,5,opt,name=interrupted,proto3" json:"interrupted,omitempty"`
+	// Why the machine has to be replaced, for users; empty if it does not.
+	Outdated string `protobuf:"bytes,6,opt,name=outdated,proto3" json:"outdated,omitempty"`
+	// The provider has no record of launching the machine, so it may belong to somebody else. The autoscaler manages it only if it has requested the
+	// machine itself, or if the cluster has its Node.
+	Foreign bool `protobuf:"varint,7,opt,name=foreign,proto3" json:"foreign,omitempty"`
+	// Why the last attempt to terminate the machine has failed, for users.
+	TerminateError string `protobuf:"bytes,8,opt,name=terminate_error,json=terminateError,proto3" json:"terminate_error,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Instance) Reset() {
 	*x = Instance{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[8]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -508,7 +595,7 @@ func (x *Instance) String() string {
 func (*Instance) ProtoMessage() {}
 
 func (x *Instance) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[8]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -521,7 +608,7 @@ func (x *Instance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Instance.ProtoReflect.Descriptor instead.
 func (*Instance) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{8}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Instance) GetMachine() *Machine {
@@ -559,6 +646,27 @@ func (x *Instance) GetInterrupted() bool {
 	return false
 }
 
+func (x *Instance) GetOutdated() string {
+	if x != nil {
+		return x.Outdated
+	}
+	return ""
+}
+
+func (x *Instance) GetForeign() bool {
+	if x != nil {
+		return x.Foreign
+	}
+	return false
+}
+
+func (x *Instance) GetTerminateError() string {
+	if x != nil {
+		return x.TerminateError
+	}
+	return ""
+}
+
 type OfferingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -567,7 +675,7 @@ type OfferingsRequest struct {
 
 func (x *OfferingsRequest) Reset() {
 	*x = OfferingsRequest{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[9]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +687,7 @@ func (x *OfferingsRequest) String() string {
 func (*OfferingsRequest) ProtoMessage() {}
 
 func (x *OfferingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[9]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +700,7 @@ func (x *OfferingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferingsRequest.ProtoReflect.Descriptor instead.
 func (*OfferingsRequest) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{9}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{11}
 }
 
 type OfferingsResponse struct {
@@ -604,7 +712,7 @@ type OfferingsResponse struct {
 
 func (x *OfferingsResponse) Reset() {
 	*x = OfferingsResponse{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[10]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -616,7 +724,7 @@ func (x *OfferingsResponse) String() string {
 func (*OfferingsResponse) ProtoMessage() {}
 
 func (x *OfferingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[10]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -629,7 +737,7 @@ func (x *OfferingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferingsResponse.ProtoReflect.Descriptor instead.
 func (*OfferingsResponse) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{10}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OfferingsResponse) GetOfferings() []*Offering {
@@ -685,7 +793,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[11]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -697,7 +805,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[11]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -710,7 +818,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{11}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Offering) GetName() string {
@@ -847,7 +955,7 @@ type Domain struct {
 
 func (x *Domain) Reset() {
 	*x = Domain{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[12]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -859,7 +967,7 @@ func (x *Domain) String() string {
 func (*Domain) ProtoMessage() {}
 
 func (x *Domain) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[12]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -872,7 +980,7 @@ func (x *Domain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domain.ProtoReflect.Descriptor instead.
 func (*Domain) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{12}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Domain) GetName() string {
@@ -904,7 +1012,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[13]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -916,7 +1024,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[13]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -929,7 +1037,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{13}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{15}
 }
 
 // Event tells of a change.
@@ -955,7 +1063,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[14]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1075,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_provider_v1alpha1_provider_proto_msgTypes[14]
+	mi := &file_provider_v1alpha1_provider_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1088,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{14}
+	return file_provider_v1alpha1_provider_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Event) GetType() string {
@@ -1029,7 +1137,10 @@ var File_provider_v1alpha1_provider_proto protoreflect.FileDescriptor
 
 const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\n" +
-	" provider/v1alpha1/provider.proto\x12\x18drover.provider.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa9\x04\n" +
+	" provider/v1alpha1/provider.proto\x12\x18drover.provider.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\")\n" +
+	"\rForgetRequest\x12\x18\n" +
+	"\acluster\x18\x01 \x01(\tR\acluster\"\x10\n" +
+	"\x0eForgetResponse\"\xa9\x04\n" +
 	"\aMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x1a\n" +
@@ -1062,14 +1173,17 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\vListRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\"P\n" +
 	"\fListResponse\x12@\n" +
-	"\tinstances\x18\x01 \x03(\v2\".drover.provider.v1alpha1.InstanceR\tinstances\"\xc3\x01\n" +
+	"\tinstances\x18\x01 \x03(\v2\".drover.provider.v1alpha1.InstanceR\tinstances\"\xa2\x02\n" +
 	"\bInstance\x12;\n" +
 	"\amachine\x18\x01 \x01(\v2!.drover.provider.v1alpha1.MachineR\amachine\x12\x1a\n" +
 	"\blaunched\x18\x02 \x01(\bR\blaunched\x12\x1f\n" +
 	"\vprovider_id\x18\x03 \x01(\tR\n" +
 	"providerId\x12\x1b\n" +
 	"\tnode_name\x18\x04 \x01(\tR\bnodeName\x12 \n" +
-	"\vinterrupted\x18\x05 \x01(\bR\vinterrupted\"\x12\n" +
+	"\vinterrupted\x18\x05 \x01(\bR\vinterrupted\x12\x1a\n" +
+	"\boutdated\x18\x06 \x01(\tR\boutdated\x12\x18\n" +
+	"\aforeign\x18\a \x01(\bR\aforeign\x12'\n" +
+	"\x0fterminate_error\x18\b \x01(\tR\x0eterminateError\"\x12\n" +
 	"\x10OfferingsRequest\"U\n" +
 	"\x11OfferingsResponse\x12@\n" +
 	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\xbf\a\n" +
@@ -1122,7 +1236,9 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\tTerminate\x12*.drover.provider.v1alpha1.TerminateRequest\x1a+.drover.provider.v1alpha1.TerminateResponse\x12U\n" +
 	"\x04List\x12%.drover.provider.v1alpha1.ListRequest\x1a&.drover.provider.v1alpha1.ListResponse\x12d\n" +
 	"\tOfferings\x12*.drover.provider.v1alpha1.OfferingsRequest\x1a+.drover.provider.v1alpha1.OfferingsResponse\x12R\n" +
-	"\x05Watch\x12&.drover.provider.v1alpha1.WatchRequest\x1a\x1f.drover.provider.v1alpha1.Event0\x01BHZFgithub.com/drover-sh/drover/api/rpc/provider/v1alpha1;providerv1alpha1b\x06proto3"
+	"\x05Watch\x12&.drover.provider.v1alpha1.WatchRequest\x1a\x1f.drover.provider.v1alpha1.Event0\x012g\n" +
+	"\bClusters\x12[\n" +
+	"\x06Forget\x12'.drover.provider.v1alpha1.ForgetRequest\x1a(.drover.provider.v1alpha1.ForgetResponseBHZFgithub.com/drover-sh/drover/api/rpc/provider/v1alpha1;providerv1alpha1b\x06proto3"
 
 var (
 	file_provider_v1alpha1_provider_proto_rawDescOnce sync.Once
@@ -1136,61 +1252,65 @@ func file_provider_v1alpha1_provider_proto_rawDescGZIP() []byte {
 	return file_provider_v1alpha1_provider_proto_rawDescData
 }
 
-var file_provider_v1alpha1_provider_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_provider_v1alpha1_provider_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_provider_v1alpha1_provider_proto_goTypes = []any{
-	(*Machine)(nil),               // 0: drover.provider.v1alpha1.Machine
-	(*Taint)(nil),                 // 1: drover.provider.v1alpha1.Taint
-	(*LaunchRequest)(nil),         // 2: drover.provider.v1alpha1.LaunchRequest
-	(*LaunchResponse)(nil),        // 3: drover.provider.v1alpha1.LaunchResponse
-	(*TerminateRequest)(nil),      // 4: drover.provider.v1alpha1.TerminateRequest
-	(*TerminateResponse)(nil),     // 5: drover.provider.v1alpha1.TerminateResponse
-	(*ListRequest)(nil),           // 6: drover.provider.v1alpha1.ListRequest
-	(*ListResponse)(nil),          // 7: drover.provider.v1alpha1.ListResponse
-	(*Instance)(nil),              // 8: drover.provider.v1alpha1.Instance
-	(*OfferingsRequest)(nil),      // 9: drover.provider.v1alpha1.OfferingsRequest
-	(*OfferingsResponse)(nil),     // 10: drover.provider.v1alpha1.OfferingsResponse
-	(*Offering)(nil),              // 11: drover.provider.v1alpha1.Offering
-	(*Domain)(nil),                // 12: drover.provider.v1alpha1.Domain
-	(*WatchRequest)(nil),          // 13: drover.provider.v1alpha1.WatchRequest
-	(*Event)(nil),                 // 14: drover.provider.v1alpha1.Event
-	nil,                           // 15: drover.provider.v1alpha1.Machine.LabelsEntry
-	nil,                           // 16: drover.provider.v1alpha1.Machine.AllocatableEntry
-	nil,                           // 17: drover.provider.v1alpha1.Offering.LabelsEntry
-	nil,                           // 18: drover.provider.v1alpha1.Offering.AllocatableEntry
-	nil,                           // 19: drover.provider.v1alpha1.Offering.TemplatesEntry
-	nil,                           // 20: drover.provider.v1alpha1.Domain.LabelsEntry
-	(*timestamppb.Timestamp)(nil), // 21: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
+	(*ForgetRequest)(nil),         // 0: drover.provider.v1alpha1.ForgetRequest
+	(*ForgetResponse)(nil),        // 1: drover.provider.v1alpha1.ForgetResponse
+	(*Machine)(nil),               // 2: drover.provider.v1alpha1.Machine
+	(*Taint)(nil),                 // 3: drover.provider.v1alpha1.Taint
+	(*LaunchRequest)(nil),         // 4: drover.provider.v1alpha1.LaunchRequest
+	(*LaunchResponse)(nil),        // 5: drover.provider.v1alpha1.LaunchResponse
+	(*TerminateRequest)(nil),      // 6: drover.provider.v1alpha1.TerminateRequest
+	(*TerminateResponse)(nil),     // 7: drover.provider.v1alpha1.TerminateResponse
+	(*ListRequest)(nil),           // 8: drover.provider.v1alpha1.ListRequest
+	(*ListResponse)(nil),          // 9: drover.provider.v1alpha1.ListResponse
+	(*Instance)(nil),              // 10: drover.provider.v1alpha1.Instance
+	(*OfferingsRequest)(nil),      // 11: drover.provider.v1alpha1.OfferingsRequest
+	(*OfferingsResponse)(nil),     // 12: drover.provider.v1alpha1.OfferingsResponse
+	(*Offering)(nil),              // 13: drover.provider.v1alpha1.Offering
+	(*Domain)(nil),                // 14: drover.provider.v1alpha1.Domain
+	(*WatchRequest)(nil),          // 15: drover.provider.v1alpha1.WatchRequest
+	(*Event)(nil),                 // 16: drover.provider.v1alpha1.Event
+	nil,                           // 17: drover.provider.v1alpha1.Machine.LabelsEntry
+	nil,                           // 18: drover.provider.v1alpha1.Machine.AllocatableEntry
+	nil,                           // 19: drover.provider.v1alpha1.Offering.LabelsEntry
+	nil,                           // 20: drover.provider.v1alpha1.Offering.AllocatableEntry
+	nil,                           // 21: drover.provider.v1alpha1.Offering.TemplatesEntry
+	nil,                           // 22: drover.provider.v1alpha1.Domain.LabelsEntry
+	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
 }
 var file_provider_v1alpha1_provider_proto_depIdxs = []int32{
-	15, // 0: drover.provider.v1alpha1.Machine.labels:type_name -> drover.provider.v1alpha1.Machine.LabelsEntry
-	16, // 1: drover.provider.v1alpha1.Machine.allocatable:type_name -> drover.provider.v1alpha1.Machine.AllocatableEntry
-	1,  // 2: drover.provider.v1alpha1.Machine.taints:type_name -> drover.provider.v1alpha1.Taint
-	21, // 3: drover.provider.v1alpha1.Machine.requested_at:type_name -> google.protobuf.Timestamp
-	0,  // 4: drover.provider.v1alpha1.LaunchRequest.machines:type_name -> drover.provider.v1alpha1.Machine
-	8,  // 5: drover.provider.v1alpha1.ListResponse.instances:type_name -> drover.provider.v1alpha1.Instance
-	0,  // 6: drover.provider.v1alpha1.Instance.machine:type_name -> drover.provider.v1alpha1.Machine
-	11, // 7: drover.provider.v1alpha1.OfferingsResponse.offerings:type_name -> drover.provider.v1alpha1.Offering
-	17, // 8: drover.provider.v1alpha1.Offering.labels:type_name -> drover.provider.v1alpha1.Offering.LabelsEntry
-	18, // 9: drover.provider.v1alpha1.Offering.allocatable:type_name -> drover.provider.v1alpha1.Offering.AllocatableEntry
-	1,  // 10: drover.provider.v1alpha1.Offering.taints:type_name -> drover.provider.v1alpha1.Taint
-	22, // 11: drover.provider.v1alpha1.Offering.provisioning_time:type_name -> google.protobuf.Duration
-	12, // 12: drover.provider.v1alpha1.Offering.domains:type_name -> drover.provider.v1alpha1.Domain
-	19, // 13: drover.provider.v1alpha1.Offering.templates:type_name -> drover.provider.v1alpha1.Offering.TemplatesEntry
-	21, // 14: drover.provider.v1alpha1.Offering.ends_at:type_name -> google.protobuf.Timestamp
-	20, // 15: drover.provider.v1alpha1.Domain.labels:type_name -> drover.provider.v1alpha1.Domain.LabelsEntry
-	2,  // 16: drover.provider.v1alpha1.Provider.Launch:input_type -> drover.provider.v1alpha1.LaunchRequest
-	4,  // 17: drover.provider.v1alpha1.Provider.Terminate:input_type -> drover.provider.v1alpha1.TerminateRequest
-	6,  // 18: drover.provider.v1alpha1.Provider.List:input_type -> drover.provider.v1alpha1.ListRequest
-	9,  // 19: drover.provider.v1alpha1.Provider.Offerings:input_type -> drover.provider.v1alpha1.OfferingsRequest
-	13, // 20: drover.provider.v1alpha1.Provider.Watch:input_type -> drover.provider.v1alpha1.WatchRequest
-	3,  // 21: drover.provider.v1alpha1.Provider.Launch:output_type -> drover.provider.v1alpha1.LaunchResponse
-	5,  // 22: drover.provider.v1alpha1.Provider.Terminate:output_type -> drover.provider.v1alpha1.TerminateResponse
-	7,  // 23: drover.provider.v1alpha1.Provider.List:output_type -> drover.provider.v1alpha1.ListResponse
-	10, // 24: drover.provider.v1alpha1.Provider.Offerings:output_type -> drover.provider.v1alpha1.OfferingsResponse
-	14, // 25: drover.provider.v1alpha1.Provider.Watch:output_type -> drover.provider.v1alpha1.Event
-	21, // [21:26] is the sub-list for method output_type
-	16, // [16:21] is the sub-list for method input_type
+	17, // 0: drover.provider.v1alpha1.Machine.labels:type_name -> drover.provider.v1alpha1.Machine.LabelsEntry
+	18, // 1: drover.provider.v1alpha1.Machine.allocatable:type_name -> drover.provider.v1alpha1.Machine.AllocatableEntry
+	3,  // 2: drover.provider.v1alpha1.Machine.taints:type_name -> drover.provider.v1alpha1.Taint
+	23, // 3: drover.provider.v1alpha1.Machine.requested_at:type_name -> google.protobuf.Timestamp
+	2,  // 4: drover.provider.v1alpha1.LaunchRequest.machines:type_name -> drover.provider.v1alpha1.Machine
+	10, // 5: drover.provider.v1alpha1.ListResponse.instances:type_name -> drover.provider.v1alpha1.Instance
+	2,  // 6: drover.provider.v1alpha1.Instance.machine:type_name -> drover.provider.v1alpha1.Machine
+	13, // 7: drover.provider.v1alpha1.OfferingsResponse.offerings:type_name -> drover.provider.v1alpha1.Offering
+	19, // 8: drover.provider.v1alpha1.Offering.labels:type_name -> drover.provider.v1alpha1.Offering.LabelsEntry
+	20, // 9: drover.provider.v1alpha1.Offering.allocatable:type_name -> drover.provider.v1alpha1.Offering.AllocatableEntry
+	3,  // 10: drover.provider.v1alpha1.Offering.taints:type_name -> drover.provider.v1alpha1.Taint
+	24, // 11: drover.provider.v1alpha1.Offering.provisioning_time:type_name -> google.protobuf.Duration
+	14, // 12: drover.provider.v1alpha1.Offering.domains:type_name -> drover.provider.v1alpha1.Domain
+	21, // 13: drover.provider.v1alpha1.Offering.templates:type_name -> drover.provider.v1alpha1.Offering.TemplatesEntry
+	23, // 14: drover.provider.v1alpha1.Offering.ends_at:type_name -> google.protobuf.Timestamp
+	22, // 15: drover.provider.v1alpha1.Domain.labels:type_name -> drover.provider.v1alpha1.Domain.LabelsEntry
+	4,  // 16: drover.provider.v1alpha1.Provider.Launch:input_type -> drover.provider.v1alpha1.LaunchRequest
+	6,  // 17: drover.provider.v1alpha1.Provider.Terminate:input_type -> drover.provider.v1alpha1.TerminateRequest
+	8,  // 18: drover.provider.v1alpha1.Provider.List:input_type -> drover.provider.v1alpha1.ListRequest
+	11, // 19: drover.provider.v1alpha1.Provider.Offerings:input_type -> drover.provider.v1alpha1.OfferingsRequest
+	15, // 20: drover.provider.v1alpha1.Provider.Watch:input_type -> drover.provider.v1alpha1.WatchRequest
+	0,  // 21: drover.provider.v1alpha1.Clusters.Forget:input_type -> drover.provider.v1alpha1.ForgetRequest
+	5,  // 22: drover.provider.v1alpha1.Provider.Launch:output_type -> drover.provider.v1alpha1.LaunchResponse
+	7,  // 23: drover.provider.v1alpha1.Provider.Terminate:output_type -> drover.provider.v1alpha1.TerminateResponse
+	9,  // 24: drover.provider.v1alpha1.Provider.List:output_type -> drover.provider.v1alpha1.ListResponse
+	12, // 25: drover.provider.v1alpha1.Provider.Offerings:output_type -> drover.provider.v1alpha1.OfferingsResponse
+	16, // 26: drover.provider.v1alpha1.Provider.Watch:output_type -> drover.provider.v1alpha1.Event
+	1,  // 27: drover.provider.v1alpha1.Clusters.Forget:output_type -> drover.provider.v1alpha1.ForgetResponse
+	22, // [22:28] is the sub-list for method output_type
+	16, // [16:22] is the sub-list for method input_type
 	16, // [16:16] is the sub-list for extension type_name
 	16, // [16:16] is the sub-list for extension extendee
 	0,  // [0:16] is the sub-list for field type_name
@@ -1207,9 +1327,9 @@ func file_provider_v1alpha1_provider_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_provider_v1alpha1_provider_proto_rawDesc), len(file_provider_v1alpha1_provider_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_provider_v1alpha1_provider_proto_goTypes,
 		DependencyIndexes: file_provider_v1alpha1_provider_proto_depIdxs,

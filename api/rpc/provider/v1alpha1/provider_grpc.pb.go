@@ -53,7 +53,7 @@ type ProviderClient interface {
 	// may repeat the event. A machine that was terminated, or whose launch failed, is never launched again.
 	//
 	// Of machines with the same group, which are always in the same call, all are launched or none: if one cannot be launched, each of them gets the
-	// event LaunchFailed.
+	// event LaunchFailed. If members run already, do not end them. Send Launched for these first, and list them as outdated: the autoscaler drains them.
 	//
 	// The Node registers with the labels and taints of the request. It needs the label fleet.lucy.sh/provisioned, with any value. Requests have it
 	// with the machine's id, except those of v0.4.0 and earlier. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
@@ -162,7 +162,7 @@ type ProviderServer interface {
 	// may repeat the event. A machine that was terminated, or whose launch failed, is never launched again.
 	//
 	// Of machines with the same group, which are always in the same call, all are launched or none: if one cannot be launched, each of them gets the
-	// event LaunchFailed.
+	// event LaunchFailed. If members run already, do not end them. Send Launched for these first, and list them as outdated: the autoscaler drains them.
 	//
 	// The Node registers with the labels and taints of the request. It needs the label fleet.lucy.sh/provisioned, with any value. Requests have it
 	// with the machine's id, except those of v0.4.0 and earlier. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
@@ -350,5 +350,115 @@ var Provider_ServiceDesc = grpc.ServiceDesc{
 			ServerStreams: true,
 		},
 	},
+	Metadata: "provider/v1alpha1/provider.proto",
+}
+
+const (
+	Clusters_Forget_FullMethodName = "/drover.provider.v1alpha1.Clusters/Forget"
+)
+
+// ClustersClient is the client API for Clusters service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Clusters is optional. A provider needs it if it counts the stock by its own records of machines.
+type ClustersClient interface {
+	// Forget says that a cluster has left the fleet. The provider stops counting its machines against the stock, and ends none of them. The call is
+	// idempotent, and succeeds for an unknown cluster.
+	Forget(ctx context.Context, in *ForgetRequest, opts ...grpc.CallOption) (*ForgetResponse, error)
+}
+
+type clustersClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewClustersClient(cc grpc.ClientConnInterface) ClustersClient {
+	return &clustersClient{cc}
+}
+
+func (c *clustersClient) Forget(ctx context.Context, in *ForgetRequest, opts ...grpc.CallOption) (*ForgetResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForgetResponse)
+	err := c.cc.Invoke(ctx, Clusters_Forget_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ClustersServer is the server API for Clusters service.
+// All implementations must embed UnimplementedClustersServer
+// for forward compatibility.
+//
+// Clusters is optional. A provider needs it if it counts the stock by its own records of machines.
+type ClustersServer interface {
+	// Forget says that a cluster has left the fleet. The provider stops counting its machines against the stock, and ends none of them. The call is
+	// idempotent, and succeeds for an unknown cluster.
+	Forget(context.Context, *ForgetRequest) (*ForgetResponse, error)
+	mustEmbedUnimplementedClustersServer()
+}
+
+// UnimplementedClustersServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedClustersServer struct{}
+
+func (UnimplementedClustersServer) Forget(context.Context, *ForgetRequest) (*ForgetResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Forget not implemented")
+}
+func (UnimplementedClustersServer) mustEmbedUnimplementedClustersServer() {}
+func (UnimplementedClustersServer) testEmbeddedByValue()                  {}
+
+// UnsafeClustersServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ClustersServer will
+// result in compilation errors.
+type UnsafeClustersServer interface {
+	mustEmbedUnimplementedClustersServer()
+}
+
+func RegisterClustersServer(s grpc.ServiceRegistrar, srv ClustersServer) {
+	// If the following call panics, it indicates UnimplementedClustersServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Clusters_ServiceDesc, srv)
+}
+
+func _Clusters_Forget_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForgetRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClustersServer).Forget(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Clusters_Forget_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClustersServer).Forget(ctx, req.(*ForgetRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Clusters_ServiceDesc is the grpc.ServiceDesc for Clusters service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Clusters_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "drover.provider.v1alpha1.Clusters",
+	HandlerType: (*ClustersServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Forget",
+			Handler:    _Clusters_Forget_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "provider/v1alpha1/provider.proto",
 }

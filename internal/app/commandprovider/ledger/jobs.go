@@ -14,7 +14,7 @@ type Job struct {
 	Terminate, Launch bool
 }
 
-// ErrNoStock is the result of a launch that has found no machine, and has changed nothing.
+// ErrNoStock is the result of a launch command that says that it has found no machine, and has changed nothing.
 var ErrNoStock = errors.New("insufficient capacity")
 
 // Jobs returns the jobs to start, so that at most limit launches and limit terminations run. A machine has one job at a time.
@@ -41,16 +41,36 @@ func (l *Ledger) Jobs(limit int) (jobs []Job) {
 // Done takes the result of a job.
 func (l *Ledger) Done(now time.Time, job Job, err error) {
 	m := l.machines[job.ID]
+	if m == nil { // its cluster was forgotten
+		return
+	}
 	m.busy = false
 	m.doneAt = now
 	m.terminated = !job.Launch && err == nil
 	m.missingSince = time.Time{}
 	switch {
+	case !job.Launch:
+		m.terminations++
+		m.terminateErr = err
 	case m.Phase != Launching:
 	case err == nil:
 		l.enter(now, m, Started)
 	default:
-		m.untouched = errors.Is(err, ErrNoStock)
-		l.fail(now, m, err.Error())
+		m.Failure = err.Error()
+		m.noStock = errors.Is(err, ErrNoStock)
 	}
+}
+
+// usualTerminations is how many terminate commands may succeed while a machine shuts down, before that counts as a failure.
+const usualTerminations = 3
+
+// terminateError returns why a machine that is Ending still exists; empty if that is no fault so far.
+func (m *Machine) terminateError() string {
+	switch {
+	case m.terminateErr != nil:
+		return m.terminateErr.Error()
+	case m.terminations > usualTerminations:
+		return "the terminate command succeeds, but the list command still shows the machine"
+	}
+	return ""
 }

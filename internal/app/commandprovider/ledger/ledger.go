@@ -16,9 +16,9 @@ type Phase string
 
 // Phases, in their usual order.
 const (
-	// Launching: its launch command has to run, or runs.
+	// Launching: its launch command has to run, runs, or has failed. After a failure, only a list shows whether the machine runs.
 	Launching Phase = "Launching"
-	// Started: that has succeeded. It waits for a list that shows it and the rest of its group.
+	// Started: that command has succeeded, or a list has shown the machine. It waits for a list that shows it, and for the rest of its group.
 	Started Phase = "Started"
 	Running Phase = "Running"
 	// Ending: its terminate command runs until a list lacks it.
@@ -32,17 +32,20 @@ var Phases = []Phase{Launching, Started, Running, Ending, Ended}
 
 // Machine is the state of a machine. Its exported fields are stored.
 type Machine struct {
+	// Request has no RequestedAt if the machine is only known from a list: see foreign.
 	Request provider.Request `json:"request"`
 	Phase   Phase            `json:"phase"`
 	Since   time.Time        `json:"since"`
 	// NodeName and ProviderID are from the last list that had it.
 	NodeName   string `json:"nodeName,omitempty"`
 	ProviderID string `json:"providerID,omitempty"`
-	// Failure is why its launch has failed.
+	// Failure is why its launch has failed. If the machine is Started or Running, it is why the launch of its group has.
 	Failure string `json:"failure,omitempty"`
 
-	// untouched: it is certain that no command has run for it.
-	untouched bool
+	// untouched: it is certain that no command has left anything of it. noStock: its launch command has returned ErrNoStock.
+	untouched, noStock bool
+	// neverStarted: it is Launching, does not run, and gets no launch command any more. It waits for the rest of its group.
+	neverStarted bool
 	// busy: a command runs. doneAt is when the last one has ended.
 	busy   bool
 	doneAt time.Time
@@ -50,23 +53,30 @@ type Machine struct {
 	due, terminated bool
 	// missingSince is since when all lists have lacked it.
 	missingSince time.Time
+	// terminations counts the terminate commands, and terminateErr is the error of the last one.
+	terminations int
+	terminateErr error
 }
+
+// foreign reports whether there is no record that this provider has launched the machine. It belongs to somebody else, or the state was lost.
+func (m *Machine) foreign() bool { return m.Request.RequestedAt.IsZero() }
 
 // Ledger has the machines of all clusters. Store Machines before you use the results of Events and Jobs.
 type Ledger struct {
 	// period is the least time between two lists that confirm each other, and between two terminate commands for a machine.
 	period   time.Duration
+	clusters []string
 	machines map[string]*Machine
 	// listed has the clusters for which there was a list since the start.
 	listed map[string]bool
 	events []provider.Event
 }
 
-// New returns a ledger with the stored machines.
-func New(stored []*Machine, period time.Duration) *Ledger {
-	l := &Ledger{period: period, machines: map[string]*Machine{}, listed: map[string]bool{}}
+// New returns a ledger with the stored machines, for a provider that serves these clusters.
+func New(stored []*Machine, clusters []string, period time.Duration) *Ledger {
+	l := &Ledger{period: period, clusters: clusters, machines: map[string]*Machine{}, listed: map[string]bool{}}
 	for _, m := range stored {
-		m.due = m.Phase == Ending
+		m.due = m.needsTerminate()
 		l.machines[m.Request.ID] = m
 	}
 	return l
@@ -90,11 +100,30 @@ func (l *Ledger) Events() []provider.Event {
 func (l *Ledger) Instances(cluster string) (out []provider.Instance) {
 	for _, m := range l.Machines() {
 		if m.Request.Cluster == cluster && m.Phase != Ended {
-			launched := m.Phase == Running || (m.Phase == Ending && m.NodeName != "" && m.Failure == "")
-			out = append(out, provider.Instance{Request: m.Request, Launched: launched, NodeName: m.NodeName, ProviderID: m.ProviderID})
+			out = append(out, m.instance())
 		}
 	}
 	return out
+}
+
+func (m *Machine) instance() provider.Instance {
+	instance := provider.Instance{Request: m.Request, NodeName: m.NodeName, ProviderID: m.ProviderID, Foreign: m.foreign()}
+	switch m.Phase {
+	case Running:
+		instance.Launched = true
+		if m.Failure != "" {
+			instance.Outdated = "the launch of its group has failed: " + m.Failure
+		}
+	case Ending:
+		instance.Launched = m.NodeName != "" && m.Failure == ""
+		instance.TerminateError = m.terminateError()
+	}
+	return instance
+}
+
+// Forget drops the machines of a cluster, and ends none. Those that a later list shows are foreign.
+func (l *Ledger) Forget(cluster string) {
+	maps.DeleteFunc(l.machines, func(_ string, m *Machine) bool { return m.Request.Cluster == cluster })
 }
 
 // Launch accepts requests. refusal returns why n machines like r cannot be launched while some are in use; empty if they can.
@@ -105,6 +134,7 @@ func (l *Ledger) Launch(now time.Time, requests []provider.Request, refusal func
 			l.announce(m)
 			continue
 		}
+		r.RequestedAt = cmp.Or(r.RequestedAt, now)
 		key := cmp.Or(r.Group, r.ID)
 		groups[key] = append(groups[key], r)
 	}
@@ -121,21 +151,23 @@ func (l *Ledger) Launch(now time.Time, requests []provider.Request, refusal func
 	}
 }
 
-// used counts the machines with the offering and the domain of a request.
+// used counts the machines with the offering and the domain of a request. It leaves out foreign machines, and the machines of clusters that are
+// no longer served, as no list would ever end them. If such a machine is the fleet's, the autoscaler counts it.
 func (l *Ledger) used(r *provider.Request) (n int32) {
 	for _, m := range l.machines {
-		if m.Phase != Ended && m.Request.Offering == r.Offering && m.Request.Domain == r.Domain {
+		counts := m.Phase != Ended && !m.foreign() && slices.Contains(l.clusters, m.Request.Cluster)
+		if counts && m.Request.Offering == r.Offering && m.Request.Domain == r.Domain {
 			n++
 		}
 	}
 	return n
 }
 
-// Terminate accepts the termination of a machine, which may be unknown.
+// Terminate accepts the termination of a machine. An unknown one gets a command only if a list shows it.
 func (l *Ledger) Terminate(now time.Time, ref provider.Ref) {
 	m := l.machines[ref.ID]
 	if m == nil {
-		m = &Machine{Request: provider.Request{Ref: ref}}
+		m = &Machine{Request: provider.Request{Ref: ref}, doneAt: now, terminated: true}
 		l.machines[ref.ID] = m
 	}
 	m.Failure = "" // the caller expects the event Terminated
@@ -151,33 +183,16 @@ func (l *Ledger) end(now time.Time, m *Machine) {
 	}
 }
 
-// fail ends a machine whose launch has failed, and the rest of its group.
-func (l *Ledger) fail(now time.Time, m *Machine, why string) {
-	for _, member := range l.startingWith(m) {
-		member.Failure = why
-		l.end(now, member)
-	}
-}
-
-func (m *Machine) starting() bool { return m.Phase == Launching || m.Phase == Started }
-
-// startingWith returns a machine that is starting, with those of its group that are.
-func (l *Ledger) startingWith(m *Machine) (group []*Machine) {
-	if m.Request.Group == "" {
-		return []*Machine{m}
-	}
-	for _, other := range l.machines {
-		if other.starting() && other.Request.Group == m.Request.Group {
-			group = append(group, other)
-		}
-	}
-	return group
+// needsTerminate reports whether a machine is Ending, and was launched or listed.
+func (m *Machine) needsTerminate() bool {
+	return m.Phase == Ending && (!m.foreign() || m.NodeName != "")
 }
 
 func (l *Ledger) enter(now time.Time, m *Machine, phase Phase) {
 	m.Phase = phase
 	m.Since = now
-	m.due = phase == Ending
+	m.due = m.needsTerminate()
+	m.neverStarted = false
 	l.announce(m)
 }
 
@@ -186,7 +201,14 @@ func (l *Ledger) announce(m *Machine) {
 	event := provider.Event{Ref: m.Request.Ref, NodeName: m.NodeName, ProviderID: m.ProviderID, Message: m.Failure}
 	switch {
 	case m.Phase == Running:
-		event.Type = provider.Launched
+		launched := event
+		launched.Type = provider.Launched
+		launched.Message = ""
+		l.events = append(l.events, launched)
+		if m.Failure == "" {
+			return
+		}
+		event.Type = provider.LaunchFailed // each member of a failed group gets it
 	case m.Phase != Ended:
 		return
 	case m.Failure != "":

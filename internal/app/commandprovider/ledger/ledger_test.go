@@ -14,18 +14,29 @@ import (
 // Each step is an input, and after the colon the commands and events that follow. A second passes between steps, and the period is two.
 func TestLedger(t *testing.T) {
 	const running = "list:; launch a: launch a; ok a:; list a: Launched a; "
+	const failed = "list:; launch a: launch a; error a:; "
 	for name, steps := range map[string]string{
-		"nothing runs before the first list":      "launch a:; list: launch a",
-		"a repeated request repeats the event":    running + "launch a: Launched a",
-		"a machine ends when the list lacks it":   running + "terminate a: terminate a; ok a:; list a:; list a: terminate a; ok a:; list: Terminated a",
-		"a list from before a command is ignored": running + "terminate a: terminate a; ok a:; old-list:; list: Terminated a",
-		"a failed launch is cleaned up":           "list:; launch a: launch a; error a: terminate a; error a:; list:; list:; list: LaunchFailed a",
-		"no stock needs no cleaning":              "list:; launch a: launch a; no-stock a: LaunchFailed a; launch a: LaunchFailed a",
-		"a launch that no list shows stays":       "list:; launch a: launch a; ok a:; list:; list:; list:; list:",
-		"a termination waits for the launch":      "list:; launch a: launch a; terminate a:; list:; ok a: terminate a",
-		"a group is announced together":           "list:; launch a b: launch a, launch b; ok a:; list a:; ok b:; list a b: Launched a, Launched b",
-		"a group fails together": "list:; launch a b c: launch a, launch b; no-stock a: LaunchFailed a, LaunchFailed c; ok b: terminate b; ok b:; " +
-			"list: LaunchFailed b",
+		"nothing runs before the first list":        "launch a:; list: launch a",
+		"a repeated request repeats the event":      running + "launch a: Launched a",
+		"a machine ends when the list lacks it":     running + "terminate a: terminate a; ok a:; list a:; list a: terminate a; ok a:; list: Terminated a",
+		"a list from before a command is ignored":   running + "terminate a: terminate a; ok a:; old-list:; list: Terminated a",
+		"a failed launch is cleaned up":             failed + "list:; list:; list: terminate a; error a:; list:; list:; list: LaunchFailed a",
+		"a failed launch that is listed runs":       failed + "list a: Launched a; list a:",
+		"also after one list that lacks it":         failed + "list:; old-list:; list a: Launched a",
+		"also after a restart":                      failed + "restart:; list a: Launched a",
+		"also if it outlasts its cleaning":          failed + "list:; list:; list: terminate a; error a:; list a: Launched a; list a:; list a:",
+		"also if it says that there is no stock":    "list:; launch a: launch a; no-stock a:; list a: Launched a",
+		"a failure is not forgotten at a restart":   failed + "restart:; list:; list:; list: terminate a",
+		"no stock needs no cleaning":                "list:; launch a: launch a; no-stock a:; list: LaunchFailed a; launch a: LaunchFailed a",
+		"an unknown machine gets no command":        "list:; terminate a:; restart:; list:; list:; list: Terminated a",
+		"unless it is listed":                       "terminate a:; list a:; list a: terminate a",
+		"a command may outlast a forgotten cluster": "list:; launch a: launch a; forget:; ok a:; list:",
+		"a launch that no list shows stays":         "list:; launch a: launch a; ok a:; list:; list:; list:; list:",
+		"a termination waits for the launch":        "list:; launch a: launch a; terminate a:; list:; ok a: terminate a",
+		"a group is announced together":             "list:; launch a b: launch a, launch b; ok a:; list a:; ok b:; list a b: Launched a, Launched b",
+		"a group fails together, and ends no member that runs": "list:; launch a b c d: launch a, launch b; no-stock a: launch c; list:; ok b:; list b:; " +
+			"error c:; list b c: Launched b, Launched c, LaunchFailed a, LaunchFailed b, LaunchFailed c, LaunchFailed d; list b c:; list b c:",
+		"a group whose members all run has not failed":    "list:; launch a b: launch a, launch b; error a:; ok b:; list a b: Launched a, Launched b",
 		"one wrong list changes nothing":                  running + "list:; list a:; list:",
 		"wrong lists switch nothing off":                  running + "list:; list:; list: Terminated a; list a: Launched a",
 		"several lost machines get no event":              "list a b: Launched a, Launched b; list:; list:; list:; list a: Launched a",
@@ -36,17 +47,62 @@ func TestLedger(t *testing.T) {
 		"after a lost state, the list is trusted":         "launch a:; list a b: Launched a, Launched b",
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := world{Ledger: New(nil, 2*time.Second), jobs: map[string]Job{}, now: time.Unix(0, 0)}
-			for step := range strings.SplitSeq(steps, ";") {
-				input, want, _ := strings.Cut(step, ":")
-				words := strings.Fields(input)
-				w.take(t, words[0], words[1:])
-				if got := w.outputs(); got != strings.TrimSpace(want) {
-					t.Fatalf("%s: got %q", step, got)
-				}
-			}
+			play(t, steps)
 		})
 	}
+}
+
+func play(t *testing.T, steps string) *world {
+	t.Helper()
+	w := &world{Ledger: New(nil, []string{""}, 2*time.Second), jobs: map[string]Job{}, now: time.Unix(0, 0)}
+	for step := range strings.SplitSeq(steps, ";") {
+		input, want, _ := strings.Cut(step, ":")
+		words := strings.Fields(input)
+		w.take(t, words[0], words[1:])
+		if got := w.outputs(); got != strings.TrimSpace(want) {
+			t.Fatalf("%s: got %q", step, got)
+		}
+	}
+	return w
+}
+
+func TestWhatTheAutoscalerIsToldAboutAMachine(t *testing.T) {
+	const ending = "list:; launch a: launch a; ok a:; list a: Launched a; terminate a: terminate a; "
+	const again = "ok a:; list a:; list a: terminate a; "
+	type facts struct {
+		foreign                  bool
+		outdated, terminateError string
+	}
+	for steps, want := range map[string]facts{
+		"list:; launch a: launch a; error a:; list a: Launched a; restart:": {},
+		"list a: Launched a; restart:":                                      {foreign: true},
+		"list:; launch a b: launch a, launch b; ok a:; no-stock b:; list a: Launched a, LaunchFailed a, LaunchFailed b; restart:": {
+			outdated: "the launch of its group has failed: insufficient capacity"},
+		ending + "error a:":                      {terminateError: "no"},
+		ending + again + "ok a:":                 {},
+		ending + again + again + again + "ok a:": {terminateError: "the terminate command succeeds, but the list command still shows the machine"},
+	} {
+		a := play(t, steps).Instances("")[0]
+		if got := (facts{a.Foreign, a.Outdated, a.TerminateError}); got != want {
+			t.Errorf("%s: got %+v, want %+v", steps, got, want)
+		}
+	}
+}
+
+func TestOnlyOwnMachinesOfServedClustersUseTheStock(t *testing.T) {
+	w := play(t, "list:; launch a: launch a; ok a:; list a other: Launched a, Launched other")
+	expect := func(l *Ledger, when string, want int32) {
+		t.Helper()
+		if got := l.used(&provider.Request{Offering: "small"}); got != want {
+			t.Errorf("%s, %d machines use the stock, want %d", when, got, want)
+		}
+	}
+	expect(w.Ledger, "at first", 1)
+	expect(New(w.Machines(), []string{"west"}, w.period), "without its cluster", 0)
+	w.Forget("west")
+	expect(w.Ledger, "after another cluster is forgotten", 1)
+	w.Forget("")
+	expect(w.Ledger, "after its cluster is forgotten", 0)
 }
 
 type world struct {
@@ -62,6 +118,7 @@ func (w *world) take(t *testing.T, verb string, ids []string) {
 	for _, id := range ids {
 		r := provider.Request{Ref: provider.Ref{ID: id}, Offering: "small", Group: ids[0]}
 		requests = append(requests, r)
+		r.Group = ""
 		listed[id] = provider.Instance{Request: r, NodeName: id}
 	}
 	switch verb {
@@ -73,13 +130,15 @@ func (w *world) take(t *testing.T, verb string, ids []string) {
 		w.Compare(w.now, w.now, "", listed)
 	case "old-list":
 		w.Compare(w.now, w.now.Add(-time.Minute), "", listed)
+	case "forget":
+		w.Forget("")
 	case "restart":
 		var stored []*Machine
 		data, err := json.Marshal(w.Machines())
 		if err := errors.Join(err, json.Unmarshal(data, &stored)); err != nil {
 			t.Fatal(err)
 		}
-		w.Ledger = New(stored, w.period)
+		w.Ledger = New(stored, w.clusters, w.period)
 	default:
 		w.Done(w.now, w.jobs[ids[0]], map[string]error{"error": errors.New("no"), "no-stock": ErrNoStock}[verb])
 	}
@@ -101,6 +160,6 @@ func (w *world) outputs() string {
 		}
 		out = append(out, text)
 	}
-	slices.Sort(out)
+	slices.SortFunc(out, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
 	return strings.Join(out, ", ")
 }

@@ -14,7 +14,7 @@ const rememberedFor = 24 * time.Hour
 func (l *Ledger) Compare(now, started time.Time, cluster string, listed map[string]provider.Instance) {
 	l.listed[cluster] = true
 	for id, instance := range listed {
-		if l.machines[id] == nil { // the state was lost
+		if l.machines[id] == nil { // it is foreign
 			l.machines[id] = &Machine{Request: instance.Request, Phase: Started, Since: now}
 		}
 	}
@@ -33,11 +33,8 @@ func (l *Ledger) Compare(now, started time.Time, cluster string, listed map[stri
 			l.missing(now, m, lost == 1)
 		}
 	}
-	unlisted := func(m *Machine) bool { return m.NodeName == "" }
-	for _, m := range l.Machines() {
-		if m.Phase == Started && !slices.ContainsFunc(l.startingWith(m), unlisted) {
-			l.enter(now, m, Running)
-		}
+	for _, group := range l.startingGroups(cluster) {
+		l.settle(now, group)
 	}
 }
 
@@ -49,19 +46,23 @@ func (l *Ledger) found(now time.Time, m *Machine, instance provider.Instance) {
 	if m.Request.Offering == "" {
 		m.Request = instance.Request
 	}
-	switch m.Phase {
-	case Launching: // an earlier process has launched it
-		l.enter(now, m, Started)
-	case Ending:
-		m.due = m.due || now.Sub(m.doneAt) >= l.period
-	case Ended: // pods may run there, so the autoscaler has to decide
+	isCleanedUp := m.Phase == Ending && m.Failure != ""
+	switch {
+	case m.Phase == Launching: // its launch command has failed late, or an earlier process has run it
 		m.Failure = ""
+		l.enter(now, m, Started)
+	case m.Phase == Ended || isCleanedUp: // pods may run there, so the autoscaler has to decide
+		m.Failure = ""
+		m.terminations = 0
+		m.terminateErr = nil
 		l.enter(now, m, Running)
+	case m.Phase == Ending:
+		m.due = m.due || now.Sub(m.doneAt) >= l.period
 	}
 }
 
-// missing never ends a machine by a command unless that was asked for: a wrong list must not switch hosts off. So a Started one is left to
-// the autoscaler's deadline, which looks at its Node. alone: no other running machine is missing.
+// missing never ends a machine by a command unless that was asked for, or its launch has failed: a wrong list must not switch hosts off. So a
+// Started one is left to the autoscaler's deadline, which looks at its Node. alone: no other running machine is missing.
 func (l *Ledger) missing(now time.Time, m *Machine, alone bool) {
 	if m.missingSince.IsZero() {
 		m.missingSince = now
@@ -71,11 +72,18 @@ func (l *Ledger) missing(now time.Time, m *Machine, alone bool) {
 	case m.Phase == Ending && !m.due && (m.terminated || confirmed):
 		l.enter(now, m, Ended)
 	case m.Phase == Running && confirmed && alone:
+		m.Failure = ""
 		l.enter(now, m, Ended)
 		l.events[len(l.events)-1].Message = "the list command no longer shows it"
 	case m.Phase == Running && confirmed:
 		m.Phase = Ended // without an event, which the autoscaler would trust more than a list
 		m.Since = now
+		m.Failure = ""
+	case m.Phase == Launching && m.noStock: // no command follows, so one list is enough
+		m.untouched = true
+		m.neverStarted = true
+	case m.Phase == Launching && confirmed && m.Failure != "":
+		m.neverStarted = true
 	case m.Phase == Launching && confirmed: // its launch was interrupted
 		m.due = true
 	case m.Phase == Ended && now.Sub(m.Since) >= rememberedFor:
@@ -90,5 +98,16 @@ func (l *Ledger) Unlisted(cluster string) (ids []string) {
 			ids = append(ids, m.Request.ID)
 		}
 	}
+	return ids
+}
+
+// Unknown returns the listed machines that the ledger does not have.
+func (l *Ledger) Unknown(listed map[string]provider.Instance) (ids []string) {
+	for id := range listed {
+		if l.machines[id] == nil {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
 	return ids
 }
