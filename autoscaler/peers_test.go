@@ -125,3 +125,36 @@ func TestAFailedReplicasClustersAreCountedOnce(t *testing.T) {
 		t.Errorf("%d machines were launched, want 7 and 3 more", got)
 	}
 }
+
+// A replica ends, and it takes long until another one has loaded its cluster.
+func TestTheMachinesOfASilentReplicaCountUntilAnotherOneReportsThem(t *testing.T) {
+	w := newWorld(t, testPolicy(), offering("cpu-4", 4, 1, map[string]int32{"a": 8}))
+	other := w.second()
+	other.demand("shop", nodes(0, 8, false))
+	w.advance(2 * time.Minute)
+	other.want("shop", states{Active: 8})
+	w.demand("batch", nodes(0, 4, false))
+	w.advance(time.Minute)
+	exchange := func(shares ...Share) {
+		for range 12 {
+			w.engine().SetPeers(w.clock.Now(), shares)
+			w.advance(5 * time.Second)
+		}
+	}
+	w.other = nil
+	exchange()
+	unreadable := NewEngine(w.policy, nil, nil)
+	unreadable.Restore(w.clock.Now(), Saved{Corrupt: map[string]error{"shop": errCrash}})
+	exchange(unreadable.Share(w.clock.Now(), "third"))
+	if len(w.notes) > 0 {
+		t.Fatalf("all 8 machines run, and the replica requests more: %v", w.notes)
+	}
+
+	for _, id := range w.existing() {
+		w.cloud.Delete(id)
+	}
+	other.demand("shop")
+	other.settle()
+	exchange(other.engine().Share(w.clock.Now(), "fourth"))
+	w.want("batch", states{Active: 4})
+}

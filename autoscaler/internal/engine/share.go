@@ -8,8 +8,8 @@ import (
 	"github.com/drover-sh/drover/capacity/plan"
 )
 
-// PeerLife is how long a replica remembers a cluster that another replica owns. If no Share includes the cluster for this long, the cluster is
-// assumed to have changed owners.
+// PeerLife is how long a replica trusts the last report about a cluster of another replica. If no Share includes the cluster for this long, the
+// cluster is assumed to be changing owners. It no longer competes for machines, but its machines still count against the stock.
 const PeerLife = 15 * time.Second
 
 // Share is the message that each replica of the autoscaler writes for the other replicas. It says how much of the common stock the replica's
@@ -52,11 +52,12 @@ func (s *clusterShare) stayingMachines(pool inventory.Pool) int32 {
 	return staying
 }
 
-// peerCluster is what this replica knows about a cluster that another replica owns. It is replaced when a new owner reports the cluster. It is
-// deleted if no Share has included the cluster for PeerLife.
+// peerCluster is what this replica knows about a cluster that another replica owns. It is replaced when a new owner reports the cluster.
 type peerCluster struct {
 	clusterShare
 	replica string
+	// silent is true if no Share has included the cluster for PeerLife. Only clusterShare.Used is left then.
+	silent bool
 	// seenAt is when a Share last included the cluster.
 	seenAt time.Time
 	// claimedAt is when this replica last processed clusterShare.Claims, the cluster's requests to preempt machines.
