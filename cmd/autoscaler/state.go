@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
@@ -30,14 +31,7 @@ kubectl exec, without -t. See docs/guides/operations.md#backups.`,
 		RunE: flags.run("saved", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
 			return state.Backup(cmd.Context(), cmd.OutOrStdout(), flags.clusters...)
 		}),
-	}, &cobra.Command{
-		Use:   "restore < FILE",
-		Short: "Replaces the state of clusters by the backup on the standard input",
-		Args:  cobra.NoArgs,
-		RunE: flags.run("restored", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
-			return state.Restore(cmd.Context(), cmd.InOrStdin(), flags.clusters...)
-		}),
-	}, &cobra.Command{
+	}, newRestore(&flags), &cobra.Command{
 		Use:   "remove-damaged",
 		Short: "Deletes the records and roll-ups that this release cannot read",
 		Args:  cobra.NoArgs,
@@ -45,6 +39,23 @@ kubectl exec, without -t. See docs/guides/operations.md#backups.`,
 			return state.RemoveDamaged(cmd.Context(), flags.clusters...)
 		}),
 	})
+	return command
+}
+
+func newRestore(flags *stateFlags) *cobra.Command {
+	maxSize := resource.QuantityValue{Quantity: resource.MustParse("256Mi")}
+	command := &cobra.Command{
+		Use:   "restore < FILE",
+		Short: "Replaces the state of clusters by the backup on the standard input",
+		Args:  cobra.NoArgs,
+		RunE: flags.run("restored", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
+			if maxSize.Value() <= 0 {
+				return nil, fmt.Errorf("--max-size %s: must be positive", &maxSize.Quantity)
+			}
+			return state.RestoreUpTo(cmd.Context(), cmd.InOrStdin(), maxSize.Value(), flags.clusters...)
+		}),
+	}
+	command.Flags().Var(&maxSize, "max-size", "limit for the backup without its compression; one file in it may have an eighth of that")
 	return command
 }
 

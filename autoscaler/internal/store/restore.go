@@ -13,14 +13,33 @@ import (
 	"strings"
 
 	"gocloud.dev/blob/memblob"
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
+// defaultMaxBackupSize is the limit for a backup without its compression. A restore has all of it in memory.
+const defaultMaxBackupSize = 256 << 20
+
+// fileShare is how many of the largest files fit into a backup. A file is in memory several times while it is checked.
+const fileShare = 8
+
+var errTooLarge = errors.New("the backup is too large")
+
 // Restore saves the objects of a backup as the next versions, for some clusters or else for all, and returns their names. A running
-// autoscaler gets ErrLost at its next save, and loads them. Nothing is written unless all of them can be read.
+// autoscaler gets ErrLost at its next save, and loads them. Nothing is written unless all of them can be read. It refuses a backup of
+// more than 256 MiB without compression.
 func (m *Maintenance) Restore(ctx context.Context, in io.Reader, clusters ...string) (restored []string, err error) {
+	return m.RestoreUpTo(ctx, in, defaultMaxBackupSize, clusters...)
+}
+
+// RestoreUpTo is Restore with another limit, in bytes without compression. One file may have an eighth of it.
+func (m *Maintenance) RestoreUpTo(ctx context.Context, in io.Reader, maxSize int64, clusters ...string) (restored []string, err error) {
 	backup := New(memblob.OpenBucket(nil))
 	defer func() { _ = backup.Close() }()
-	if err := backup.unpack(ctx, in); err != nil {
+	err = backup.unpack(ctx, in, maxSize)
+	if errors.Is(err, errTooLarge) {
+		return nil, fmt.Errorf("%w. Nothing was restored. With enough memory, raise the limit with --max-size", err)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("reading the backup, which must be a complete tar archive with gzip: %w", err)
 	}
 	objects, err := backup.latestOf(ctx, clusters)
@@ -45,29 +64,38 @@ func (m *Maintenance) Restore(ctx context.Context, in io.Reader, clusters ...str
 	return restored, nil
 }
 
-// unpack copies the records, roll-ups and bases of an archive into the store.
-func (s *BlobStore) unpack(ctx context.Context, in io.Reader) error {
+// unpack copies the records, roll-ups and bases of an archive into the store. It reads no file that would exceed the limit.
+func (s *BlobStore) unpack(ctx context.Context, in io.Reader, limit int64) error {
 	decompressor, err := gzip.NewReader(in)
 	if err != nil {
 		return err
 	}
-	archive := tar.NewReader(decompressor)
+	content := &limitedReader{Reader: decompressor, limit: limit}
+	archive := tar.NewReader(content)
+	var sizes int64 // a sparse file is larger than its part of the archive
 	for {
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
-			_, err = io.Copy(io.Discard, decompressor) // the checksum is at the end
+			_, err = io.Copy(io.Discard, content) // the checksum is at the end
 			return err
 		}
 		if err != nil {
 			return err
 		}
+		if header.Size > limit-sizes {
+			return content.tooLarge()
+		}
+		sizes += header.Size
 		key := path.Clean(header.Name)
 		inState := strings.HasPrefix(key, recordPrefix) || strings.HasPrefix(key, rollUpPrefix)
 		if !inState || header.Typeflag != tar.TypeReg {
 			continue
 		}
-		data, err := io.ReadAll(archive)
-		if err != nil {
+		if header.Size > limit/fileShare {
+			return fmt.Errorf("%w: its file %.200s has %s, and one file may have %s", errTooLarge, key, sizeText(header.Size), sizeText(limit/fileShare))
+		}
+		data := make([]byte, header.Size)
+		if _, err := io.ReadFull(archive, data); err != nil {
 			return err
 		}
 		if err := s.state.Write(ctx, key, data); err != nil {
@@ -75,6 +103,28 @@ func (s *BlobStore) unpack(ctx context.Context, in io.Reader) error {
 		}
 	}
 }
+
+// limitedReader fails with errTooLarge beyond its limit.
+type limitedReader struct {
+	io.Reader
+	limit, read int64
+}
+
+// Read implements io.Reader.
+func (r *limitedReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.read += int64(n)
+	if r.read > r.limit {
+		return 0, r.tooLarge()
+	}
+	return n, err
+}
+
+func (r *limitedReader) tooLarge() error {
+	return fmt.Errorf("%w: without compression it has more than %s", errTooLarge, sizeText(r.limit))
+}
+
+func sizeText(bytes int64) string { return resource.NewQuantity(bytes, resource.BinarySI).String() }
 
 // supersede saves a text as the next version of an object. It does not read the present one, which may be damaged.
 func (s *BlobStore) supersede(ctx context.Context, at stored, text []byte) error {
