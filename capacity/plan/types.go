@@ -130,6 +130,11 @@ type Cluster struct {
 	Weight float64
 	// Guaranteed is how many machines of each scarce pool it gets before other clusters get more for the same priority.
 	Guaranteed int32
+	// MaxPriority is the highest priority with which its pods get scarce machines before those of other clusters. nil: there is no limit.
+	// The priorities in Plan.Wants are limited, too. Within the cluster, pods keep their order.
+	MaxPriority *int32
+	// EndsSooner ranks prepaid offerings by their end, from 0 for those that end last. Of equal offerings, the lowest rank is launched first.
+	EndsSooner map[string]int
 	// ShortSince is when it became short of machines.
 	ShortSince time.Time
 	// NodeCost is the hourly cost of a node besides its price, for DaemonSets, addresses and image pulls. nil: the lowest

@@ -322,6 +322,9 @@ func (p *PolicyConfig) Validate(path *field.Path) (errs field.ErrorList) {
 		at := path.Child("shares").Index(i)
 		errs = append(errs, uniqueCluster(at.Child("cluster"), s.Cluster, clusters)...)
 		errs = append(errs, notNegative(at, map[string]float64{"weight": s.Weight, "guaranteed": float64(s.Guaranteed)})...)
+		if s.MaxPriority != nil && *s.MaxPriority < lowestMaxPriority {
+			errs = append(errs, field.Invalid(at.Child("maxPriority"), *s.MaxPriority, "must be at least -1000000000"))
+		}
 		clusters = append(clusters, s.Cluster)
 	}
 	if p.NodeCostPerHour != nil {
@@ -361,3 +364,6 @@ func (l *Limit) validate(path *field.Path) field.ErrorList {
 	return notNegative(path, map[string]float64{"machines": float64(l.Machines), "cores": float64(l.Cores), "costPerHour": l.CostPerHour,
 		"launchesPerMinute": float64(l.LaunchesPerMinute)})
 }
+
+// lowestMaxPriority keeps pods above headroom and empty machines, which have the lowest priorities.
+const lowestMaxPriority = -1_000_000_000

@@ -339,4 +339,7 @@ type Share struct {
 	Weight float64 `json:"weight,omitempty"`
 	// Guaranteed is how many machines of each scarce offering the cluster gets first, in each domain.
 	Guaranteed int32 `json:"guaranteed,omitempty"`
+	// MaxPriority is the highest priority with which the cluster competes with others. Pods with a higher one count as having this one, both
+	// when they ask for machines and when they keep them. Default: no limit.
+	MaxPriority *int32 `json:"maxPriority,omitempty"`
 }

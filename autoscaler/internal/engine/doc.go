@@ -61,6 +61,7 @@
 //   - victims.go: the machines that a cluster can give up for another one
 //   - guarantee.go: preempts machines for a cluster that has fewer than its guarantee
 //   - preempt.go: turns a plan's claims into drains in other clusters
+//   - protected.go: whether a cluster waits because protected pods of another one keep the machines
 //   - peers.go: exchanges Share messages with other replicas
 //
 // The entry points:

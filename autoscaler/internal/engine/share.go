@@ -25,7 +25,8 @@ type Share struct {
 type clusterShare struct {
 	// Used counts the cluster's machines in each pool, including machines that a dispatcher has reserved. Priority is 0 in all entries.
 	Used []plan.Occupied `json:"used,omitempty"`
-	// Offers counts the machines in Used that clusters of other replicas may preempt.
+	// Offers counts the machines in Used that clusters of other replicas may preempt. Further rows with machine.PriorityProtected count those
+	// that the cluster has refused to give up.
 	Offers []plan.Occupied `json:"offers,omitempty"`
 	// Given counts the machines in Used that are being drained to free stock for other clusters. The key is the ID of the receiving cluster.
 	Given map[string][]plan.Occupied `json:"given,omitempty"`

@@ -3480,7 +3480,9 @@ type Verdict struct {
 	// Launches for the need pause, as too many new nodes of the cluster got no pod.
 	Slowed bool `protobuf:"varint,8,opt,name=slowed,proto3" json:"slowed,omitempty"`
 	// The autoscaler does not serve the need, whatever capacity there is: it could make no plan, or could not hand a launch to its provider.
-	Stalled       bool `protobuf:"varint,9,opt,name=stalled,proto3" json:"stalled,omitempty"`
+	Stalled bool `protobuf:"varint,9,opt,name=stalled,proto3" json:"stalled,omitempty"`
+	// Protected pods of another cluster keep machines that the need would otherwise get.
+	Protected     bool `protobuf:"varint,10,opt,name=protected,proto3" json:"protected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3574,6 +3576,13 @@ func (x *Verdict) GetSlowed() bool {
 func (x *Verdict) GetStalled() bool {
 	if x != nil {
 		return x.Stalled
+	}
+	return false
+}
+
+func (x *Verdict) GetProtected() bool {
+	if x != nil {
+		return x.Protected
 	}
 	return false
 }
@@ -4135,7 +4144,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\vat_deadline\x18\r \x01(\bR\n" +
 	"atDeadline\x12)\n" +
 	"\x10despite_failures\x18\x0e \x01(\bR\x0fdespiteFailuresB\b\n" +
-	"\x06_belowJ\x04\b\x05\x10\x06\"\xf2\x01\n" +
+	"\x06_belowJ\x04\b\x05\x10\x06\"\x90\x02\n" +
 	"\aVerdict\x12\x17\n" +
 	"\aneed_id\x18\x01 \x01(\tR\x06needId\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x10\n" +
@@ -4145,7 +4154,9 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12)\n" +
 	"\x10nearest_offering\x18\a \x01(\tR\x0fnearestOffering\x12\x16\n" +
 	"\x06slowed\x18\b \x01(\bR\x06slowed\x12\x18\n" +
-	"\astalled\x18\t \x01(\bR\astalled\"v\n" +
+	"\astalled\x18\t \x01(\bR\astalled\x12\x1c\n" +
+	"\tprotected\x18\n" +
+	" \x01(\bR\tprotected\"v\n" +
 	"\rMachineReport\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12F\n" +

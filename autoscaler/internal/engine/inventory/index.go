@@ -19,10 +19,12 @@ type Index struct {
 	CorePrice float64
 	// DescribesDevices: an offering has Devices.
 	DescribesDevices bool
+	// EndsSooner is the field of plan.Cluster.
+	EndsSooner map[string]int
 }
 
 func newOfferingIndex(offerings []provider.Offering) *Index {
-	x := &Index{Positions: make(map[string]int, len(offerings))}
+	x := &Index{Positions: make(map[string]int, len(offerings)), EndsSooner: rankEnds(offerings)}
 	for i := range offerings {
 		o := &offerings[i]
 		x.Positions[o.Name] = i

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/pricing"
 )
@@ -20,6 +21,28 @@ const (
 // Ending reports whether the machines of an offering end so soon that none is launched, and all are replaced. o may be nil.
 func Ending(now time.Time, o *provider.Offering) bool {
 	return o != nil && !o.EndsAt.IsZero() && !now.Before(o.EndsAt.Add(-replaceAhead))
+}
+
+// rankEnds returns, for each prepaid offering with an end, how many different ends of prepaid offerings are later. To have no end counts as one.
+func rankEnds(offerings []provider.Offering) (ranks map[string]int) {
+	var ends []time.Time
+	endless := 0
+	for i := range offerings {
+		switch o := &offerings[i]; {
+		case o.Prepaid && o.EndsAt.IsZero():
+			endless = 1
+		case o.Prepaid:
+			ends = append(ends, o.EndsAt)
+		}
+	}
+	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
+	ends = slices.CompactFunc(ends, time.Time.Equal)
+	for i := range offerings {
+		if o := &offerings[i]; o.Prepaid && !o.EndsAt.IsZero() {
+			maputil.Put(&ranks, o.Name, endless+slices.IndexFunc(ends, o.EndsAt.Equal))
+		}
+	}
+	return ranks
 }
 
 // asPlanned gives prepaid offerings their tokens, and takes the stock of those that are Ending. The result holds until the returned time, if

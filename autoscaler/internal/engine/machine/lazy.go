@@ -32,6 +32,8 @@ type Pauses struct {
 	// attempt may have launched another machine in vain, this pause is doubled each time.
 	Refusals       int
 	DoNotMoveUntil time.Time
+	// RefusedPreemption: the last drain that the cluster has refused was for another cluster.
+	RefusedPreemption bool
 	// PostponedAt is when its replacement was last cancelled because its pods had no other place.
 	PostponedAt time.Time
 }

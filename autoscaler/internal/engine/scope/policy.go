@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 )
@@ -47,6 +48,11 @@ func (s *Shared) ShareOf(cluster string) (share configv1alpha1.Share) {
 		share.Weight = 1
 	}
 	return share
+}
+
+// FleetPriority returns what a priority of the cluster counts when it competes with other clusters.
+func (s *Scope) FleetPriority(priority int32) int32 {
+	return min(priority, ptr.Deref(s.ShareOf(s.ID).MaxPriority, priority))
 }
 
 // PolicyFrom converts a configuration, and sets defaults for missing fields.
