@@ -101,10 +101,10 @@ func TestAShareLimitsThePriorityOfItsCluster(t *testing.T) {
 		priority      int32
 		moved         bool
 	}{
-		"it takes machines below its limit":  {first: "other", second: "limited", priority: 99, moved: true},
-		"it takes no machines at its limit":  {first: "other", second: "limited", priority: 100},
-		"it keeps machines at its limit":     {first: "limited", second: "other", priority: 100},
-		"it loses machines above its limit":  {first: "limited", second: "other", priority: 101, moved: true},
+		"it takes machines below its limit": {first: "other", second: "limited", priority: 99, moved: true},
+		"it takes no machines at its limit": {first: "other", second: "limited", priority: 100},
+		"it keeps machines at its limit":    {first: "limited", second: "other", priority: 100},
+		"it loses machines above its limit": {first: "limited", second: "other", priority: 101, moved: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withReplicas(t, policy, func(t *testing.T, w, other *world) {

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/certexpiry"
 )
 
 // Outcomes of an admission review, as a label of the metric.
@@ -27,6 +28,8 @@ type Metrics struct {
 	Revocations *prometheus.CounterVec   // namespace, group
 	Admissions  *prometheus.CounterVec   // outcome
 	Late        *prometheus.HistogramVec // resource
+
+	certificates *certexpiry.Collector
 
 	mu     sync.Mutex
 	groups map[types.NamespacedName]lbv1alpha1.WatchGroupStatus
@@ -98,10 +101,11 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 			Help:    "Age of objects when the backfill labelled them.",
 			Buckets: []float64{.05, .1, .5, 1, 5, 30, 300, 3600},
 		}, []string{"resource"}),
-		groups: make(map[types.NamespacedName]lbv1alpha1.WatchGroupStatus),
-		now:    time.Now,
+		groups:       make(map[types.NamespacedName]lbv1alpha1.WatchGroupStatus),
+		now:          time.Now,
+		certificates: certexpiry.New("drover_watchgroup"),
 	}
-	for _, c := range []prometheus.Collector{m.Writes, m.Revocations, m.Admissions, m.Late, m} {
+	for _, c := range []prometheus.Collector{m.Writes, m.Revocations, m.Admissions, m.Late, m.certificates, m} {
 		if err := reg.Register(c); err != nil {
 			return nil, err
 		}

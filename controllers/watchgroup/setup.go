@@ -54,6 +54,9 @@ func SetupWithManager(mgr manager.Manager, o Options) error {
 			return fmt.Errorf("registering metrics: %w", err)
 		}
 	}
+	if o.Webhook && o.Metrics.certificates != nil { // nil unless they are from NewMetrics
+		o.Metrics.certificates.AddChain("webhook.certFile", o.WebhookCertFile)
+	}
 	if o.Now == nil {
 		o.Now = MonotonicClock()
 	}

@@ -220,5 +220,8 @@ func (k *keepReasons) rows() (rows []*fleetpb.StayingMachine) {
 		}
 		rows = append(rows, row)
 	}
+	for _, failed := range k.machines.FailedTerminations() {
+		rows = append(rows, &fleetpb.StayingMachine{Id: failed.Machine, Reason: string(keepreason.TerminationFails), Message: failed.Error})
+	}
 	return rows
 }

@@ -125,8 +125,8 @@ func (c *cluster) newPlanInput(now time.Time) *plan.Cluster {
 		Avoided:         c.machines.Interruptions.Avoided(now),
 		Weight:          fairShare.Weight,
 		Guaranteed:      fairShare.Guaranteed,
-		MaxPriority: fairShare.MaxPriority,
-		EndsSooner: c.Stock.Index.EndsSooner,
+		MaxPriority:     fairShare.MaxPriority,
+		EndsSooner:      c.Stock.Index.EndsSooner,
 	}
 }
 

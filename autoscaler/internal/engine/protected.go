@@ -52,7 +52,9 @@ func (p *preemption) isKeptByProtectedPods(now time.Time, c *cluster, w plan.Wan
 		}
 	}
 	// Another replica does not report the priority of a protected machine. So any one counts.
-	isWanted := func(row plan.Occupied) bool { return row.Priority == machine.PriorityProtected && poolOfRow(row) == source }
+	isWanted := func(row plan.Occupied) bool {
+		return row.Priority == machine.PriorityProtected && poolOfRow(row) == source
+	}
 	for _, peer := range p.peerClusters {
 		if slices.ContainsFunc(peer.Offers, isWanted) {
 			return true

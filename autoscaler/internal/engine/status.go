@@ -39,6 +39,10 @@ type Status struct {
 	RepairsHeld bool
 	// DrainsStopped is true if savings and replacements are stopped because the successors of several workloads have failed.
 	DrainsStopped bool
+	// FailedTerminations counts the machines that the provider fails to terminate.
+	FailedTerminations int
+	// ForeignMachines counts the listed machines that are left alone, because neither a launch nor a Node is known.
+	ForeignMachines int
 	// CostPerHour is the cost of all machines that exist or are requested, at the current prices.
 	CostPerHour float64
 	// Needs lists the needs of the last roll-up, for computing the lower bound of the cost. The slice never changes, so it may be read without
@@ -70,6 +74,8 @@ func (c Control) Status(id string) Status {
 		UnusedNodes:    cl.unusedLaunches.Nodes(),
 		Slowed:         cl.unusedLaunches.Slowed(cl.demand.HeardAt),
 	}
+	status.FailedTerminations = len(cl.machines.FailedTerminations())
+	status.ForeignMachines = cl.machines.LeftAlone()
 	if cl.Stock != c.shared.Stock {
 		status.OwnOfferings = cl.Stock.Remaining()
 	}

@@ -181,6 +181,7 @@ func (c *Calls) List(ctx context.Context, cluster string) error {
 		c.With(func(now time.Time, e engine.Control) { e.SkipMachineList(now, cluster) })
 	}
 	if err != nil {
+		c.With(func(now time.Time, e engine.Control) { e.ListFailed(now, cluster, err) })
 		return fmt.Errorf("listing the provider's machines: %w", err)
 	}
 	c.With(func(now time.Time, e engine.Control) {

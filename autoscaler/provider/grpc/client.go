@@ -12,7 +12,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/labels"
@@ -23,6 +25,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/base/certexpiry"
 	"github.com/drover-sh/drover/transport"
 )
 
@@ -54,6 +57,8 @@ type Provider struct {
 	answer    *pb.OfferingsResponse // the last one; nil if there was none yet
 	offerings []provider.Offering
 	open      chan struct{} // closed while there is a stream of events
+	// serverExpiry is that of the server's certificate when the last stream of events was opened.
+	serverExpiry time.Time
 }
 
 var _ provider.Interface = &Provider{}
@@ -113,6 +118,7 @@ func (p *Provider) watch(ctx context.Context, sink func(provider.Event)) error {
 	if err != nil {
 		return err
 	}
+	p.noteServerCertificate(stream.Context())
 	close(p.open)
 	defer func() {
 		p.mu.Lock()
@@ -131,6 +137,24 @@ func (p *Provider) watch(ctx context.Context, sink func(provider.Event)) error {
 		sink(event)
 	}
 	return err
+}
+
+func (p *Provider) noteServerCertificate(stream context.Context) {
+	server, known := peer.FromContext(stream)
+	if !known {
+		return
+	}
+	connection, _ := server.AuthInfo.(credentials.TLSInfo)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.serverExpiry = certexpiry.First(connection.State.PeerCertificates)
+}
+
+// ServerCertificateExpiry returns when the certificate expires that the server had at the last connection. It returns the zero time without TLS.
+func (p *Provider) ServerCertificateExpiry() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.serverExpiry
 }
 
 // readOfferings reports whether the offerings have changed. Invalid ones are ignored.

@@ -125,11 +125,13 @@ func (c *command) why() *cobra.Command {
 				return err
 			}
 			o.readGangs(cmd.Context(), reader)
-			w, err := explain(newClusterSnapshot(o, c.clock))
+			snapshot := newClusterSnapshot(o, c.clock)
+			w, err := explain(snapshot)
 			if err != nil {
 				return err
 			}
 			w.addLoweredQuota(cmd.Context(), reader)
+			w.addProviderError(snapshot.providerError())
 			w.addOutages(cmd.Context(), reader)
 			w.addStartFailure(cmd.Context(), reader)
 			if unread := o.forbidden(); len(unread) > 0 {

@@ -42,6 +42,8 @@ const (
 	Stopped Reason = "Stopped"
 	// Outdated means that the machine has to be replaced, and that this has not begun.
 	Outdated Reason = "Outdated"
+	// TerminationFails means that the provider fails to terminate the machine. The message is its error.
+	TerminationFails Reason = "TerminationFails"
 )
 
 // Stay is a reason why a machine is not reclaimed now.

@@ -44,6 +44,14 @@ groups:
       summary: The manager does not receive the feed of the autoscaler.
       description: Nodes are still launched, but UpcomingNodes, AvailableCapacity and verdicts are old, and no node is reclaimed.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverfeeddisconnected
+  - alert: DroverCertificateExpires
+    expr: min by (certificate) (drover_rollup_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+    for: 10m
+    labels: {severity: warning, program: manager}
+    annotations:
+      summary: A certificate of Drover's expires within two weeks.
+      description: The certificate at {{ $labels.certificate }} of the manager expires in {{ $value | humanizeDuration }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovercertificateexpires
   - alert: DroverCapacityShort
     expr: max(drover_rollup_need_verdict{state="Short"}) > 0
     for: 30m
@@ -94,6 +102,22 @@ groups:
       summary: The provider does not list the machines of a cluster.
       description: After a start of the autoscaler, a cluster gets no nodes until its machines were listed.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovermachinesnotlisted
+  - alert: DroverTerminationsFail
+    expr: max by (cluster) (drover_autoscaler_failed_terminations) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: The provider fails to terminate machines.
+      description: '{{ $value }} machines of cluster {{ $labels.cluster }} may still run, and cost money.'
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverterminationsfail
+  - alert: DroverCertificateExpires
+    expr: min by (certificate) (drover_autoscaler_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+    for: 10m
+    labels: {severity: warning, program: autoscaler}
+    annotations:
+      summary: A certificate of Drover's expires within two weeks.
+      description: The certificate at {{ $labels.certificate }} of the autoscaler expires in {{ $value | humanizeDuration }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovercertificateexpires
   - alert: DroverClusterSilent
     expr: max by (cluster) (drover_autoscaler_cluster_silent) == 1
     for: 5m
@@ -184,6 +208,14 @@ groups:
       summary: Objects of a WatchGroup are not reconciled.
       description: Virtual Nodes of WatchGroup {{ $labels.namespace }}/{{ $labels.group }} have had no owner for {{ $value | humanizeDuration }}.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverobjectsunowned
+  - alert: DroverCertificateExpires
+    expr: min by (certificate) (drover_watchgroup_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+    for: 10m
+    labels: {severity: warning, program: coordinator}
+    annotations:
+      summary: A certificate of Drover's expires within two weeks.
+      description: The certificate at {{ $labels.certificate }} of the coordinator expires in {{ $value | humanizeDuration }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovercertificateexpires
   - alert: DroverObjectsUnlabelled
     expr: max by (namespace, group) (drover_watchgroup_oldest_unlabelled_seconds) > 60
     for: 5m

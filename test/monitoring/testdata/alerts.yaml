@@ -21,6 +21,10 @@ tests:
   - {series: 'drover_autoscaler_machines{cluster="east",state="Active"}', values: 9x120}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0x30 3x90}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="accepted"}', values: 0+1x120}
+  - {series: 'drover_autoscaler_failed_terminations{cluster="east"}', values: 0x30 1x5 0x90}
+  - {series: 'drover_rollup_certificate_expiry_timestamp_seconds{certificate="autoscaler.tls.certFile"}', values: 1296000x120}
+  - {series: 'drover_autoscaler_certificate_expiry_timestamp_seconds{certificate="tls.certFile"}', values: 1296000x120}
+  - {series: 'drover_watchgroup_certificate_expiry_timestamp_seconds{certificate="webhook.certFile"}', values: 1296000x120}
   - {series: 'drover_autoscaler_cluster_silent{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_cluster_unreachable{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_longest_overdue_seconds{cluster="east"}', values: 0+60x120}
@@ -51,6 +55,10 @@ tests:
   - {series: 'drover_rollup_evictions_total{result="refused"}', values: 0+5x120}
   - {series: 'drover_autoscaler_machines{cluster="east",state="Failed"}', values: 1x120}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0+1x120}
+  - {series: 'drover_autoscaler_failed_terminations{cluster="east"}', values: 1x120}
+  - {series: 'drover_rollup_certificate_expiry_timestamp_seconds{certificate="autoscaler.tls.certFile"}', values: 1123200x120}
+  - {series: 'drover_autoscaler_certificate_expiry_timestamp_seconds{certificate="tls.certFile"}', values: 1123200x120}
+  - {series: 'drover_watchgroup_certificate_expiry_timestamp_seconds{certificate="webhook.certFile"}', values: 1123200x120}
   - {series: 'drover_autoscaler_cluster_silent{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_cluster_unreachable{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_longest_overdue_seconds{cluster="east"}', values: 86400+60x120}
@@ -78,6 +86,10 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverEvictionsRefused",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesFail",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverProviderRefusesCalls",alertstate="firing",severity="critical",verb="launch"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverTerminationsFail",alertstate="firing",severity="warning",cluster="east"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverCertificateExpires",alertstate="firing",severity="warning",program="manager",certificate="autoscaler.tls.certFile"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverCertificateExpires",alertstate="firing",severity="warning",program="autoscaler",certificate="tls.certFile"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverCertificateExpires",alertstate="firing",severity="warning",program="coordinator",certificate="webhook.certFile"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverClusterSilent",alertstate="firing",severity="critical",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverClusterUnreachable",alertstate="firing",severity="critical",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverNodeOverdue",alertstate="firing",severity="warning",cluster="east"}'}

@@ -2682,7 +2682,9 @@ type FeedState struct {
 	// The machines of NodeStates.not_ready that no longer exist, sorted. The cluster deletes their Nodes once the kubelets are silent.
 	Ended []string `protobuf:"bytes,16,rep,name=ended,proto3" json:"ended,omitempty"`
 	// The last Successors.awaited of the cluster. An operator that has just started continues with them.
-	Awaited       []*AwaitedWorkload `protobuf:"bytes,20,rep,name=awaited,proto3" json:"awaited,omitempty"`
+	Awaited []*AwaitedWorkload `protobuf:"bytes,20,rep,name=awaited,proto3" json:"awaited,omitempty"`
+	// What fails at the provider, for people: its list of the cluster's machines, or a termination. Empty if nothing does.
+	ProviderError string `protobuf:"bytes,17,opt,name=provider_error,json=providerError,proto3" json:"provider_error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2836,6 +2838,13 @@ func (x *FeedState) GetAwaited() []*AwaitedWorkload {
 	return nil
 }
 
+func (x *FeedState) GetProviderError() string {
+	if x != nil {
+		return x.ProviderError
+	}
+	return ""
+}
+
 // RetiringMachine is a machine that the cluster does not need: it has no pods, or they fit on other machines. New pods should go there only
 // if they fit nowhere else, and workloads that shrink should lose their pods there first. Nothing is evicted for it.
 type RetiringMachine struct {
@@ -2906,7 +2915,7 @@ type StayingMachine struct {
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// A brake: Disabled | Hold | Delay | Rate | Budget | Refusal. Or Headroom: the plan keeps room free there. Or Leaving: the machine is
 	// going to be removed when the machines for its pods are Ready. Or Learning: its devices are awaited. Or Unused: a node for its pods got
-	// none. Receivers have to accept other values.
+	// none. Or TerminationFails: the message has the provider's error. Receivers have to accept other values.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Details for people.
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -4047,7 +4056,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xd9\x06\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x80\a\n" +
 	"\tFeedState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -4067,7 +4076,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x06closed\x18\x0e \x03(\tR\x06closed\x12Q\n" +
 	"\x10device_templates\x18\x0f \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\x12\x14\n" +
 	"\x05ended\x18\x10 \x03(\tR\x05ended\x12A\n" +
-	"\aawaited\x18\x14 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\"p\n" +
+	"\aawaited\x18\x14 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\x12%\n" +
+	"\x0eprovider_error\x18\x11 \x01(\tR\rproviderError\"p\n" +
 	"\x0fRetiringMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x0fsaving_per_hour\x18\x02 \x01(\x01R\rsavingPerHour\x12%\n" +

@@ -26,8 +26,8 @@ type foreign struct {
 // IsForeign reports whether a machine may belong to somebody else.
 func (s *Machines) IsForeign(id string) bool { return s.foreign.onTrial[id] }
 
-// LeftAlone returns the sorted IDs of the foreign machines without a Node.
-func (s *Machines) LeftAlone() []string { return slices.Sorted(maps.Keys(s.foreign.leftAlone)) }
+// LeftAlone counts the foreign machines without a Node.
+func (s *Machines) LeftAlone() int { return len(s.foreign.leftAlone) }
 
 // noteForeign takes the first list that has a machine.
 func (s *Machines) noteForeign(m *machine.Machine, instance *provider.Instance) {
@@ -48,9 +48,6 @@ func (s *Machines) forgetUnlistedForeign(instances []provider.Instance) {
 		if m := s.foreign.leftAlone[instances[i].ID]; m != nil && instances[i].Foreign {
 			listed[m.ID] = m
 		}
-	}
-	if len(listed) != len(s.foreign.leftAlone) {
-		s.SchedulePublish()
 	}
 	s.foreign.leftAlone = listed
 }

@@ -39,6 +39,7 @@ func (s *Machines) revoke(now time.Time, m *machine.Machine, why string) {
 	m.AcceptedAt = now
 	m.LaunchedAt = now
 	delete(s.Tombstones, m.ID)
+	delete(s.errors.terminations, m.ID)
 	s.Enter(now, m, machine.Launched, "it is not terminated: "+why)
 }
 

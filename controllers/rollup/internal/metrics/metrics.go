@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/certexpiry"
 )
 
 // Values of the label result.
@@ -47,7 +48,12 @@ type Metrics struct {
 
 	DeletionCostWrites    *prometheus.CounterVec // change: set, update, remove; result: success, conflict, error
 	DeletionCostsDeferred prometheus.Gauge
+
+	certificates *certexpiry.Collector
 }
+
+// Certificates returns the metric of the expiry of certificates. It is no field or method, as Metrics is public through an alias.
+func Certificates(m *Metrics) *certexpiry.Collector { return m.certificates }
 
 // New registers the metrics with reg.
 func New(reg prometheus.Registerer) (*Metrics, error) {
@@ -90,6 +96,8 @@ func New(reg prometheus.Registerer) (*Metrics, error) {
 			"Writes that set, update or remove the deletion cost of a pod: success, conflict or error.", "change", "result"),
 		DeletionCostsDeferred: gauge("deletion_cost_writes_deferred", "Writes of deletion costs that wait for their budget."),
 	}
+	m.certificates = certexpiry.New("drover_rollup")
+	errs = append(errs, reg.Register(m.certificates))
 	// Without a series at 0, increase() would miss the first evictions of each cause.
 	for _, cause := range []capacity.RemovalCause{capacity.RemovalSurplus, capacity.RemovalConsolidated, capacity.RemovalReplaced,
 		capacity.RemovalRenewed, capacity.RemovalPreempted, capacity.RemovalInterrupted} {

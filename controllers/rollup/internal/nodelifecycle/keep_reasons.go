@@ -47,11 +47,16 @@ type keepReasonReconciler struct {
 }
 
 // wanted returns the annotation that a node should have, which is empty for none, and whether it has to be written. A node that is being
-// drained is left alone.
+// drained or deleted is left alone, unless it stays although its machine should end.
 func (r *keepReasonReconciler) wanted(node *corev1.Node) (value string, differs bool) {
 	state := r.state()
 	machine := node.Labels[fleetv1alpha1.LabelMachine]
-	if state == nil || machine == "" || node.DeletionTimestamp != nil || drain.ReclaimOf(node) != "" {
+	if state == nil || machine == "" {
+		return "", false
+	}
+	isLeaving := node.DeletionTimestamp != nil || drain.ReclaimOf(node) != ""
+	failsToEnd := state.Drains.Terminating[machine] && state.Stays[machine] != ""
+	if isLeaving && !failsToEnd {
 		return "", false
 	}
 	return state.Stays[machine], state.Stays[machine] != node.Annotations[keepreason.Annotation]

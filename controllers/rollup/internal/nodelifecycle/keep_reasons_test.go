@@ -23,7 +23,8 @@ import (
 func TestTheAnnotationFollowsTheFeed(t *testing.T) {
 	until := time.Date(2026, 1, 1, 12, 0, 0, 5e8, time.UTC)
 	state, _ := fleetclient.NewState(&fleetpb.FeedState{Staying: []*fleetpb.StayingMachine{
-		{Id: "kept", Reason: "Delay", Until: timestamppb.New(until)}, {Id: "kept", Reason: "Unknown", Message: "why"}}}, nil, until)
+		{Id: "kept", Reason: "Delay", Until: timestamppb.New(until)}, {Id: "kept", Reason: "Unknown", Message: "why"},
+		{Id: "ending", Reason: "TerminationFails"}}, Terminating: []string{"ending"}}, nil, until)
 	const value = `[{"reason":"Delay","until":"2026-01-01T12:00:00Z"},{"reason":"Unknown","message":"why"}]`
 	for _, c := range []struct {
 		rule, machine, before string
@@ -36,6 +37,7 @@ func TestTheAnnotationFollowsTheFeed(t *testing.T) {
 		{rule: "it is removed", machine: "free", before: value, writes: 1},
 		{rule: "a node without stays is not written", machine: "free"},
 		{rule: "nor one that is being drained", machine: "free", before: value, drained: true, want: value},
+		{rule: "unless its termination fails", machine: "ending", drained: true, want: `[{"reason":"TerminationFails"}]`, writes: 1},
 		{rule: "nor one of another owner", before: value, want: value},
 	} {
 		t.Run(c.rule, func(t *testing.T) {

@@ -1,0 +1,39 @@
+package feedsync
+
+import (
+	"testing"
+	"time"
+
+	"k8s.io/client-go/tools/events"
+	clocktesting "k8s.io/utils/clock/testing"
+)
+
+func TestTheProvidersErrorIsAnEventWhileItLasts(t *testing.T) {
+	clk := clocktesting.NewFakeClock(time.Unix(1_000_000, 0))
+	recorder := events.NewFakeRecorder(1)
+	p := &providerEvents{recorder: recorder, clock: clk, namespace: "fleet-system"}
+	for _, step := range []struct {
+		rule                string
+		after               time.Duration
+		providerError, want string
+	}{
+		{rule: "a provider that works gets no event"},
+		{rule: "an error does", providerError: "no list", want: "Warning ProviderFailed no list"},
+		{rule: "but only once", after: time.Minute, providerError: "no list"},
+		{rule: "it is repeated", after: 4 * time.Minute, providerError: "no list", want: "Warning ProviderFailed no list"},
+		{rule: "another error waits", after: time.Second, providerError: "no power"},
+		{rule: "and follows", after: 9 * time.Second, providerError: "no power", want: "Warning ProviderFailed no power"},
+		{rule: "the end is shown", after: time.Minute, want: "Normal ProviderRecovered The provider works again"},
+		{rule: "and not repeated", after: time.Hour},
+	} {
+		clk.Step(step.after)
+		p.show(step.providerError)
+		got := ""
+		if len(recorder.Events) > 0 {
+			got = <-recorder.Events
+		}
+		if got != step.want {
+			t.Errorf("%s: the event is %q, want %q", step.rule, got, step.want)
+		}
+	}
+}
