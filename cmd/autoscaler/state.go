@@ -13,7 +13,7 @@ import (
 func newState() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "state",
-		Short: "Backs up, restores and repairs the stored state",
+		Short: "Backs up, restores and repairs the stored state, and forgets clusters",
 		Long: `Works with a directory, a bucket and the API server, whether the autoscaler runs or not. Run it in the autoscaler's pod with
 kubectl exec, without -t. See docs/guides/operations.md#backups.`,
 		Args: cobra.NoArgs, // a misspelt command must not succeed, and write the help into a backup
@@ -22,7 +22,7 @@ kubectl exec, without -t. See docs/guides/operations.md#backups.`,
 	var flags stateFlags
 	command.PersistentFlags().StringVar(&flags.config, "config", "/etc/drover/autoscaler.yaml", "AutoscalerConfiguration `file` that names the state")
 	command.PersistentFlags().StringVar(&flags.address, "state", "", "`URL` of the state, in place of --config")
-	command.PersistentFlags().StringArrayVar(&flags.clusters, "cluster", nil, "`ID` of a cluster, may be repeated; default: all")
+	command.PersistentFlags().StringArrayVar(&flags.clusters, "cluster", nil, "`ID` of a cluster, may be repeated; default, except for forget: all")
 	command.MarkFlagsMutuallyExclusive("config", "state")
 	command.AddCommand(&cobra.Command{
 		Use:   "backup > FILE",
@@ -31,7 +31,7 @@ kubectl exec, without -t. See docs/guides/operations.md#backups.`,
 		RunE: flags.run("saved", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
 			return state.Backup(cmd.Context(), cmd.OutOrStdout(), flags.clusters...)
 		}),
-	}, newRestore(&flags), &cobra.Command{
+	}, newRestore(&flags), newForget(&flags), &cobra.Command{
 		Use:   "remove-damaged",
 		Short: "Deletes the records and roll-ups that this release cannot read",
 		Args:  cobra.NoArgs,

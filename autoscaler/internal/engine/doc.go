@@ -71,6 +71,7 @@
 //   - feed.go: builds a cluster's feed
 //   - ownership.go: loads and forgets clusters
 //   - control.go, summary.go, status.go: the methods that only the runner needs
+//   - leaving.go: removes a cluster that has left the fleet
 //   - dispatch_pools.go, dispatch.go: the methods for MultiKueue dispatchers
 //
 // # Packages

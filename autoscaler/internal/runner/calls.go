@@ -185,7 +185,7 @@ func (c *Calls) List(ctx context.Context, cluster string) error {
 		return fmt.Errorf("listing the provider's machines: %w", err)
 	}
 	c.With(func(now time.Time, e engine.Control) {
-		if c.Replicas.Loaded(cluster) {
+		if c.Replicas.Loaded(cluster) && e.Knows(cluster) { // it may have moved, or have been forgotten
 			e.Survey(now, started, cluster, instances)
 		}
 	})

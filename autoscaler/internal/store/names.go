@@ -16,10 +16,12 @@ import (
 //
 // A large one has only changes, and refers to <cluster>/base-<version>-<random>.json. No release up to cc418e07 takes a base for the cluster's state.
 const (
-	rollUpPrefix = "v1/rollups/"
-	recordPrefix = "v1/machines/"
-	sharePrefix  = "v1/replicas/"
-	objectSuffix = ".json"
+	rollUpPrefix    = "v1/rollups/"
+	recordPrefix    = "v1/machines/"
+	sharePrefix     = "v1/replicas/"
+	contactsPrefix  = "v1/contacts/"
+	forgottenPrefix = "v1/forgotten/"
+	objectSuffix    = ".json"
 )
 
 // stored is an object of the store.

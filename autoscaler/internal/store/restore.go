@@ -54,6 +54,9 @@ func (m *Maintenance) RestoreUpTo(ctx context.Context, in io.Reader, maxSize int
 	for _, o := range objects {
 		found, err := backup.read(ctx, o)
 		if err == nil {
+			err = m.store.bucket.Delete(ctx, markKey(o.cluster)) // otherwise the autoscaler would forget the cluster again
+		}
+		if err == nil {
 			err = m.store.supersede(ctx, o, found.text)
 		}
 		if err != nil {
@@ -92,7 +95,8 @@ func (s *BlobStore) unpack(ctx context.Context, in io.Reader, limit int64) error
 			continue
 		}
 		if header.Size > limit/fileShare {
-			return fmt.Errorf("%w: its file %.200s has %s, and one file may have %s", errTooLarge, key, sizeText(header.Size), sizeText(limit/fileShare))
+			return fmt.Errorf("%w: its file %.200s has %s, and one file may have %s, an eighth of the limit",
+				errTooLarge, key, sizeText(header.Size), sizeText(limit/fileShare))
 		}
 		data := make([]byte, header.Size)
 		if _, err := io.ReadFull(archive, data); err != nil {

@@ -19,7 +19,7 @@ type Index struct {
 	CorePrice float64
 	// DescribesDevices: an offering has Devices.
 	DescribesDevices bool
-	// EndsSooner is the field of plan.Cluster.
+	// EndsSooner ranks the prepaid offerings by their end, from 0 for those that end last.
 	EndsSooner map[string]int
 }
 
