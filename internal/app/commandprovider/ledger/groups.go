@@ -61,7 +61,9 @@ func (l *Ledger) fail(now time.Time, group []*Machine, why string) {
 		}
 	}
 	for _, m := range group {
-		if m.neverStarted {
+		if m.neverStarted && m.mayRun {
+			l.enter(now, m, Ended) // a later list can bring it back
+		} else if m.neverStarted {
 			l.end(now, m)
 		}
 	}

@@ -44,6 +44,9 @@ type Machine struct {
 
 	// untouched: it is certain that no command has left anything of it. noStock: its launch command has returned ErrNoStock.
 	untouched, noStock bool
+	// mayRun: a list has shown it while its launch command ran, or a list that lacked it has also lacked running machines. It may have pods, so
+	// no terminate command cleans up after its launch.
+	mayRun bool
 	// neverStarted: it is Launching, does not run, and gets no launch command any more. It waits for the rest of its group.
 	neverStarted bool
 	// busy: a command runs. doneAt is when the last one has ended.
@@ -56,6 +59,8 @@ type Machine struct {
 	// terminations counts the terminate commands, and terminateErr is the error of the last one.
 	terminations int
 	terminateErr error
+	// listedBy has the clusters whose last list shows a foreign machine. Only a Node can tell to which of them it belongs.
+	listedBy map[string]bool
 }
 
 // foreign reports whether there is no record that this provider has launched the machine. It belongs to somebody else, or the state was lost.
@@ -99,8 +104,10 @@ func (l *Ledger) Events() []provider.Event {
 // Instances returns the machines of a cluster that have not ended.
 func (l *Ledger) Instances(cluster string) (out []provider.Instance) {
 	for _, m := range l.Machines() {
-		if m.Request.Cluster == cluster && m.Phase != Ended {
-			out = append(out, m.instance())
+		if (m.Request.Cluster == cluster || m.listedBy[cluster]) && m.Phase != Ended {
+			instance := m.instance()
+			instance.Cluster = cluster
+			out = append(out, instance)
 		}
 	}
 	return out
@@ -169,6 +176,9 @@ func (l *Ledger) Terminate(now time.Time, ref provider.Ref) {
 	if m == nil {
 		m = &Machine{Request: provider.Request{Ref: ref}, doneAt: now, terminated: true}
 		l.machines[ref.ID] = m
+	}
+	if m.listedBy[ref.Cluster] {
+		m.Request.Cluster = ref.Cluster
 	}
 	m.Failure = "" // the caller expects the event Terminated
 	l.end(now, m)

@@ -16,16 +16,19 @@ func TestLedger(t *testing.T) {
 	const running = "list:; launch a: launch a; ok a:; list a: Launched a; "
 	const failed = "list:; launch a: launch a; error a:; "
 	for name, steps := range map[string]string{
-		"nothing runs before the first list":        "launch a:; list: launch a",
-		"a repeated request repeats the event":      running + "launch a: Launched a",
-		"a machine ends when the list lacks it":     running + "terminate a: terminate a; ok a:; list a:; list a: terminate a; ok a:; list: Terminated a",
-		"a list from before a command is ignored":   running + "terminate a: terminate a; ok a:; old-list:; list: Terminated a",
-		"a failed launch is cleaned up":             failed + "list:; list:; list: terminate a; error a:; list:; list:; list: LaunchFailed a",
-		"a failed launch that is listed runs":       failed + "list a: Launched a; list a:",
-		"also after one list that lacks it":         failed + "list:; old-list:; list a: Launched a",
-		"also after a restart":                      failed + "restart:; list a: Launched a",
-		"also if it outlasts its cleaning":          failed + "list:; list:; list: terminate a; error a:; list a: Launched a; list a:; list a:",
-		"also if it says that there is no stock":    "list:; launch a: launch a; no-stock a:; list a: Launched a",
+		"nothing runs before the first list":      "launch a:; list: launch a",
+		"a repeated request repeats the event":    running + "launch a: Launched a",
+		"a machine ends when the list lacks it":   running + "terminate a: terminate a; ok a:; list a:; list a: terminate a; ok a:; list: Terminated a",
+		"a list from before a command is ignored": running + "terminate a: terminate a; ok a:; old-list:; list: Terminated a",
+		"a failed launch is cleaned up":           failed + "list:; list:; list: terminate a; error a:; list:; list:; list: LaunchFailed a",
+		"a failed launch that is listed runs":     failed + "list a: Launched a; list a:",
+		"also after one list that lacks it":       failed + "list:; old-list:; list a: Launched a",
+		"also after a restart":                    failed + "restart:; list a: Launched a",
+		"also if it outlasts its cleaning":        failed + "list:; list:; list: terminate a; error a:; list a: Launched a; list a:; list a:",
+		"also if it says that there is no stock":  "list:; launch a: launch a; no-stock a:; list a: Launched a",
+		"one that was listed is never cleaned up": "list:; launch a: launch a; list a:; error a:; list:; list:; list: LaunchFailed a; list a: Launched a",
+		"nor is one while the list lacks others": running + "launch b: launch b; error b:; list:; list:; list: LaunchFailed b, Terminated a; " +
+			"list a b: Launched a, Launched b",
 		"a failure is not forgotten at a restart":   failed + "restart:; list:; list:; list: terminate a",
 		"no stock needs no cleaning":                "list:; launch a: launch a; no-stock a:; list: LaunchFailed a; launch a: LaunchFailed a",
 		"an unknown machine gets no command":        "list:; terminate a:; restart:; list:; list:; list: Terminated a",
@@ -86,6 +89,36 @@ func TestWhatTheAutoscalerIsToldAboutAMachine(t *testing.T) {
 		if got := (facts{a.Foreign, a.Outdated, a.TerminateError}); got != want {
 			t.Errorf("%s: got %+v, want %+v", steps, got, want)
 		}
+	}
+}
+
+// The list command ignores the cluster, and the state is lost.
+func TestAForeignMachineIsShownToEachClusterThatListsIt(t *testing.T) {
+	now := time.Unix(0, 0)
+	l := New(nil, []string{"east", "west"}, time.Second)
+	list := func(cluster string, ids ...string) {
+		now = now.Add(time.Minute)
+		listed := map[string]provider.Instance{}
+		for _, id := range ids {
+			listed[id] = provider.Instance{Request: provider.Request{Ref: provider.Ref{ID: id, Cluster: cluster}, Offering: "small"}, NodeName: id}
+		}
+		l.Compare(now, now, cluster, listed)
+		if got := l.Instances(cluster); len(got) < len(ids) || got[0].Cluster != cluster || !got[0].Launched {
+			t.Fatalf("%s lists %q, and has %+v", cluster, ids, got)
+		}
+	}
+	list("east", "a", "b", "c")
+	list("west", "a", "b", "c")
+	l.Terminate(now, provider.Ref{ID: "c", Cluster: "west"})
+	if jobs := l.Jobs(1); len(jobs) != 1 || jobs[0].Cluster != "west" {
+		t.Errorf("the jobs are %+v, want one for west", jobs)
+	}
+	for range 3 { // the command is mended
+		list("east", "a")
+		list("west", "b")
+	}
+	if east := l.Instances("east"); len(east) != 1 || l.machines["b"].Request.Cluster != "west" {
+		t.Errorf("east has %+v, and b is %+v", east, l.machines["b"])
 	}
 }
 

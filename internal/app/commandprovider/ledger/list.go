@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/base/maputil"
 )
 
 // rememberedFor is how long an ended machine is kept. No request is that late.
@@ -20,13 +21,24 @@ func (l *Ledger) Compare(now, started time.Time, cluster string, listed map[stri
 	}
 	lost := 0
 	for id, m := range l.machines {
-		if _, exists := listed[id]; !exists && m.Request.Cluster == cluster && m.Phase == Running {
+		_, exists := listed[id]
+		if m.foreign() {
+			m.noteListing(cluster, exists)
+		}
+		if !exists && m.Request.Cluster == cluster && m.Phase == Running {
 			lost++
 		}
 	}
 	for _, m := range l.Machines() {
-		switch instance, exists := listed[m.Request.ID]; {
-		case m.Request.Cluster != cluster || m.busy || started.Before(m.doneAt):
+		if m.Request.Cluster != cluster {
+			continue
+		}
+		instance, exists := listed[m.Request.ID]
+		if m.Phase == Launching && (exists || lost > 0) {
+			m.mayRun = true
+		}
+		switch {
+		case m.busy || started.Before(m.doneAt):
 		case exists:
 			l.found(now, m, instance)
 		default:
@@ -38,6 +50,18 @@ func (l *Ledger) Compare(now, started time.Time, cluster string, listed map[stri
 	}
 }
 
+// noteListing records whether the list of a cluster shows a foreign machine. If its own cluster's list does not, it moves to that cluster.
+func (m *Machine) noteListing(cluster string, exists bool) {
+	if !exists {
+		delete(m.listedBy, cluster)
+		return
+	}
+	maputil.Put(&m.listedBy, cluster, true)
+	if !m.listedBy[m.Request.Cluster] && m.Phase != Ending {
+		m.Request.Cluster = cluster
+	}
+}
+
 func (l *Ledger) found(now time.Time, m *Machine, instance provider.Instance) {
 	m.NodeName = instance.NodeName
 	m.ProviderID = instance.ProviderID
@@ -46,12 +70,12 @@ func (l *Ledger) found(now time.Time, m *Machine, instance provider.Instance) {
 	if m.Request.Offering == "" {
 		m.Request = instance.Request
 	}
-	isCleanedUp := m.Phase == Ending && m.Failure != ""
+	endsAfterFailedLaunch := m.Phase == Ending && m.Failure != ""
 	switch {
 	case m.Phase == Launching: // its launch command has failed late, or an earlier process has run it
 		m.Failure = ""
 		l.enter(now, m, Started)
-	case m.Phase == Ended || isCleanedUp: // pods may run there, so the autoscaler has to decide
+	case m.Phase == Ended || endsAfterFailedLaunch: // pods may run there, so the autoscaler has to decide
 		m.Failure = ""
 		m.terminations = 0
 		m.terminateErr = nil
