@@ -112,6 +112,9 @@ var (
 	evicted  = regexp.MustCompile(`(Evictions in the last hour: ).*`) // by earlier tests
 	times    = regexp.MustCompile(`\b(\d+[hms])+\b`)
 	ids      = regexp.MustCompile(`\b[0-9a-f]{16}\b|\b((?:cr-\w+|cpu-16|job-train)-)\w+`)
+	// ownPods are the rows of Drover's own pods, which the suite holds with a scheduling gate. They also widen the column of workloads.
+	ownPods = regexp.MustCompile(`(?m)^ +\d+ +fleet-system/.*\n`)
+	padding = regexp.MustCompile(`  +`)
 )
 
 // expectOutput runs kubectl drover until it prints the text, in which TIME replaces durations and ID generated names.
@@ -120,7 +123,8 @@ func expectOutput(t *testing.T, want string, args ...string) {
 	awaitOutput(t, args, want, func(got string) bool {
 		got = evicted.ReplaceAllString(nodesSay.ReplaceAllString(got, "NODES: $1"), "${1}ANY")
 		got = ids.ReplaceAllString(times.ReplaceAllString(got, "TIME"), "${1}ID")
-		return strings.TrimSpace(got) == strings.TrimSpace(want)
+		got = ownPods.ReplaceAllString(got, "")
+		return padding.ReplaceAllString(strings.TrimSpace(got), "  ") == padding.ReplaceAllString(strings.TrimSpace(want), "  ")
 	})
 }
 
