@@ -52,7 +52,7 @@ func noTemplate(p Profile, templates []Template, topologyLabelMissing bool) *Dec
 	if slices.ContainsFunc(misfits, func(m misfit) bool { return m.firstFailed() > nearest.firstFailed() }) {
 		problem = "no offering fits the pod"
 	}
-	message := problem + "; " + nearest.describe(p)
+	message := problem + "; " + nearest.describe(p) + nearest.equals(misfits, p)
 	// Only the user knows whether a smaller request or another offering is the smaller change.
 	large := slices.DeleteFunc(misfits, func(m misfit) bool { return len(m.lacking) > 0 })
 	if len(nearest.lacking) > 0 && len(large) > 0 {
@@ -133,6 +133,25 @@ func (m misfit) describe(p Profile) string {
 		return m.template.Name + " " + m.details(p)
 	}
 	return "the nearest, " + m.template.Name + ", " + m.details(p)
+}
+
+// equals names a few other templates that need only the same toleration. Templates have no stock, so the nearest one may be sold out.
+func (m misfit) equals(misfits []misfit, p Profile) string {
+	if m.firstFailed() != checkTaints || m.changes() > 1 {
+		return ""
+	}
+	var names []string
+	for _, other := range misfits {
+		if other.template != m.template && other.changes() == 1 && other.details(p) == m.details(p) {
+			names = append(names, other.template.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	const mostNamed = 3
+	slices.Sort(names)
+	return "; the same holds for " + strings.Join(names[:min(len(names), mostNamed)], ", ")
 }
 
 // details lists all that has to change, as the rest of a sentence about the template.

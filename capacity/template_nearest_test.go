@@ -26,3 +26,14 @@ func TestTheMessageNamesTheOfferingThatFitsAfterTheSmallestChange(t *testing.T) 
 		t.Run(test.name, func(t *testing.T) { test.check(t, false) })
 	}
 }
+
+func TestTheMessageNamesOtherOfferingsThatNeedTheSameToleration(t *testing.T) {
+	templates := offerings()
+	for _, template := range offerings() {
+		template.Name += "-2"
+		templates = append(templates, template)
+	}
+	test := classifyCase{"no toleration", waitingPod().Requests("nvidia.com/gpu", "1"), Facts{Templates: templates}, ReasonNoOfferingTolerated,
+		"(add a toleration); the same holds for gpu-2"}
+	test.check(t, false)
+}
