@@ -126,6 +126,8 @@ type planBuilder struct {
 	pods    map[string][]*corev1.Pod // by node
 	members map[string]int32         // of gangs, by podgroups.KeyOf
 	kept    map[string]string        // reason, by node
+	// schedulers is the result of knownSchedulers.
+	schedulers sets.Set[string]
 	// typeDevices are the devices of new nodes.
 	typeDevices typeDevices
 	// unmanaged is the result of unmanagedNodes.
@@ -188,6 +190,7 @@ func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 			pb.members[podgroups.KeyOf(pod)]++
 		}
 	}
+	pb.schedulers = o.knownSchedulers()
 	pb.devices = devicesOf(o)
 	pb.typeDevices = newTypeDevices(p, pb.nodes, pb.devices)
 	pb.unmanaged = unmanagedNodes(pb.nodes, p)
@@ -352,6 +355,9 @@ func (pb *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
 				pb.addUnplaced(1, []string{workloadOf(pod)}, d.Message)
 			}
 			return nil
+		}
+		if !pb.schedulers.Has(schedulerOf(pod)) {
+			return errors.New(misnamedScheduler(pod))
 		}
 		extra = d.ExtraRequirements
 	}

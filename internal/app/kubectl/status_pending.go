@@ -128,7 +128,10 @@ func (f waitFinder) waitOf(pod *corev1.Pod) wait {
 func (f waitFinder) waitOfUntried(pod *corev1.Pod) wait {
 	name := schedulerOf(pod)
 	if !f.schedulers.Has(name) {
-		return wait{reason: fmt.Sprintf("no pod shows that a scheduler named %q runs: check spec.schedulerName", name)}
+		return wait{reason: misnamedScheduler(pod)}
+	}
+	if d := f.judge.Decide(pod, nil); waitsForClaim(d) {
+		return wait{reason: d.Message}
 	}
 	if machines, _ := f.machines(f.judge.Profile(pod).ID()); len(machines) > 0 { // the scheduler may hold the pod back for them
 		return wait{reason: nodesOnTheWay}

@@ -63,7 +63,7 @@ func (s *clusterSnapshot) startProblem(pod *corev1.Pod) string {
 	return ""
 }
 
-// addStartFailure adds what the kubelet says about a pod that does not start, such as FailedMount.
+// addStartFailure adds the last failure of a stuck pod, such as FailedMount or FailedResourceClaimCreation.
 func (w *Why) addStartFailure(ctx context.Context, reader client.Reader) {
 	if w.stuck == nil {
 		return

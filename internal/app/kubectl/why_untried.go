@@ -2,11 +2,13 @@ package kubectl
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
@@ -18,9 +20,9 @@ func schedulerOf(pod *corev1.Pod) string {
 }
 
 // knownSchedulers returns the two usual names, and the schedulers that have bound or tried a pod. No object lists the schedulers of a cluster.
-func (s *clusterSnapshot) knownSchedulers() sets.Set[string] {
+func (o *objects) knownSchedulers() sets.Set[string] {
 	names := sets.New(corev1.DefaultSchedulerName, droverScheduler)
-	for _, pod := range all[*corev1.Pod](s.objects) {
+	for _, pod := range all[*corev1.Pod](o) {
 		if pod.Spec.NodeName != "" || conditions.IsUnschedulable(pod) {
 			names.Insert(schedulerOf(pod))
 		}
@@ -28,12 +30,25 @@ func (s *clusterSnapshot) knownSchedulers() sets.Set[string] {
 	return names
 }
 
+// waitsForClaim reports whether a claim of the pod does not exist yet. A scheduler does not try a pod before its ResourceClaims exist.
+func waitsForClaim(d capacity.Decision) bool {
+	return d.Reason == capacity.ReasonClaimPending || d.Reason == capacity.ReasonResourceClaimMissing
+}
+
+// misnamedScheduler is the reason for a pod whose scheduler is not among knownSchedulers.
+func misnamedScheduler(pod *corev1.Pod) string {
+	return fmt.Sprintf("no pod shows that a scheduler named %q runs: check spec.schedulerName", schedulerOf(pod))
+}
+
 // explainUntried gives the remedy for a pod that its scheduler has not tried.
-func (s *clusterSnapshot) explainUntried(w *Why, pod *corev1.Pod) {
+func (s *clusterSnapshot) explainUntried(w *Why, pod *corev1.Pod, d capacity.Decision) {
 	name := schedulerOf(pod)
 	known := s.knownSchedulers()
 	if !known.Has(name) {
 		w.add("remedy", "Check spec.schedulerName: no pod shows that a scheduler named %q runs. Other names are %s.", name, firstOf(sets.List(known), maxRows))
+		return
+	}
+	if waitsForClaim(d) {
 		return
 	}
 	if machines, _ := s.machines(s.judge.Profile(pod).ID()); len(machines) > 0 { // the scheduler may hold the pod back for that node
