@@ -219,6 +219,10 @@ func (b *Builder) wrapByObject(c *groupCache, k *kind, r reconcile.Reconciler) (
 			"belong to different members: use %q, or labels", k.resource, b.owned[0], c.caches.Group(), sharding.ShardByUID,
 			sharding.ShardByNamespace)
 	}
+	if !k.existsWithoutOwner {
+		c.caches.Log.Info("warning: the kind in For has optIn Owned, so objects without a controller owner in the group are never "+
+			"reconciled: if they need a reconcile, set optIn to All", "resource", k.resource)
+	}
 	b.shardedByObject = true
 	guarded := &guardedReconciler{inner: r, kind: k, reader: c.reader}
 	if b.onLost != nil {

@@ -28,6 +28,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
+	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/internal/harness/members"
 	"github.com/drover-sh/drover/sharding"
@@ -645,4 +646,12 @@ func TestAControllerThatIsNotShardedGetsAllObjectsOfTheGroup(t *testing.T) {
 		w.create(&corev1.ConfigMap{}, "of-"+member, w.firstOf(member), nil)
 		calls.await(t, "of-"+member+" is listed: true")
 	}
+}
+
+func TestAControllerForAKindWithOptInOwnedGetsAWarning(t *testing.T) {
+	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) {
+		s.Resources = []lbv1alpha1.Resource{{Resource: "configmaps", OptIn: lbv1alpha1.OptInOwned}, {Resource: "secrets"}}
+	})
+	w.shared(w.join("only-owned", nil))
+	logged.await(t, "only-owned", "set optIn to All", "configmaps")
 }
