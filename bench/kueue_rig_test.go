@@ -12,10 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
+	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 	"sigs.k8s.io/yaml"
 
@@ -54,6 +56,7 @@ type loadRig struct {
 }
 
 func startLoadRig(b *testing.B) *loadRig {
+	ctrllog.SetLogger(logr.Discard())
 	r := &loadRig{
 		fallbackRig: startFallbackRig(b),
 		reached:     map[milestone]map[string]time.Time{}, reactions: map[milestone]func(context.Context, *kueue.Workload) error{},
