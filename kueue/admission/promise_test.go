@@ -168,6 +168,19 @@ func TestAWaitingWorkloadIsToldThatAnAdmittedJobHoldsTheRoom(t *testing.T) {
 	}
 }
 
+func TestAJobWhoseIdleNodeIsReclaimedIsNamedAsTheHolderOfTheStock(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 1)
+	node := h100("idle")
+	l.create(node)
+	l.submit(reservedFor("typo", 1, 0))
+	l.admit("typo")
+	l.is("typo", ReasonNodesReady, 0, keepsQuota)
+	l.remove(node)
+	l.submit(reservedFor("good", 1, 0))
+	l.after(15 * time.Second)
+	l.expect("good", kueue.CheckStatePending, holdsRoom)
+}
+
 func TestAJobThatReplacesItsPodsIsNotNamedAsAHolder(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 0)
 	l.ready(1)

@@ -3,6 +3,7 @@ package pass
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,12 +42,16 @@ type unusedHolds struct {
 	onNodes map[string]int
 }
 
-// followUnused returns what the workload holds without using it, given the Ready nodes on which it has room. The time starts again with
+// followUnused returns what the workload holds without using it, given the results of assess.Holder.HoldAll. The time starts again with
 // each pod that comes or goes, so that a job that replaces its pods one by one is not named.
-func (a *admitted) followUnused(nodes []string, now time.Time) unusedHold {
+func (a *admitted) followUnused(nodes []string, beyond ledger.Stock, now time.Time) unusedHold {
 	h := unusedHold{nodes: nodes}
-	if a.holds && a.seen == noPods {
-		h.stock = a.promised // pods that exist are waiting for their launch
+	if a.holds && a.seen == noPods { // pods that exist are waiting for their launch
+		h.stock = ledger.Stock{}
+		maps.Copy(h.stock, a.promised)
+		for hint, n := range beyond {
+			h.stock[hint] += n
+		}
 	}
 	if a.holds {
 		h.until = a.until()
