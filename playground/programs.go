@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -73,8 +74,11 @@ func (p *Playground) scheduler() (*localconfig.Program, error) {
 	if len(profiles) == 0 {
 		return nil, fmt.Errorf("the chart's scheduler.yaml: profiles %v: must be a list with a profile", scheduler.Config["profiles"])
 	}
+	// UntriedFirst only matters after a change of the leader. Without it, the file can have a profile with kube-scheduler's defaults.
+	first, _ := profiles[0].(object)
+	unstructured.RemoveNestedField(first, "plugins", "queueSort")
 	// The manager's back-stop writes the requests for these pods, as in a real cluster.
-	second, _ := withoutPlugin(runtime.DeepCopyJSONValue(profiles[0]), "CapacityRequest").(object)
+	second, _ := withoutPlugin(runtime.DeepCopyJSONValue(first), "CapacityRequest").(object)
 	second["schedulerName"] = corev1.DefaultSchedulerName
 	return scheduler, scheduler.Set("profiles", append(profiles, second))
 }

@@ -23,7 +23,10 @@ import (
 
 // The scheduler and the manager have the flags and the configuration that Helm renders, except for the table of package localconfig.
 func TestProgramsDifferFromTheChartOnlyByTheTable(t *testing.T) {
-	const secondProfile = "drover-scheduler profiles[1]"
+	const (
+		secondProfile = "drover-scheduler profiles[1]"
+		queueSort     = "drover-scheduler profiles[0].plugins.queueSort"
+	)
 	for name, test := range map[string]struct {
 		options   Options
 		helmFlags []string
@@ -35,8 +38,8 @@ func TestProgramsDifferFromTheChartOnlyByTheTable(t *testing.T) {
 		"beside another autoscaler": {options: Options{KubeScheduler: true, OwnPodsOnly: true},
 			helmFlags: []string{"--values=manifests/examples/migration.yaml"}},
 		"beside another autoscaler, without kube-scheduler": {options: Options{OwnPodsOnly: true},
-			helmFlags: []string{"--values=manifests/examples/migration.yaml"}, except: []string{secondProfile}},
-		"no options": {except: []string{secondProfile, "drover-manager backstop.schedulerNames"}},
+			helmFlags: []string{"--values=manifests/examples/migration.yaml"}, except: []string{secondProfile, queueSort}},
+		"no options": {except: []string{secondProfile, queueSort, "drover-manager backstop.schedulerNames"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects, err := chart.Render(t.Context(), "", append(test.helmFlags, "--kube-version="+version.DefaultKubeBinaryVersion+".0")...)
