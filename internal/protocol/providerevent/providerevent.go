@@ -13,5 +13,5 @@ const (
 // Period is how often the event Failed is repeated while the error lasts.
 const Period = 5 * time.Minute
 
-// Current reports whether an event Failed of this age still holds. A manager that has restarted does not write Recovered.
+// Current reports whether an event Failed of this age still holds. A manager that is down does not write Recovered.
 func Current(age time.Duration) bool { return age <= Period+time.Minute }

@@ -28,7 +28,8 @@ type providerEvents struct {
 // show takes the error of each state of the feed.
 func (p *providerEvents) show(providerError string) {
 	since := p.clock.Since(p.shownAt)
-	hasChanged := providerError != p.shown && since >= minProviderEventInterval
+	isFirst := p.shownAt.IsZero() // the last event of an earlier leader may show an error that has ended
+	hasChanged := isFirst || (providerError != p.shown && since >= minProviderEventInterval)
 	isRepeated := providerError != "" && since >= providerevent.Period
 	if !hasChanged && !isRepeated {
 		return
@@ -39,7 +40,7 @@ func (p *providerEvents) show(providerError string) {
 	version := strconv.FormatInt(p.shownAt.Unix(), 10)
 	regarding := &corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Name: p.namespace, ResourceVersion: version}
 	if providerError == "" {
-		p.recorder.Eventf(regarding, nil, corev1.EventTypeNormal, providerevent.Recovered, "Provide", "The provider works again")
+		p.recorder.Eventf(regarding, nil, corev1.EventTypeNormal, providerevent.Recovered, "Provide", "The provider works")
 		return
 	}
 	p.recorder.Eventf(regarding, nil, corev1.EventTypeWarning, providerevent.Failed, "Provide", "%s", providerError)

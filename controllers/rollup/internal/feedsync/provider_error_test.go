@@ -17,13 +17,14 @@ func TestTheProvidersErrorIsAnEventWhileItLasts(t *testing.T) {
 		after               time.Duration
 		providerError, want string
 	}{
-		{rule: "a provider that works gets no event"},
+		{rule: "a new leader ends the error of the last one", want: "Normal ProviderRecovered The provider works"},
+		{rule: "a provider that works gets no further event", after: time.Hour},
 		{rule: "an error does", providerError: "no list", want: "Warning ProviderFailed no list"},
 		{rule: "but only once", after: time.Minute, providerError: "no list"},
 		{rule: "it is repeated", after: 4 * time.Minute, providerError: "no list", want: "Warning ProviderFailed no list"},
 		{rule: "another error waits", after: time.Second, providerError: "no power"},
 		{rule: "and follows", after: 9 * time.Second, providerError: "no power", want: "Warning ProviderFailed no power"},
-		{rule: "the end is shown", after: time.Minute, want: "Normal ProviderRecovered The provider works again"},
+		{rule: "the end is shown", after: time.Minute, want: "Normal ProviderRecovered The provider works"},
 		{rule: "and not repeated", after: time.Hour},
 	} {
 		clk.Step(step.after)
