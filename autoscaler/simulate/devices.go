@@ -116,6 +116,17 @@ func makeDeviceClaims(o *objects, p *pod) {
 	}
 }
 
+// describeMissingClaim says why a ResourceClaim of the pod does not exist.
+func (c *cluster) describeMissingClaim(p *pod) string {
+	for _, ref := range p.Spec.ResourceClaims {
+		name := ptr.Deref(ref.ResourceClaimTemplateName, "")
+		if _, exists := get[*resourcev1.ResourceClaimTemplate](c.objects, p.Namespace, name); name != "" && !exists {
+			return fmt.Sprintf("the ResourceClaimTemplate %q does not exist", name)
+		}
+	}
+	return c.judge.Decide(p.Pod, nil).Message
+}
+
 // useDeviceClaims stores the claims that the scheduler has just allocated, and adds the pod to the users of its claims.
 func useDeviceClaims(o *objects, p *pod, allocated []*resourcev1.ResourceClaim) {
 	for _, claim := range allocated {

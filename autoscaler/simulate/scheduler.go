@@ -52,7 +52,7 @@ type scheduler struct {
 	// next is the node at which the search for the next pod starts.
 	next int
 	// devices allocates devices to claims. allocated has these claims until the pod is bound.
-	devices   fwk.ReservePlugin
+	devices   devicePlugin
 	allocated []*resourcev1.ResourceClaim
 	// planned is Drover's plugin PlannedNodes; nil for a stock kube-scheduler.
 	planned *plannednodes.PlannedNodes
@@ -66,6 +66,12 @@ type scheduler struct {
 	nominated nominated
 	// refuses reports whether a node rejects the pod for a reason that no plugin knows.
 	refuses func(node *corev1.Node, pod *corev1.Pod) bool
+}
+
+// devicePlugin is kube-scheduler's plugin DynamicResources.
+type devicePlugin interface {
+	fwk.PreEnqueuePlugin
+	fwk.ReservePlugin
 }
 
 // configOf returns the configuration of a scheduler: kube-scheduler's defaults, or the file of the chart.
@@ -114,7 +120,7 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 	newDevices := registry[dynamicresources.Name]
 	registry[dynamicresources.Name] = func(ctx context.Context, args runtime.Object, handle fwk.Handle) (fwk.Plugin, error) {
 		plugin, err := newDevices(ctx, args, handle)
-		s.devices, _ = plugin.(fwk.ReservePlugin)
+		s.devices, _ = plugin.(devicePlugin)
 		return plugin, err
 	}
 	registry[untriedfirst.Name] = untriedfirst.New
@@ -152,6 +158,12 @@ func (s *scheduler) Activate(klog.Logger, map[string]*corev1.Pod) { s.activated 
 // held reports whether a plugin or a gate keeps the pod out of the queue.
 func (s *scheduler) held(ctx context.Context, pod *corev1.Pod) bool {
 	return len(pod.Spec.SchedulingGates) > 0 || (s.planned != nil && !s.planned.PreEnqueue(ctx, pod).IsSuccess())
+}
+
+// lacksClaim reports whether a ResourceClaim of the pod does not exist. kube-scheduler keeps such a pod out of its queue, and so never
+// marks it as unschedulable.
+func (s *scheduler) lacksClaim(ctx context.Context, pod *corev1.Pod) bool {
+	return !s.devices.PreEnqueue(ctx, pod).IsSuccess()
 }
 
 // place selects a node for the pod like kube-scheduler. If there is none, it returns why each node was rejected, or nil if

@@ -39,6 +39,11 @@ func (c *cluster) schedule(ctx context.Context) error {
 			if p.chosen != nil || c.scheduler.held(ctx, p.Pod) {
 				continue
 			}
+			if c.scheduler.lacksClaim(ctx, p.Pod) {
+				p.why = c.describeMissingClaim(p)
+				p.hopeless = true
+				continue
+			}
 			decision, known := failed[p.revision]
 			if !known || c.scheduler.nominated.nodes[p.UID] != "" {
 				name, statuses, err := c.scheduler.place(ctx, p.Pod)
