@@ -122,11 +122,25 @@ func (s *blockerSearch) otherReason(pod *corev1.Pod) (why, remedy string) {
 	case len(terms.Claims()) > 0 && s.objects.unread[reflect.TypeFor[*corev1.PersistentVolumeClaim]()] != nil:
 		return "has a claim that was not read, and counts as ReadWriteOnce", "Run the plan with the permission to list PersistentVolumeClaims."
 	case s.survey.protects(pod):
-		return "belongs to a workload that has no pod to spare", "Get more pods of the workload Ready, or relax its PodDisruptionBudget."
+		return s.noPodToSpare(pod)
 	case eviction.MayBeResized(pod):
 		return "was resized to less than its template requests, and its node has no room for that", "Lower the requests in the template."
 	}
 	return "has a spread that a move could narrow", remedySpread
+}
+
+// noPodToSpare names a PodDisruptionBudget only if the pod has one, and no other cause is known.
+func (s *blockerSearch) noPodToSpare(pod *corev1.Pod) (why, remedy string) {
+	why = "belongs to a workload that has no pod to spare"
+	_, shortage := s.rules.shortage(pod)
+	if shortage != "" {
+		why += ": " + string(shortage)
+	}
+	mayBeBudget := shortage == "" || shortage == eviction.ShortOfBudget // a pod that is not Ready has no shortage
+	if mayBeBudget && s.rules.cluster.BudgetOf(pod) != nil {
+		return why, "Get more pods of the workload Ready, or relax its PodDisruptionBudget."
+	}
+	return why, "Get the missing replicas of the workload running, undo its rollout, or scale it down."
 }
 
 // addBlockers groups the blockers by their reason. It leaves out nodes that their NodePool or their reservation keeps in any case.

@@ -143,3 +143,10 @@ func TestPlanSaysWhichBlockersAreUnknown(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlanBlamesNoBudgetForMissingReplicas(t *testing.T) {
+	deployment := yamlObject("apps/v1", "Deployment", "namespace: shop, name: w", `spec: {replicas: 4}
+status: {replicas: 2, conditions: [{type: ReplicaFailure, status: "True", reason: FailedCreate}]}`)
+	c := clusterOf(t, yamlNode("a", ""), deployment, yamlPod("w1", "a", "ReplicaSet", "", ""), yamlPod("w2", "a", "ReplicaSet", "", ""))
+	wantLines(t, c.run("plan"), "no pod to spare: its controller has not created all replicas", "not PodDisruptionBudget")
+}
