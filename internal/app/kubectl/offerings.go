@@ -48,11 +48,7 @@ func (pb *planBuilder) offerings(demand *capacity.Snapshot) []capacity.Offering 
 	}
 	var nodes []*corev1.Node
 	examples := map[string]*corev1.Node{}
-	architectures := map[string]bool{} // container images may not support others
 	for _, node := range pb.nodes {
-		if arch := node.Labels[corev1.LabelArchStable]; arch != "" {
-			architectures[arch] = true
-		}
 		if pb.isExample(node) {
 			nodes = append(nodes, node)
 			examples[node.Labels[corev1.LabelInstanceTypeStable]] = node
@@ -65,7 +61,7 @@ func (pb *planBuilder) offerings(demand *capacity.Snapshot) []capacity.Offering 
 	for i := range pb.prices.types {
 		t := &pb.prices.types[i]
 		for _, p := range pools {
-			if t.priced || (!architectures[t.Labels[corev1.LabelArchStable]] && len(architectures) > 0) || !p.accepts(t, devices, pools) {
+			if t.priced || !pb.architectures.allows(t) || !p.accepts(t, devices, pools) {
 				continue
 			}
 			o := t.Offering

@@ -128,6 +128,8 @@ type planBuilder struct {
 	kept    map[string]string        // reason, by node
 	// schedulers is the result of knownSchedulers.
 	schedulers sets.Set[string]
+	// architectures are those of new nodes.
+	architectures architectures
 	// typeDevices are the devices of new nodes.
 	typeDevices typeDevices
 	// unmanaged is the result of unmanagedNodes.
@@ -191,6 +193,7 @@ func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 		}
 	}
 	pb.schedulers = o.knownSchedulers()
+	pb.architectures = architecturesOf(pb.nodes, pb.pods[""], p)
 	pb.devices = devicesOf(o)
 	pb.typeDevices = newTypeDevices(p, pb.nodes, pb.devices)
 	pb.unmanaged = unmanagedNodes(pb.nodes, p)
@@ -359,7 +362,7 @@ func (pb *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
 		if !pb.schedulers.Has(schedulerOf(pod)) {
 			return errors.New(misnamedScheduler(pod))
 		}
-		extra = d.ExtraRequirements
+		extra = slices.Concat(d.ExtraRequirements, pb.architectures.requirementsOf(pod))
 	}
 	if pb.devices.lacksClaim(pod) {
 		return errors.New("their ResourceClaims were not read, so their devices are unknown")
