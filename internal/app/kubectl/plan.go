@@ -27,7 +27,6 @@ import (
 	"github.com/drover-sh/drover/demand/podgroups"
 	"github.com/drover-sh/drover/demand/read"
 	"github.com/drover-sh/drover/internal/cloud/nodepool"
-	"github.com/drover-sh/drover/internal/model/conditions"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
@@ -352,7 +351,7 @@ func asMachine(node *corev1.Node, name string) *corev1.Node {
 func (pb *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
 	extra := pb.extra[pod]
 	if pod.Spec.NodeName == "" {
-		d := pb.judge.Decide(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
+		d := decidePending(pb.judge, pod)
 		if !d.Request {
 			if !d.Silent {
 				pb.addUnplaced(1, []string{workloadOf(pod)}, d.Message)

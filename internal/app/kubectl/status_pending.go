@@ -159,7 +159,7 @@ func (f waitFinder) waitOfRequest(request *fleetv1alpha1.CapacityRequest) wait {
 }
 
 func (f waitFinder) waitWithoutRequest(pod *corev1.Pod) wait {
-	d := f.judge.Decide(pod, capacity.RejectionsOfMessage(conditions.SchedulerMessage(pod)))
+	d := decidePending(f.judge, pod)
 	need := f.judge.Profile(pod).ID()
 	machines, _ := f.machines(need)
 	switch {
