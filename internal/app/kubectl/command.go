@@ -18,7 +18,6 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/base/version"
 )
@@ -107,7 +106,7 @@ func (c *command) why() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			kinds := append(droverKinds(), &kueue.WorkloadList{})
+			read := func() (*objects, error) { return readForNamespace(cmd.Context(), reader, namespace) }
 			explain := func(s *clusterSnapshot) (*Why, error) {
 				t := parseTarget(args[0], mapper)
 				if err := s.readCreators(cmd.Context(), reader, namespace, t); err != nil {
@@ -117,14 +116,13 @@ func (c *command) why() *cobra.Command {
 				return s.explain(namespace, t)
 			}
 			if name, isNode := nodeNamed(args[0]); isNode {
-				kinds = nodeKinds()
+				read = func() (*objects, error) { return readForNode(cmd.Context(), reader) }
 				explain = func(s *clusterSnapshot) (*Why, error) { return explainNode(s, name) }
 			}
-			o, err := readObjects(cmd.Context(), reader, kinds)
+			o, err := read()
 			if err != nil {
 				return err
 			}
-			o.readGangs(cmd.Context(), reader)
 			snapshot := newClusterSnapshot(o, c.clock)
 			w, err := explain(snapshot)
 			if err != nil {
@@ -134,9 +132,7 @@ func (c *command) why() *cobra.Command {
 			w.addProviderError(snapshot.providerError())
 			w.addOutages(cmd.Context(), reader)
 			w.addStartFailure(cmd.Context(), reader)
-			if unread := o.forbidden(); len(unread) > 0 {
-				w.add("rights", "You may not read %s. The output lacks them.", strings.Join(unread, ", "))
-			}
+			w.addRights(o)
 			return c.print(cmd.OutOrStdout(), w)
 		},
 	}

@@ -97,6 +97,8 @@ func scheme(t *testing.T) *runtime.Scheme {
 type testCluster struct {
 	client.Reader
 	refuses map[string]error
+	// allowedIn has, by kind, a namespace in which refuses does not apply.
+	allowedIn map[string]string
 }
 
 func (c *testCluster) reader() (client.Reader, error)               { return c, nil }
@@ -129,7 +131,10 @@ func (c *testCluster) List(ctx context.Context, list client.ObjectList, opts ...
 	if u, is := list.(*unstructured.UnstructuredList); is {
 		kind = strings.TrimSuffix(u.GetKind(), "List")
 	}
-	if err := c.refuses[kind]; err != nil {
+	var options client.ListOptions
+	options.ApplyOptions(opts)
+	allowed := options.Namespace != "" && options.Namespace == c.allowedIn[kind]
+	if err := c.refuses[kind]; err != nil && !allowed {
 		return err
 	}
 	return c.Reader.List(ctx, list, opts...)

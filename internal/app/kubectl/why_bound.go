@@ -15,15 +15,18 @@ import (
 
 // explainBound explains a pod that has the name of a node.
 func (s *clusterSnapshot) explainBound(w *Why, pod *corev1.Pod) {
-	node := find[*corev1.Node](s.objects, "", pod.Spec.NodeName)
-	if node == nil {
+	if s.lacksNode(pod) {
 		w.add("pod", "%s cannot run: %s.", pod.Name, missingNode(pod))
 		return
 	}
-	w.add("pod", "%s has node %s.", pod.Name, node.Name)
+	w.add("pod", "%s has node %s.", pod.Name, pod.Spec.NodeName)
 	if problem := s.startProblem(pod); problem != "" {
 		w.stuck = pod
 		w.add("pod", "It does not start: %s. See kubectl describe pod -n %s %s", problem, pod.Namespace, pod.Name)
+	}
+	node := find[*corev1.Node](s.objects, "", pod.Spec.NodeName)
+	if node == nil {
+		return
 	}
 	if machine := node.Labels[fleetv1alpha1.LabelMachine]; machine != "" {
 		verb := "launched"
@@ -32,6 +35,11 @@ func (s *clusterSnapshot) explainBound(w *Why, pod *corev1.Pod) {
 		}
 		w.add("machine", "Drover %s the node as machine %s (%s).", verb, machine, instanceTypeOf(node.Labels))
 	}
+}
+
+// lacksNode reports whether the node of a bound pod is known not to exist.
+func (o *objects) lacksNode(pod *corev1.Pod) bool {
+	return seesAll[*corev1.Node](o) && find[*corev1.Node](o, "", pod.Spec.NodeName) == nil
 }
 
 func missingNode(pod *corev1.Pod) string {
@@ -43,11 +51,10 @@ func (s *clusterSnapshot) startProblem(pod *corev1.Pod) string {
 	if pod.Spec.NodeName == "" || pod.Status.Phase != corev1.PodPending || pod.DeletionTimestamp != nil {
 		return ""
 	}
-	node := find[*corev1.Node](s.objects, "", pod.Spec.NodeName)
-	if node == nil {
+	if s.lacksNode(pod) {
 		return missingNode(pod)
 	}
-	if !capacity.IsReady(node) {
+	if node := find[*corev1.Node](s.objects, "", pod.Spec.NodeName); node != nil && !capacity.IsReady(node) {
 		return "its node is not Ready"
 	}
 	for _, container := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {

@@ -40,6 +40,10 @@ func (s *clusterSnapshot) addHolder(w *Why, holder *kueue.Workload) {
 		job = owners[0]
 	}
 	name := fmt.Sprintf("%s %s/%s", job.kind.Kind, holder.Namespace, job.name)
+	if holder.Namespace != s.namespace && !seesAll[*corev1.Pod](s.objects) {
+		w.add("kueue", "The admitted job that holds the room is %s.", name)
+		return
+	}
 	index := indexWorkloads(s.objects, holder.Namespace)
 	if slices.ContainsFunc(allIn[*corev1.Pod](s.objects, holder.Namespace), func(pod *corev1.Pod) bool { return index.ofPod(pod) == holder }) {
 		w.add("kueue", "The admitted job that holds the room is %s. Some of its pods have no node.", name)

@@ -1,7 +1,6 @@
 package kubectl
 
 import (
-	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -44,7 +43,7 @@ func (s *clusterSnapshot) explainUnacknowledged(w *Why, request *fleetv1alpha1.C
 // explainRoom explains a request for which no node is being launched. No object says on which node the autoscaler keeps its room, so this
 // looks for the nodes that have some.
 func (s *clusterSnapshot) explainRoom(w *Why, need *capacity.Need) {
-	if s.unread[reflect.TypeFor[*corev1.Node]()] != nil || (need.Profile.Devices != nil && s.devices.unread()) {
+	if !seesAll[*corev1.Node](s.objects) || !seesAll[*corev1.Pod](s.objects) || (need.Profile.Devices != nil && s.devices.unread()) {
 		w.add("verdict", "You may not see whether a ready node has room for it.")
 		return
 	}

@@ -44,7 +44,7 @@ func misnamedScheduler(pod *corev1.Pod) string {
 func (s *clusterSnapshot) explainUntried(w *Why, pod *corev1.Pod, d capacity.Decision) {
 	name := schedulerOf(pod)
 	known := s.knownSchedulers()
-	if !known.Has(name) {
+	if !known.Has(name) && seesAll[*corev1.Pod](s.objects) {
 		w.add("remedy", "Check spec.schedulerName: no pod shows that a scheduler named %q runs. Other names are %s.", name, firstOf(sets.List(known), maxRows))
 		return
 	}
