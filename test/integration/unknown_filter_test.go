@@ -28,6 +28,7 @@ import (
 	"github.com/drover-sh/drover/manifests"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
+	"github.com/drover-sh/drover/plugins/sharednodes"
 	"github.com/drover-sh/drover/plugins/untriedfirst"
 )
 
@@ -119,6 +120,7 @@ func (f *fleet) runSchedulerWith(plugin fwk.Plugin) {
 		scheduler.WithProfiles(config.Profiles...), scheduler.WithFrameworkOutOfTreeRegistry(frameworkruntime.Registry{
 			capacityrequest.Name: capacityrequest.Factory(nil, planned.Requested),
 			plannednodes.Name:    planned.New,
+			sharednodes.Name:     sharednodes.Factory(),
 			untriedfirst.Name:    untriedfirst.New,
 			plugin.Name():        func(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) { return plugin, nil },
 		}))
