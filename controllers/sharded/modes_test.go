@@ -22,7 +22,7 @@ func hasCompleteReads(t *testing.T) bool {
 // The tests of handoffs and of adoption run again with Options.CompleteReads. The flag -complete-reads does that for all tests.
 func TestWithCompleteReads(t *testing.T) {
 	if *completeReadsFlag {
-		t.Skip("-complete-reads: these tests have the option already")
+		t.Skip("with -complete-reads, the top-level runs of these tests already set CompleteReads, so this test would only repeat them")
 	}
 	for _, test := range []func(*testing.T){
 		TestMembersComeAndGo,

@@ -16,8 +16,9 @@ import (
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 )
 
-// The API server ignores a call of the webhook that fails, and tells nobody. So the coordinator regularly creates a VirtualNodeSlice in a
-// dry run, and checks that the webhook has changed it. It may not create objects of the groups' own resources.
+// If a call of the webhook fails, the API server creates the object unchanged and returns no error. To detect that, the coordinator regularly
+// creates a VirtualNodeSlice in a dry run, and checks that the webhook has changed it. It uses this kind because it has no permission to
+// create objects of the groups' resources.
 
 const (
 	probeWebhookName = "probe.loadbalance.k8s.io"
