@@ -1,5 +1,7 @@
 // Command compat fails if the work tree breaks something that the commit in hack/released has promised to its users. It takes that commit
 // from git on each run, and never changes the work tree outside of bin/compat. Start reading at checks. docs/design/api-gate.md has the rules.
+//
+// With -metrics-page it compares nothing, and writes the reference of the metrics that it finds in the work tree.
 package main
 
 import (
@@ -44,8 +46,15 @@ var checks = []check{
 
 func main() {
 	root := flag.String("root", "../..", "root of the repository")
+	page := flag.String("metrics-page", "", "only write the reference of the metrics to this file of the repository")
 	flag.Parse()
-	if err := run(*root, checks, os.Stdout); err != nil {
+	var err error
+	if *page != "" {
+		err = writeMetricsPage(*root, filepath.Join(*root, *page))
+	} else {
+		err = run(*root, checks, os.Stdout)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "compat:", err)
 		os.Exit(1)
 	}

@@ -8,12 +8,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"golang.org/x/tools/go/packages"
 )
 
-// metric is what a query depends on, beside the name.
+// metric is the definition of a metric, without its name.
 type metric struct {
 	kind   string // empty for a Desc, whose collector chooses the kind
 	labels []string
+	help   string
 }
 
 func compareMetrics(released, current *tree) ([]change, error) {
@@ -40,16 +43,25 @@ func compareMetrics(released, current *tree) ([]change, error) {
 	return changes, nil
 }
 
+// metricLibraries are the packages with the functions that define a metric.
+var metricLibraries = []string{
+	"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promauto", "k8s.io/component-base/metrics",
+}
+
 // constructor matches the full names of the functions that define a metric.
-var constructor = regexp.MustCompile(`^\(?(?:github.com/prometheus/client_golang/prometheus(?:/promauto)?|k8s.io/component-base/metrics)` +
+var constructor = regexp.MustCompile(`^\(?(?:` + strings.Join(metricLibraries, "|") + `)` +
 	`(?:\.Factory\))?\.New(?:Desc|(Counter|Gauge|Histogram|Summary|Untyped)(Vec|Func)?)$`)
 
-// readMetrics finds the metrics in the source. A running program would show only those that have a value.
 func readMetrics(t *tree) (map[string]metric, error) {
 	all, err := t.packages()
 	if err != nil {
 		return nil, err
 	}
+	return metricsIn(all)
+}
+
+// metricsIn finds the metrics in the source. A running program would show only those that have a value.
+func metricsIn(all map[string]*packages.Package) (map[string]metric, error) {
 	s := newSource(all)
 	metrics := map[string]metric{}
 	var errs []error
@@ -64,12 +76,13 @@ func readMetrics(t *tree) (map[string]metric, error) {
 		}
 		for _, call := range calls {
 			err := s.each(bindings{}, func(e *evaluation) {
-				if name, labels := e.metric(call, match[1] == "", match[2] == "Vec"); e.complete() {
-					metrics[name] = metric{kind: strings.ToLower(match[1]), labels: labels}
+				name, labels, help := e.metric(call, match[1] == "", match[2] == "Vec")
+				if e.complete() {
+					metrics[name] = metric{kind: strings.ToLower(match[1]), labels: labels, help: help}
 				}
 			})
 			if err != nil {
-				errs = append(errs, fmt.Errorf("cannot read the name or the labels of a metric; make them of constants: %w", err))
+				errs = append(errs, fmt.Errorf("cannot read the name, the labels or the help of a metric; make them of constants: %w", err))
 			}
 		}
 	}
@@ -77,16 +90,17 @@ func readMetrics(t *tree) (map[string]metric, error) {
 }
 
 // metric evaluates the call of a constructor.
-func (e *evaluation) metric(call *ast.CallExpr, isDesc, isVec bool) (name string, labels []string) {
+func (e *evaluation) metric(call *ast.CallExpr, isDesc, isVec bool) (name string, labels []string, help string) {
 	if isDesc {
-		return e.text(call.Args[0]), append(e.texts(call.Args[2]), e.keys(call.Args[3])...)
+		return e.text(call.Args[0]), append(e.texts(call.Args[2]), e.keys(call.Args[3])...), e.text(call.Args[1])
 	}
 	options := call.Args[0]
 	labels = e.keys(e.field(options, "ConstLabels"))
 	if isVec {
 		labels = append(labels, e.texts(call.Args[1])...)
 	}
-	return e.fullName(e.field(options, "Namespace"), e.field(options, "Subsystem"), e.field(options, "Name")), labels
+	name = e.fullName(e.field(options, "Namespace"), e.field(options, "Subsystem"), e.field(options, "Name"))
+	return name, labels, e.text(e.field(options, "Help"))
 }
 
 // fullName does what prometheus.BuildFQName does.
