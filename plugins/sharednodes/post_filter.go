@@ -25,12 +25,26 @@ func (p *sharedNodes) PostFilter(
 	record := p.tracker.preemptionOf(pod)
 	if !record.roomTaken && !p.isRoomTaken(ctx, state, pod, statuses, record) {
 		p.tracker.recordFailure(pod, readState(state).start)
+		if p.snapshotLacksNewcomer(pod) {
+			activate(klog.FromContext(ctx), p.handle, []*corev1.Pod{pod})
+		}
 		return nil, fwk.NewStatus(fwk.Unschedulable)
 	}
 	p.tracker.recordRoomTaken(pod.UID)
 	state.Write(preemption.RoomTakenKey, &cycleState{})
 	state.SetSkipFilterPlugins(state.GetSkipFilterPlugins().Clone().Delete(Name)) // PreFilter may have asked to skip Filter
 	return framework.NewPostFilterResultWithNominatedNode(""), fwk.NewStatus(fwk.Unschedulable, preemption.RoomTakenMessage)
+}
+
+// snapshotLacksNewcomer reports whether the attempt has missed a binding to the preemptor's node. The tracker and the scheduler's cache get
+// the events of pods independently, so the attempt that the tracker starts for a binding can come too early.
+func (p *sharedNodes) snapshotLacksNewcomer(preemptor *corev1.Pod) bool {
+	newcomer := p.tracker.newcomerOf(preemptor)
+	if newcomer == nil {
+		return false
+	}
+	nodeInfo, err := p.handle.SnapshotSharedLister().NodeInfos().Get(newcomer.Spec.NodeName)
+	return err == nil && !hasPod(nodeInfo, newcomer)
 }
 
 // isRoomTaken reports whether the pod will not fit on the node of its victims when they are gone, although it would without the pods that

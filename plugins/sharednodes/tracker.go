@@ -41,6 +41,8 @@ type tracker struct {
 	rejected map[types.UID]*corev1.Pod
 	// preemptors has this scheduler's pods that are nominated for a node.
 	preemptors map[types.UID]*corev1.Pod
+	// newcomers has, by the UID of a preemptor, the last pod that another scheduler has bound to the preemptor's node.
+	newcomers map[types.UID]*corev1.Pod
 	// records has an entry for each pending pod for which PostFilter has run.
 	records map[types.UID]*preemptionRecord
 }
@@ -55,6 +57,7 @@ func newTracker(pods corelisters.PodLister, clock clock.PassiveClock) *tracker {
 		lastVictimAt: map[string]time.Time{},
 		rejected:     map[types.UID]*corev1.Pod{},
 		preemptors:   map[types.UID]*corev1.Pod{},
+		newcomers:    map[types.UID]*corev1.Pod{},
 		records:      map[types.UID]*preemptionRecord{},
 	}
 }
@@ -76,13 +79,21 @@ func (t *tracker) setPod(pod *corev1.Pod, isNewlyBound bool) []*corev1.Pod {
 		t.setOwnPod(pod)
 		return nil
 	}
+	before := t.nominated[pod.UID]
 	retry := t.setNomination(pod)
+	isNewlyNominated := t.nominated[pod.UID] != nil && (before == nil || claimedNode(before) != claimedNode(pod))
+	if !isNewlyBound && !isNewlyNominated {
+		return retry
+	}
+	// Do not let a preemptor wait for its remaining victims if its room is already lost.
+	preemptors := t.preemptorsOn(claimedNode(pod))
 	if isNewlyBound {
 		t.boundAt[pod.UID] = t.clock.Now()
-		// Do not let a preemptor wait for its remaining victims if its room is already lost.
-		retry = append(retry, t.preemptorsOn(pod.Spec.NodeName)...)
+		for _, preemptor := range preemptors {
+			t.newcomers[preemptor.UID] = pod
+		}
 	}
-	return retry
+	return append(retry, preemptors...)
 }
 
 func (t *tracker) setOwnPod(pod *corev1.Pod) {
@@ -102,6 +113,7 @@ func (t *tracker) setOwnPod(pod *corev1.Pod) {
 func (t *tracker) forgetOwnPod(uid types.UID) {
 	delete(t.rejected, uid)
 	delete(t.preemptors, uid)
+	delete(t.newcomers, uid)
 	delete(t.records, uid)
 	if len(t.records) == 0 {
 		clear(t.lastVictimAt)
@@ -116,6 +128,21 @@ func (t *tracker) preemptorsOn(nodeName string) []*corev1.Pod {
 		}
 	}
 	return pods
+}
+
+// newcomerOf returns the last pod that another scheduler has bound to the preemptor's node. It is nil if there is none, or if it is gone.
+func (t *tracker) newcomerOf(preemptor *corev1.Pod) *corev1.Pod {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	newcomer := t.newcomers[preemptor.UID]
+	if newcomer == nil {
+		return nil
+	}
+	cached, err := t.pods.Pods(newcomer.Namespace).Get(newcomer.Name)
+	if err != nil || cached.UID != newcomer.UID {
+		return nil
+	}
+	return newcomer
 }
 
 // setNomination updates the nomination of another scheduler's pod. If that frees room, it returns the pods to retry.
