@@ -131,7 +131,7 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	}
 	p := &Pass{
 		client: c, recorder: &events.FakeRecorder{}, metrics: metrics, namespace: "fleet-system", claims: booking.NewClaims(),
-		clock: clocktesting.NewFakePassiveClock(now), random: func() float64 { return 0 },
+		clock: clocktesting.NewFakePassiveClock(now), random: func() float64 { return 0 }, writeWorkers: 1,
 	}
 	p.registerWithClaims()
 	timePass(b, p)

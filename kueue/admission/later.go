@@ -79,20 +79,26 @@ func (w *writer) writeLater(ctx context.Context) {
 		return cmp.Or(capacity.CompareBools(isMany(a), isMany(b)), cmp.Compare(a.Urgency, b.Urgency), since[a.Key].Compare(since[b.Key]))
 	})
 	hasTime := w.timeSlice()
+	var batch [][]pass.Action
 	for _, l := range w.later {
 		if l.Urgency == pass.Refresh && !w.mayRefresh(since[l.Key], isMany(l)) {
 			w.requeueAt(now.Add(refreshPeriod))
 			continue
 		}
 		if !hasTime() {
-			return
+			break
 		}
 		if l.Urgency == pass.Refresh {
 			w.refreshes.limiter.AllowN(now, 1)
 			delete(since, l.Key)
 		}
-		w.applyChain(ctx, l.Actions)
+		batch = append(batch, l.Actions)
+		if len(batch) == w.writeWorkers {
+			w.applyChains(ctx, batch)
+			batch = nil
+		}
 	}
+	w.applyChains(ctx, batch)
 }
 
 // mayRefresh reports whether a message that has been outdated since the given time may be written now. One of many leaves a part of the

@@ -15,7 +15,7 @@ import (
 type Result struct {
 	// Revoked has to be written first, by key, as the chains give that capacity to others. A key that fails goes to Memory.NotRevoked.
 	Revoked map[string]SetStatus
-	// Chains are carried out in this order. A chain ends at its first action that fails; the others go on.
+	// Chains are begun in this order, and may overlap. A chain ends at its first action that fails; the others go on.
 	Chains [][]Action
 	// Next is when a decision may change without an event; zero: never.
 	Next time.Time
