@@ -121,3 +121,18 @@ func TestInvalidStampIsIgnored(t *testing.T) {
 		t.Errorf("stamp read from an invalid file: %+v", s)
 	}
 }
+
+func TestArgumentsSelectPrograms(t *testing.T) {
+	selected, err := selectPrograms(programs, []string{"kwok"})
+	if err != nil || len(selected) != 1 || selected[0].name != "kwok" {
+		t.Errorf("selected %v, error %v, want only kwok", selected, err)
+	}
+	selected, err = selectPrograms(programs, nil)
+	if err != nil || len(selected) != len(programs) {
+		t.Errorf("without names: %d programs, error %v, want all", len(selected), err)
+	}
+	_, err = selectPrograms(programs, []string{"kwok", "kwak"})
+	if err == nil || !strings.Contains(err.Error(), `"kwak"`) {
+		t.Errorf("error %v, want one that names kwak", err)
+	}
+}

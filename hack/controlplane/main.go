@@ -1,6 +1,6 @@
 // Command controlplane builds the control plane for tests and the playground from the modules in programs/go.mod: etcd, kube-apiserver,
 // kube-controller-manager, kube-scheduler, kubectl, kwok, and the controllers of Kueue, JobSet and LeaderWorkerSet. `make control-plane` runs
-// it. With -own it builds Drover's programs, for `make binaries`.
+// it. With -own it builds Drover's programs, for `make binaries`. Arguments select programs by name.
 //
 // It does not build programs that are up to date, or in KUBEBUILDER_ASSETS. It uses only the standard library, so it starts without downloads.
 package main
@@ -24,7 +24,7 @@ func main() {
 	node := flag.Bool("node", false, "also build the programs of a kind node, if its image cannot be pulled")
 	force := flag.Bool("force", false, "also build programs that are up to date")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "Builds the control plane for tests and the playground. Flags:")
+		fmt.Fprintln(flag.CommandLine.Output(), "Builds the control plane for tests and the playground, or only the programs that the arguments name. Flags:")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -32,13 +32,13 @@ func main() {
 	defer cancel()
 	var err error
 	if *own {
-		err = runOwn(ctx, "bin", newScreen(os.Stdout))
+		err = runOwn(ctx, "bin", flag.Args(), newScreen(os.Stdout))
 	} else {
 		wanted := slices.Concat(programs, jobPrograms)
 		if *node {
 			wanted = append(wanted, nodePrograms...)
 		}
-		err = run(ctx, *dir, wanted, os.Getenv("KUBEBUILDER_ASSETS"), *force, newScreen(os.Stdout))
+		err = run(ctx, *dir, wanted, flag.Args(), os.Getenv("KUBEBUILDER_ASSETS"), *force, newScreen(os.Stdout))
 	}
 	if errors.Is(err, context.Canceled) {
 		fmt.Fprintln(os.Stderr, "interrupted; finished programs are not built again")
@@ -50,7 +50,11 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, dir string, wanted []program, assets string, force bool, screen *screen) error {
+func run(ctx context.Context, dir string, all []program, names []string, assets string, force bool, screen *screen) error {
+	wanted, err := selectPrograms(all, names)
+	if err != nil {
+		return err
+	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -95,7 +99,9 @@ func run(ctx context.Context, dir string, wanted []program, assets string, force
 			return err
 		}
 	}
-	last.Quick = quick
+	if len(names) == 0 { // otherwise the other programs may be stale
+		last.Quick = quick
+	}
 	if err := last.write(filepath.Join(dir, stampFile)); err != nil {
 		return err
 	}
@@ -104,7 +110,11 @@ func run(ctx context.Context, dir string, wanted []program, assets string, force
 }
 
 // runOwn builds Drover's programs. The go command checks whether they are up to date.
-func runOwn(ctx context.Context, dir string, screen *screen) error {
+func runOwn(ctx context.Context, dir string, names []string, screen *screen) error {
+	wanted, err := selectPrograms(ownPrograms, names)
+	if err != nil {
+		return err
+	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -113,12 +123,12 @@ func runOwn(ctx context.Context, dir string, screen *screen) error {
 		return err
 	}
 	builder := builder{dir: dir, screen: screen, start: time.Now()}
-	for _, p := range ownPrograms {
+	for _, p := range wanted {
 		builder.totalWeight += p.weight
 	}
-	for i, p := range ownPrograms {
+	for i, p := range wanted {
 		p.flags = flags
-		if err := builder.build(ctx, p, i+1, len(ownPrograms)); err != nil {
+		if err := builder.build(ctx, p, i+1, len(wanted)); err != nil {
 			return err
 		}
 	}

@@ -68,6 +68,22 @@ var ownPrograms = []program{
 	{name: "playground", pkg: "./cmd/playground", incremental: true, weight: 20},
 }
 
+// selectPrograms returns the programs with these names, or all if there are no names.
+func selectPrograms(all []program, names []string) ([]program, error) {
+	if len(names) == 0 {
+		return all, nil
+	}
+	var selected []program
+	for _, name := range names {
+		i := slices.IndexFunc(all, func(p program) bool { return p.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("argument %q: no program has this name", name)
+		}
+		selected = append(selected, all[i])
+	}
+	return selected, nil
+}
+
 // ownFlags returns the linker flags that set the version and the commit of Drover's programs.
 func ownFlags(ctx context.Context) (string, error) {
 	cmd := exec.CommandContext(ctx, "hack/ldflags.sh")

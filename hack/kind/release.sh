@@ -54,9 +54,7 @@ go_install() {
 start_cluster() {
 	"$cluster" up
 	"$cluster" load "$PWD/drover-$arch.tar"
-	sed 's/[$]NODE_READY_AFTER/0/' "$root/internal/harness/controlplane/stages.yaml" > "$work/kwok.yaml"
-	kwok --kubeconfig "$KUBECONFIG" --config "$work/kwok.yaml" --manage-nodes-with-annotation-selector kwok.x-k8s.io/node=fake \
-		--node-lease-duration-seconds 40 > "$work/kwok.log" 2>&1 &
+	"$root/hack/kwok.sh" > "$work/kwok.log" 2>&1 &
 	kwok=$!
 }
 
