@@ -36,12 +36,13 @@ func UpWithOptions(ctx context.Context, o Options) error {
 	return with(ctx, o, func(p *Playground) error {
 		o.Console.Line(`
 export KUBECONFIG=%s
+export PLAYGROUND=%s
 
 Try:
   %s
   bin/control-plane/kubectl get capacityrequests,availablecapacity,upcomingnodes,nodes -A
 
-Ctrl-C ends it. Configuration and logs: %s`, p.Kubeconfig, example, p.Dir)
+Ctrl-C ends it. Configuration and logs: %s`, p.Kubeconfig, p.Dir, example, p.Dir)
 		<-ctx.Done()
 		return nil
 	})

@@ -142,7 +142,11 @@ func (p *Playground) startCluster(ctx context.Context) (err error) {
 	if err := p.run(ctx, p.group, programs...); err != nil {
 		return err
 	}
-	_, err = p.kubectl(ctx, "apply", "-f", "playground/stories/node.yaml")
+	if _, err := p.kubectl(ctx, "apply", "-f", "playground/stories/node.yaml"); err != nil {
+		return err
+	}
+	// The API server refuses pods until kube-controller-manager has created their ServiceAccount.
+	_, err = p.kubectl(ctx, "wait", "--for=create", "serviceaccount/default", "--timeout="+stepTimeout.String())
 	return err
 }
 

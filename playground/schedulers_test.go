@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +14,6 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/internal/harness/pages"
 	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/model/conditions"
 )
@@ -28,20 +26,16 @@ func TestWithoutOptionsPodsOfTheDefaultSchedulerGetNodes(t *testing.T) {
 	awaitPod(t, p, "large", "runs", isRunning)
 }
 
-// The first pod of the guide gets a node. kube-scheduler binds the pods of default-scheduler, and Drover launches no node for them.
-func TestGettingStartedWithTheChartsDefaults(t *testing.T) {
+// The example's pod gets a node. kube-scheduler binds the pods of default-scheduler, and Drover launches no node for them.
+func TestWithTheChartsDefaultsOnlyPodsOfDroversSchedulerGetNodes(t *testing.T) {
 	p := startForTest(t, Options{KubeScheduler: true})
 	createPlainPod(t, p, "small", "1")
 	awaitPod(t, p, "small", "runs", isRunning)
 	createPlainPod(t, p, "large", "8")
 	awaitPod(t, p, "large", "is unschedulable", conditions.IsUnschedulable)
 
-	commands, err := pages.Commands(filepath.Join(p.root, "docs/guides/getting-started.md"), "First pod", "kubectl")
+	_, err := p.kubectl(t.Context(), "apply", "-f", "manifests/examples/pod.yaml")
 	must(t, err)
-	for _, command := range commands {
-		_, err := p.kubectl(t.Context(), command.Args[1:]...)
-		must(t, err)
-	}
 	awaitPod(t, p, "trainer", "runs", isRunning)
 
 	// The large pod is older than the trainer, so its request would exist by now.
@@ -74,7 +68,7 @@ func startForTest(t *testing.T, o Options) *Playground {
 func createPlainPod(t *testing.T, p *Playground, name, cpu string) {
 	t.Helper()
 	pod := builders.Pod(metav1.NamespaceDefault, name).Scheduler(corev1.DefaultSchedulerName).Requests("cpu", cpu).Obj()
-	poller.Until(t, "pod "+name+" is created", func(ctx context.Context) error { return p.client.Create(ctx, pod) }) // it needs the ServiceAccount
+	must(t, p.client.Create(t.Context(), pod))
 }
 
 func awaitPod(t *testing.T, p *Playground, name, state string, holds func(*corev1.Pod) bool) {

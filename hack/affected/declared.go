@@ -8,7 +8,7 @@ var programs = []string{"cmd/scheduler", "cmd/manager", "cmd/autoscaler", "cmd/c
 // built. TestStartedProgramsAreDeclared finds missing programs.
 var declared = map[string]inputs{
 	"bench":            {packages: programs},
-	"playground":       {packages: programs},
+	"playground":       {packages: programs, paths: []string{"examples/parentchild"}},
 	"test/aws":         {packages: programs, paths: []string{"hack/kubeconfig.sh"}},
 	"test/docs":        {packages: programs},
 	"test/integration": {packages: programs, paths: []string{"hack/kind", "hack/tools/images", "hack/released"}},
@@ -35,4 +35,4 @@ var alwaysAffected = []string{"hack/affected", "internal/harness/architecture", 
 // packages that name them. `make verify` checks some of them, and is never left out.
 var outsideBuilds = []string{"docs", "LICENSE", "buf.yaml", "buf.gen.yaml", "hack/verify.sh", "hack/rules.sh", "hack/krew.sh",
 	"hack/kubernetes.sh", "hack/programs.sh", "hack/volcano.sh",
-	"hack/servers.sh", "hack/kuberay.sh", "hack/karpenter.sh", "hack/release.sh", ".github"}
+	"hack/servers.sh", "hack/kuberay.sh", "hack/karpenter.sh", "hack/release.sh", "hack/kwok.sh", ".github"}

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 	"sigs.k8s.io/yaml"
 
 	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
@@ -275,7 +276,7 @@ func TestYAMLDecodes(t *testing.T) {
 	root, files := pagesOf(t)
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, fleetv1alpha1.AddToScheme, lbv1alpha1.AddToScheme,
-		autoscalingv1beta1.AddToScheme} {
+		autoscalingv1beta1.AddToScheme, kueue.AddToScheme} {
 		if err := add(scheme); err != nil {
 			t.Fatal(err)
 		}

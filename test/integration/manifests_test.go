@@ -27,7 +27,6 @@ import (
 	"github.com/drover-sh/drover/controllers/watchgroup"
 	"github.com/drover-sh/drover/internal/app/coordinator"
 	"github.com/drover-sh/drover/internal/harness/chart"
-	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
 // build renders the chart with one of the combinations of values.
@@ -415,7 +414,7 @@ func TestManifestsWorkloadsCreateTheirPods(t *testing.T) {
 	})
 }
 
-// TestReadmeDeploys runs the commands of the README and the first pod of docs/guides/getting-started.md, except for those of the
+// TestReadmeDeploys runs the commands of the README, except for those of the
 // suite's own setup: images and installation. Then a pod has a CapacityRequest and gets a node.
 func TestReadmeDeploys(t *testing.T) {
 	commands := commandsOf(t, "README.md", "Deploy it to a cluster")
@@ -432,16 +431,10 @@ func TestReadmeDeploys(t *testing.T) {
 	if out, err := enter(t.Context(), commands[2], "-n", ns); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	firstPod := commandsOf(t, "docs/guides/getting-started.md", "First pod")
-	if len(firstPod) != 2 || !slices.Equal(firstPod[0].Args, commands[2].Args) {
-		t.Fatalf("commands %v", firstPod)
-	}
-	for _, show := range []pages.Command{commands[3], firstPod[1]} {
-		eventually(t, "the last command shows the pod's request", func(ctx context.Context) (bool, string) {
-			out, err := enter(ctx, show, "-n", ns)
-			return err == nil && strings.Contains(out, "cr-trainer-") && strings.Contains(out, "Acknowledged"), out
-		})
-	}
+	eventually(t, "the last command shows the pod's request", func(ctx context.Context) (bool, string) {
+		out, err := enter(ctx, commands[3], "-n", ns)
+		return err == nil && strings.Contains(out, "cr-trainer-") && strings.Contains(out, "Acknowledged"), out
+	})
 	eventually(t, "the pod has a node", func(ctx context.Context) (bool, string) {
 		var pods corev1.PodList
 		failure := list(ctx, &pods, client.InNamespace("example"))
