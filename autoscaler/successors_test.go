@@ -87,18 +87,39 @@ func TestAStopEndsIfTheManagerNoLongerReportsSuccessors(t *testing.T) {
 }
 
 func TestAGracePeriodWaitsForTheSuccessorsOfTheLastOne(t *testing.T) {
-	policy := testPolicy()
-	policy.MaxReplacements = intstr.FromInt32(2)
-	w := outdatedWithGracePeriods(t, policy, "2", new(true))
-	w.want("east", states{Active: 2, Requested: 2})
-	w.operator("east").amend = func(m *fleetpb.ClusterCapacityNeeds) {
-		m.Successors = &fleetpb.Successors{}
-		if w.states("east")[Terminating] > 0 {
-			m.Successors.Awaited = []*fleetpb.AwaitedWorkload{{Name: "web", Missing: 1, FailsAt: timestamppb.New(epoch.Add(time.Hour))}}
-		}
+	for name, first := range map[string]struct {
+		seen    bool
+		awaited []*fleetpb.AwaitedWorkload
+	}{
+		"the manager has not seen it begin": {},
+		"the provider has not evicted a pod": {seen: true, awaited: []*fleetpb.AwaitedWorkload{{Name: "web", Missing: 1}}},
+		"a successor is starting": {
+			seen: true, awaited: []*fleetpb.AwaitedWorkload{{Name: "web", Missing: 1, FailsAt: timestamppb.New(epoch.Add(2 * time.Hour))}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			policy := testPolicy()
+			policy.MaxReplacements = intstr.FromInt32(2)
+			w := outdatedWithGracePeriods(t, policy, "2", new(true))
+			w.want("east", states{Active: 2, Requested: 2})
+			w.operator("east").amend = func(m *fleetpb.ClusterCapacityNeeds) {
+				m.Successors = &fleetpb.Successors{}
+				if terminating := w.feed("east").GetTerminating(); first.seen && len(terminating) > 0 {
+					m.Successors = &fleetpb.Successors{Undrained: terminating, Awaited: first.awaited}
+				}
+			}
+			for range 2 {
+				w.advance(8 * time.Minute)
+				w.want("east", states{Active: 3, Terminating: 1})
+				w.start()
+			}
+
+			first.seen = true
+			first.awaited = []*fleetpb.AwaitedWorkload{{Name: "db", Missing: 1, Protected: true}}
+			w.advance(2 * time.Minute)
+			w.want("east", states{Active: 2, Terminating: 2})
+		})
 	}
-	w.advance(10 * time.Minute)
-	w.want("east", states{Active: 3, Terminating: 1})
 }
 
 func TestNoGracePeriodBeginsWhileEvictionsArePaused(t *testing.T) {

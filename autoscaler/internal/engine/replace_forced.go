@@ -37,19 +37,21 @@ func (r replacer) terminateIfBlocked(now time.Time, m *machine.Machine) {
 	providerHasConfirmed := grace.ListedAt.Sub(grace.DueSince) >= machine.ProtectionLag
 	if providerHasConfirmed {
 		r.machines.Terminate(now, m, m.ReplacedText()+"; the provider ends its protected pods after the grace period")
-		r.brakes.graceBeganAt = now
 	}
 }
 
-// graceInterval is the least time between the beginnings of two grace periods. In that time, the manager reports the successors that the
-// pods of the first machine need. Otherwise the provider could evict all replicas of a workload at once.
-const graceInterval = 15 * time.Second
-
+// waitsForWorkloads reports whether the provider could evict a pod that its workload cannot spare. The manager must have seen each earlier
+// grace period begin, because only then does it report the successors that are missing.
 func (r replacer) waitsForWorkloads(now time.Time, m *machine.Machine) bool {
 	if r.demand.Last.Indispensable()[m.ID] > 0 || r.brakes.keepsPods(m) {
 		return true
 	}
-	return r.RequeueIfBefore(now, r.brakes.graceBeganAt.Add(graceInterval)) || r.RequeueIfBefore(now, r.demand.Successors.AwaitedUntil())
+	successors := r.demand.Successors
+	isUnseen := func(other *machine.Machine) bool { return other.InGracePeriod() && !successors.AccountsFor(other.ID) }
+	if slices.ContainsFunc(r.machines.Sorted(), isUnseen) || successors.AwaitsEvictions() {
+		return true
+	}
+	return r.RequeueIfBefore(now, successors.AwaitedUntil())
 }
 
 func (r replacer) groupForbidsReplacements(now time.Time, m *machine.Machine) bool {

@@ -16,10 +16,11 @@ func SuccessorsToProto(s *drain.Successors) *fleetpb.Successors {
 	if s == nil {
 		return nil
 	}
-	out := &fleetpb.Successors{StopReason: s.StopReason, WithoutReadyPods: s.WithoutReadyPods}
+	out := &fleetpb.Successors{StopReason: s.StopReason, WithoutReadyPods: s.WithoutReadyPods, Undrained: s.Undrained}
 	for _, a := range s.Awaited {
 		row := &fleetpb.AwaitedWorkload{Namespace: a.Workload.Namespace, Kind: a.Workload.Kind, Name: a.Workload.Name, Missing: int32(a.Missing),
-			Replicas: int32(a.Replicas), Unavailable: int32(a.Unavailable), EvictedAt: timestamppb.New(a.EvictedAt), Isolated: a.Isolated}
+			Replicas: int32(a.Replicas), Unavailable: int32(a.Unavailable), EvictedAt: timestamppb.New(a.EvictedAt), Isolated: a.Isolated,
+			Protected: a.Protected}
 		if !a.FailsAt.IsZero() {
 			row.FailsAt = timestamppb.New(a.FailsAt)
 		}
@@ -48,6 +49,7 @@ func awaitedFromProto(rows []*fleetpb.AwaitedWorkload) (awaited []drain.Awaited)
 			EvictedAt:   row.GetEvictedAt().AsTime(),
 			FailsAt:     failsAt,
 			Isolated:    row.GetIsolated(),
+			Protected:   row.GetProtected(),
 		})
 	}
 	return awaited

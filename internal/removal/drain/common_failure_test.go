@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -179,5 +181,42 @@ func TestTheSuccessorsOfAMachineThatEndsWithoutADrainCountToo(t *testing.T) {
 	w.wait(time.Hour)
 	if w.successors.StopReason == "" {
 		t.Errorf("drains go on, although %d workloads lack a successor", len(w.successors.Awaited))
+	}
+}
+
+func TestTheAutoscalerLearnsWhichPodsAMachineWithoutADrainHasToLose(t *testing.T) {
+	for name, isRestarted := range map[string]bool{"in a running manager": false, "in a new manager": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			serving(w, database("budgeted").Label("app", "budgeted"), database("free"), database("protected"))
+			w.pods["protected-0"].Annotations = map[string]string{capacity.AnnotationDoNotDisrupt: "true"}
+			w.cluster.Budgets = func(string) []*policyv1.PodDisruptionBudget {
+				return []*policyv1.PodDisruptionBudget{{
+					Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "budgeted"}}},
+					Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 1, DesiredHealthy: 1},
+				}}
+			}
+			if !isRestarted {
+				w.step()
+			}
+			w.feed.Terminating = map[string]bool{"a": true}
+			w.step()
+			w.step()
+			protected := map[string]bool{}
+			for _, awaited := range w.successors.Awaited {
+				protected[awaited.Workload.Name] = awaited.Protected
+			}
+			if diff := cmp.Diff(map[string]bool{"budgeted": true, "free": false, "protected": true}, protected); diff != "" {
+				t.Errorf("whether the awaited workloads are protected (-want +got):\n%s", diff)
+			}
+			if got := w.successors.Undrained; !slices.Equal(got, []string{"a"}) {
+				t.Errorf("the undrained machines are %v, want a", got)
+			}
+			w.feed.Terminating = nil
+			w.step()
+			if got := w.successors.Undrained; len(got) > 0 {
+				t.Errorf("after its end, the undrained machines are %v, want none", got)
+			}
+		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/timeutil"
@@ -51,6 +52,8 @@ type Drainer struct {
 	evictionSeries map[eviction.Workload]*evictionSeries
 	// failures tracks whether the successors of several workloads fail together.
 	failures commonFailure
+	// undrained is the set of terminating machines that no drain has emptied. Their pods are in evictionSeries.
+	undrained sets.Set[string]
 	// hasReadFeed is true once a step has had a feed that is not Unknown.
 	hasReadFeed bool
 	// advisedAt maps a workload to the time of its last SpreadAdvice. Entries expire after adviceInterval.

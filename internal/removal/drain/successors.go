@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/model/eviction"
@@ -17,6 +18,8 @@ import (
 type Successors struct {
 	// Awaited lists the workloads that lack a successor. The autoscaler passes them on to the next Drainer.
 	Awaited []Awaited
+	// Undrained is the sorted list of machines that are terminated without a drain. Awaited accounts for their pods.
+	Undrained []string
 	// Kept maps a machine to a workload whose successor has failed, and that has a Ready pod there.
 	Kept map[string]eviction.Workload
 	// StopReason is set while the successors of several workloads have failed. The fields below are set only then.
@@ -33,21 +36,25 @@ type Awaited struct {
 	Missing, Replicas, Unavailable int
 	EvictedAt, FailsAt             time.Time
 	Isolated                       bool
+	// Protected is true if all missing successors are those of pods that run until the grace period of their node ends.
+	Protected bool
 }
 
 func (s *step) describeSuccessors() *Successors {
-	out := &Successors{StopReason: s.failures.stopReason}
+	out := &Successors{StopReason: s.failures.stopReason, Undrained: sets.List(s.undrained)}
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
+		missing := s.workloads.replacementStatusOf(workload).missingSuccessors
 		if len(out.Awaited) < removal.MaxAwaited {
 			out.Awaited = append(out.Awaited, Awaited{
 				Workload:    workload,
-				Missing:     s.workloads.replacementStatusOf(workload).missingSuccessors,
+				Missing:     missing,
 				Replicas:    series.originalReplicas,
 				Unavailable: series.originallyUnavailable,
 				EvictedAt:   series.lastEvictionAt,
 				FailsAt:     series.failsAt,
 				Isolated:    series.isolated,
+				Protected:   missing <= len(filter(s.workloads.podsOf(workload), s.workloads.outlastsEviction)),
 			})
 		}
 		if series.hasFailed(s.now) {
@@ -63,6 +70,16 @@ func (s *step) describeSuccessors() *Successors {
 	}
 	out.WithoutReadyPods = s.failures.withoutReadyPods
 	return out
+}
+
+// outlastsEviction reports whether a pod runs on a node that is going away, and the provider has to leave it there until the grace period ends.
+func (w *workloads) outlastsEviction(pod *corev1.Pod) bool {
+	if !eviction.IsReady(pod) || !w.isOnDepartingNode(pod) {
+		return false
+	}
+	isAnnotated := pod.Annotations[eviction.AnnotationDoNotDisrupt] == "true" || w.step.now.Before(capacity.ProtectedUntil(pod))
+	budget := w.cluster.BudgetOf(pod)
+	return isAnnotated || (budget != nil && budget.Status.DesiredHealthy >= budget.Status.ExpectedPods)
 }
 
 // describeFailure adds the machines of a workload whose successor has failed. A machine that runs a failed successor is not kept, because
@@ -121,15 +138,17 @@ func (s *step) scanReadyPods(failing map[string]time.Time) {
 
 // inheritEvictions makes the Drainer expect the successors of pods that it has not evicted itself. Call it before the feed is stored.
 func (s *step) inheritEvictions(next Feed) {
-	switch {
-	case next.Unknown:
-	case s.hasReadFeed:
-		s.expectProviderEvictions(next)
-	default:
-		s.hasReadFeed = true
-		for _, awaited := range next.Awaited {
-			s.evictionSeries[awaited.Workload] = s.workloads.resumeSeries(awaited)
-		}
+	if next.Unknown {
+		return
+	}
+	s.expectProviderEvictions(next)
+	if s.hasReadFeed {
+		return
+	}
+	s.hasReadFeed = true
+	// An earlier Drainer may have counted the pods of terminating machines already. Its series replace the new ones.
+	for _, awaited := range next.Awaited {
+		s.evictionSeries[awaited.Workload] = s.workloads.resumeSeries(awaited)
 	}
 }
 
@@ -155,10 +174,14 @@ func (w *workloads) resumeSeries(awaited Awaited) *evictionSeries {
 // expectProviderEvictions expects successors for the Ready pods of machines that are terminated without a drain. The provider evicts these
 // pods, within the termination grace period of their node.
 func (s *step) expectProviderEvictions(next Feed) {
-	undrained := sets.KeySet(next.Terminating).Difference(sets.KeySet(s.feed.Terminating))
+	terminating := sets.KeySet(next.Terminating)
+	undrained := terminating.Difference(sets.KeySet(s.feed.Terminating))
 	for _, dr := range s.drains {
-		undrained.Delete(machineOf(dr.node))
+		if len(dr.pods) == 0 {
+			undrained.Delete(machineOf(dr.node))
+		}
 	}
+	s.undrained = s.undrained.Intersection(terminating).Union(undrained)
 	if undrained.Len() == 0 {
 		return
 	}

@@ -300,7 +300,9 @@ type Successors struct {
 	// With stop_reason: the machines without a Ready pod of a service, sorted.
 	WithoutReadyPods []string `protobuf:"bytes,4,rep,name=without_ready_pods,json=withoutReadyPods,proto3" json:"without_ready_pods,omitempty"`
 	// With stop_reason: the machines that run a failed successor, each with the time of the earliest eviction that lacks one there.
-	FailingSince  map[string]*timestamppb.Timestamp `protobuf:"bytes,5,rep,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	FailingSince map[string]*timestamppb.Timestamp `protobuf:"bytes,5,rep,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The machines of FeedState.terminating that no drain has emptied, sorted. `awaited` accounts for their pods.
+	Undrained     []string `protobuf:"bytes,6,rep,name=undrained,proto3" json:"undrained,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -370,6 +372,13 @@ func (x *Successors) GetFailingSince() map[string]*timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Successors) GetUndrained() []string {
+	if x != nil {
+		return x.Undrained
+	}
+	return nil
+}
+
 // AwaitedWorkload is a workload that lacks the successors of evicted pods.
 type AwaitedWorkload struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -384,7 +393,9 @@ type AwaitedWorkload struct {
 	// From this time on, the successors have failed. It is not set while an evicted pod is still in their way.
 	FailsAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=fails_at,json=failsAt,proto3" json:"fails_at,omitempty"`
 	// The failure is no sign of a cause that other workloads share.
-	Isolated      bool `protobuf:"varint,9,opt,name=isolated,proto3" json:"isolated,omitempty"`
+	Isolated bool `protobuf:"varint,9,opt,name=isolated,proto3" json:"isolated,omitempty"`
+	// All missing successors are those of protected pods that still run. The provider deletes these when their node's grace period ends.
+	Protected     bool `protobuf:"varint,10,opt,name=protected,proto3" json:"protected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -478,6 +489,13 @@ func (x *AwaitedWorkload) GetFailsAt() *timestamppb.Timestamp {
 func (x *AwaitedWorkload) GetIsolated() bool {
 	if x != nil {
 		return x.Isolated
+	}
+	return false
+}
+
+func (x *AwaitedWorkload) GetProtected() bool {
+	if x != nil {
+		return x.Protected
 	}
 	return false
 }
@@ -3821,7 +3839,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\adevices\x18\x10 \x01(\v2&.fleet.lucy.sh.v1alpha1.ClusterDevicesR\adevices\x12B\n" +
 	"\n" +
 	"successors\x18\x11 \x01(\v2\".fleet.lucy.sh.v1alpha1.SuccessorsR\n" +
-	"successors\"\xd1\x03\n" +
+	"successors\"\xef\x03\n" +
 	"\n" +
 	"Successors\x12A\n" +
 	"\aawaited\x18\x01 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\x12@\n" +
@@ -3829,13 +3847,14 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\vstop_reason\x18\x03 \x01(\tR\n" +
 	"stopReason\x12,\n" +
 	"\x12without_ready_pods\x18\x04 \x03(\tR\x10withoutReadyPods\x12Y\n" +
-	"\rfailing_since\x18\x05 \x03(\v24.fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntryR\ffailingSince\x1a7\n" +
+	"\rfailing_since\x18\x05 \x03(\v24.fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntryR\ffailingSince\x12\x1c\n" +
+	"\tundrained\x18\x06 \x03(\tR\tundrained\x1a7\n" +
 	"\tKeptEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a[\n" +
 	"\x11FailingSinceEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
-	"\x05value\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05value:\x028\x01\"\xbd\x02\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05value:\x028\x01\"\xdb\x02\n" +
 	"\x0fAwaitedWorkload\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -3846,7 +3865,9 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\n" +
 	"evicted_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tevictedAt\x125\n" +
 	"\bfails_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\afailsAt\x12\x1a\n" +
-	"\bisolated\x18\t \x01(\bR\bisolated\"\xda\x01\n" +
+	"\bisolated\x18\t \x01(\bR\bisolated\x12\x1c\n" +
+	"\tprotected\x18\n" +
+	" \x01(\bR\tprotected\"\xda\x01\n" +
 	"\x0eClusterDevices\x12@\n" +
 	"\bsupplies\x18\x01 \x03(\v2$.fleet.lucy.sh.v1alpha1.DeviceSupplyR\bsupplies\x12 \n" +
 	"\vundescribed\x18\x02 \x03(\tR\vundescribed\x12=\n" +

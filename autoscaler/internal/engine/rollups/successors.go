@@ -14,12 +14,8 @@ import (
 	"github.com/drover-sh/drover/internal/removal"
 )
 
-const (
-	// evictionTime is how long a provider may take to evict a pod. A pod that stays longer waits for the end of its node's grace period.
-	evictionTime = 2 * time.Minute
-	// successorsKeptFor is how long the last Successors apply while roll-ups lack them. The manager may have been rolled back.
-	successorsKeptFor = 15 * time.Minute
-)
+// successorsKeptFor is how long the last Successors apply while roll-ups lack them. The manager may have been rolled back.
+const successorsKeptFor = 15 * time.Minute
 
 // Successors is what a cluster has said about the successors of evicted pods. With the zero value, none is missing.
 type Successors struct {
@@ -31,14 +27,27 @@ type Successors struct {
 // Awaited returns the workloads that lack a successor. The feed repeats them, so that they survive a restart of the manager.
 func (s Successors) Awaited() []*fleetpb.AwaitedWorkload { return s.message.GetAwaited() }
 
-// AwaitedUntil returns the time by which each missing successor will be available, or will have failed.
+// Equal reports whether the cluster has said the same.
+func (s Successors) Equal(other Successors) bool { return proto.Equal(s.message, other.message) }
+
+// AccountsFor reports whether Awaited includes the pods of a machine that is terminated without a drain.
+func (s Successors) AccountsFor(machine string) bool {
+	_, found := slices.BinarySearch(s.message.GetUndrained(), machine)
+	return found
+}
+
+// AwaitsEvictions reports whether a pod is about to leave its node, so that the time for its successor has not begun. A protected pod does
+// not count, as it may run for days.
+func (s Successors) AwaitsEvictions() bool {
+	return slices.ContainsFunc(s.Awaited(), func(w *fleetpb.AwaitedWorkload) bool { return w.GetFailsAt() == nil && !w.GetProtected() })
+}
+
+// AwaitedUntil returns the time by which each successor of a pod that has left will be available, or will have failed.
 func (s Successors) AwaitedUntil() (until time.Time) {
 	for _, workload := range s.Awaited() {
-		end := workload.GetEvictedAt().AsTime().Add(evictionTime)
 		if failsAt := workload.GetFailsAt(); failsAt != nil {
-			end = failsAt.AsTime()
+			until = timeutil.Latest(until, failsAt.AsTime())
 		}
-		until = timeutil.Latest(until, end)
 	}
 	return until
 }
@@ -103,8 +112,8 @@ func checkSuccessors(in *fleetpb.Successors) error {
 			return fmt.Errorf("awaited[%d].%w", i, err)
 		}
 	}
-	if n := max(len(in.GetKept()), len(in.GetWithoutReadyPods()), len(in.GetFailingSince())); n > maxListedNodes {
-		return fmt.Errorf("kept, without_ready_pods, failing_since: %d machines: must be at most %d", n, maxListedNodes)
+	if n := max(len(in.GetKept()), len(in.GetWithoutReadyPods()), len(in.GetFailingSince()), len(in.GetUndrained())); n > maxListedNodes {
+		return fmt.Errorf("kept, without_ready_pods, failing_since, undrained: %d machines: must be at most %d", n, maxListedNodes)
 	}
 	for machine, workload := range in.GetKept() {
 		if err := checkText(fmt.Sprintf("kept[%.63q]", machine), workload, maxText); err != nil {
