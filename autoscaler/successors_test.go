@@ -75,6 +75,33 @@ func TestAnInterruptedMachineIsReplacedWhileDrainsAreStopped(t *testing.T) {
 	w.wantReplaced(before, 1)
 }
 
+func TestTheMissingSuccessorsSurviveRestartsOfBothPrograms(t *testing.T) {
+	w := newWorld(t, testPolicy(), small(100))
+	w.active("east", 1)
+	want := func(when string, awaited int) {
+		t.Helper()
+		got := w.feed("east").GetAwaited()
+		if stopped := w.engine().Status("east").DrainsStopped; len(got) != awaited || stopped != (awaited > 0) {
+			t.Errorf("%s, the feed has %v, and drains are stopped: %t; want %d workloads", when, got, stopped, awaited)
+		}
+	}
+	restartAfter := func(amend func(*fleetpb.ClusterCapacityNeeds)) {
+		w.operator("east").amend = amend
+		w.advance(time.Minute)
+		w.operator("east").amend = nil
+		w.start()
+		w.advance(time.Second)
+	}
+	restartAfter(func(m *fleetpb.ClusterCapacityNeeds) {
+		m.Successors = &fleetpb.Successors{StopReason: "three workloads fail", Awaited: []*fleetpb.AwaitedWorkload{{Name: "db", Missing: 1}}}
+	})
+	want("after a restart", 1)
+	restartAfter(func(m *fleetpb.ClusterCapacityNeeds) { m.Needs[0].Count++ })
+	want("after a manager that has not read the feed", 1)
+	restartAfter(func(m *fleetpb.ClusterCapacityNeeds) { m.Successors = &fleetpb.Successors{} })
+	want("after the recovery", 0)
+}
+
 func TestAStopEndsIfTheManagerNoLongerReportsSuccessors(t *testing.T) {
 	w, _, _ := withBadTemplate(t)
 	w.operator("east").amend = nil

@@ -1,4 +1,5 @@
-# No new pod becomes Ready, and all five nodes get a new template. Only the databases of the first node are lost, also if the manager restarts.
+# No new pod becomes Ready, and all five nodes get a new template. Only the databases of the first node are lost, also if the manager
+# and the autoscaler restart, each alone and both together.
 # expect: evictions == 4
 # expect: launches <= 7
 # expect: emptyNodes == 0
@@ -12,6 +13,8 @@ events:
 - {at: 60m, offering: m16, template: new}
 - {at: 2h, cluster: c, fault: {kind: managerDown, for: 1m}}
 - {at: 3h, fault: {kind: autoscalerDown, for: 1m}}
+- {at: 4h, cluster: c, fault: {kind: managerDown, for: 1m}}
+- {at: 4h, fault: {kind: autoscalerDown, for: 1m}}
 - {cluster: c, create: {name: db0, kind: StatefulSet, template: &pod {spec: {containers: [{name: c, resources: {requests: {cpu: "4"}}}]}}}}
 - {cluster: c, create: {name: db1, kind: StatefulSet, template: *pod}}
 - {cluster: c, create: {name: db2, kind: StatefulSet, template: *pod}}

@@ -85,7 +85,10 @@ func (d *Demand) updateSuccessors(now time.Time, next *fleetpb.Successors) {
 		return
 	}
 	d.Successors = Successors{message: next}
-	d.SchedulePublish()
+	if !proto.Equal(storedPart(last), storedPart(next)) {
+		d.Pending.StoresRollUp = true
+		d.SchedulePublish()
+	}
 	if next.GetStopReason() != last.GetStopReason() {
 		d.Note("", "savings and replacements "+stopText(next.GetStopReason()))
 	}
