@@ -9,6 +9,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // link carries the messages between a cluster's manager and the autoscaler. Without a fault, each arrives at once.
@@ -68,12 +69,28 @@ func (l *link) beat() {
 	m := l.c.manager
 	l.sendFeed()
 	changing := len(m.upcoming) + len(l.c.feed.GetTerminating()) + len(l.c.drains.tainted)
-	if m.heard && l.served == m.session && changing == 0 {
+	if m.heard && l.served == m.session && changing == 0 && !l.hasNewlyBrokenPod() {
 		l.carry(func() { l.runner.engine.Seen(l.c.now(), l.c.ID, 0) }, func() {})
 	} else {
 		m.heard = false
 	}
 	l.c.wake()
+}
+
+// hasNewlyBrokenPod reports whether a pod has begun to count as broken since the last beat. That changes a survey without any event.
+func (l *link) hasNewlyBrokenPod() bool {
+	if !l.c.manager.sent.survey {
+		return false
+	}
+	for _, p := range l.c.pods {
+		if p.phase == ready {
+			continue
+		}
+		if age := l.c.now().Sub(eviction.BrokenAt(p.Pod)); age >= 0 && age < l.runner.heartbeat {
+			return true
+		}
+	}
+	return false
 }
 
 // send sends what the manager has to report. What is lost is sent again after the next beat.

@@ -146,8 +146,16 @@ func (r replacer) cancelIfObsolete(now time.Time, m *machine.Machine) {
 	case r.brakes.keepsPods(m):
 		r.cancel(m, "evicted pods have no successors")
 	case r.isBlockedByPods(m, kind) && !r.awaitsRecovery(now, m):
-		r.cancel(m, "it has protected pods")
+		r.cancel(m, r.blockedText(m))
 	}
+}
+
+// blockedText says why the pods of a machine block its replacement.
+func (r replacer) blockedText(m *machine.Machine) string {
+	if r.demand.Last.Indispensable()[m.ID]+r.demand.Last.Degraded()[m.ID] > 0 {
+		return "one of its workloads has no pod to spare"
+	}
+	return "it has protected pods or running Jobs"
 }
 
 // awaitsRecovery reports whether a machine with a grace period keeps its replacement although a workload cannot spare its pods. The workload

@@ -55,6 +55,7 @@ const (
 	ShortOfReplicas    Shortage = "its controller has not created all replicas, and a quota or an admission policy may forbid them"
 	ShortOfReadyPods   Shortage = "too many of its pods are pending or not Ready"
 	ShortOfNewPods     Shortage = "its newest pods do not become Ready"
+	ShortOfSuccessors  Shortage = "it has only one Ready pod, and its other pods do not start"
 )
 
 // EndsAtDeadline reports whether the workload's pods move one at a time when a deadline of the user has passed.
@@ -141,7 +142,26 @@ func (h *Health) Shortage(r Replica) Shortage {
 	if shortage.EndsAtDeadline() && needsItsPlace && r.Terms.onePerDomain && h.broken.on[""] > 0 {
 		return ShortOfDomains
 	}
+	if h.lacksSuccessor(r, shortage) {
+		return ShortOfSuccessors
+	}
 	return shortage
+}
+
+// lacksSuccessor reports whether r is the last Ready pod, and a drain would wait in vain for another one, even at a deadline.
+func (h *Health) lacksSuccessor(r Replica, shortage Shortage) bool {
+	isLast := h.Starting == 0 && h.Pods-h.broken.all == 1
+	switch {
+	case !isLast:
+		return false
+	case shortage == "": // as in a rollout whose new pod does not work
+		return h.broken.except(r.Node) > 0
+	case !shortage.EndsAtDeadline():
+		return false
+	}
+	// At a deadline, a drain does not wait for pods without a node. It also finds out whether a quota lets a ReplicaSet replace the pod.
+	failsOnAnotherNode := h.broken.except(r.Node) > h.broken.on[""]
+	return failsOnAnotherNode || (h.isIncomplete(r.Node) && !r.Terms.Workload.Replicated())
 }
 
 func (h *Health) shortageOfPods(r Replica) Shortage {

@@ -72,6 +72,12 @@ func TestAtADeadlineAWorkloadThatLacksAReplicaMovesOnePodAtATime(t *testing.T) {
 			}
 			w.send(atDeadline("r", "a"))
 		}, "1h0m0s Kept a: the workload of pod ns/a..."},
+		{"not the last Ready pod, if another one crashes", func(w *world) {
+			serving(w, database("db"))
+			w.add(builders.Pod("ns", "db-1").Owner("StatefulSet", "db").Node("x"))
+			w.wait(time.Hour)
+			w.send(atDeadline("r", "a"))
+		}, "1h0m0s Kept a: the workload of pod ns/db-0 has too few available pods"},
 		{"not without a place", func(w *world) {
 			withPendingReplica(w)
 			delete(w.nodes, "x")

@@ -82,7 +82,7 @@ func (w *workloads) unhealthyWorkloadReason(instruction *Instruction, pod *corev
 			return ""
 		}
 		switch w.shortageOf(pod, podInfo.Workload) { // lastingPauseReason handles the other shortages, as it knows whether they are about to end
-		case eviction.ShortOfBudget, eviction.ShortOfReadyPods, eviction.ShortOfDomains:
+		case eviction.ShortOfBudget, eviction.ShortOfReadyPods, eviction.ShortOfDomains, eviction.ShortOfSuccessors:
 			return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
 		}
 	}
