@@ -118,7 +118,7 @@ func TestAGracePeriodWaitsForTheSuccessorsOfTheLastOne(t *testing.T) {
 		seen    bool
 		awaited []*fleetpb.AwaitedWorkload
 	}{
-		"the manager has not seen it begin": {},
+		"the manager has not seen it begin":  {},
 		"the provider has not evicted a pod": {seen: true, awaited: []*fleetpb.AwaitedWorkload{{Name: "web", Missing: 1}}},
 		"a successor is starting": {
 			seen: true, awaited: []*fleetpb.AwaitedWorkload{{Name: "web", Missing: 1, FailsAt: timestamppb.New(epoch.Add(2 * time.Hour))}},

@@ -138,6 +138,10 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, short *short
 		s.weighed = s.weighed || weight != eviction.OrdinaryWeight
 		shortage := short.lasting[p]
 		blocked := (shortage != "" && !shortage.EndsAtDeadline()) || r.budgetBlocks(short.budgets, p)
+		if p.row != nil && len(p.row.profile.Joins) > 0 && p.terms.IsRecreatedLate() {
+			s.timed = true // the result depends on other nodes
+			blocked = blocked || (p.terms.Ready && r.sets.followsJobs(p.row.profile.Joins))
+		}
 		switch {
 		case len(p.awaitedClaims) > 0 || r.preemptions.preemptors[p] != nil: // it is not bound yet, so no drain can move it
 			s.pods[""]++

@@ -173,6 +173,26 @@ func (x *podSets) eachPodOf(s *podSet, f func(*pod)) {
 	}
 }
 
+// followsJobs reports whether a required affinity selects only pods that run to completion. All its terms name one set.
+func (x *podSets) followsJobs(joins []PodTerm) (follows bool) {
+	s := x.byID[joins[0].Set]
+	if s == nil {
+		return false
+	}
+	for _, a := range s.anchors {
+		for p := range x.pods.with(a) {
+			if p.presence.node == nil || !slices.Contains(p.in, s) {
+				continue
+			}
+			if !p.terms.EndsByItself() {
+				return false
+			}
+			follows = true
+		}
+	}
+	return follows
+}
+
 // selecting returns the sets that have pods with these labels.
 func (x *podSets) selecting(namespace string, labels map[string]string) (in []*podSet) {
 	for s := range x.selectors.Candidates(namespace, labels) {

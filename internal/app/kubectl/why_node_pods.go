@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -34,7 +35,9 @@ type podRules struct {
 	// serving counts the Ready pods of each workload.
 	serving map[eviction.Workload]int
 	// pods has the pods of each workload that have not terminated.
-	pods   map[eviction.Workload][]*corev1.Pod
+	pods map[eviction.Workload][]*corev1.Pod
+	// bound has the pods that have a node, and have not terminated.
+	bound  []*corev1.Pod
 	claims sharedClaims
 }
 
@@ -50,6 +53,9 @@ func newPodRules(o *objects, now time.Time) *podRules {
 		}
 		if !capacity.IsTerminal(pod) {
 			r.pods[p.Workload] = append(r.pods[p.Workload], pod)
+		}
+		if !capacity.IsTerminal(pod) && pod.Spec.NodeName != "" {
+			r.bound = append(r.bound, pod)
 		}
 	}
 	return r
@@ -83,6 +89,9 @@ func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
 		return "", "" // see protection
 	}
 	p.Protection = "" // otherwise it would hide the other reasons
+	if p.Ready && eviction.FollowsJobs(pod, slices.Values(r.bound)) {
+		return eviction.FollowsJobsReason, "Make the affinity a preferred one."
+	}
 	why = p.HeldByVolume(r.cluster)
 	if why != "" {
 		return why, "Give the workload a ReadWriteMany volume, or " + allowDowntime

@@ -124,7 +124,7 @@ func obstacleOf(pod *corev1.Pod) string {
 	}
 	if a := pod.Spec.Affinity; a != nil && a.PodAffinity != nil {
 		for i := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-			if term := &a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution[i]; term.TopologyKey == corev1.LabelHostname && selects(term, pod) {
+			if term := &a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution[i]; term.TopologyKey == corev1.LabelHostname && selects(term, pod.Namespace, pod) {
 				return "a pod like itself has to join it on its node"
 			}
 		}
@@ -139,7 +139,7 @@ func obstacleOf(pod *corev1.Pod) string {
 func exclusiveKeyOf(pod *corev1.Pod) string {
 	if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		for i := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-			if term := &a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[i]; term.TopologyKey != corev1.LabelHostname && selects(term, pod) {
+			if term := &a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[i]; term.TopologyKey != corev1.LabelHostname && selects(term, pod.Namespace, pod) {
 				return term.TopologyKey
 			}
 		}
@@ -147,9 +147,10 @@ func exclusiveKeyOf(pod *corev1.Pod) string {
 	return ""
 }
 
-// selects reports whether a term of the pod selects the pod itself. It assumes that a selector of namespaces selects the pod's own.
-func selects(term *corev1.PodAffinityTerm, pod *corev1.Pod) bool {
-	if term.NamespaceSelector == nil && len(term.Namespaces) > 0 && !slices.Contains(term.Namespaces, pod.Namespace) {
+// selects reports whether a term of a pod in ownNamespace selects a pod. It assumes that a selector of namespaces selects all of them.
+func selects(term *corev1.PodAffinityTerm, ownNamespace string, pod *corev1.Pod) bool {
+	isInNamespace := slices.Contains(term.Namespaces, pod.Namespace) || (len(term.Namespaces) == 0 && pod.Namespace == ownNamespace)
+	if term.NamespaceSelector == nil && !isInNamespace {
 		return false
 	}
 	selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)

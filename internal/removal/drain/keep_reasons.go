@@ -22,6 +22,9 @@ func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*cor
 			if reason := w.unhealthyWorkloadReason(instruction, pod, &podInfo); reason != "" {
 				return reason
 			}
+			if w.isReadyOnHealthyNode(pod) && eviction.FollowsJobs(pod, w.boundPods) {
+				return fmt.Sprintf("pod %s %s", nameOf(pod), eviction.FollowsJobsReason)
+			}
 		}
 		if !w.stayRulesApply(instruction, &podInfo) {
 			continue

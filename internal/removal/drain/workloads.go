@@ -38,6 +38,17 @@ func (w *workloads) podsOf(workload eviction.Workload) []*corev1.Pod {
 	return w.pods[workload]
 }
 
+// boundPods iterates over the pods of all nodes that have not terminated.
+func (w *workloads) boundPods(yield func(*corev1.Pod) bool) {
+	for _, node := range w.step.view.Nodes() {
+		for _, pod := range w.step.view.PodsOn(node.Name) {
+			if !capacity.IsTerminal(pod) && !yield(pod) {
+				return
+			}
+		}
+	}
+}
+
 // siblingsOf returns the other pods of the pod's workload, including terminating pods. It omits the pods that share a single-node volume
 // with this pod, because they cannot take over on another node.
 func (w *workloads) siblingsOf(pod *corev1.Pod, podInfo *eviction.Pod) []*corev1.Pod {
