@@ -134,7 +134,9 @@ func (o *observer) checkLaunch(d Decision) {
 	if d.Why == "drained" && l.trials.Has(machine) {
 		l.unused++
 	}
-	if o.since(o.troubledAt) < noticeWithin || (l.trials.Has(machine) && strings.HasPrefix(d.Why, "it is replaced")) { // a round may end for another cause
+	// A trial has no outcome if its machine has to go, so it may be repeated.
+	isCutShort := l.trials.Has(machine) && (strings.HasPrefix(d.Why, "it is replaced") || d.Why == "the provider will end it")
+	if o.since(o.troubledAt) < noticeWithin || isCutShort {
 		clear(l.triedAt)
 	}
 	for _, match := range rejectedTrial.FindAllStringSubmatch(d.Why, -1) {

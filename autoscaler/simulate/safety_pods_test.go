@@ -6,6 +6,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -140,12 +142,24 @@ func (m move) succeededBy(p *pod) bool {
 	return !p.created.Before(m.at) && (p.workload.Kind != kindStatefulSet || p.Name == m.pod.Name)
 }
 
-// endsMove reports whether an evicted pod is replaced when p is bound. After an expiry, a replica that was pending may take its place.
-func (o *observer) endsMove(m move, p *pod) bool {
-	if o.expired(m.pod.node) && p.workload.Kind != kindStatefulSet && m.at.Sub(p.created) >= 5*time.Minute {
-		return true
+// endsWith reports whether an evicted pod is replaced when p is bound.
+func (m move) endsWith(p *pod) bool {
+	return m.isTakenOverBy(p) || (m.succeededBy(p) && !slices.ContainsFunc(p.workload.pods, m.awaits))
+}
+
+// isTakenOverBy reports whether p is an equal pod of the same ReplicaSet that only the evicted pod has kept out of its zone. The two could
+// never run together, so the workload has lost no place, although its newest pod stays pending.
+func (m move) isTakenOverBy(p *pod) bool {
+	affinity := p.Spec.Affinity
+	if p.workload.Kind == kindStatefulSet || p.revision != m.pod.revision || affinity == nil || affinity.PodAntiAffinity == nil {
+		return false
 	}
-	return m.succeededBy(p) && !slices.ContainsFunc(p.workload.pods, m.awaits)
+	excludesItsKind := func(term corev1.PodAffinityTerm) bool {
+		selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
+		return err == nil && term.TopologyKey == corev1.LabelTopologyZone && selector.Matches(labels.Set(p.Labels))
+	}
+	onePerZone := slices.ContainsFunc(affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution, excludesItsKind)
+	return onePerZone && zoneOfNode(p.node) == zoneOfNode(m.pod.node)
 }
 
 func (o *observer) bound(p *pod) {
@@ -155,7 +169,7 @@ func (o *observer) bound(p *pod) {
 	if o.firstBoundAt[w].IsZero() {
 		o.firstBoundAt[w] = o.c.now()
 	}
-	if m, moving := o.moving[w]; moving && o.endsMove(m, p) {
+	if m, moving := o.moving[w]; moving && m.endsWith(p) {
 		delete(o.moving, w)
 		if after.below(m.width) {
 			o.find(schedulersChoice, "the successor of %s goes from %s (expired: %t) to %s: width %v instead of %v", m.pod.Name, m.pod.node.Name,

@@ -134,6 +134,13 @@ func (e NodeHealth) Dead(now time.Time, m *machine.Machine) bool {
 	return m.Unready(now) && e.demand.Last.Nodes().ConfirmsDown(m.ID)
 }
 
+// foundDead reports whether a machine that is being adopted has a Node that is not Ready, although most machines would have started by now.
+// After a lost state, such machines are the only sign of a dead zone.
+func (e NodeHealth) foundDead(now time.Time, m *machine.Machine) bool {
+	nodes := e.demand.Last.Nodes()
+	return m.BeingAdopted() && nodes != nil && nodes.NotReady.Has(m.ID) && now.Sub(m.RequestedAt) >= e.Policy.RegistrationDeadline
+}
+
 // Unschedulable reports whether the machine's free room is of no use. If nodes are cordoned from their start, more launches would not help:
 // setbacks deal with that. A machine that is no longer closed is about to lose its taint.
 func (e NodeHealth) Unschedulable(now time.Time, m *machine.Machine) bool {

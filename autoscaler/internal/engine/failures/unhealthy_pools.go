@@ -92,7 +92,7 @@ func (s UnhealthyPools) Update(now time.Time, machines []*machine.Machine, e Nod
 	maps.DeleteFunc(s.of, func(_ Area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
 	dead := map[Area]bool{}
 	for _, m := range machines {
-		if e.Dead(now, m) {
+		if e.Dead(now, m) || e.foundDead(now, m) {
 			dead[AreasOfMachine(m)[0]] = true
 		}
 	}
