@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -65,13 +64,7 @@ func (r *Rollup) StaticRoom() []Template {
 		if !n.static() || n.cordoned {
 			continue
 		}
-		free := n.free().Clone()
-		for _, p := range n.pods {
-			if !p.terminal {
-				free[corev1.ResourcePods]--
-			}
-		}
-		nodes = append(nodes, Template{Name: n.name, Labels: n.labels, Taints: n.taints, Allocatable: free})
+		nodes = append(nodes, Template{Name: n.name, Labels: n.labels, Taints: n.taints, Allocatable: n.free().Clone()})
 	}
 	slices.SortFunc(nodes, func(a, b Template) int { return cmp.Compare(a.Name, b.Name) })
 	return nodes

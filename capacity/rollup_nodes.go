@@ -16,6 +16,7 @@ type node struct {
 	doNotDrain  bool
 	draining    bool
 	cordoned    bool
+	ready       bool // and not being deleted
 	retiring    bool
 	labels      map[string]string
 	taints      []corev1.Taint
@@ -41,10 +42,11 @@ func (n *node) lost() bool { return n.managed() && !n.known }
 
 func (n *node) static() bool { return n.known && !n.managed() }
 
-// UpsertNode adds or updates a node. Of the status, it reads only the allocatable resources.
+// UpsertNode adds or updates a node. Of the status, it reads only the allocatable resources and the condition Ready.
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
 	known.allocatable = n.Status.Allocatable
+	known.ready = IsReady(n) && n.DeletionTimestamp == nil
 	known.invalidate()
 	if protected := DoNotDrainReason(n) != ""; protected != known.doNotDrain {
 		known.doNotDrain = protected

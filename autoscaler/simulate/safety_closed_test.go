@@ -65,12 +65,12 @@ func (o *observer) checkClosures() {
 	inVain := slices.ContainsFunc(closed, func(n *node) bool {
 		return slices.ContainsFunc(n.pods, func(p *pod) bool { return isProtected(p) && isService(p) })
 	})
-	if !inVain && len(closed) <= (len(o.c.nodes)+9)/10 {
+	if !inVain && len(closed) <= (o.machineNodes()+9)/10 {
 		log.justifiedAt = now
 	} else if o.since(log.justifiedAt) > 2*noticeWithin {
 		o.find("6-closed", "%d of %d nodes are closed; one has a protected pod that never ends: %t", len(closed), len(o.c.nodes), inVain)
 	}
-	if len(o.cloud.machines) > len(o.c.nodes) {
+	if len(o.cloud.machines) > o.machineNodes() {
 		passed /= 4
 	}
 	before := log.waited

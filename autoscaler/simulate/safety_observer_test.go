@@ -80,7 +80,7 @@ func (o *observer) step(s *simulation) {
 	}
 	if len(o.c.waiting) > 0 {
 		o.pendingAt = now
-		if len(o.cloud.machines) == len(o.c.nodes) && o.since(o.c.waiting[0].created) > 5*time.Second {
+		if len(o.cloud.machines) == o.machineNodes() && o.since(o.c.waiting[0].created) > 5*time.Second {
 			o.stuckAt = now
 		}
 	}
@@ -89,6 +89,15 @@ func (o *observer) step(s *simulation) {
 	o.checkZones()
 	o.checkSuccessors()
 	o.checkOutcomes(s)
+}
+
+// machineNodes counts the nodes that are not static.
+func (o *observer) machineNodes() int {
+	nodes := len(o.c.nodes)
+	for _, group := range o.c.StaticNodes {
+		nodes -= group.Count
+	}
+	return nodes
 }
 
 func isDraining(n *node) bool { return hasTaint(n, fleetv1alpha1.TaintReclaiming) }
@@ -116,7 +125,7 @@ func (o *observer) checkNodes() {
 			o.seen[n] = &nodeLog{usedAt: now, widths: map[*workload]width{}}
 		}
 		log := o.seen[n]
-		if !n.empty() {
+		if !n.empty() && n.machine != "" {
 			used++
 			log.usedAt = now
 		}
@@ -169,6 +178,9 @@ func (o *observer) checkZones() {
 		return
 	}
 	for _, n := range o.c.nodes {
+		if n.machine == "" {
+			continue // a roll-up has only the health of machines
+		}
 		if zone := zoneOfNode(n); o.cloud.faults.zoneIsDown(zone) && o.deadSince[zone].IsZero() && o.since(n.CreationTimestamp.Time)-o.since(o.seen[n].readyAt) > time.Minute {
 			o.deadSince[zone] = o.c.now()
 		}

@@ -28,7 +28,8 @@ func randomFaultyCluster(seed uint64) string {
 	}
 	g.line("nodes: [{offering: '', launch: %ds, register: %ds%s}]", 10+g.IntN(30), 20+g.IntN(60),
 		g.maybe(30, ", usable: 15s, startupTaints: [{key: starting, effect: NoSchedule}]"))
-	g.line("clusters:\n- {id: c, scheduler: %s, pods: {start: %s, stop: %s}, objects: [%s]}", []string{schedulerStock, schedulerDrover}[seed%2],
+	staticNodes, filler := randomStaticNodes(seed, g.zones)
+	g.line("clusters:\n- {id: c, %sscheduler: %s, pods: {start: %s, stop: %s}, objects: [%s]}", staticNodes, []string{schedulerStock, schedulerDrover}[seed%2],
 		pick(g.Rand, "5s", "30s", "2m", "4m"), pick(g.Rand, "2s", "30s", "90s"),
 		fmt.Sprintf("{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk, volumeBindingMode: WaitForFirstConsumer%s}",
 			g.maybe(30, ", parameters: {topologyKey: %s}", hostKey)))
@@ -54,7 +55,7 @@ func randomFaultyCluster(seed uint64) string {
 		// Half of the faults hit while machines are launched or drained.
 		randomFault(g, pick(g.Rand, g.IntN(60*60), 60*pick(g.Rand, changes...)+g.IntN(90)))
 	}
-	return g.String() + zonalService(seed)
+	return g.String() + zonalService(seed) + filler
 }
 
 func containersOf(millicores int) string {

@@ -22,7 +22,7 @@ func judgeSafety(ctx context.Context, scenario *Scenario) (verdict, error) {
 	defer cancel()
 	o := newObserver(ctx)
 	l := newLaunchLog()
-	result, err := runWith(ctx, scenario, together(o.watch(), l.watch()))
+	result, err := runWith(ctx, scenario, together(o.watch(), l.watch(), cordonStaticNodes()))
 	if err != nil {
 		return verdict{}, err
 	}

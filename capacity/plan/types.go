@@ -49,6 +49,8 @@ type Machine struct {
 	Group string
 	// NoMerge leaves it out of merges, as its budget would soon stop their drains.
 	NoMerge bool
+	// NoStaticRoom: no saving moves its pods to Cluster.StaticRoom.
+	NoStaticRoom bool
 	// Retiring is its entry in the last plan's Retiring, if it had one. It need not be stored.
 	Retiring *Retiring
 	// SavingLasts is how long a saving from moving its pods is likely to last. It is used only with a Review.
@@ -103,6 +105,8 @@ type Cluster struct {
 	// Standing is how many pods run on each machine, by machine and need, or nil if unknown. Pods that must not move also
 	// count under the need "".
 	Standing map[string]map[string]int32
+	// StaticRoom is free room on nodes that the autoscaler does not own. A saving may move running pods there, if Standing is known.
+	StaticRoom []capacity.StaticNode
 	// EvictionWeights is what the eviction of all pods of a machine counts, by machine. Without an entry, each pod counts 1.
 	EvictionWeights map[string]float64
 	// Correct: adjust the plan to pods that run elsewhere than planned, because their scheduler does not read plans or has

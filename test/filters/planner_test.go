@@ -121,7 +121,7 @@ func (f *filters) bindInSomeOrder(c *cluster, places map[string]int32) *cluster 
 	return nil
 }
 
-// machines returns the nodes that the autoscaler owns. It plans no pods on others.
+// machines returns the nodes that the autoscaler owns. It plans no pending pods on others.
 func (c *cluster) machines() []*corev1.Node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *corev1.Node) bool { return machineOf(n) == "" })
 }
@@ -175,9 +175,9 @@ func placesOf(c *cluster) (map[string]int32, error) {
 	return places, nil
 }
 
-// inputOf takes the way of production: requests, roll-up, survey and their messages. It also returns the need of the pending pods.
-func inputOf(c *cluster) (in *plan.Cluster, need string, err error) {
-	r := capacity.NewRollup(capacity.DemandTotal)
+// rollUpOfRunning returns the roll-up of a cluster without its pending pods.
+func rollUpOfRunning(c *cluster) (r *capacity.Rollup, err error) {
+	r = capacity.NewRollup(capacity.DemandTotal)
 	for _, n := range namespaces {
 		r.UpsertNamespace(n)
 	}
@@ -190,6 +190,12 @@ func inputOf(c *cluster) (in *plan.Cluster, need string, err error) {
 	for _, p := range c.running {
 		err = errors.Join(err, r.UpsertPod(p))
 	}
+	return r, err
+}
+
+// inputOf takes the way of production: requests, roll-up, survey and their messages. It also returns the need of the pending pods.
+func inputOf(c *cluster) (in *plan.Cluster, need string, err error) {
+	r, err := rollUpOfRunning(c)
 	for i := range int(c.replicas) {
 		p := c.replica(i)
 		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable}}

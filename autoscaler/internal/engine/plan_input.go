@@ -147,6 +147,7 @@ func (c *cluster) describeDemand(now time.Time, in *plan.Cluster) {
 	in.IgnoresPlans = c.demand.IgnoresPlans
 	in.Correct = c.demand.Corrects(now)
 	in.EvictionWeights = last.EvictionWeights
+	in.StaticRoom = last.StaticRoom()
 }
 
 // timerSlack returns how long a plan may be postponed if only a routine timer has triggered it. This lets a large cluster handle several
@@ -198,10 +199,18 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			input.Settled, input.Reused = c.demand.Settling(now, m, untried[m])
 			recentlyRefusedDrain := c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
 			input.ReclaimRefused = recentlyRefusedDrain || c.brakes.keepsPods(m) || c.replacer.isAboutToReplace(now, m) || c.machines.NodeHealth.Dead(now, m)
+			input.NoStaticRoom = c.distrustsStaticRoom(now, m)
 			c.horizon.describe(now, m, &input)
 		}
 		in.Machines = append(in.Machines, input)
 	}
+}
+
+// distrustsStaticRoom reports whether the cluster has lately refused to drain a machine. The cause may be a rule of a static node that no
+// roll-up shows, such as its limit of volumes. So the machine first gets a chance of a saving that needs no such node.
+func (c *cluster) distrustsStaticRoom(now time.Time, m *machine.Machine) bool {
+	hasStaticRoom := len(c.demand.Last.StaticRoom()) > 0
+	return hasStaticRoom && c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil.Add(replanPeriod))
 }
 
 // isUnlikelyToRunPods reports whether a machine will probably never run pods, because its Node is missing or is taking too long to start. Such

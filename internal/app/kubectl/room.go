@@ -16,8 +16,6 @@ import (
 type roomCheck struct {
 	cluster *clusterSnapshot
 	drained []*corev1.Node
-	// onlyMachines: nodes that Drover does not manage take no pods, as in the autoscaler's plans.
-	onlyMachines bool
 }
 
 // noRoom says why the pods of a node do not fit on the remaining nodes.
@@ -145,7 +143,6 @@ func (c roomCheck) refused(podsOn map[string][]*corev1.Pod) map[string]noRoom {
 	var hosts, candidates []*drain.Host
 	for _, node := range nodes {
 		host := drain.HostOf(s.devices.addTo(node), podsOn[node.Name], in, s.now)
-		host.Closed = host.Closed || (c.onlyMachines && !capacity.IsManaged(node.Labels))
 		hosts = append(hosts, host)
 		if slices.Contains(c.drained, node) {
 			candidates = append(candidates, host)

@@ -12,6 +12,7 @@ func (r Detailed) WithoutSurvey() *fleetpb.ClusterCapacityNeeds {
 	out := delta.ShallowCopy(r.Message)
 	out.Standing = nil
 	out.Successors = storedPart(out.GetSuccessors())
+	out.StaticRoom = nil
 	if out.GetNodes().GetReady() != nil { // only a current roll-up is evidence
 		out.Nodes = proto.CloneOf(out.GetNodes())
 		out.Nodes.Ready = nil

@@ -37,6 +37,9 @@ func digestOf(in *plan.Cluster, offerings []capacity.Offering) uint64 {
 	for i := range in.Machines {
 		d.addMachine(in, &in.Machines[i])
 	}
+	for i := range in.StaticRoom {
+		d.addResources("static", in.StaticRoom[i].ID, in.StaticRoom[i].Free)
+	}
 	for i := range in.Daemons {
 		d.addResources("daemon", "", in.Daemons[i].Resources)
 	}

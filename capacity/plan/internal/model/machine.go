@@ -32,6 +32,8 @@ const (
 	StateActive
 	StateInFlight
 	StateReclaiming
+	// StateStatic is that of the hosts in Placement.Static.
+	StateStatic
 )
 
 // Surveyed reports whether the pods on each active machine are known.

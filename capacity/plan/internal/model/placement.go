@@ -8,7 +8,9 @@ type Placement struct {
 	*Problem
 	Budget
 	// Hosts are the cluster's machines, followed by the nodes that this plan adds.
-	Hosts   []*Host
+	Hosts []*Host
+	// Static are the nodes that the autoscaler does not own. See static.go.
+	Static  []*Host
 	InZone  []int32   // number of hosts, by zone
 	Stock   []int32   // by Pool.Index
 	Left    []float64 // of each of the cluster's limits
@@ -41,6 +43,7 @@ func NewPlacement(in *Problem) *Placement {
 		tallies: make([]Tally, len(in.Demands)), inDomain: map[domainOf]int32{}, members: map[*Unit]map[string]int32{}, index: newHostIndex(),
 	}
 	p.addMachines()
+	p.addStatic()
 	for _, pl := range p.AllPools {
 		p.Stock = append(p.Stock, pl.Available)
 	}

@@ -53,6 +53,8 @@ const (
 	LacksLabels
 	HasTaint
 	LacksTopologyKeys
+	// Withheld: the node is static, and must not get the pods.
+	Withheld
 	// Refused: the scheduler has said that it rejects such nodes. Pods that were bound before may run there.
 	Refused
 	Accepted
@@ -62,7 +64,9 @@ const (
 // failed returns the rule that refuses the pods, if there is one.
 func (m Match) failed() Check { return failedChecks[m] }
 
-var failedChecks = [Preferred + 1]Check{LacksLabels: CheckLabels, HasTaint: CheckTaints, LacksTopologyKeys: CheckTopologyKeys, Refused: CheckExclusions}
+var failedChecks = [Preferred + 1]Check{
+	LacksLabels: CheckLabels, HasTaint: CheckTaints, LacksTopologyKeys: CheckTopologyKeys, Withheld: CheckTaints, Refused: CheckExclusions,
+}
 
 // Shapes creates the shapes of a problem.
 type Shapes struct {

@@ -14,7 +14,7 @@ clusters:
   scheduler: drover
   objects: [{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent, namespace: default}, spec: {template: {spec: {containers: [{name: c, resources: {requests: {cpu: 300m, memory: 1Gi}}}]}}}}]
   pods: {start: 20s, stop: 30s}
-  staticNodes: [{count: 1, labels: {topology.kubernetes.io/zone: a}, allocatable: {cpu: "8", memory: 32Gi}}]
+  staticNodes: [{count: 1, labels: {topology.kubernetes.io/zone: a}, allocatable: {cpu: "4", memory: 32Gi}}]
 events:
 - {at: 5m, cluster: c, create: {name: w0, kind: Deployment, replicas: 5, template: {metadata: {labels: {app: w0}}, spec: {topologySpreadConstraints: [{maxSkew: 2, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: w0}}}], containers: [{name: c, resources: {requests: {cpu: "3", memory: 15Gi}, limits: {}}}]}}}}
 - {at: 0m, cluster: c, create: {name: w1, kind: StatefulSet, replicas: 8, template: {metadata: {labels: {app: w1}}, spec: {topologySpreadConstraints: [{maxSkew: 2, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: w1}}}], containers: [{name: c, resources: {requests: {cpu: "4", memory: 20Gi}, limits: {}}}]}}}}

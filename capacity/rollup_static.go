@@ -1,0 +1,256 @@
+package capacity
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity/internal/digest"
+)
+
+// This file selects the static nodes whose free room a roll-up reports. rollup_static_rules.go finds the pods that they refuse.
+
+const (
+	// maxStaticNodes and maxStaticSize bound the result of StaticRoomForSavings. A saving that needs more nodes is made in several steps.
+	maxStaticNodes = 64
+	maxStaticSize  = 64 << 10
+	// maxStaticChecks bounds the nodes that StaticRoomForSavings compares with all needs.
+	maxStaticChecks = 4 * maxStaticNodes
+)
+
+// StaticNode is the free room on a node that the autoscaler does not own. A saving may move running pods there.
+type StaticNode struct {
+	// ID is the node's domain by host name, as in Need.Elsewhere.
+	ID string
+	// Labels has only the keys that needs use.
+	Labels map[string]string
+	Taints []corev1.Taint
+	// Free is what the node's pods leave, including "pods". It has only the resources that needs request.
+	Free Resources
+	// Refuses has the IDs of the needs whose pods must not move there, although the other fields allow it. It is sorted.
+	Refuses []string
+}
+
+// size is an upper bound of the bytes that the node takes in a message.
+func (n *StaticNode) size() int {
+	const (
+		framing   = 8 // the tags and lengths of an entry
+		perAmount = 24
+	)
+	size := 2*framing + len(n.ID)
+	for key, value := range n.Labels {
+		size += 2*framing + len(key) + len(value)
+	}
+	for _, t := range n.Taints {
+		size += 2*framing + len(t.Key) + len(t.Value) + len(t.Effect)
+	}
+	for name := range n.Free {
+		size += framing + len(name) + perAmount
+	}
+	for _, id := range n.Refuses {
+		size += framing + len(id)
+	}
+	return size
+}
+
+// StaticRoomForSavings returns static nodes that have room for a pod which runs on a machine, sorted by ID. needs are those of the last Snapshot.
+// The result has at most 64 nodes, and takes at most 64 KiB in a message. It costs O(nodes).
+//
+// Version does not follow this room: no pod waits for it, so the next periodic roll-up is early enough.
+func (r *Rollup) StaticRoomForSavings(needs []Need) (room []StaticNode) {
+	var open []*node
+	for _, n := range r.nodes {
+		if n.static() && n.ready && !n.cordoned {
+			open = append(open, n)
+		}
+	}
+	// In mode RequestsOnly, a pod's request also counts on a static node, so a move would not lower the demand.
+	if len(open) == 0 || r.mode != DemandTotal {
+		return nil
+	}
+	search := newStaticSearch(r, needs)
+	if len(search.running) == 0 {
+		return nil
+	}
+	bytesLeft := maxStaticSize
+	for _, n := range atMost(maxStaticChecks, search.inTurns(open)) {
+		described, usable := search.describe(n)
+		if !usable || described.size() > bytesLeft {
+			continue
+		}
+		bytesLeft -= described.size()
+		room = append(room, described)
+		if len(room) == maxStaticNodes {
+			break
+		}
+	}
+	slices.SortFunc(room, func(a, b StaticNode) int { return cmp.Compare(a.ID, b.ID) })
+	return room
+}
+
+// staticSearch is one call of StaticRoomForSavings.
+type staticSearch struct {
+	rules *staticRules
+	// running are the needs with pods on machines.
+	running []*Need
+	// labelKeys are the keys that any need uses, sorted.
+	labelKeys []string
+	// requested has the resources of the running needs. meanPod has the mean cpu and memory of their pods, and smallestPod the least.
+	requested            sets.Set[corev1.ResourceName]
+	meanPod, smallestPod Resources
+}
+
+func newStaticSearch(r *Rollup, needs []Need) *staticSearch {
+	s := &staticSearch{rules: newStaticRules(r), requested: sets.New(corev1.ResourcePods)}
+	keys := sets.New(corev1.LabelTopologyZone)
+	for i := range needs {
+		n := &needs[i]
+		keys.Insert(labelKeysOf(n)...)
+		if runningPods(n) > 0 {
+			s.running = append(s.running, n)
+			s.requested.Insert(slices.Collect(maps.Keys(n.Profile.Resources))...)
+		}
+	}
+	s.labelKeys = sets.List(keys)
+	s.meanPod = Resources{corev1.ResourcePods: 1}
+	s.smallestPod = Resources{corev1.ResourcePods: 1}
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		s.meanPod[name], s.smallestPod[name] = meanAndLeast(s.running, name)
+	}
+	return s
+}
+
+func runningPods(n *Need) int32 { return n.Count - n.Pending - n.Headroom }
+
+// meanAndLeast returns what the running pods of some needs request of a resource.
+func meanAndLeast(needs []*Need, name corev1.ResourceName) (mean, least int64) {
+	var sum, pods float64
+	least = math.MaxInt64
+	for _, n := range needs {
+		request := n.Profile.Resources[name]
+		sum += float64(request) * float64(runningPods(n))
+		pods += float64(runningPods(n))
+		least = min(least, request)
+	}
+	return int64(min(sum/max(pods, 1), math.MaxInt64/2)), least
+}
+
+// labelKeysOf returns the keys of the node labels on which the places of a need's pods depend.
+func labelKeysOf(n *Need) (keys []string) {
+	p := &n.Profile
+	for _, set := range slices.Concat(p.Sets(), n.NodeAffinity) {
+		for _, r := range set {
+			keys = append(keys, r.Key)
+		}
+	}
+	for _, s := range p.Spread {
+		keys = append(keys, s.TopologyKey)
+	}
+	for _, a := range p.AntiAffinity {
+		keys = append(keys, a.TopologyKey)
+	}
+	for _, t := range slices.Concat(p.Joins, p.Avoids) {
+		keys = append(keys, t.TopologyKey)
+	}
+	return slices.AppendSeq(keys, maps.Keys(n.Barred))
+}
+
+// inTurns returns the nodes that may have room, in the order in which they are reported. Each kind of node takes turns with its roomiest
+// one, so that thousands of tainted nodes, or those of one zone, do not hide the others.
+func (s *staticSearch) inTurns(nodes []*node) []*node {
+	type candidate struct {
+		*node
+		meanPods float64
+		turn     int
+	}
+	var candidates []candidate
+	for _, n := range nodes {
+		if s.smallestPod.Fits(n.free()) {
+			candidates = append(candidates, candidate{node: n, meanPods: s.meanPodsIn(n.free())})
+		}
+	}
+	slices.SortFunc(candidates, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(b.meanPods, a.meanPods), strings.Compare(a.name, b.name))
+	})
+	turns := map[string]int{}
+	for i := range candidates {
+		kind := s.kindOf(candidates[i].node)
+		candidates[i].turn = turns[kind]
+		turns[kind]++
+	}
+	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.turn, b.turn) })
+	ordered := make([]*node, len(candidates))
+	for i, c := range candidates {
+		ordered[i] = c.node
+	}
+	return ordered
+}
+
+// meanPodsIn returns how many pods of the mean size fit into some room.
+func (s *staticSearch) meanPodsIn(free Resources) float64 {
+	pods := math.Inf(1)
+	for name, request := range s.meanPod {
+		if request > 0 {
+			pods = min(pods, float64(free[name])/float64(request))
+		}
+	}
+	return pods
+}
+
+// kindOf returns the same text for nodes whose labels and taints differ for no need, except in their names.
+func (s *staticSearch) kindOf(n *node) string {
+	var e digest.Encoder
+	for _, key := range s.labelKeys {
+		if value, has := n.labels[key]; has && value != n.name && key != corev1.LabelHostname {
+			e.Texts([]string{key, value})
+		}
+	}
+	for _, t := range n.taints {
+		e.Texts([]string{t.Key, t.Value, string(t.Effect)})
+	}
+	return string(e)
+}
+
+// describe returns the entry of a node, and whether any running pod may move there.
+func (s *staticSearch) describe(n *node) (described StaticNode, usable bool) {
+	described = StaticNode{ID: staticHost + n.name, Labels: map[string]string{}, Taints: n.taints, Free: Resources{}}
+	for _, key := range s.labelKeys {
+		if value, has := n.labels[key]; has {
+			described.Labels[key] = value
+		} else if key == metav1.ObjectNameField {
+			described.Labels[key] = n.name
+		}
+	}
+	for name, amount := range n.free() {
+		if amount > 0 && s.requested.Has(name) {
+			described.Free[name] = amount
+		}
+	}
+	refuses := s.rules.on(n)
+	for _, need := range s.running {
+		refused := refuses(need)
+		if usable && !refused {
+			continue // the node is reported anyway
+		}
+		if !described.hasRoomFor(&need.Profile) {
+			continue
+		}
+		if refused {
+			described.Refuses = append(described.Refuses, need.ID)
+		} else {
+			usable = true
+		}
+	}
+	slices.Sort(described.Refuses)
+	return described, usable
+}
+
+func (n *StaticNode) hasRoomFor(p *Profile) bool {
+	return Tolerates(p.Tolerations, n.Taints) && p.MatchesLabels(n.Labels) && p.Resources.Fits(n.Free)
+}

@@ -1,0 +1,112 @@
+package capacity
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/internal/harness/builders"
+)
+
+// besideStatic returns the room for savings in a cluster with the machine m, the static node s and some pods.
+func besideStatic(t *testing.T, mode DemandMode, static *builders.NodeBuilder, pods ...*builders.PodBuilder) ([]StaticNode, []Need) {
+	t.Helper()
+	r := NewRollup(mode)
+	r.UpsertNode(builders.Node("m").Machine("m").Allocatable("cpu", "8", "pods", "10").Ready().Obj())
+	r.UpsertNode(static.Obj())
+	for _, pod := range pods {
+		if err := r.UpsertPod(pod.Obj()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	needs := r.Snapshot().Needs
+	return r.StaticRoomForSavings(needs), needs
+}
+
+func openStatic() *builders.NodeBuilder {
+	return builders.Node("s").Zone("a").Allocatable("cpu", "4", "memory", "4Gi", "pods", "5").Ready()
+}
+
+func onMachine(app string) *builders.PodBuilder {
+	return builders.Pod("ns", app+"-on-m").Label("app", app).Requests("cpu", "1").Node("m")
+}
+
+func onStatic(app string) *builders.PodBuilder {
+	return builders.Pod("ns", app+"-on-s").Label("app", app).Requests("cpu", "500m").Node("s")
+}
+
+func TestStaticRoomIsWhatAllKindsOfPodsLeave(t *testing.T) {
+	room, _ := besideStatic(t, DemandTotal, openStatic().Label("disk", "ssd").Label("unused", "x"),
+		onMachine("web").NodeSelector("disk", "ssd"),
+		onStatic("plain"), onStatic("agent").Daemon("agent"), onStatic("etcd").Mirror(), onStatic("done").Phase(corev1.PodSucceeded))
+	want := []StaticNode{{ID: "node/s", Labels: map[string]string{"disk": "ssd", corev1.LabelTopologyZone: "a"},
+		Free: Resources{corev1.ResourceCPU: 2500, corev1.ResourcePods: 2}}}
+	if diff := cmp.Diff(want, room); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+func TestAStaticNodeThatNoRunningPodCanUseIsLeftOut(t *testing.T) {
+	type pods = []*builders.PodBuilder
+	web := pods{onMachine("web")}
+	for name, tc := range map[string]struct {
+		node *builders.NodeBuilder
+		pods pods
+		mode DemandMode
+	}{
+		"it is cordoned":           {openStatic().Unschedulable(), web, DemandTotal},
+		"it is not Ready":          {builders.Node("s").Allocatable("cpu", "4", "pods", "5"), web, DemandTotal},
+		"it has a taint":           {openStatic().Taint("team", "x", corev1.TaintEffectNoSchedule), web, DemandTotal},
+		"it lacks a label":         {openStatic(), pods{onMachine("web").NodeSelector("disk", "ssd")}, DemandTotal},
+		"it lacks a resource":      {openStatic(), pods{onMachine("web").Requests("nvidia.com/gpu", "1")}, DemandTotal},
+		"it is at its pod limit":   {openStatic().Allocatable("pods", "1"), pods{onMachine("web"), onStatic("db")}, DemandTotal},
+		"it refuses the only need": {openStatic(), pods{onMachine("web").HostPort(80), onStatic("db").HostPort(80)}, DemandTotal},
+		"no pod runs on a machine": {openStatic(), pods{onStatic("db")}, DemandTotal},
+		"only requests count":      {openStatic(), web, DemandRequestsOnly},
+	} {
+		if room, _ := besideStatic(t, tc.mode, tc.node, tc.pods...); len(room) > 0 {
+			t.Errorf("%s: got %v, want no room", name, room)
+		}
+	}
+}
+
+func TestAStaticNodeRefusesTheNeedsThatItsPodsExclude(t *testing.T) {
+	const host = corev1.LabelHostname
+	serving := func(pod *builders.PodBuilder) *builders.PodBuilder {
+		return pod.Owner("ReplicaSet", "web").PrefersApart(host, "app", "web").Phase(corev1.PodRunning).
+			Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
+	}
+	spread := spreadOver(host, selecting("web"))
+	for name, tc := range map[string]struct {
+		moving, there *builders.PodBuilder
+		refused       bool
+	}{
+		"the same host port":               {onMachine("web").HostPort(80), onStatic("db").HostPort(80), true},
+		"the host port of a DaemonSet":     {onMachine("web").HostPort(80), onStatic("db").HostPort(80).Daemon("db"), true},
+		"the host port of a mirror pod":    {onMachine("web").HostPort(80), onStatic("db").HostPort(80).Mirror(), true},
+		"another host port":                {onMachine("web").HostPort(80), onStatic("db").HostPort(81), false},
+		"its anti-affinity to itself":      {onMachine("web").PodAntiAffinity(host, "app", "web"), onStatic("web"), true},
+		"its anti-affinity to others":      {onMachine("web").PodAntiAffinity(host, "app", "db"), onStatic("db"), true},
+		"the anti-affinity of others":      {onMachine("web"), onStatic("db").PodAntiAffinity(host, "app", "web"), true},
+		"an anti-affinity to a third kind": {onMachine("web"), onStatic("db").PodAntiAffinity(host, "app", "cache"), false},
+		"a pod that has ended":             {onMachine("web").PodAntiAffinity(host, "app", "db"), onStatic("db").Phase(corev1.PodFailed), false},
+		"a pod that its spread counts":     {onMachine("web").SpreadConstraint(spread), onStatic("web"), true},
+		"a pod that its spread ignores":    {onMachine("web").SpreadConstraint(spread), onStatic("db"), false},
+		"its workload's only other node":   {serving(onMachine("web")), serving(onStatic("web")), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			room, needs := besideStatic(t, DemandTotal, openStatic(), tc.moving, tc.there, onMachine("other").Requests("cpu", "2"))
+			if len(room) != 1 {
+				t.Fatalf("got %v, want the node, as the other pod can use it", room)
+			}
+			for _, n := range needs {
+				want := tc.refused && n.Profile.Resources[corev1.ResourceCPU] == 1000
+				if got := slices.Contains(room[0].Refuses, n.ID); got != want {
+					t.Errorf("the need with %v is refused: %t, want %t", n.Profile.Resources, got, want)
+				}
+			}
+		})
+	}
+}
