@@ -18,7 +18,7 @@ type property struct {
 	name     string
 	generate func(seed uint64) string
 	judge    func(context.Context, *Scenario) (verdict, error)
-	// wastePercent is the share of clusters that may have waste: about twice the one that docs/design/random-tests.md has for many seeds.
+	// wastePercent is the share of clusters that may have waste: well above the usual share over many seeds.
 	wastePercent float64
 	// vainPercent is a separate share for launches in vain, which faults cause, too. If it is 0, they count as waste.
 	vainPercent float64
