@@ -274,8 +274,8 @@ func volumesForbid(volumes []Volume) *Decision {
 			return silent(ReasonClaimPending, "the volume of PersistentVolumeClaim %q is being provisioned for a selected node",
 				v.Claim)
 		case VolumeUnbound:
-			return no(ReasonVolumeClaimUnbound, "the PersistentVolumeClaim %q is not bound, and its StorageClass does not wait "+
-				"for a node: see the claim's events", v.Claim)
+			return no(ReasonVolumeClaimUnbound, "the PersistentVolumeClaim %q is not bound, and does not wait for a node: "+
+				"see its events and its StorageClass", v.Claim)
 		}
 	}
 	return nil

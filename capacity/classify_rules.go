@@ -95,7 +95,7 @@ var rules = map[string][]rule{
 		{contains: "non-existent p", effect: never, reason: ReasonVolumeMissing,
 			advice: "restore the PersistentVolume or create a new claim"},
 		{contains: "unbound immediate", effect: never, reason: ReasonVolumeClaimUnbound,
-			advice: "the claim's StorageClass does not wait for a node; see the claim's events"},
+			advice: "the claim does not wait for a node; see its events and its StorageClass"},
 		{contains: "waiting for ephemeral volume controller", effect: waits, reason: ReasonClaimPending},
 		{contains: "being deleted", effect: never, reason: ReasonVolumeClaimTerminating,
 			advice: "wait, or use another claim"},
