@@ -48,13 +48,19 @@ type journal struct {
 	lines []string
 }
 
-// logged has the log of all members of all tests.
+// logged has the log of all members since the last world was created.
 var logged journal
 
 func (j *journal) add(line string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.lines = append(j.lines, line)
+}
+
+func (j *journal) reset() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.lines = nil
 }
 
 // matching returns the lines that contain all of these texts.

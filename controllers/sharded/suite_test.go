@@ -69,6 +69,7 @@ type world struct {
 func newWorld(t *testing.T) *world { return newWorldOn(t, members.Shared(t), nil) }
 
 func newWorldOn(t *testing.T, s *members.Server, change func(*lbv1alpha1.WatchGroupSpec)) *world {
+	logged.reset()
 	g := members.New(t, s, change)
 	w := &world{Group: g, build: buildParents, spaces: []string{g.Namespace}, completeReads: hasCompleteReads(t), config: s.Config}
 	t.Cleanup(func() {
