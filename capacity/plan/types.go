@@ -331,4 +331,6 @@ type Retiring struct {
 	Fits bool
 	// Untainted: it must get no taint now, as pods need it for their spread, or a consolidation moves pods there.
 	Untainted bool
+	// Oversized: it is large, and a node for a third of its price could be launched for its pods. It stays so up to half of its price.
+	Oversized bool
 }

@@ -70,6 +70,7 @@ func (c *cluster) applyRemovals(now time.Time, p *plan.Plan) {
 		return
 	}
 	c.retiring.set(now, p.Retiring)
+	c.replacer.closing.followRetiring(now)
 	if !c.brakes.stops(surplusRemoval) {
 		c.surplus.reclaim(now, p)
 	} else if c.demand.Reported {

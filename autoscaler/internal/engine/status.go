@@ -25,7 +25,7 @@ type Status struct {
 	Unreachable bool
 	// Reclaims counts the machines that the cluster is draining or still has to select for a drain.
 	Reclaims int32
-	// Overdue counts the machines that have to be replaced. Closed counts how many of these machines get no new pods.
+	// Overdue counts the machines that have to be replaced. Closed counts the machines that get no new pods, so that they can go.
 	Overdue, Closed int
 	// OverdueSince is the earliest time at which any of the overdue machines became due for replacement.
 	OverdueSince time.Time

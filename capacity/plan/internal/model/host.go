@@ -92,8 +92,8 @@ type Marks struct {
 	Deferred bool
 	// Tied: where its pods may go depends on pods that are on their way.
 	Tied bool
-	// Retiring: the machine should run empty. Fits: its pods would fit on others.
-	Retiring, Fits bool
+	// Retiring: the machine should run empty. Fits: its pods would fit on others. Oversized: see plan.Retiring.
+	Retiring, Fits, Oversized bool
 	// Toll is the price of evicting its pods, divided by the hours for which the saving is likely to last. Saving is per hour, if it is leaving.
 	Toll, Saving float64
 	// NoHeadroom: headroom is not placed here, as pods need the machine's part of a limit.

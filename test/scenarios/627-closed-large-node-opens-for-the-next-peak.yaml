@@ -1,0 +1,22 @@
+# One long Job is left on a large node, which is closed. The next peak needs a node like it, so it opens, and no second one stays.
+# expect: pending == 0
+# expect: outageSeconds == 0
+# expect: excessEvictions == 0
+# expect: evictionsOfJobs == 0
+# expect: nodes == 1
+# expect: costTotal <= 2.85
+seed: 1
+until: 60m
+offerings:
+- {name: m-64, cost: 2.7648, allocatable: {cpu: 63770m, memory: 234021Mi, pods: '737'}, domains: [{name: a, stock: 100}]}
+- {name: m-4, cost: 0.1728, allocatable: {cpu: 3920m, memory: 14162Mi, pods: '58'}, domains: [{name: a, stock: 100}]}
+nodes: [{offering: '', launch: 5s, register: 55s}]
+clusters:
+- id: a
+  scheduler: stock
+  pods: {start: 15s, stop: 15s}
+  objects: [{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {template: {spec: {tolerations: [{operator: Exists}], containers: [{name: c, resources: {requests: {cpu: 200m}}}]}}}}]
+events:
+- {at: 0s, cluster: a, create: {name: peak, kind: Job, replicas: 60, duration: 10m, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 5m, cluster: a, create: {name: long, kind: Job, replicas: 1, duration: 3h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 30m, cluster: a, create: {name: next, kind: Job, replicas: 60, duration: 1h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
