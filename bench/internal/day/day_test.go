@@ -2,6 +2,7 @@ package day_test
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/drover-sh/drover/autoscaler/simulate"
@@ -16,13 +17,13 @@ func TestADayStaysWithinItsLimits(t *testing.T) {
 	for _, scheduler := range day.Schedulers {
 		t.Run(scheduler.Name, func(t *testing.T) {
 			t.Parallel()
-			result, err := day.Simulate(t.Context(), 1, scheduler)
+			result, err := day.Simulate(t.Context(), 1, day.Usual, scheduler)
 			if err != nil {
 				t.Fatal(err)
 			}
 			s := day.Summarize(result)
 			t.Logf("%.3f times the bound of $%.2f, %d evictions, %d launches", s.BillRatio, result.BoundTotal, result.Evictions, result.Launches)
-			if err := s.Check(scheduler); err != nil {
+			if err := s.Check(day.Usual, scheduler); err != nil {
 				t.Error(err)
 			}
 		})
@@ -31,7 +32,7 @@ func TestADayStaysWithinItsLimits(t *testing.T) {
 
 func TestTheLoadDependsOnlyOnItsSeed(t *testing.T) {
 	events := func(seed uint64, scheduler day.Scheduler) []simulate.Event {
-		scenario, err := day.Scenario(seed, scheduler)
+		scenario, err := day.Scenario(seed, day.Usual, scheduler)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,6 +44,37 @@ func TestTheLoadDependsOnlyOnItsSeed(t *testing.T) {
 	}
 	if reflect.DeepEqual(first, events(2, day.DroverScheduler)) {
 		t.Error("two seeds give the same load")
+	}
+}
+
+func TestEachShapeChangesTheDay(t *testing.T) {
+	// describe returns the static nodes, the services, and their first pods and millicores.
+	describe := func(shape day.Shape) (static, services, pods int, milliCores int64) {
+		scenario, err := day.Scenario(1, shape, day.DroverScheduler)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, group := range scenario.Clusters[0].StaticNodes {
+			static += group.Count
+		}
+		for _, e := range scenario.Events {
+			if w := e.Create; w != nil && strings.HasPrefix(w.Name, "service-") {
+				services++
+				pods += w.Replicas
+				milliCores += int64(w.Replicas) * w.Template.Spec.Containers[0].Resources.Requests.Cpu().MilliValue()
+			}
+		}
+		return static, services, pods, milliCores
+	}
+	_, _, usualPods, usualCores := describe(day.Usual)
+	if _, services, _, _ := describe(day.Small); services != 20 {
+		t.Errorf("the small cluster has %d services, want 20", services)
+	}
+	if static, _, pods, _ := describe(day.StaticNodes); static != 6 || pods != usualPods {
+		t.Errorf("got %d static nodes and %d pods, want 6 and the usual %d", static, pods, usualPods)
+	}
+	if _, _, pods, cores := describe(day.PodLimits); pods < 2*usualPods || cores > usualCores/3 {
+		t.Errorf("got %d tiny pods with %d millicores, against the usual %d with %d", pods, cores, usualPods, usualCores)
 	}
 }
 
@@ -62,7 +94,7 @@ func TestTheLimitsApplyToMeansButAnyHarmFails(t *testing.T) {
 		"an outage":               {second: simulate.Figures{OutageSeconds: 1}},
 	} {
 		c.second.BoundTotal = first.BoundTotal
-		err := day.Summarize(&simulate.Result{Figures: first}, &simulate.Result{Figures: c.second}).Check(day.DroverScheduler)
+		err := day.Summarize(&simulate.Result{Figures: first}, &simulate.Result{Figures: c.second}).Check(day.Usual, day.DroverScheduler)
 		if (err == nil) != c.passes {
 			t.Errorf("%s: got error %v, want to pass: %t", name, err, c.passes)
 		}

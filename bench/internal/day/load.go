@@ -37,14 +37,17 @@ type serviceKind struct {
 	maxPeak float64
 }
 
+// peakByHost is maxPeak for the rules that need a node for each pod.
+const peakByHost = 10
+
 // serviceKinds has an entry for each of the 60 services.
 var serviceKinds = slices.Concat(
 	slices.Repeat([]serviceKind{{rule: services.NoRule, maxPeak: 50}}, 21),
 	slices.Repeat([]serviceKind{{rule: services.SoftAntiAffinity, maxPeak: 50}}, 15),
 	slices.Repeat([]serviceKind{{rule: services.SoftSpread, maxPeak: 50}}, 9),
 	slices.Repeat([]serviceKind{{rule: services.ZoneSpread, maxPeak: 50}}, 6),
-	slices.Repeat([]serviceKind{{rule: services.AntiAffinity, maxPeak: 10}}, 6),
-	slices.Repeat([]serviceKind{{rule: services.ZoneAndHostSpread, maxPeak: 10}}, 3),
+	slices.Repeat([]serviceKind{{rule: services.AntiAffinity, maxPeak: peakByHost}}, 6),
+	slices.Repeat([]serviceKind{{rule: services.ZoneAndHostSpread, maxPeak: peakByHost}}, 3),
 )
 
 var cronJobs = []struct {
@@ -57,15 +60,18 @@ var cronJobs = []struct {
 	{period: 6 * time.Hour, duration: 30 * time.Minute, pods: 4, milliCores: 2000},
 }
 
-// Scenario returns a day with the default policy. Its load depends only on the seed.
-func Scenario(seed uint64, scheduler Scheduler) (*simulate.Scenario, error) {
+// Scenario returns a day with the default policy. Its load depends only on the seed and the shape.
+func Scenario(seed uint64, shape Shape, scheduler Scheduler) (*simulate.Scenario, error) {
 	cluster := simulate.Cluster{ID: "day", Scheduler: scheduler.simulatedAs, Pods: simulate.PodBehaviour{Start: seconds(15), Stop: seconds(15)}}
-	g := &generator{Builder: workloads.Builder{Cluster: cluster, Length: length}, random: workloads.NewRandom(seed)}
+	cluster.StaticNodes = shape.staticNodes()
+	g := &generator{shape: shape, Builder: workloads.Builder{Cluster: cluster, Length: length}, random: workloads.NewRandom(seed)}
 	g.DaemonSet("network", workloads.Template("network", 125, 128))
 	g.DaemonSet("logs", workloads.Template("logs", 100, 256))
 	g.DaemonSet("metrics", workloads.Template("metrics", 75, 216))
 	for i, kind := range g.random.Perm(len(serviceKinds)) {
-		g.service(i, serviceKinds[kind])
+		if shape.keeps(i) {
+			g.service(i, serviceKinds[kind])
+		}
 	}
 	g.cronJobs()
 	g.ciJobs()
@@ -90,6 +96,7 @@ func seconds(n int) metav1.Duration { return metav1.Duration{Duration: time.Dura
 type generator struct {
 	workloads.Builder
 	random workloads.Random
+	shape  Shape
 }
 
 func (g *generator) service(i int, kind serviceKind) {
@@ -97,6 +104,9 @@ func (g *generator) service(i int, kind serviceKind) {
 	pods := g.random.ServiceTemplate(name)
 	kind.rule.Constrain(&pods.Spec, name)
 	replicas := g.replicas(i, kind)
+	if g.shape.tinyPods {
+		makeTiny(&pods.Spec, replicas, kind)
+	}
 	offset := g.multipleOf(15*time.Second, scalePeriod)
 	g.Deployment(name, pods, replicas, scalePeriod, offset)
 	for range g.random.OneOf(0, 0, 1, 2, 3, 4) {
@@ -128,6 +138,9 @@ func (g *generator) replicas(i int, kind serviceKind) []int {
 func (g *generator) cronJobs() {
 	const step = 5 * time.Minute
 	for i, job := range cronJobs {
+		if g.shape.oneIn > 1 && job.milliCores > 1000 {
+			continue // a small cluster has only the small ones
+		}
 		name := fmt.Sprint("cron-", i)
 		pods := workloads.Template(name, job.milliCores, 4*job.milliCores)
 		first := step + g.multipleOf(step, job.period-step)
@@ -138,7 +151,7 @@ func (g *generator) cronJobs() {
 }
 
 func (g *generator) ciJobs() {
-	for i := range ciJobs {
+	for i := range ciJobs / g.shape.oneIn {
 		milliCores := g.random.OneOf(1000, 2000, 2000, 4000)
 		pods := workloads.Template("ci", milliCores, 2*milliCores)
 		replicas := g.random.OneOf(1, 1, 2, 4)

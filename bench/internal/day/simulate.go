@@ -11,27 +11,25 @@ import (
 type Scheduler struct {
 	Name        string
 	simulatedAs string
-	// maxBillRatio is the limit for Summary.BillRatio.
-	maxBillRatio float64
 }
 
 // The schedulers with which a day is simulated.
 var (
-	DroverScheduler = Scheduler{Name: "drover-scheduler", simulatedAs: "drover", maxBillRatio: 1.20}
-	KubeScheduler   = Scheduler{Name: "kube-scheduler", simulatedAs: "stock", maxBillRatio: 1.30}
+	DroverScheduler = Scheduler{Name: "drover-scheduler", simulatedAs: "drover"}
+	KubeScheduler   = Scheduler{Name: "kube-scheduler", simulatedAs: "stock"}
 
 	Schedulers = []Scheduler{DroverScheduler, KubeScheduler}
 )
 
 // Simulate runs the day of a seed.
-func Simulate(ctx context.Context, seed uint64, scheduler Scheduler) (*simulate.Result, error) {
-	scenario, err := Scenario(seed, scheduler)
+func Simulate(ctx context.Context, seed uint64, shape Shape, scheduler Scheduler) (*simulate.Result, error) {
+	scenario, err := Scenario(seed, shape, scheduler)
 	if err != nil {
 		return nil, fmt.Errorf("generating the day of seed %d: %w", seed, err)
 	}
 	result, err := simulate.Run(ctx, scenario)
 	if err != nil {
-		return nil, fmt.Errorf("simulating the day of seed %d with %s: %w", seed, scheduler.Name, err)
+		return nil, fmt.Errorf("simulating the day %q of seed %d with %s: %w", shape.Name, seed, scheduler.Name, err)
 	}
 	return result, nil
 }

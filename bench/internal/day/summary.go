@@ -8,8 +8,6 @@ import (
 	"github.com/drover-sh/drover/autoscaler/simulate"
 )
 
-const maxEvictions = 300
-
 // Summary has the figures of several days.
 type Summary struct {
 	// BillRatio is the mean of the bill over its lower bound. Lowest and Highest are its range.
@@ -57,13 +55,13 @@ func Summarize(results ...*simulate.Result) Summary {
 }
 
 // Check returns an error that names each exceeded limit.
-func (s Summary) Check(scheduler Scheduler) error {
+func (s Summary) Check(shape Shape, scheduler Scheduler) error {
 	var errs []error
-	if s.BillRatio > scheduler.maxBillRatio {
-		errs = append(errs, fmt.Errorf("the bill is %.3f times the bound, want at most %.2f", s.BillRatio, scheduler.maxBillRatio))
+	if s.BillRatio > shape.maxBillRatio[scheduler] {
+		errs = append(errs, fmt.Errorf("the bill is %.3f times the bound, want at most %.2f", s.BillRatio, shape.maxBillRatio[scheduler]))
 	}
-	if s.Evictions > maxEvictions {
-		errs = append(errs, fmt.Errorf("%.1f evictions in a day on average, want at most %d", s.Evictions, maxEvictions))
+	if s.Evictions > shape.maxEvictions {
+		errs = append(errs, fmt.Errorf("%.1f evictions in a day on average, want at most %.0f", s.Evictions, shape.maxEvictions))
 	}
 	if s.Harm != (Harm{}) {
 		errs = append(errs, fmt.Errorf("%s, want no harm", s.Harm))
