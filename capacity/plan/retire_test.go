@@ -24,7 +24,7 @@ func reviewed(lasts time.Duration, pods ...int32) (Plan, func(func(*Cluster)) Pl
 func TestASavingHasToPayForItsEvictions(t *testing.T) {
 	// Two evictions cost 8, which the machine saves in half an hour.
 	early, with := reviewed(29*time.Minute, 6, 2)
-	if want := []Retiring{{Machine: "m1", Saving: 16, Price: 8, Fits: true}}; len(early.Reclaims)+len(early.Launches) > 0 || !slices.Equal(early.Retiring, want) {
+	if want := []Retiring{{Machine: "m1", Saving: 16, Price: 8, Fits: true, Oversized: true}}; len(early.Reclaims)+len(early.Launches) > 0 || !slices.Equal(early.Retiring, want) {
 		t.Errorf("reclaims %v, launches %v, retiring %v; want only %v", early.Reclaims, early.Launches, early.Retiring, want)
 	}
 	if late, _ := reviewed(31*time.Minute, 6, 2); !slices.Equal(surplusOf(late), []string{"m1"}) || late.Reclaims[0].Saving != 16 {
