@@ -156,9 +156,10 @@ func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Mac
 	switch {
 	case !holdsMovedPods(m.Allotment):
 		m.Steady.MovedPodsSince = time.Time{}
+		m.Steady.PodsBeforeMove = m.PlannedPods()
 	case m.Steady.MovedPodsSince.IsZero():
 		m.Steady.MovedPodsSince = now
-	case h.mayMoveAgain(now, &m.Steady, podsFitElsewhere):
+	case h.mayMoveAgain(now, m, podsFitElsewhere):
 		in.Allotment.Keeps = 0 // allows the planner to move the pods
 	}
 }
@@ -166,14 +167,16 @@ func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Mac
 // mayMoveAgain reports whether pods that a consolidation has moved to a machine may be moved again.
 //
 // If the demand has changed since the move, the pods have to stay for movedPodsStayTime. If it has not changed, they have to stay twice as
-// long, and they must also fit on the other existing machines.
-func (h *savingHorizon) mayMoveAgain(now time.Time, steady *machine.Steadiness, podsFitElsewhere bool) bool {
+// long, and they must also fit on the other existing machines. That does not apply to a machine that was only a possible target, and got no pod.
+func (h *savingHorizon) mayMoveAgain(now time.Time, m *machine.Machine, podsFitElsewhere bool) bool {
+	steady := &m.Steady
 	// The consolidation's own evictions change the demand briefly. So ignore changes within drainTime after the move, unless the cluster's
 	// total number of pods still differs from the total at the move.
 	const drainTime = movedPodsStayTime / 4
 	demandChanged := h.changedAt.Sub(steady.MovedPodsSince) > drainTime || h.totalPods != steady.ClusterPodsAtMove
 	age := now.Sub(steady.MovedPodsSince)
-	if demandChanged {
+	gotNoPod := m.PlannedPods() <= steady.PodsBeforeMove
+	if demandChanged || gotNoPod {
 		return age >= movedPodsStayTime
 	}
 	return podsFitElsewhere && age >= 2*movedPodsStayTime
