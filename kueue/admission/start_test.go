@@ -191,7 +191,7 @@ func TestAWaitingWorkloadShowsWhenItStarts(t *testing.T) {
 	s.expectStart("first", first)
 	s.expectStart("second", first.Add(timeline.Admission+10*time.Minute+grace+launchAndMargin-30*time.Second))
 	s.expect("third", kueue.CheckStatePending, "its start is unknown, as a job before it has no time limit")
-	s.expect("huge", kueue.CheckStatePending, "its start is unknown, as the present nodes and stock are too few, even if only services kept running")
+	s.expect("huge", kueue.CheckStatePending, "its start is unknown, as there are too few nodes and too little stock, even after all running jobs have ended")
 
 	version := s.workload("first").ResourceVersion
 	s.reset()

@@ -67,3 +67,12 @@ func (s *clusterSnapshot) isOverdue(pod *corev1.Pod) bool {
 	const usualWait = 30 * time.Second
 	return s.now.Sub(pod.CreationTimestamp.Time) > usualWait
 }
+
+// adviceOnScheduler says what to change if a pod has no request because of its scheduler.
+func adviceOnScheduler(pod *corev1.Pod) string {
+	name := schedulerOf(pod)
+	if name == droverScheduler {
+		return "If that lasts, read the log of drover-scheduler."
+	}
+	return fmt.Sprintf("If Drover does not serve %s, set schedulerName: %s in the pod, or add %[1]s to backstop.schedulerNames.", name, droverScheduler)
+}
