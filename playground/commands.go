@@ -31,7 +31,7 @@ func UpWithOptions(ctx context.Context, o Options) error {
 	example := `bin/control-plane/kubectl create deployment web --image=any --replicas=50
   bin/control-plane/kubectl set resources deployment web --requests=cpu=2`
 	if o.KubeScheduler || o.OwnPodsOnly {
-		example = "bin/control-plane/kubectl apply -f manifests/examples/pod.yaml   # only pods of drover-scheduler get nodes"
+		example = "bin/control-plane/kubectl apply -f manifests/examples/pod.yaml   # a pod gets a node if it names drover-scheduler, or has passed the Kueue check"
 	}
 	return with(ctx, o, func(p *Playground) error {
 		o.Console.Line(`

@@ -61,12 +61,12 @@ const (
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.backoffBase) || !has(self.backoffMax) || duration(self.backoffMax) >= duration(self.backoffBase)",message="backoffMax must not be below backoffBase"
 type CapacityCheckConfigSpec struct {
-	// Mode is Hint or Provision.
+	// Mode is Hint, which admits a workload when room or stock for it is certain, or Provision, which launches its nodes first.
 	// +optional
 	// +kubebuilder:default=Hint
 	Mode CapacityCheckMode `json:"mode,omitempty"`
 
-	// MinAvailability is the lowest confidence with which an AvailableCapacity is used.
+	// MinAvailability is the lowest spec.availability with which an AvailableCapacity is used. It cannot be None.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="self != 'None'",message="must be High, Medium or Low"
 	// +kubebuilder:default=Medium
@@ -121,13 +121,13 @@ type CapacityCheckConfigSpec struct {
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="must be at least 1s"
 	PromiseTimeout *metav1.Duration `json:"promiseTimeout,omitempty"`
 
-	// BackoffBase and BackoffMax limit the back-off before a workload is requeued that has released its quota. It doubles with every retry,
-	// and has a jitter of up to 20%.
+	// BackoffBase is the first back-off of a workload that has released its quota. It doubles with every retry, and has a jitter of up to 20%.
 	// +optional
 	// +kubebuilder:default="1m"
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="must be at least 1s"
 	BackoffBase *metav1.Duration `json:"backoffBase,omitempty"`
 
+	// BackoffMax is the longest back-off.
 	// +optional
 	// +kubebuilder:default="30m"
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="must be at least 1s"

@@ -74,15 +74,16 @@ spec:
                 type: string
               backoffBase:
                 default: 1m
-                description: |-
-                  BackoffBase and BackoffMax limit the back-off before a workload is requeued that has released its quota. It doubles with every retry,
-                  and has a jitter of up to 20%.
+                description: BackoffBase is the first back-off of a workload that
+                  has released its quota. It doubles with every retry, and has a jitter
+                  of up to 20%.
                 type: string
                 x-kubernetes-validations:
                 - message: must be at least 1s
                   rule: duration(self) >= duration('1s')
               backoffMax:
                 default: 30m
+                description: BackoffMax is the longest back-off.
                 type: string
                 x-kubernetes-validations:
                 - message: must be at least 1s
@@ -114,8 +115,8 @@ spec:
                   rule: duration(self) >= duration('1s')
               minAvailability:
                 default: Medium
-                description: MinAvailability is the lowest confidence with which an
-                  AvailableCapacity is used.
+                description: MinAvailability is the lowest spec.availability with
+                  which an AvailableCapacity is used. It cannot be None.
                 enum:
                 - High
                 - Medium
@@ -127,7 +128,8 @@ spec:
                   rule: self != 'None'
               mode:
                 default: Hint
-                description: Mode is Hint or Provision.
+                description: Mode is Hint, which admits a workload when room or stock
+                  for it is certain, or Provision, which launches its nodes first.
                 enum:
                 - Hint
                 - Provision
