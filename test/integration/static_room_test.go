@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 )
 
 // A service gets a machine while a static node is full. When that node has room, the pods move there, and the machine goes.
@@ -14,7 +16,9 @@ kind: OfferingList
 offerings:
 - {name: cpu-4, allocatable: {cpu: "4"}, cost: 4000, domains: [{name: a, stock: 2}]}
 `
-	startFleet(t, fleetOptions{offerings: offerings, kubeScheduler: true})
+	startFleet(t, fleetOptions{offerings: offerings, kubeScheduler: true, manager: func(c *configv1alpha1.ManagerConfiguration) {
+		c.Backstop.SchedulerNames = append(c.Backstop.SchedulerNames, corev1.DefaultSchedulerName)
+	}})
 	for name, scheduler := range map[string]podOption{"drover": func(*corev1.PodSpec) {}, "kube": ofDefaultScheduler} {
 		t.Run(name, func(t *testing.T) {
 			ns := namespace(t, "static-room-"+name)
