@@ -18,6 +18,7 @@ type node struct {
 	cordoned    bool
 	ready       bool // and not being deleted
 	retiring    bool
+	avoided     bool // it has a PreferNoSchedule taint
 	labels      map[string]string
 	taints      []corev1.Taint
 	allocatable corev1.ResourceList
@@ -28,12 +29,16 @@ type node struct {
 	room Resources
 	// holdsTemplates: its pods would also fit if those that have shrunk had the size of their templates. It is valid while sized is set.
 	holdsTemplates, sized bool
+	// selective has, by the ID of their row, the pods of a static node that select nodes. Unlike all other counts, it includes the past.
+	selective          map[string]*selectivePods
+	selectiveIsCurrent bool
 }
 
 func (n *node) invalidate() {
 	n.survey = nil
 	n.room = nil
 	n.sized = false
+	n.selectiveIsCurrent = false
 }
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
@@ -60,7 +65,8 @@ func (r *Rollup) UpsertNode(n *corev1.Node) {
 	}
 	taints := n.Spec.Taints
 	known.retiring = slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintRetiring })
-	if slices.ContainsFunc(taints, isPreference) {
+	known.avoided = slices.ContainsFunc(taints, isPreference)
+	if known.avoided {
 		taints = slices.DeleteFunc(slices.Clone(taints), isPreference)
 	}
 	r.setNode(known, true, n.Labels, taints)

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -60,13 +61,18 @@ func (n *StaticNode) size() int {
 }
 
 // StaticRoomForSavings returns static nodes that have room for a pod which runs on a machine, sorted by ID. needs are those of the last Snapshot.
-// The result has at most 64 nodes, and takes at most 64 KiB in a message. It costs O(nodes).
+// The result has at most 64 nodes, and takes at most 64 KiB in a message. It costs O(nodes). Call it for each roll-up, as it also
+// records how much room the pods need that can run only on static nodes.
 //
 // Version does not follow this room: no pod waits for it, so the next periodic roll-up is early enough.
-func (r *Rollup) StaticRoomForSavings(needs []Need) (room []StaticNode) {
+func (r *Rollup) StaticRoomForSavings(now time.Time, needs []Need) (room []StaticNode) {
 	var open []*node
 	for _, n := range r.nodes {
-		if n.static() && n.ready && !n.cordoned {
+		if !n.static() {
+			continue
+		}
+		r.recordSelectivePods(now, n)
+		if n.offersRoom() {
 			open = append(open, n)
 		}
 	}
@@ -94,9 +100,19 @@ func (r *Rollup) StaticRoomForSavings(needs []Need) (room []StaticNode) {
 	return room
 }
 
+// labelOfKarpenter is on each node that Karpenter has launched.
+const labelOfKarpenter = "karpenter.sh/nodepool"
+
+// offersRoom reports whether a saving may count on a static node. The room is not free if another autoscaler would remove the node. Cluster
+// Autoscaler shows that with a PreferNoSchedule taint, which is also how an administrator keeps savings away.
+func (n *node) offersRoom() bool {
+	return n.ready && !n.cordoned && !n.avoided && n.labels[labelOfKarpenter] == ""
+}
+
 // staticSearch is one call of StaticRoomForSavings.
 type staticSearch struct {
-	rules *staticRules
+	rules  *staticRules
+	pinned pinnedCheck
 	// running are the needs with pods on machines.
 	running []*Need
 	// labelKeys are the keys that any need uses, sorted.
@@ -108,6 +124,7 @@ type staticSearch struct {
 
 func newStaticSearch(r *Rollup, needs []Need) *staticSearch {
 	s := &staticSearch{rules: newStaticRules(r), requested: sets.New(corev1.ResourcePods)}
+	s.pinned = pinnedCheck{nodes: r.nodes, known: map[string]bool{}}
 	keys := sets.New(corev1.LabelTopologyZone)
 	for i := range needs {
 		n := &needs[i]
@@ -171,8 +188,8 @@ func (s *staticSearch) inTurns(nodes []*node) []*node {
 	}
 	var candidates []candidate
 	for _, n := range nodes {
-		if s.smallestPod.Fits(n.free()) {
-			candidates = append(candidates, candidate{node: n, meanPods: s.meanPodsIn(n.free())})
+		if free := s.pinned.freeForSavings(n); s.smallestPod.Fits(free) {
+			candidates = append(candidates, candidate{node: n, meanPods: s.meanPodsIn(free)})
 		}
 	}
 	slices.SortFunc(candidates, func(a, b candidate) int {
@@ -227,7 +244,7 @@ func (s *staticSearch) describe(n *node) (described StaticNode, usable bool) {
 			described.Labels[key] = n.name
 		}
 	}
-	for name, amount := range n.free() {
+	for name, amount := range s.pinned.freeForSavings(n) {
 		if amount > 0 && s.requested.Has(name) {
 			described.Free[name] = amount
 		}

@@ -3,9 +3,11 @@ package capacity
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
@@ -22,7 +24,7 @@ func besideStatic(t *testing.T, mode DemandMode, static *builders.NodeBuilder, p
 		}
 	}
 	needs := r.Snapshot().Needs
-	return r.StaticRoomForSavings(needs), needs
+	return r.StaticRoomForSavings(time.Time{}, needs), needs
 }
 
 func openStatic() *builders.NodeBuilder {
@@ -59,6 +61,8 @@ func TestAStaticNodeThatNoRunningPodCanUseIsLeftOut(t *testing.T) {
 		"it is cordoned":           {openStatic().Unschedulable(), web, DemandTotal},
 		"it is not Ready":          {builders.Node("s").Allocatable("cpu", "4", "pods", "5"), web, DemandTotal},
 		"it has a taint":           {openStatic().Taint("team", "x", corev1.TaintEffectNoSchedule), web, DemandTotal},
+		"it has a soft taint":      {openStatic().Taint("DeletionCandidateOfClusterAutoscaler", "", corev1.TaintEffectPreferNoSchedule), web, DemandTotal},
+		"it is Karpenter's":        {openStatic().Label("karpenter.sh/nodepool", "default"), web, DemandTotal},
 		"it lacks a label":         {openStatic(), pods{onMachine("web").NodeSelector("disk", "ssd")}, DemandTotal},
 		"it lacks a resource":      {openStatic(), pods{onMachine("web").Requests("nvidia.com/gpu", "1")}, DemandTotal},
 		"it is at its pod limit":   {openStatic().Allocatable("pods", "1"), pods{onMachine("web"), onStatic("db")}, DemandTotal},
@@ -68,6 +72,45 @@ func TestAStaticNodeThatNoRunningPodCanUseIsLeftOut(t *testing.T) {
 	} {
 		if room, _ := besideStatic(t, tc.mode, tc.node, tc.pods...); len(room) > 0 {
 			t.Errorf("%s: got %v, want no room", name, room)
+		}
+	}
+}
+
+func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
+	for name, tc := range map[string]struct {
+		owner, selects string
+		// left is how many of three pods are still there after some time.
+		left  int
+		after time.Duration
+		free  int64
+	}{
+		"a service has shrunk":          {"ReplicaSet", "static", 1, time.Hour, 2500},
+		"it has shrunk two days ago":    {"ReplicaSet", "static", 1, 48 * time.Hour, 3500},
+		"it was deleted":                {"ReplicaSet", "static", 0, time.Hour, 4000},
+		"Jobs have ended":               {"Job", "static", 0, time.Hour, 2500},
+		"they have ended two days ago":  {"Job", "static", 0, 48 * time.Hour, 4000},
+		"a machine could run them, too": {"Job", "any", 0, time.Hour, 4000},
+	} {
+		r := NewRollup(DemandTotal)
+		r.UpsertNode(builders.Node("m").Machine("m").Label("any", "true").Obj())
+		r.UpsertNode(openStatic().Label("static", "true").Label("any", "true").Obj())
+		pods := []*corev1.Pod{onMachine("web").Obj()}
+		for _, app := range []string{"a", "b", "c"} {
+			pods = append(pods, onStatic(app).Owner(tc.owner, "pinned").NodeSelector(tc.selects, "true").Obj())
+		}
+		for _, pod := range pods {
+			if err := r.UpsertPod(pod); err != nil {
+				t.Fatal(err)
+			}
+		}
+		start := time.Unix(1e9, 0)
+		r.StaticRoomForSavings(start, r.Snapshot().Needs)
+		for _, pod := range pods[1+tc.left:] {
+			r.DeletePod(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
+		}
+		room := r.StaticRoomForSavings(start.Add(tc.after), r.Snapshot().Needs)
+		if len(room) != 1 || room[0].Free[corev1.ResourceCPU] != tc.free {
+			t.Errorf("%s: got %v, want %d millicores", name, room, tc.free)
 		}
 	}
 }

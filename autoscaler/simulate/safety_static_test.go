@@ -25,10 +25,10 @@ func randomStaticNodes(seed uint64, zones []string) (field, event string) {
 	for range 1 + g.IntN(3) {
 		groups = append(groups, fmt.Sprintf("{%s}", join("%s",
 			fmt.Sprintf("count: %d, allocatable: {cpu: '%d', memory: %dGi, pods: '%d'}", 1+g.IntN(2), pick(g.Rand, 4, 8, 16), pick(g.Rand, 8, 32), pick(g.Rand, 4, 110, 110)),
-			join("labels: {%s}", "static: 'true'", corev1.LabelTopologyZone+": "+pick(g.Rand, zones...), g.maybe(25, "%s: %dm", cordonedAt, 20+g.IntN(50))),
+			join("labels: {%s}", corev1.LabelTopologyZone+": "+pick(g.Rand, zones...), g.maybe(25, "%s: %dm", cordonedAt, 20+g.IntN(50))),
 			g.maybe(15, "taints: [{key: team, effect: NoSchedule}]"))))
 	}
-	event = g.maybe(80, "- {at: 0s, cluster: c, create: {name: filler, kind: Job, replicas: %d, duration: %dm, template: {spec: {nodeSelector: {static: 'true'}, %s}}}}\n",
+	event = g.maybe(80, "- {at: 0s, cluster: c, create: {name: filler, kind: Job, replicas: %d, duration: %dm, template: {spec: {%s}}}}\n",
 		len(groups), 20+g.IntN(40), containersOf(3500))
 	return join("staticNodes: [%s], ", groups...), event
 }

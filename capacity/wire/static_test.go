@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/proto"
@@ -44,7 +45,7 @@ func staticRoomOf(t *testing.T, needs int) []capacity.StaticNode {
 		}
 		add(pod)
 	}
-	return r.StaticRoomForSavings(r.Snapshot().Needs)
+	return r.StaticRoomForSavings(time.Time{}, r.Snapshot().Needs)
 }
 
 func TestTheRoomOf5000StaticNodesTakesAtMost64KiB(t *testing.T) {

@@ -59,7 +59,7 @@ func vacatesMachineLike(t *testing.T, c *cluster, model *corev1.Node) bool {
 	c = c.withReplicaOn(name)
 	r, err := rollUpOfRunning(c)
 	needs := r.Snapshot()
-	room, roomErr := wire.StaticRoomFromProto(wire.StaticRoomToProto(r.StaticRoomForSavings(needs.Needs)))
+	room, roomErr := wire.StaticRoomFromProto(wire.StaticRoomToProto(r.StaticRoomForSavings(time.Time{}, needs.Needs)))
 	if err := errors.Join(err, roomErr); err != nil {
 		t.Fatal(err)
 	}

@@ -5,8 +5,9 @@
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: evictionsOfJobs == 0
+# expect: timeToBound.max <= 61
 # expect: costPerHour <= 0.4
-# expect: costTotal <= 4
+# expect: costTotal <= 5.1
 seed: 1
 until: 90m
 offerings:

@@ -3,6 +3,7 @@
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: evictionsOfJobs == 0
+# expect: timeToBound.max <= 61
 # expect: launches == 1
 seed: 1
 until: 70m

@@ -3,6 +3,7 @@
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: evictionsOfJobs == 0
+# expect: timeToBound.max <= 61
 # expect: nodes == 1
 # expect: costTotal <= 2.85
 seed: 1

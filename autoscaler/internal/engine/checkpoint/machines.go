@@ -59,13 +59,14 @@ type Machine struct {
 
 // storedMachine is the reverse of RestoreMachine.
 func storedMachine(m *machine.Machine, shape int, nodeLabels []int) Machine {
+	closed := m.Closed && !m.Closure.Get().TurnSince.IsZero() // a closing for a saving has no turn, and ends with a restart
 	return Machine{
 		ID: m.ID, Shape: shape, State: m.State, Since: m.Since, RequestedAt: m.RequestedAt, LaunchedAt: m.LaunchedAt,
 		ProviderID: m.ProviderID, NodeName: m.NodeName, Message: m.Message, Allotment: m.Allotment, Reclaim: m.Reclaim,
 		Drained: m.Drained, Released: m.Released, Leaving: m.Leaving() && !m.IsReplaced(), Learned: m.Learned,
 		Interrupted: m.Cause == capacity.RemovalInterrupted, Group: m.Group, NodeLabels: nodeLabels,
 		Replaced: m.ReplacedText(), Replacement: m.Replaced, Renewed: m.Renewed, Adopted: m.BeingAdopted(), Retried: m.Retried && m.State == machine.Requested,
-		Found: m.Found && m.InFlight(), Closed: m.Closed, TurnSince: m.Closure.Get().TurnSince, OutageSince: m.Downtime.Get().OutageSince,
+		Found: m.Found && m.InFlight(), Closed: closed, TurnSince: m.Closure.Get().TurnSince, OutageSince: m.Downtime.Get().OutageSince,
 	}
 }
 
