@@ -70,6 +70,11 @@ func TestTheSurveyTellsAShortageOfReplicasFromAProtection(t *testing.T) {
 		}
 	}
 	barePod := func(t *testing.T, r *capacity.Rollup) { upsertAll(t, r, builders.Pod("other", "bare").Node("a").Obj()) }
+	followsAJob := func(t *testing.T, r *capacity.Rollup) {
+		job := builders.Pod("ns", "job").Owner("Job", "job").Label("app", "job").Node("b")
+		db := builders.Pod("ns", "db-0").Owner("StatefulSet", "db").PodAffinity("zone", "app", "job").Node("a").Condition(isReady)
+		upsertAll(t, r, job.Obj(), db.Obj())
+	}
 	type changes []func(*testing.T, *capacity.Rollup)
 	type counts struct{ protected, degraded, indispensable int32 }
 	for name, test := range map[string]struct {
@@ -83,6 +88,7 @@ func TestTheSurveyTellsAShortageOfReplicasFromAProtection(t *testing.T) {
 		"a budget that needs the Ready pods":     {changes{pending, budget(2)}, time.Hour, counts{1, 0, 1}},
 		"a budget that blocks in any case":       {changes{pending, budget(3)}, time.Hour, counts{1, 0, 0}},
 		"a protected pod and an old pending one": {changes{barePod, pending}, time.Hour, counts{2, 1, 0}},
+		"a pod that follows a Job":               {changes{followsAJob}, time.Hour, counts{1, 0, 1}},
 		"a protected pod":                        {changes{barePod}, time.Hour, counts{1, 0, 0}},
 		"a protected pod and a new pending one":  {changes{barePod, pending}, time.Second, counts{1, 0, 1}},
 	} {

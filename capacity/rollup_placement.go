@@ -46,7 +46,7 @@ type nodeSurvey struct {
 	epoch                               uint64
 	pods                                map[string]int32
 	unprotected, jobs, transient, local int32
-	degraded                            int32
+	degraded, followJobs                int32
 	weight                              float64
 	// weighed: a pod has another weight than the ordinary one. timed: a pod is protected for a time.
 	weighed, timed bool
@@ -90,7 +90,7 @@ func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 		out.Local = withCount(out.Local, machine, n.survey.local)
 		out.Degraded = withCount(out.Degraded, machine, n.survey.degraded)
 		if n.survey.pods[""] > n.survey.unprotected+n.survey.degraded {
-			out.Indispensable = withCount(out.Indispensable, machine, short.countIndispensable(n))
+			out.Indispensable = withCount(out.Indispensable, machine, short.countIndispensable(n)+n.survey.followJobs)
 		}
 		if n.survey.weighed {
 			out.EvictionWeights[machine] = n.survey.weight
@@ -140,7 +140,10 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, short *short
 		blocked := (shortage != "" && !shortage.EndsAtDeadline()) || r.budgetBlocks(short.budgets, p)
 		if p.row != nil && len(p.row.profile.Joins) > 0 && p.terms.IsRecreatedLate() {
 			s.timed = true // the result depends on other nodes
-			blocked = blocked || (p.terms.Ready && r.sets.followsJobs(p.row.profile.Joins))
+			if p.terms.Ready && r.sets.followsJobs(p.row.profile.Joins) {
+				blocked = true
+				s.followJobs++
+			}
 		}
 		switch {
 		case len(p.awaitedClaims) > 0 || r.preemptions.preemptors[p] != nil: // it is not bound yet, so no drain can move it

@@ -152,8 +152,10 @@ func (r replacer) cancelIfObsolete(now time.Time, m *machine.Machine) {
 
 // blockedText says why the pods of a machine block its replacement.
 func (r replacer) blockedText(m *machine.Machine) string {
-	if r.demand.Last.Indispensable()[m.ID]+r.demand.Last.Degraded()[m.ID] > 0 {
-		return "one of its workloads has no pod to spare"
+	waitsForDeadline := r.demand.Last.Degraded()[m.ID] > 0 && !m.IsDeadline(m.Replaced.Kind)
+	hasNoPodToSpare := r.demand.Last.Indispensable()[m.ID] > r.demand.Last.Degraded()[m.ID]
+	if waitsForDeadline || hasNoPodToSpare {
+		return "it has a pod that its workload cannot spare"
 	}
 	return "it has protected pods or running Jobs"
 }

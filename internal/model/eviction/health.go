@@ -1,6 +1,7 @@
 package eviction
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -142,26 +143,25 @@ func (h *Health) Shortage(r Replica) Shortage {
 	if shortage.EndsAtDeadline() && needsItsPlace && r.Terms.onePerDomain && h.broken.on[""] > 0 {
 		return ShortOfDomains
 	}
-	if h.lacksSuccessor(r, shortage) {
-		return ShortOfSuccessors
+	if isLast := h.Starting == 0 && h.Pods-h.broken.all == 1; isLast && (shortage == "" || shortage.EndsAtDeadline()) {
+		return h.shortageOfLastPod(r, shortage)
 	}
 	return shortage
 }
 
-// lacksSuccessor reports whether r is the last Ready pod, and a drain would wait in vain for another one, even at a deadline.
-func (h *Health) lacksSuccessor(r Replica, shortage Shortage) bool {
-	isLast := h.Starting == 0 && h.Pods-h.broken.all == 1
+// shortageOfLastPod returns the shortage for the last Ready pod, if its drain would wait in vain for another one.
+func (h *Health) shortageOfLastPod(r Replica, general Shortage) Shortage {
+	pending := h.broken.on[""]
+	onOtherNodes := h.broken.except(r.Node) - pending
+	// For a ReplicaSet, the drain finds out whether a quota would admit the successor.
+	mayNotReturn := h.isIncomplete(r.Node) && !r.Terms.Workload.Replicated()
 	switch {
-	case !isLast:
-		return false
-	case shortage == "": // as in a rollout whose new pod does not work
-		return h.broken.except(r.Node) > 0
-	case !shortage.EndsAtDeadline():
-		return false
+	case onOtherNodes > 0 || mayNotReturn:
+		return ShortOfSuccessors
+	case pending > 0: // at a deadline, a drain does not wait for these
+		return cmp.Or(general, ShortOfReadyPods)
 	}
-	// At a deadline, a drain does not wait for pods without a node. It also finds out whether a quota lets a ReplicaSet replace the pod.
-	failsOnAnotherNode := h.broken.except(r.Node) > h.broken.on[""]
-	return failsOnAnotherNode || (h.isIncomplete(r.Node) && !r.Terms.Workload.Replicated())
+	return general
 }
 
 func (h *Health) shortageOfPods(r Replica) Shortage {

@@ -185,7 +185,11 @@ func TestTheSuccessorsOfAMachineThatEndsWithoutADrainCountToo(t *testing.T) {
 }
 
 func TestTheAutoscalerLearnsWhichPodsAMachineWithoutADrainHasToLose(t *testing.T) {
-	for name, isRestarted := range map[string]bool{"in a running manager": false, "in a new manager": true} {
+	for name, before := range map[string]func(*world){
+		"in a running manager":       func(w *world) { w.step() },
+		"in a new manager":           func(*world) {},
+		"after the Node was deleted": func(w *world) { w.nodes["a"].DeletionTimestamp = new(metav1.NewTime(w.now)) },
+	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			serving(w, database("budgeted").Label("app", "budgeted"), database("free"), database("protected"))
@@ -196,9 +200,8 @@ func TestTheAutoscalerLearnsWhichPodsAMachineWithoutADrainHasToLose(t *testing.T
 					Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 1, DesiredHealthy: 1},
 				}}
 			}
-			if !isRestarted {
-				w.step()
-			}
+			w.add(member("protected-1", "StatefulSet", "protected").Node("x"))
+			before(w)
 			w.feed.Terminating = map[string]bool{"a": true}
 			w.step()
 			w.step()
@@ -209,6 +212,9 @@ func TestTheAutoscalerLearnsWhichPodsAMachineWithoutADrainHasToLose(t *testing.T
 			if diff := cmp.Diff(map[string]bool{"budgeted": true, "free": false, "protected": true}, protected); diff != "" {
 				t.Errorf("whether the awaited workloads are protected (-want +got):\n%s", diff)
 			}
+			if kept := w.successors.Kept; len(kept) != 1 || kept["x"].Name != "protected" {
+				t.Errorf("the kept machines are %v, want the one with the sibling of the protected pod", kept)
+			}
 			if got := w.successors.Undrained; !slices.Equal(got, []string{"a"}) {
 				t.Errorf("the undrained machines are %v, want a", got)
 			}
@@ -218,5 +224,23 @@ func TestTheAutoscalerLearnsWhichPodsAMachineWithoutADrainHasToLose(t *testing.T
 				t.Errorf("after its end, the undrained machines are %v, want none", got)
 			}
 		})
+	}
+}
+
+func TestASuccessorFailsAlthoughABudgetKeepsItsSiblingOnTheSameMachine(t *testing.T) {
+	w := newWorld(t)
+	serving(w, member("a0", "ReplicaSet", "api"), member("a1", "ReplicaSet", "api"))
+	budget := &policyv1.PodDisruptionBudget{
+		Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
+		Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 2, DesiredHealthy: 1, DisruptionsAllowed: 1},
+	}
+	w.cluster.Budgets = func(string) []*policyv1.PodDisruptionBudget { return []*policyv1.PodDisruptionBudget{budget} }
+	w.feed.Terminating = map[string]bool{"a": true}
+	w.step()
+	delete(w.pods, "a0")
+	budget.Status.DisruptionsAllowed = 0
+	w.step()
+	if got := w.successors.Awaited; len(got) != 1 || got[0].FailsAt.IsZero() || got[0].Protected {
+		t.Errorf("the awaited workloads are %+v, want one whose successor has a time limit", got)
 	}
 }

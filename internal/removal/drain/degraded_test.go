@@ -78,6 +78,14 @@ func TestAtADeadlineAWorkloadThatLacksAReplicaMovesOnePodAtATime(t *testing.T) {
 			w.wait(time.Hour)
 			w.send(atDeadline("r", "a"))
 		}, "1h0m0s Kept a: the workload of pod ns/db-0 has too few available pods"},
+		{"also an only replica whose rollout has a pending pod", func(w *world) {
+			withDeployment(w, 1)
+			w.add(deployed("pending"))
+			w.pods["pending"].Status.Conditions = builders.Pod("ns", "pending").Unschedulable("no node matches").Obj().Status.Conditions
+			w.wait(time.Hour)
+			w.send(atDeadline("r", "a"))
+			w.only("release", "Kept")
+		}, "1h0m0s release a a0"},
 		{"not without a place", func(w *world) {
 			withPendingReplica(w)
 			delete(w.nodes, "x")

@@ -139,9 +139,12 @@ func (w *workloads) startSuccessorTimeouts() {
 				return !workload.Replicated() && !w.isBroken(pod)
 			}
 			_, isEvicted := series.evictedAt[pod.UID]
-			return (isEvicted && w.step.evictions.wasAttempted(pod, w.step.now)) || w.isOnDepartingNode(pod)
+			return (isEvicted && w.step.evictions.wasAttempted(pod, w.step.now)) || (w.isOnDepartingNode(pod) && !w.outlastsEviction(pod))
 		}
-		if series.failsAt.IsZero() && !slices.ContainsFunc(w.podsOf(workload), isInTheWay) {
+		switch {
+		case w.awaitsOnlyProtectedPods(workload):
+			series.failsAt = time.Time{}
+		case series.failsAt.IsZero() && !slices.ContainsFunc(w.podsOf(workload), isInTheWay):
 			series.failsAt = w.step.now.Add(series.timeout)
 		}
 	}

@@ -20,7 +20,7 @@ type Successors struct {
 	Awaited []Awaited
 	// Undrained is the sorted list of machines that are terminated without a drain. Awaited accounts for their pods.
 	Undrained []string
-	// Kept maps a machine to a workload whose successor has failed, and that has a Ready pod there.
+	// Kept maps a machine to a workload that has a Ready pod there, and whose successor has failed or waits for a grace period to end.
 	Kept map[string]eviction.Workload
 	// StopReason is set while the successors of several workloads have failed. The fields below are set only then.
 	StopReason string
@@ -44,20 +44,21 @@ func (s *step) describeSuccessors() *Successors {
 	out := &Successors{StopReason: s.failures.stopReason, Undrained: sets.List(s.undrained)}
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
-		missing := s.workloads.replacementStatusOf(workload).missingSuccessors
+		isProtected := s.workloads.awaitsOnlyProtectedPods(workload)
 		if len(out.Awaited) < removal.MaxAwaited {
 			out.Awaited = append(out.Awaited, Awaited{
 				Workload:    workload,
-				Missing:     missing,
+				Missing:     s.workloads.replacementStatusOf(workload).missingSuccessors,
 				Replicas:    series.originalReplicas,
 				Unavailable: series.originallyUnavailable,
 				EvictedAt:   series.lastEvictionAt,
 				FailsAt:     series.failsAt,
 				Isolated:    series.isolated,
-				Protected:   missing <= len(filter(s.workloads.podsOf(workload), s.workloads.outlastsEviction)),
+				Protected:   isProtected,
 			})
 		}
-		if series.hasFailed(s.now) {
+		// Other workloads do not wait for a protected pod. Its own siblings do, or their grace periods would all end together.
+		if series.hasFailed(s.now) || isProtected {
 			s.describeFailure(out, workload)
 		}
 	}
@@ -72,14 +73,20 @@ func (s *step) describeSuccessors() *Successors {
 	return out
 }
 
-// outlastsEviction reports whether a pod runs on a node that is going away, and the provider has to leave it there until the grace period ends.
+// awaitsOnlyProtectedPods reports whether successors are missing, and only for pods that the provider cannot evict yet.
+func (w *workloads) awaitsOnlyProtectedPods(workload eviction.Workload) bool {
+	missing := w.replacementStatusOf(workload).missingSuccessors
+	return missing > 0 && missing <= len(filter(w.podsOf(workload), w.outlastsEviction))
+}
+
+// outlastsEviction reports whether a pod runs on a node that is going away, and an annotation or a budget forbids its eviction now.
 func (w *workloads) outlastsEviction(pod *corev1.Pod) bool {
 	if !eviction.IsReady(pod) || !w.isOnDepartingNode(pod) {
 		return false
 	}
 	isAnnotated := pod.Annotations[eviction.AnnotationDoNotDisrupt] == "true" || w.step.now.Before(capacity.ProtectedUntil(pod))
 	budget := w.cluster.BudgetOf(pod)
-	return isAnnotated || (budget != nil && budget.Status.DesiredHealthy >= budget.Status.ExpectedPods)
+	return isAnnotated || (budget != nil && budget.Status.DisruptionsAllowed == 0)
 }
 
 // describeFailure adds the machines of a workload whose successor has failed. A machine that runs a failed successor is not kept, because
@@ -89,7 +96,7 @@ func (s *step) describeFailure(out *Successors, workload eviction.Workload) {
 	withFailedPod := sets.New[string]()
 	for _, pod := range s.workloads.podsOf(workload) {
 		node := s.view.Node(pod.Spec.NodeName)
-		if node == nil || machineOf(node) == "" || isTerminating(pod) {
+		if node == nil || machineOf(node) == "" || isTerminating(pod) || s.workloads.outlastsEviction(pod) {
 			continue
 		}
 		machine := machineOf(node)
@@ -98,7 +105,7 @@ func (s *step) describeFailure(out *Successors, workload eviction.Workload) {
 			continue
 		}
 		withFailedPod.Insert(machine)
-		if out.StopReason != "" {
+		if out.StopReason != "" && s.evictionSeries[workload].hasFailed(s.now) {
 			maputil.Put(&out.FailingSince, machine, timeutil.Earliest(out.FailingSince[machine], s.evictionSeries[workload].lastEvictionAt))
 		}
 	}
@@ -187,9 +194,17 @@ func (s *step) expectProviderEvictions(next Feed) {
 	}
 	var pods []*corev1.Pod
 	for _, node := range s.view.Nodes() {
-		if undrained.Has(machineOf(node)) {
-			pods = append(pods, filter(s.servingPodsOn(node), s.workloads.isReadyOnHealthyNode)...)
+		if undrained.Has(machineOf(node)) && capacity.IsReady(node) {
+			pods = append(pods, s.servingPodsOn(node)...)
 		}
 	}
+	earlier := sets.KeySet(s.evictionSeries)
 	s.workloads.addToEvictionSeries(pods)
+	// If the feed is late, the provider is deleting the Node already. A new series has then taken its pods for unavailable ones.
+	for _, pod := range filter(pods, s.workloads.isOnDepartingNode) {
+		if workload := eviction.WorkloadOf(pod); !earlier.Has(workload) {
+			series := s.evictionSeries[workload]
+			series.originallyUnavailable = max(0, series.originallyUnavailable-1)
+		}
+	}
 }
