@@ -25,6 +25,8 @@ const (
 	unstableDemandDivisor = 10
 	// movedPodsStayTime is how long pods stay on a machine after a consolidation has moved them there. See mayMoveAgain.
 	movedPodsStayTime = time.Hour
+	// halfOfCost is the value of Allotment.Keeps for pods that are worth half of their machine's cost.
+	halfOfCost = 500
 	// historyRetention is how long the history of a need without pods is kept.
 	historyRetention = time.Hour
 )
@@ -167,7 +169,8 @@ func (h *savingHorizon) describe(now time.Time, m *machine.Machine, in *plan.Mac
 // mayMoveAgain reports whether pods that a consolidation has moved to a machine may be moved again.
 //
 // If the demand has changed since the move, the pods have to stay for movedPodsStayTime. If it has not changed, they have to stay twice as
-// long, and they must also fit on the other existing machines. That does not apply to a machine that was only a possible target, and got no pod.
+// long, and they must also fit on the other existing machines. That does not apply to a machine that was only a possible target and got no pod,
+// if it costs more than twice what its pods are worth.
 func (h *savingHorizon) mayMoveAgain(now time.Time, m *machine.Machine, podsFitElsewhere bool) bool {
 	steady := &m.Steady
 	// The consolidation's own evictions change the demand briefly. So ignore changes within drainTime after the move, unless the cluster's
@@ -176,7 +179,8 @@ func (h *savingHorizon) mayMoveAgain(now time.Time, m *machine.Machine, podsFitE
 	demandChanged := h.changedAt.Sub(steady.MovedPodsSince) > drainTime || h.totalPods != steady.ClusterPodsAtMove
 	age := now.Sub(steady.MovedPodsSince)
 	gotNoPod := m.PlannedPods() <= steady.PodsBeforeMove
-	if demandChanged || gotNoPod {
+	isFarTooDear := m.Allotment.Keeps < halfOfCost
+	if demandChanged || (gotNoPod && isFarTooDear) {
 		return age >= movedPodsStayTime
 	}
 	return podsFitElsewhere && age >= 2*movedPodsStayTime
