@@ -28,11 +28,11 @@ var (
 	Usual = Shape{Name: "usual", oneIn: 1,
 		maxBillRatio: map[Scheduler]float64{DroverScheduler: 1.20, KubeScheduler: 1.30}, maxEvictions: 300}
 	Small = Shape{Name: "small", oneIn: 3,
-		maxBillRatio: map[Scheduler]float64{DroverScheduler: 1.35, KubeScheduler: 1.45}, maxEvictions: 150}
+		maxBillRatio: map[Scheduler]float64{DroverScheduler: 1.29, KubeScheduler: 1.34}, maxEvictions: 110}
 	StaticNodes = Shape{Name: "static nodes", oneIn: 1, staticPerZone: 2,
-		maxBillRatio: map[Scheduler]float64{DroverScheduler: 1.35, KubeScheduler: 1.45}, maxEvictions: 300}
+		maxBillRatio: map[Scheduler]float64{DroverScheduler: 1.28, KubeScheduler: 1.34}, maxEvictions: 330}
 	PodLimits = Shape{Name: "pod limits", oneIn: 1, tinyPods: true,
-		maxBillRatio: map[Scheduler]float64{DroverScheduler: 1.55, KubeScheduler: 1.65}, maxEvictions: 900}
+		maxBillRatio: map[Scheduler]float64{DroverScheduler: 1.49, KubeScheduler: 1.58}, maxEvictions: 320}
 
 	Shapes = []Shape{Usual, Small, StaticNodes, PodLimits}
 )
