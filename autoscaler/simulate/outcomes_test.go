@@ -54,9 +54,10 @@ type outcomeLog struct {
 	manager *manager
 	// movedAt has the last eviction of each workload while successors worked.
 	movedAt map[*workload]time.Time
-	// unused counts the trials of this autoscaler that have ended without a pod. trials has those that may still do that.
+	// trials has the trials of this autoscaler that have got no pod, and unused those of them that were drained. A machine can be drained
+	// several times, if the provider fails to terminate it.
 	engine *autoscaler.Engine
-	unused int
+	unused sets.Set[string]
 	trials sets.Set[string]
 	// triedAt is when each rejected workload last got trials, if the budget was used up by then.
 	triedAt map[string]time.Time
@@ -74,7 +75,7 @@ func (o *observer) checkOutcomes(s *simulation) {
 	}
 	if l.engine != s.runner.engine {
 		l.engine = s.runner.engine
-		l.unused = 0
+		l.unused = sets.New[string]()
 		l.trials = sets.New[string]()
 		l.triedAt = map[string]time.Time{}
 	}
@@ -132,7 +133,7 @@ func (o *observer) checkLaunch(d Decision) {
 	l := &o.outcomes
 	machine, _, _ := strings.Cut(d.What, ": ")
 	if d.Why == "drained" && l.trials.Has(machine) {
-		l.unused++
+		l.unused.Insert(machine)
 	}
 	// A trial has no outcome if its machine has to go, so it may be repeated.
 	isCutShort := l.trials.Has(machine) && (strings.HasPrefix(d.Why, "it is replaced") || d.Why == "the provider will end it")
@@ -145,9 +146,9 @@ func (o *observer) checkLaunch(d Decision) {
 			continue
 		}
 		if gap := o.since(l.triedAt[match[1]]); gap > shortestRound && gap < pause {
-			o.find("5-unused", "%s gets trials again after %s, although %d got no pod", match[1], gap, l.unused)
+			o.find("5-unused", "%s gets trials again after %s, although %d got no pod", match[1], gap, l.unused.Len())
 		}
-		if l.unused >= budget {
+		if l.unused.Len() >= budget {
 			l.triedAt[match[1]] = o.c.now()
 		}
 	}

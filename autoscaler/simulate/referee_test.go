@@ -183,6 +183,12 @@ func (r *referee) copyCluster() {
 			pods[p.Pod] = true
 		}
 	}
+	// The scheduler also counts the pods that wait on a node for their volumes.
+	for _, p := range r.c.waiting {
+		if p.chosen != nil {
+			pods[assumed(p)] = true
+		}
+	}
 	missing(r.cachedPods, pods, func(p *corev1.Pod) { must(cache.RemovePod(logger, p)) })
 	missing(r.cachedNodes, nodes, func(n *corev1.Node) { must(cache.RemoveNode(logger, n)) })
 	missing(nodes, r.cachedNodes, func(n *corev1.Node) { cache.AddNode(logger, n) })

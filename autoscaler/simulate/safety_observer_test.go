@@ -118,7 +118,7 @@ func (o *observer) byChoice(n *node) bool {
 func (o *observer) checkNodes() {
 	now := o.c.now()
 	used := 0
-	draining := 0
+	var draining []string
 	began := false
 	for _, n := range o.c.nodes {
 		if o.seen[n] == nil {
@@ -136,7 +136,7 @@ func (o *observer) checkNodes() {
 			log.freeAt = now
 		}
 		if isDraining(n) && o.byChoice(n) && slices.ContainsFunc(n.pods, runs) {
-			draining++
+			draining = append(draining, n.Name)
 			began = began || !log.draining
 		}
 		// Pending pods may need the node back.
@@ -156,8 +156,9 @@ func (o *observer) checkNodes() {
 		}
 	}
 	o.usedAt[used] = now
-	if began && draining > o.budget() {
-		o.find("2-budget", "%d of %d nodes with pods drain", draining, used)
+	if began && len(draining) > o.budget() {
+		slices.Sort(draining)
+		o.find("2-budget", "%d of %d nodes with pods drain: %v", len(draining), used, draining)
 	}
 }
 
@@ -207,12 +208,27 @@ func (o *observer) awaitsPods(n *node) bool {
 	})
 }
 
+// hasAwaitedData reports whether a pending pod has a local volume on the node. Removing the node would destroy the pod's data.
+func (o *observer) hasAwaitedData(n *node) bool {
+	isOnNode := func(claim *corev1.PersistentVolumeClaim) bool {
+		volume, found := get[*corev1.PersistentVolume](o.c.objects, "", claim.Spec.VolumeName)
+		if !found || volume.Spec.NodeAffinity == nil {
+			return false
+		}
+		requirement := volume.Spec.NodeAffinity.Required.NodeSelectorTerms[0].MatchExpressions[0]
+		return requirement.Key == hostKey && slices.Contains(requirement.Values, n.Labels[hostKey])
+	}
+	return slices.ContainsFunc(o.c.waiting, func(p *pod) bool { return slices.ContainsFunc(volumeClaimsOf(o.c.objects, p), isOnNode) })
+}
+
 // finish checks that the cluster has recovered.
 func (o *observer) finish() {
 	const settledWithin = 35 * time.Minute
 	for id, m := range o.cloud.machines {
 		n := o.c.nodes[id]
-		if (n == nil && o.since(m.RequestedAt) > settledWithin) || (n != nil && o.since(o.seen[n].usedAt) > settledWithin && !o.awaitsPods(n)) {
+		neverRegistered := n == nil && o.since(m.RequestedAt) > settledWithin
+		isUnused := n != nil && o.since(o.seen[n].usedAt) > settledWithin && !o.awaitsPods(n) && !o.hasAwaitedData(n)
+		if neverRegistered || isUnused {
 			o.find("6-leaked", "machine %s has no pods", id)
 		}
 	}
