@@ -54,6 +54,7 @@ func FeedFromProto(msg *fleetpb.FeedState) (feed drain.Feed, problems []error) {
 			Removal: actual, Stated: actual == stated, Reason: r.GetReason(), Saving: saving, Below: r.Below, Targets: targets,
 			SparesJobs:      r.GetSparesJobs(),
 			OnlyEmpty:       r.GetOnlyEmpty(),
+			EmptyCount:      int(r.GetEmptyCount()),
 			AtDeadline:      r.GetAtDeadline(),
 			DespiteFailures: r.GetDespiteFailures(),
 		})

@@ -87,6 +87,8 @@ type Instruction struct {
 	DespiteFailures bool
 	// OnlyEmpty is true if only candidates without pods may be chosen.
 	OnlyEmpty bool
+	// EmptyCount is the part of Count that only nodes without pods may use, because no disruption budget has been checked for it.
+	EmptyCount int
 	// Reason explains the instruction to users.
 	Reason string
 	// Saving is the cost per hour that the cluster saves for each removed node. It is only shown to users.

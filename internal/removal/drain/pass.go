@@ -161,7 +161,8 @@ func (p *pass) fulfil(instruction *Instruction) {
 	p.reportMissingNodes(instruction, candidates.withoutNode)
 	missing := instruction.Count - candidates.taintedCount - len(candidates.withoutNode)
 	if missing > 0 {
-		p.cordonCandidates(instruction, candidates.eligible, missing)
+		missingWithPods := instruction.Count - instruction.EmptyCount - candidates.taintedWithPods
+		p.cordonCandidates(instruction, candidates.eligible, missing, missingWithPods)
 	} else {
 		excess := -missing
 		p.cancelDrains(candidates.reversible, excess)
@@ -174,6 +175,8 @@ type candidateStates struct {
 	withoutNode []string
 	// taintedCount is the number of nodes that already have the reclaim taint for the instruction.
 	taintedCount int
+	// taintedWithPods is how many of these nodes still have pods to evict.
+	taintedWithPods int
 	// reversible lists the drains of the instruction that can still be cancelled.
 	reversible []*nodeDrain
 	// eligible lists the nodes that may be chosen for a new drain.
@@ -195,6 +198,9 @@ func (p *pass) classifyCandidates(instruction *Instruction) (states candidateSta
 		}
 		if ReclaimOf(node) == instruction.ID {
 			states.taintedCount++
+			if p.hasActivePods(node) {
+				states.taintedWithPods++
+			}
 			if dr != nil && dr.isReversible() {
 				states.reversible = append(states.reversible, dr)
 			}
@@ -244,9 +250,9 @@ func (p *pass) cancelDrains(drains []*nodeDrain, count int) {
 	}
 }
 
-// cordonCandidates chooses at most count nodes and cordons them. It tells the autoscaler about the nodes that turned out not to be
-// drainable.
-func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, count int) {
+// cordonCandidates chooses at most count nodes and cordons them. At most maxWithPods of them have pods. It tells the autoscaler about the
+// nodes that turned out not to be drainable.
+func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, count, maxWithPods int) {
 	s := p.step
 	nodes = filter(nodes, func(node *corev1.Node) bool { return !s.waitsForSuccessors(instruction, node) })
 	candidates := make([]*Host, len(nodes))
@@ -258,6 +264,7 @@ func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, 
 		candidates[i] = host
 	}
 	chosen, kept := Choose(count, candidates, p.cluster)
+	chosen = p.limitHostsWithPods(chosen, maxWithPods)
 	for _, host := range chosen {
 		p.cordon(host, instruction)
 	}
@@ -271,6 +278,21 @@ func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, 
 	if len(chosen) < count {
 		s.schedulePassIn(s.config.RetryPeriod.Duration) // by then, the pods of other candidates may fit elsewhere
 	}
+}
+
+// limitHostsWithPods returns the empty hosts, and the first of the other hosts up to the limit.
+func (p *pass) limitHostsWithPods(hosts []*Host, limit int) (limited []*Host) {
+	withPods := 0
+	for _, host := range hosts {
+		hasPods := p.hasActivePods(p.nodeByMachine[host.Machine])
+		if hasPods {
+			withPods++
+		}
+		if !hasPods || withPods <= limit {
+			limited = append(limited, host)
+		}
+	}
+	return limited
 }
 
 // keepReason returns why a candidate must not be cordoned, even if its pods fit on other nodes. It returns "" if there is no such reason.

@@ -104,6 +104,28 @@ func TestANodeThatWasToGoEmptyKeepsItsNewPods(t *testing.T) {
 	}, "0s Kept a: it was to go as an empty node, and has got pods"}})
 }
 
+func TestANodeWithPodsIsNotDrainedInPlaceOfAnEmptyOne(t *testing.T) {
+	send := func(w *world, emptyCount int, candidates ...string) {
+		w.node("a", 4)
+		w.node("b", 4)
+		w.node("empty", 4)
+		w.node("x", 8)
+		w.add(member("a0", "ReplicaSet", "a").Node("a"))
+		w.add(member("b0", "ReplicaSet", "b").Node("b"))
+		instruction := reclaim("r", surplus, 2, candidates...)
+		instruction.EmptyCount = emptyCount
+		w.send(instruction)
+	}
+	check(t, []rule{
+		{"the empty candidate has got pods", func(w *world) { send(w, 1, "a", "b") },
+			"0s cordon a a0; 0s Draining a; 0s try a a0; 0s release a a0"},
+		{"it is still empty", func(w *world) { send(w, 1, "a", "b", "empty") },
+			"0s cordon empty; 0s cordon a a0; 0s Draining a; 0s Draining empty; 0s try a a0; 0s release a a0"},
+		{"the budget allows both", func(w *world) { send(w, 0, "a", "b") },
+			"0s cordon a a0; 0s cordon b b0; 0s Draining a; 0s Draining b; 0s try a a0; 0s try b b0; 0s release a a0; 0s release b b0"},
+	})
+}
+
 func TestTheEndOfADrain(t *testing.T) {
 	attached := func(w *world) {
 		w.node("a", 1)

@@ -3458,8 +3458,10 @@ type Reclaim struct {
 	AtDeadline bool `protobuf:"varint,13,opt,name=at_deadline,json=atDeadline,proto3" json:"at_deadline,omitempty"`
 	// For a replacement: the machine may be why successors fail, so Successors.stop_reason does not apply.
 	DespiteFailures bool `protobuf:"varint,14,opt,name=despite_failures,json=despiteFailures,proto3" json:"despite_failures,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// How many of `count` are meant for empty nodes, which use no disruption budget. The operator drains no node with pods in their place.
+	EmptyCount    int32 `protobuf:"varint,15,opt,name=empty_count,json=emptyCount,proto3" json:"empty_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reclaim) Reset() {
@@ -3581,6 +3583,13 @@ func (x *Reclaim) GetDespiteFailures() bool {
 		return x.DespiteFailures
 	}
 	return false
+}
+
+func (x *Reclaim) GetEmptyCount() int32 {
+	if x != nil {
+		return x.EmptyCount
+	}
+	return 0
 }
 
 // Verdict is the autoscaler's answer to one need.
@@ -4259,7 +4268,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	" \x01(\x05R\n" +
 	"summarizes\x12'\n" +
 	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\x12'\n" +
-	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\"\xb3\x03\n" +
+	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\"\xd4\x03\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -4279,7 +4288,9 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"only_empty\x18\f \x01(\bR\tonlyEmpty\x12\x1f\n" +
 	"\vat_deadline\x18\r \x01(\bR\n" +
 	"atDeadline\x12)\n" +
-	"\x10despite_failures\x18\x0e \x01(\bR\x0fdespiteFailuresB\b\n" +
+	"\x10despite_failures\x18\x0e \x01(\bR\x0fdespiteFailures\x12\x1f\n" +
+	"\vempty_count\x18\x0f \x01(\x05R\n" +
+	"emptyCountB\b\n" +
 	"\x06_belowJ\x04\b\x05\x10\x06\"\x90\x02\n" +
 	"\aVerdict\x12\x17\n" +
 	"\aneed_id\x18\x01 \x01(\tR\x06needId\x12\x14\n" +
