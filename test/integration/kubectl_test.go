@@ -83,9 +83,9 @@ Other pending pods:
   1     kubectl/web  nodes are on the way for such pods
 
 Offerings:
-  OFFERING  AVAILABLE  CONFIDENCE  COST/H
-  cpu-16    19         High        1
-  gpu-8     0          None        30
+  OFFERING  AVAILABLE  AVAILABILITY  COST/H
+  cpu-16    19         High          1
+  gpu-8     0          None          30
 
 Groups: no scaled-out controller
 `, "status")
@@ -100,8 +100,6 @@ Job kubectl-kueue/train
   kueue      Workload job-train-ID has waited in queue queue for TIME.
   quota      Quota reserved in ClusterQueue kubectl-kueue
   check      kubectl-kueue is Pending: needs 4 × 8 nvidia.com/gpu in flavor h100; no node has room for a pod, and machines can be launched for only 1 pod; its start is unknown, as there are too few nodes and too little stock, even after all running jobs have ended; next check in 40 s
-  considered flavor h100: needs 4 × 8 nvidia.com/gpu in flavor h100; no node has room for a pod, and machines can be launched for only 1 pod; next check in 40 s
-  start      its start is unknown, as there are too few nodes and too little stock, even after all running jobs have ended
 `, "why", "job/train", "-n", k.ns)
 	})
 }
