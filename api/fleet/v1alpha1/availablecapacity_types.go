@@ -94,8 +94,10 @@ type AvailableCapacitySpec struct {
 
 // NodeTemplate has the fields of a node that the scheduler evaluates.
 type NodeTemplate struct {
+	// Labels are labels that each new node has.
 	// +optional
 	Labels map[string]string `json:"labels,omitempty"`
+	// Taints are the taints of each new node.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64

@@ -69,19 +69,24 @@ type VirtualNodeSliceSpec struct {
 
 // SpecCounts are numbers of Virtual Nodes.
 type SpecCounts struct {
-	Owned    int32 `json:"owned"`
+	// Owned is the number of Virtual Nodes in spec.owned.
+	Owned int32 `json:"owned"`
+	// Incoming is the number of Virtual Nodes in spec.incoming.
 	Incoming int32 `json:"incoming"`
+	// Draining is the number of Virtual Nodes in spec.draining.
 	Draining int32 `json:"draining"`
 }
 
 // Order has Virtual Nodes that the member has to list, or to drain. The epoch identifies it.
 type Order struct {
+	// Epoch is the epoch in which the coordinator gave the order.
 	Epoch        int64          `json:"epoch"`
 	VirtualNodes VirtualNodeSet `json:"virtualNodes"`
 }
 
 // Grant makes a member the owner of some Virtual Nodes.
 type Grant struct {
+	// Epoch is the epoch in which the member became the owner.
 	Epoch        int64          `json:"epoch"`
 	VirtualNodes VirtualNodeSet `json:"virtualNodes"`
 
@@ -145,7 +150,7 @@ type VirtualNodeSliceStatus struct {
 
 // Release has Virtual Nodes in which the member has finished all reconciles, and starts no new ones.
 type Release struct {
-	// Epoch is that of the order in spec.draining.
+	// Epoch is the epoch of the order in spec.draining.
 	Epoch        int64          `json:"epoch"`
 	VirtualNodes VirtualNodeSet `json:"virtualNodes"`
 

@@ -109,8 +109,10 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
+                    description: Labels are labels that each new node has.
                     type: object
                   taints:
+                    description: Taints are the taints of each new node.
                     items:
                       description: |-
                         The node this Taint is attached to has the "effect" on

@@ -94,12 +94,15 @@ spec:
                 description: Counts are the sizes of the sets, for kubectl get.
                 properties:
                   draining:
+                    description: Draining is the number of Virtual Nodes in spec.draining.
                     format: int32
                     type: integer
                   incoming:
+                    description: Incoming is the number of Virtual Nodes in spec.incoming.
                     format: int32
                     type: integer
                   owned:
+                    description: Owned is the number of Virtual Nodes in spec.owned.
                     format: int32
                     type: integer
                 required:
@@ -116,6 +119,8 @@ spec:
                     or to drain. The epoch identifies it.
                   properties:
                     epoch:
+                      description: Epoch is the epoch in which the coordinator gave
+                        the order.
                       format: int64
                       type: integer
                     virtualNodes:
@@ -144,6 +149,8 @@ spec:
                   description: Grant makes a member the owner of some Virtual Nodes.
                   properties:
                     epoch:
+                      description: Epoch is the epoch in which the member became the
+                        owner.
                       format: int64
                       type: integer
                     known:
@@ -181,6 +188,8 @@ spec:
                     or to drain. The epoch identifies it.
                   properties:
                     epoch:
+                      description: Epoch is the epoch in which the coordinator gave
+                        the order.
                       format: int64
                       type: integer
                     virtualNodes:
@@ -255,7 +264,7 @@ spec:
                     all reconciles, and starts no new ones.
                   properties:
                     epoch:
-                      description: Epoch is that of the order in spec.draining.
+                      description: Epoch is the epoch of the order in spec.draining.
                       format: int64
                       type: integer
                     known:
@@ -312,6 +321,8 @@ spec:
                     or to drain. The epoch identifies it.
                   properties:
                     epoch:
+                      description: Epoch is the epoch in which the coordinator gave
+                        the order.
                       format: int64
                       type: integer
                     virtualNodes:
