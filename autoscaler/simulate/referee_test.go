@@ -171,8 +171,8 @@ func (r *referee) start(s *simulation) {
 	}
 }
 
-// copyCluster brings the judge's cache up to date.
-func (r *referee) copyCluster() {
+// copyCluster brings the judge's cache up to date. Until the next call, the cache also has assumedPods.
+func (r *referee) copyCluster(assumedPods ...*corev1.Pod) {
 	nodes := map[*corev1.Node]bool{}
 	pods := map[*corev1.Pod]bool{}
 	cache := r.judge.cache
@@ -183,11 +183,8 @@ func (r *referee) copyCluster() {
 			pods[p.Pod] = true
 		}
 	}
-	// The scheduler also counts the pods that wait on a node for their volumes.
-	for _, p := range r.c.waiting {
-		if p.chosen != nil {
-			pods[assumed(p)] = true
-		}
+	for _, p := range assumedPods {
+		pods[p] = true
 	}
 	missing(r.cachedPods, pods, func(p *corev1.Pod) { must(cache.RemovePod(logger, p)) })
 	missing(r.cachedNodes, nodes, func(n *corev1.Node) { must(cache.RemoveNode(logger, n)) })

@@ -208,8 +208,13 @@ func (o *observer) awaitsPods(n *node) bool {
 	})
 }
 
-// hasAwaitedData reports whether a pending pod has a local volume on the node. Removing the node would destroy the pod's data.
+// hasAwaitedData reports whether the node is open to pods, and a pending pod has a local volume there. Removing the node would destroy the
+// pod's data.
 func (o *observer) hasAwaitedData(n *node) bool {
+	keepsPodsOff := func(t corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
+	if n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, keepsPodsOff) {
+		return false
+	}
 	isOnNode := func(claim *corev1.PersistentVolumeClaim) bool {
 		volume, found := get[*corev1.PersistentVolume](o.c.objects, "", claim.Spec.VolumeName)
 		if !found || volume.Spec.NodeAffinity == nil {

@@ -64,7 +64,14 @@ func widthAmong(pods []*pod, p *pod, on *node) (w width) {
 
 // placesOf returns the nodes on which the scheduler would accept a pod like p, if p were gone.
 func (o *observer) placesOf(p *pod) []*node {
-	o.copyCluster()
+	// The scheduler also counts the pods that wait on a node for their volumes.
+	var assumedPods []*corev1.Pod
+	for _, other := range o.c.waiting {
+		if other != p && other.chosen != nil {
+			assumedPods = append(assumedPods, assumed(other))
+		}
+	}
+	o.copyCluster(assumedPods...)
 	must(o.judge.cache.RemovePod(o.judge.logger, p.Pod))
 	delete(o.cachedPods, p.Pod)
 	must(o.judge.cache.UpdateSnapshot(o.judge.logger, o.judge.snapshot))

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -18,14 +19,36 @@ var defaultBudget = intstr.FromString("10%")
 // hasDefaultBudget reports whether the default budget applies to the removal of a machine. It applies if the machine has pods, and the
 // user has configured no budget for it.
 func (b *brakes) hasDefaultBudget(m *machine.Machine, kind removal.Removal) bool {
+	return !b.hasUserBudget(m, kind) && b.demand.HasPods(m)
+}
+
+// hasUserBudget reports whether the user has configured a budget for the removal of a machine.
+func (b *brakes) hasUserBudget(m *machine.Machine, kind removal.Removal) bool {
 	hasPolicyBudget := len(b.Policy.DisruptionBudgets) > 0
 	hasGroupBudget := m.NodeGroup != nil && len(m.NodeGroup.Budgets) > 0
 	// If the user has changed replacement.maxNodes from its default, that value is the budget for replacements.
 	hasReplacementBudget := kind.Cause == capacity.RemovalReplaced && b.Policy.MaxReplacements != defaultBudget
-	if hasPolicyBudget || hasGroupBudget || hasReplacementBudget {
-		return false
+	return hasPolicyBudget || hasGroupBudget || hasReplacementBudget
+}
+
+// emptyCount returns how many drains of an instruction are exempt from the default budget only because their machines seemed empty. The
+// cluster must not use these drains for machines with pods. draining and selectable are the instruction's candidates.
+func (b *brakes) emptyCount(inst *instruction, draining, selectable []*machine.Machine) int32 {
+	// Without a survey, the autoscaler would never learn that such a machine has pods, and its drain would wait for ever.
+	if hasSurvey := len(b.demand.Last.Standing) > 0; !hasSurvey || !inst.isSaving() {
+		return 0
 	}
-	return b.demand.HasPods(m)
+	hasUserBudget := func(m *machine.Machine) bool { return b.hasUserBudget(m, inst.Removal) }
+	if slices.ContainsFunc(draining, hasUserBudget) || slices.ContainsFunc(selectable, hasUserBudget) {
+		return 0
+	}
+	count := min(inst.LeftToSelect, inst.exemptCandidates, int32(len(selectable)))
+	for _, m := range draining {
+		if m.WasEmpty {
+			count++
+		}
+	}
+	return count
 }
 
 // maySubstitute reports whether the cluster may drain m in place of the surplus machine that the plan chose. It may not if m has pods and the
@@ -74,7 +97,9 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 
 // usesDefaultBudget reports whether the drain of a machine counts against the default budget.
 func (b *brakes) usesDefaultBudget(now time.Time, m *machine.Machine) bool {
-	evictsPods := m.State == machine.Reclaiming && !m.WasEmpty && !m.Drained
+	// The roll-up that showed a machine as empty may have been outdated.
+	hadPods := !m.WasEmpty || b.demand.HasPods(m)
+	evictsPods := m.State == machine.Reclaiming && hadPods && !m.Drained
 	willEvictPods := m.AwaitsReplacement() && b.demand.HasPods(m)
 	if !evictsPods && !willEvictPods {
 		return false

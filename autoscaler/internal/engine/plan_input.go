@@ -93,7 +93,6 @@ func (c *cluster) applyTimedRules(now time.Time) {
 	c.flapping.Expire(now)
 	c.idleRetention.Expire(now)
 	c.brakes.updateHold(now)
-	c.reclaims.correctWasEmpty()
 	c.brakes.updateStoppingSince(now)
 	c.replacer.start(now)
 }

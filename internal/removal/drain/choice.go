@@ -34,6 +34,12 @@ type Cluster struct {
 // Choose uses simplified rules for pod groups and volumes. It may reject a node that could be drained, but it never chooses an undrainable
 // one.
 func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
+	return chooseWithin(count, count, candidates, cluster)
+}
+
+// chooseWithin is Choose with a second limit: at most maxWithPods of the chosen hosts have active pods.
+func chooseWithin(count, maxWithPods int, candidates []*Host, cluster Cluster) (chosen []*Host, kept []Kept) {
+	withPods := 0
 	candidates = inDrainOrder(candidates)
 	var sim *simulation // nil until there is a pod to place, because building it reads the whole cluster
 	for _, host := range candidates {
@@ -42,6 +48,9 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 		}
 		if reason := host.undrainableReason(); reason != "" {
 			kept = append(kept, Kept{Host: host, Reason: reason})
+			continue
+		}
+		if host.hasActivePods && withPods >= maxWithPods {
 			continue
 		}
 		hasPodsToPlace := len(cluster.Pending) > 0 || len(host.Residents) > 0
@@ -55,6 +64,9 @@ func Choose(count int, candidates []*Host, cluster Cluster) (chosen []*Host, kep
 			}
 		}
 		chosen = append(chosen, host)
+		if host.hasActivePods {
+			withPods++
+		}
 	}
 	return chosen, kept
 }

@@ -87,7 +87,7 @@ type Instruction struct {
 	DespiteFailures bool
 	// OnlyEmpty is true if only candidates without pods may be chosen.
 	OnlyEmpty bool
-	// EmptyCount is the part of Count that only nodes without pods may use, because no disruption budget has been checked for it.
+	// EmptyCount is the part of Count that only nodes without pods may use, because the default budget has not counted it.
 	EmptyCount int
 	// Reason explains the instruction to users.
 	Reason string

@@ -34,6 +34,8 @@ type nodeDrain struct {
 	node  *corev1.Node
 	// pods are the pods that still have to leave the node, including terminating pods.
 	pods []*corev1.Pod
+	// hadPods is true if the node had pods when this manager cordoned it.
+	hadPods bool
 	// departedPods are pods that have left the node, and whose successors may not exist yet.
 	departedPods []*corev1.Pod
 	// instruction is the most recent instruction that listed the node as a candidate.

@@ -175,7 +175,7 @@ type candidateStates struct {
 	withoutNode []string
 	// taintedCount is the number of nodes that already have the reclaim taint for the instruction.
 	taintedCount int
-	// taintedWithPods is how many of these nodes still have pods to evict.
+	// taintedWithPods is how many of these nodes have pods, or had pods when they were cordoned.
 	taintedWithPods int
 	// reversible lists the drains of the instruction that can still be cancelled.
 	reversible []*nodeDrain
@@ -198,7 +198,7 @@ func (p *pass) classifyCandidates(instruction *Instruction) (states candidateSta
 		}
 		if ReclaimOf(node) == instruction.ID {
 			states.taintedCount++
-			if p.hasActivePods(node) {
+			if (dr != nil && dr.hadPods) || p.hasActivePods(node) {
 				states.taintedWithPods++
 			}
 			if dr != nil && dr.isReversible() {
@@ -260,11 +260,11 @@ func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, 
 		host := p.hostFor(node)
 		host.instruction = instruction
 		host.Below = instruction.Below
+		host.hasActivePods = p.hasActivePods(node)
 		host.keepReason = func() string { return p.keepReason(node, instruction) }
 		candidates[i] = host
 	}
-	chosen, kept := Choose(count, candidates, p.cluster)
-	chosen = p.limitHostsWithPods(chosen, maxWithPods)
+	chosen, kept := chooseWithin(count, maxWithPods, candidates, p.cluster)
 	for _, host := range chosen {
 		p.cordon(host, instruction)
 	}
@@ -278,21 +278,6 @@ func (p *pass) cordonCandidates(instruction *Instruction, nodes []*corev1.Node, 
 	if len(chosen) < count {
 		s.schedulePassIn(s.config.RetryPeriod.Duration) // by then, the pods of other candidates may fit elsewhere
 	}
-}
-
-// limitHostsWithPods returns the empty hosts, and the first of the other hosts up to the limit.
-func (p *pass) limitHostsWithPods(hosts []*Host, limit int) (limited []*Host) {
-	withPods := 0
-	for _, host := range hosts {
-		hasPods := p.hasActivePods(p.nodeByMachine[host.Machine])
-		if hasPods {
-			withPods++
-		}
-		if !hasPods || withPods <= limit {
-			limited = append(limited, host)
-		}
-	}
-	return limited
 }
 
 // keepReason returns why a candidate must not be cordoned, even if its pods fit on other nodes. It returns "" if there is no such reason.
@@ -327,6 +312,7 @@ func (p *pass) cordon(host *Host, instruction *Instruction) {
 		phase:       phaseCordoned,
 		node:        p.nodeByMachine[host.Machine],
 		pods:        evictablePods(p.step.view.PodsOn(host.Name)),
+		hadPods:     host.hasActivePods,
 		instruction: instruction,
 	}
 	p.step.drains[host.Name] = dr

@@ -115,12 +115,17 @@ func TestANodeWithPodsIsNotDrainedInPlaceOfAnEmptyOne(t *testing.T) {
 		instruction := reclaim("r", surplus, 2, candidates...)
 		instruction.EmptyCount = emptyCount
 		w.send(instruction)
+		w.wait(10 * time.Second)
+		// A changed instruction starts a new pass. The pods have been released by then, but their drains still use the budget.
+		changed := *instruction
+		changed.Reason = "another reason"
+		w.send(&changed)
 	}
 	check(t, []rule{
 		{"the empty candidate has got pods", func(w *world) { send(w, 1, "a", "b") },
 			"0s cordon a a0; 0s Draining a; 0s try a a0; 0s release a a0"},
 		{"it is still empty", func(w *world) { send(w, 1, "a", "b", "empty") },
-			"0s cordon empty; 0s cordon a a0; 0s Draining a; 0s Draining empty; 0s try a a0; 0s release a a0"},
+			"0s cordon empty; 0s cordon a a0; 0s Draining a; 0s Draining empty; 0s try a a0; 0s release a a0; 2s confirm empty; 2s Drained empty"},
 		{"the budget allows both", func(w *world) { send(w, 0, "a", "b") },
 			"0s cordon a a0; 0s cordon b b0; 0s Draining a; 0s Draining b; 0s try a a0; 0s try b b0; 0s release a a0; 0s release b b0"},
 	})

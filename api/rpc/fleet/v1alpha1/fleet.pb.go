@@ -3458,7 +3458,7 @@ type Reclaim struct {
 	AtDeadline bool `protobuf:"varint,13,opt,name=at_deadline,json=atDeadline,proto3" json:"at_deadline,omitempty"`
 	// For a replacement: the machine may be why successors fail, so Successors.stop_reason does not apply.
 	DespiteFailures bool `protobuf:"varint,14,opt,name=despite_failures,json=despiteFailures,proto3" json:"despite_failures,omitempty"`
-	// How many of `count` are meant for empty nodes, which use no disruption budget. The operator drains no node with pods in their place.
+	// How many of `count` are meant for empty nodes, which the default budget does not count. The operator drains no node with pods in their place.
 	EmptyCount    int32 `protobuf:"varint,15,opt,name=empty_count,json=emptyCount,proto3" json:"empty_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
