@@ -12,7 +12,7 @@ const metricsIntro = `# Metrics
 
 <!-- Do not edit: make generate writes this page from the definitions in the Go source. -->
 
-Each program serves its metrics at ` + "`/metrics`" + `, beside those of its libraries, such as kube-scheduler and controller-runtime.
+Each program serves its metrics at ` + "`/metrics`" + `, beside the metrics of its libraries, such as kube-scheduler and controller-runtime.
 A metric with labels can be missing until it has a value. [Operations](../guides/operations.md#watch-it) shows how to scrape them,
 and [alerts](../alerts.md) what to do about them.
 `

@@ -81,7 +81,7 @@ type AvailableCapacitySpec struct {
 	// NodeTemplate has labels and taints of the nodes that Requirements do not contain.
 	// +optional
 	NodeTemplate NodeTemplate `json:"nodeTemplate,omitempty"`
-	// Position says which launches have lowered AvailableCount: those of all UpcomingNodes up to this position. It advances with each launch
+	// Position says which launches have lowered AvailableCount: the launches of all UpcomingNodes up to this position. It advances with each launch
 	// of the offering in this cluster, and not with every message. Without it, a count is taken to include a launch after five seconds.
 	// +optional
 	Position *FeedPosition `json:"position,omitempty"`

@@ -40,7 +40,7 @@ type UpcomingNodeSpec struct {
 	// +optional
 	// +kubebuilder:validation:MaxProperties=1024
 	Plan map[string]int32 `json:"plan,omitempty"`
-	// Position is that of the first message with the launch. An AvailableCapacity with an earlier one still counts the machine as available.
+	// Position identifies the first message with the launch. An AvailableCapacity with an earlier position still counts the machine as available.
 	// +optional
 	Position *FeedPosition `json:"position,omitempty"`
 }

@@ -104,7 +104,7 @@ type KnownVersions struct {
 	Versions map[string]string `json:"versions,omitempty"`
 }
 
-// VirtualNodeSliceStatus is written by the member. The coordinator ignores it if its session is not that of the spec.
+// VirtualNodeSliceStatus is written by the member. The coordinator ignores it if its session differs from spec.session.
 type VirtualNodeSliceStatus struct {
 	// Session is the session of the member that has written the status.
 	// +optional

@@ -154,7 +154,7 @@ spec:
                 x-kubernetes-list-type: atomic
               position:
                 description: |-
-                  Position says which launches have lowered AvailableCount: those of all UpcomingNodes up to this position. It advances with each launch
+                  Position says which launches have lowered AvailableCount: the launches of all UpcomingNodes up to this position. It advances with each launch
                   of the offering in this cluster, and not with every message. Without it, a count is taken to include a launch after five seconds.
                 properties:
                   sequence:

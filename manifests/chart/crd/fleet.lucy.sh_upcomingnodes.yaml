@@ -80,8 +80,8 @@ spec:
                 maxProperties: 1024
                 type: object
               position:
-                description: Position is that of the first message with the launch.
-                  An AvailableCapacity with an earlier one still counts the machine
+                description: Position identifies the first message with the launch.
+                  An AvailableCapacity with an earlier position still counts the machine
                   as available.
                 properties:
                   sequence:

@@ -240,7 +240,7 @@ spec:
               rule: self.member == oldSelf.member
           status:
             description: VirtualNodeSliceStatus is written by the member. The coordinator
-              ignores it if its session is not that of the spec.
+              ignores it if its session differs from spec.session.
             properties:
               address:
                 description: Address is the host:port at which other members reach
