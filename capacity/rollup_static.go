@@ -15,7 +15,8 @@ import (
 	"github.com/drover-sh/drover/capacity/internal/digest"
 )
 
-// This file selects the static nodes whose free room a roll-up reports. rollup_static_rules.go finds the pods that they refuse.
+// This file selects the static nodes whose free room a roll-up reports. Package fit decides which pods fit there, and
+// rollup_static_rules.go describes the pods to it.
 
 const (
 	// maxStaticNodes and maxStaticSize bound the result of StaticRoomForSavings. A saving that needs more nodes is made in several steps.
@@ -38,12 +39,12 @@ type StaticNode struct {
 	Refuses []string
 }
 
+// framing is an upper bound of the bytes that the tags and lengths of an entry take in a message.
+const framing = 8
+
 // size is an upper bound of the bytes that the node takes in a message.
 func (n *StaticNode) size() int {
-	const (
-		framing   = 8 // the tags and lengths of an entry
-		perAmount = 24
-	)
+	const perAmount = 24
 	size := 2*framing + len(n.ID)
 	for key, value := range n.Labels {
 		size += 2*framing + len(key) + len(value)
@@ -55,17 +56,19 @@ func (n *StaticNode) size() int {
 		size += framing + len(name) + perAmount
 	}
 	for _, id := range n.Refuses {
-		size += framing + len(id)
+		size += sizeOfRefusal(id)
 	}
 	return size
 }
 
+func sizeOfRefusal(need string) int { return framing + len(need) }
+
 // StaticRoomForSavings returns static nodes that have room for a pod which runs on a machine, sorted by ID. needs are those of the last Snapshot.
 // The result has at most 64 nodes, and takes at most 64 KiB in a message. It costs O(nodes). Call it for each roll-up, as it also
-// records how much room the pods need that can run only on static nodes.
+// records how much room the pods need that can run only on static nodes. attachLimit returns how many volumes a node can attach.
 //
 // Version does not follow this room: no pod waits for it, so the next periodic roll-up is early enough.
-func (r *Rollup) StaticRoomForSavings(now time.Time, needs []Need) (room []StaticNode) {
+func (r *Rollup) StaticRoomForSavings(now time.Time, needs []Need, fit StaticFit, attachLimit func(node string) int32) (room []StaticNode) {
 	var open []*node
 	for _, n := range r.nodes {
 		if !n.static() {
@@ -80,14 +83,15 @@ func (r *Rollup) StaticRoomForSavings(now time.Time, needs []Need) (room []Stati
 	if len(open) == 0 || r.mode != DemandTotal {
 		return nil
 	}
-	search := newStaticSearch(r, needs)
+	search := newStaticSearch(r, needs, fit)
 	if len(search.running) == 0 {
 		return nil
 	}
+	search.rules = newStaticRules(r, search.running, attachLimit)
 	bytesLeft := maxStaticSize
 	for _, n := range atMost(maxStaticChecks, search.inTurns(open)) {
-		described, usable := search.describe(n)
-		if !usable || described.size() > bytesLeft {
+		described, usable := search.describe(n, bytesLeft)
+		if !usable {
 			continue
 		}
 		bytesLeft -= described.size()
@@ -111,10 +115,12 @@ func (n *node) offersRoom() bool {
 
 // staticSearch is one call of StaticRoomForSavings.
 type staticSearch struct {
+	fit    StaticFit
 	rules  *staticRules
 	pinned pinnedCheck
-	// running are the needs with pods on machines.
-	running []*Need
+	// running are the needs with pods on machines. summaries has an entry for each.
+	running   []*Need
+	summaries []*PodSummary
 	// labelKeys are the keys that any need uses, sorted.
 	labelKeys []string
 	// requested has the resources of the running needs. meanPod has the mean cpu and memory of their pods, and smallestPod the least.
@@ -122,15 +128,16 @@ type staticSearch struct {
 	meanPod, smallestPod Resources
 }
 
-func newStaticSearch(r *Rollup, needs []Need) *staticSearch {
-	s := &staticSearch{rules: newStaticRules(r), requested: sets.New(corev1.ResourcePods)}
+func newStaticSearch(r *Rollup, needs []Need, fit StaticFit) *staticSearch {
+	s := &staticSearch{fit: fit, requested: sets.New(corev1.ResourcePods)}
 	s.pinned = pinnedCheck{nodes: r.nodes, known: map[string]bool{}}
 	keys := sets.New(corev1.LabelTopologyZone)
 	for i := range needs {
 		n := &needs[i]
 		keys.Insert(labelKeysOf(n)...)
-		if runningPods(n) > 0 {
+		if w := r.rows[n.ID]; w != nil && runningPods(n) > 0 {
 			s.running = append(s.running, n)
+			s.summaries = append(s.summaries, summaryOfRow(w))
 			s.requested.Insert(slices.Collect(maps.Keys(n.Profile.Resources))...)
 		}
 	}
@@ -234,8 +241,8 @@ func (s *staticSearch) kindOf(n *node) string {
 	return string(e)
 }
 
-// describe returns the entry of a node, and whether any running pod may move there.
-func (s *staticSearch) describe(n *node) (described StaticNode, usable bool) {
+// describe returns the entry of a node, and whether it is usable: a running pod may move there, and the entry takes at most maxSize bytes.
+func (s *staticSearch) describe(n *node, maxSize int) (described StaticNode, usable bool) {
 	described = StaticNode{ID: staticHost + n.name, Labels: map[string]string{}, Taints: n.taints, Free: Resources{}}
 	for _, key := range s.labelKeys {
 		if value, has := n.labels[key]; has {
@@ -250,24 +257,32 @@ func (s *staticSearch) describe(n *node) (described StaticNode, usable bool) {
 		}
 	}
 	refuses := s.rules.on(n)
-	for _, need := range s.running {
+	fits := s.fit(&described, summaryOfResidents(n))
+	size := described.size()
+	for i, need := range s.running {
+		pods := s.summaries[i]
 		refused := refuses(need)
-		if usable && !refused {
-			continue // the node is reported anyway
+		if usable && !refused && !pods.dependsOnResidents() {
+			continue // the node is reported anyway, and the planner comes to the right result by itself
 		}
-		if !described.hasRoomFor(&need.Profile) {
+		if described.visiblyExcludes(&need.Profile) {
 			continue
 		}
-		if refused {
-			described.Refuses = append(described.Refuses, need.ID)
-		} else {
+		if !refused && fits(pods) {
 			usable = true
+			continue
+		}
+		described.Refuses = append(described.Refuses, need.ID)
+		size += sizeOfRefusal(need.ID)
+		if size > maxSize {
+			break
 		}
 	}
 	slices.Sort(described.Refuses)
-	return described, usable
+	return described, usable && size <= maxSize
 }
 
-func (n *StaticNode) hasRoomFor(p *Profile) bool {
-	return Tolerates(p.Tolerations, n.Taints) && p.MatchesLabels(n.Labels) && p.Resources.Fits(n.Free)
+// visiblyExcludes reports whether the planner can see from the other fields that a pod does not fit. Refuses leaves such needs out, to stay small.
+func (n *StaticNode) visiblyExcludes(p *Profile) bool {
+	return !Tolerates(p.Tolerations, n.Taints) || !p.MatchesLabels(n.Labels) || !p.Resources.Fits(n.Free)
 }

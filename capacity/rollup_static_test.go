@@ -1,4 +1,4 @@
-package capacity
+package capacity_test
 
 import (
 	"slices"
@@ -7,15 +7,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // besideStatic returns the room for savings in a cluster with the machine m, the static node s and some pods.
-func besideStatic(t *testing.T, mode DemandMode, static *builders.NodeBuilder, pods ...*builders.PodBuilder) ([]StaticNode, []Need) {
+func besideStatic(t *testing.T, mode capacity.DemandMode, static *builders.NodeBuilder, pods ...*builders.PodBuilder) ([]capacity.StaticNode, []capacity.Need) {
 	t.Helper()
-	r := NewRollup(mode)
+	r := capacity.NewRollup(mode)
 	r.UpsertNode(builders.Node("m").Machine("m").Allocatable("cpu", "8", "pods", "10").Ready().Obj())
 	r.UpsertNode(static.Obj())
 	for _, pod := range pods {
@@ -24,8 +27,11 @@ func besideStatic(t *testing.T, mode DemandMode, static *builders.NodeBuilder, p
 		}
 	}
 	needs := r.Snapshot().Needs
-	return r.StaticRoomForSavings(time.Time{}, needs), needs
+	return r.StaticRoomForSavings(time.Time{}, needs, fit.OnStaticNode, twoVolumes), needs
 }
+
+// twoVolumes is the attach limit of each node.
+func twoVolumes(string) int32 { return 2 }
 
 func openStatic() *builders.NodeBuilder {
 	return builders.Node("s").Zone("a").Allocatable("cpu", "4", "memory", "4Gi", "pods", "5").Ready()
@@ -40,11 +46,11 @@ func onStatic(app string) *builders.PodBuilder {
 }
 
 func TestStaticRoomIsWhatAllKindsOfPodsLeave(t *testing.T) {
-	room, _ := besideStatic(t, DemandTotal, openStatic().Label("disk", "ssd").Label("unused", "x"),
+	room, _ := besideStatic(t, capacity.DemandTotal, openStatic().Label("disk", "ssd").Label("unused", "x"),
 		onMachine("web").NodeSelector("disk", "ssd"),
 		onStatic("plain"), onStatic("agent").Daemon("agent"), onStatic("etcd").Mirror(), onStatic("done").Phase(corev1.PodSucceeded))
-	want := []StaticNode{{ID: "node/s", Labels: map[string]string{"disk": "ssd", corev1.LabelTopologyZone: "a"},
-		Free: Resources{corev1.ResourceCPU: 2500, corev1.ResourcePods: 2}}}
+	want := []capacity.StaticNode{{ID: "node/s", Labels: map[string]string{"disk": "ssd", corev1.LabelTopologyZone: "a"},
+		Free: capacity.Resources{corev1.ResourceCPU: 2500, corev1.ResourcePods: 2}}}
 	if diff := cmp.Diff(want, room); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
@@ -56,19 +62,19 @@ func TestAStaticNodeThatNoRunningPodCanUseIsLeftOut(t *testing.T) {
 	for name, tc := range map[string]struct {
 		node *builders.NodeBuilder
 		pods pods
-		mode DemandMode
+		mode capacity.DemandMode
 	}{
-		"it is cordoned":           {openStatic().Unschedulable(), web, DemandTotal},
-		"it is not Ready":          {builders.Node("s").Allocatable("cpu", "4", "pods", "5"), web, DemandTotal},
-		"it has a taint":           {openStatic().Taint("team", "x", corev1.TaintEffectNoSchedule), web, DemandTotal},
-		"it has a soft taint":      {openStatic().Taint("DeletionCandidateOfClusterAutoscaler", "", corev1.TaintEffectPreferNoSchedule), web, DemandTotal},
-		"it is Karpenter's":        {openStatic().Label("karpenter.sh/nodepool", "default"), web, DemandTotal},
-		"it lacks a label":         {openStatic(), pods{onMachine("web").NodeSelector("disk", "ssd")}, DemandTotal},
-		"it lacks a resource":      {openStatic(), pods{onMachine("web").Requests("nvidia.com/gpu", "1")}, DemandTotal},
-		"it is at its pod limit":   {openStatic().Allocatable("pods", "1"), pods{onMachine("web"), onStatic("db")}, DemandTotal},
-		"it refuses the only need": {openStatic(), pods{onMachine("web").HostPort(80), onStatic("db").HostPort(80)}, DemandTotal},
-		"no pod runs on a machine": {openStatic(), pods{onStatic("db")}, DemandTotal},
-		"only requests count":      {openStatic(), web, DemandRequestsOnly},
+		"it is cordoned":           {openStatic().Unschedulable(), web, capacity.DemandTotal},
+		"it is not Ready":          {builders.Node("s").Allocatable("cpu", "4", "pods", "5"), web, capacity.DemandTotal},
+		"it has a taint":           {openStatic().Taint("team", "x", corev1.TaintEffectNoSchedule), web, capacity.DemandTotal},
+		"it has a soft taint":      {openStatic().Taint("DeletionCandidateOfClusterAutoscaler", "", corev1.TaintEffectPreferNoSchedule), web, capacity.DemandTotal},
+		"it is Karpenter's":        {openStatic().Label("karpenter.sh/nodepool", "default"), web, capacity.DemandTotal},
+		"it lacks a label":         {openStatic(), pods{onMachine("web").NodeSelector("disk", "ssd")}, capacity.DemandTotal},
+		"it lacks a resource":      {openStatic(), pods{onMachine("web").Requests("nvidia.com/gpu", "1")}, capacity.DemandTotal},
+		"it is at its pod limit":   {openStatic().Allocatable("pods", "1"), pods{onMachine("web"), onStatic("db")}, capacity.DemandTotal},
+		"it refuses the only need": {openStatic(), pods{onMachine("web").HostPort(80), onStatic("db").HostPort(80)}, capacity.DemandTotal},
+		"no pod runs on a machine": {openStatic(), pods{onStatic("db")}, capacity.DemandTotal},
+		"only requests count":      {openStatic(), web, capacity.DemandRequestsOnly},
 	} {
 		if room, _ := besideStatic(t, tc.mode, tc.node, tc.pods...); len(room) > 0 {
 			t.Errorf("%s: got %v, want no room", name, room)
@@ -91,7 +97,7 @@ func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
 		"they have ended two days ago":  {"Job", "static", 0, 48 * time.Hour, 4000},
 		"a machine could run them, too": {"Job", "any", 0, time.Hour, 4000},
 	} {
-		r := NewRollup(DemandTotal)
+		r := capacity.NewRollup(capacity.DemandTotal)
 		r.UpsertNode(builders.Node("m").Machine("m").Label("any", "true").Obj())
 		r.UpsertNode(openStatic().Label("static", "true").Label("any", "true").Obj())
 		pods := []*corev1.Pod{onMachine("web").Obj()}
@@ -104,11 +110,11 @@ func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
 			}
 		}
 		start := time.Unix(1e9, 0)
-		r.StaticRoomForSavings(start, r.Snapshot().Needs)
+		r.StaticRoomForSavings(start, r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
 		for _, pod := range pods[1+tc.left:] {
 			r.DeletePod(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
 		}
-		room := r.StaticRoomForSavings(start.Add(tc.after), r.Snapshot().Needs)
+		room := r.StaticRoomForSavings(start.Add(tc.after), r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
 		if len(room) != 1 || room[0].Free[corev1.ResourceCPU] != tc.free {
 			t.Errorf("%s: got %v, want %d millicores", name, room, tc.free)
 		}
@@ -121,7 +127,8 @@ func TestAStaticNodeRefusesTheNeedsThatItsPodsExclude(t *testing.T) {
 		return pod.Owner("ReplicaSet", "web").PrefersApart(host, "app", "web").Phase(corev1.PodRunning).
 			Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
 	}
-	spread := spreadOver(host, selecting("web"))
+	spread := corev1.TopologySpreadConstraint{TopologyKey: host, MaxSkew: 1, WhenUnsatisfiable: corev1.DoNotSchedule,
+		LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}
 	for name, tc := range map[string]struct {
 		moving, there *builders.PodBuilder
 		refused       bool
@@ -137,10 +144,12 @@ func TestAStaticNodeRefusesTheNeedsThatItsPodsExclude(t *testing.T) {
 		"a pod that has ended":             {onMachine("web").PodAntiAffinity(host, "app", "db"), onStatic("db").Phase(corev1.PodFailed), false},
 		"a pod that its spread counts":     {onMachine("web").SpreadConstraint(spread), onStatic("web"), true},
 		"a pod that its spread ignores":    {onMachine("web").SpreadConstraint(spread), onStatic("db"), false},
+		"its volumes leave room for one":   {onMachine("web").Claim("a"), onStatic("db").Claim("b"), false},
+		"its volumes are at the limit":     {onMachine("web").Claim("a"), onStatic("db").Claim("b").Claim("c"), true},
 		"its workload's only other node":   {serving(onMachine("web")), serving(onStatic("web")), true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			room, needs := besideStatic(t, DemandTotal, openStatic(), tc.moving, tc.there, onMachine("other").Requests("cpu", "2"))
+			room, needs := besideStatic(t, capacity.DemandTotal, openStatic(), tc.moving, tc.there, onMachine("other").Requests("cpu", "2"))
 			if len(room) != 1 {
 				t.Fatalf("got %v, want the node, as the other pod can use it", room)
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity/internal/podset"
 )
@@ -16,6 +17,8 @@ type identity struct {
 	spreads       []corev1.TopologySpreadConstraint
 	// terminating is set only by Cluster.Node. A drain passes a terminating pod to Cluster.Pod in place of its successor.
 	terminating bool
+	// sets is set only for a capacity.PodSummary, which has no labels. It has the sets of the terms that select the pods.
+	sets sets.Set[string]
 }
 
 // term is a term of required affinity or anti-affinity, or the selector of a spread constraint.
@@ -51,6 +54,9 @@ func identityOf(pod *corev1.Pod) *identity {
 
 // selects leaves terms that depend on the labels of namespaces to the scheduler: in doubt, it lets the pod fit.
 func (t *term) selects(who *identity) bool {
+	if who.sets != nil {
+		return who.sets.Has(t.Set)
+	}
 	if t.kind == affinityTerm {
 		return t.MaySelect(who.namespace, who.labels)
 	}

@@ -12,13 +12,15 @@ import (
 
 	pb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/capacity/wire"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/model/volumes"
 )
 
-// staticRoomOf returns the room of 5,000 static nodes, for a number of needs. The first 4,000 are the largest, and have a taint. The others
+// rollUpOf5000 returns a roll-up with 5,000 static nodes and a number of needs. The first 4,000 are the largest, and have a taint. The others
 // are in three zones, the last of which has only ten small nodes. All have a pod with the host port that each second need asks for.
-func staticRoomOf(t *testing.T, needs int) []capacity.StaticNode {
+func rollUpOf5000(t testing.TB, needs int) *capacity.Rollup {
 	t.Helper()
 	r := capacity.NewRollup(capacity.DemandTotal)
 	add := func(pod *builders.PodBuilder) {
@@ -45,12 +47,29 @@ func staticRoomOf(t *testing.T, needs int) []capacity.StaticNode {
 		}
 		add(pod)
 	}
-	return r.StaticRoomForSavings(time.Time{}, r.Snapshot().Needs)
+	return r
+}
+
+func staticRoomOf(r *capacity.Rollup, needs []capacity.Need) []capacity.StaticNode {
+	return r.StaticRoomForSavings(time.Time{}, needs, fit.OnStaticNode, volumes.NewLimits().LowestOn)
+}
+
+func BenchmarkTheRoomOf5000StaticNodes(b *testing.B) {
+	for _, count := range []int{2, 100, 1000} {
+		r := rollUpOf5000(b, count)
+		needs := r.Snapshot().Needs
+		b.Run(fmt.Sprint("needs=", count), func(b *testing.B) {
+			for b.Loop() {
+				staticRoomOf(r, needs)
+			}
+		})
+	}
 }
 
 func TestTheRoomOf5000StaticNodesTakesAtMost64KiB(t *testing.T) {
 	for _, needs := range []int{2, 1000} {
-		room := staticRoomOf(t, needs)
+		r := rollUpOf5000(t, needs)
+		room := staticRoomOf(r, r.Snapshot().Needs)
 		message := &pb.ClusterCapacityNeeds{StaticRoom: wire.StaticRoomToProto(room)}
 		size := proto.Size(message)
 		t.Logf("%d needs: %d nodes in %d bytes", needs, len(room), size)

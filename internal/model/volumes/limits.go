@@ -81,6 +81,17 @@ func (l Limits) SetNode(n *storagev1.CSINode) { l.nodes[n.Name] = n.Spec.Drivers
 // DeleteNode removes a CSINode if it is known.
 func (l Limits) DeleteNode(name string) { delete(l.nodes, name) }
 
+// LowestOn returns the lowest limit that a driver has on a node. It is math.MaxInt32 if there is none.
+func (l Limits) LowestOn(node string) int32 {
+	lowest := int32(math.MaxInt32)
+	for _, d := range l.nodes[node] {
+		if d.Allocatable != nil {
+			lowest = min(lowest, ptr.Deref(d.Allocatable.Count, lowest))
+		}
+	}
+	return lowest
+}
+
 // ByInstanceType returns the driver with most claims, and its lowest limit on the nodes of each type.
 func (l Limits) ByInstanceType(nodes iter.Seq[*corev1.Node]) (driver string, limits map[string]int32) {
 	driver = l.mainDriver()
