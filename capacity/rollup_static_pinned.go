@@ -5,6 +5,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // A pod is pinned if its node selector or affinity matches no machine. If a saving gave its room on a static node to other pods, no launch
@@ -21,6 +24,8 @@ type selectivePods struct {
 	peakAt        time.Time
 	// endByThemselves: they belong to Jobs, so they may return although none is left.
 	endByThemselves bool
+	// services are the workloads of the other pods.
+	services sets.Set[eviction.Workload]
 }
 
 // recordSelectivePods updates node.selective of a static node.
@@ -35,9 +40,19 @@ func (r *Rollup) recordSelectivePods(now time.Time, n *node) {
 		}
 	}
 	maps.DeleteFunc(n.selective, func(id string, s *selectivePods) bool {
-		workloadIsGone := r.rows[id] == nil && !s.endByThemselves
+		workloadIsGone := r.rows[id] == nil && !s.endByThemselves && !r.evictions.anyScaledToZero(s.services)
 		return s.peak == 0 || workloadIsGone
 	})
+}
+
+// anyScaledToZero reports whether one of the workloads is a Deployment or StatefulSet that exists, and is to have no replica.
+func (e *evictions) anyScaledToZero(workloads sets.Set[eviction.Workload]) bool {
+	for w := range workloads {
+		if scale, exists := e.scales[w]; exists && scale.replicas == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (n *node) countSelectivePods() {
@@ -52,9 +67,13 @@ func (n *node) countSelectivePods() {
 		if n.selective == nil {
 			n.selective = map[string]*selectivePods{}
 		}
-		s := entryOf(n.selective, p.row.id, selectivePods{profile: &p.row.profile})
+		s := entryOf(n.selective, p.row.id, selectivePods{profile: &p.row.profile, services: sets.New[eviction.Workload]()})
 		s.running++
-		s.endByThemselves = s.endByThemselves || p.terms.EndsByItself()
+		if p.terms.EndsByItself() {
+			s.endByThemselves = true
+		} else {
+			s.services.Insert(p.terms.Workload)
+		}
 	}
 }
 

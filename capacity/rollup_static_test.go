@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -93,6 +94,7 @@ func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
 		"a service has shrunk":          {"ReplicaSet", "static", 1, time.Hour, 2500},
 		"it has shrunk two days ago":    {"ReplicaSet", "static", 1, 48 * time.Hour, 3500},
 		"it was deleted":                {"ReplicaSet", "static", 0, time.Hour, 4000},
+		"it was scaled to zero":         {"StatefulSet", "static", 0, time.Hour, 2500},
 		"Jobs have ended":               {"Job", "static", 0, time.Hour, 2500},
 		"they have ended two days ago":  {"Job", "static", 0, 48 * time.Hour, 4000},
 		"a machine could run them, too": {"Job", "any", 0, time.Hour, 4000},
@@ -113,6 +115,10 @@ func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
 		r.StaticRoomForSavings(start, r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
 		for _, pod := range pods[1+tc.left:] {
 			r.DeletePod(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
+		}
+		if tc.owner == "StatefulSet" {
+			r.UpsertStatefulSet(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "pinned"},
+				Spec: appsv1.StatefulSetSpec{Replicas: new(int32(tc.left))}})
 		}
 		room := r.StaticRoomForSavings(start.Add(tc.after), r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
 		if len(room) != 1 || room[0].Free[corev1.ResourceCPU] != tc.free {

@@ -79,3 +79,27 @@ func TestADrainGoesOnOnlyWhileTheStaticRoomLasts(t *testing.T) {
 		}
 	}
 }
+
+func TestAPreferredNodeAffinityKeepsAMachineNeitherForStaticRoomNorForRoomOnMachines(t *testing.T) {
+	for name, change := range map[string]func(*Cluster){
+		"a static node has room": func(*Cluster) {},
+		"a machine has room": func(c *Cluster) {
+			c.StaticRoom = nil
+			c.Needs[0].Count++
+			pods := map[string]int32{c.Needs[0].ID: 1}
+			c.Standing["other"] = pods
+			c.Machines = append(c.Machines, Machine{ID: "other", Offering: "large", Domain: "a", State: MachineActive, Settled: true, Cost: 1,
+				Allocatable: capacity.Resources{corev1.ResourceCPU: 5000}, Allotment: Allotment{Pods: pods}})
+		},
+	} {
+		offerings, c := besideStaticRoom(4)
+		c.PreferenceShare = 0.05
+		c.Review = &Review{EvictionPrice: new(0.0)}
+		c.Needs[0].Profile.Preferences = [][]capacity.Requirement{{{Key: "disk", Operator: capacity.OperatorIn, Values: []string{"ssd"}}}}
+		c.Machines[0].Labels = map[string]string{"disk": "ssd"}
+		change(c)
+		if got := surplusOf(Make(offerings, c)); !slices.Equal(got, []string{"m"}) {
+			t.Errorf("%s: %v go, want the preferred machine", name, got)
+		}
+	}
+}
