@@ -28,6 +28,8 @@ type Survey struct {
 	Jobs map[string]int32
 	// Transient counts the protected pods that run to completion, or are protected only for a time. It is nil if there are none.
 	Transient map[string]int32
+	// OldestJob has by machine when the oldest pod of Jobs and Transient was created, in Unix seconds. It is nil if there is none.
+	OldestJob map[string]int64
 	// Degraded counts the protected pods that are so only because their workload lacks a replica. They may move at a deadline of the
 	// user. It is nil if there are none.
 	Degraded map[string]int32
@@ -47,6 +49,7 @@ type nodeSurvey struct {
 	pods                                map[string]int32
 	unprotected, jobs, transient, local int32
 	degraded, followJobs                int32
+	oldestJob                           int64
 	weight                              float64
 	// weighed: a pod has another weight than the ordinary one. timed: a pod is protected for a time.
 	weighed, timed bool
@@ -87,6 +90,7 @@ func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 		}
 		out.Jobs = withCount(out.Jobs, machine, n.survey.jobs)
 		out.Transient = withCount(out.Transient, machine, n.survey.transient)
+		out.OldestJob = withCount(out.OldestJob, machine, n.survey.oldestJob)
 		out.Local = withCount(out.Local, machine, n.survey.local)
 		out.Degraded = withCount(out.Degraded, machine, n.survey.degraded)
 		if n.survey.pods[""] > n.survey.unprotected+n.survey.degraded {
@@ -100,12 +104,12 @@ func (r *Rollup) survey(now time.Time, inFuture func(time.Time) bool) Survey {
 }
 
 // withCount adds a count unless it is zero. counts may be nil.
-func withCount(counts map[string]int32, machine string, n int32) map[string]int32 {
+func withCount[N int32 | int64](counts map[string]N, machine string, n N) map[string]N {
 	if n == 0 {
 		return counts
 	}
 	if counts == nil {
-		counts = map[string]int32{}
+		counts = map[string]N{}
 	}
 	counts[machine] = n
 	return counts
@@ -152,10 +156,12 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, short *short
 			s.pods[""]++
 			if p.terms.EndsByItself() && !n.doNotDrain {
 				s.transient++
+				s.noteJob(p)
 			}
 		case inFuture(p.protected):
 			s.pods[""]++
 			s.transient++
+			s.noteJob(p)
 		case shortage != "":
 			s.pods[""]++
 			s.degraded++
@@ -164,11 +170,19 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, short *short
 			s.unprotected++
 			if p.terms.MustComplete(r.evictions.cluster) {
 				s.jobs++
+				s.noteJob(p)
 			}
 		}
 	}
 	s.weight = float64(steps) / weightSteps
 	return s
+}
+
+// noteJob updates oldestJob. It ignores a pod without a time of creation.
+func (s *nodeSurvey) noteJob(p *pod) {
+	if p.created > 0 && (s.oldestJob == 0 || p.created < s.oldestJob) {
+		s.oldestJob = p.created
+	}
 }
 
 // forgetSurvey is for a change that may affect the pods of any node.

@@ -16,6 +16,7 @@ func SurveyToProto(s capacity.Survey) []*pb.MachinePods {
 		m.Local = s.Local[m.Machine]
 		m.Jobs = s.Jobs[m.Machine]
 		m.Transient = s.Transient[m.Machine]
+		m.OldestJob = s.OldestJob[m.Machine]
 		m.Degraded = s.Degraded[m.Machine]
 		m.Indispensable = s.Indispensable[m.Machine]
 		if weight, weighed := s.EvictionWeights[m.Machine]; weighed {
@@ -57,6 +58,12 @@ func SurveyFromProto(in []*pb.MachinePods) (s capacity.Survey, err error) {
 		}
 		if n := m.GetIndispensable(); n < 0 {
 			return capacity.Survey{}, fmt.Errorf("standing[%d].indispensable: %d: must not be negative", i, n)
+		}
+		if at := m.GetOldestJob(); at < 0 {
+			return capacity.Survey{}, fmt.Errorf("standing[%d].oldest_job: %d: must not be negative", i, at)
+		}
+		if m.GetOldestJob() > 0 {
+			put(&s.OldestJob, m.GetMachine(), m.GetOldestJob())
 		}
 		if m.GetDegraded() > 0 {
 			put(&s.Degraded, m.GetMachine(), m.GetDegraded())

@@ -29,6 +29,7 @@ func TestAnInvalidSurveyIsRefused(t *testing.T) {
 		"standing[1].eviction_weight: NaN":    {EvictionWeight: proto.Float64(math.NaN())},
 		"standing[1].eviction_weight: +Inf":   {EvictionWeight: proto.Float64(math.Inf(1))},
 		"standing[1].eviction_weight: 1e+300": {EvictionWeight: proto.Float64(1e300)},
+		"standing[1].oldest_job: -1":          {OldestJob: -1},
 		"standing[1].transient: 1":            {Transient: 1, Unprotected: 1, Pods: map[string]int32{"": 1}},
 		"standing[1].unprotected: -1":         {Unprotected: -1},
 		"standing[1].unprotected: 2":          {Unprotected: 2, Pods: map[string]int32{"": 1}},

@@ -20,4 +20,4 @@ clusters:
 events:
 - {at: 0s, cluster: a, create: {name: peak, kind: Job, replicas: 60, duration: 10m, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
 - {at: 5m, cluster: a, create: {name: long, kind: Job, replicas: 1, duration: 3h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
-- {at: 30m, cluster: a, create: {name: next, kind: Job, replicas: 60, duration: 1h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 15m, cluster: a, create: {name: next, kind: Job, replicas: 60, duration: 1h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}

@@ -16,7 +16,7 @@ clusters:
   pods: {start: 15s, stop: 15s}
   objects: [{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {template: {spec: {tolerations: [{operator: Exists}], containers: [{name: c, resources: {requests: {cpu: 200m}}}]}}}}]
 events:
-- {at: 0s, cluster: a, create: {name: peak, kind: Job, replicas: 55, duration: 10m, template: {spec: {nodeSelector: {topology.kubernetes.io/zone: a}, containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 0s, cluster: a, create: {name: peak, kind: Job, replicas: 55, duration: 45m, template: {spec: {nodeSelector: {topology.kubernetes.io/zone: a}, containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
 - {at: 2m, cluster: a, create: {name: long, kind: Job, replicas: 1, duration: 5h, template: {spec: {nodeSelector: {topology.kubernetes.io/zone: a}, containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
 - {at: 2m, cluster: a, create: {name: db, replicas: 1, template: {metadata: {labels: {app: db}}, spec: {nodeSelector: {topology.kubernetes.io/zone: b}, containers: [{name: c, resources: {requests: {cpu: 500m}}}]}}}}
 - {at: 5m, cluster: a, create: {name: web, replicas: 2, template: {metadata: {labels: {app: web}}, spec: {topologySpreadConstraints: [{topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: web}}}], containers: [{name: c, resources: {requests: {cpu: 500m}}}]}}}}

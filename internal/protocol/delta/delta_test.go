@@ -109,6 +109,8 @@ func TestEachFieldOfAMachineIsAChange(t *testing.T) {
 			entry.Set(field, protoreflect.ValueOfFloat64(0))
 		case protoreflect.Int32Kind:
 			entry.Set(field, protoreflect.ValueOfInt32(1))
+		case protoreflect.Int64Kind:
+			entry.Set(field, protoreflect.ValueOfInt64(1))
 		default:
 			entry.Clear(field)
 		}

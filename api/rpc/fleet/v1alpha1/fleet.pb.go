@@ -1382,6 +1382,8 @@ type MachinePods struct {
 	// How many pods their workload cannot spare now. No grace period begins while there are any. Only in `standing`, and only for a machine
 	// that has other protected pods than degraded ones.
 	Indispensable int32 `protobuf:"varint,9,opt,name=indispensable,proto3" json:"indispensable,omitempty"`
+	// When the oldest of the pods in `jobs` and `transient` was created, in Unix seconds. It is 0 if there is none. Only in `standing`.
+	OldestJob     int64 `protobuf:"varint,10,opt,name=oldest_job,json=oldestJob,proto3" json:"oldest_job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1475,6 +1477,13 @@ func (x *MachinePods) GetDegraded() int32 {
 func (x *MachinePods) GetIndispensable() int32 {
 	if x != nil {
 		return x.Indispensable
+	}
+	return 0
+}
+
+func (x *MachinePods) GetOldestJob() int64 {
+	if x != nil {
+		return x.OldestJob
 	}
 	return 0
 }
@@ -4062,7 +4071,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tUsedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x91\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x03\n" +
 	"\vMachinePods\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12A\n" +
 	"\x04pods\x18\x02 \x03(\v2-.fleet.lucy.sh.v1alpha1.MachinePods.PodsEntryR\x04pods\x12,\n" +
@@ -4072,7 +4081,10 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\ttransient\x18\x06 \x01(\x05R\ttransient\x12\x14\n" +
 	"\x05local\x18\a \x01(\x05R\x05local\x12\x1a\n" +
 	"\bdegraded\x18\b \x01(\x05R\bdegraded\x12$\n" +
-	"\rindispensable\x18\t \x01(\x05R\rindispensable\x1a7\n" +
+	"\rindispensable\x18\t \x01(\x05R\rindispensable\x12\x1d\n" +
+	"\n" +
+	"oldest_job\x18\n" +
+	" \x01(\x03R\toldestJob\x1a7\n" +
 	"\tPodsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01B\x12\n" +

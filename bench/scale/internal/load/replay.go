@@ -84,7 +84,8 @@ func (r *Replay) machineAt(index int) string {
 // withMachine returns a shallow copy of an entry, for another machine.
 func withMachine(entry *fleetpb.MachinePods, machine string) *fleetpb.MachinePods {
 	out := &fleetpb.MachinePods{Machine: machine, Pods: entry.Pods, EvictionWeight: entry.EvictionWeight, Unprotected: entry.Unprotected,
-		Jobs: entry.Jobs, Transient: entry.Transient, Local: entry.Local, Degraded: entry.Degraded, Indispensable: entry.Indispensable}
+		Jobs: entry.Jobs, Transient: entry.Transient, Local: entry.Local, Degraded: entry.Degraded, Indispensable: entry.Indispensable,
+		OldestJob: entry.OldestJob}
 	out.ProtoReflect().SetUnknown(entry.ProtoReflect().GetUnknown())
 	return out
 }

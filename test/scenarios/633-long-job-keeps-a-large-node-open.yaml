@@ -1,10 +1,10 @@
-# A long Job keeps the large node, and smaller nodes are launched while it is closed. Their cost adds up over several closings, so the node
-# stays open after the second. It would cost 11.06 never to close it.
+# A long Job keeps the large node. The node opens when that Job has run far longer than those of the peak, so the next Jobs need no further
+# node. The bill is that of the large node alone.
 # expect: pending == 0
 # expect: evictionsOfJobs == 0
 # expect: timeToBound.max <= 61
-# expect: launches == 7
-# expect: costTotal <= 13.1
+# expect: launches == 1
+# expect: costTotal <= 11.06
 seed: 1
 until: 4h
 offerings:
