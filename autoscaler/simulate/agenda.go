@@ -48,13 +48,16 @@ func (a *agenda) every(period time.Duration, do func()) {
 	a.after(0, run)
 }
 
-// advance moves the time to the next task, but no further than the limit.
-func (a *agenda) advance(limit time.Time) {
-	a.now = limit
+// next returns the time of the next task, but no later one than the limit.
+func (a *agenda) next(limit time.Time) time.Time {
 	if next, ok := a.tasks.Min(); ok && next.at.Before(limit) {
-		a.now = next.at
+		return next.at
 	}
+	return limit
 }
+
+// advance moves the time to the next task, but no further than the limit.
+func (a *agenda) advance(limit time.Time) { a.now = a.next(limit) }
 
 // runDue runs the tasks for the current time, including those that they add.
 func (a *agenda) runDue() {
