@@ -38,6 +38,8 @@
 //
 // BenchmarkDay compares the bill of a simulated working day with its lower bound: `make bench-day`. It needs no cluster.
 //
+// BenchmarkKarpenter, in internal/day, simulates the same day with Karpenter: `make bench-day-karpenter`. It needs no cluster.
+//
 // BenchmarkPooling, in internal/pooling, compares ways to divide GPU machines among clusters: `make bench-pooling`. It needs no cluster.
 //
 // The command in bench/scale measures large clusters and fleets, beside the last release: `make bench-scale`.
