@@ -40,15 +40,22 @@ func (r *Rollup) recordSelectivePods(now time.Time, n *node) {
 		}
 	}
 	maps.DeleteFunc(n.selective, func(id string, s *selectivePods) bool {
-		workloadIsGone := r.rows[id] == nil && !s.endByThemselves && !r.evictions.anyScaledToZero(s.services)
+		maps.DeleteFunc(s.services, func(w eviction.Workload, _ sets.Empty) bool { return !r.evictions.isKnown(w) })
+		workloadIsGone := r.rows[id] == nil && !s.endByThemselves && !r.evictions.anyWithoutReadyPod(s.services)
 		return s.peak == 0 || workloadIsGone
 	})
 }
 
-// anyScaledToZero reports whether one of the workloads is a Deployment or StatefulSet that exists, and is to have no replica.
-func (e *evictions) anyScaledToZero(workloads sets.Set[eviction.Workload]) bool {
+// isKnown reports whether a workload has a Ready pod, or is a Deployment or StatefulSet that exists.
+func (e *evictions) isKnown(w eviction.Workload) bool {
+	_, exists := e.scales[w]
+	return exists || len(e.serving[w]) > 0
+}
+
+// anyWithoutReadyPod reports whether one of the workloads has no Ready pod, as after it was scaled to zero.
+func (e *evictions) anyWithoutReadyPod(workloads sets.Set[eviction.Workload]) bool {
 	for w := range workloads {
-		if scale, exists := e.scales[w]; exists && scale.replicas == 0 {
+		if len(e.serving[w]) == 0 {
 			return true
 		}
 	}

@@ -73,13 +73,17 @@ type staticRules struct {
 	narrowing map[string][]departure
 	// movingVolumes counts the volumes of all pods on machines.
 	movingVolumes int64
-	attachLimit   func(node string) int32
+	// withVolumes has the IDs of the needs of which at least one pod has a volume.
+	withVolumes sets.Set[string]
+	attachLimit func(node string) int32
 }
 
 func newStaticRules(r *Rollup, running []*Need, attachLimit func(node string) int32) *staticRules {
-	rules := &staticRules{attachLimit: attachLimit, narrowing: map[string][]departure{}}
+	rules := &staticRules{attachLimit: attachLimit, narrowing: map[string][]departure{}, withVolumes: sets.New[string]()}
 	for _, n := range running {
-		rules.movingVolumes += int64(n.Volumes) * int64(runningPods(n))
+		if w := r.rows[n.ID]; w != nil {
+			rules.addVolumes(w)
+		}
 	}
 	for _, pods := range r.evictions.serving {
 		if slices.ContainsFunc(pods, func(p *pod) bool { return p.wish.Nodes && p.node.managed() }) {
@@ -87,6 +91,14 @@ func newStaticRules(r *Rollup, running []*Need, attachLimit func(node string) in
 		}
 	}
 	return rules
+}
+
+// addVolumes counts the volumes of a row's pods. Need.Volumes would not do, because it is 0 if few of the pods have any.
+func (r *staticRules) addVolumes(w *row) {
+	for volumes, pods := range w.volumes {
+		r.movingVolumes += int64(volumes) * int64(pods)
+		r.withVolumes.Insert(w.id)
+	}
 }
 
 // departure is the move of all pods of a workload off one machine.
@@ -146,7 +158,8 @@ func (r *staticRules) on(n *node) func(*Need) bool {
 	attachesAll := volumesOn(n)+r.movingVolumes <= int64(r.attachLimit(n.name))
 	narrows := func(d departure) bool { return d.narrowsUnseen(n) }
 	return func(need *Need) bool {
-		return hasUnknownRule(&need.Profile) || slices.ContainsFunc(r.narrowing[need.ID], narrows) || (need.Volumes > 0 && !attachesAll)
+		exceedsAttachLimit := r.withVolumes.Has(need.ID) && !attachesAll
+		return exceedsAttachLimit || hasUnknownRule(&need.Profile) || slices.ContainsFunc(r.narrowing[need.ID], narrows)
 	}
 }
 

@@ -1,6 +1,7 @@
 package capacity_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -94,7 +95,7 @@ func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
 		"a service has shrunk":          {"ReplicaSet", "static", 1, time.Hour, 2500},
 		"it has shrunk two days ago":    {"ReplicaSet", "static", 1, 48 * time.Hour, 3500},
 		"it was deleted":                {"ReplicaSet", "static", 0, time.Hour, 4000},
-		"it was scaled to zero":         {"StatefulSet", "static", 0, time.Hour, 2500},
+		"it exists, but has no pod":     {"StatefulSet", "static", 0, time.Hour, 2500},
 		"Jobs have ended":               {"Job", "static", 0, time.Hour, 2500},
 		"they have ended two days ago":  {"Job", "static", 0, 48 * time.Hour, 4000},
 		"a machine could run them, too": {"Job", "any", 0, time.Hour, 4000},
@@ -111,19 +112,31 @@ func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		if tc.owner == "StatefulSet" {
+			r.UpsertStatefulSet(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "pinned"},
+				Spec: appsv1.StatefulSetSpec{Replicas: new(int32(1))}})
+		}
 		start := time.Unix(1e9, 0)
 		r.StaticRoomForSavings(start, r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
 		for _, pod := range pods[1+tc.left:] {
 			r.DeletePod(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
 		}
-		if tc.owner == "StatefulSet" {
-			r.UpsertStatefulSet(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "pinned"},
-				Spec: appsv1.StatefulSetSpec{Replicas: new(int32(tc.left))}})
-		}
 		room := r.StaticRoomForSavings(start.Add(tc.after), r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
 		if len(room) != 1 || room[0].Free[corev1.ResourceCPU] != tc.free {
 			t.Errorf("%s: got %v, want %d millicores", name, room, tc.free)
 		}
+	}
+}
+
+func TestAStaticNodeAtItsAttachLimitRefusesANeedInWhichFewPodsHaveVolumes(t *testing.T) {
+	pods := []*builders.PodBuilder{onStatic("db").Claim("a").Claim("b"), onMachine("with-volume").Claim("c")}
+	for i := range 9 {
+		pods = append(pods, onMachine(fmt.Sprint("plain-", i)))
+	}
+	pods = append(pods, onMachine("other").Requests("cpu", "2"))
+	room, _ := besideStatic(t, capacity.DemandTotal, openStatic(), pods...)
+	if len(room) != 1 || len(room[0].Refuses) != 1 {
+		t.Errorf("got %v, want one node that refuses one need", room)
 	}
 }
 
