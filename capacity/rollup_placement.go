@@ -28,7 +28,7 @@ type Survey struct {
 	Jobs map[string]int32
 	// Transient counts the protected pods that run to completion, or are protected only for a time. It is nil if there are none.
 	Transient map[string]int32
-	// OldestJob has by machine when the oldest pod of Jobs and Transient was created, in Unix seconds. It is nil if there is none.
+	// OldestJob has by machine when the oldest pod of Jobs and Transient started, in Unix seconds. It is nil if there is none.
 	OldestJob map[string]int64
 	// Degraded counts the protected pods that are so only because their workload lacks a replica. They may move at a deadline of the
 	// user. It is nil if there are none.
@@ -178,10 +178,10 @@ func (r *Rollup) surveyNode(n *node, inFuture func(time.Time) bool, short *short
 	return s
 }
 
-// noteJob updates oldestJob. It ignores a pod without a time of creation.
+// noteJob updates oldestJob. It ignores a pod that has not started.
 func (s *nodeSurvey) noteJob(p *pod) {
-	if p.created > 0 && (s.oldestJob == 0 || p.created < s.oldestJob) {
-		s.oldestJob = p.created
+	if p.started > 0 && (s.oldestJob == 0 || p.started < s.oldestJob) {
+		s.oldestJob = p.started
 	}
 }
 

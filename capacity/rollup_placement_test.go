@@ -174,22 +174,22 @@ func TestTheSurveyHasTheOldestPodThatEndsByItself(t *testing.T) {
 	r := capacity.NewRollup(capacity.DemandTotal)
 	r.UpsertNode(builders.Node("jobs").Machine("m-jobs").Obj())
 	r.UpsertNode(builders.Node("services").Machine("m-services").Obj())
-	for created, b := range map[int64]*builders.PodBuilder{
+	for started, b := range map[int64]*builders.PodBuilder{
 		100: builders.Pod("ns", "web-1").Owner("ReplicaSet", "web").Node("jobs"),
 		200: builders.Pod("ns", "web-2").Owner("ReplicaSet", "web").Node("services"),
 		300: builders.Pod("ns", "done").Owner("Job", "done").Node("jobs").Phase(corev1.PodSucceeded),
 		400: builders.Pod("ns", "protected").Owner("Job", "protected").Node("jobs").Annotation("karpenter.sh/do-not-disrupt", "true"),
 		500: builders.Pod("ns", "plain").Owner("Job", "plain").Node("jobs"),
 	} {
-		pod := b.Obj()
-		pod.CreationTimestamp = metav1.Unix(created, 0)
+		pod := b.Started(time.Unix(started, 0)).Obj()
+		pod.CreationTimestamp = metav1.Unix(1, 0) // the time in a queue does not count
 		if err := r.UpsertPod(pod); err != nil {
 			t.Fatal(err)
 		}
 	}
-	check := func(created int64) {
+	check := func(started int64) {
 		t.Helper()
-		if got, want := r.SurveyAt(time.Unix(600, 0)).OldestJob, (map[string]int64{"m-jobs": created}); !maps.Equal(got, want) {
+		if got, want := r.SurveyAt(time.Unix(600, 0)).OldestJob, (map[string]int64{"m-jobs": started}); !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}

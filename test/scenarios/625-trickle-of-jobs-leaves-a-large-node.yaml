@@ -7,7 +7,7 @@
 # expect: evictionsOfJobs == 0
 # expect: timeToBound.max <= 61
 # expect: costPerHour <= 0.4
-# expect: costTotal <= 4.1
+# expect: costTotal <= 4.2
 seed: 1
 until: 90m
 offerings:

@@ -4,6 +4,7 @@
 # expect: excessEvictions == 0
 # expect: evictionsOfJobs == 0
 # expect: timeToBound.max <= 61
+# expect: launches == 2
 # expect: nodes == 1
 # expect: costTotal <= 2.85
 seed: 1
@@ -19,5 +20,6 @@ clusters:
   objects: [{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {template: {spec: {tolerations: [{operator: Exists}], containers: [{name: c, resources: {requests: {cpu: 200m}}}]}}}}]
 events:
 - {at: 0s, cluster: a, create: {name: peak, kind: Job, replicas: 60, duration: 10m, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
-- {at: 5m, cluster: a, create: {name: long, kind: Job, replicas: 1, duration: 3h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
-- {at: 15m, cluster: a, create: {name: next, kind: Job, replicas: 60, duration: 1h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 2m, cluster: a, create: {name: first, kind: Job, replicas: 1, duration: 20m, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 20m, cluster: a, create: {name: long, kind: Job, replicas: 1, duration: 3h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 30m, cluster: a, create: {name: next, kind: Job, replicas: 60, duration: 1h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}

@@ -1,4 +1,4 @@
-# After an hour of Jobs, short peaks come every half hour, beside a long Job. The large node is closed once, and stays open after the next
+# After a Job of an hour, short peaks come every half hour, beside a long Job. The large node is closed once, and stays open after the next
 # peak has needed it.
 # expect: pending == 0
 # expect: outageSeconds == 0
@@ -18,7 +18,8 @@ clusters:
   pods: {start: 15s, stop: 15s}
   objects: [{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent}, spec: {template: {spec: {tolerations: [{operator: Exists}], containers: [{name: c, resources: {requests: {cpu: 200m}}}]}}}}]
 events:
-- {at: 0s, cluster: a, create: {name: peak-0, kind: Job, replicas: 60, duration: 1h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 0s, cluster: a, create: {name: peak-0, kind: Job, replicas: 60, duration: 10m, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 2m, cluster: a, create: {name: first, kind: Job, replicas: 1, duration: 1h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
 - {at: 55m, cluster: a, create: {name: long, kind: Job, replicas: 1, duration: 5h, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
 - {at: 90m, cluster: a, create: {name: peak-90, kind: Job, replicas: 60, duration: 10m, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
 - {at: 120m, cluster: a, create: {name: peak-120, kind: Job, replicas: 60, duration: 10m, template: {spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}

@@ -1382,7 +1382,7 @@ type MachinePods struct {
 	// How many pods their workload cannot spare now. No grace period begins while there are any. Only in `standing`, and only for a machine
 	// that has other protected pods than degraded ones.
 	Indispensable int32 `protobuf:"varint,9,opt,name=indispensable,proto3" json:"indispensable,omitempty"`
-	// When the oldest of the pods in `jobs` and `transient` was created, in Unix seconds. It is 0 if there is none. Only in `standing`.
+	// When the oldest of the pods in `jobs` and `transient` started on the machine, in Unix seconds. It is 0 if there is none. Only in `standing`.
 	OldestJob     int64 `protobuf:"varint,10,opt,name=oldest_job,json=oldestJob,proto3" json:"oldest_job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
