@@ -26,7 +26,7 @@ func newMarks(c *cluster) marks {
 	return marks{c: c, marker: retire.New(*config.Reclaim.DeletionCostQPS)}
 }
 
-// podChanged has the nodes looked at whose marks may depend on a pod that was bound or deleted.
+// podChanged has the nodes looked at whose marks may depend on a pod that was bound, became Ready or was deleted.
 func (m *marks) podChanged(p *pod, on *node) {
 	if retire.Marked(on.Node) {
 		m.marker.Touch(on.Name)
@@ -34,7 +34,8 @@ func (m *marks) podChanged(p *pod, on *node) {
 	if retire.ReplicaSetOf(p.Pod) == "" {
 		return
 	}
-	// The others only matter if they are all on one node. Then the first one stands for all.
+	// Without an anti-affinity, the others only matter if they are all on one node. Then the first one stands for all.
+	allMatter := p.Spec.Affinity != nil && p.Spec.Affinity.PodAntiAffinity != nil
 	for _, other := range p.workload.pods {
 		if other == p || other.revision != p.revision || other.node == nil || other.phase >= stopping {
 			continue
@@ -42,7 +43,9 @@ func (m *marks) podChanged(p *pod, on *node) {
 		if retire.Marked(other.node.Node) {
 			m.marker.Touch(other.node.Name)
 		}
-		return
+		if !allMatter {
+			return
+		}
 	}
 }
 

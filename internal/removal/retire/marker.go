@@ -126,7 +126,7 @@ func (m *Marker) Step(now time.Time, view View) (out Output) {
 	s := step{Marker: m, view: view, sets: map[setKey]bool{}, costs: map[string]int32{}}
 	for _, name := range out.Examined {
 		// A node that is drained loses its pods anyway. It is touched again if the drain is cancelled.
-		if node := view.Node(name); node != nil && node.DeletionTimestamp == nil && drain.ReclaimOf(node) == "" {
+		if node := view.Node(name); node != nil && !leaves(node) {
 			if w := (NodeWrite{Node: node, Figures: s.figuresFor(node)}); w.needed() && !m.pauses(node.UID) {
 				out.Nodes = append(out.Nodes, w)
 			}
@@ -135,6 +135,11 @@ func (m *Marker) Step(now time.Time, view View) (out Output) {
 	}
 	m.spend(now, &out)
 	return out
+}
+
+// leaves reports whether a node is being drained or deleted.
+func leaves(node *corev1.Node) bool {
+	return node.DeletionTimestamp != nil || drain.ReclaimOf(node) != ""
 }
 
 // spend defers the writes to pods that exceed the budget.

@@ -1,6 +1,7 @@
 package retire_test
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"maps"
@@ -304,6 +305,50 @@ func TestPodsWithASpreadGetNoCost(t *testing.T) {
 				t.Errorf("%s by %s: writes: %s; want only that of the node", when, key, step)
 			}
 		}
+	}
+}
+
+// Node a retires with one replica. The nodes b and c stay, unless a case says otherwise.
+func TestPodsThatPreferToBeApartGetACostOnlyIfTwoNodesRemain(t *testing.T) {
+	ready := func(p *builders.PodBuilder) {
+		p.Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
+	}
+	for name, c := range map[string]struct {
+		key      string
+		onB, onC int
+		change   func(*world)
+		getsCost bool
+	}{
+		"a replica is alone on its node": {onB: 3, onC: 1, getsCost: true},
+		"only one other node":            {onB: 1},
+		"the last two may share a node":  {onB: 3, onC: 2},
+		"the rule is by zone":            {key: corev1.LabelTopologyZone, onB: 1, onC: 1},
+		"the rule is by rack":            {key: "example.com/rack", onB: 1, onC: 1},
+		"the second node retires":        {onB: 1, onC: 1, change: func(w *world) { w.retire("a", "c") }},
+		"the second node is drained":     {onB: 1, onC: 1, change: func(w *world) { drain.MarkCordoned(w.nodes["c"], "r-1", w.now) }},
+		"its replica is not Ready":       {onB: 1, onC: 1, change: func(w *world) { w.pods["c-0"].Status.Conditions = nil }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			apart := func(p *builders.PodBuilder) {
+				p.Label("app", "web").PrefersApart(cmp.Or(c.key, corev1.LabelHostname), "app", "web")
+			}
+			w := newWorld(10, "a", "b", "c")
+			w.fill("a", 1, apart, ready)
+			w.fill("b", c.onB, apart, ready)
+			w.fill("c", c.onC, apart, ready)
+			w.retire("a")
+			if c.change != nil {
+				c.change(w)
+			}
+			if step := w.step(); strings.Contains(step, "set") != c.getsCost {
+				t.Fatalf("writes: %s; want a cost: %t", step, c.getsCost)
+			}
+			if c.getsCost {
+				delete(w.pods, "c-0")
+				w.Touch("a")
+				w.expect(t, "remove a-0")
+			}
+		})
 	}
 }
 
