@@ -17,7 +17,7 @@ const (
 	longestSaving = scaledown.LongestSaving
 	// maxFallHorizon caps the expected duration of a saving when the estimate is based on falling demand. The cap is needed because the same
 	// pods may have to move again if the demand keeps falling.
-	maxFallHorizon = 80 * time.Minute
+	maxFallHorizon = 100 * time.Minute
 	// steadyTolerance is the fraction of its pods that a machine may gain or lose and still count as unchanged.
 	steadyTolerance = 0.25
 	// unstableDemandDivisor divides the expected duration of a saving if the demand for a machine's pods tends to shrink and then grow again.

@@ -43,3 +43,20 @@ func TestHowLongASavingLasts(t *testing.T) {
 		}
 	}
 }
+
+func TestALongFallCountsOnlyUpToItsCap(t *testing.T) {
+	for _, c := range []struct {
+		fall, want   time.Duration
+		ignoresPlans bool
+	}{
+		{fall: 30 * time.Minute, want: 30 * time.Minute},
+		{fall: 3 * time.Hour, want: 100 * time.Minute},
+		{fall: 3 * time.Hour, ignoresPlans: true, want: 50 * time.Minute},
+	} {
+		horizon := &savingHorizon{demand: &rollups.Demand{}, trend: trend{fallDuration: c.fall}}
+		horizon.demand.IgnoresPlans = c.ignoresPlans
+		if got := horizon.fallHorizon(); got != c.want {
+			t.Errorf("after a fall of %s, with IgnoresPlans %t: %s, want %s", c.fall, c.ignoresPlans, got, c.want)
+		}
+	}
+}
