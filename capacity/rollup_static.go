@@ -130,7 +130,7 @@ type staticSearch struct {
 
 func newStaticSearch(r *Rollup, needs []Need, fit StaticFit) *staticSearch {
 	s := &staticSearch{fit: fit, requested: sets.New(corev1.ResourcePods)}
-	s.pinned = pinnedCheck{nodes: r.nodes, known: map[string]bool{}}
+	s.pinned = newPinnedCheck(r.nodes)
 	keys := sets.New(corev1.LabelTopologyZone)
 	for i := range needs {
 		n := &needs[i]

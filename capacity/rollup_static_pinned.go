@@ -7,11 +7,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/capacity/internal/digest"
 	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // A pod is pinned if its node selector or affinity matches no machine. If a saving gave its room on a static node to other pods, no launch
-// could help it, and Drover never drains a static node. So savings leave the room that pinned pods have had lately.
+// could help it, and Drover never drains a static node. So savings leave the room that pinned pods have had lately, and
+// room for their rollouts.
 
 // pinnedMemory is how long that room is left. It covers a daily load, and a daily CronJob.
 const pinnedMemory = 25 * time.Hour
@@ -24,6 +26,8 @@ type selectivePods struct {
 	peakAt        time.Time
 	// endByThemselves: they belong to Jobs, so they may return although none is left.
 	endByThemselves bool
+	// surge is true if they belong to a Deployment or ReplicaSet, whose rollout starts a new pod before an old one ends.
+	surge bool
 	// services are the workloads of the other pods.
 	services sets.Set[eviction.Workload]
 }
@@ -76,6 +80,7 @@ func (n *node) countSelectivePods() {
 		}
 		s := entryOf(n.selective, p.row.id, selectivePods{profile: &p.row.profile, services: sets.New[eviction.Workload]()})
 		s.running++
+		s.surge = s.surge || p.terms.Workload.Replicated()
 		if p.terms.EndsByItself() {
 			s.endByThemselves = true
 		} else {
@@ -84,13 +89,44 @@ func (n *node) countSelectivePods() {
 	}
 }
 
-// pinnedCheck remembers which rows are pinned, by ID.
+// pinnedCheck finds the room that pinned pods need.
 type pinnedCheck struct {
 	nodes map[string]*node
+	// known says which rows are pinned, by ID.
 	known map[string]bool
+	// surgePods has an entry for each node selector and affinity of pinned Deployments. It has the largest requests among their pods.
+	surgePods map[string]*Profile
 }
 
-// freeForSavings returns the free room of a static node, without what its pinned pods lack of their peak.
+func newPinnedCheck(nodes map[string]*node) pinnedCheck {
+	c := pinnedCheck{nodes: nodes, known: map[string]bool{}, surgePods: map[string]*Profile{}}
+	for _, n := range nodes {
+		for id, s := range n.selective {
+			if s.surge && c.isPinned(id, s.profile) {
+				c.addSurgePod(s.profile)
+			}
+		}
+	}
+	return c
+}
+
+func (c pinnedCheck) addSurgePod(p *Profile) {
+	var key digest.Encoder
+	for _, set := range p.Sets() {
+		encodeRequirements(&key, set)
+	}
+	largest := entryOf(c.surgePods, string(key), Profile{Requirements: p.Requirements, Alternatives: p.Alternatives, Resources: Resources{}})
+	raiseTo(largest.Resources, p.Resources)
+}
+
+// raiseTo raises each amount that is below the amount in least.
+func raiseTo(amounts, least Resources) {
+	for name, amount := range least {
+		amounts[name] = max(amounts[name], amount)
+	}
+}
+
+// freeForSavings returns the free room of a static node, without the room that pinned pods need to return to their peak, and to roll out.
 func (c pinnedCheck) freeForSavings(n *node) Resources {
 	free := n.free()
 	for id, s := range n.selective {
@@ -102,7 +138,20 @@ func (c pinnedCheck) freeForSavings(n *node) Resources {
 			free[corev1.ResourcePods]--
 		}
 	}
-	return free
+	return free.Sub(c.roomForRollouts(n))
+}
+
+// roomForRollouts returns the room for the largest surge pod that can run on a node. That is enough for all rollouts, because they can take
+// turns. Each such node keeps this room, because the scheduler does not know about it, and may fill it on some of them.
+func (c pinnedCheck) roomForRollouts(n *node) Resources {
+	room := Resources{}
+	for _, p := range c.surgePods {
+		if p.MatchesLabels(n.labels) {
+			raiseTo(room, p.Resources)
+			room[corev1.ResourcePods] = 1
+		}
+	}
+	return room
 }
 
 func (c pinnedCheck) isPinned(id string, p *Profile) bool {

@@ -92,8 +92,10 @@ func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
 		after time.Duration
 		free  int64
 	}{
-		"a service has shrunk":          {"ReplicaSet", "static", 1, time.Hour, 2500},
-		"it has shrunk two days ago":    {"ReplicaSet", "static", 1, 48 * time.Hour, 3500},
+		"a Deployment may roll out":     {"ReplicaSet", "static", 3, time.Hour, 2000},
+		"a StatefulSet has no surge":    {"StatefulSet", "static", 3, time.Hour, 2500},
+		"a service has shrunk":          {"ReplicaSet", "static", 1, time.Hour, 2000},
+		"it has shrunk two days ago":    {"ReplicaSet", "static", 1, 48 * time.Hour, 3000},
 		"it was deleted":                {"ReplicaSet", "static", 0, time.Hour, 4000},
 		"it exists, but has no pod":     {"StatefulSet", "static", 0, time.Hour, 2500},
 		"Jobs have ended":               {"Job", "static", 0, time.Hour, 2500},
