@@ -26,7 +26,7 @@ func newMarks(c *cluster) marks {
 	return marks{c: c, marker: retire.New(*config.Reclaim.DeletionCostQPS)}
 }
 
-// podChanged has the nodes looked at whose marks may depend on a pod that was bound, became Ready or was deleted.
+// podChanged queues the nodes whose marks may change when a pod is bound, becomes Ready or is deleted.
 func (m *marks) podChanged(p *pod, on *node) {
 	if retire.Marked(on.Node) {
 		m.marker.Touch(on.Name)

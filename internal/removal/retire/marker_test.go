@@ -205,6 +205,21 @@ func TestTheBudgetGoesToTheMostValuableWrites(t *testing.T) {
 	w.expect(t, "set b-0, set b-1", "set b-2, remove a-0", "")
 }
 
+func TestACostThatCouldSpoilAScaleDownIsRemovedFirst(t *testing.T) {
+	w := newWorld(1, "a", "b", "c")
+	w.fill("a", 1)
+	w.fill("b", 1)
+	w.retire("a")
+	w.expect(t, "mark a, set a-0")
+	w.add(replica("first-to-go", "b").Annotation(corev1.PodDeletionCost, "-1"))
+	for _, node := range []string{"b", "c"} {
+		w.add(builders.Pod("default", "api-"+node).UID("api-"+node).Owner("ReplicaSet", "api").Node(node))
+	}
+	w.retire("a", "c")
+	w.touchAll()
+	w.expect(t, "mark c, remove a-0", "set api-c", "")
+}
+
 func TestARefusedPodLeavesTheBudgetToOthers(t *testing.T) {
 	w := newWorld(1, "a", "b")
 	w.fill("a", 2)

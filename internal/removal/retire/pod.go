@@ -63,7 +63,7 @@ func PodMarked(pod *corev1.Pod) bool {
 // active reports whether a ReplicaSet counts the pod.
 func active(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil && !capacity.IsTerminal(pod) }
 
-// Change is what a write does to the deletion cost of a pod. The constants are in the order in which the budget is spent.
+// Change is what a write does to the deletion cost of a pod. The constants are in the order in which the budget is spent, after urgent writes.
 type Change int
 
 const (
@@ -81,6 +81,8 @@ func (c Change) String() string { return [...]string{"set", "update", "remove"}[
 type PodWrite struct {
 	Pod    *corev1.Pod
 	Change Change
+	// urgent is true for a cost that the pod must not have although its node retires. It could spoil a scale-down, so it is removed first.
+	urgent bool
 	// Cost is the new cost, or the one that is removed.
 	Cost int32
 }

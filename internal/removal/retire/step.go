@@ -53,7 +53,7 @@ func (s *step) podWrites(node *corev1.Node) (writes []PodWrite) {
 				writes = append(writes, w)
 			}
 		case PodMarked(pod):
-			writes = append(writes, PodWrite{Pod: pod, Change: Remove, Cost: DeletionCost(pod)})
+			writes = append(writes, PodWrite{Pod: pod, Change: Remove, Cost: DeletionCost(pod), urgent: retiring})
 		}
 	}
 	return writes
