@@ -23,6 +23,8 @@ var karpenterSettings = []struct {
 	environment []string
 }{
 	{name: "defaults"},
+	{name: "balanced", environment: []string{"NODEPOOL_POLICY=Balanced"}},
+	{name: "delayed", environment: []string{"NODEPOOL_CONSOLIDATE_AFTER=5m"}},
 	{name: "thrifty", environment: []string{"PREFERENCE_POLICY=Ignore", "NODEPOOL_BUDGET=100%"}},
 }
 

@@ -25,7 +25,7 @@ type idleSkipper struct {
 	result reconciler.Result
 }
 
-// passInputs changes with all that a pass depends on.
+// passInputs has everything that a pass depends on.
 type passInputs struct {
 	writes             int64
 	consolidationState time.Time

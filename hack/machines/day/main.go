@@ -1,12 +1,14 @@
-// Command day is Karpenter for Drover's simulator, which has the workloads, kube-scheduler's plugins, the machines and the bill. BenchmarkKarpenter
+// Command day runs Karpenter's controllers against Drover's simulator, which has the workloads, kube-scheduler's plugins, the machines and the bill. BenchmarkKarpenter
 // in bench/internal/day starts it, and the two take turns over standard input and output.
 //
 // It runs all controllers that Karpenter's operator runs, except those for metrics, with their own watches, queues and delays. They run in the
 // virtual time of testing/synctest, which stands still while any of them computes. So a decision takes no time, and no time-out cuts a search short.
-// To save CPU time, idleSkipper leaves out the passes of the disruption controller before which nothing has changed, unless EVERY_PASS is set.
+// To save CPU time, idleSkipper skips a disruption pass if nothing has changed since the last one. EVERY_PASS turns this off.
 //
 // Karpenter has its default options, and reads its usual environment variables, such as PREFERENCE_POLICY. Its one NodePool has the defaults of
-// the CRD, and allows all instance types. NODEPOOL_BUDGET replaces its disruption budget. With LOG_LEVEL, Karpenter writes its log to standard error.
+// the CRD, and allows all instance types. NODEPOOL_BUDGET, NODEPOOL_POLICY and NODEPOOL_CONSOLIDATE_AFTER replace its disruption settings.
+//
+// The program ends at the first error that Karpenter logs. With LOG_LEVEL it goes on instead, and writes the log to standard error.
 //
 // Start reading at run.
 package main
@@ -144,8 +146,8 @@ func newNodePool() *v1.NodePool {
 	}
 	pool.Spec.Template.Spec.ExpireAfter = v1.MustParseNillableDuration("720h")
 	pool.Spec.Disruption = v1.Disruption{
-		ConsolidationPolicy: v1.ConsolidationPolicyWhenEmptyOrUnderutilized,
-		ConsolidateAfter:    v1.MustParseNillableDuration("0s"),
+		ConsolidationPolicy: cmp.Or(v1.ConsolidationPolicy(os.Getenv("NODEPOOL_POLICY")), v1.ConsolidationPolicyWhenEmptyOrUnderutilized),
+		ConsolidateAfter:    v1.MustParseNillableDuration(cmp.Or(os.Getenv("NODEPOOL_CONSOLIDATE_AFTER"), "0s")),
 		Budgets:             []v1.Budget{{Nodes: cmp.Or(os.Getenv("NODEPOOL_BUDGET"), "10%")}},
 	}
 	return pool
