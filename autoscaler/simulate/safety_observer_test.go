@@ -128,6 +128,8 @@ func (o *observer) checkNodes() {
 		if !n.empty() && n.machine != "" {
 			used++
 			log.usedAt = now
+		} else if n.machine != "" && slices.ContainsFunc(o.c.waiting, func(p *pod) bool { return p.chosen == n }) {
+			used++ // a pod that waits there for its volume counts as bound
 		}
 		if !n.dead() {
 			log.readyAt = now
