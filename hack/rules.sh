@@ -40,7 +40,7 @@ without 546 internal/removal/drain/pauses.go pauseReason '""'         # the succ
 without 600 internal/removal/drain/common_failure.go risksReadyPods false # the stop for a common cause
 without 548 $engine/failures/unused_launches.go slowDown ''                  # the budget for unused nodes
 without TestADelayedTerminationNeedsANodeThatIsStillDrained $engine/failures/node_health.go MayEnd true
-without 2-budget $engine/brakes_default.go hasDefaultBudget false
+without 2-budget $engine/brakes_default.go hasUserBudget true
 without 3-placeless internal/removal/drain/spread.go hardConstraintRefusal '""'
 without 4-evicted internal/removal/drain/width.go refusal '""'
 without 5-launches $engine/failures/unhealthy_pools.go Among nil
