@@ -46,8 +46,6 @@ type nodeLog struct {
 	widths map[*workload]width
 	// It last had pods at usedAt, was last Ready at readyAt, and last had no reason to be closed at freeAt.
 	usedAt, readyAt, freeAt, evictedAt time.Time
-	// unreleasedAt is when it last had a running pod that no drain had released.
-	unreleasedAt time.Time
 }
 
 func newObserver(ctx context.Context) *observer {
@@ -110,10 +108,6 @@ func hasTaint(n *node, key string) bool {
 
 func runs(p *pod) bool { return p.workload != nil && p.node != nil && p.phase < stopping }
 
-func runsWithoutSuccessor(p *pod) bool {
-	return runs(p) && p.Annotations[fleetv1alpha1.AnnotationReleased] == ""
-}
-
 func (o *observer) expired(n *node) bool { return !n.expiresAt.IsZero() && o.since(n.expiresAt) >= 0 }
 
 // byChoice reports whether the drain of a node is Drover's own choice.
@@ -143,12 +137,7 @@ func (o *observer) checkNodes() {
 		if !o.expired(n) || !heldOnlyByJobs(n) {
 			log.freeAt = now
 		}
-		if slices.ContainsFunc(n.pods, runsWithoutSuccessor) {
-			log.unreleasedAt = now
-		}
-		// Released pods are evicted only once their successors are available. After 15 minutes, they no longer hold up other drains.
-		usesBudget := slices.ContainsFunc(n.pods, runs) && o.since(log.unreleasedAt) < 15*time.Minute
-		if isDraining(n) && o.byChoice(n) && usesBudget {
+		if isDraining(n) && o.byChoice(n) && slices.ContainsFunc(n.pods, runs) {
 			draining = append(draining, n.Name)
 			began = began || !log.draining
 		}
