@@ -45,8 +45,7 @@ func (w *world) reportAbsent(cluster string) {
 	}
 }
 
-// withStranger returns a cluster with one machine. The provider's list also has a second machine, whose ID is "stranger". The provider
-// has not launched that machine, and the cluster has no Node for it.
+// withStranger returns a cluster with one machine. The provider also lists an unknown machine with the ID "stranger", which has no Node.
 func withStranger(t *testing.T) *world {
 	t.Helper()
 	w := newWorld(t, testPolicy(), cpu4(byZone{"a": 3}))

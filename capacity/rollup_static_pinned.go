@@ -28,7 +28,7 @@ type selectivePods struct {
 	endByThemselves bool
 	// surge is true if they belong to a Deployment or ReplicaSet, whose rollout starts a new pod before an old one ends.
 	surge bool
-	// services are the workloads of the other pods.
+	// services are the workloads of the pods that do not belong to Jobs.
 	services sets.Set[eviction.Workload]
 }
 
@@ -119,7 +119,7 @@ func (c pinnedCheck) addSurgePod(p *Profile) {
 	raiseTo(largest.Resources, p.Resources)
 }
 
-// raiseTo raises each amount that is below the amount in least.
+// raiseTo sets each resource in amounts to at least its value in least.
 func raiseTo(amounts, least Resources) {
 	for name, amount := range least {
 		amounts[name] = max(amounts[name], amount)
