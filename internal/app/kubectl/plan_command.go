@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 // planFlags select the instance types and prices of a plan.
@@ -81,6 +83,9 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	case list != nil:
 	case flags.prices == "":
 		list, listNotes, err = defaultPrices(all[*corev1.Node](o))
+		if hasInstalledOfferings(ctx, reader) {
+			listNotes = append(listNotes, installedOfferingsNote)
+		}
 	default:
 		list, err = readPrices(flags.prices)
 	}
@@ -93,6 +98,16 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	p.Differences = findDifferences(list, search)
 	p.Notes = slices.Concat(notes, listNotes, list.doubts(), p.Notes)
 	return p, nil
+}
+
+const installedOfferingsNote = "The plan has list prices, and not the offerings of the installed Drover. " +
+	"kubectl drover status shows those, and what its nodes cost."
+
+// hasInstalledOfferings reports whether the cluster has AvailableCapacities. A plan does not need them, so an error counts as none.
+func hasInstalledOfferings(ctx context.Context, reader client.Reader) bool {
+	var offerings fleetv1alpha1.AvailableCapacityList
+	err := reader.List(ctx, &offerings, client.Limit(1))
+	return err == nil && len(offerings.Items) > 0
 }
 
 // nodePoolPrices returns the offerings of the NodePools, or nil if the plan has to be made without NodePools.

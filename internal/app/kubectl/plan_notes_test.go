@@ -46,3 +46,17 @@ func TestPlanNamesWhatItCannotSave(t *testing.T) {
 		})
 	}
 }
+
+func TestPlanSaysThatItIgnoresInstalledOfferings(t *testing.T) {
+	const offering = "apiVersion: fleet.lucy.sh/v1alpha1\nkind: AvailableCapacity\nmetadata: {namespace: fleet-system, name: own}\n" +
+		"spec: {resources: {cpu: '16'}, availableCount: 1, availability: High, cost: 0.1}"
+	node := yamlNode("a", "")
+	wantLines(t, clusterOf(t, node).run("plan"), "What Drover would run", "not installed Drover")
+
+	installed := clusterOf(t, node, offering)
+	wantLines(t, installed.run("plan"), installedOfferingsNote)
+	wantLines(t, installed.run("plan", "--prices=aws"), "What Drover would run", "not installed Drover")
+
+	installed.forbid("AvailableCapacity")
+	wantLines(t, installed.run("plan"), "What Drover would run", "not installed Drover", "not may not read")
+}
