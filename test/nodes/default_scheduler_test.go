@@ -12,6 +12,11 @@ import (
 // release, so it has to run before the tests that share one.
 func TestKubeletsWithTheDefaultScheduler(t *testing.T) {
 	useCluster(t)
+	goBack, err := pages.Commands("docs/guides/install.md", "Go back to kube-scheduler", "kubectl")
+	if err != nil || len(goBack) != 3 {
+		t.Fatalf("the guide has %d commands, want one that labels a namespace, one that lists pods and one that deletes them (%v)", len(goBack), err)
+	}
+
 	say("Install Drover as the scheduler of all namespaces. Workloads that name no scheduler get drover-scheduler.")
 	do(t, "kubectl create namespace shop")
 	t.Cleanup(func() { read(t, "kubectl delete namespace shop") })
@@ -21,6 +26,12 @@ func TestKubeletsWithTheDefaultScheduler(t *testing.T) {
 	do(t, "kubectl apply -n shop -f "+testdata+"unchanged.yaml")
 	awaitRunning(t, "web", "drover-scheduler")
 	awaitRunning(t, "agent", "drover-scheduler")
+
+	say("The guide's label sends one namespace back to kube-scheduler.")
+	do(t, "kubectl", goBack[0].Args[1:]...)
+	awaitDefaultScheduler(t, "default-scheduler")
+	do(t, "kubectl label namespace shop drover.sh/scheduler-")
+	awaitDefaultScheduler(t, "drover-scheduler")
 
 	say("Drover's own pods do not depend on drover-scheduler.")
 	do(t, "kubectl delete pods -n fleet-system -l app.kubernetes.io/name=drover-scheduler")
@@ -36,11 +47,7 @@ func TestKubeletsWithTheDefaultScheduler(t *testing.T) {
 	say("A pod that was pending still names drover-scheduler. The commands of the guide replace it.")
 	do(t, "kubectl label node drover-control-plane ready=true")
 	t.Cleanup(func() { read(t, "kubectl label node drover-control-plane ready-") })
-	commands, err := pages.Commands("docs/guides/install.md", "Go back to kube-scheduler", "kubectl")
-	if err != nil || len(commands) != 2 {
-		t.Fatalf("the guide has %d commands, want one that lists and one that deletes (%v)", len(commands), err)
-	}
-	for _, command := range commands {
+	for _, command := range goBack[1:] {
 		if out := do(t, "kubectl", command.Args[1:]...); !strings.Contains(out, "waits-") || strings.Contains(out, "web-") {
 			t.Errorf("got %q, want only the pod of waits", out)
 		}
