@@ -23,7 +23,7 @@ func (p *CapacityRequest) PodGroupPostFilter(
 ) (*fwk.PodGroupPostFilterResult, *fwk.Status) {
 	members := unscheduledPodsOf(group)
 	for _, pod := range members {
-		if p.isWaitingForVictims(pod, unknownStatuses{}) {
+		if p.isWaitingForVictims(nil, pod, unknownStatuses{}) {
 			return nil, fwk.NewStatus(fwk.Unschedulable)
 		}
 	}
