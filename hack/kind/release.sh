@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs a release on kind as a user does, in a folder that has only its files: first with the chart, then with the plain manifest.
-# Each time, a pending pod has to get a node. The checkout provides only the cluster, kubectl, Helm and kwok.
+# Each time, a pending pod has to get a node. The checkout provides only the cluster, kubectl, Helm, kwok and the simulator's input.
 # usage: release.sh VERSION     after `make release` without PUSH
 set -eu
 cd "$(dirname "$0")/../.."
@@ -33,10 +33,9 @@ unpack() {
 	done
 }
 
-# simulate runs the first scenario of the docs.
+# simulate runs the first example of docs/guides/simulate.md.
 simulate() {
-	awk '/^```$/ {exit} inside; /^```yaml$/ {inside = 1}' "$root/docs/guides/simulate.md" > "$work/web.yaml"
-	drover-autoscaler simulate -f "$work/web.yaml"
+	drover-autoscaler simulate -f "$root/playground/stories/packing.yaml" | grep -F 'No pod is pending.'
 }
 
 # go_install installs the plugin from a temporary repository, in which HEAD has the version as its tag. It has its own module cache, because
