@@ -78,7 +78,9 @@ func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
 	s.gangResult = o.gangs.Apply(s.rollup)
 	s.needs = s.rollup.Snapshot().Needs
 	for _, pod := range all[*corev1.Pod](o) {
-		s.addWorkload(s.needOf(pod), workloadOf(pod))
+		if s.rollup.DemandOf(client.ObjectKeyFromObject(pod)).Counted {
+			s.addWorkload(s.needOf(pod), workloadOf(pod))
+		}
 	}
 	for _, request := range all[*fleetv1alpha1.CapacityRequest](o) {
 		name := request.Name

@@ -78,3 +78,15 @@ func TestAPlanOnNewNodesKnowsTheLabelsOfNamespaces(t *testing.T) {
 		}
 	}
 }
+
+func TestDemandNamesOnlyTheWorkloadsThatItCounts(t *testing.T) {
+	cluster := clusterOf(t, yamlMachine("a"), yamlNode("static", ""),
+		yamlPod("on-managed", "a", "", "", ""), yamlPod("on-static", "static", "", "", ""), yamlPod("without-request", "", "", "", ""))
+	var status Status
+	if err := json.Unmarshal([]byte(cluster.run("status", "-o=json")), &status); err != nil {
+		t.Fatal(err)
+	}
+	if len(status.Demand) != 1 || strings.Join(status.Demand[0].Workloads, " ") != "shop/on-managed" {
+		t.Errorf("demand %+v, want one row with only shop/on-managed", status.Demand)
+	}
+}
