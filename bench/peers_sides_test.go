@@ -76,7 +76,10 @@ var peerSides = map[string]peerSide{
 		r.startKarpenterWithNodePool()
 		r.startDrover(func(p *configv1alpha1.ProviderConfig) {
 			launchedByKarpenter(p)
-			p.Karpenter.NodePools = &configv1alpha1.KarpenterNodePools{Names: []string{"default"}}
+			p.Karpenter.NodePools = &configv1alpha1.KarpenterNodePools{
+				Names:    []string{"default"},
+				Fallback: &configv1alpha1.KarpenterFallback{Namespace: fleetv1alpha1.SystemNamespace}, // as in the chart
+			}
 		})
 		r.awaitTakeover()
 	}},
