@@ -38,8 +38,10 @@ type PodDemand struct {
 	Requested bool
 	// Booked: a booking has requested capacity for the pod.
 	Booked bool
-	// Counted: the pod or its request is part of the demand now.
+	// Counted: the pod or its request is part of the demand now. It is false for a pod that is CountedWithOthers.
 	Counted bool
+	// CountedWithOthers: the pod is pending without a request, and is part of the demand because an equal pod has a request. See Rollup.
+	CountedWithOthers bool
 }
 
 // DemandOf returns the zero value for an unknown or invalid pod.
@@ -49,11 +51,12 @@ func (r *Rollup) DemandOf(key types.NamespacedName) PodDemand {
 		return PodDemand{}
 	}
 	return PodDemand{
-		Need:      p.baseRow().id,
-		Profile:   p.baseRow().profile,
-		Requested: len(p.owner.requests) > 0,
-		Booked:    r.bookings.standFor(p) || slices.ContainsFunc(p.owner.requests, func(req *request) bool { return req.booked }),
-		Counted:   p.countedIn() != nil,
+		Need:              p.baseRow().id,
+		Profile:           p.baseRow().profile,
+		Requested:         len(p.owner.requests) > 0,
+		Booked:            r.bookings.standFor(p) || slices.ContainsFunc(p.owner.requests, func(req *request) bool { return req.booked }),
+		Counted:           p.countedIn() != nil,
+		CountedWithOthers: p.listed.unrequested && p.listed.row.queues[p.listed.queue].counted.pods > 0,
 	}
 }
 

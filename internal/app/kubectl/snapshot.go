@@ -78,7 +78,8 @@ func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
 	s.gangResult = o.gangs.Apply(s.rollup)
 	s.needs = s.rollup.Snapshot().Needs
 	for _, pod := range all[*corev1.Pod](o) {
-		if s.rollup.DemandOf(client.ObjectKeyFromObject(pod)).Counted {
+		podDemand := s.rollup.DemandOf(client.ObjectKeyFromObject(pod))
+		if podDemand.Counted || podDemand.CountedWithOthers {
 			s.addWorkload(s.needOf(pod), workloadOf(pod))
 		}
 	}

@@ -80,13 +80,30 @@ func TestAPlanOnNewNodesKnowsTheLabelsOfNamespaces(t *testing.T) {
 }
 
 func TestDemandNamesOnlyTheWorkloadsThatItCounts(t *testing.T) {
-	cluster := clusterOf(t, yamlMachine("a"), yamlNode("static", ""),
-		yamlPod("on-managed", "a", "", "", ""), yamlPod("on-static", "static", "", "", ""), yamlPod("without-request", "", "", "", ""))
-	var status Status
-	if err := json.Unmarshal([]byte(cluster.run("status", "-o=json")), &status); err != nil {
-		t.Fatal(err)
-	}
-	if len(status.Demand) != 1 || strings.Join(status.Demand[0].Workloads, " ") != "shop/on-managed" {
-		t.Errorf("demand %+v, want one row with only shop/on-managed", status.Demand)
+	untried := yamlPod("untried", "", "", "", "")
+	requested, _, _ := strings.Cut(yamlPod("requested", "", "", "", ""), "status: {")
+	requested += "status: {phase: Pending, conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable}]}"
+	request := yamlObject("fleet.lucy.sh/v1alpha1", "CapacityRequest",
+		"namespace: shop, ownerReferences: [{apiVersion: v1, kind: Pod, name: requested, uid: requested}]", "spec: {resources: {requests: {cpu: '1', memory: 1Gi}}}")
+	for name, test := range map[string]struct{ objects, want string }{
+		"a pod on a static node":              {yamlPod("on-static", "static", "", "", ""), "shop/on-managed"},
+		"no pod has a request":                {untried, "shop/on-managed"},
+		"an equal pod has a request":          {join(untried, requested, request), "shop/on-managed shop/requested shop/untried"},
+		"the request is in another namespace": {join(strings.Replace(untried, "shop", "other", 1), requested, request), "shop/on-managed shop/requested"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := clusterOf(t, yamlMachine("a"), yamlNode("static", ""), yamlPod("on-managed", "a", "", "", ""), test.objects)
+			var status Status
+			if err := json.Unmarshal([]byte(cluster.run("status", "-o=json")), &status); err != nil {
+				t.Fatal(err)
+			}
+			if len(status.Demand) != 1 {
+				t.Fatalf("demand %+v, want one row", status.Demand)
+			}
+			row := status.Demand[0]
+			if strings.Join(row.Workloads, " ") != test.want || int(row.Pods) != len(row.Workloads) {
+				t.Errorf("row %+v, want one pod of each of %s", row, test.want)
+			}
+		})
 	}
 }
