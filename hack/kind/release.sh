@@ -35,7 +35,8 @@ unpack() {
 
 # simulate runs the first example of docs/guides/simulate.md.
 simulate() {
-	drover-autoscaler simulate -f "$root/playground/stories/packing.yaml" | grep -F 'No pod is pending.'
+	drover-autoscaler simulate -f "$root/playground/stories/packing.yaml" > "$work/simulation.txt"
+	grep -F 'No pod is pending.' "$work/simulation.txt"
 }
 
 # go_install installs the plugin from a temporary repository, in which HEAD has the version as its tag. It has its own module cache, because

@@ -8,12 +8,17 @@ import (
 	"go/types"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
+// taggedFile is part of the scheduler only with the build tag of the next version.
+const taggedFile = "plugins/capacityrequest/podgroups.go"
+
 // TestTheProgramsCompileForTheNextKubernetes covers the files with the build tag of the version in hack/next. `make images` needs them, and
-// no other test of `make test` compiles them. It checks only the types, because the compiler would take minutes for the other libraries.
+// no other test of `make test` compiles them. It only checks types, as compiling that version's libraries would take minutes.
+// The first run downloads them.
 func TestTheProgramsCompileForTheNextKubernetes(t *testing.T) {
 	root := repositoryRoot(t)
 	next, err := os.ReadFile(filepath.Join(root, "hack/next"))
@@ -25,13 +30,16 @@ func TestTheProgramsCompileForTheNextKubernetes(t *testing.T) {
 
 	checker := &typeChecker{positions: token.NewFileSet()}
 	checked := map[string]*types.Package{"unsafe": types.Unsafe}
+	var parsed []string
 	for _, p := range decodePackages(t, out) { // go list prints a package after its dependencies
 		if checked[p.ImportPath] != nil {
 			continue
 		}
 		var files []*ast.File
 		for _, name := range p.GoFiles {
-			files = append(files, checker.parse(t, filepath.Join(p.Dir, name), nil))
+			path := filepath.Join(p.Dir, name)
+			files = append(files, checker.parse(t, path, nil))
+			parsed = append(parsed, path)
 		}
 		config := types.Config{
 			Importer:         checkedImports{checked: checked, renamed: p.ImportMap},
@@ -40,8 +48,8 @@ func TestTheProgramsCompileForTheNextKubernetes(t *testing.T) {
 		}
 		checked[p.ImportPath], _ = config.Check(p.ImportPath, checker.positions, files, nil) // Error has reported each error
 	}
-	if checked[modulePath+"/cmd/scheduler"] == nil {
-		t.Error("the scheduler was not checked")
+	if !slices.Contains(parsed, filepath.Join(root, taggedFile)) {
+		t.Errorf("%s was not checked", taggedFile)
 	}
 }
 
