@@ -51,7 +51,7 @@ var (
 	}, []string{"source"})
 	unhelpablePodsTotal = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "drover_demand_unhelpable_pods_total",
-		Help: "Pods that no node can help, by reason, each counted once per reason.",
+		Help: "Pods that would fit on no new node, by reason, each counted once per reason.",
 	}, []string{"source", "reason"})
 )
 

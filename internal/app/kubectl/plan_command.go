@@ -100,8 +100,8 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	return p, nil
 }
 
-const installedOfferingsNote = "The plan has list prices, and not the offerings of the installed Drover. " +
-	"kubectl drover status shows those, and what its nodes cost."
+const installedOfferingsNote = "The plan uses list prices, not the offerings of the installed Drover. " +
+	"For these offerings and the cost of Drover's nodes, run kubectl drover status."
 
 // hasInstalledOfferings reports whether the cluster has AvailableCapacities. A plan does not need them, so an error counts as none.
 func hasInstalledOfferings(ctx context.Context, reader client.Reader) bool {
