@@ -164,7 +164,7 @@ func (c *census) memberships(w *row) []Membership {
 		}
 	}
 	for share, n := range w.shares {
-		if share.unrequested && w.queues[share.queue].counted.pods == 0 {
+		if share.unrequested && !w.countsUnrequested(share.queue) {
 			continue
 		}
 		m := entryOf(bySet, share.set.Set, Membership{Set: share.set.Set})

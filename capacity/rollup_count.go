@@ -121,6 +121,9 @@ func (r *Rollup) countWaiting(w *row, q queue) {
 	}
 }
 
+// countsUnrequested reports whether the pods in a queue that have no request are part of the demand. The row has to list a pod of the queue.
+func (w *row) countsUnrequested(q queue) bool { return w.queues[q].counted.pods > 0 }
+
 // count replaces an object's contribution. A contribution without a row or pods is empty.
 func (r *Rollup) count(last *contribution, next contribution) {
 	if next.row == nil || next.pods == 0 {

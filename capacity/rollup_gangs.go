@@ -56,7 +56,7 @@ func (r *Rollup) DemandOf(key types.NamespacedName) PodDemand {
 		Requested:         len(p.owner.requests) > 0,
 		Booked:            r.bookings.standFor(p) || slices.ContainsFunc(p.owner.requests, func(req *request) bool { return req.booked }),
 		Counted:           p.countedIn() != nil,
-		CountedWithOthers: p.listed.unrequested && p.listed.row.queues[p.listed.queue].counted.pods > 0,
+		CountedWithOthers: p.listed.unrequested && p.listed.row.countsUnrequested(p.listed.queue),
 	}
 }
 
