@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/bench/internal/day"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // BenchmarkDay simulates working days in each shape with both schedulers, and fails if their figures exceed the limits of the package day. The seeds are 1

@@ -25,7 +25,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 // A short Lease, so that members are replaced fast. The time beyond the Lease does not depend on it.

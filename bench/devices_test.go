@@ -11,13 +11,16 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/internal/model/devices"
-	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/internal/autoscaler/engine"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/scope"
+	"github.com/drover-sh/drover/internal/capacity/devices"
+	"github.com/drover-sh/drover/internal/capacity/devices/allocation"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/plan"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 )
 
 const (
@@ -54,34 +57,37 @@ func planGPUs(b *testing.B, label string) time.Duration {
 	ids := 0
 	policy := configv1alpha1.AutoscalerConfiguration{}
 	policy.Default()
-	engine := autoscaler.NewEngine(autoscaler.PolicyFrom(policy.Policy), plan.Fleet, func() string {
+	e := engine.New(scope.PolicyFrom(policy.Policy), plan.Fleet, func() string {
 		ids++
 		return fmt.Sprintf("%010d", ids)
 	})
-	engine.SetOfferings(now, gpuOfferings(label != ""))
+	e.SetOfferings(now, gpuOfferings(label != ""))
 	needs := gpuNeeds(label)
-	templates := engine.Feed(now, "c").GetDeviceTemplates()
+	templates := e.Feed(now, "c").GetDeviceTemplates()
 	class := &resourcev1.DeviceClass{Spec: resourcev1.DeviceClassSpec{ExtendedResourceName: new(string(gpuResource)),
 		Selectors: celSelectors(`device.driver == "gpu.nvidia.com"`)}}
 	class.Name = "gpu.nvidia.com"
 
 	start := cpuTime(b)
-	message := wire.SnapshotToProto(capacity.Snapshot{Needs: needs})
+	message := wire.SnapshotToProto(podneeds.Snapshot{Needs: needs})
 	message.ClusterId = "c"
 	message.Session = "s"
 	if label != "" {
 		message.Devices = allocation.Supplies(allocation.NewClasses([]*resourcev1.DeviceClass{class}), needs, templates, allocation.Machines{})
 	}
-	rollUp, err := autoscaler.RollUpFromProto(message)
+	rollUp, err := rollups.RollUpFromProto(message)
 	if err != nil {
 		b.Fatal(err)
 	}
-	engine.RollUp(now, rollUp)
-	engine.Pass(now.Add(time.Second))
+	if err := e.Accept(now, rollUp); err != nil {
+		b.Fatal(err)
+	}
+	e.SkipMachineList(now, rollUp.Cluster)
+	e.Pass(now.Add(time.Second))
 	took := cpuTime(b) - start
 
 	placed := int32(0)
-	for _, v := range engine.Feed(now, "c").GetVerdicts() {
+	for _, v := range e.Feed(now, "c").GetVerdicts() {
 		placed += v.GetInFlight()
 	}
 	if placed != claimKinds*podsOfKind {
@@ -112,11 +118,11 @@ func gpuOfferings(described bool) (all []provider.Offering) {
 }
 
 // gpuNeeds returns pods with 1 to 5 GPUs of each model.
-func gpuNeeds(label string) (needs []capacity.Need) {
+func gpuNeeds(label string) (needs []podneeds.Need) {
 	for kind := range claimKinds {
 		model := gpuModels[kind%len(gpuModels)]
 		gpus := int64(1 + kind/len(gpuModels))
-		spec := capacity.Profile{Resources: capacity.Resources{corev1.ResourceCPU: 4000 * gpus, corev1.ResourceMemory: gpus * 32 << 30, gpuResource: gpus}}.RequestSpec()
+		spec := podneeds.Profile{Resources: capacity.Resources{corev1.ResourceCPU: 4000 * gpus, corev1.ResourceMemory: gpus * 32 << 30, gpuResource: gpus}}.RequestSpec()
 		if label == "" {
 			spec.Requirements = []fleetv1alpha1.NodeSelectorRequirement{{Key: "model", Operator: corev1.NodeSelectorOpIn, Values: []string{model}}}
 		} else {
@@ -126,8 +132,8 @@ func gpuNeeds(label string) (needs []capacity.Need) {
 			spec.Devices = &fleetv1alpha1.DeviceClaims{Claims: devices.EncodeClaims([]*resourcev1.ResourceClaim{claim}), Selective: true,
 				Counts: capacity.Resources{gpuResource: gpus}}
 		}
-		profile := capacity.ProfileOfRequest(&spec)
-		needs = append(needs, capacity.Need{ID: profile.ID(), Profile: profile, Count: podsOfKind, Pending: podsOfKind})
+		profile := podneeds.ProfileOfRequest(&spec)
+		needs = append(needs, podneeds.Need{ID: profile.ID(), Profile: profile, Count: podsOfKind, Pending: podsOfKind})
 	}
 	return needs
 }

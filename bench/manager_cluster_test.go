@@ -26,9 +26,9 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/bench/internal/services"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/scheduling/pending"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/demand/pending"
 )
 
 // podsOfWorkload is also the number of pods on a node of a generatedCluster.
@@ -128,7 +128,7 @@ func (c *generatedCluster) request(i int) client.Object {
 }
 
 func acknowledgedRequest(p *corev1.Pod, i int) *fleetv1alpha1.CapacityRequest {
-	request := demand.RequestFor(p, capacity.ProfileOfPod(p))
+	request := demand.RequestFor(p, podneeds.ProfileOfPod(p))
 	request.UID = generatedUID('r', i)
 	request.Status.Phase = fleetv1alpha1.CapacityRequestAcknowledged
 	return request

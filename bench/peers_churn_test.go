@@ -12,10 +12,10 @@ import (
 	"k8s.io/client-go/informers"
 	"sigs.k8s.io/yaml"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
-	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/bench/internal/churn"
 	"github.com/drover-sh/drover/bench/internal/plot"
+	"github.com/drover-sh/drover/internal/harness/comparison"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // player does to a real cluster what a scenario does to a simulated one.

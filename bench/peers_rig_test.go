@@ -26,8 +26,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/bench/comparison"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/harness/comparison"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/process"
 )

@@ -9,9 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
-	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/bench/internal/services"
+	"github.com/drover-sh/drover/internal/harness/comparison"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // compareWithServices starts 60 services with all kinds of rules at once. It prints the simulator's prices for the same pods, too.

@@ -23,7 +23,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/bench/comparison"
+	"github.com/drover-sh/drover/internal/harness/comparison"
 	"github.com/drover-sh/drover/internal/harness/machines"
 	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
@@ -187,8 +187,10 @@ func (r *peerRound) startDrover(machines func(*configv1alpha1.ProviderConfig)) {
 	autoscaler.TLS = configv1alpha1.ServerTLS{Insecure: true}
 	autoscaler.HealthProbeBindAddress = fmt.Sprint("127.0.0.1:", r.port())
 	autoscaler.MetricsBindAddress = "0"
+	autoscaler.Standby.Enabled = false
 	autoscaler.State = "file://" + filepath.Join(r.dir, "state") + "?create_dir=true"
-	provider := autoscaler.Provider.KWOK
+	provider := r.chartsKWOK()
+	autoscaler.Provider = configv1alpha1.ProviderConfig{KWOK: provider}
 	provider.OfferingsFile = r.write("offerings.yaml", &configv1alpha1.OfferingList{
 		TypeMeta:  metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "OfferingList"},
 		Offerings: comparison.Offerings(r.peers.market),
@@ -309,6 +311,19 @@ func (r *peerRound) installed(file string, into configv1alpha1.Configuration) {
 	if err := configv1alpha1.Load(filepath.Join(r.peers.root, file), into); err != nil {
 		r.b.Fatal(err)
 	}
+}
+
+// chartsKWOK returns the provider that the chart configures for kwok.enabled.
+func (r *peerRound) chartsKWOK() (provider *configv1alpha1.KWOKProvider) {
+	r.b.Helper()
+	data, err := os.ReadFile(filepath.Join(r.peers.root, "manifests/chart/config/kwok.yaml"))
+	if err == nil {
+		err = yaml.UnmarshalStrict(data, &provider)
+	}
+	if err != nil {
+		r.b.Fatal(err)
+	}
+	return provider
 }
 
 // write writes a configuration and returns its path.

@@ -15,8 +15,8 @@ import (
 	"github.com/go-logr/logr"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/bench/internal/churn"
+	"github.com/drover-sh/drover/internal/harness/comparison"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
 

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 // BenchmarkPendingAtCrash kills one of three members while 40 of its about 1,000 Parents have a change that it has not handled. Each

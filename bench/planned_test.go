@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
@@ -111,7 +111,7 @@ func burst(b *testing.B, planned bool) burstResult {
 		un := &fleetv1alpha1.UpcomingNode{}
 		un.Namespace = fleetv1alpha1.SystemNamespace
 		un.Name = fmt.Sprint("machine-", i)
-		un.Spec.Plan = map[string]int32{capacity.ProfileOfPod(pod("", requestsOf(i%shapes), "")).ID(): perNode}
+		un.Spec.Plan = map[string]int32{podneeds.ProfileOfPod(pod("", requestsOf(i%shapes), "")).ID(): perNode}
 		return objects.Create(ctx, un)
 	})
 

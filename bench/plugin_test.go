@@ -36,8 +36,8 @@ import (
 	"k8s.io/kubernetes/pkg/scheduler/profile"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
@@ -470,7 +470,7 @@ func plans() *fleetv1alpha1.UpcomingNodeList {
 	all.Kind = "UpcomingNodeList"
 	plan := map[string]int32{}
 	for shape := range shapes {
-		plan[capacity.ProfileOfPod(pod("", requestsOf(shape), "")).ID()] = 10
+		plan[podneeds.ProfileOfPod(pod("", requestsOf(shape), "")).ID()] = 10
 	}
 	for i := 0; i < nodes; i += 10 {
 		un := fleetv1alpha1.UpcomingNode{Spec: fleetv1alpha1.UpcomingNodeSpec{Plan: plan}}

@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/demand/pending"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
-	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // cpuRig applies each change to two clusters at the same time: one with kube-scheduler, and one with drover-scheduler.

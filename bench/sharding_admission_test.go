@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/watchgroup"
 	"github.com/drover-sh/drover/internal/harness/process"
+	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
 // admit installs the webhook of the manifests with another address, and returns its part of the coordinator's configuration.

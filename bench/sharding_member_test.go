@@ -38,11 +38,11 @@ import (
 	"github.com/drover-sh/drover/controllers/sharded"
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/examples/parentchild/controller"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
-	"github.com/drover-sh/drover/internal/app/coordinator"
 	"github.com/drover-sh/drover/internal/harness/autoscalers"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/coordinator"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 // If one of these is set, the test binary runs as a program of a benchmark.
@@ -100,7 +100,7 @@ type memberConfig struct {
 	Beat time.Duration
 	// Plain runs the sample's reconciler with controller-runtime alone.
 	Plain bool
-	// PartialReads leaves out sharded.Options.CompleteReads, as programs for v0.5.0 do.
+	// PartialReads leaves out sharded.Options.CompleteReads.
 	PartialReads bool
 	// CachesAll makes the member cache all Parents and Children, as lists without sharded.OwnObjects do.
 	CachesAll bool

@@ -26,11 +26,11 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/wire"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/wire"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	pprofile "github.com/google/pprof/profile"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // webServices is the number of services in the web workload.

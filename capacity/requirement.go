@@ -1,7 +1,6 @@
 package capacity
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,9 +9,27 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// fieldNodeName is the only node field that a node selector can use. In a Requirement it is treated like a label that new
-// nodes do not have.
-const fieldNodeName = "metadata.name"
+// Operator compares a node label with values.
+type Operator = corev1.NodeSelectorOperator
+
+// Operators of Requirement. OperatorSame exists only in the protocol: all nodes of the need have the same value of the
+// label, and if Values are given, one of them.
+const (
+	OperatorIn           = corev1.NodeSelectorOpIn
+	OperatorNotIn        = corev1.NodeSelectorOpNotIn
+	OperatorExists       = corev1.NodeSelectorOpExists
+	OperatorDoesNotExist = corev1.NodeSelectorOpDoesNotExist
+	OperatorGt           = corev1.NodeSelectorOpGt
+	OperatorLt           = corev1.NodeSelectorOpLt
+	OperatorSame         = Operator("Same")
+)
+
+// Requirement is a requirement on a node label. Values are sorted and unique in a canonical profile.
+type Requirement struct {
+	Key      string
+	Operator Operator
+	Values   []string
+}
 
 // MatchesAll reports whether a node with these labels meets every requirement. Same is ignored, as it compares nodes with each other.
 func MatchesAll(reqs []Requirement, labels map[string]string) bool {
@@ -67,168 +84,4 @@ func (r Requirement) String() string {
 		return r.Key + " same"
 	}
 	return fmt.Sprintf("%s %s %s", r.Key, r.Operator, r.Values)
-}
-
-func compareRequirements(a, b Requirement) int {
-	return cmp.Or(
-		cmp.Compare(a.Key, b.Key),
-		cmp.Compare(a.Operator, b.Operator),
-		slices.Compare(a.Values, b.Values),
-	)
-}
-
-func compareRequirementSets(a, b []Requirement) int {
-	return slices.CompareFunc(a, b, compareRequirements)
-}
-
-// canonicalRequirements sorts ANDed requirements and removes redundant ones. In requirements for one key are intersected,
-// unless they have no value in common; NotIn requirements are united; Exists is dropped if there is an In.
-func canonicalRequirements(reqs []Requirement) []Requirement {
-	var out []Requirement
-	in := map[string][]Requirement{}
-	notIn := map[string][]string{}
-	for _, r := range reqs {
-		r = canonicalRequirement(r)
-		switch r.Operator {
-		case OperatorIn:
-			in[r.Key] = append(in[r.Key], r)
-		case OperatorNotIn:
-			notIn[r.Key] = append(notIn[r.Key], r.Values...)
-		default:
-			out = append(out, r)
-		}
-	}
-	out = slices.DeleteFunc(out, func(r Requirement) bool {
-		return r.Operator == OperatorExists && len(in[r.Key]) > 0
-	})
-	for key, same := range in {
-		common := same[0].Values
-		for _, r := range same[1:] {
-			common = intersect(common, r.Values)
-		}
-		if len(common) == 0 {
-			out = append(out, same...)
-			continue
-		}
-		out = append(out, Requirement{Key: key, Operator: OperatorIn, Values: common})
-	}
-	for key, values := range notIn {
-		out = append(out, Requirement{Key: key, Operator: OperatorNotIn, Values: sortedUnique(values)})
-	}
-	slices.SortFunc(out, compareRequirements)
-	return slices.CompactFunc(out, func(a, b Requirement) bool { return compareRequirements(a, b) == 0 })
-}
-
-func canonicalRequirement(r Requirement) Requirement {
-	r.Values = sortedUnique(r.Values)
-	if r.Operator == OperatorExists || r.Operator == OperatorDoesNotExist {
-		r.Values = nil
-	}
-	return r
-}
-
-// sortedUnique returns a copy, or nil if there are no values.
-func sortedUnique(values []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(values)))
-}
-
-// intersect expects sorted values.
-func intersect(a, b []string) []string {
-	var both []string
-	for _, v := range a {
-		if _, found := slices.BinarySearch(b, v); found {
-			both = append(both, v)
-		}
-	}
-	return both
-}
-
-// requirementSetsOf returns the ORed sets of ANDed requirements from a pod's nodeSelector and required node affinity. Nil:
-// every node matches.
-func requirementSetsOf(spec *corev1.PodSpec) [][]Requirement {
-	var base []Requirement
-	for key, value := range spec.NodeSelector {
-		base = append(base, Requirement{Key: key, Operator: OperatorIn, Values: []string{value}})
-	}
-	selector := nodeAffinityOf(spec).RequiredDuringSchedulingIgnoredDuringExecution
-	if selector == nil {
-		if len(base) == 0 {
-			return nil
-		}
-		return [][]Requirement{base}
-	}
-	sets := TermsOf(selector)
-	if len(sets) == 0 {
-		// A selector without valid terms matches no node.
-		sets = [][]Requirement{{{Key: fieldNodeName, Operator: OperatorIn, Values: []string{""}}}}
-	}
-	for i := range sets {
-		sets[i] = append(sets[i], base...)
-	}
-	return sets
-}
-
-// TermsOf returns a selector as ORed sets of ANDed requirements on a new node. Empty terms are left out, as they match no node.
-func TermsOf(selector *corev1.NodeSelector) [][]Requirement {
-	var sets [][]Requirement
-	for i := range selector.NodeSelectorTerms {
-		if term := &selector.NodeSelectorTerms[i]; len(term.MatchExpressions)+len(term.MatchFields) > 0 {
-			sets = append(sets, requirementsOfTerm(term))
-		}
-	}
-	return sets
-}
-
-func nodeAffinityOf(spec *corev1.PodSpec) corev1.NodeAffinity {
-	if spec.Affinity == nil || spec.Affinity.NodeAffinity == nil {
-		return corev1.NodeAffinity{}
-	}
-	return *spec.Affinity.NodeAffinity
-}
-
-// preferencesOf returns the terms of the pod's preferred node affinity with the highest weight. Terms that all new nodes or
-// none of them match are left out.
-func preferencesOf(spec *corev1.PodSpec) [][]Requirement {
-	var sets [][]Requirement
-	highest := int32(1)
-	terms := nodeAffinityOf(spec).PreferredDuringSchedulingIgnoredDuringExecution
-	for i := range terms {
-		set := canonicalRequirements(requirementsOfTerm(&terms[i].Preference))
-		byName := slices.ContainsFunc(set, func(r Requirement) bool { return r.Key == fieldNodeName || r.Key == corev1.LabelHostname })
-		if terms[i].Weight < highest || len(set) == 0 || byName || checkRequirements(set, false) != nil {
-			continue
-		}
-		if terms[i].Weight > highest {
-			sets = nil
-			highest = terms[i].Weight
-		}
-		sets = append(sets, set)
-	}
-	sets = canonicalSets(sets)
-	return sets[:min(len(sets), maxAlternatives)]
-}
-
-func requirementsOfTerm(term *corev1.NodeSelectorTerm) []Requirement {
-	var reqs []Requirement
-	for _, e := range slices.Concat(term.MatchExpressions, term.MatchFields) {
-		if e.Key == fieldNodeName && e.Operator == OperatorNotIn {
-			continue // a new node has another name
-		}
-		reqs = append(reqs, Requirement{Key: e.Key, Operator: e.Operator, Values: e.Values})
-	}
-	return reqs
-}
-
-// canonicalSets sorts ORed sets and removes duplicates. It returns nil if a set has no requirements, as every node then matches.
-func canonicalSets(sets [][]Requirement) [][]Requirement {
-	out := make([][]Requirement, 0, len(sets))
-	for _, s := range sets {
-		c := canonicalRequirements(s)
-		if len(c) == 0 {
-			return nil
-		}
-		out = append(out, c)
-	}
-	slices.SortFunc(out, compareRequirementSets)
-	return slices.CompactFunc(out, func(a, b []Requirement) bool { return compareRequirementSets(a, b) == 0 })
 }

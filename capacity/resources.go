@@ -9,84 +9,28 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	resourcehelper "k8s.io/component-helpers/resource"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/quantities"
 )
+
+// Resources are amounts by resource name: cpu in millicores, everything else in its base unit (bytes, devices), rounded up.
+// Zero amounts are left out.
+type Resources map[corev1.ResourceName]int64
+
+// ResourceNodes is the number of nodes in a limit, such as that of a provider.NodeGroup.
+const ResourceNodes corev1.ResourceName = "nodes"
 
 // ResourcesOf converts a Kubernetes resource list. Fractions are rounded up like in the scheduler, amounts larger than an
 // int64 are capped, and amounts that are zero or negative are left out.
 func ResourcesOf(list corev1.ResourceList) Resources {
 	r := make(Resources, len(list))
 	for name, q := range list {
-		if v := amount(name, q); v > 0 {
+		if v := quantities.Amount(name, q); v > 0 {
 			r[name] = v
 		}
 	}
 	return r
-}
-
-// The largest quantities whose Value or MilliValue fits into an int64. Larger ones would overflow silently.
-var (
-	maxUnits = resource.NewQuantity(math.MaxInt64, resource.DecimalSI)
-	maxMilli = resource.NewMilliQuantity(math.MaxInt64, resource.DecimalSI)
-)
-
-func amount(name corev1.ResourceName, q resource.Quantity) int64 {
-	switch {
-	case isHuge(q), name == corev1.ResourceCPU && q.Cmp(*maxMilli) > 0, q.Cmp(*maxUnits) > 0:
-		return math.MaxInt64
-	case name == corev1.ResourceCPU:
-		return q.MilliValue()
-	default:
-		return q.Value()
-	}
-}
-
-// isHuge reports whether a quantity has an exponent so large that arithmetic takes too long. Only quantities of pods can be
-// like that: all others are parsed by fleetv1alpha1.ParseQuantity.
-func isHuge(q resource.Quantity) bool {
-	return q.Format == resource.DecimalExponent && q.Sign() > 0 && q.AsDec().Scale() < -fleetv1alpha1.MaxExponent
-}
-
-// RequestsOf returns a pod's requests, counted like in the scheduler's plugin NodeResourcesFit. The spec may be that of a template: a limit
-// without a request counts as the request, as it will in the pods.
-func RequestsOf(spec *corev1.PodSpec) Resources {
-	spec = withDefaultRequests(spec)
-	if slices.ContainsFunc(requestLists(spec), hasHuge) {
-		spec = spec.DeepCopy()
-		for _, list := range requestLists(spec) {
-			for name, q := range list {
-				if isHuge(q) {
-					list[name] = *maxUnits
-				}
-			}
-		}
-	}
-	return ResourcesOf(resourcehelper.PodRequests(&corev1.Pod{Spec: *spec}, resourcehelper.PodResourcesOptions{}))
-}
-
-func hasHuge(list corev1.ResourceList) bool {
-	for _, q := range list {
-		if isHuge(q) {
-			return true
-		}
-	}
-	return false
-}
-
-func requestLists(spec *corev1.PodSpec) []corev1.ResourceList {
-	lists := make([]corev1.ResourceList, 0, 4)
-	for i := range spec.Containers {
-		lists = append(lists, spec.Containers[i].Resources.Requests)
-	}
-	for i := range spec.InitContainers {
-		lists = append(lists, spec.InitContainers[i].Resources.Requests)
-	}
-	if spec.Resources != nil {
-		lists = append(lists, spec.Resources.Requests)
-	}
-	return append(lists, spec.Overhead)
 }
 
 // ParseResources parses a map of resource names to Kubernetes quantities. Zero amounts are left out. An error names the
@@ -105,7 +49,7 @@ func ParseResources(m map[string]string) (Resources, error) {
 		if q.Sign() < 0 {
 			return nil, fmt.Errorf("resources[%.40q]: %.40q is negative", name, m[name])
 		}
-		if v := amount(corev1.ResourceName(name), q); v > 0 {
+		if v := quantities.Amount(corev1.ResourceName(name), q); v > 0 {
 			r[corev1.ResourceName(name)] = v
 		}
 	}
@@ -150,7 +94,7 @@ func (r Resources) Add(o Resources) Resources {
 	sum := make(Resources, len(r)+len(o))
 	for _, operand := range []Resources{r, o} {
 		for name, v := range operand {
-			sum[name] = addCapped(sum[name], v)
+			sum[name] = quantities.AddCapped(sum[name], v)
 			if sum[name] == 0 {
 				delete(sum, name)
 			}
@@ -166,17 +110,6 @@ func (r Resources) Sub(o Resources) Resources {
 		negative[name] = -max(v, -math.MaxInt64)
 	}
 	return r.Add(negative)
-}
-
-func addCapped(a, b int64) int64 {
-	switch s := a + b; {
-	case a > 0 && b > 0 && s < 0:
-		return math.MaxInt64
-	case a < 0 && b < 0 && s >= 0:
-		return math.MinInt64
-	default:
-		return s
-	}
 }
 
 // Fits reports whether the other has at least as much of every resource. Resources that it does not list count as zero.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"pgregory.net/rapid"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -119,4 +120,10 @@ func TestArithmeticDoesNotChangeItsOperands(t *testing.T) {
 			t.Fatal("an operand changed")
 		}
 	})
+}
+
+func genResources(t *rapid.T) corev1.ResourceList {
+	names := rapid.SampledFrom([]corev1.ResourceName{"cpu", "memory", "ephemeral-storage", "nvidia.com/gpu", "hugepages-2Mi"})
+	amounts := rapid.SampledFrom([]string{"0", "100u", "250m", "0.5", "1", "8", "4Mi", "1500M", "10Gi"})
+	return rapid.MapOfN(names, rapid.Map(amounts, resource.MustParse), 0, 4).Draw(t, "resources")
 }

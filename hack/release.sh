@@ -33,15 +33,16 @@ mkdir "$files"
 
 chart() {
 	cp -R manifests/chart "$work/chart"
+	rm -f "$work/chart/image-tag"
 	cp LICENSE "$work/chart"
-	sed -e "/^image:/,/^\$/s|^  tag: latest|  tag: $version|" -e "/^image:/,/^\$/s|^  registry: \"\"|  registry: \"$registry\"|" \
+	sed -e "/^image:/,/^\$/s|^  tag: \"\".*|  tag: $version|" -e "/^image:/,/^\$/s|^  registry: \"\"|  registry: \"$registry\"|" \
 		manifests/chart/values.yaml > "$work/chart/values.yaml"
 	bin/tools/helm package "$work/chart" --version "${version#v}" --app-version "$version" --destination "$files" > /dev/null
 }
 
-# kubectl would run the hooks for uninstalling at once. A volume claim would never bind in a cluster without a default StorageClass.
+# The Job for an uninstall is of no use without Helm.
 render() {
-	bin/tools/helm template drover "$files/drover-${version#v}.tgz" --no-hooks --kube-version "$1" --set autoscaler.storage=EmptyDir
+	bin/tools/helm template drover "$files/drover-${version#v}.tgz" --no-hooks --kube-version "$1"
 }
 
 manifests() {
@@ -74,7 +75,7 @@ archives() {
 }
 
 images() {
-	bin/tools/images -dir "$work/images" -arch "$architectures" -tag "$version" -push "$registry"
+	bin/tools/images -dir "$work/images" -arch "$architectures" -tag "$version" -chart "" -push "$registry"
 	mv "$work"/images/*.tar "$files"
 }
 

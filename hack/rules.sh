@@ -5,16 +5,16 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-engine=autoscaler/internal/engine
+engine=internal/autoscaler/engine
 
 # without FINDING [FILE FUNCTION RESULT]... makes each method return the result at once, and expects that kind of finding. A number in its
 # place is that of a file in test/scenarios, and a name is that of a test of the package autoscaler.
 without() {
-	local finding=$1 overlay='' copy test='^TestDroverDoesNoHarm$' package=./autoscaler/simulate failure="Test.*: $1.*"
+	local finding=$1 overlay='' copy test='^TestDroverDoesNoHarm$' package=./internal/simulate failure="Test.*: $1.*"
 	if [[ $finding =~ ^[0-9]+$ ]]; then
 		test=^TestScenarios/^$finding- package=./test/scenarios failure="FAIL: TestScenarios/$finding-.*"
 	elif [[ $finding = Test* ]]; then
-		test=^$finding$ package=./autoscaler failure="FAIL: $finding"
+		test=^$finding$ package=./internal/autoscaler failure="FAIL: $finding"
 	fi
 	shift
 	while [ $# -gt 0 ]; do

@@ -21,13 +21,8 @@ func Play(ctx context.Context, console *Console, stories []Story, provider strin
 	})
 }
 
-// Up is UpWithOptions for the options Console, Kueue and Provider.
-func Up(ctx context.Context, console *Console, kueue bool, provider string) error {
-	return UpWithOptions(ctx, Options{Console: console, Kueue: kueue, Provider: provider})
-}
-
-// UpWithOptions keeps a playground running until ctx ends. Without o.Dir, it uses a temporary directory.
-func UpWithOptions(ctx context.Context, o Options) error {
+// Up keeps a playground running until ctx ends. Without o.Dir, it uses a temporary directory.
+func Up(ctx context.Context, o Options) error {
 	example := `bin/control-plane/kubectl create deployment web --image=any --replicas=50
   bin/control-plane/kubectl set resources deployment web --requests=cpu=2`
 	if o.KubeScheduler || o.OwnPodsOnly {

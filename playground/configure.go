@@ -14,7 +14,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/app/certificates"
+	"github.com/drover-sh/drover/internal/certificates"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
@@ -71,7 +71,7 @@ func (p *Playground) configure() ([]*program, error) {
 			CertFile: p.certificate("drover-autoscaler-tls", "tls.crt"), KeyFile: p.certificate("drover-autoscaler-tls", "tls.key"),
 			ClientCAFile: p.certificate("drover-autoscaler-tls", "ca.crt"),
 		},
-		HealthProbeBindAddress: address(), MetricsBindAddress: address(),
+		HealthProbeBindAddress: address(), MetricsBindAddress: address(), MetricsInsecure: true,
 		State:    "file://" + filepath.ToSlash(filepath.Join(p.Dir, "state")) + "?create_dir=true",
 		Provider: p.provider.config(p.cluster, p.Kubeconfig),
 		Policy: configv1alpha1.PolicyConfig{

@@ -1,11 +1,12 @@
 package playground
 
 import (
-	"fmt"
 	"os"
 	"strings"
 
 	"golang.org/x/term"
+
+	"github.com/drover-sh/drover/internal/base/terminal"
 )
 
 // tableRows is the number of rows shown of a long table.
@@ -23,10 +24,10 @@ func NewConsole(f *os.File) *Console {
 	return &Console{out: f, live: term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb"}
 }
 
-// Line writes a line.
+// Line writes a line. It escapes control characters in the arguments.
 func (c *Console) Line(format string, args ...any) {
 	c.clear()
-	fmt.Fprintf(c.out, format+"\n", args...)
+	terminal.NewPrinter(c.out).Printf(terminal.Text(format)+"\n", args...)
 }
 
 // Status shows the current status on a terminal. The next line or status replaces it.
@@ -34,18 +35,18 @@ func (c *Console) Status(format string, args ...any) {
 	if !c.live {
 		return
 	}
-	text := []rune(fmt.Sprintf(format, args...))
+	text := []rune(terminal.Sprintf(terminal.Text(format), args...))
 	if width, _, err := term.GetSize(int(c.out.Fd())); err == nil && len(text) >= width {
 		text = text[:max(width-1, 0)]
 	}
 	c.clear()
-	fmt.Fprint(c.out, string(text))
+	terminal.NewPrinter(c.out).Printf("%s", string(text))
 	c.status = true
 }
 
 func (c *Console) clear() {
 	if c.status {
-		fmt.Fprint(c.out, "\r\x1b[2K")
+		terminal.NewPrinter(c.out).Printf("\r\x1b[2K")
 	}
 	c.status = false
 }

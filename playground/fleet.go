@@ -17,8 +17,8 @@ import (
 	"github.com/drover-sh/drover/internal/harness/link"
 	"github.com/drover-sh/drover/internal/harness/objectstore/server"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/wire"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/wire"
 )
 
 func fleet(s *StoryRun) {

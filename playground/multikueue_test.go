@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/go-logr/logr"
@@ -15,7 +16,7 @@ import (
 // The faults follow the story in the same clusters, as their start takes long.
 func TestStoryKueueFleetAndItsFaults(t *testing.T) {
 	ctrllog.SetLogger(logr.Discard())
-	story := storyNamed("kueue-fleet")
+	story := Stories()[slices.Index(StoryNames(), "kueue-fleet")]
 	story.Play = func(s *StoryRun) {
 		m := startMultiKueue(s)
 		for _, part := range []func(*multiKueueRun){(*multiKueueRun).dispatch, restartsBeforeTheStart, workersAreAway} {

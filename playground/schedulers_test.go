@@ -13,9 +13,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/polling"
-	"github.com/drover-sh/drover/internal/model/conditions"
 )
 
 var poller = polling.Poller{Interval: 200 * time.Millisecond, Timeout: stepTimeout}

@@ -17,8 +17,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // Snapshot is the state of one or more clusters at one moment.
@@ -50,7 +50,7 @@ func (p *Playground) read(ctx context.Context, namespace string, w *Snapshot) er
 	if err != nil {
 		return err
 	}
-	w.Pods = append(w.Pods, slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return capacity.IsDaemonPod(&pod) })...)
+	w.Pods = append(w.Pods, slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return podneeds.IsDaemonPod(&pod) })...)
 	w.Requests = append(w.Requests, requests.Items...)
 	w.Workloads = append(w.Workloads, workloads.Items...)
 	w.Nodes = append(w.Nodes, nodes.Items...)

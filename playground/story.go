@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/app/kubectl"
+	"github.com/drover-sh/drover/internal/kubectl"
 )
 
 // Story shows one capability.

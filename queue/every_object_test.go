@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"github.com/drover-sh/drover/internal/base/blobstore"
-	"github.com/drover-sh/drover/sharding"
 )
 
 // everyObject returns a queue with each kind of object, by name, as a dispatcher leaves it that is killed during a call.
-// test/stored/write.sh runs it with the code of a release.
+// test/stored/write.sh calls it in the tree of a release.
 func everyObject(t *testing.T) map[string][]byte {
 	t.Helper()
 	check := func(err error) {
@@ -49,7 +48,7 @@ func everyObject(t *testing.T) map[string][]byte {
 		}
 		return Result{}, nil
 	})
-	resync := Resync{Queue: p.queue, Name: "all", When: sharding.Resync{Period: time.Hour},
+	resync := Resync{Queue: p.queue, Name: "all", When: Schedule{Period: time.Hour},
 		Keys: func(context.Context) iter.Seq2[string, error] { return func(func(string, error) bool) {} }}
 	check(resync.Once(t.Context()))
 	for _, item := range []Item{{Key: "dead", Priority: High}, {Key: "failed"}, {Key: "claimed"}} {

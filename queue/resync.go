@@ -10,8 +10,12 @@ import (
 	"github.com/go-logr/logr"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
+
+// A Schedule says how often a Resync adds each key, as in Schedule{Period: 24 * time.Hour}. Its field Period has to be a multiple of its field
+// Slice, which is a whole number of seconds, and a minute by default. The keys of one slice are due together.
+type Schedule = sharding.Resync
 
 // Resync adds all keys once per period, evenly distributed, in a different order each time. Each tick adds only the keys that are due
 // before the next one, so that the queue stays small.
@@ -20,7 +24,7 @@ type Resync struct {
 	// Name must be unique in the queue. The progress is stored with it, so that a restart adds no key twice.
 	Name string
 	// When has the period, and the length of its time slices: a minute by default.
-	When sharding.Resync
+	When Schedule
 	// Tick is the time between two ticks. Default 15m, or the period if that is shorter.
 	Tick time.Duration
 	// Keys returns all keys.

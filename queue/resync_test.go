@@ -11,7 +11,6 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/drover-sh/drover/internal/base/blobstore"
-	"github.com/drover-sh/drover/sharding"
 )
 
 // day returns a Resync of some keys with a period of 24 hours and ticks of 15 minutes.
@@ -35,7 +34,7 @@ func newDay(t *testing.T, keys int) *day {
 // tick runs one tick, as after a restart, processes all due keys, and returns their number.
 func (d *day) tick() int {
 	d.Helper()
-	r := Resync{Queue: In(d.bucket, d.clock), Name: "all", When: sharding.Resync{Period: 24 * time.Hour},
+	r := Resync{Queue: In(d.bucket, d.clock), Name: "all", When: Schedule{Period: 24 * time.Hour},
 		Keys: func(context.Context) iter.Seq2[string, error] {
 			return func(yield func(string, error) bool) {
 				for i := range d.keys {

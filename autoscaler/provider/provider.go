@@ -81,7 +81,7 @@ type Event struct {
 	Ref
 	// ProviderID is the future spec.providerID of the Node, and NodeName its name, if they are known.
 	ProviderID, NodeName string
-	// Message is why a launch has failed, as text for users.
+	// Message is why a launch has failed. Only administrators see it, like the errors of calls.
 	Message string
 	// Offering is set in the event Launched if the machine is one of the request's alternatives.
 	Offering string
@@ -109,7 +109,8 @@ type Instance struct {
 	ProviderID, NodeName string
 	// Interrupted and Draining as in the event.
 	Interrupted, Draining bool
-	// Outdated is why the machine has to be replaced, as text for users; empty if it does not. It is treated like another Template.
+	// Outdated is why the machine has to be replaced, as text for users; empty if it does not. It is treated like another Template. Tenants can
+	// read it, like all text for users. So the autoscaler only logs the text of a provider that it calls over gRPC, and shows a fixed one.
 	Outdated string
 	// HasGracePeriod: protected pods and gangs do not keep the outdated machine. Terminate drains it, and ends protected pods after a period that
 	// the user has chosen.
@@ -119,7 +120,7 @@ type Instance struct {
 	// Foreign: the provider has no record of launching the machine, so it may belong to somebody else. The autoscaler manages it only if it has
 	// requested the machine itself, or if the cluster has its Node.
 	Foreign bool
-	// TerminateError is why the last attempt to terminate the machine has failed, as text for users.
+	// TerminateError is why the last attempt to terminate the machine has failed. Only administrators see it.
 	TerminateError string
 }
 
@@ -211,4 +212,10 @@ type ClusterForgetter interface {
 	// ForgetCluster is called when a cluster has left the fleet. The provider stops counting its machines against the stock, and ends none of
 	// them. It is idempotent, and succeeds for an unknown cluster.
 	ForgetCluster(ctx context.Context, cluster string) error
+}
+
+// OfferingsFileReader is an optional interface of a provider that reads its offerings from a file.
+type OfferingsFileReader interface {
+	// OfferingsFileError returns why the changed file is ignored, or nil if it is valid. It must not send network requests.
+	OfferingsFileError() error
 }

@@ -12,8 +12,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/drover-sh/drover/bench/comparison"
-	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/harness/comparison"
+	"github.com/drover-sh/drover/internal/plan"
 )
 
 // karpenterPlans is the environment variable with the path of the program hack/machines/plans.

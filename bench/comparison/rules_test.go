@@ -9,9 +9,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
-	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/bench/internal/services"
-	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/harness/comparison"
+	"github.com/drover-sh/drover/internal/plan"
 )
 
 // ruleMixes returns the same services with each rule, and with all rules in turn.

@@ -9,8 +9,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
 )
 
 // newNode is the Node of a launched machine.
@@ -101,8 +101,8 @@ func (m *manager) boot(ctx context.Context) {
 	registered := &fleetpb.MachineReport{ClusterId: m.cluster}
 	ready := &fleetpb.MachineReport{ClusterId: m.cluster}
 	for _, n := range nodes {
-		registered.Machines = append(registered.Machines, &fleetpb.MachineObservation{Id: n.machine, NodeName: n.machine, State: autoscaler.ObservedRegistered})
-		ready.Machines = append(ready.Machines, &fleetpb.MachineObservation{Id: n.machine, NodeName: n.machine, State: autoscaler.ObservedReady,
+		registered.Machines = append(registered.Machines, &fleetpb.MachineObservation{Id: n.machine, NodeName: n.machine, State: rollups.ObservedRegistered})
+		ready.Machines = append(ready.Machines, &fleetpb.MachineObservation{Id: n.machine, NodeName: n.machine, State: rollups.ObservedReady,
 			Allocatable: n.allocatable, Labels: n.labels})
 		m.replay.AddNode(n.machine, n.forPod)
 	}

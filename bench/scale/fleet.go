@@ -12,7 +12,7 @@ import (
 )
 
 // fleet measures many large clusters on one autoscaler. Of ten changes of a cluster, one is a pod that needs a launch, and the next one
-// binds it. The others are pods that start on nodes with room.
+// binds it. The others are pods that start on nodes with room. The two versions run one after the other, and each gets half of the time.
 func (b *bench) fleet(ctx context.Context) (*table, error) {
 	starts := slices.Repeat([]load.Change{load.PodStarts}, cycle-2)
 	cycles := int(timeLeft(ctx)/b.period)/cycle + 1
@@ -23,27 +23,28 @@ func (b *bench) fleet(ctx context.Context) (*table, error) {
 		"version", "clusters that change, of all", "to launch: p50, p99", "launches", "to acknowledgement: p50, p99", "cores: autoscaler, benchmark",
 		"peak resident memory", "backlog", "recovery after kill -9")
 
-	l.clusters = min(b.clusters, b.releaseClusters)
-	if l.clusters > 0 {
-		limited, cancel := context.WithTimeout(ctx, max(timeLeft(ctx)/4, 13*b.period))
-		defer cancel()
-		if err := b.measureFleet(limited, b.release, l, measuredPeriods, t); err != nil {
-			log.Printf("the release's fleet has ended early: %v", err)
-		}
-	}
 	l.clusters = b.clusters
-	err := b.measureFleet(ctx, b.today, l, b.periods, t)
+	firstHalf, cancel := context.WithTimeout(ctx, timeLeft(ctx)/2)
+	defer cancel()
+	releaseErr := b.measureFleetThatFits(firstHalf, b.release, l, t)
+	todayErr := b.measureFleetThatFits(ctx, b.today, l, t)
+	return t, errors.Join(releaseErr, todayErr)
+}
+
+// measureFleetThatFits halves the fleet until the autoscaler has enough memory for it.
+func (b *bench) measureFleetThatFits(ctx context.Context, version side, l fleetLoad, t *table) error {
+	err := b.measureFleet(ctx, version, l, t)
 	for errors.Is(err, errMemory) && l.clusters > 1 {
 		log.Print(err)
-		t.add(b.today.name, fmt.Sprint(l.clusters), "", "", "", "", errMemory.Error(), "", "")
+		t.add(version.name, fmt.Sprint(l.clusters), "", "", "", "", errMemory.Error(), "", "")
 		l.clusters /= 2
-		err = b.measureFleet(ctx, b.today, l, b.periods, t)
+		err = b.measureFleet(ctx, version, l, t)
 	}
-	return t, err
+	return err
 }
 
 // measureFleet adds a row for each round. After a backlog, it bisects the number of clusters that change, while there is time.
-func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, periods int, t *table) error {
+func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, t *table) error {
 	budget := timeLeft(ctx)
 	f, err := b.startFleet(ctx, version, l, budget/2)
 	if err != nil {
@@ -51,12 +52,12 @@ func (b *bench) measureFleet(ctx context.Context, version side, l fleetLoad, per
 	}
 	defer f.stop()
 	// A round includes the pause before it, and the wait for its last launches. A quarter of the time is for the recovery.
-	needed := time.Duration(periods+3)*b.period + budget/4
+	needed := time.Duration(b.periods+3)*b.period + budget/4
 	search := bisection{tooMany: len(f.managers) + 1}
 	for n := len(f.managers); n > 0; n = search.next() {
 		f.activate(0)
 		f.awaitCalm(2*b.period, 1)
-		r, err := f.measure(n, periods)
+		r, err := f.measure(n, b.periods)
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/status"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -15,10 +14,8 @@ import (
 )
 
 const (
-	// largeLimit is how long a cluster waits for its launch and its consolidation. The release waits only until releaseGrace after the
-	// work tree is done.
-	largeLimit   = 2 * time.Minute
-	releaseGrace = 5 * time.Second
+	// largeLimit is how long a cluster waits for its launch and its consolidation.
+	largeLimit = 2 * time.Minute
 	// podDelay is the time from the first roll-up to the pending pod. The first plan, and then the search for savings, begin with that roll-up.
 	podDelay = 2 * time.Second
 )
@@ -30,7 +27,6 @@ var eagerPolicy = configv1alpha1.PolicyConfig{EvictionPrice: new(0.0), Consolida
 
 // outcome is what a large cluster has got. The times count from its first roll-up, except launch, which counts from the pending pod.
 type outcome struct {
-	refusal                     error
 	acknowledged, watched       time.Duration
 	launched                    bool
 	launch, consolidationBegins time.Duration
@@ -71,19 +67,15 @@ func (b *bench) large(ctx context.Context) (*table, error) {
 }
 
 func (b *bench) watchBothSides(ctx context.Context, script *load.Script, consolidates bool) ([]outcome, error) {
-	patience, giveUp := context.WithTimeout(ctx, largeLimit)
-	defer giveUp()
 	return together(
-		func() (outcome, error) { return b.watch(ctx, patience, b.release, script, consolidates) },
-		func() (outcome, error) {
-			o, err := b.watch(ctx, patience, b.today, script, consolidates)
-			time.AfterFunc(releaseGrace, giveUp)
-			return o, err
-		})
+		func() (outcome, error) { return b.watch(ctx, b.release, script, consolidates) },
+		func() (outcome, error) { return b.watch(ctx, b.today, script, consolidates) })
 }
 
-// watch plays the script until the cluster has what it waits for, or until patience ends.
-func (b *bench) watch(ctx, patience context.Context, version side, script *load.Script, consolidates bool) (outcome, error) {
+// watch plays the script until the cluster has what it waits for, or for at most largeLimit.
+func (b *bench) watch(ctx context.Context, version side, script *load.Script, consolidates bool) (outcome, error) {
+	patience, giveUp := context.WithTimeout(ctx, largeLimit)
+	defer giveUp()
 	policy := configv1alpha1.PolicyConfig{}
 	if consolidates {
 		policy = eagerPolicy
@@ -96,7 +88,7 @@ func (b *bench) watch(ctx, patience context.Context, version side, script *load.
 	defer s.stop()
 	start := time.Now()
 	if err := m.send(patience); err != nil {
-		return outcome{refusal: err}, s.err()
+		return outcome{}, fmt.Errorf("%s: sending the first roll-up: %w", version.name, errors.Join(err, s.err()))
 	}
 	o := outcome{acknowledged: time.Since(start)}
 	m.setMode(changing)
@@ -119,9 +111,6 @@ func (b *bench) watch(ctx, patience context.Context, version side, script *load.
 }
 
 func (o outcome) cells(consolidates bool) []string {
-	if o.refusal != nil {
-		return []string{"refused: " + status.Convert(o.refusal).Message(), "", "", ""}
-	}
 	none := "none in " + duration(o.watched)
 	launch := none
 	consolidation := ""

@@ -23,8 +23,6 @@ import (
 type bench struct {
 	release, today  side
 	nodes, clusters int
-	// releaseClusters is the most that the release gets in the part fleet.
-	releaseClusters int
 	// period is the time between two roll-ups of a cluster.
 	period time.Duration
 	// periods is the length of a measurement in the parts change and fleet.
@@ -34,15 +32,14 @@ type bench struct {
 // side is one version of the program in internal/subject.
 type side struct {
 	name, program string
-	// planLimit is the CPU time after which a measurement of plans is given up.
-	planLimit time.Duration
 	// memoryGiB is the resident memory at which it is killed. Go's limit follows from that, as in a pod.
 	memoryGiB uint64
 }
 
 func (b *bench) sides() []side { return []side{b.release, b.today} }
 
-// part is a measurement. It returns its table also with an error, which says that the work tree has failed a requirement or could not be measured.
+// part is a measurement. It returns its table also with an error, which says that the work tree has failed a requirement,
+// or that a version could not be measured.
 type part struct {
 	name string
 	run  func(*bench, context.Context) (*table, error)
@@ -58,12 +55,11 @@ var parts = []part{
 }
 
 func main() {
-	b := &bench{release: side{name: "release", planLimit: 30 * time.Second}, today: side{name: "today", planLimit: 90 * time.Second}}
-	flag.StringVar(&b.release.program, "release", "", "internal/subject, built in the tree of the last release")
-	flag.StringVar(&b.today.program, "today", "", "internal/subject, built in the work tree")
+	b := &bench{release: side{name: "release"}, today: side{name: "today"}}
+	flag.StringVar(&b.release.program, "release", "", "internal/subject of the last release")
+	flag.StringVar(&b.today.program, "today", "", "internal/subject of the work tree")
 	flag.IntVar(&b.nodes, "nodes", 5000, "nodes of a cluster")
-	flag.IntVar(&b.clusters, "clusters", 200, "clusters of the fleet")
-	flag.IntVar(&b.releaseClusters, "release-clusters", 8, "most clusters of the release's fleet; 0 leaves it out")
+	flag.IntVar(&b.clusters, "clusters", 100, "clusters of the fleet")
 	flag.Uint64Var(&b.today.memoryGiB, "memory", 12, "GiB of the autoscaler's container")
 	flag.DurationVar(&b.period, "period", 10*time.Second, "time between two roll-ups of a cluster")
 	flag.IntVar(&b.periods, "periods", measuredPeriods, "length of a measurement in the parts change and fleet")

@@ -20,6 +20,9 @@ import (
 // searchPause is longer than the time between two steps of a search for savings, and shorter than that between two periodic plans.
 const searchPause = 4 * time.Minute
 
+// planLimit is the CPU time after which a measurement of plans is given up.
+const planLimit = 90 * time.Second
+
 // sizeCase is a scenario with a name.
 type sizeCase struct {
 	name     string
@@ -53,15 +56,15 @@ func (b *bench) size(ctx context.Context) (*table, error) {
 			if !l.GivenUp {
 				details = []string{duration(l.Longest), fmt.Sprint(l.Launches), fmt.Sprint(l.Searches), fmt.Sprint(l.Wasteful)}
 			}
-			t.add(append([]string{c.name, version.name, version.planTime(s), version.planTime(l), ratio(l.CPU.Seconds(), s.CPU.Seconds())}, details...)...)
+			t.add(append([]string{c.name, version.name, planTime(s), planTime(l), ratio(l.CPU.Seconds(), s.CPU.Seconds())}, details...)...)
 		}
 	}
 	return t, nil
 }
 
-func (s side) planTime(p files.Plans) string {
+func planTime(p files.Plans) string {
 	if p.GivenUp {
-		return "over " + duration(s.planLimit)
+		return "over " + duration(planLimit)
 	}
 	return duration(p.CPU)
 }
@@ -112,12 +115,12 @@ func (b *bench) planOnBothSides(ctx context.Context, scenario files.Scenario) ([
 }
 
 func (s side) plan(ctx context.Context, scenario files.Scenario) (plans files.Plans, err error) {
-	scenario.Limit = s.planLimit
+	scenario.Limit = planLimit
 	in, err := json.Marshal(scenario)
 	if err != nil {
 		return plans, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, calmLimit+2*s.planLimit) // the warm-up has no limit of its own
+	ctx, cancel := context.WithTimeout(ctx, calmLimit+2*planLimit) // the warm-up has no limit of its own
 	defer cancel()
 	cmd := exec.CommandContext(ctx, s.program, "plan", "/dev/stdin")
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=100", "GOMEMLIMIT=off")

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/checkpoint"
+	"github.com/drover-sh/drover/internal/autoscaler/store"
 )
 
 func runState(t *testing.T, input string, args ...string) (output, messages string, err error) {
@@ -39,12 +40,12 @@ kind: AutoscalerConfiguration
 state: file://%s
 tls: {insecure: true}
 provider: {kwok: {offeringsFile: offerings.yaml, clusters: [{id: east}]}}`, dir))
-	store, err := autoscaler.OpenStore(t.Context(), "file://"+dir)
+	state, err := store.Open(t.Context(), "file://"+dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer store.Close()
-	if err := store.SaveRecord(t.Context(), &autoscaler.Record{Version: 1, Cluster: "east"}); err != nil {
+	defer state.Close()
+	if err := state.SaveRecord(t.Context(), &checkpoint.Record{Version: 1, Cluster: "east"}); err != nil {
 		t.Fatal(err)
 	}
 	backup, _, err := runState(t, "", "backup", "--config", config)
@@ -59,7 +60,7 @@ provider: {kwok: {offeringsFile: offerings.yaml, clusters: [{id: east}]}}`, dir)
 		if _, messages, err := runState(t, backup, step.command, "--config", config); err != nil || messages != step.verb+" "+record+"\n" {
 			t.Errorf("%s prints %q, with the error %v", step.command, messages, err)
 		}
-		if saved, err := store.Load(t.Context(), nil); err != nil || len(saved.Corrupt) > 0 || len(saved.Records) != step.records {
+		if saved, err := state.Load(t.Context(), nil); err != nil || len(saved.Corrupt) > 0 || len(saved.Records) != step.records {
 			t.Errorf("after %s, loaded %+v (%v), want %d records", step.command, saved, err, step.records)
 		}
 	}

@@ -3,12 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/internal/autoscaler/store"
+	"github.com/drover-sh/drover/internal/base/terminal"
 )
 
 type forgetOptions struct {
@@ -23,7 +23,7 @@ func newForget(flags *stateFlags) *cobra.Command {
 		Long: `Prints the cluster's machines, and deletes its state. No machine is terminated: end them yourself. A running autoscaler follows
 within policy.surveyPeriod, and a stopped one at its next start. See docs/guides/fleet.md#remove-a-cluster.`,
 		Args: cobra.NoArgs,
-		RunE: flags.run("forgot", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
+		RunE: flags.run("forgot", func(cmd *cobra.Command, state *store.Maintenance) ([]string, error) {
 			return options.forget(cmd, state, flags.clusters)
 		}),
 	}
@@ -33,7 +33,7 @@ within policy.surveyPeriod, and a stopped one at its next start. See docs/guides
 }
 
 // forget checks all clusters before it forgets the first one.
-func (o *forgetOptions) forget(cmd *cobra.Command, state *autoscaler.StateMaintenance, clusters []string) (forgotten []string, err error) {
+func (o *forgetOptions) forget(cmd *cobra.Command, state *store.Maintenance, clusters []string) (forgotten []string, err error) {
 	if len(clusters) == 0 {
 		return nil, errors.New("--cluster: required")
 	}
@@ -43,7 +43,7 @@ func (o *forgetOptions) forget(cmd *cobra.Command, state *autoscaler.StateMainte
 		if err != nil {
 			return nil, err
 		}
-		printCluster(cmd.OutOrStdout(), cluster, found)
+		printCluster(terminal.NewPrinter(cmd.OutOrStdout()), cluster, found)
 		if time.Now().Before(found.SilentAt) && !o.force {
 			refusals = append(refusals, fmt.Errorf("--cluster %q: it has reported lately, so nothing was forgotten. "+
 				"Stop its manager and wait until %s, or add --force", cluster, found.SilentAt.UTC().Format(time.RFC3339)))
@@ -61,13 +61,13 @@ func (o *forgetOptions) forget(cmd *cobra.Command, state *autoscaler.StateMainte
 	return forgotten, nil
 }
 
-func printCluster(out io.Writer, cluster string, state autoscaler.ClusterState) {
-	fmt.Fprintln(out, "cluster", cluster)
+func printCluster(out terminal.Printer, cluster string, state store.ClusterState) {
+	out.Println("cluster", cluster)
 	if !state.ReportedAt.IsZero() {
-		fmt.Fprintln(out, "  last known report:", state.ReportedAt.UTC().Format(time.RFC3339))
+		out.Println("  last known report:", state.ReportedAt.UTC().Format(time.RFC3339))
 	}
 	for _, name := range state.Damaged {
-		fmt.Fprintln(out, "  damaged object", name)
+		out.Println("  damaged object", name)
 	}
 	if state.Record == nil {
 		return
@@ -75,9 +75,9 @@ func printCluster(out io.Writer, cluster string, state autoscaler.ClusterState) 
 	for i := range state.Record.Machines {
 		m := &state.Record.Machines[i]
 		shape := &state.Record.Shapes[m.Shape]
-		fmt.Fprintf(out, "  machine %s: %s in %s, %s\n", m.ID, shape.Offering, shape.Domain, m.State)
+		out.Printf("  machine %s: %s in %s, %s\n", m.ID, shape.Offering, shape.Domain, m.State)
 	}
 	for _, r := range state.Record.Reservations {
-		fmt.Fprintf(out, "  reservation %s of dispatcher %s\n", r.ID, r.Dispatcher)
+		out.Printf("  reservation %s of dispatcher %s\n", r.ID, r.Dispatcher)
 	}
 }

@@ -23,7 +23,6 @@ func stateWith(t *testing.T, reportedAt time.Time) (dir string) {
 		putFile(t, dir, "v1/machines/"+cluster+".json", fmt.Sprintf(record, cluster))
 		putFile(t, dir, "v1/rollups/"+cluster+".json", fmt.Sprintf(`{"clusterId":%q,"timestamp":"2020-01-01T00:00:00Z"}`, cluster))
 	}
-	// This is version 1 of the stored form.
 	putFile(t, dir, "v1/contacts/autoscaler.json", fmt.Sprintf(`{"version":1,"silentAfterSeconds":3600,"reportedAt":{"east":%q}}`, reportedAt.Format(time.RFC3339)))
 	return dir
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/yaml"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler/provider/karpenter"
 	"github.com/drover-sh/drover/internal/base/decoding"
-	"github.com/drover-sh/drover/internal/cloud/ec2"
+	"github.com/drover-sh/drover/internal/base/inputs"
+	"github.com/drover-sh/drover/internal/base/limited"
+	"github.com/drover-sh/drover/internal/base/terminal"
+	"github.com/drover-sh/drover/internal/providers/karpenter"
+	"github.com/drover-sh/drover/internal/providers/karpenter/ec2"
 )
 
 // forwardToLeader is a shell command. The holder of the Lease is the pod's name, an underscore and an ID.
@@ -29,6 +31,7 @@ const maxValues = 1000 << 10
 
 func newOfferings() *cobra.Command {
 	var from, url, file, class, types, output string
+	var validation inputs.Validation
 	var selection karpenter.Selection
 	command := &cobra.Command{
 		Use:   "offerings --from karpenter|file",
@@ -54,20 +57,18 @@ The prices in the file do not follow Karpenter's. Those of NodePools that Drover
 				}
 			}
 			list := configv1alpha1.OfferingList{TypeMeta: metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "OfferingList"}}
+			reader := inputs.Reader{Stdin: cmd.InOrStdin(), Stderr: cmd.ErrOrStderr(), Validation: validation}
 			switch from {
 			case "karpenter":
 				if !cmd.Flags().Changed("capacity-types") { // else a reservation would be billed beside the nodes on demand
 					selection.CapacityTypes = append(selection.CapacityTypes, "reserved")
 				}
-				selection.Note = func(note string) { fmt.Fprintln(cmd.ErrOrStderr(), "note:", note) }
-				if selection.NodeClass, err = readNodeClass(class, cmd.InOrStdin(), selection.Note); err == nil {
+				selection.Note = func(note string) { terminal.NewPrinter(cmd.ErrOrStderr()).Println("note:", note) }
+				if selection.NodeClass, err = readNodeClass(class, reader, selection.Note); err == nil {
 					list.Offerings, err = scrape(cmd.Context(), url, selection)
 				}
 			case "file":
-				var data []byte
-				if data, err = read(file, cmd.InOrStdin()); err == nil {
-					list.Offerings, err = karpenter.FromInstanceTypes(data, selection)
-				}
+				list.Offerings, err = readInstanceTypes(file, reader, selection)
 			default:
 				return fmt.Errorf("--from: %q: must be karpenter or file", from)
 			}
@@ -88,6 +89,7 @@ The prices in the file do not follow Karpenter's. Those of NodePools that Drover
 		"any of on-demand, spot and reserved; without this flag, Karpenter's reservations are added")
 	flags.StringSliceVar(&selection.Zones, "zones", nil, "default: all")
 	flags.StringVarP(&output, "output", "o", "yaml", "yaml or values")
+	validation.AddFlag(command)
 	return command
 }
 
@@ -100,7 +102,7 @@ func writeOfferings(to io.Writer, list *configv1alpha1.OfferingList, output stri
 	default:
 		return fmt.Errorf("--output: %q: must be yaml or values", output)
 	}
-	text, err := yaml.Marshal(out)
+	text, err := terminal.MarshalYAML(out)
 	if err != nil {
 		return err
 	}
@@ -112,20 +114,32 @@ func writeOfferings(to io.Writer, list *configv1alpha1.OfferingList, output stri
 	return err
 }
 
+func readInstanceTypes(path string, reader inputs.Reader, selection karpenter.Selection) ([]configv1alpha1.Offering, error) {
+	data, err := reader.Bytes(path, limited.File)
+	if err != nil {
+		return nil, fmt.Errorf("--filename: %w", err)
+	}
+	offerings, err := karpenter.FromInstanceTypes(data, selection)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", decoding.NameOf(path), err)
+	}
+	return offerings, nil
+}
+
 // readNodeClass returns nil if there is no path.
-func readNodeClass(path string, stdin io.Reader, note func(string)) (*unstructured.Unstructured, error) {
+func readNodeClass(path string, reader inputs.Reader, note func(string)) (*unstructured.Unstructured, error) {
 	if path == "" {
 		return nil, nil
 	}
-	data, err := read(path, stdin)
-	if err != nil {
-		return nil, fmt.Errorf("--node-class: %q: %w", path, err)
-	}
-	class, warnings, err := decoding.ReadOne(path, data, "EC2NodeClass")
+	manifests, err := reader.Manifests(path, limited.File, inputs.WithKarpenter())
 	if err != nil {
 		return nil, fmt.Errorf("--node-class: %w", err)
 	}
-	for _, warning := range warnings {
+	class, err := manifests.Only("EC2NodeClass")
+	if err != nil {
+		return nil, fmt.Errorf("--node-class: %w", err)
+	}
+	if warning := manifests.Ignored(func(o decoding.Object) bool { return o.Kind == class.Kind }); warning != nil {
 		note("--node-class: " + warning.Error())
 	}
 	return class.Unstructured()
@@ -148,8 +162,8 @@ func scrape(ctx context.Context, url string, selection karpenter.Selection) ([]c
 	}
 	offerings, err := karpenter.FromMetrics(io.LimitReader(response.Body, 256<<20), selection)
 	if errors.Is(err, ec2.ErrNoPrices) {
-		return nil, fmt.Errorf("--url: %s: %w\nThis may be a standby. Only Karpenter's leader has prices, only on AWS, and only with a NodePool. "+
-			"To reach the leader:\n\n%s", url, err, forwardToLeader)
+		return nil, terminal.Errorf("--url: %s: %w\nThis may be a standby. Only Karpenter's leader has prices, only on AWS, and only with a NodePool. "+
+			"To reach the leader:\n\n%s", url, err, terminal.Text(forwardToLeader))
 	}
 	return offerings, err
 }

@@ -23,6 +23,7 @@ func TestOfferingsAreValidAndDescribeRealNodes(t *testing.T) {
 	large := metricsOf("c6a.large", "on-demand", 2, 4)
 	const pool = "{apiVersion: karpenter.sh/v1, kind: NodePool, metadata: {name: default}}"
 	const class = "{apiVersion: karpenter.k8s.aws/v1, kind: EC2NodeClass, metadata: {name: default}, spec: {kubelet: {maxPods: 12}}}"
+	misspelt := strings.Replace(class, "maxPods", "maxPod", 1)
 	var many strings.Builder
 	for i := range 1000 {
 		many.WriteString(metricsOf(fmt.Sprintf("m%d.huge", i), "on-demand", 2, 4))
@@ -39,12 +40,18 @@ func TestOfferingsAreValidAndDescribeRealNodes(t *testing.T) {
 		{"a reservation", large + metricsOf("m5.large", "reserved", 2, 8), "", "", []string{"name: m5-large-reserved"}},
 		{"no reservation on request", metricsOf("m5.large", "reserved", 2, 8), "--capacity-types on-demand", "", []string{"none of 1 instance types"}},
 		{"a standby", "up 1\n", "", "", []string{"standby", "kubectl get lease"}},
-		{"a node class", large, "--node-class -", "{kind: EC2NodeClass, spec: {kubelet: {maxPods: 12}}}", []string{`pods: "12"`}},
+		{"a node class", large, "--node-class -", class, []string{`pods: "12"`}},
+		{"a misspelt field", large, "--node-class -", misspelt, []string{`standard input, line 1: EC2NodeClass default: unknown field "spec.kubelet.maxPod"`}},
+		{"a field of a newer Karpenter", large, "--node-class - --validate=warn", misspelt, []string{`pods: "29"`}},
+		{"a misspelt field of an instance type", "", "--from file", `[{"name": "a", "resource": {}}]`, []string{`standard input`, `"a"`, `"resource"`}},
+		{"a long quantity", "", "--from file", `[{"name": "a", "resources": {"cpu": "1e999999999"}}]`, []string{`resources: cpu: Invalid value`}},
 		{"another kind", large, "--node-class -", pool, []string{"--node-class: standard input has no EC2NodeClass; found: 1 NodePool"}},
 		{"a class after a NodePool", large, "--node-class -", pool + "\n---\n" + class, []string{`pods: "12"`}},
 		{"a class in a List", large, "--node-class -", "{apiVersion: v1, kind: List, items: [" + class + "]}", []string{`pods: "12"`}},
-		{"a class in a typed list", large, "--node-class -", "{kind: EC2NodeClassList, items: [{spec: {kubelet: {maxPods: 12}}}]}", []string{`pods: "12"`}},
-		{"a class before another", large, "--node-class -", class + "\n---\nkind: EC2NodeClass", []string{`pods: "12"`}},
+		{"a class in a typed list", large, "--node-class -", "{apiVersion: karpenter.k8s.aws/v1, kind: EC2NodeClassList, items: [{spec: {kubelet: {maxPods: 12}}}]}",
+			[]string{`pods: "12"`}},
+		{"a class before another", large, "--node-class -", class + "\n---\n" + class, []string{"2 objects of the kind EC2NodeClass"}},
+		{"a class before a broken document", large, "--node-class -", class + "\n---\na: b: c", []string{"--node-class: standard input, line 3"}},
 		{"two classes in a List", large, "--node-class -", "{kind: List, items: [" + class + ", " + class + "]}", []string{"2 objects of the kind EC2NodeClass"}},
 		{"more than a ConfigMap holds", many.String(), "-o values", "", []string{"of these 1000 offerings: select fewer with --instance-types"}},
 	} {

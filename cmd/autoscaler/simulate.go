@@ -13,18 +13,21 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/internal/base/decoding"
+	"github.com/drover-sh/drover/internal/base/inputs"
+	"github.com/drover-sh/drover/internal/base/terminal"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 func newSimulate() *cobra.Command {
 	var flags inputFlags
 	var output string
+	var validation inputs.Validation
 	command := &cobra.Command{
 		Use:   "simulate -f FILE [-o json|html|scenario]",
 		Short: "Shows the nodes that would be launched for your manifests, or for a scenario",
 		Long: `Runs the autoscaler with simulated clusters in virtual time, and prints the nodes, their price, and why pods cannot run.
-The input is Kubernetes objects in YAML or JSON, or a scenario, with at most 64 MiB in a file.
+The input is Kubernetes objects in YAML or JSON, or a scenario. Unknown kinds and fields are errors.
 It needs no cluster and no configuration. docs/guides/simulate.md describes the input.`,
 		Example: `  helm template shop my-chart | drover-autoscaler simulate -f -
   kubectl get all,pdb,pvc,storageclasses,namespaces,nodes -A -o json | drover-autoscaler simulate -f -
@@ -36,17 +39,16 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			if !slices.Contains([]string{"", "json", "html", "scenario"}, output) {
 				return fmt.Errorf("--output: %q: must be json, html, scenario or empty", output)
 			}
-			in, err := flags.load(cmd.InOrStdin())
+			in, err := flags.load(inputs.Reader{Stdin: cmd.InOrStdin(), Stderr: cmd.ErrOrStderr(), Validation: validation})
 			if err != nil {
 				return err
 			}
 			for _, remark := range in.remarks {
-				fmt.Fprintln(cmd.ErrOrStderr(), remark)
+				terminal.NewPrinter(cmd.ErrOrStderr()).Println(remark)
 			}
 			out := cmd.OutOrStdout()
 			if output == "scenario" {
-				_, err := out.Write(in.text)
-				return err
+				return writeScenario(out, in.text)
 			}
 			result, err := simulateWithProgress(cmd.Context(), in.scenario, cmd.ErrOrStderr())
 			if err != nil {
@@ -54,9 +56,9 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			}
 			switch {
 			case output == "json":
-				return json.NewEncoder(out).Encode(result)
+				return writeJSON(out, result, in.unresolved)
 			case output == "html":
-				return result.WriteHTML(out, titleOf(flags.lastFile()))
+				return result.WriteHTML(terminal.NewWriter(out), titleOf(flags.lastFile()))
 			case in.converted:
 				printAnswer(out, *result)
 			default:
@@ -69,31 +71,54 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 	command.Flags().StringVar(&flags.prices, "prices", "", "aws, azure, gcp or an offerings file (default: the cloud of the Nodes in the input, else aws)")
 	command.Flags().StringVarP(&flags.namespace, "namespace", "n", "", "namespace of the objects that name none")
 	command.Flags().StringVarP(&output, "output", "o", "", "json: one JSON object; html: one page with plots; scenario: the scenario, without running it")
+	validation.AddFlag(command)
 	if err := command.MarkFlagRequired("filename"); err != nil {
 		panic(err)
 	}
 	return command
 }
 
+func writeScenario(out io.Writer, text []byte) error {
+	text, err := terminal.YAML(text)
+	if err != nil {
+		return err
+	}
+	_, err = out.Write(text)
+	return err
+}
+
+func writeJSON(out io.Writer, result *simulate.Result, unresolved []string) error {
+	data, err := json.Marshal(struct {
+		*simulate.Result
+		UnresolvedReferences []string `json:"unresolvedReferences,omitempty"`
+	}{Result: result, UnresolvedReferences: unresolved})
+	if err != nil {
+		return err
+	}
+	_, err = out.Write(append(terminal.JSON(data), '\n'))
+	return err
+}
+
 // hoursPerMonth is the number that the large clouds use.
 const hoursPerMonth = 730
 
 // printAnswer prints the result for Kubernetes objects. It leaves out the decisions, which would push the nodes and pending pods off the screen.
-func printAnswer(out io.Writer, result simulate.Result) {
+func printAnswer(to io.Writer, result simulate.Result) {
+	out := terminal.NewPrinter(to)
 	result.Timeline = nil
-	fmt.Fprintln(out)
-	result.Print(out)
+	out.Println()
+	result.Print(to)
 	nodes := "nodes"
 	if result.Nodes == 1 {
 		nodes = "node"
 	}
-	fmt.Fprintf(out, "\nDrover would run %d %s for %.2f an hour, or %.0f a month. ", result.Nodes, nodes, result.CostPerHour, result.CostPerHour*hoursPerMonth)
+	out.Printf("\nDrover would run %d %s for %.2f an hour, or %.0f a month. ", result.Nodes, nodes, result.CostPerHour, result.CostPerHour*hoursPerMonth)
 	if result.Pending == 0 {
-		fmt.Fprintln(out, "No pod is pending.")
+		out.Println("No pod is pending.")
 		return
 	}
-	fmt.Fprintln(out, "The pending pods are not in that price.")
-	fmt.Fprintln(out, "If they need other nodes, choose a cloud with --prices, or print the scenario with -o scenario and change its offerings.")
+	out.Println("The pending pods are not in that price.")
+	out.Println("If they need other nodes, choose a cloud with --prices, or print the scenario with -o scenario and change its offerings.")
 }
 
 // simulateWithProgress runs a scenario, and shows its progress if out is a terminal.
@@ -103,7 +128,8 @@ func simulateWithProgress(ctx context.Context, scenario *simulate.Scenario, out 
 	}
 	line := &progressLine{out: out, total: scenario.Until.Duration, started: time.Now()}
 	defer line.clear()
-	return simulate.RunWithProgress(ctx, scenario, func(simulated time.Duration) { line.show(time.Now(), simulated) })
+	show := func(simulated time.Duration) { line.show(time.Now(), simulated) }
+	return simulate.RunWithOptions(ctx, scenario, simulate.Options{Progress: show})
 }
 
 // progressLine is a line on a terminal that is written again each second. A run of less than a second shows nothing.
@@ -121,23 +147,16 @@ const eraseLine = "\r\x1b[K"
 func (p *progressLine) show(now time.Time, simulated time.Duration) {
 	if age := now.Sub(p.started).Truncate(time.Second); age > p.shown {
 		p.shown = age
-		fmt.Fprintf(p.out, "%ssimulated %s of %s (%.0f%%) in %s", eraseLine, simulated.Truncate(time.Second), p.total,
+		terminal.NewPrinter(p.out).Printf(eraseLine+"simulated %s of %s (%.0f%%) in %s", simulated.Truncate(time.Second), p.total,
 			100*simulated.Seconds()/p.total.Seconds(), age)
 	}
 }
 
 func (p *progressLine) clear() {
 	if p.shown > 0 {
-		fmt.Fprint(p.out, eraseLine)
+		terminal.NewPrinter(p.out).Printf(eraseLine)
 	}
 }
 
 // titleOf names a scenario on its page. It leaves out the directory, as the page may be passed on.
 func titleOf(file string) string { return filepath.Base(decoding.NameOf(file)) }
-
-func read(file string, in io.Reader) ([]byte, error) {
-	if file == "-" {
-		return io.ReadAll(in)
-	}
-	return os.ReadFile(file)
-}

@@ -41,22 +41,21 @@ func TestEachDocumentOfAPriceListIsReadOrNamed(t *testing.T) {
 			"[{name: %s, allocatable: {cpu: '%d'}, cost: 1, domains: [{name: a, stock: 9}]}]}\n", name, cores)
 	}
 	app := controller("Deployment", "web", "", "containers: [{name: c, resources: {requests: {cpu: 8}}}]")
+	repeated := "{apiVersion: v1, kind: List, items: [" + strings.Replace(list("large", 16), "cost: 1", "cost: 1, cost: 2", 1) + "]}"
 	for second, want := range map[string]string{
 		list("large", 16): "No pod is pending",
 		list("small", 16): `line 3: offerings[0].name: "small": an earlier list has it, too`,
-		strings.Replace(list("large", 16), "cost", "costs", 1): "only the first document is used",
-		"offerings: []":       "line 3: the object has no kind, and is ignored",
-		"kind: Offeringslist": "other objects are ignored: 1 Offeringslist",
+		strings.Replace(list("large", 16), "cost", "costs", 1): `prices.yaml, line 3: unknown field "offerings[0].costs"`,
+		"a: b: c":       "prices.yaml, line 3: yaml: mapping values are not allowed",
+		"offerings: []": "prices.yaml, line 3: the document has no kind",
+		strings.Replace(list("large", 16), "OfferingList", "OfferingsList", 1): `line 3: OfferingsList: kind: "OfferingsList"`,
+		repeated:                         `duplicate field "offerings[0].cost"`,
+		"{apiVersion: v1, kind: Secret}": "other objects are ignored: 1 Secret",
 	} {
 		dir := writeFiles(t, map[string]string{"prices.yaml": list("small", 4) + "---\n" + second})
 		out, remarks := simulated(t, app, "--prices", filepath.Join(dir, "prices.yaml"))
 		checkContains(t, out+remarks, want)
 	}
-}
-
-func TestARepeatedKeyIsNamed(t *testing.T) {
-	_, remarks := simulated(t, controller("Deployment", "web", "replicas: 1, replicas: 2", small), "-o", "scenario")
-	checkContains(t, remarks, `the key "replicas" is repeated, and only its last value counts`)
 }
 
 func TestTheReasonOfAGPUPodWithoutATolerationNamesTheTaint(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/drover-sh/drover/internal/base/inputs"
 )
 
 const gpus = "containers: [{name: c, resources: {limits: {nvidia.com/gpu: 8}}}], "
@@ -72,7 +74,7 @@ func TestEachPodOfACustomResourceCountsOnce(t *testing.T) {
 		{"a RayJob that selects a cluster and describes one", rayJob("clusterSelector: {ray.io/cluster: ray}", ""), "1 job-submitter"},
 		{"a finished PyTorchJob", web + pyTorchJob(torchRoles, "status: {conditions: [{type: Succeeded, status: 'True'}]}"), "1 web"},
 	} {
-		in, err := (&inputFlags{files: []string{"-"}}).load(strings.NewReader(c.input))
+		in, err := (&inputFlags{files: []string{"-"}}).load(inputs.Reader{Stdin: strings.NewReader(c.input)})
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
@@ -100,14 +102,15 @@ func TestCustomResourcesGetNodesOrAMessage(t *testing.T) {
 		pyTorchJob("Worker: {replicas: -1, "+templateWith(gpus)+"}", ""):                         "Worker.replicas: Invalid value: -1",
 		pyTorchJob("Worker: {replicas: 1}", ""):                                                  "spec.pytorchReplicaSpecs.Worker.template: Required value",
 		pyTorchJob("", ""):                                                                       "it has no pod template",
-		strings.Replace(ray, "headGroupSpec", "headGroup", 1):                                    "spec.headGroupSpec: Required value",
+		strings.Replace(ray, "headGroupSpec", "headGroup", 1):                                    `unknown field "spec.headGroup"`,
+		manifest("ray.io/v1", "RayCluster", "ray", "spec: {}"):                                   "spec.headGroupSpec: Required value",
 		strings.Replace(ray, "workerGroupSpecs", "workerGroupSpec", 1):                           `unknown field "spec.workerGroupSpec"`,
 		strings.Replace(ray, "replicas", "replica", 1):                                           `unknown field "spec.workerGroupSpecs[0].replica"`,
 		strings.Replace(ray, "replicas: 4", "replicas: 5", 1):                                    "has 5 of GPU_a",
 		strings.Replace(ray, "headGroupSpec", "enableInTreeAutoscaling: true, headGroupSpec", 1): "Ray's autoscaler sees no load",
 		pyTorchJob(torchRoles, "") + admitted:                                                    "Requests are from the newest pod",
 		strings.Replace(jobSet("", ""), "gpu: 8", "gpu: x", 1):                                   `replicatedJobs[0].template.spec.template.spec.containers[0].resources.limits`,
-		strings.Replace(jobSet("", ""), "limits", "limit", 1):                                    `unknown field "spec.containers[0].resources.limit"`,
+		strings.Replace(jobSet("", ""), "limits", "limit", 1):                                    `template.spec.containers[0].resources.limit"`,
 		strings.Replace(jobSet("", ""), "replicas: 2", "dependsOn: []", 1):                       "dependsOn is ignored",
 		leaderWorkerSet("replicas: 2000000000", "size: 9, "+workerTemplate):                      "more than 150000 pods",
 		strings.Replace(ray, "spec: {", "spec: {enableInTreeAutoscaling: true, ", 1):             "name: autoscaler",

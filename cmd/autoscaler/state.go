@@ -7,7 +7,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/internal/autoscaler/store"
+	"github.com/drover-sh/drover/internal/base/decoding"
+	"github.com/drover-sh/drover/internal/base/terminal"
 )
 
 func newState() *cobra.Command {
@@ -28,14 +30,14 @@ kubectl exec, without -t. See docs/guides/operations.md#backups.`,
 		Use:   "backup > FILE",
 		Short: "Writes a backup to the standard output",
 		Args:  cobra.NoArgs,
-		RunE: flags.run("saved", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
+		RunE: flags.run("saved", func(cmd *cobra.Command, state *store.Maintenance) ([]string, error) {
 			return state.Backup(cmd.Context(), cmd.OutOrStdout(), flags.clusters...)
 		}),
-	}, newRestore(&flags), newForget(&flags), &cobra.Command{
+	}, newRestore(&flags), newForget(&flags), newMoveFromClaim(&flags), newWait(&flags), &cobra.Command{
 		Use:   "remove-damaged",
 		Short: "Deletes the records and roll-ups that this release cannot read",
 		Args:  cobra.NoArgs,
-		RunE: flags.run("removed", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
+		RunE: flags.run("removed", func(cmd *cobra.Command, state *store.Maintenance) ([]string, error) {
 			return state.RemoveDamaged(cmd.Context(), flags.clusters...)
 		}),
 	})
@@ -43,19 +45,24 @@ kubectl exec, without -t. See docs/guides/operations.md#backups.`,
 }
 
 func newRestore(flags *stateFlags) *cobra.Command {
-	maxSize := resource.QuantityValue{Quantity: resource.MustParse("256Mi")}
+	var size string
 	command := &cobra.Command{
 		Use:   "restore < FILE",
 		Short: "Replaces the state of clusters by the backup on the standard input",
 		Args:  cobra.NoArgs,
-		RunE: flags.run("restored", func(cmd *cobra.Command, state *autoscaler.StateMaintenance) ([]string, error) {
-			if maxSize.Value() <= 0 {
-				return nil, fmt.Errorf("--max-size %s: must be positive", &maxSize.Quantity)
+		RunE: flags.run("restored", func(cmd *cobra.Command, state *store.Maintenance) ([]string, error) {
+			maxSize, err := decoding.ParseQuantity(size)
+			if err != nil {
+				return nil, fmt.Errorf("--max-size %s: %w", size, err)
 			}
-			return state.RestoreUpTo(cmd.Context(), cmd.InOrStdin(), maxSize.Value(), flags.clusters...)
+			if maxSize.Value() <= 0 {
+				return nil, fmt.Errorf("--max-size %s: must be positive", size)
+			}
+			return state.Restore(cmd.Context(), cmd.InOrStdin(), maxSize.Value(), flags.clusters...)
 		}),
 	}
-	command.Flags().Var(&maxSize, "max-size", "limit for the backup without its compression; one file in it may have an eighth of that")
+	command.Flags().StringVar(&size, "max-size", resource.NewQuantity(store.DefaultMaxBackupSize, resource.BinarySI).String(),
+		"largest `quantity` of bytes in the backup without its compression; one file in it may have an eighth of that")
 	return command
 }
 
@@ -64,29 +71,37 @@ type stateFlags struct {
 	clusters        []string
 }
 
+// load returns the configuration that names the state.
+func (f *stateFlags) load() (*configv1alpha1.AutoscalerConfiguration, error) {
+	config := &configv1alpha1.AutoscalerConfiguration{State: f.address}
+	if f.address != "" {
+		return config, nil
+	}
+	return config, configv1alpha1.Load(f.config, config)
+}
+
 // stateAction returns the objects that it has handled.
-type stateAction func(*cobra.Command, *autoscaler.StateMaintenance) ([]string, error)
+type stateAction func(*cobra.Command, *store.Maintenance) ([]string, error)
 
 // run returns a RunE that prints the objects of an action with a verb. It leaves the standard output to the backup.
 func (f *stateFlags) run(verb string, action stateAction) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
-		config := configv1alpha1.AutoscalerConfiguration{State: f.address}
-		if f.address == "" {
-			if err := configv1alpha1.Load(f.config, &config); err != nil {
-				return err
-			}
+		config, err := f.load()
+		if err != nil {
+			return err
 		}
-		state, err := autoscaler.OpenStateMaintenance(cmd.Context(), config.State)
+		state, err := store.OpenMaintenance(cmd.Context(), config.State)
 		if err != nil {
 			return err
 		}
 		defer state.Close()
 		objects, err := action(cmd, state)
+		out := terminal.NewPrinter(cmd.ErrOrStderr())
 		for _, name := range objects {
-			fmt.Fprintln(cmd.ErrOrStderr(), verb, name)
+			out.Println(verb, name)
 		}
 		if len(objects) == 0 && err == nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), verb, "nothing")
+			out.Println(verb, "nothing")
 		}
 		return err
 	}

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/checkpoint"
+	"github.com/drover-sh/drover/internal/autoscaler/store"
 	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
@@ -19,27 +20,27 @@ func TestStateInTheBucketsOfOtherClouds(t *testing.T) {
 }
 
 func testTakeOver(t *testing.T, address string) {
-	load := func(want int) autoscaler.Store {
+	load := func(want int) *store.Store {
 		t.Helper()
-		store, err := autoscaler.OpenStore(t.Context(), address)
+		state, err := store.Open(t.Context(), address)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = store.Close() })
-		if saved, err := store.Load(t.Context(), nil); err != nil || len(saved.Records) != want {
+		t.Cleanup(func() { _ = state.Close() })
+		if saved, err := state.Load(t.Context(), nil); err != nil || len(saved.Records) != want {
 			t.Fatalf("loaded %+v (%v), want %d records", saved, err, want)
 		}
-		return store
+		return state
 	}
 	first := load(0)
 	for _, cluster := range []string{"east", "north", "west", "east"} {
-		if err := first.SaveRecord(t.Context(), &autoscaler.Record{Version: 1, Cluster: cluster}); err != nil {
+		if err := first.SaveRecord(t.Context(), &checkpoint.Record{Version: 1, Cluster: cluster}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	load(3)
-	if err := first.SaveRecord(t.Context(), &autoscaler.Record{Version: 1, Cluster: "east"}); !errors.Is(err, autoscaler.ErrLost) {
-		t.Errorf("the first process saves with error %v, want %v", err, autoscaler.ErrLost)
+	if err := first.SaveRecord(t.Context(), &checkpoint.Record{Version: 1, Cluster: "east"}); !errors.Is(err, store.ErrLost) {
+		t.Errorf("the first process saves with error %v, want %v", err, store.ErrLost)
 	}
 }
 

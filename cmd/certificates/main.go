@@ -14,9 +14,10 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/klog/v2"
 
-	"github.com/drover-sh/drover/internal/app/certificates"
-	"github.com/drover-sh/drover/internal/app/component"
+	"github.com/drover-sh/drover/internal/base/component"
+	"github.com/drover-sh/drover/internal/base/terminal"
 	"github.com/drover-sh/drover/internal/base/version"
+	"github.com/drover-sh/drover/internal/certificates"
 )
 
 func main() { component.Execute(command()) }
@@ -107,7 +108,7 @@ func filesCommand(namespace *string) *cobra.Command {
 			f.Namespace = *namespace
 			written, err := certificates.WriteFiles(f, time.Now())
 			for _, path := range written {
-				fmt.Fprintln(cmd.OutOrStdout(), path)
+				terminal.NewPrinter(cmd.OutOrStdout()).Println(path)
 			}
 			return err
 		},

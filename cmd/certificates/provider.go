@@ -9,7 +9,8 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/drover-sh/drover/internal/app/certificates"
+	"github.com/drover-sh/drover/internal/base/terminal"
+	"github.com/drover-sh/drover/internal/certificates"
 )
 
 func providerCommand(namespace *string) *cobra.Command {
@@ -31,9 +32,9 @@ func providerCommand(namespace *string) *cobra.Command {
 				return err
 			}
 			for _, path := range written {
-				fmt.Fprintln(cmd.OutOrStdout(), path)
+				terminal.NewPrinter(cmd.OutOrStdout()).Println(path)
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "The certificate is not renewed automatically. Run this command again before", now.Add(p.Validity).Format(time.DateOnly))
+			terminal.NewPrinter(cmd.ErrOrStderr()).Println("The certificate is not renewed automatically. Run this command again before", now.Add(p.Validity).Format(time.DateOnly))
 			return nil
 		},
 	}

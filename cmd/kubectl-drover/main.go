@@ -1,9 +1,9 @@
-// Command kubectl-drover is the kubectl plugin `kubectl drover`: see package internal/app/kubectl.
+// Command kubectl-drover is the kubectl plugin `kubectl drover`: see package internal/kubectl.
 package main
 
 import (
-	"github.com/drover-sh/drover/internal/app/component"
-	"github.com/drover-sh/drover/internal/app/kubectl"
+	"github.com/drover-sh/drover/internal/base/component"
+	"github.com/drover-sh/drover/internal/kubectl"
 )
 
 func main() { component.Execute(kubectl.Command()) }

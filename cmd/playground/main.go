@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/drover-sh/drover/internal/base/terminal"
 	"github.com/drover-sh/drover/internal/base/version"
 	"github.com/drover-sh/drover/playground"
 )
@@ -23,7 +24,7 @@ func main() {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer cancel()
 	if err := command().ExecuteContext(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, "playground:", err)
+		fmt.Fprintln(terminal.NewWriter(os.Stderr), "playground:", err) // it may have the lines of a log
 		if ctx.Err() != nil {
 			os.Exit(130)
 		}
@@ -55,7 +56,7 @@ func command() *cobra.Command {
 	up := &cobra.Command{
 		Use: "up", Short: "Keep a playground running and print its KUBECONFIG", Args: cobra.NoArgs, PreRunE: checkProvider,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return playground.UpWithOptions(cmd.Context(), playground.Options{Console: console, Kueue: kueue, Provider: provider, KubeScheduler: kubeScheduler})
+			return playground.Up(cmd.Context(), playground.Options{Console: console, Kueue: kueue, Provider: provider, KubeScheduler: kubeScheduler})
 		},
 	}
 	up.Flags().BoolVar(&kueue, "kueue", false, "also run the Kueue manager")

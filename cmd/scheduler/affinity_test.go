@@ -25,7 +25,7 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	programs "github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // noDefaultSpread disables the default topology spread, with which kube-scheduler never batches pods.

@@ -28,6 +28,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/polling"
 )
@@ -41,6 +42,9 @@ const asScheduler = "DROVER_TEST_AS_SCHEDULER"
 var plane *controlplane.ControlPlane
 
 func TestMain(m *testing.M) {
+	if name := os.Getenv(ownPlugin); name != "" {
+		mainWithPlugin(name)
+	}
 	if os.Getenv(asScheduler) != "" {
 		main()
 		return
@@ -139,7 +143,27 @@ func configFile(t *testing.T, name string, replace ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.NewReplacer(replace...).Replace(forThisPlane(string(data)))
+	return writeConfig(t, strings.NewReplacer(replace...).Replace(forThisPlane(string(data))))
+}
+
+// renderedConfigFile is configFile for the configuration that the chart renders with these values.
+func renderedConfigFile(t *testing.T, values string) string {
+	t.Helper()
+	objects, err := chart.Render(t.Context(), values, "--kube-version=1.36.8")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, u := range objects {
+		if text, found, _ := unstructured.NestedString(u.Object, "data", "scheduler.yaml"); found {
+			return writeConfig(t, forThisPlane(text))
+		}
+	}
+	t.Fatalf("%s: the scheduler has no configuration", values)
+	return ""
+}
+
+func writeConfig(t *testing.T, text string) string {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "scheduler.yaml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -325,7 +349,7 @@ func TestRequestsOfAGangHaveOneGroup(t *testing.T) {
 	c, ns := newClient(t)
 	addNode(t, c, "static", "2")
 	installPodGroups(t)
-	p := startScheduler(t, configFile(t, "plugins/capacityrequest/testdata/scheduler-config-coscheduling.yaml"))
+	p := startScheduler(t, renderedConfigFile(t, "coscheduling.enabled=true"))
 	defer p.stop(t)
 
 	group := &unstructured.Unstructured{Object: map[string]any{

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 const chartConfig = "manifests/chart/config/scheduler.yaml"
@@ -37,7 +37,7 @@ func createUpcomingNode(t *testing.T, p *process, c client.Client, machine strin
 func upcomingNode(machine string, like *corev1.Pod, count int32) *fleetv1alpha1.UpcomingNode {
 	return &fleetv1alpha1.UpcomingNode{
 		ObjectMeta: metav1.ObjectMeta{Namespace: fleetv1alpha1.SystemNamespace, Name: machine},
-		Spec:       fleetv1alpha1.UpcomingNodeSpec{Plan: map[string]int32{capacity.ProfileOfPod(like).ID(): count}},
+		Spec:       fleetv1alpha1.UpcomingNodeSpec{Plan: map[string]int32{podneeds.ProfileOfPod(like).ID(): count}},
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/internal/model/conditions"
-	"github.com/drover-sh/drover/internal/model/preemption"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
+	"github.com/drover-sh/drover/internal/capacity/preemption"
 )
 
 // sharedCluster is a namespace and a running scheduler. The test acts as a second scheduler, which is called "another".

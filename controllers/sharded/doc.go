@@ -20,7 +20,7 @@
 //
 // If the objects of a controller are not labelled, the members can divide its requests by keys instead: see Keys.
 //
-// The package does not assign Virtual Nodes and does not label objects: controllers/watchgroup does both.
+// The package does not assign Virtual Nodes and does not label objects: internal/sharding/watchgroup does both.
 //
 // # Where to start
 //

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // With one replica, all events and reads of a kind come from one informer. So a reconcile that has seen a change never reads an older state.

@@ -20,11 +20,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/internal/harness/members"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
 // A handler records all calls, and the last version of each object, or "deleted".

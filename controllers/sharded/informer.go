@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 var _ cache.Informer = informer{}

@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/membership"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
 // Keys divide the requests of a controller among the members, using keys that the controller computes. Use Keys if the objects are not
@@ -28,11 +28,14 @@ type Keys struct {
 	List func(context.Context) ([]reconcile.Request, error)
 	// Takeover, if set, is called before each reconcile, with the epoch in which the member was granted the key. A new epoch means that
 	// another member may have owned the key before. The request is requeued until Takeover returns true.
-	Takeover func(context.Context, sharding.Epoch) (done bool, err error)
+	Takeover func(context.Context, Epoch) (done bool, err error)
 	// Lost, if set, is called after the member has lost Virtual Nodes. isLost reports whether a request belongs to one of them. lastEpoch
 	// is the latest epoch in which any of them was granted. By the time of the call, the member may own them again, with a later epoch.
-	Lost func(ctx context.Context, lastEpoch sharding.Epoch, isLost func(reconcile.Request) bool)
+	Lost func(ctx context.Context, lastEpoch Epoch, isLost func(reconcile.Request) bool)
 }
+
+// An Epoch is an integer that numbers the changes of a WatchGroup's assignment. It only increases.
+type Epoch = sharding.Epoch
 
 // takeoverRetryDelay is the delay with which a request is requeued when Takeover returns false.
 const takeoverRetryDelay = 50 * time.Millisecond

@@ -20,7 +20,7 @@ import (
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/internal/harness/members"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // keyed records the work of all members on ServiceAccounts, which are not in the group and have no label.

@@ -9,9 +9,9 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/controllers/membership"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
 // A kind is one resource of the group, with its cached objects and its event handlers.

@@ -17,9 +17,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/membership"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/wire"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/membership"
+	"github.com/drover-sh/drover/internal/sharding/wire"
 )
 
 // newKinds returns a kind for each resource in the spec of the WatchGroup.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/internal/harness/members"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // pollers stands for what each member keeps for an object, such as a goroutine.

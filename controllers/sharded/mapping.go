@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/wire"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/wire"
 )
 
 // A mapping finds the Virtual Node of an object, and builds the selectors for listing and watching Virtual Nodes. The selectors only save

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/drover-sh/drover/controllers/membership"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
 // UnownedReads says how Get handles an object that another member owns.
@@ -20,24 +20,30 @@ const (
 	RefuseRead UnownedReads = "Refuse"
 )
 
+// A Record is one action of a member, such as the start of a reconcile. Its method String returns it as one line, and it can be encoded as JSON.
+type Record = history.Record
+
 // Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, set only WatchGroup and
-// CompleteReads. See membership.Options for details of the fields WatchGroup through Record.
+// CompleteReads.
 type Options struct {
 	// WatchGroup is the name of the WatchGroup. If it is empty, the manager is not sharded.
 	WatchGroup string
 	// Namespace is the namespace of the WatchGroup. It defaults to the namespace of the Pod.
 	Namespace string
-	// Member is the name of this process in the group. It defaults to the name of the Pod.
+	// Member is the name of this process in the group. It has to be unique, and should be the same after a restart. In a Pod it has to be
+	// the name of the Pod, which is the default. Elsewhere it defaults to the name of the host.
 	Member string
-	// Pod identifies the Pod in which this process runs. By default, it is read from the environment.
+	// Pod identifies the Pod in which this process runs. By default, it is read from POD_NAME, POD_UID and CONTAINER_NAME.
 	Pod Pod
-	// Weight is this member's share of the Virtual Nodes, relative to the weights of the other members.
+	// Weight is this member's share of the Virtual Nodes, relative to the weights of the other members. It is at most 1000. Zero
+	// means 1.
 	Weight int
 	// LeaveTimeout is how long a leaving member waits for other members to take over. It has to be shorter than the manager's
-	// GracefulShutdownTimeout. It defaults to 10 seconds.
+	// GracefulShutdownTimeout. It defaults to 10 seconds. If it is negative, the member does not leave: its Lease expires, as after a crash.
 	LeaveTimeout time.Duration
-	// Record, if set, is called for each action of the member. Package sharding/history can check these records.
-	Record func(history.Record)
+	// Record, if set, is called for each action of the member. It is meant for tests and for debugging. Several goroutines call it, under
+	// the member's lock: it has to be quick and safe for concurrent use, and must not call this package.
+	Record func(Record)
 
 	// CompleteReads makes lists and watches of the group's kinds include all objects, as they do with one replica. Set it in every new
 	// program. The first List or Watches of a kind makes the member cache the whole kind, but For, Owns, Builder.WatchesOwn and a

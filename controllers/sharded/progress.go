@@ -8,8 +8,8 @@ import (
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/drover-sh/drover/controllers/membership"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
 // A member reports in its Lease the resourceVersion up to which it has handled all events. After a handoff, the next owner reconciles

@@ -6,7 +6,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // A relay passes the events of a full cache on to the handler of a complete informer. The handler gets no events from the member's own

@@ -6,8 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,21 +16,16 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/klog/v2/textlogger"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/drover-sh/drover/controllers/sharded"
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/examples/parentchild/controller"
 	"github.com/drover-sh/drover/examples/parentchild/creation"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
 	"github.com/drover-sh/drover/examples/parentchild/scrape"
-	"github.com/drover-sh/drover/internal/base/version"
-	"github.com/drover-sh/drover/sharding/history"
 )
 
 func main() {
-	metrics.Registry.MustRegister(version.Metric())
 	if err := command().ExecuteContext(ctrl.SetupSignalHandler()); err != nil {
 		fmt.Fprintln(os.Stderr, "parentchild:", err)
 		os.Exit(1)
@@ -75,12 +69,19 @@ func (c *common) options() (*rest.Config, ctrl.Options, error) {
 
 func command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "parentchild", Short: "The sample controller and what measures it",
+		Use: "parentchild", Short: "The sample controller and what measures it", Version: version(),
 		SilenceUsage: true, SilenceErrors: true,
 	}
-	version.AddFlag(cmd)
 	cmd.AddCommand(controllerCommand(), creationCommand(), scrape.Command())
 	return cmd
+}
+
+// version returns the version of the main module, as the go command has recorded it.
+func version() string {
+	if build, found := debug.ReadBuildInfo(); found && build.Main.Version != "" {
+		return build.Main.Version
+	}
+	return "(devel)"
 }
 
 func controllerCommand() *cobra.Command {
@@ -89,29 +90,13 @@ func controllerCommand() *cobra.Command {
 		o       sharded.Options
 		workers int
 		work    time.Duration
-		record  string
 	)
 	cmd := &cobra.Command{
 		Use: "controller", Short: "Creates a Child for each Parent, as a member of a WatchGroup or unsharded", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			config, options, err := c.options()
 			if err != nil {
 				return err
-			}
-			if record != "" {
-				r, createErr := recording.Create(record)
-				if createErr != nil {
-					return fmt.Errorf("flag --record: %w", createErr)
-				}
-				defer func() {
-					if closeErr := r.Close(); err == nil {
-						err = closeErr
-					}
-				}()
-				o.Record = r.Record
-				r.Configure(config, recording.Identity{
-					Actor: history.Reconciler, Member: o.Member, Session: sharded.SessionOf,
-				})
 			}
 			return runController(cmd.Context(), config, options, o, &controller.Reconciler{Work: work}, workers)
 		},
@@ -130,7 +115,6 @@ func controllerCommand() *cobra.Command {
 		"how often an unchanged Parent is reconciled; 0: 10h, less than 0: never")
 	f.DurationVar(&o.Resync.Slice, "resync-slice", 0, "the Parents are evenly spread over slices of the period with this length; 0: 1m")
 	f.DurationVar(&o.Resync.Tick, "resync-tick", 0, "how often Parents that are due are enqueued; 0: 1m, or the slice")
-	f.StringVar(&record, "record", "", "new file for a record of everything that this member does")
 	return cmd
 }
 
@@ -154,19 +138,6 @@ func runController(ctx context.Context, config *rest.Config, options ctrl.Option
 	if err := mgr.AddReadyzCheck("sharded", group.Ready); err != nil {
 		return err
 	}
-	snapshots := make(chan os.Signal, 1)
-	signal.Notify(snapshots, syscall.SIGUSR1)
-	defer signal.Stop(snapshots)
-	go func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-snapshots:
-				group.RecordSnapshots()
-			}
-		}
-	}()
 	return mgr.Start(group.LeaveOn(ctx)) // sharded
 }
 

@@ -11,7 +11,6 @@ import (
 	"flag"
 	"io/fs"
 	"log"
-	"net"
 	"os"
 	"sync"
 	"time"
@@ -47,7 +46,7 @@ func main() {
 		check(err)
 		check(json.Unmarshal(data, &p.machines))
 	}
-	listener, err := net.Listen("tcp", *listen)
+	listener, err := transport.Listen(*listen, tls)
 	check(err)
 	server := grpc.NewServer(grpc.Creds(credentials))
 	sink := providergrpc.Register(server, p)

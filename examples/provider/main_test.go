@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,104 +18,15 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
-	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	providergrpc "github.com/drover-sh/drover/autoscaler/provider/grpc"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
-	"github.com/drover-sh/drover/internal/app/certificates"
-	"github.com/drover-sh/drover/internal/harness/polling"
-	"github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/transport"
 )
-
-const roleVariable = "DROVER_TEST_PROVIDER"
-
-// TestMain runs the example if a test has started this binary again.
-func TestMain(m *testing.M) {
-	if os.Getenv(roleVariable) != "" {
-		main()
-	}
-	os.Exit(m.Run())
-}
-
-// example is the program as a separate process.
-type example struct {
-	dir, address string
-	group        *process.Group
-	spec         process.Spec
-	process      *process.Process
-}
-
-func start(t *testing.T, args ...string) *example {
-	t.Helper()
-	e := &example{dir: t.TempDir()}
-	port, err := process.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	e.address = fmt.Sprintf("127.0.0.1:%d", port)
-	e.certify(t)
-	if e.group, err = process.NewGroup(e.path("processes")); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = e.group.Stop(time.Second) })
-	own, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	e.spec = process.Spec{Name: "provider", Path: own, Env: []string{roleVariable + "=yes"}, Args: append(args, "-listen", e.address,
-		"-state", e.path("machines.json"), "-tls.certFile", e.path("server.crt"), "-tls.keyFile", e.path("server.key"),
-		"-tls.clientCAFile", e.path("ca.crt"))}
-	e.begin(t)
-	return e
-}
-
-func (e *example) path(name string) string { return filepath.Join(e.dir, name) }
-
-func (e *example) certify(t *testing.T) {
-	t.Helper()
-	authority, err := certificates.NewAuthority(time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	cluster, err := certificates.ForManager("east")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files := map[string][]byte{"ca.crt": authority.CertPEM}
-	for name, request := range map[string]certificates.Request{"server": certificates.ForServer("provider", "test", "127.0.0.1"),
-		"autoscaler": certificates.ForAutoscaler("test"), "cluster": cluster} {
-		secret, err := authority.Issue(request, "test", time.Now(), time.Hour)
-		if err != nil {
-			t.Fatal(err)
-		}
-		files[name+".crt"] = secret.Data[corev1.TLSCertKey]
-		files[name+".key"] = secret.Data[corev1.TLSPrivateKeyKey]
-	}
-	for name, content := range files {
-		if err := os.WriteFile(e.path(name), content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-func (e *example) begin(t *testing.T) {
-	t.Helper()
-	var err error
-	if e.process, err = e.group.Start(e.spec); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func (e *example) kill(t *testing.T) {
-	t.Helper()
-	if err := e.process.Kill(); err != nil {
-		t.Fatal(err)
-	}
-}
 
 func (e *example) tls(certificate string) configv1alpha1.ClientTLS {
 	return configv1alpha1.ClientTLS{CAFile: e.path("ca.crt"), CertFile: e.path(certificate + ".crt"), KeyFile: e.path(certificate + ".key")}
@@ -139,10 +49,8 @@ func (e *example) dial(t *testing.T, certificate string) *providergrpc.Provider 
 // until does not stop the test after a time-out, so that other goroutines can call it.
 func until(t *testing.T, holds func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	poller := polling.Poller{Interval: 5 * time.Millisecond}
-	if err := poller.Poll(ctx, func(context.Context) error { return polling.Expect(holds(), "the condition has not become true") }); err != nil {
+	condition := func(context.Context) (bool, error) { return holds(), nil }
+	if err := wait.PollUntilContextTimeout(t.Context(), 5*time.Millisecond, time.Minute, true, condition); err != nil {
 		t.Error(err)
 	}
 }

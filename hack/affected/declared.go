@@ -23,7 +23,7 @@ var declared = map[string]inputs{
 	"internal/harness/chart":              {paths: []string{"hack/helm"}},
 	"internal/harness/machines":           {paths: []string{"hack/machines"}},
 	"internal/harness/objectstore/server": {paths: []string{"hack/objectstore"}},
-	"autoscaler/provider/kwok":            {paths: []string{"hack/controlplane"}},
+	"internal/providers/kwok":             {paths: []string{"hack/controlplane"}},
 	"hack/tools/images":                   {paths: []string{"hack/next"}},
 	"test/monitoring":                     {paths: []string{"hack/prometheus"}},
 }

@@ -25,7 +25,7 @@ func (in inputs) with(more inputs) inputs {
 	return inputs{packages: slices.Concat(in.packages, more.packages), paths: slices.Concat(in.paths, more.paths)}
 }
 
-// reasons says for each affected package how a change reaches it, as in "cmd/autoscaler <- capacity/plan <- capacity/plan/merge.go".
+// reasons says for each affected package how a change reaches it, as in "cmd/autoscaler <- internal/plan <- internal/plan/merge.go".
 type reasons map[string]string
 
 // affectedBy returns the packages whose tests depend on one of the files.

@@ -28,7 +28,6 @@ var roots = []reflect.Type{
 	reflect.TypeFor[configv1alpha1.ManagerConfiguration](),
 	reflect.TypeFor[configv1alpha1.Offering](),
 	reflect.TypeFor[schedulerv1.KubeSchedulerConfiguration](),
-	reflect.TypeFor[corev1.PersistentVolumeClaimSpec](),
 	reflect.TypeFor[corev1.PodSpec](),
 	reflect.TypeFor[corev1.ResourceRequirements](),
 }

@@ -136,7 +136,6 @@ func TestSchemaAndProgramAgreeOnValidatedAndConvertedFields(t *testing.T) {
 		{reflect.TypeFor[configv1alpha1.AutoscalerConfiguration](), autoscaler + "policy: {disruptionBudgets: [{nodes: %s}]}", nodes},
 		{reflect.TypeFor[configv1alpha1.AutoscalerConfiguration](), autoscaler + "policy: {replacement: {maxNodes: %s}}", nodes},
 		{reflect.TypeFor[configv1alpha1.AutoscalerConfiguration](), autoscaler + "listenAddress: %s", `":https" ":443" 443`},
-		{reflect.TypeFor[configv1alpha1.CapacityRequestArgs](), "demand: %s", `Total RequestsOnly total "" null`},
 		{reflect.TypeFor[configv1alpha1.VNAffinityArgs](), "objects: {mode: %s}", `Domains Domain`},
 		{reflect.TypeFor[configv1alpha1.VNAffinityArgs](), "objects: {namespace: a, watchGroup: a, mode: %s}", `Owners Owner "" null`},
 		{reflect.TypeFor[configv1alpha1.VNAffinityArgs](), "schedulers: %s", `null {}`},

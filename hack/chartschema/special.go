@@ -40,7 +40,6 @@ var specialTypes = map[reflect.Type]schema{
 	reflect.TypeFor[resource.Quantity]():    ref("Quantity"),
 	reflect.TypeFor[runtime.RawExtension](): {},
 
-	reflect.TypeFor[configv1alpha1.DemandMode]():  enum(configv1alpha1.DemandTotal, configv1alpha1.DemandRequestsOnly),
 	reflect.TypeFor[configv1alpha1.ObjectsMode](): enum(configv1alpha1.ObjectsNearOwners, configv1alpha1.ObjectsInDomains),
 
 	reflect.TypeFor[schedulerv1.PodTopologySpreadConstraintsDefaulting](): enum("System", "List"),

@@ -16,15 +16,15 @@ type tracer struct {
 }
 
 const (
-	simulatePackage = "autoscaler/simulate"
+	simulatePackage = "internal/simulate"
 	// sharedFiles are part of each tracer.
 	sharedFiles = "internal/harness/traces/*.go"
 )
 
 var (
 	autoscalerTracer = &tracer{folder: simulatePackage, files: []string{"trace_test.go"}}
-	kueueTracer      = &tracer{folder: "kueue/internal/simulation", files: []string{"*.go"}}
-	dispatcherTracer = &tracer{folder: "kueue/internal/dispatch", files: []string{"trace_test.go", "simulation_test.go", "helpers_test.go"}}
+	kueueTracer      = &tracer{folder: "internal/kueue/simulation", files: []string{"*.go"}}
+	dispatcherTracer = &tracer{folder: "internal/kueue/dispatch", files: []string{"trace_test.go", "simulation_test.go", "helpers_test.go"}}
 
 	tracers = []*tracer{autoscalerTracer, kueueTracer, dispatcherTracer}
 )

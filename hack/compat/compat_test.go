@@ -1,7 +1,7 @@
 package main
 
 import (
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +15,7 @@ const (
 	values       = "manifests/chart/values.yaml"
 	valuesSchema = "manifests/chart/values.schema.json"
 	config       = "api/config/v1alpha1/types.go"
-	simulate     = "autoscaler/simulate/simulate.go"
+	simulate     = "internal/simulate/simulate.go"
 	status       = "internal/kubectl/status.go"
 	metricsFile  = "internal/metrics/metrics.go"
 	manager      = "cmd/manager/main.go"
@@ -68,7 +68,7 @@ func TestEachBreakFails(t *testing.T) {
 		{edit{config, `"nodes"`, `"nodes,string"`}, "file: api/config/v1alpha1.ManagerConfiguration.limits.nodes: type changed"},
 		{edit{config, `"cost"`, `"price"`}, "file: api/config/v1alpha1.OfferingList.offerings[].cost: removed"},
 		{edit{}, "JSON output: api/config/v1alpha1.OfferingList.offerings[].cost: removed"},
-		{edit{simulate, `"seed"`, `"Seed"`}, "file: autoscaler/simulate.Scenario.seed: removed"},
+		{edit{simulate, `"seed"`, `"Seed"`}, "file: internal/simulate.Scenario.seed: removed"},
 
 		{edit{values, ", sharded: false", ""}, ""},
 		{edit{valuesSchema, `"sharded": {"type": "boolean"}, `, ""}, "chart: .Values.manager.sharded: removed"},
@@ -89,12 +89,12 @@ func TestEachBreakFails(t *testing.T) {
 		{edit{provider, `"v"`, `"verbose"`}, "flag: examples/provider --v: removed"},
 		{edit{provider, "a:1", "a:2"}, `flag: examples/provider --listen: default changed from "a:1" to "a:2"`},
 
-		{edit{status, `"pods"`, `"count"`}, "JSON output: internal/app/kubectl.Status.rows[].pods: removed"},
-		{edit{status, "map[string]string", "struct{ CPU string }"}, "JSON output: internal/app/kubectl.Status.rows[].sizes: additionalProperties changed"},
-		{edit{status, "Total int", "Total float64"}, `JSON output: internal/app/kubectl.Status.total: type changed from "integer" to "number"`},
-		{edit{status, `"phase"`, `"phase,omitempty"`}, "JSON output: internal/app/kubectl.Status.rows[].phase: always printed changed from true to false"},
-		{edit{status, "Why struct {\n\tSubject string `json:\"subject", "Reason struct {\n\tSubject string `json:\"about"}, "JSON output: internal/app/kubectl.Why: removed"},
-		{edit{simulate, `"launched"`, `"started"`}, "JSON output: autoscaler/simulate.Result.launched: removed"},
+		{edit{status, `"pods"`, `"count"`}, "JSON output: internal/kubectl.Status.rows[].pods: removed"},
+		{edit{status, "map[string]string", "struct{ CPU string }"}, "JSON output: internal/kubectl.Status.rows[].sizes: additionalProperties changed"},
+		{edit{status, "Total int", "Total float64"}, `JSON output: internal/kubectl.Status.total: type changed from "integer" to "number"`},
+		{edit{status, `"phase"`, `"phase,omitempty"`}, "JSON output: internal/kubectl.Status.rows[].phase: always printed changed from true to false"},
+		{edit{status, "Why struct {\n\tSubject string `json:\"subject", "Reason struct {\n\tSubject string `json:\"about"}, "JSON output: internal/kubectl.Why: removed"},
+		{edit{simulate, `"launched"`, `"started"`}, "JSON output: internal/simulate.Result.launched: removed"},
 
 		{edit{metricsFile, `"rows"`, `"lines"`}, "metric: drover_rows: removed"},
 		{edit{metricsFile, `"queue"`, `"work"`}, "metric: drover_queue_adds_total: removed"},
@@ -195,15 +195,73 @@ func (n Need) Fits(other *Need) bool { return true }
 	}
 }
 
-func TestOutputOfAMovedPackageIsCompared(t *testing.T) {
+func TestMovedPackagesAreCompared(t *testing.T) {
+	const history = "internal/sharding/history/record.go"
 	r := newRepository(t)
-	r.apply(edit{status, `"pods"`, `"count"`})
-	r.apply(edit{"internal/app/doc.go", "", "package app"})
-	r.git("mv", "internal/kubectl", "internal/app/kubectl")
-	const want = "internal/app/kubectl.Status.rows[].pods: removed"
-	if text, passed := r.gate("JSON output"); passed || !strings.Contains(text, want) {
-		t.Errorf("passed: %t, with %q; want %q", passed, text, want)
+	moves := maps.Clone(movedPackages)
+	moves["controllers/metrics"] = "internal/metrics" // the gate needs no path for metrics
+	for old, today := range moves {
+		r.move(today, old)
 	}
+	r.write(releasedFile, r.commit())
+	for old, today := range moves {
+		r.move(old, today)
+	}
+	checks := []string{"file", "JSON output", "metric"}
+	r.wantReport(checks, nil)
+
+	r.apply(edit{simulate, `"seed"`, `"start"`})
+	r.apply(edit{simulate, `"launched"`, `"started"`})
+	r.apply(edit{status, `"pods"`, `"count"`})
+	r.apply(edit{history, `"kind"`, `"type"`})
+	r.apply(edit{metricsFile, `"rows"`, `"lines"`})
+	r.wantReport(checks, []string{
+		"file: internal/simulate.Scenario.seed: removed",
+		"JSON output: internal/kubectl.Status.rows[].pods: removed",
+		"JSON output: internal/sharding/history.Record.kind: removed",
+		"JSON output: internal/simulate.Result.launched: removed",
+		"metric: drover_rows: removed",
+	})
+}
+
+func TestAMoveThatTheGateDoesNotKnowFails(t *testing.T) {
+	r := newRepository(t)
+	r.move("internal/simulate", "internal/simulator")
+	r.wantReport([]string{"file", "JSON output"}, []string{
+		"file: internal/simulate.Scenario: removed, and no new type has all of its fields",
+		"JSON output: internal/simulate.Result: removed, and no new type has all of its fields",
+	})
+
+	r.write(releasedFile, r.commit())
+	for _, check := range []string{"file", "JSON output"} {
+		const want = "the release has no type that matches ^internal/simulate"
+		if text, passed := r.gate(check); passed || !strings.Contains(text, want) {
+			t.Errorf("check %s after the release: passed: %t, with %q; want %q", check, passed, text, want)
+		}
+	}
+}
+
+func TestARemovedOutputDoesNotHideChangesOfItsParts(t *testing.T) {
+	r := newRepository(t)
+	r.apply(edit{status, "Rows  []*row `json:\"rows\"`", ""})
+	r.apply(edit{status, "type Status", "type Summary"})
+	r.apply(edit{status, `"pods"`, `"count"`})
+	r.wantReport([]string{"JSON output"}, []string{
+		"JSON output: internal/kubectl.Status: removed, and no new type has all of its fields",
+		"JSON output: internal/kubectl.row.pods: removed",
+	})
+}
+
+func TestARemovedPackageDoesNotHideChangesOfTypesThatUsersStillReach(t *testing.T) {
+	const moved = "internal/moved/moved.go"
+	r := newRepository(t)
+	r.move("lib/moved", "internal/moved")
+	r.apply(edit{"lib/user/user.go", "lib/moved", "internal/moved"})
+	r.apply(edit{moved, "func Unused", "func unused"})
+	r.wantReport([]string{"Go"}, []string{"Go: lib/moved: package removed"})
+
+	r.apply(edit{moved, ", Jitter", ""})
+	r.wantReport([]string{"Go"}, []string{"Go: lib/moved.Schedule.Jitter: removed", "Go: lib/moved: package removed"})
 }
 
 func TestOnlyANewReleaseAcceptsACommittedBreak(t *testing.T) {
@@ -221,27 +279,14 @@ func TestOnlyANewReleaseAcceptsACommittedBreak(t *testing.T) {
 	}
 }
 
-func TestReviewAcceptsOnlyWhatTheGateCannotDecide(t *testing.T) {
-	pattern := edit{groups, "^.+$", "^.*$"}
-	patternChange := `groups.test/v1 .host: pattern changed from "^.+$" to "^.*$"`
-	for name, c := range map[string]struct {
-		edit                       edit
-		release, change, why, want string
-	}{
-		"a pattern":          {pattern, "HEAD", patternChange, "it is wider", "no incompatible change"},
-		"no reason":          {pattern, "HEAD", patternChange, "", "why is required"},
-		"of another release": {pattern, strings.Repeat("a", 40), patternChange, "it is wider", "CRD: " + patternChange},
-		"a removed field":    {edit{groups, "gone:", "went:"}, "HEAD", "groups.test/v1 .gone: removed", "unused", "CRD: groups.test/v1 .gone: removed"},
-		"no such change":     {edit{groups, "63", "64"}, "HEAD", patternChange, "it is wider", "remove the entry"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRepository(t)
-			r.apply(c.edit)
-			r.write(reviewedFile, fmt.Sprintf("%q: [{change: %q, why: %q}]", strings.TrimSpace(r.git("rev-parse", c.release)), c.change, c.why))
-			if text, passed := r.gate("CRD"); passed != (name == "a pattern") || !strings.Contains(text, c.want) {
-				t.Errorf("passed: %t, with %q; want %q", passed, text, c.want)
-			}
-		})
+func TestGateFailsIfTheReleaseHasNothingToCompare(t *testing.T) {
+	r := newRepository(t)
+	r.git("rm", "-r", "-q", "cmd", "examples/provider", "internal/metrics", "manifests/chart/crd")
+	r.write(releasedFile, r.commit())
+	for check, want := range map[string]string{"flag": "no program", "metric": "no metric", "CRD": "no CRD"} {
+		if text, passed := r.gate(check); passed || !strings.Contains(text, want) {
+			t.Errorf("check %s: passed: %t, with %q; want %q", check, passed, text, want)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,6 +17,9 @@ func compareFlags(released, current *tree) ([]change, error) {
 	before, err := releasedHelp(released, current)
 	if err != nil {
 		return nil, fmt.Errorf("in the release: %w", err)
+	}
+	if len(before) == 0 {
+		return nil, errors.New("the release has no program")
 	}
 	now, err := build(current)
 	if err != nil {

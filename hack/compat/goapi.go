@@ -1,7 +1,7 @@
 package main
 
 import (
-	"slices"
+	"maps"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
@@ -14,19 +14,20 @@ func compareGo(released, current *tree) ([]change, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A removed package is one change. Its types are still compared where a remaining package exposes them.
 	var changes []change
+	remaining := maps.Clone(before)
 	for path, p := range before {
 		if importable(path, p) && !importable(path, now[path]) {
 			changes = append(changes, change{name: path, what: "package removed"})
+			delete(remaining, path)
 		}
 	}
-	removed := slices.Clone(changes)
-	for _, c := range apidiff.Changes(merge(before), merge(now)).Changes {
-		name, what, _ := strings.Cut(strings.ReplaceAll(c.Message, exportMark, ""), ": ")
-		inRemoved := slices.ContainsFunc(removed, func(p change) bool { return strings.HasPrefix(name, p.name+".") })
-		if c.Compatible || inRemoved {
+	for _, c := range apidiff.Changes(merge(remaining), merge(now)).Changes {
+		if c.Compatible {
 			continue
 		}
+		name, what, _ := strings.Cut(strings.ReplaceAll(c.Message, exportMark, ""), ": ")
 		if what == "added" {
 			what = "added to an interface that users implement"
 		}

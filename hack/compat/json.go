@@ -2,7 +2,7 @@ package main
 
 import (
 	"cmp"
-	"errors"
+	"fmt"
 	"go/types"
 	"maps"
 	"reflect"
@@ -11,14 +11,33 @@ import (
 	"strings"
 )
 
-// The Go types whose JSON form users write or read, as PACKAGE.TYPE. Those that are fields of others are compared as part of these.
+// These are the Go types whose JSON form users write or read, as PACKAGE.TYPE with today's path of the package. A type that is a field of
+// another one is compared as a part of it. The release has to have a type for each pattern, so that a wrong path fails the gate.
 var (
-	fileTypes   = regexp.MustCompile(`^api/config/[^.]+\.[A-Z]|^autoscaler/simulate\.Scenario$`)
-	outputTypes = regexp.MustCompile(`^(cmd/[^.]+|internal/app/kubectl|autoscaler/simulate|sharding/history|examples/parentchild/recording)\.`)
+	fileTypes   = patterns(`^api/config/[^.]+\.[A-Z]`, `^internal/simulate\.Scenario$`)
+	outputTypes = patterns(`^internal/kubectl\.`, `^internal/simulate\.`, `^internal/sharding/history\.`, `^examples/parentchild/recording\.`)
 )
 
-// movedPackages maps the path of a package in a release to its path today, so that its types are compared field by field.
-var movedPackages = map[string]string{"internal/kubectl": "internal/app/kubectl"}
+// programTypes are output, too. A release may have none.
+var programTypes = regexp.MustCompile(`^cmd/`)
+
+// movedPackages maps the path of a package in the release to its path today, so that its types are compared field by field.
+var movedPackages = map[string]string{
+	"autoscaler/simulate":  "internal/simulate",
+	"internal/app/kubectl": "internal/kubectl",
+	"sharding/history":     "internal/sharding/history",
+}
+
+func patterns(texts ...string) (compiled []*regexp.Regexp) {
+	for _, text := range texts {
+		compiled = append(compiled, regexp.MustCompile(text))
+	}
+	return compiled
+}
+
+func matchesAny(patterns []*regexp.Regexp, name string) bool {
+	return slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(name) })
+}
 
 // alwaysPrinted is a keyword in the schema of an output field that has neither omitempty nor omitzero.
 const alwaysPrinted = "always printed"
@@ -38,12 +57,22 @@ func compareForms(released, current *tree, printed bool) ([]change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(before.roots) == 0 {
-		return nil, errors.New("the release has no such type: see fileTypes and outputTypes in hack/compat/json.go")
+	required := fileTypes
+	if printed {
+		required = outputTypes
+	}
+	names := slices.Collect(maps.Keys(before.schemas))
+	for _, pattern := range required {
+		if !slices.ContainsFunc(names, pattern.MatchString) {
+			return nil, fmt.Errorf("the release has no type that matches %s: correct the pattern or movedPackages in hack/compat/json.go", pattern)
+		}
 	}
 	var changes []change
-	for _, name := range before.roots {
-		was := before.schemas[name]
+	for name, was := range before.schemas {
+		// A type that was a part of another one is compared by itself if it stands alone today.
+		if !slices.Contains(before.roots, name) && !slices.Contains(now.roots, name) {
+			continue
+		}
 		if is, ok := now.schemas[name]; ok {
 			changes = append(changes, compareSchemas(name, was, is)...)
 			continue
@@ -74,14 +103,18 @@ func readForms(t *tree, printed bool) (forms, error) {
 	d := describer{printed: printed, nested: map[types.Type]bool{}}
 	found := map[string]types.Type{}
 	for path, p := range all {
-		path = cmp.Or(movedPackages[path], path)
+		if t.commit != "" {
+			path = cmp.Or(movedPackages[path], path)
+		}
 		for _, name := range p.Types.Scope().Names() {
 			object, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
 			name = path + "." + name
 			if !ok || !hasJSONTags(object.Type()) {
 				continue
 			}
-			if isFile := fileTypes.MatchString(name); isFile || (printed && outputTypes.MatchString(name)) {
+			isFile := matchesAny(fileTypes, name)
+			isOutput := matchesAny(outputTypes, name) || programTypes.MatchString(name)
+			if isFile || (printed && isOutput) {
 				s := d.describe(object.Type(), nil) // also marks the parts of a file, which are no output
 				if isFile != printed || name == printedFile {
 					f.schemas[name] = s

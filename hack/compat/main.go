@@ -1,5 +1,6 @@
-// Command compat fails if the work tree breaks something that the commit in hack/released has promised to its users. It takes that commit
-// from git on each run, and never changes the work tree outside of bin/compat. Start reading at checks. docs/design/api-gate.md has the rules.
+// Command compat fails if the work tree breaks something that users of the commit in hack/released can depend on, unless accepted.yaml
+// lists the break under an entry of the changelog. It takes that commit from git on each run, and never changes the work tree outside of
+// bin/compat. Start reading at checks. docs/design/api-gate.md has the rules.
 //
 // With -metrics-page it compares nothing, and writes the reference of the metrics that it finds in the work tree.
 package main
@@ -19,7 +20,7 @@ import (
 type change struct {
 	name string // what users know it by
 	what string // what happened to it
-	// reviewable: the gate cannot tell whether users notice, so an entry in reviewedFile can accept the change.
+	// reviewable: the gate cannot tell whether users notice, so acceptedFile can list the change as harmless.
 	reviewable bool
 }
 
@@ -32,16 +33,19 @@ type check struct {
 	advice  string
 }
 
+// line returns a change as the gate prints it.
+func (c check) line(found change) string { return c.title + ": " + found.String() }
+
 var checks = []check{
-	{"Go", compareGo, "Keep the name with its type: as an alias, a constant or a wrapper in deprecated.go. " +
-		"Give a new signature a new name, and extend an interface by an optional one."},
-	{"protobuf", compareProtobuf, "Keep the name, number and type, with [deprecated = true], and add a new field or method."},
+	{"Go", compareGo, "Keep a name that the user docs show, with its type. Extend an interface by an optional one. " +
+		"Add no code only to keep an old name."},
+	{"protobuf", compareProtobuf, "Keep the name, number and type, and add a new field or method. Released managers have to work during an upgrade."},
 	{"CRD", compareCRDs, "Keep the field with its type, default and valid values. Add an optional field or a new version."},
 	{"file", compareFiles, "Keep the field with its JSON name and type, and convert it when the file is read."},
 	{"chart", compareChart, "Keep the value with its type, default and valid values, in values.yaml and values.schema.json."},
 	{"flag", compareFlags, "Keep the program, subcommand or flag with its type and default. A new flag has to be optional."},
-	{"JSON output", compareOutput, "Keep printing the field with its name and type, and add a new one beside it."},
-	{"metric", compareMetrics, "Keep the metric with its type and labels, and add a new one beside it."},
+	{"JSON output", compareOutput, "Keep printing the field with its name and type. If its package has moved, add that to movedPackages in hack/compat/json.go."},
+	{"metric", compareMetrics, "Keep the metric with its type and labels."},
 }
 
 func main() {
@@ -70,7 +74,7 @@ func run(root string, checks []check, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	reviewed, err := readReviewed(root, commit)
+	accepted, err := readAccepted(root, commit)
 	if err != nil {
 		return err
 	}
@@ -92,33 +96,34 @@ func run(root string, checks []check, out io.Writer) error {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("check %q: %w", c.title, err))
 		}
-		changes = slices.DeleteFunc(changes, reviewed.accepts)
+		changes = slices.DeleteFunc(changes, func(found change) bool { return accepted.use(c, found) })
 		broken += len(changes)
-		report(out, c, changes, commit)
+		report(out, c, changes)
 	}
 	if len(errs) == 0 {
-		errs = reviewed.unused()
+		errs = accepted.unused()
 	}
 	if broken > 0 {
-		errs = append(errs, fmt.Errorf("incompatible changes since the release %.7s: %d; see docs/design/api-gate.md", commit, broken))
+		errs = append(errs, fmt.Errorf("incompatible changes since the release %.8s: %d. If users gain by one, write its upgrade step in %s, "+
+			"and list it under that heading in %s: see docs/design/api-gate.md", commit, broken, changelogFile, acceptedFile))
 	}
 	if len(errs) == 0 {
-		fmt.Fprintf(out, "compat: no incompatible change since the release %.7s\n", commit)
+		fmt.Fprintf(out, "compat: no incompatible change since the release %.8s, other than the %d in %s\n", commit, len(accepted), acceptedFile)
 	}
 	return errors.Join(errs...)
 }
 
-func report(out io.Writer, c check, changes []change, commit string) {
+func report(out io.Writer, c check, changes []change) {
 	if len(changes) == 0 {
 		return
 	}
 	slices.SortFunc(changes, func(a, b change) int { return strings.Compare(a.String(), b.String()) })
 	for _, change := range changes {
-		fmt.Fprintf(out, "%s: %s\n", c.title, change)
+		fmt.Fprintln(out, c.line(change))
 	}
 	fmt.Fprintf(out, "  %s\n", c.advice)
 	if slices.ContainsFunc(changes, func(c change) bool { return c.reviewable }) {
-		fmt.Fprintf(out, "  If a changed rule or default keeps the meaning of all that users wrote, say why in %s, under %s.\n", reviewedFile, commit)
+		fmt.Fprintf(out, "  If a changed rule or default keeps the meaning of all that users wrote, say why in %s, under harmless.\n", acceptedFile)
 	}
 }
 

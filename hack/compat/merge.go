@@ -16,7 +16,7 @@ const exportMark = "Ξ"
 // apidiff compares types of other packages only by name. For separate packages, it would report a type that has moved behind an alias, and
 // miss a change of an internal type that users reach through an exported one.
 func merge(all map[string]*packages.Package) *types.Package {
-	m := &merger{pkg: types.NewPackage(modulePath, "drover"), copies: map[*types.TypeName]*types.Named{}}
+	m := &merger{pkg: types.NewPackage(modulePath, "drover"), all: all, copies: map[*types.TypeName]*types.Named{}}
 	for path, p := range all {
 		if !importable(path, p) {
 			continue
@@ -32,6 +32,7 @@ func merge(all map[string]*packages.Package) *types.Package {
 
 type merger struct {
 	pkg    *types.Package
+	all    map[string]*packages.Package
 	copies map[*types.TypeName]*types.Named
 }
 
@@ -103,7 +104,8 @@ func (m *merger) named(t *types.Named) *types.Named {
 	}
 	path, _ := inModule(object.Pkg().Path())
 	name := path + "." + object.Name()
-	if object.Exported() && !isInternal(path) {
+	// apidiff lets a type without the mark move to another name.
+	if object.Exported() && importable(path, m.all[path]) {
 		name = exportMark + name
 	}
 	named := types.NewNamed(types.NewTypeName(token.NoPos, m.pkg, name, nil), nil, nil)

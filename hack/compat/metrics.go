@@ -24,6 +24,9 @@ func compareMetrics(released, current *tree) ([]change, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(before) == 0 {
+		return nil, errors.New("the release has no metric")
+	}
 	var changes []change
 	for name, was := range before {
 		is, ok := now[name]

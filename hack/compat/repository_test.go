@@ -66,6 +66,18 @@ func (r repository) write(name, content string) {
 	}
 }
 
+// move renames a folder.
+func (r repository) move(from, to string) {
+	r.t.Helper()
+	target := filepath.Join(r.dir, to)
+	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
+		r.t.Fatal(err)
+	}
+	if err := os.Rename(filepath.Join(r.dir, from), target); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
 // edit replaces the first occurrence of old in a file. Without old, it writes the file, and without either text it deletes the file.
 type edit struct{ file, old, new string }
 
@@ -101,4 +113,19 @@ func (r repository) gate(titles ...string) (text string, passed bool) {
 		return out.String() + err.Error(), false
 	}
 	return out.String(), true
+}
+
+// wantReport checks that the checks with these titles report exactly these changes, and pass only if there are none.
+func (r repository) wantReport(titles, want []string) {
+	r.t.Helper()
+	text, passed := r.gate(titles...)
+	var got []string
+	for line := range strings.SplitSeq(text, "\n") {
+		if title, _, _ := strings.Cut(line, ": "); slices.Contains(titles, title) {
+			got = append(got, line)
+		}
+	}
+	if !slices.Equal(got, want) || passed != (len(want) == 0) {
+		r.t.Errorf("passed: %t, with:\n%s\nwant the changes %q", passed, text, want)
+	}
 }

@@ -47,6 +47,7 @@ down() {
 	done
 	[ -z "$machines" ] || $engine rm --force --volumes $machines > /dev/null
 	kind delete cluster --name drover
+	[ "$(cat manifests/chart/image-tag 2> /dev/null)" != current ] || rm manifests/chart/image-tag # only this cluster had those images
 }
 
 up() {

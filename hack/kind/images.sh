@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds Drover's images for this machine's architecture.
-# usage: images.sh current      from the working tree, with the tag `current`; prints the path of the archive
+# usage: images.sh current      from the working tree, with the tag `current`, which the chart then uses; prints the path of the archive
 #        images.sh released     from the commit in hack/released, with the tag `released`; prints a directory that has the archive
 #                               images.tar and the chart of that commit. It builds each commit only once.
 set -eu

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs a release on kind as a user does, in a folder that has only its files: first with the chart, then with the plain manifest.
-# Each time, a pending pod has to get a node. The checkout provides only the cluster, kubectl, Helm, kwok and the simulator's input.
+# A pending pod has to get a simulated node from the chart. The plain manifest has no provider, so there the pod gets only a request.
+# The checkout provides only the cluster, kubectl, Helm, kwok and the simulator's input.
 # usage: release.sh VERSION     after `make release` without PUSH
 set -eu
 cd "$(dirname "$0")/../.."
@@ -66,6 +67,11 @@ pod_gets_node() {
 	kubectl get nodes -l fleet.lucy.sh/provisioned -o name | grep -xF "node/$node"
 }
 
+pod_gets_request() {
+	kubectl apply -f pod.yaml
+	timeout 5m sh -c 'until kubectl get capacityrequests | grep "^cr-trainer-.* Acknowledged"; do sleep 2; done'
+}
+
 cp -R "$release" "$work/files"
 cd "$work/files"
 echo "=== the programs"
@@ -75,7 +81,7 @@ go_install
 start_cluster
 
 echo "=== the chart, and the plugin from the archive"
-helm install drover "drover-${version#v}.tgz" --wait
+helm install drover "drover-${version#v}.tgz" --wait --set kwok.enabled=true
 pod_gets_node
 kubectl drover status
 kubectl delete -f pod.yaml
@@ -84,6 +90,6 @@ kubectl delete nodes -l fleet.lucy.sh/provisioned
 
 echo "=== the plain manifest, and the plugin from go install"
 kubectl apply --server-side -f install.yaml > /dev/null
-pod_gets_node
+pod_gets_request
 PATH=$work/gobin:$PATH kubectl drover status
 echo "=== $version has passed"

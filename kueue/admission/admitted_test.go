@@ -13,8 +13,9 @@ import (
 	"sigs.k8s.io/kueue/pkg/util/tas"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
 )
 
 // running returns a fleetOverTime without stock, in which a workload named gang has run for an hour on nodes of rack a, and its pods.
@@ -43,13 +44,13 @@ func (d *memoryPass) changeStatus(name string, change func(*kueue.WorkloadStatus
 }
 
 // spareRequests checks the number of spare requests, and returns their profiles.
-func (d *memoryPass) spareRequests(want int) (profiles []capacity.Profile) {
+func (d *memoryPass) spareRequests(want int) (profiles []podneeds.Profile) {
 	d.t.Helper()
 	for _, cr := range d.requests() {
 		if cr.Labels[booking.LabelCheck] != booking.SpareCheck {
 			continue
 		}
-		profiles = append(profiles, capacity.ProfileOfRequest(&cr.Spec))
+		profiles = append(profiles, podneeds.ProfileOfRequest(&cr.Spec))
 		if cr.Spec.Group != nil || metav1.GetControllerOf(&cr) != nil {
 			d.t.Errorf("spare request %s has a group or a controller", cr.Name)
 		}
@@ -96,7 +97,7 @@ func TestARunningJobGetsTheNextMachine(t *testing.T) {
 			l.remove(l.workload("later"))
 			l.after(time.Second)
 			l.submit(reservedFor("last", 1, 0))
-			l.is("last", ReasonCapacityPromised, 0, keepsQuota)
+			l.is("last", assess.ReasonCapacityPromised, 0, keepsQuota)
 		})
 	}
 }
@@ -108,7 +109,7 @@ func TestNothingIsKeptForAPodThatHasSucceeded(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.submit(reservedFor("later", 1, 0))
-	l.is("later", ReasonNodesReady, 0, keepsQuota)
+	l.is("later", assess.ReasonNodesReady, 0, keepsQuota)
 }
 
 func TestAnUnhealthyNodeIsReplacedInItsDomain(t *testing.T) {
@@ -131,7 +132,7 @@ func TestAnUnhealthyNodeIsReplacedInItsDomain(t *testing.T) {
 	l.create(l.podOf("gang", "gated", ""))
 	l.ready(1, "rack", "b")
 	l.submit(reservedFor("elsewhere", 1, 0))
-	l.is("elsewhere", ReasonNodesReady, 0, keepsQuota)
+	l.is("elsewhere", assess.ReasonNodesReady, 0, keepsQuota)
 	p := l.spareRequests(1)[0]
 	if !p.MatchesLabels(map[string]string{"type": "h100", "rack": "a"}) || p.MatchesLabels(map[string]string{"type": "h100", "rack": "b"}) {
 		t.Errorf("the request is for %v, want rack a", p.Requirements)
@@ -140,7 +141,7 @@ func TestAnUnhealthyNodeIsReplacedInItsDomain(t *testing.T) {
 	l.ready(1, "rack", "a")
 	l.changeStatus("gang", func(s *kueue.WorkloadStatus) { s.UnhealthyNodes = nil })
 	l.submit(reservedFor("later", 1, 0))
-	l.is("later", ReasonCapacityShort, 0, keepsQuota)
+	l.is("later", assess.ReasonCapacityShort, 0, keepsQuota)
 	l.spareRequests(1)
 	l.create(l.podOf("gang", "again", ""))
 	l.pass()
@@ -161,7 +162,7 @@ func TestAGangThatWasEvictedForALostNodeIsAdmittedFirst(t *testing.T) {
 			}
 		})
 		l.after(time.Second)
-		l.is("later", ReasonCapacityShort, 0, keepsQuota)
+		l.is("later", assess.ReasonCapacityShort, 0, keepsQuota)
 	}
 	l.remove(h100("n1"))
 	l.remove(pods[0])
@@ -172,7 +173,7 @@ func TestAGangThatWasEvictedForALostNodeIsAdmittedFirst(t *testing.T) {
 	step(map[string]metav1.ConditionStatus{kueue.WorkloadQuotaReserved: "True", kueue.WorkloadEvicted: "False"})
 	l.count(1)
 	step(nil)
-	l.is("gang", ReasonProvisioning, 2, keepsQuota)
+	l.is("gang", assess.ReasonProvisioning, 2, keepsQuota)
 }
 
 func TestAGangKeepsTheNodesThatItCollectsOnASoldOutCloud(t *testing.T) {
@@ -185,7 +186,7 @@ func TestAGangKeepsTheNodesThatItCollectsOnASoldOutCloud(t *testing.T) {
 	l.spareRequests(2)
 	l.count(1000)
 	l.pass()
-	l.is("gang", ReasonProvisioning, 4, keepsQuota)
+	l.is("gang", assess.ReasonProvisioning, 4, keepsQuota)
 	l.spareRequests(0)
 }
 
@@ -221,7 +222,7 @@ func TestAPodThatHasLeftCapacityUnusedGetsNoMore(t *testing.T) {
 	l.submit(reservedFor("w", 1, 0))
 	l.count(1)
 	l.pass()
-	l.is("w", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("w", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
 func TestAJobWithManyCompletionsKeepsItsMachine(t *testing.T) {
@@ -233,9 +234,9 @@ func TestAJobWithManyCompletionsKeepsItsMachine(t *testing.T) {
 	l.create(earlier)
 	l.remove(pods[0])
 	l.submit(reservedFor("later", 1, 0))
-	l.is("later", ReasonCapacityShort, 0, keepsQuota)
-	if held, err := l.heldRoom(t.Context(), l.inCluster()); len(held) != 1 || err != nil {
-		t.Errorf("other holders see %v (%v), want the lost pod", held, err)
+	l.is("later", assess.ReasonCapacityShort, 0, keepsQuota)
+	if held, err := l.heldByCheck(t.Context(), l.inCluster()); len(held) != 1 || err != nil {
+		t.Errorf("the check holds %v (%v), want the lost pod", held, err)
 	}
 }
 
@@ -259,11 +260,11 @@ func TestTheReplacementOfALostNodeKeepsItsStockWhileTheCountLags(t *testing.T) {
 				for _, name := range order {
 					events[name]()
 					l.pass()
-					l.is("later", ReasonCapacityShort, 0, keepsQuota)
+					l.is("later", assess.ReasonCapacityShort, 0, keepsQuota)
 				}
 				l.count(1)
 				l.after(settle)
-				l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+				l.is("later", assess.ReasonCapacityPromised, 0, keepsQuota)
 			})
 		}
 	}
@@ -277,7 +278,7 @@ func TestTheLaunchOfPromisedNodesDelaysNoWorkload(t *testing.T) {
 	l.launch("first", 2, fleetv1alpha1.UpcomingNodeProvisioning)
 	l.count(1)
 	l.submit(reservedFor("later", 1, 0))
-	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("later", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
 // replacing returns a fleetOverTime in which a running gang has lost a node, and no pass has seen its replacement yet.
@@ -298,7 +299,7 @@ func TestAReplacementKeepsItsStockFromAWorkloadThatArrivesAfterIt(t *testing.T) 
 	l.submit(reservedFor("later", 1, 0))
 	l.expect("later", kueue.CheckStatePending, doubtedText)
 	l.after(time.Second)
-	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("later", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
 func TestAReplacementKeepsItsStockBesideAPromise(t *testing.T) {
@@ -323,7 +324,7 @@ func TestOtherLaunchesDoNotProlongTheDoubtOfAReplacement(t *testing.T) {
 	l.launch("service", 1, fleetv1alpha1.UpcomingNodeProvisioning, "rack", "a")
 	l.pass()
 	l.after(time.Second)
-	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("later", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
 func TestAReplacementPutsOnlyOneNodeInDoubt(t *testing.T) {
@@ -335,5 +336,5 @@ func TestAReplacementPutsOnlyOneNodeInDoubt(t *testing.T) {
 	l.launch("gang", 1, fleetv1alpha1.UpcomingNodeProvisioning, "rack", "a")
 	l.count(2)
 	l.pass()
-	l.is("later", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("later", assess.ReasonCapacityPromised, 0, keepsQuota)
 }

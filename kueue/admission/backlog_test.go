@@ -18,8 +18,9 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // backlog has jobs of one GPU that wait for four machines, and an idle node for another queue. It stands for Kueue and the scheduler, and
@@ -68,7 +69,7 @@ func newBacklog(t *testing.T, jobs int, config fleetv1alpha1.CapacityCheckConfig
 		memoryPass: &memoryPass{t: t, clock: clocktesting.NewFakePassiveClock(now)},
 		cache:      &plainCache{objects: map[string]map[client.ObjectKey]client.Object{}},
 	}
-	b.Pass = newPass(t, countingClient{plainCache: b.cache, backlog: b}, b.clock, booking.NewClaims())
+	b.Controller = newTestController(t, countingClient{plainCache: b.cache, backlog: b}, b.clock)
 	b.recorder = b
 	idle := h100("idle")
 	idle.Labels["type"] = "other"
@@ -187,7 +188,7 @@ func TestABacklogCostsFewWritesForEachJobThatEnds(t *testing.T) {
 			if len(b.writes) >= 10*ends || len(b.running) != 32 {
 				t.Errorf("%d writes while %d jobs have ended, and %d jobs run", len(b.writes), ends, len(b.running))
 			}
-			b.expectReasons(map[string]int{ReasonCapacityShort: jobs - 32 - ends})
+			b.expectReasons(map[string]int{assess.ReasonCapacityShort: jobs - 32 - ends})
 		})
 	}
 }
@@ -200,12 +201,12 @@ func TestAnotherQueueDoesNotWaitForTheWritesOfABacklog(t *testing.T) {
 		cause  func(*backlog)
 		reason string
 	}{
-		"first reasons": {reason: ReasonCapacityShort, cause: func(*backlog) {}},
-		"new reasons": {reason: ReasonHintsStale, cause: func(b *backlog) {
+		"first reasons": {reason: assess.ReasonCapacityShort, cause: func(*backlog) {}},
+		"new reasons": {reason: assess.ReasonHintsStale, cause: func(b *backlog) {
 			b.drain()
 			b.confirmStock(now.Add(-time.Hour))
 		}},
-		"back-offs": {reason: ReasonCapacityShort, cause: func(b *backlog) {
+		"back-offs": {reason: assess.ReasonCapacityShort, cause: func(b *backlog) {
 			b.drain()
 			b.clock.SetTime(now.Add(fleetv1alpha1.DefaultCheckTimeout))
 		}},
@@ -267,7 +268,7 @@ func TestTheMessagesOfABacklogFollowOnlyLastingChanges(t *testing.T) {
 			b.expect(wl.Name, kueue.CheckStatePending, "next check in 60 s")
 		}
 	}
-	b.expectReasons(map[string]int{ReasonCapacityShort: waiting})
+	b.expectReasons(map[string]int{assess.ReasonCapacityShort: waiting})
 }
 
 func TestQueuesWithoutACheckForCapacityCauseNoPass(t *testing.T) {
@@ -284,7 +285,7 @@ func TestQueuesWithoutACheckForCapacityCauseNoPass(t *testing.T) {
 		t.Error("a workload, a queue or a pod without a check for capacity causes a pass")
 	}
 	withCheck(queue)
-	backsOff := changed(&kueue.Workload{}, annotated(workloads.AnnotationQueuedAgain, now.Format(time.RFC3339)))
+	backsOff := changed(&kueue.Workload{}, annotated(messages.AnnotationQueuedAgain, now.Format(time.RFC3339)))
 	if !l.triggers.queue(queue) || !l.triggers.workload(reservedFor("w", 1, 0)) || !l.triggers.workload(changed(reservedFor("w", 1, 0), ofClass)) ||
 		!l.triggers.workload(backsOff) {
 		t.Error("a queue or a workload of the check or the class causes no pass")

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/drover-sh/drover/kueue/internal/pass"
+	"github.com/drover-sh/drover/internal/kueue/pass"
 )
 
 // This file has the order in which the chains of actions are carried out.

@@ -13,7 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/checks"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 func TestStatusesAreWrittenConcurrentlyAndFailSeparately(t *testing.T) {
@@ -38,7 +39,7 @@ func TestStatusesAreWrittenConcurrentlyAndFailSeparately(t *testing.T) {
 				return c.Status().Patch(ctx, o, p)
 			},
 		})
-		d.workloads = workloads.NewStore(slow, slow, ControllerName)
+		d.workloads = workloads.NewStore(slow, slow, checks.ControllerName)
 
 		if _, err := d.reconcile(); err == nil || !strings.Contains(err.Error(), "refused: denied") {
 			t.Errorf("the pass has returned %v, want the error of the refused write", err)

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -11,19 +10,19 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 var lastAttempt = booking.Retries{Check: "class", Limit: 3, Made: 3, BacksOff: true, BackoffBase: 7 * time.Second, BackoffMax: time.Hour}
 
 // askWithRetries lets the class have a request for a workload.
 func (l *fleetOverTime) askWithRetries(name string, retries booking.Retries) {
-	booking.ControllersOf(l.claims).ReadClass = func(context.Context, *booking.Cluster) (booking.Class, error) {
+	l.class = classOf(func() *recordingClass {
 		class := &recordingClass{waiting: l.requestsOf(name), turns: map[types.UID]booking.Turn{}}
 		class.waiting[0].Retries = retries
-		return class, nil
-	}
+		return class
+	})
 }
 
 func (l *fleetOverTime) expectBackoff(name string, want bool) {
@@ -76,9 +75,9 @@ func TestAWorkloadBacksOffIfItsLastBookingExpiresBeforeItsAdmission(t *testing.T
 		if admitted {
 			l.admit("w")
 		}
-		booking.ControllersOf(l.claims).ReadClass = func(context.Context, *booking.Cluster) (booking.Class, error) {
-			return &recordingClass{booked: []booking.Booked{{Workload: l.workload("w"), Expires: now.Add(time.Minute), Retries: lastAttempt}}}, nil
-		}
+		l.class = classOf(func() *recordingClass {
+			return &recordingClass{booked: []booking.Booked{{Workload: l.workload("w"), Expires: now.Add(time.Minute), Retries: lastAttempt}}}
+		})
 		l.pass()
 		l.expectBackoff("w", false)
 		l.after(time.Minute)

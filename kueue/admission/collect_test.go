@@ -12,6 +12,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/kueue/assess"
 )
 
 // busy adds nodes, each with a pod of so many GPUs, and returns the pods.
@@ -42,7 +43,7 @@ func TestAGangThatHasWaitedCollects(t *testing.T) {
 			l := newTimeline(t, spec, exact, 0, podGroup("gang", 4))
 			pods := l.busy(4, "8", corev1.RestartPolicyNever)
 			l.after(collectAfter - time.Second)
-			l.is("gang", ReasonCapacityShort, 0, keepsQuota)
+			l.is("gang", assess.ReasonCapacityShort, 0, keepsQuota)
 			l.after(time.Second)
 			l.is("gang", reasonCollecting, 0, keepsQuota)
 
@@ -56,18 +57,18 @@ func TestAGangThatHasWaitedCollects(t *testing.T) {
 			l.is("gang", reasonCollecting, 0, keepsQuota)
 			l.count(1)
 			l.submit(reservedFor("a-small-one", 1, 0))
-			l.is("a-small-one", ReasonCapacityShort, 0, keepsQuota)
+			l.is("a-small-one", assess.ReasonCapacityShort, 0, keepsQuota)
 			l.expect("a-small-one", kueue.CheckStatePending, "a gang that has waited longer collects these nodes")
 
 			l.remove(pods[2])
 			l.remove(pods[3])
 			l.pass()
-			l.is("gang", ReasonProvisioning, 4, keepsQuota)
+			l.is("gang", assess.ReasonProvisioning, 4, keepsQuota)
 			l.acknowledge()
 			l.count(0)
 			l.ready(1)
 			l.after(time.Minute)
-			l.is("gang", ReasonNodesReady, 4, keepsQuota)
+			l.is("gang", assess.ReasonNodesReady, 4, keepsQuota)
 		})
 	}
 }
@@ -81,10 +82,10 @@ func TestWhoGetsNodesThatAGangCollects(t *testing.T) {
 		w      *kueue.Workload
 		reason string
 	}{
-		"not a later workload":        {reservedFor("w", 1, 0), ReasonCapacityShort},
-		"not a pod that fills a gap":  {oneGPU, ReasonCapacityShort},
-		"a higher priority":           {prioritized(reservedFor("w", 1, 0)), ReasonCapacityPromised},
-		"other nodes are not blocked": {otherFlavor, ReasonNodesReady},
+		"not a later workload":        {reservedFor("w", 1, 0), assess.ReasonCapacityShort},
+		"not a pod that fills a gap":  {oneGPU, assess.ReasonCapacityShort},
+		"a higher priority":           {prioritized(reservedFor("w", 1, 0)), assess.ReasonCapacityPromised},
+		"other nodes are not blocked": {otherFlavor, assess.ReasonNodesReady},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newTimeline(t, defaultSpec, exact, 1, reservedFor("big", 3, 0),
@@ -112,9 +113,9 @@ func TestAGangThatCannotFitDoesNotCollect(t *testing.T) {
 			l.busy(2, "8", c.restart)
 			l.after(collectAfter)
 			l.submit(reservedFor("small", 1, 0))
-			l.is("small", ReasonCapacityPromised, 0, keepsQuota)
+			l.is("small", assess.ReasonCapacityPromised, 0, keepsQuota)
 			l.after(fleetv1alpha1.DefaultCheckTimeout)
-			l.is("gang", ReasonCapacityShort, 0, losesQuota)
+			l.is("gang", assess.ReasonCapacityShort, 0, losesQuota)
 		})
 	}
 }
@@ -124,10 +125,10 @@ func TestAGangStopsCollectingIfPodsNeverEnd(t *testing.T) {
 	l.busy(1, "8", corev1.RestartPolicyNever)
 	l.after(firstTurn)
 	l.submit(reservedFor("small", 1, 0))
-	l.is("small", ReasonCapacityShort, 0, keepsQuota)
+	l.is("small", assess.ReasonCapacityShort, 0, keepsQuota)
 	l.after(collectAfter)
-	l.is("gang", ReasonCapacityShort, 0, losesQuota)
-	l.is("small", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("gang", assess.ReasonCapacityShort, 0, losesQuota)
+	l.is("small", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
 // The older gang has just come back from a back-off.
@@ -143,7 +144,7 @@ func TestOnlyTheOldestGangCollects(t *testing.T) {
 		l.remove(pod)
 	}
 	l.pass()
-	l.is("older", ReasonNodesReady, 0, keepsQuota)
+	l.is("older", assess.ReasonNodesReady, 0, keepsQuota)
 	l.is("newer", reasonCollecting, 0, keepsQuota)
 }
 
@@ -160,7 +161,7 @@ func TestAGangCollectsARack(t *testing.T) {
 		l.is("gang", reasonCollecting, 3, keepsQuota)
 		l.remove(pods[0])
 		l.submit(reservedFor("small", 1, 0))
-		l.is("small", ReasonCapacityShort, 0, keepsQuota)
+		l.is("small", assess.ReasonCapacityShort, 0, keepsQuota)
 		l.after(time.Hour)
 		if !fits {
 			l.is("gang", reasonLaunchTimeout, 0, losesQuota)
@@ -172,7 +173,7 @@ func TestAGangCollectsARack(t *testing.T) {
 		l.remove(pods[1])
 		l.remove(pods[2])
 		l.pass()
-		l.is("gang", ReasonNodesReady, 3, keepsQuota)
+		l.is("gang", assess.ReasonNodesReady, 3, keepsQuota)
 	}
 }
 
@@ -197,7 +198,7 @@ func TestAWorkloadCollectsOnlyWhatItLacks(t *testing.T) {
 		&kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: "cpu"}, Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"type": "cpu"}}})
 	l.busy(2, "8", corev1.RestartPolicyNever)
 	l.after(collectAfter)
-	for i, reason := range []string{ReasonCapacityPromised, ReasonCapacityShort} {
+	for i, reason := range []string{assess.ReasonCapacityPromised, assess.ReasonCapacityShort} {
 		wl := reservedFor(fmt.Sprint("w", i), 1, 0)
 		onCPUs(wl)
 		l.submit(wl)
@@ -213,9 +214,9 @@ func TestAGangDoesNotWaitForAServiceOfItsQueue(t *testing.T) {
 		limit   *int32
 		want    string
 	}{
-		{"Pod", corev1.RestartPolicyAlways, nil, ReasonCapacityShort},
-		{"LeaderWorkerSet", corev1.RestartPolicyAlways, nil, ReasonCapacityShort},
-		{"RayService", corev1.RestartPolicyNever, nil, ReasonCapacityShort},
+		{"Pod", corev1.RestartPolicyAlways, nil, assess.ReasonCapacityShort},
+		{"LeaderWorkerSet", corev1.RestartPolicyAlways, nil, assess.ReasonCapacityShort},
+		{"RayService", corev1.RestartPolicyNever, nil, assess.ReasonCapacityShort},
 		{"RayCluster", corev1.RestartPolicyAlways, new(int32(3600)), reasonCollecting},
 		{"RayJob", corev1.RestartPolicyAlways, nil, reasonCollecting},
 	} {

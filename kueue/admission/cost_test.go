@@ -26,7 +26,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/internal/kueue/booking"
 )
 
 // plainCache is a client that costs what a manager's cache costs. The fake client encodes every object that it lists, which would hide the
@@ -94,7 +94,7 @@ func (s plainStatus) Patch(_ context.Context, o client.Object, _ client.Patch, _
 
 // crowdedPass returns a pass after which so many workloads wait in a queue with three flavors, and half as many have a promise. A third of the
 // waiting ones are gangs, and a quarter may collect. The nodes are half full. With launches, every waiting workload has CapacityRequests.
-func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
+func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Controller {
 	c := &plainCache{objects: map[string]map[client.ObjectKey]client.Object{}}
 	objects := theCheck(defaultSpec, 0)[:2]
 	flavors := []string{"h100", "a100", "l4"}
@@ -125,15 +125,15 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 	for _, o := range objects {
 		_ = c.put(o)
 	}
-	metrics, err := NewMetrics(prometheus.NewRegistry())
+	metrics, err := newMetrics(prometheus.NewRegistry())
 	if err != nil {
 		b.Fatal(err)
 	}
-	p := &Pass{
-		client: c, recorder: &events.FakeRecorder{}, metrics: metrics, namespace: "fleet-system", claims: booking.NewClaims(),
+	p := &Controller{
+		client: c, recorder: &events.FakeRecorder{}, metrics: metrics, cluster: booking.ClusterReader{Namespace: "fleet-system"},
 		clock: clocktesting.NewFakePassiveClock(now), random: func() float64 { return 0 }, writeWorkers: 1,
 	}
-	p.registerWithClaims()
+	p.reset()
 	timePass(b, p)
 	for i := range waiting {
 		wl := reservedFor(fmt.Sprint("waiting-", i), int32(1+i%8), time.Duration(i%4)*2*time.Minute)
@@ -163,7 +163,7 @@ func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Pass {
 }
 
 // timePass runs a pass, and returns the CPU time that the process has used for it, garbage collection included.
-func timePass(b *testing.B, p *Pass) time.Duration {
+func timePass(b *testing.B, p *Controller) time.Duration {
 	used := func() time.Duration {
 		var usage syscall.Rusage
 		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {

@@ -12,7 +12,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
 )
 
 // orders returns the permutations of the names, without repetitions.
@@ -49,12 +50,12 @@ func TestALaunchKeepsItsStockWhileTheCountLags(t *testing.T) {
 				for _, name := range order {
 					events[name]()
 					l.pass()
-					l.is("gang", ReasonProvisioning, 3, keepsQuota)
-					l.is("late", ReasonCapacityShort, 0, keepsQuota)
+					l.is("gang", assess.ReasonProvisioning, 3, keepsQuota)
+					l.is("late", assess.ReasonCapacityShort, 0, keepsQuota)
 				}
 				l.submit(reservedFor("one", 1, 0))
 				l.after(settle)
-				l.is("one", []string{ReasonCapacityShort, ReasonCapacityPromised}[spare], 0, keepsQuota)
+				l.is("one", []string{assess.ReasonCapacityShort, assess.ReasonCapacityPromised}[spare], 0, keepsQuota)
 			})
 		}
 	}
@@ -67,13 +68,13 @@ func TestAnAdmittedLaunchKeepsItsStockForAMoment(t *testing.T) {
 	l.after(time.Second)
 	l.ready(2)
 	l.submit(reservedFor("late", 1, 0))
-	l.is("gang", ReasonNodesReady, 2, keepsQuota)
-	l.is("late", ReasonCapacityShort, 0, keepsQuota)
+	l.is("gang", assess.ReasonNodesReady, 2, keepsQuota)
+	l.is("late", assess.ReasonCapacityShort, 0, keepsQuota)
 	if again := l.pass().RequeueAfter; again != settle {
 		t.Errorf("the next pass comes after %s, expected %s", again, settle)
 	}
 	l.after(settle)
-	l.is("late", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("late", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
 // The autoscaler has reclaimed two empty nodes on which the launch counted. Their machines return to the stock one by one.
@@ -94,8 +95,8 @@ func TestALaunchThatLosesNodesKeepsTheStock(t *testing.T) {
 	} {
 		happens()
 		l.pass()
-		l.is("gang", ReasonProvisioning, 4, keepsQuota)
-		l.is("late", ReasonCapacityShort, 0, keepsQuota)
+		l.is("gang", assess.ReasonProvisioning, 4, keepsQuota)
+		l.is("late", assess.ReasonCapacityShort, 0, keepsQuota)
 	}
 }
 
@@ -107,7 +108,7 @@ func TestACountThatAnotherClusterLowersDoesNotShowALaunch(t *testing.T) {
 	l.pass()
 	l.launch("gang", 2, fleetv1alpha1.UpcomingNodeProvisioning)
 	l.submit(reservedFor("late", 1, 0))
-	l.is("late", ReasonCapacityShort, 0, keepsQuota)
+	l.is("late", assess.ReasonCapacityShort, 0, keepsQuota)
 }
 
 // With a launch of its own, the workload of the higher priority would be first in the order, and take the gang's Ready node.
@@ -120,8 +121,8 @@ func TestStandingRequestsDoNotBecomeALaunchOnStockThatIsUsed(t *testing.T) {
 	l.launch("first", 2, fleetv1alpha1.UpcomingNodeProvisioning)
 	for range 2 {
 		l.pass()
-		l.is("first", ReasonProvisioning, 3, keepsQuota)
-		l.is("urgent", ReasonCapacityShort, 1, keepsQuota)
+		l.is("first", assess.ReasonProvisioning, 3, keepsQuota)
+		l.is("urgent", assess.ReasonCapacityShort, 1, keepsQuota)
 	}
 }
 
@@ -133,9 +134,9 @@ func TestALaunchOfTheClassKeepsItsStock(t *testing.T) {
 	l.after(time.Minute)
 	l.ready(2)
 	l.submit(reservedFor("late", 1, 0))
-	l.is("late", ReasonCapacityShort, 0, keepsQuota)
+	l.is("late", assess.ReasonCapacityShort, 0, keepsQuota)
 	l.after(settle)
-	l.is("late", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("late", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
 // justLaunched has a gang admitted on two new nodes of a flavor, whose count is unchanged.
@@ -230,7 +231,7 @@ func TestADeferredGangGoesOnCollecting(t *testing.T) {
 	l.submit(oneGPU)
 	l.expect("gang", kueue.CheckStatePending, doubtedText)
 	l.is("gang", reasonCollecting, 0, keepsQuota)
-	l.is("small", ReasonCapacityShort, 0, keepsQuota)
+	l.is("small", assess.ReasonCapacityShort, 0, keepsQuota)
 }
 
 func TestTheClassRequestsNoStockThatIsInDoubt(t *testing.T) {
@@ -273,7 +274,7 @@ func TestAWorkloadIsNotDeferredWhileItsCheckIsInactive(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.pass()
-	if held, err := r.heldRoom(t.Context(), r.inCluster()); err != nil || len(held) != 1 {
+	if held, err := r.heldByCheck(t.Context(), r.inCluster()); err != nil || len(held) != 1 {
 		t.Errorf("the check holds %+v (%v), want only the pods of the gang", held, err)
 	}
 }

@@ -12,10 +12,11 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/devices"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/internal/model/devices"
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/dra/dratest"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/dra/dratest"
 )
 
 var (
@@ -28,7 +29,7 @@ var (
 func withDriver(t *testing.T, spec fleetv1alpha1.CapacityCheckConfigSpec, stock int32) *fleetOverTime {
 	t.Helper()
 	l := newTimeline(t, spec, exact, stock)
-	l.devices = booking.DevicesOf(l.client)
+	l.cluster.Devices = booking.DevicesOf(l.client)
 	for _, class := range dratest.Classes() {
 		l.create(class)
 	}
@@ -81,7 +82,7 @@ func TestTheTemplateOfAnOfferingSaysHowManyPodsFit(t *testing.T) {
 			l.submit(l.claiming("w", c.pods, c.request))
 			l.expect("w", kueue.CheckStateReady, "1 × gpu-h100")
 			l.submit(l.claiming("more", 1, c.request))
-			l.is("more", ReasonCapacityShort, 0, keepsQuota)
+			l.is("more", assess.ReasonCapacityShort, 0, keepsQuota)
 		})
 	}
 }
@@ -93,7 +94,7 @@ func TestAWorkloadLaunchesANodeWithUnknownDevicesAndWaitsForItsDriver(t *testing
 			t.Run(fmt.Sprint(name, spec.Mode), func(t *testing.T) {
 				l := withDriver(t, spec, 1)
 				l.submit(l.claiming("w", c.pods, c.request))
-				l.is("w", ReasonProvisioning, int(c.pods), keepsQuota)
+				l.is("w", assess.ReasonProvisioning, int(c.pods), keepsQuota)
 				for _, cr := range l.requests() {
 					if cr.Spec.Devices == nil {
 						t.Fatalf("request %s has no claims", cr.Name)
@@ -104,13 +105,13 @@ func TestAWorkloadLaunchesANodeWithUnknownDevicesAndWaitsForItsDriver(t *testing
 				l.launch("learning", 1, fleetv1alpha1.UpcomingNodeLaunched)
 				l.pass()
 				l.after(time.Minute)
-				l.is("w", ReasonProvisioning, int(c.pods), keepsQuota)
+				l.is("w", assess.ReasonProvisioning, int(c.pods), keepsQuota)
 
 				l.remove(&fleetv1alpha1.UpcomingNode{ObjectMeta: metav1.ObjectMeta{Namespace: "fleet-system", Name: "n1"}})
 				l.readyWithoutDriver("n1")
 				l.pass()
 				l.after(2 * time.Minute)
-				l.is("w", ReasonProvisioning, int(c.pods), keepsQuota)
+				l.is("w", assess.ReasonProvisioning, int(c.pods), keepsQuota)
 
 				l.publish("n1", c.pools)
 				l.pass()
@@ -129,7 +130,7 @@ func TestUpcomingNodesHaveTheDevicesOfTheirOffering(t *testing.T) {
 	l.launch("w", 1, fleetv1alpha1.UpcomingNodeLaunched)
 	l.pass()
 	l.after(time.Minute)
-	l.is("w", ReasonProvisioning, 32, keepsQuota)
+	l.is("w", assess.ReasonProvisioning, 32, keepsQuota)
 }
 
 func TestAGuessAdmitsNoWorkloadOnTheNewNodeOfAnother(t *testing.T) {
@@ -137,7 +138,7 @@ func TestAGuessAdmitsNoWorkloadOnTheNewNodeOfAnother(t *testing.T) {
 	l.submit(changed(reservedFor("first", 1, 0), requesting("cpu", "1")))
 	l.expect("first", kueue.CheckStateReady, "1 × gpu-h100")
 	l.submit(l.claiming("w", 1, anH100))
-	l.is("w", ReasonProvisioning, 1, keepsQuota)
+	l.is("w", assess.ReasonProvisioning, 1, keepsQuota)
 	l.expect("w", kueue.CheckStatePending, "the devices of its new nodes are unknown")
 }
 
@@ -155,7 +156,7 @@ func TestTwoClassesShareTheGPUsOfAReadyNode(t *testing.T) {
 	l.submit(l.claiming("any", 4, dratest.One(dratest.GPUClass)))
 	l.expect("any", kueue.CheckStateReady, "Ready nodes have room")
 	l.submit(l.claiming("four", 4, dratest.One(dratest.H100Class)))
-	l.is("four", ReasonCapacityShort, 0, keepsQuota)
+	l.is("four", assess.ReasonCapacityShort, 0, keepsQuota)
 	l.submit(l.claiming("three", 3, dratest.One(dratest.H100Class)))
 	l.expect("three", kueue.CheckStateReady, "Ready nodes have room")
 }
@@ -178,16 +179,16 @@ func TestDevicesRejectAWorkloadOnlyIfTheOfferingListsTooFew(t *testing.T) {
 		"another model": {workload: claims(anH100), pools: dratest.GPUs("A100"), reason: reasonNoDevices},
 		"nothing suggests GPUs": {workload: claims(anH100), reason: reasonNoDevices,
 			hint: func(ac *fleetv1alpha1.AvailableCapacity) { delete(ac.Spec.Resources, "nvidia.com/gpu") }},
-		"a summary with another model": {workload: claims(anH100), pools: dratest.GPUs("A100"), reason: ReasonProvisioning, requests: 1,
+		"a summary with another model": {workload: claims(anH100), pools: dratest.GPUs("A100"), reason: assess.ReasonProvisioning, requests: 1,
 			hint: func(ac *fleetv1alpha1.AvailableCapacity) {
 				ac.Spec.Summarizes = 2
 				ac.Spec.Stock = unknown
 			}},
 		"a missing class":                  {workload: claims(dratest.One("missing")), reason: reasonClassMissing},
 		"a container asks for a class":     {workload: requests("deviceclass.resource.kubernetes.io/h100", "1"), reason: reasonNoDevices},
-		"the template has that class":      {workload: requests("deviceclass.resource.kubernetes.io/h100", "1"), pools: dratest.GPUs("H100"), reason: ReasonCapacityPromised},
-		"more GPUs than an offering lists": {workload: requests("nvidia.com/gpu", "9"), pools: dratest.GPUs("H100"), reason: ReasonPodTooLarge},
-		"a resource of no class":           {workload: requests("example.com/fpga", "1"), reason: ReasonCapacityShort},
+		"the template has that class":      {workload: requests("deviceclass.resource.kubernetes.io/h100", "1"), pools: dratest.GPUs("H100"), reason: assess.ReasonCapacityPromised},
+		"more GPUs than an offering lists": {workload: requests("nvidia.com/gpu", "9"), pools: dratest.GPUs("H100"), reason: assess.ReasonPodTooLarge},
+		"a resource of no class":           {workload: requests("example.com/fpga", "1"), reason: assess.ReasonCapacityShort},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := withDriver(t, defaultSpec, 9)
@@ -198,7 +199,7 @@ func TestDevicesRejectAWorkloadOnlyIfTheOfferingListsTooFew(t *testing.T) {
 				l.hint(c.hint)
 			}
 			l.submit(c.workload(l))
-			l.is("w", c.reason, c.requests, c.reason != ReasonPodTooLarge)
+			l.is("w", c.reason, c.requests, c.reason != assess.ReasonPodTooLarge)
 		})
 	}
 }
@@ -252,7 +253,7 @@ func TestPodsTakeOverRequestsThatWereWrittenWithoutClaims(t *testing.T) {
 	pod.Spec.ResourceClaims = podSpec(l.workload("w")).ResourceClaims
 	l.create(pod)
 	l.pass()
-	l.is("w", ReasonNodesReady, 1, keepsQuota)
+	l.is("w", assess.ReasonNodesReady, 1, keepsQuota)
 	for _, cr := range l.requests() {
 		if owner := cr.OwnerReferences[0].Name; owner != "p" || cr.Spec.Devices != nil {
 			t.Errorf("the request belongs to %s and has the claims %v, expected the same request for pod p", owner, cr.Spec.Devices)
@@ -261,7 +262,7 @@ func TestPodsTakeOverRequestsThatWereWrittenWithoutClaims(t *testing.T) {
 }
 
 func TestTheSchedulerPreemptsForCPUsAndNotForClaims(t *testing.T) {
-	for pods, want := range map[int32]string{7: reasonPreempting, 8: ReasonCapacityShort} {
+	for pods, want := range map[int32]string{7: reasonPreempting, 8: assess.ReasonCapacityShort} {
 		l := withDriver(t, defaultSpec, 0)
 		l.create(priorityClasses()...)
 		l.describe(dratest.GPUs("H100"))

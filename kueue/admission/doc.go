@@ -1,16 +1,16 @@
-// Package admission implements the Kueue admission check fleet.lucy.sh/available-capacity. Once a workload has reserved quota, the check
-// lets Kueue admit the workload only when the fleet has capacity for it.
+// Package admission is the one controller that promises capacity to Kueue. It serves the admission check fleet.lucy.sh/available-capacity
+// and the ProvisioningRequests of Drover's class (see internal/kueue/provisioning). Once a workload has reserved quota, both let Kueue admit
+// the workload only when the fleet has capacity for it.
+//
+// drover-manager runs this controller if kueue.enabled is set. SetupWithManager adds it to another manager. Only one program in a cluster may
+// run it, or capacity is promised twice.
 //
 // This package does the I/O: it watches objects, reads a snapshot from the cache, and writes the results. The decisions are made in
-// kueue/internal/pass, whose function Decide takes the snapshot and returns the actions to carry out. One such round is called a pass.
-// Each pass also decides on the ProvisioningRequests of Drover's class (see kueue/provisioning).
+// internal/kueue/pass, whose function Decide takes the snapshot and returns the actions to carry out. One such round is called a pass.
 //
-// Start reading at Pass.Reconcile, or at docs/design/a-workload-in-the-check.md.
+// Start reading at Controller.Reconcile, or at docs/design/a-workload-in-the-check.md.
 //
 // The package never admits workloads: Kueue does that when all checks are Ready. It never launches nodes itself. It never writes the check's
-// state to a workload that is evicted, is finished, or has no quota. An AvailableCapacity does not reserve anything: only this check knows
+// state to a workload that is evicted, is finished, or has no quota. An AvailableCapacity does not reserve anything: only this controller knows
 // which capacity it has promised to workloads.
-//
-// This package's own Decide function and Ledger type are not part of the admission check, and no Drover program uses them. They are kept in
-// deprecated.go for compatibility.
 package admission

@@ -14,7 +14,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/fence"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/fence"
 )
 
 // fenceServer answers the read of the fence with err. Its variable allNamespaces is absent if that is empty. Each namespace has the label.
@@ -75,13 +76,13 @@ func TestPodsBehindTheFencePassWithoutAPromise(t *testing.T) {
 			l.admit("w")
 			l.submit(changed(reservedFor("next", 2, 0), scheduledBy("drover-scheduler")))
 			if !c.fenced {
-				l.is("w", ReasonCapacityPromised, 0, keepsQuota)
-				l.is("next", ReasonCapacityShort, 0, keepsQuota)
+				l.is("w", assess.ReasonCapacityPromised, 0, keepsQuota)
+				l.is("next", assess.ReasonCapacityShort, 0, keepsQuota)
 				return
 			}
 			l.is("w", "LeftToKarpenter", 0, keepsQuota)
 			l.expect("w", kueue.CheckStateReady, "the fence keeps these pods off its nodes")
-			l.is("next", ReasonCapacityPromised, 0, keepsQuota)
+			l.is("next", assess.ReasonCapacityPromised, 0, keepsQuota)
 		})
 	}
 }

@@ -15,7 +15,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/pass"
 )
 
 // A user activates a workload before its back-off has expired. Later it is deactivated by kueuectl stop or a rejection.
@@ -23,7 +24,7 @@ func TestWorkloadsDeactivatedByOthersStayInactive(t *testing.T) {
 	d := newMemoryPass(t, append(theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0), reservedFor("w", 1, time.Hour))...)
 	d.pass() // sent back
 	wl := d.workload("w")
-	if ptr.Deref(wl.Spec.Active, true) || wl.Annotations[workloads.AnnotationQueuedAgain] == "" {
+	if ptr.Deref(wl.Spec.Active, true) || wl.Annotations[messages.AnnotationQueuedAgain] == "" {
 		t.Fatal("not sent back")
 	}
 	// A user runs kubectl patch active=true, and Kueue gives it new quota.
@@ -128,8 +129,8 @@ func TestAtMostEightTolerations(t *testing.T) {
 // Even at the maximum, workloads are queued again one after the other.
 func TestBackoffHasJitterAtTheMaximum(t *testing.T) {
 	c := fleetv1alpha1.CapacityCheckConfigSpec{}.WithDefaults()
-	a := Backoff(c, 20, func() float64 { return 0.1 })
-	b := Backoff(c, 20, func() float64 { return 0.9 })
+	a := pass.Backoff(c, 20, func() float64 { return 0.1 })
+	b := pass.Backoff(c, 20, func() float64 { return 0.9 })
 	if a == b {
 		t.Errorf("all come back after exactly %s", a)
 	}

@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/internal/pass"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/pass"
 )
 
 // This file has the writes that can wait: messages and back-offs. A long queue has thousands of them, and the next decision must not wait
@@ -76,7 +76,7 @@ func (w *writer) writeLater(ctx context.Context) {
 	isMany := func(l pass.Later) bool { return size(l) > fewMessages }
 	// Queues with few writes come first, so that they never wait for a long queue. Equal ones stay in the order of the pass.
 	slices.SortStableFunc(w.later, func(a, b pass.Later) int {
-		return cmp.Or(capacity.CompareBools(isMany(a), isMany(b)), cmp.Compare(a.Urgency, b.Urgency), since[a.Key].Compare(since[b.Key]))
+		return cmp.Or(podneeds.CompareBools(isMany(a), isMany(b)), cmp.Compare(a.Urgency, b.Urgency), since[a.Key].Compare(since[b.Key]))
 	})
 	hasTime := w.timeSlice()
 	var batch [][]pass.Action

@@ -19,9 +19,11 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/checks"
-	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/checks"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
 // fleetOverTime is a memoryPass in which time passes: objects get their time of creation, and hints stay fresh.
@@ -78,7 +80,7 @@ func (l *fleetOverTime) after(d time.Duration) {
 	l.pass()
 }
 
-func (l *fleetOverTime) restart() { l.Pass = newPass(l.t, l.client, l.clock, booking.NewClaims()) }
+func (l *fleetOverTime) restart() { l.Controller = newTestController(l.t, l.client, l.clock) }
 
 // ready adds Ready nodes with these keys and values of labels.
 func (l *fleetOverTime) ready(count int, labels ...string) {
@@ -102,7 +104,7 @@ func (l *fleetOverTime) launch(workload string, count int, phase fleetv1alpha1.U
 	l.t.Helper()
 	plan := map[string]int32{"need-of-" + workload: 1}
 	for _, cr := range l.requests() {
-		if profile, err := capacity.ProfileOf(&cr); err != nil {
+		if profile, err := podneeds.ProfileOf(&cr); err != nil {
 			l.t.Fatal(err)
 		} else if cr.Namespace == workload {
 			plan = map[string]int32{profile.ID(): 1}
@@ -146,7 +148,7 @@ func (l *fleetOverTime) is(name, reason string, requests int, active bool) {
 // podGroup returns a gang that has just got its quota.
 func podGroup(name string, pods int32) *kueue.Workload {
 	wl := reservedFor(name, pods, 0)
-	wl.Spec.PodSets[0].Template.Labels = map[string]string{capacity.LabelPodGroup: name}
+	wl.Spec.PodSets[0].Template.Labels = map[string]string{eviction.LabelPodGroup: name}
 	return wl
 }
 
@@ -190,25 +192,25 @@ func TestAWorkloadLaunchesFirstIfItsNodesAreNotCertain(t *testing.T) {
 
 		reason, says string
 	}{
-		"an exact stock, to the last node":   {w: reservedFor("w", 3, 0), stock: exact, count: 3, reason: ReasonCapacityPromised},
-		"an unknown stock":                   {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, reason: ReasonProvisioning, says: "is unknown"},
-		"an unknown stock, low availability": {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, hint: low, reason: ReasonProvisioning},
-		"an unknown stock that is sold out":  {w: reservedFor("w", 3, 0), stock: unknown, reason: ReasonCapacityShort},
-		"an unknown stock, and Ready nodes":  {w: reservedFor("w", 1, 0), stock: unknown, count: 1e6, racks: []string{"a"}, reason: ReasonNodesReady},
-		"a rounded count that is enough":     {w: reservedFor("w", 16, 0), stock: rounded, count: 16, reason: ReasonCapacityPromised},
-		"a rounded count that may be enough": {w: reservedFor("w", 19, 0), stock: rounded, count: 16, reason: ReasonProvisioning, says: "is rounded"},
-		"a rounded count that is too low":    {w: reservedFor("w", 20, 0), stock: rounded, count: 16, reason: ReasonCapacityShort, says: "at most 19"},
-		"a count too small to be rounded":    {w: reservedFor("w", 8, 0), stock: rounded, count: 7, reason: ReasonCapacityShort},
-		"a gang, not atomic":                 {w: podGroup("w", 3), stock: exact, count: 3, reason: ReasonProvisioning, says: "atomic"},
-		"a gang that the stock cannot carry": {w: podGroup("w", 4), stock: exact, count: 3, reason: ReasonCapacityShort},
-		"a gang on Ready and new nodes":      {w: podGroup("w", 4), stock: exact, count: 3, racks: []string{"a"}, reason: ReasonProvisioning},
-		"one rack of one":                    {w: inOneRack("w", 3), stock: exact, count: 3, hint: atomicInRacks("a"), reason: ReasonCapacityPromised},
-		"one rack of two":                    {w: inOneRack("w", 3), stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: ReasonProvisioning, says: "rack"},
-		"one rack with Ready nodes":          {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"a", "a"}, reason: ReasonProvisioning},
-		"Ready nodes in two racks":           {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a", "b"), racks: []string{"a", "b"}, reason: ReasonCapacityShort},
-		"Ready nodes in another rack":        {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"b", "b"}, reason: ReasonCapacityShort},
-		"a selector for one rack of two":     {w: inRackA, stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: ReasonProvisioning, says: "sum"},
-		"stock that the dispatcher reserved": {w: dispatched, stock: exact, reason: ReasonProvisioning},
+		"an exact stock, to the last node":   {w: reservedFor("w", 3, 0), stock: exact, count: 3, reason: assess.ReasonCapacityPromised},
+		"an unknown stock":                   {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, reason: assess.ReasonProvisioning, says: "is unknown"},
+		"an unknown stock, low availability": {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, hint: low, reason: assess.ReasonProvisioning},
+		"an unknown stock that is sold out":  {w: reservedFor("w", 3, 0), stock: unknown, reason: assess.ReasonCapacityShort},
+		"an unknown stock, and Ready nodes":  {w: reservedFor("w", 1, 0), stock: unknown, count: 1e6, racks: []string{"a"}, reason: assess.ReasonNodesReady},
+		"a rounded count that is enough":     {w: reservedFor("w", 16, 0), stock: rounded, count: 16, reason: assess.ReasonCapacityPromised},
+		"a rounded count that may be enough": {w: reservedFor("w", 19, 0), stock: rounded, count: 16, reason: assess.ReasonProvisioning, says: "is rounded"},
+		"a rounded count that is too low":    {w: reservedFor("w", 20, 0), stock: rounded, count: 16, reason: assess.ReasonCapacityShort, says: "at most 19"},
+		"a count too small to be rounded":    {w: reservedFor("w", 8, 0), stock: rounded, count: 7, reason: assess.ReasonCapacityShort},
+		"a gang, not atomic":                 {w: podGroup("w", 3), stock: exact, count: 3, reason: assess.ReasonProvisioning, says: "atomic"},
+		"a gang that the stock cannot carry": {w: podGroup("w", 4), stock: exact, count: 3, reason: assess.ReasonCapacityShort},
+		"a gang on Ready and new nodes":      {w: podGroup("w", 4), stock: exact, count: 3, racks: []string{"a"}, reason: assess.ReasonProvisioning},
+		"one rack of one":                    {w: inOneRack("w", 3), stock: exact, count: 3, hint: atomicInRacks("a"), reason: assess.ReasonCapacityPromised},
+		"one rack of two":                    {w: inOneRack("w", 3), stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: assess.ReasonProvisioning, says: "rack"},
+		"one rack with Ready nodes":          {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"a", "a"}, reason: assess.ReasonProvisioning},
+		"Ready nodes in two racks":           {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a", "b"), racks: []string{"a", "b"}, reason: assess.ReasonCapacityShort},
+		"Ready nodes in another rack":        {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"b", "b"}, reason: assess.ReasonCapacityShort},
+		"a selector for one rack of two":     {w: inRackA, stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: assess.ReasonProvisioning, says: "sum"},
+		"stock that the dispatcher reserved": {w: dispatched, stock: exact, reason: assess.ReasonProvisioning},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newTimeline(t, defaultSpec, c.stock, c.count, c.w)
@@ -219,7 +221,7 @@ func TestAWorkloadLaunchesFirstIfItsNodesAreNotCertain(t *testing.T) {
 				l.ready(1, "rack", rack)
 			}
 			l.pass()
-			l.is("w", c.reason, map[string]int{ReasonProvisioning: int(c.w.Spec.PodSets[0].Count)}[c.reason], keepsQuota)
+			l.is("w", c.reason, map[string]int{assess.ReasonProvisioning: int(c.w.Spec.PodSets[0].Count)}[c.reason], keepsQuota)
 			if got := l.workload("w").Status.AdmissionChecks[0].Message; !strings.Contains(got, c.says) {
 				t.Errorf("the message %q does not say %q", got, c.says)
 			}
@@ -235,13 +237,13 @@ func TestALaunchIsAdmittedWhenAllNodesAreReady(t *testing.T) {
 	l.launch("gang", 1, fleetv1alpha1.UpcomingNodeLaunched)
 	l.create(prioritized(reservedFor("urgent", 1, 0)))
 	l.after(time.Minute)
-	l.is("gang", ReasonProvisioning, 3, keepsQuota)
-	l.is("urgent", ReasonProvisioning, 1, keepsQuota) // the Ready nodes are the gang's
+	l.is("gang", assess.ReasonProvisioning, 3, keepsQuota)
+	l.is("urgent", assess.ReasonProvisioning, 1, keepsQuota) // the Ready nodes are the gang's
 	l.ready(2)
 	l.acknowledge()
 	l.pass()
-	l.is("gang", ReasonNodesReady, 3, keepsQuota)
-	l.is("urgent", ReasonNodesReady, 1, keepsQuota)
+	l.is("gang", assess.ReasonNodesReady, 3, keepsQuota)
+	l.is("urgent", assess.ReasonNodesReady, 1, keepsQuota)
 }
 
 func prioritized(wl *kueue.Workload) *kueue.Workload {
@@ -261,10 +263,10 @@ func TestAPartialLaunchIsReturned(t *testing.T) {
 				l.ready(2)
 				l.count(0)
 				l.after(time.Second)
-				l.is("gang", ReasonCapacityShort, 3, keepsQuota)
+				l.is("gang", assess.ReasonCapacityShort, 3, keepsQuota)
 				l.restart()
 				l.after(fleetv1alpha1.DefaultCheckLaunchTimeout - 2*time.Second)
-				l.is("gang", ReasonCapacityShort, 3, keepsQuota)
+				l.is("gang", assess.ReasonCapacityShort, 3, keepsQuota)
 				if again := l.pass().RequeueAfter; again != time.Second {
 					t.Errorf("the next pass comes after %s, expected the second that the launch has left", again)
 				}
@@ -283,10 +285,10 @@ func TestInModeProvisionTheTimeoutBoundsALaunch(t *testing.T) {
 		l := newTimeline(t, spec, exact, 9, reservedFor("w", 1, 0))
 		l.pass()
 		l.after(lasts - time.Second)
-		l.is("w", ReasonProvisioning, 1, keepsQuota)
+		l.is("w", assess.ReasonProvisioning, 1, keepsQuota)
 		l.after(time.Second)
 		l.pass()
-		l.is("w", ReasonProvisioning, 0, losesQuota)
+		l.is("w", assess.ReasonProvisioning, 0, losesQuota)
 	}
 }
 
@@ -295,12 +297,12 @@ func TestAStockOutOfAnUnknownStockCountsAtOnce(t *testing.T) {
 	l.pass()
 	l.count(0)
 	l.pass()
-	l.is("gang", ReasonCapacityShort, 3, keepsQuota)
+	l.is("gang", assess.ReasonCapacityShort, 3, keepsQuota)
 	l.after(settle)
-	l.is("gang", ReasonCapacityShort, 0, keepsQuota)
+	l.is("gang", assess.ReasonCapacityShort, 0, keepsQuota)
 	l.count(1e6)
 	l.pass()
-	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+	l.is("gang", assess.ReasonProvisioning, 3, keepsQuota)
 }
 
 func TestAPartialLaunchKeepsNodesThatAreSeenAfterTheStockOut(t *testing.T) {
@@ -312,7 +314,7 @@ func TestAPartialLaunchKeepsNodesThatAreSeenAfterTheStockOut(t *testing.T) {
 	l.launch("gang", 2, fleetv1alpha1.UpcomingNodeLaunched)
 	l.pass()
 	l.after(time.Minute)
-	l.is("gang", ReasonCapacityShort, 3, keepsQuota)
+	l.is("gang", assess.ReasonCapacityShort, 3, keepsQuota)
 }
 
 func TestAWorkloadsOwnLaunchIsNoStockOut(t *testing.T) {
@@ -321,13 +323,13 @@ func TestAWorkloadsOwnLaunchIsNoStockOut(t *testing.T) {
 	l.acknowledge()
 	l.count(0) // before its UpcomingNodes are written
 	l.after(time.Second)
-	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+	l.is("gang", assess.ReasonProvisioning, 3, keepsQuota)
 	l.launch("gang", 3, fleetv1alpha1.UpcomingNodeProvisioning)
 	l.after(time.Second)
 	l.restart()
 	l.after(time.Minute)
 	l.after(time.Minute)
-	l.is("gang", ReasonProvisioning, 3, keepsQuota)
+	l.is("gang", assess.ReasonProvisioning, 3, keepsQuota)
 }
 
 func TestALaunchThatGetsNoNodesHasNoCapacity(t *testing.T) {
@@ -348,10 +350,10 @@ func TestALaunchThatGetsNoNodesHasNoCapacity(t *testing.T) {
 			c.happens(l)
 			l.pass()
 			l.after(c.after - time.Millisecond)
-			l.is("gang", ReasonProvisioning, 3, keepsQuota)
+			l.is("gang", assess.ReasonProvisioning, 3, keepsQuota)
 			for range 2 {
 				l.after(time.Millisecond)
-				l.is("gang", ReasonCapacityShort, c.requests, keepsQuota)
+				l.is("gang", assess.ReasonCapacityShort, c.requests, keepsQuota)
 			}
 		})
 	}
@@ -363,8 +365,8 @@ func TestTwoLaunchesDoNotCountOnTheSameStock(t *testing.T) {
 	l.create(prioritized(reservedFor("urgent", 3, 0)))
 	for range 2 {
 		l.pass()
-		l.is("a", ReasonProvisioning, 3, keepsQuota)
-		l.is("b", ReasonCapacityShort, 0, keepsQuota)
+		l.is("a", assess.ReasonProvisioning, 3, keepsQuota)
+		l.is("b", assess.ReasonCapacityShort, 0, keepsQuota)
 		l.expect("urgent", kueue.CheckStatePending, "for only 2 pods (other workloads have reserved 3 machines)")
 		l.restart()
 	}
@@ -372,7 +374,7 @@ func TestTwoLaunchesDoNotCountOnTheSameStock(t *testing.T) {
 
 // A cloud gives each of two gangs half of its nodes.
 func TestTwoLaunchesDoNotEachKeepHalf(t *testing.T) {
-	for nodes, want := range map[int]string{4: ReasonNodesReady, 2: ReasonCapacityShort} {
+	for nodes, want := range map[int]string{4: assess.ReasonNodesReady, 2: assess.ReasonCapacityShort} {
 		l := newTimeline(t, defaultSpec, unknown, 1e6, podGroup("a", 4), podGroup("b", 4))
 		l.pass()
 		l.acknowledge()
@@ -381,7 +383,7 @@ func TestTwoLaunchesDoNotEachKeepHalf(t *testing.T) {
 		l.pass()
 		l.is("a", want, 4, keepsQuota)
 		l.after(settle)
-		l.is("b", ReasonCapacityShort, 0, keepsQuota)
+		l.is("b", assess.ReasonCapacityShort, 0, keepsQuota)
 	}
 }
 
@@ -403,8 +405,8 @@ func TestADispatchedWorkloadComesFirst(t *testing.T) {
 	dispatched.Annotations = map[string]string{fleetv1alpha1.AnnotationDispatchedFlavors: "gpu"}
 	l := newTimeline(t, defaultSpec, exact, 0, prioritized(reservedFor("a", 1, 0)), dispatched, h100("n"))
 	l.pass()
-	l.is("z", ReasonNodesReady, 0, keepsQuota)
-	l.is("a", ReasonCapacityShort, 0, keepsQuota)
+	l.is("z", assess.ReasonNodesReady, 0, keepsQuota)
+	l.is("a", assess.ReasonCapacityShort, 0, keepsQuota)
 }
 
 func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
@@ -425,8 +427,8 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 	}
 
 	l := start(dispatched("gpu"))
-	l.is("w", ReasonProvisioning, 1, keepsQuota)
-	if cr := slices.Collect(maps.Values(l.requests()))[0]; !slices.ContainsFunc(capacity.ProfileOfRequest(&cr.Spec).Requirements, func(r capacity.Requirement) bool {
+	l.is("w", assess.ReasonProvisioning, 1, keepsQuota)
+	if cr := slices.Collect(maps.Values(l.requests()))[0]; !slices.ContainsFunc(podneeds.ProfileOfRequest(&cr.Spec).Requirements, func(r capacity.Requirement) bool {
 		return r.Key == "rack" && slices.Equal(r.Values, []string{"b"})
 	}) {
 		t.Errorf("the request is not for rack b: %+v", cr.Spec)
@@ -434,7 +436,7 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 	l.acknowledge()
 	l.ready(1, "rack", "b")
 	l.pass()
-	l.is("w", ReasonNodesReady, 1, keepsQuota)
+	l.is("w", assess.ReasonNodesReady, 1, keepsQuota)
 	if selector(l) != "b" {
 		t.Errorf("the pods select rack %q", selector(l))
 	}
@@ -443,7 +445,7 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 	withTopology.Status.Admission.PodSetAssignments[0].TopologyAssignment = &kueue.TopologyAssignment{Levels: []string{"rack"}}
 	for name, wl := range map[string]*kueue.Workload{"another flavor": dispatched("other"), "nodes": withTopology} {
 		l = start(wl)
-		l.is("w", ReasonNodesReady, 0, keepsQuota)
+		l.is("w", assess.ReasonNodesReady, 0, keepsQuota)
 		if selector(l) != "" {
 			t.Errorf("Kueue has assigned %s, and the pods select rack %q", name, selector(l))
 		}
@@ -471,20 +473,16 @@ func TestAMissingConfigurationLosesNothing(t *testing.T) {
 	}
 	l.create(theCheck(spec, 0)[0], prioritized(reservedFor("urgent", 1, -22*time.Minute)))
 	l.pass()
-	l.is("gang", ReasonProvisioning, 3, keepsQuota)
-	l.is("urgent", ReasonCapacityShort, 0, keepsQuota)
+	l.is("gang", assess.ReasonProvisioning, 3, keepsQuota)
+	l.is("urgent", assess.ReasonCapacityShort, 0, keepsQuota)
 }
 
-// The ProvisioningRequest class does not get the nodes that a launch has so far.
-func TestOtherHoldersSeeALaunch(t *testing.T) {
+// A dispatcher does not get the nodes that a launch has so far.
+func TestALaunchHoldsItsRoomAfterARestart(t *testing.T) {
 	l := newTimeline(t, defaultSpec, unknown, 1e6, podGroup("gang", 3))
 	l.pass()
 	l.restart()
-	c, err := booking.ReadCluster(t.Context(), l.client, l.namespace, l.devices, l.claims)
-	if err != nil {
-		t.Fatal(err)
-	}
-	held, err := l.claims.Others(t.Context(), "other", c)
+	held, err := l.heldByCheck(t.Context(), l.inCluster())
 	if err != nil || len(held) != 1 || held[0].PodSets[0].Count != 3 {
 		t.Errorf("the check holds %+v (%v), expected three pods", held, err)
 	}
@@ -495,14 +493,14 @@ func TestTheConditionIsThatOfTheCheckThatWaits(t *testing.T) {
 	wl := reservedFor("w", 1, 0)
 	wl.Status.AdmissionChecks = append(wl.Status.AdmissionChecks, kueue.AdmissionCheckState{Name: "lenient", State: kueue.CheckStatePending})
 	l := newTimeline(t, fleetv1alpha1.CapacityCheckConfigSpec{MinAvailability: fleetv1alpha1.AvailabilityHigh}, exact, 1, wl,
-		&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "lenient"}, Spec: kueue.AdmissionCheckSpec{ControllerName: ControllerName}})
+		&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "lenient"}, Spec: kueue.AdmissionCheckSpec{ControllerName: checks.ControllerName}})
 	l.count(2)
 	for range 3 {
 		l.pass()
 	}
 	before := l.workload("w")
 	l.pass()
-	l.is("w", ReasonCapacityShort, 0, keepsQuota)
+	l.is("w", assess.ReasonCapacityShort, 0, keepsQuota)
 	if after := l.workload("w"); after.ResourceVersion != before.ResourceVersion || after.Status.AdmissionChecks[1].State != kueue.CheckStateReady {
 		t.Errorf("the workload is still written, or its second check is not Ready: %+v", after.Status)
 	}
@@ -514,8 +512,8 @@ func TestADeclinedLaunchKeepsNoStock(t *testing.T) {
 	l.pass()
 	l.acknowledge()
 	l.submit(reservedFor("small", 1, 0))
-	l.is("small", ReasonCapacityShort, 0, keepsQuota)
+	l.is("small", assess.ReasonCapacityShort, 0, keepsQuota)
 	l.after(settle)
-	l.is("gang", ReasonCapacityShort, 19, keepsQuota)
-	l.is("small", ReasonCapacityPromised, 0, keepsQuota)
+	l.is("gang", assess.ReasonCapacityShort, 19, keepsQuota)
+	l.is("small", assess.ReasonCapacityPromised, 0, keepsQuota)
 }

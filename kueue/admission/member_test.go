@@ -9,45 +9,23 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
-	"sigs.k8s.io/controller-runtime/pkg/manager"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/kueue/expectations"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
-// aMember is a replica with a Pass. Its cache shows workloads as of the last refresh.
+// aMember is a replica with a Controller. Its cache shows workloads as of the last refresh.
 type aMember struct {
-	*Pass
+	*Controller
 	keys sharded.Keys
 	api  client.Client
 	seen kueue.WorkloadList
-}
-
-// The methods of a manager that Claims uses.
-type memberManager struct {
-	manager.Manager
-	member *aMember
-}
-
-func (m memberManager) GetScheme() *runtime.Scheme  { return m.member.api.Scheme() }
-func (m memberManager) GetAPIReader() client.Reader { return consistent{m.member.api} }
-func (m memberManager) GetCache() cache.Cache       { return memberCache{member: m.member} }
-
-type memberCache struct {
-	cache.Cache
-	member *aMember
-}
-
-func (c memberCache) List(ctx context.Context, l client.ObjectList, opts ...client.ListOption) error {
-	return c.member.client.List(ctx, l, opts...)
 }
 
 // consistent adds a resourceVersion to lists. The API in memory has none, and counts the versions of each object separately,
@@ -72,10 +50,11 @@ func newMember(t *testing.T, d *memoryPass) *aMember {
 			return c.List(ctx, l, opts...)
 		},
 	})
-	claims := booking.NewClaims()
-	claims.Shard(memberManager{member: m})
-	m.Pass = newPass(t, lagging, d.clock, claims)
-	m.keys = claims.Keys()
+	m.Controller = newTestController(t, lagging, d.clock)
+	m.catchUp = func(scopes ...expectations.Scope) *expectations.CatchUp {
+		return expectations.NewCatchUp(m.api.Scheme(), consistent{m.api}, lagging, scopes...)
+	}
+	m.keys = m.Keys()
 	return m
 }
 

@@ -4,11 +4,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/ledger"
+	"github.com/drover-sh/drover/internal/kueue/ledger"
 )
 
-// Metrics are the metrics of the check. Their names begin with drover_kueue_.
-type Metrics struct {
+// metrics are the metrics of the check. Their names begin with drover_kueue_.
+type metrics struct {
 	// Decisions counts the states that the check has written to workloads. Its labels are "check", "state" and "reason".
 	Decisions *prometheus.CounterVec
 	// Wait measures the seconds from a workload's quota reservation until its check is Ready. Its label is "check".
@@ -21,9 +21,9 @@ type Metrics struct {
 	Waiting *prometheus.GaugeVec
 }
 
-// NewMetrics creates the metrics, and registers them with reg.
-func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
-	m := &Metrics{
+// newMetrics creates the metrics, and registers them with reg.
+func newMetrics(reg prometheus.Registerer) (*metrics, error) {
+	m := &metrics{
 		Decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "drover_kueue_decisions_total",
 			Help: "States written to the admission check of a workload, by check, state and reason.",
@@ -56,7 +56,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 
 // updateGauges updates the gauges after a pass. waitingPerCheck maps the name of each check to its number of waiting workloads.
 // Offerings that have a hint but no promised nodes are reported as zero.
-func (m *Metrics) updateGauges(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waitingPerCheck map[string]int) {
+func (m *metrics) updateGauges(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waitingPerCheck map[string]int) {
 	m.Promises.Set(float64(len(promises.Keys())))
 	m.Promised.Reset()
 	for i := range hints {

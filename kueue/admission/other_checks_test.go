@@ -9,6 +9,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/checks"
 )
 
 func alsoChecked(by kueue.AdmissionCheckReference) func(*kueue.Workload) {
@@ -42,7 +44,7 @@ func TestNothingIsLaunchedBeforeAnApproval(t *testing.T) {
 			l.expect("w", step.want, "the check approval")
 		}
 		l.approve("w")
-		l.is("w", ReasonProvisioning, 2, keepsQuota)
+		l.is("w", assess.ReasonProvisioning, 2, keepsQuota)
 	}
 }
 
@@ -57,7 +59,7 @@ func TestAWorkloadWithoutItsApprovalKeepsNoMachines(t *testing.T) {
 			l.submit(unapproved("second", 2))
 			l.expect("second", kueue.CheckStatePending, "")
 			l.approve("second")
-			l.is("second", ReasonCapacityPromised, 0, keepsQuota)
+			l.is("second", assess.ReasonCapacityPromised, 0, keepsQuota)
 			l.expect("first", kueue.CheckStatePending, "it waits for the check approval")
 
 			// A back-off would cost it the approval.
@@ -65,7 +67,7 @@ func TestAWorkloadWithoutItsApprovalKeepsNoMachines(t *testing.T) {
 			l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = unknown })
 			l.count(0)
 			l.approve("first")
-			l.is("first", ReasonCapacityShort, 0, keepsQuota)
+			l.is("first", assess.ReasonCapacityShort, 0, keepsQuota)
 		})
 	}
 }
@@ -76,7 +78,7 @@ func TestAPromiseBeginsWithALateApproval(t *testing.T) {
 	l.after(time.Hour)
 	l.approve("first")
 	l.submit(reservedFor("second", 1, 0))
-	l.is("second", ReasonCapacityShort, 0, keepsQuota)
+	l.is("second", assess.ReasonCapacityShort, 0, keepsQuota)
 }
 
 func TestMachinesGoToOthersOnlyAfterTheCheckIsPendingAgain(t *testing.T) {
@@ -98,7 +100,7 @@ func TestMachinesGoToOthersOnlyAfterTheCheckIsPendingAgain(t *testing.T) {
 }
 
 func TestTwoChecksForCapacityDoNotWaitForEachOther(t *testing.T) {
-	second := &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "second"}, Spec: kueue.AdmissionCheckSpec{ControllerName: ControllerName}}
+	second := &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "second"}, Spec: kueue.AdmissionCheckSpec{ControllerName: checks.ControllerName}}
 	l := newTimeline(t, defaultSpec, exact, 2, second)
 	l.submit(changed(reservedFor("w", 2, 0), alsoChecked("second")))
 	l.pass()
@@ -125,9 +127,9 @@ func TestAnApprovedWorkloadKeepsNothingInVain(t *testing.T) {
 		l := newTimeline(t, provisionMode, stock, 0, unapproved("w", 2))
 		l.ready(1)
 		l.approve("w")
-		l.is("w", ReasonCapacityShort, 2, keepsQuota)
+		l.is("w", assess.ReasonCapacityShort, 2, keepsQuota)
 		l.after(time.Hour)
 		l.after(time.Hour)
-		l.is("w", ReasonCapacityShort, 0, active)
+		l.is("w", assess.ReasonCapacityShort, 0, active)
 	}
 }

@@ -13,19 +13,20 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/fence"
-	"github.com/drover-sh/drover/kueue/internal/flavors"
-	"github.com/drover-sh/drover/kueue/internal/podsets"
-	"github.com/drover-sh/drover/kueue/internal/promisemark"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/checks"
+	"github.com/drover-sh/drover/internal/kueue/fence"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
+	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // podIndex indexes the workloads that have passed a check, by the names and UIDs with which their pods refer to them.
 const podIndex = "checkedPods"
 
 // CheckedPods finds the pods whose workload has passed Drover's admission check or its ProvisioningRequest class. Such a pod has to get a
-// node, whichever scheduler it has: use Has as backstop.Options.AlsoServes.
+// node, whichever scheduler it has, so drover-manager's back-stop asks Has which further pods it serves.
 type CheckedPods struct {
 	mgr manager.Manager
 
@@ -121,7 +122,7 @@ func isOfDrover(ctx context.Context, cache client.Reader, name string) (bool, er
 	if err := cache.Get(ctx, client.ObjectKey{Name: name}, &check); err != nil {
 		return false, fmt.Errorf("reading AdmissionCheck %s: %w", name, err)
 	}
-	if check.Spec.ControllerName == ControllerName {
+	if check.Spec.ControllerName == checks.ControllerName {
 		return true, nil
 	}
 	config, err := booking.ConfigOf(ctx, cache, name)

@@ -12,7 +12,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/booking"
+	"github.com/drover-sh/drover/internal/kueue/booking"
 )
 
 // checkForClass returns an AdmissionCheck that makes ProvisioningRequests of a class, and its configuration.

@@ -11,9 +11,10 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/podsets"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
 // part returns a pod set whose pods request these names and amounts.
@@ -48,10 +49,10 @@ func TestNoPodSetTakesTheOnlyMachinesOfAnother(t *testing.T) {
 		sets []kueue.PodSet
 		want string
 	}{
-		"a head and workers":             {[]kueue.PodSet{head, workers}, ReasonCapacityPromised},
-		"the smaller pods need memory":   {[]kueue.PodSet{part("head", 1, "cpu", "90"), part("workers", 4, "cpu", "8", "memory", "900Gi")}, ReasonCapacityPromised},
-		"three sets":                     {[]kueue.PodSet{head, workers, part("loader", 1, "cpu", "80")}, ReasonCapacityPromised},
-		"each fits, and not all of them": {[]kueue.PodSet{head, workers, part("loader", 1, "cpu", "90")}, ReasonCapacityShort},
+		"a head and workers":             {[]kueue.PodSet{head, workers}, assess.ReasonCapacityPromised},
+		"the smaller pods need memory":   {[]kueue.PodSet{part("head", 1, "cpu", "90"), part("workers", 4, "cpu", "8", "memory", "900Gi")}, assess.ReasonCapacityPromised},
+		"three sets":                     {[]kueue.PodSet{head, workers, part("loader", 1, "cpu", "80")}, assess.ReasonCapacityPromised},
+		"each fits, and not all of them": {[]kueue.PodSet{head, workers, part("loader", 1, "cpu", "90")}, assess.ReasonCapacityShort},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newTimeline(t, defaultSpec, exact, 4, cpuOffering(1, "64Gi"))
@@ -70,15 +71,15 @@ func TestAHeadIsKeptOffTheNodesOfItsWorkers(t *testing.T) {
 		cloud.Spec.Stock = unknown
 		l := newTimeline(t, provisionMode, exact, 4, cloud)
 		workers := part("workers", 4, "cpu", cpus, "nvidia.com/gpu", "8")
-		workers.Template.Labels = map[string]string{capacity.LabelPodGroup: "workers"}
+		workers.Template.Labels = map[string]string{eviction.LabelPodGroup: "workers"}
 		l.submit(withParts("w", part("head", 1, "cpu", "8"), workers))
-		l.is("w", ReasonProvisioning, 5, keepsQuota)
+		l.is("w", assess.ReasonProvisioning, 5, keepsQuota)
 		l.acknowledge()
 		l.ready(4)
 		l.create(builders.Node("z").Label("type", "h100").Label("kind", kind).Allocatable("cpu", "96", "pods", "110").Ready().Obj())
 		l.count(0)
 		l.pass()
-		l.is("w", ReasonNodesReady, 5, keepsQuota)
+		l.is("w", assess.ReasonNodesReady, 5, keepsQuota)
 		selectors := map[kueue.PodSetReference]string{}
 		for _, u := range l.workload("w").Status.AdmissionChecks[0].PodSetUpdates {
 			selectors[u.Name] = labels.Set(u.NodeSelector).String()
@@ -145,8 +146,8 @@ func TestTheNextStageGetsTheNodesOfTheLastOne(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.pass()
-		l.is("x", ReasonNodesReady, 0, keepsQuota)
-		l.is("y", ReasonCapacityShort, 0, keepsQuota)
+		l.is("x", assess.ReasonNodesReady, 0, keepsQuota)
+		l.is("y", assess.ReasonCapacityShort, 0, keepsQuota)
 	}
 }
 
@@ -160,7 +161,7 @@ func TestALongFirstStageKeepsTheMachinesOfTheSecond(t *testing.T) {
 		pod := builders.Pod("w", "load").Label(podsets.LabelPodSet, "load").Requests("cpu", cpus).Node("n1").Obj()
 		pod.Annotations = map[string]string{kueue.WorkloadAnnotation: "w"}
 		l.create(pod)
-		for _, job := range [][2]string{{"x", ReasonNodesReady}, {"y", ReasonCapacityShort}} {
+		for _, job := range [][2]string{{"x", assess.ReasonNodesReady}, {"y", assess.ReasonCapacityShort}} {
 			l.after(10 * time.Minute)
 			l.submit(withParts(job[0], part("main", 1, "cpu", "8", "nvidia.com/gpu", "8")))
 			l.is(job[0], job[1], 0, keepsQuota)

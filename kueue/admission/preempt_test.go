@@ -13,8 +13,9 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/flavors"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 func priorityClasses() []client.Object {
@@ -36,14 +37,14 @@ func TestAWorkloadIsAdmittedIfItsPodsCanPreemptEnough(t *testing.T) {
 		want  string
 	}{
 		"all nodes":                  {reservedFor("w", 4, 0), "urgent", 0, reasonPreempting},
-		"too few nodes":              {reservedFor("w", 5, 0), "urgent", 0, ReasonCapacityShort},
+		"too few nodes":              {reservedFor("w", 5, 0), "urgent", 0, assess.ReasonCapacityShort},
 		"nodes and stock":            {reservedFor("w", 6, 0), "urgent", 2, reasonPreempting},
 		"a gang, nodes and stock":    {podGroup("w", 6), "urgent", 2, reasonPreempting},
-		"enough stock":               {reservedFor("w", 2, 0), "urgent", 2, ReasonCapacityPromised},
+		"enough stock":               {reservedFor("w", 2, 0), "urgent", 2, assess.ReasonCapacityPromised},
 		"one rack":                   {inOneRack("w", 2), "urgent", 0, reasonPreempting},
-		"more than a rack":           {inOneRack("w", 3), "urgent", 0, ReasonCapacityShort},
-		"pods that never preempt":    {reservedFor("w", 1, 0), "polite", 0, ReasonCapacityShort},
-		"only a workload's priority": {reservedFor("w", 1, 0), "", 0, ReasonCapacityShort},
+		"more than a rack":           {inOneRack("w", 3), "urgent", 0, assess.ReasonCapacityShort},
+		"pods that never preempt":    {reservedFor("w", 1, 0), "polite", 0, assess.ReasonCapacityShort},
+		"only a workload's priority": {reservedFor("w", 1, 0), "", 0, assess.ReasonCapacityShort},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newTimeline(t, defaultSpec, exact, c.stock, priorityClasses()...)
@@ -206,8 +207,8 @@ func TestAGangThatPreemptsHoldsItsRackAndNoOther(t *testing.T) {
 	l.submit(changed(inOneRack("second", 2), podsOfClass("urgent")))
 	l.submit(reservedFor("single", 1, 0))
 	l.is("first", reasonPreempting, 0, keepsQuota)
-	l.is("second", ReasonCapacityShort, 0, keepsQuota)
-	l.is("single", ReasonNodesReady, 0, keepsQuota)
+	l.is("second", assess.ReasonCapacityShort, 0, keepsQuota)
+	l.is("single", assess.ReasonNodesReady, 0, keepsQuota)
 }
 
 func TestAQueueWithoutPreemptionDoesNotWaitForTerminatingPods(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/kueue/assess"
 )
 
 // offering returns a hint of the flavor with one more label.
@@ -171,5 +172,5 @@ func TestAGangToleratesAnOfferingIfTheClustersNodesAreInTheWrongRacks(t *testing
 	d.ready(1, "rack", "a")
 	d.ready(1, "rack", "b")
 	d.submit(inOneRack("w", 2))
-	d.is("w", ReasonProvisioning, 2, keepsQuota)
+	d.is("w", assess.ReasonProvisioning, 2, keepsQuota)
 }

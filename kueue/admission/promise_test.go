@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"context"
 	"maps"
 	"strings"
 	"testing"
@@ -14,8 +13,11 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/nodefit"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
 )
 
 // annotationsOf returns what the template of an admitted job has: its own annotations, and those of the check.
@@ -115,11 +117,11 @@ func TestThePodsOfACopyDoNotEndThePromiseOfTheOriginal(t *testing.T) {
 func TestAJobThatConsumesTheRequestOfAUserIsLeftToTheClass(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 0)
 	request := &autoscalingv1.ProvisioningRequest{ObjectMeta: metav1.ObjectMeta{Namespace: "w", Name: "by-hand"}}
-	booking.ControllersOf(l.claims).ReadClass = func(context.Context, *booking.Cluster) (booking.Class, error) {
-		return &recordingClass{booked: []booking.Booked{{Request: request}}}, nil
-	}
+	l.class = classOf(func() *recordingClass {
+		return &recordingClass{booked: []booking.Booked{{Request: request}}}
+	})
 	l.submit(changed(reservedFor("w", 1, 0), withPodAnnotations(consuming("by-hand"))))
-	l.is("w", ReasonNotConcerned, 0, keepsQuota)
+	l.is("w", assess.ReasonNotConcerned, 0, keepsQuota)
 }
 
 const holdsRoom = "an admitted job (Workload UID typo) holds room for pods that have not started"
@@ -174,7 +176,7 @@ func TestAJobWhoseIdleNodeIsReclaimedIsNamedAsTheHolderOfTheStock(t *testing.T) 
 	l.create(node)
 	l.submit(reservedFor("typo", 1, 0))
 	l.admit("typo")
-	l.is("typo", ReasonNodesReady, 0, keepsQuota)
+	l.is("typo", assess.ReasonNodesReady, 0, keepsQuota)
 	l.remove(node)
 	l.submit(reservedFor("good", 1, 0))
 	l.after(15 * time.Second)
@@ -204,11 +206,14 @@ func TestAWaitingWorkloadIsToldThatAJobOfTheClassHoldsTheRoom(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 0, changed(reservedFor("typo", 1, 0), ofClass))
 	l.ready(1)
 	l.admit("typo")
-	pods := nodefit.PodSet{Name: "main", Count: 1, Profile: pods("main", 1, 8).Profile}
-	booking.ControllersOf(l.claims).ReadClass = func(context.Context, *booking.Cluster) (booking.Class, error) {
+	pods := nodefit.PodSet{Name: "main", Count: 1, Profile: podneeds.Profile{
+		Requirements: []capacity.Requirement{{Key: "type", Operator: capacity.OperatorIn, Values: []string{"h100"}}},
+		Resources:    capacity.Resources{"nvidia.com/gpu": 8},
+	}}
+	l.class = classOf(func() *recordingClass {
 		held := nodefit.Holding{PodSets: []nodefit.PodSet{pods}, Nodes: []string{"n1"}}
-		return &recordingClass{booked: []booking.Booked{{Holding: held, Workload: l.workload("typo")}}}, nil
-	}
+		return &recordingClass{booked: []booking.Booked{{Holding: held, Workload: l.workload("typo")}}}
+	})
 	l.submit(reservedFor("good", 1, 0))
 	l.after(15 * time.Second)
 	l.expect("good", kueue.CheckStatePending, holdsRoom)

@@ -9,8 +9,9 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/internal/checks"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/checks"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // A workload is written to only while it has quota and has not ended: if a state was written to an evicted one, it would
@@ -48,29 +49,25 @@ func TestOnlyReservedWorkloadsAreWrittenTo(t *testing.T) {
 }
 
 func TestActive(t *testing.T) {
-	fresh := gpuHint("a", 1)
-	old := gpuHint("b", 1, stale)
+	fresh := now.Add(-time.Second)
+	old := now.Add(-time.Hour)
 	open := fleetv1alpha1.CapacityCheckConfigSpec{OnStale: fleetv1alpha1.StaleFailOpen}
 	for name, c := range map[string]struct {
-		config  fleetv1alpha1.CapacityCheckConfigSpec
-		problem string
-		hints   []Hint
-		status  metav1.ConditionStatus
-		reason  string
+		config   fleetv1alpha1.CapacityCheckConfigSpec
+		problem  string
+		observed []time.Time
+		status   metav1.ConditionStatus
+		reason   string
 	}{
-		"all is fresh":           {hints: []Hint{fresh}, status: metav1.ConditionTrue, reason: checks.ReasonActive},
-		"one of two is stale":    {hints: []Hint{fresh, old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
-		"all is stale":           {hints: []Hint{old}, status: metav1.ConditionFalse, reason: checks.ReasonUnreachable},
+		"all is fresh":           {observed: []time.Time{fresh}, status: metav1.ConditionTrue, reason: checks.ReasonActive},
+		"one of two is stale":    {observed: []time.Time{fresh, old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
+		"all is stale":           {observed: []time.Time{old}, status: metav1.ConditionFalse, reason: checks.ReasonUnreachable},
 		"no hint at all":         {status: metav1.ConditionFalse, reason: checks.ReasonUnreachable},
-		"all is stale, FailOpen": {config: open, hints: []Hint{old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
-		"bad parameters":         {problem: "no such config", hints: []Hint{fresh}, status: metav1.ConditionFalse, reason: checks.ReasonBadParameters},
+		"all is stale, FailOpen": {config: open, observed: []time.Time{old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
+		"bad parameters":         {problem: "no such config", observed: []time.Time{fresh}, status: metav1.ConditionFalse, reason: checks.ReasonBadParameters},
 	} {
 		k := &checks.Check{Object: &kueue.AdmissionCheck{}, Config: c.config.WithDefaults(), Problem: c.problem}
-		var observed []time.Time
-		for _, h := range c.hints {
-			observed = append(observed, h.Observed)
-		}
-		cond, until := k.Active(observed, now)
+		cond, until := k.Active(c.observed, now)
 		if cond.Status != c.status || cond.Reason != c.reason || cond.Message == "" {
 			t.Errorf("%s: Active is %s (%s: %s), expected %s (%s)", name, cond.Status, cond.Reason, cond.Message, c.status, c.reason)
 		}
@@ -89,12 +86,12 @@ func TestOnlyWorkloadsThatTheCheckDeactivatedAreActivated(t *testing.T) {
 		want        bool
 		retries     int32
 	}{
-		"deactivated by the check":    {false, map[string]string{workloads.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},
-		"not due yet":                 {false, map[string]string{workloads.AnnotationQueuedAgain: now.Add(time.Minute).Format(time.RFC3339)}, false, 0},
+		"deactivated by the check":    {false, map[string]string{messages.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},
+		"not due yet":                 {false, map[string]string{messages.AnnotationQueuedAgain: now.Add(time.Minute).Format(time.RFC3339)}, false, 0},
 		"deactivated by a user":       {false, nil, false, 0},
 		"a user has removed the time": {false, map[string]string{workloads.AnnotationRetries: "3"}, false, 3},
-		"activated by a user earlier": {true, map[string]string{workloads.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},
-		"invalid annotations":         {false, map[string]string{workloads.AnnotationQueuedAgain: "soon", workloads.AnnotationRetries: "many"}, false, 0},
+		"activated by a user earlier": {true, map[string]string{messages.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},
+		"invalid annotations":         {false, map[string]string{messages.AnnotationQueuedAgain: "soon", workloads.AnnotationRetries: "many"}, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newMemoryPass(t, &kueue.Workload{
@@ -106,7 +103,7 @@ func TestOnlyWorkloadsThatTheCheckDeactivatedAreActivated(t *testing.T) {
 			if got := ptr.Deref(wl.Spec.Active, true); got != c.want || workloads.RetriesOf(wl) != c.retries {
 				t.Errorf("active is %t after %d retries, expected %t after %d", got, workloads.RetriesOf(wl), c.want, c.retries)
 			}
-			if *wl.Spec.Active && wl.Annotations[workloads.AnnotationQueuedAgain] != "" {
+			if *wl.Spec.Active && wl.Annotations[messages.AnnotationQueuedAgain] != "" {
 				t.Error("who is active has a time of return: it would be switched on again when a user switches it off")
 			}
 		})

@@ -20,8 +20,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/shares"
-	"github.com/drover-sh/drover/kueue/internal/timeline"
+	"github.com/drover-sh/drover/internal/kueue/shares"
+	"github.com/drover-sh/drover/internal/kueue/timeline"
 )
 
 // site stands for Kueue, the scheduler and the autoscaler, in virtual time. Its machines have eight GPUs, and start at once.

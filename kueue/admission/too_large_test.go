@@ -13,8 +13,9 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/booking"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // expectTooLarge checks whether a workload backs off because a pod fits no node and no offering.
@@ -33,7 +34,7 @@ func (d *memoryPass) chosen(name string) metav1.Condition {
 	return ptr.Deref(apimeta.FindStatusCondition(d.workload(name).Status.Conditions, fleetv1alpha1.ConditionCapacityChosen), metav1.Condition{})
 }
 
-func (r *flavorRig) restart() { r.Pass = newPass(r.t, r.client, r.clock, booking.NewClaims()) }
+func (r *flavorRig) restart() { r.Controller = newTestController(r.t, r.client, r.clock) }
 
 func withCheck(cq *kueue.ClusterQueue) {
 	cq.Spec.AdmissionChecksStrategy = &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{{Name: "check"}}}
@@ -69,7 +70,7 @@ func TestAWorkloadThatIsTooLargeRunsWhenANodeJoins(t *testing.T) {
 			r.wait(5 * time.Hour)
 			r.settle("w")
 			r.is("w", "inactive", 1) // it has taken no quota meanwhile
-			if got := r.chosen("w"); got.Reason != ReasonPodTooLarge || !strings.Contains(got.Message, "until a node or offering is large enough") {
+			if got := r.chosen("w"); got.Reason != assess.ReasonPodTooLarge || !strings.Contains(got.Message, "until a node or offering is large enough") {
 				t.Errorf("the condition says %s: %s", got.Reason, got.Message)
 			}
 
@@ -116,7 +117,7 @@ func TestAWorkloadThatAReleaseHasRejectedStaysInactive(t *testing.T) {
 		wl.Annotations["fleet.lucy.sh/fallback"] = `{"localQueue":"","queue":"q","check":"check"}`
 		wl.Spec.Active = new(false)
 		wl.Status.Conditions = []metav1.Condition{
-			{Type: fleetv1alpha1.ConditionCapacityChosen, Status: metav1.ConditionFalse, Reason: ReasonPodTooLarge},
+			{Type: fleetv1alpha1.ConditionCapacityChosen, Status: metav1.ConditionFalse, Reason: assess.ReasonPodTooLarge},
 			{Type: kueue.WorkloadRequeued, Status: metav1.ConditionFalse, Reason: "DeactivatedDueToAdmissionCheck"},
 		}
 	})
@@ -140,7 +141,7 @@ func TestAWorkloadWithoutTheAnnotationOfItsBackoffStaysStopped(t *testing.T) {
 			r.is("w", "inactive", 1)
 
 			wl := r.workload("w")
-			r.update(wl, func() { delete(wl.Annotations, workloads.AnnotationQueuedAgain) })
+			r.update(wl, func() { delete(wl.Annotations, messages.AnnotationQueuedAgain) })
 			r.create(largeNode("a"))
 			for range 3 {
 				r.settle("w")

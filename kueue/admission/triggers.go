@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 
@@ -9,12 +10,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	"github.com/drover-sh/drover/kueue/internal/flavors"
-	"github.com/drover-sh/drover/kueue/internal/pass"
-	"github.com/drover-sh/drover/kueue/internal/workloads"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/pass"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
-// triggers selects the events that need a pass, so that queues without a check for capacity cause none. The zero value selects all events.
+// triggers selects the events that need a pass, so that queues without a check for capacity cause none.
 //
 // No event is lost, because a pass widens the selection before it reads the objects, and a cache has an object before it sends the event.
 type triggers struct {
@@ -22,11 +23,27 @@ type triggers struct {
 	checks atomic.Pointer[sets.Set[string]]
 	// idle is true between passes while no unfinished workload concerns the check.
 	idle atomic.Bool
+	// openRequests is true if the last pass has found a ProvisioningRequest that may still need a decision.
+	openRequests atomic.Bool
 }
 
 func (t *triggers) reset() {
 	t.checks.Store(nil)
 	t.idle.Store(false)
+}
+
+// beginPass widens the selection. It has to be called before the pass reads any other object. class may be nil.
+func (t *triggers) beginPass(ctx context.Context, class requestClass) error {
+	t.idle.Store(false)
+	if class == nil {
+		return nil
+	}
+	open, err := class.HasOpenRequests(ctx)
+	if err != nil {
+		return err
+	}
+	t.openRequests.Store(open)
+	return nil
 }
 
 // setChecks has to be called before the workloads and the queues of the snapshot are read.
@@ -76,3 +93,6 @@ func (t *triggers) queue(o client.Object) bool {
 
 // busy selects all events, unless the check has nothing to decide.
 func (t *triggers) busy(client.Object) bool { return !t.idle.Load() }
+
+// classIsBusy selects all events while the ProvisioningRequest class has something to decide.
+func (t *triggers) classIsBusy(client.Object) bool { return t.openRequests.Load() }

@@ -15,7 +15,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/kueue/internal/flavors"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
 )
 
 // occupied adds nodes of a flavor, each with a pod that needs all of it and will end.

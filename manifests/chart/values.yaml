@@ -1,16 +1,13 @@
 # docs/reference/chart-values.md lists all values with their defaults.
 
-# Namespace of all components. It is created and deleted with the release, unless the release itself is in it (helm install -n).
+# Namespace of all components. The chart creates it, unless the release itself is in it (helm install -n). It stays after an uninstall.
 namespace: fleet-system
 # The cluster's name in the fleet. The manager's certificate has to contain it.
 clusterID: cluster-1
-# What counts as demand, in the scheduler and the manager. RequestsOnly is for an autoscaler that does not label its nodes as Drover's does:
-# see docs/reference/protocol.md.
-demand: Total
 
 image:
   registry: "" # to which `make images` has pushed, such as registry.example.com/drover
-  tag: latest
+  tag: "" # empty: the tag of the last `make images`
   pullPolicy: IfNotPresent
 
 # Fields of every pod's spec: nodeSelector, tolerations, imagePullSecrets, ...
@@ -58,9 +55,7 @@ kueue:
 autoscaler:
   enabled: true
   replicas: 1 # 0 stops it
-  # true adds a second pod that takes over, and keeps the state in the API server. Auto does that in a new installation with NodePools and an
-  # issuer of certificates, if Helm can read the cluster. It changes no existing one: see docs/guides/install.md.
-  standby: Auto
+  standby: true # a second pod that takes over; shards have none
   sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/guides/fleet.md
   credentials: "" # a Secret with environment variables for the bucket, such as AWS_ACCESS_KEY_ID
   # For access to the bucket without keys: see docs/guides/install.md.
@@ -69,32 +64,17 @@ autoscaler:
   podLabels: {} # such as azure.workload.identity/use
   resources: {}
   config: {}
-  # The volume for the state: VolumeClaim or EmptyDir. Auto takes a claim, unless the cluster cannot bind it or the state is in a bucket.
-  storage: Auto
-  volumeClaim: {} # spec of the volume claim, such as storageClassName; it cannot be changed later
-  # The kinds of nodes that it can launch. Not used with karpenter.nodePools.
-  offerings:
-  - name: cpu-general
-    instanceType: m6i.8xlarge
-    allocatable: {cpu: "32", memory: 128Gi}
-    cost: 2.44
-    provisioningTime: 10s
-    domains:
-    - {name: zone-a, stock: 100}
-    - {name: zone-b, stock: 100}
-    - {name: zone-c, stock: 100}
-  - name: gpu-h100
-    instanceType: a3-highgpu-8g
-    allocatable: {cpu: "208", memory: 1872Gi, nvidia.com/gpu: "8"}
-    taints: [{key: nvidia.com/gpu, value: present, effect: NoSchedule}]
-    cost: 31.22
-    atomic: true
-    provisioningTime: 10s
-    domains:
-    - {name: zone-a/rack-a1, stock: 64}
-    - {name: zone-b/rack-b1, stock: 64}
+  # The kinds of nodes that it can launch, as in config/example-offerings.yaml. Not used with karpenter.nodePools or grpc.address.
+  offerings: []
 
-# Launches nodes with the cluster's Karpenter, instead of simulated nodes: see docs/guides/providers.md.
+# Without one of the next four providers, Drover launches nothing.
+
+# Launches simulated nodes, on which no container runs. Only pods that tolerate the taint drover.sh/simulated are placed there. The nodes become
+# Ready while kwok runs: see docs/guides/install.md. Without autoscaler.offerings, they have the example offerings.
+kwok:
+  enabled: false
+
+# Launches nodes with the cluster's Karpenter: see docs/guides/providers.md.
 karpenter:
   enabled: false
   # Takes over NodePools, for the pods of all schedulers. Drover's own pods then stay off the nodes of NodePools, unless you set
@@ -121,7 +101,7 @@ karpenter:
   # that no pod fits both an offering and a NodePool.
   fence: true
 
-# Launches nodes as Machines of Cluster API, instead of simulated nodes. The autoscaler runs in the management cluster: see docs/guides/providers.md.
+# Launches nodes as Machines of Cluster API. The autoscaler runs in the management cluster: see docs/guides/providers.md.
 clusterapi:
   enabled: false
   clusters: [] # such as {id: east, namespace: default, name: east-1}, with namespace and name of the Cluster object
@@ -145,8 +125,7 @@ certificates:
   resources: {}
 
 crds:
-  install: true # an upgrade with false deletes them, unless a previous upgrade had keep: true
-  keep: false # when the chart is uninstalled; false also deletes all objects of these kinds, in all namespaces
+  install: true # they stay after an uninstall, and after an upgrade with false
 
 # For the Prometheus Operator.
 serviceMonitor:

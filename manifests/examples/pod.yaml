@@ -7,6 +7,7 @@ spec:
   schedulerName: drover-scheduler
   tolerations:
   - {key: nvidia.com/gpu, operator: Exists}
+  - {key: drover.sh/simulated, operator: Exists} # allows simulated nodes
   containers:
   - name: trainer
     image: registry.k8s.io/pause:3.10

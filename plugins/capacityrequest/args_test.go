@@ -26,7 +26,6 @@ func TestArgs(t *testing.T) {
 		{name: "a wrong type", args: raw(head + `,"qps":"many"}`), want: []string{"qps"}},
 		{name: "negative qps", args: raw(head + `,"qps":-1}`), want: []string{"qps", "-1"}},
 		{name: "negative burst", args: raw(head + `,"burst":-2}`), want: []string{"burst", "-2"}},
-		{name: "an unknown mode", args: raw(head + `,"demand":"Some"}`), want: []string{"demand", "Some", "RequestsOnly"}},
 		{name: "a bad namespace", args: raw(head + `,"namespaces":["ok","Not OK"]}`), want: []string{"namespaces[1]", "Not OK"}},
 		{name: "a short period", args: raw(head + `,"rewritePeriod":"1ms"}`), want: []string{"rewritePeriod", "1ms"}},
 		{name: "a negative period", args: raw(head + `,"shutdownGracePeriod":"-1s"}`), want: []string{"shutdownGracePeriod", "-1s"}},

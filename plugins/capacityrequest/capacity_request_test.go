@@ -37,8 +37,9 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
 )
 
 func init() { metrics.Register() }
@@ -104,7 +105,7 @@ func (g groupTable) GroupOf(pod *corev1.Pod) demand.GroupFacts {
 	if in := pod.Spec.SchedulingGroup; in != nil {
 		return g[*in.PodGroupName]
 	}
-	return g[pod.Labels[capacity.LabelPodGroup]]
+	return g[pod.Labels[eviction.LabelPodGroup]]
 }
 
 // rig is the scheduler's framework with the plugin.
@@ -282,20 +283,20 @@ func TestPostFilter(t *testing.T) {
 			name: "a taint that all offerings have leads to no request", pod: pendingPod("p").Obj(),
 			statuses:  statuses("TaintToleration", fwk.UnschedulableAndUnresolvable, "node(s) had untolerated taint(s)"),
 			templates: []*fleetv1alpha1.AvailableCapacity{gpuOnly},
-			warnings:  []string{"p: " + capacity.ReasonNoOfferingTolerated},
+			warnings:  []string{"p: " + podneeds.ReasonNoOfferingTolerated},
 		},
 		{
 			name: "a missing claim leads to no request", pod: claim(pendingPod("p"), "data"),
 			statuses: everywhere(fwk.NewStatus(fwk.UnschedulableAndUnresolvable,
 				`persistentvolumeclaim "data" not found`).WithPlugin("VolumeBinding")),
-			warnings: []string{"p: " + capacity.ReasonVolumeClaimMissing},
+			warnings: []string{"p: " + podneeds.ReasonVolumeClaimMissing},
 		},
 		{
 			name: "node affinity to one node leads to no request",
 			pod:  pendingPod("p").NodeAffinityIn("metadata.name", []string{"gone"}, st.NodeSelectorTypeMatchFields).Obj(),
 			statuses: everywhere(fwk.NewStatus(fwk.UnschedulableAndUnresolvable,
 				"node(s) didn't satisfy plugin(s) [NodeAffinity]")),
-			warnings: []string{"p: " + capacity.ReasonTiedToNode},
+			warnings: []string{"p: " + podneeds.ReasonTiedToNode},
 		},
 		{
 			name: "a gang below its minimum gets neither request nor event", pod: pendingPod("p").Obj(),
@@ -478,7 +479,7 @@ func TestNothingIsRequestedBeforeAllNodesAreTried(t *testing.T) {
 	pod := pendingPod("p").Obj()
 	r := newRig(t, rigOptions{pods: []*corev1.Pod{pod}, nodes: nodes})
 	state := framework.NewCycleState()
-	state.Write(capacity.NodesLeftKey, nodesLeft{})
+	state.Write(podneeds.NodesLeftKey, nodesLeft{})
 	if _, status := r.plugin.PostFilter(t.Context(), state, pod, on(nodes, noCPU())); status.Code() != fwk.Unschedulable {
 		t.Errorf("%v", status)
 	}

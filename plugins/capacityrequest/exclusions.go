@@ -9,9 +9,10 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/utils/clock"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/internal/scheduling/exclusions"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/demand/exclusions"
+	"github.com/drover-sh/drover/internal/demand/fromscheduler"
 )
 
 // outdatedCheckPeriod is how often the plugin looks for pods whose exclusions may be outdated.
@@ -31,22 +32,15 @@ type exclusionUpdater struct {
 // update runs the Filter plugins for the pod on templates of new nodes. If the result has changed, it also updates the requests of
 // equivalent pods. Those pods may not reach PostFilter themselves, because PlannedNodes keeps them out of the queue.
 func (u *exclusionUpdater) update(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, statuses fwk.NodeToStatusReader) {
-	if state == nil || !filtersHaveRun(statuses) {
+	if state == nil || !fromscheduler.FiltersHaveRun(statuses) {
 		return // the Filter plugins need the state that all PreFilter plugins write
 	}
-	if capacity.IsDaemonPod(pod) {
+	if podneeds.IsDaemonPod(pod) {
 		return // a DaemonSet's pod gets no request
 	}
 	for _, changedPod := range u.filterRunner.Ask(ctx, state, pod) {
 		u.writer.Verify(changedPod)
 	}
-}
-
-// filtersHaveRun reports whether the scheduling cycle reached the Filter plugins. If a PreFilter plugin rejected the pod, there are no
-// per-node statuses.
-func filtersHaveRun(statuses fwk.NodeToStatusReader) bool {
-	explicit, ok := statuses.(explicitStatuses)
-	return ok && explicit.Len() > 0
 }
 
 // run periodically activates the pods whose exclusions may be outdated, so that their next scheduling cycle recomputes the exclusions. It

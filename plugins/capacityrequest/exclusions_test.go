@@ -16,7 +16,8 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -32,8 +33,8 @@ func (c closedZones) Filter(_ context.Context, _ fwk.CycleState, _ *corev1.Pod, 
 }
 
 func TestRequestsHaveTheExclusionsOfTheFilters(t *testing.T) {
-	in := func(zone string) []capacity.Exclusion {
-		return []capacity.Exclusion{{Requirements: []capacity.Requirement{{Key: corev1.LabelTopologyZone, Operator: capacity.OperatorIn, Values: []string{zone}}}}}
+	in := func(zone string) []podneeds.Exclusion {
+		return []podneeds.Exclusion{{Requirements: []capacity.Requirement{{Key: corev1.LabelTopologyZone, Operator: capacity.OperatorIn, Values: []string{zone}}}}}
 	}
 	offered := []*fleetv1alpha1.AvailableCapacity{
 		builders.AvailableCapacity("cpu", 9).Resources("cpu", "8").Requires(corev1.LabelTopologyZone, capacity.OperatorIn, "a", "b").Obj()}
@@ -42,9 +43,9 @@ func TestRequestsHaveTheExclusionsOfTheFilters(t *testing.T) {
 		closed   closedZones
 		offered  []*fleetv1alpha1.AvailableCapacity
 		exists   bool // the requests, with the exclusions had
-		had      []capacity.Exclusion
+		had      []podneeds.Exclusion
 		then     closedZones // replaces closed before the first pod fails again
-		want     []capacity.Exclusion
+		want     []podneeds.Exclusion
 		warnings []string
 	}{
 		{name: "a new request", closed: closedZones{"a": true}, offered: offered, want: in("a")},
@@ -60,7 +61,7 @@ func TestRequestsHaveTheExclusionsOfTheFilters(t *testing.T) {
 			pods := []*corev1.Pod{pendingPod("p").Obj(), pendingPod("q").Obj()}
 			api := newMemory()
 			for _, pod := range pods {
-				if profile := capacity.ProfileOfPod(pod); c.exists {
+				if profile := podneeds.ProfileOfPod(pod); c.exists {
 					profile.Exclusions = c.had
 					api.requests[demand.Name(pod.Name, pod.UID)] = demand.RequestFor(pod, profile)
 				}
@@ -81,7 +82,7 @@ func TestRequestsHaveTheExclusionsOfTheFilters(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, pod := range pods {
-				got := capacity.ProfileOfRequest(&api.requests[demand.Name(pod.Name, pod.UID)].Spec).Exclusions
+				got := podneeds.ProfileOfRequest(&api.requests[demand.Name(pod.Name, pod.UID)].Spec).Exclusions
 				if diff := cmp.Diff(c.want, got, cmpopts.EquateEmpty()); diff != "" {
 					t.Errorf("exclusions of %s (-want +got):\n%s", pod.Name, diff)
 				}

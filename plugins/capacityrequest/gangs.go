@@ -10,9 +10,9 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/demand/podgroups"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/demand/podgroups"
 )
 
 // gangIndex is the name of the index of pods by their PodGroup. Its keys come from podgroups.KeyOf.
@@ -29,7 +29,7 @@ type gangRequester struct {
 	groups     demand.Groups
 	writer     *demand.Writer
 	// decide determines whether a new node could help a pod.
-	decide func(*corev1.Pod, []capacity.Rejection) capacity.Decision
+	decide func(*corev1.Pod, []podneeds.Rejection) podneeds.Decision
 
 	mu sync.Mutex
 	// failures maps the key of each queued gang to its latest failure.
@@ -39,14 +39,14 @@ type gangRequester struct {
 // gangFailure describes a failed scheduling attempt of one member of a gang.
 type gangFailure struct {
 	member     *corev1.Pod
-	rejections []capacity.Rejection
+	rejections []podneeds.Rejection
 	// onStaticNodes holds the members that are waiting at Permit on a node that the autoscaler does not manage.
 	onStaticNodes sets.Set[types.UID]
 }
 
 func newGangRequester(
 	podIndexer cache.Indexer, groups demand.Groups, writer *demand.Writer,
-	decide func(*corev1.Pod, []capacity.Rejection) capacity.Decision,
+	decide func(*corev1.Pod, []podneeds.Rejection) podneeds.Decision,
 ) *gangRequester {
 	return &gangRequester{
 		queue:      workqueue.NewTyped[string](),
@@ -164,7 +164,7 @@ func (g *gangRequester) classifyOtherMembers(gangKey string, failure gangFailure
 		if !ok || pod.UID == failure.member.UID {
 			continue
 		}
-		if pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
+		if pod.DeletionTimestamp != nil || podneeds.IsTerminal(pod) {
 			continue
 		}
 		if pod.Spec.NodeName != "" || failure.onStaticNodes.Has(pod.UID) {

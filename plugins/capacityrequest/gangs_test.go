@@ -15,9 +15,10 @@ import (
 	st "k8s.io/kubernetes/pkg/scheduler/testing"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/demand/podgroups"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/demand/podgroups"
 )
 
 func sorted(names []string) []string {
@@ -37,7 +38,7 @@ func defaultPreemptionArgs() *schedulerconfig.DefaultPreemptionArgs {
 }
 
 func member(name string) *st.PodWrapper {
-	return pendingPod(name).Label(capacity.LabelPodGroup, "train")
+	return pendingPod(name).Label(eviction.LabelPodGroup, "train")
 }
 
 // inTreeMember adds the pod to an in-tree PodGroup.
@@ -68,7 +69,7 @@ func TestGang(t *testing.T) {
 			name: "the failure of one member leads to requests for all pending ones",
 			pods: []*corev1.Pod{
 				member("m0").Obj(), member("m1").Obj(), member("m2").Obj(), on1(member("m3").Obj(), "managed"),
-				pendingPod("other").Obj(), pendingPod("othergang").Label(capacity.LabelPodGroup, "eval").Obj(),
+				pendingPod("other").Obj(), pendingPod("othergang").Label(eviction.LabelPodGroup, "eval").Obj(),
 			},
 			want: []string{"m0", "m1", "m2"},
 		},
@@ -89,7 +90,7 @@ func TestGang(t *testing.T) {
 			pods:     []*corev1.Pod{member("m0").Obj(), member("m1").PVC("missing").Obj(), member("m2").Obj()},
 			groups:   groupTable{"train": {MinCount: 3}},
 			want:     []string{},
-			warnings: []string{"m1: " + capacity.ReasonVolumeClaimMissing},
+			warnings: []string{"m1: " + podneeds.ReasonVolumeClaimMissing},
 		},
 		{
 			name:   "a gang that does not need the unhelpable member gets requests for the others",
@@ -97,12 +98,12 @@ func TestGang(t *testing.T) {
 			groups: groupTable{"train": {MinCount: 2}},
 			want:   []string{"m0", "m2"},
 
-			warnings: []string{"m1: " + capacity.ReasonVolumeClaimMissing},
+			warnings: []string{"m1: " + podneeds.ReasonVolumeClaimMissing},
 		},
 		{
 			name:     "if the failed member is unhelpable, it gets an event, and there are no requests",
 			pods:     []*corev1.Pod{member("m0").PVC("missing").Obj(), member("m1").Obj()},
-			warnings: []string{"m0: " + capacity.ReasonVolumeClaimMissing},
+			warnings: []string{"m0: " + podneeds.ReasonVolumeClaimMissing},
 			want:     []string{},
 		},
 		{

@@ -10,7 +10,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/internal/scheduling/featuregates"
+	"github.com/drover-sh/drover/internal/demand/featuregates"
 )
 
 const reasonPodGroupIgnored = "PodGroupIgnored"

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	fwk "k8s.io/kube-scheduler/framework"
 
-	"github.com/drover-sh/drover/demand/podgroups"
+	"github.com/drover-sh/drover/internal/demand/podgroups"
 )
 
 var _ fwk.PodGroupPostFilterPlugin = &CapacityRequest{}

@@ -19,7 +19,7 @@ import (
 	frameworkruntime "k8s.io/kubernetes/pkg/scheduler/framework/runtime"
 	tf "k8s.io/kubernetes/pkg/scheduler/testing/framework"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 func init() {
@@ -87,13 +87,13 @@ func TestPodGroupPostFilter(t *testing.T) {
 			name: "if one member cannot be helped, but the minimum can, the others get requests", minCount: 2,
 			pods:     []*corev1.Pod{inTreeMember("m0", "missing"), inTreeMember("m1"), inTreeMember("m2")},
 			want:     []string{"m1", "m2"},
-			warnings: []string{"m0: " + capacity.ReasonVolumeClaimMissing},
+			warnings: []string{"m0: " + podneeds.ReasonVolumeClaimMissing},
 		},
 		{
 			name: "if one member cannot be helped, nor the minimum, there are no requests", minCount: 3,
 			pods:     []*corev1.Pod{inTreeMember("m0", "missing"), inTreeMember("m1"), inTreeMember("m2")},
 			want:     []string{},
-			warnings: []string{"m0: " + capacity.ReasonVolumeClaimMissing},
+			warnings: []string{"m0: " + podneeds.ReasonVolumeClaimMissing},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

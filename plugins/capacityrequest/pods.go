@@ -7,7 +7,7 @@ import (
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/demand"
 )
 
 // watchPods adds the plugin's indexes and event handler to the scheduler's pod informer.

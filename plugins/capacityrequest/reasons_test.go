@@ -35,15 +35,16 @@ import (
 	frameworkruntime "k8s.io/kubernetes/pkg/scheduler/framework/runtime"
 	st "k8s.io/kubernetes/pkg/scheduler/testing"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand/fromscheduler"
 )
 
-const helps = capacity.ReasonNewNodeHelps
+const helps = podneeds.ReasonNewNodeHelps
 
-// Package capacity has copies of the scheduler's messages, as it does not depend on the scheduler.
+// Package podneeds has copies of the scheduler's messages, as it does not depend on the scheduler.
 func TestReasonsOfTheSchedulerAreClassified(t *testing.T) {
 	for _, c := range []struct{ plugin, reason, want string }{
-		{names.NodeName, nodename.ErrReason, capacity.ReasonNodeNameSet},
+		{names.NodeName, nodename.ErrReason, podneeds.ReasonNodeNameSet},
 		{names.NodePorts, nodeports.ErrReason, helps},
 		{names.NodeUnschedulable, nodeunschedulable.ErrReasonUnschedulable, helps},
 		{names.NodeUnschedulable, "node(s) had unknown conditions", helps},
@@ -58,10 +59,10 @@ func TestReasonsOfTheSchedulerAreClassified(t *testing.T) {
 		{names.VolumeBinding, string(volumebinding.ErrReasonBindConflict), helps},
 		{names.VolumeBinding, string(volumebinding.ErrReasonNodeConflict), helps},
 		{names.VolumeBinding, volumebinding.ErrReasonNotEnoughSpace, helps},
-		{names.VolumeBinding, volumebinding.ErrReasonPVNotExist, capacity.ReasonVolumeMissing},
+		{names.VolumeBinding, volumebinding.ErrReasonPVNotExist, podneeds.ReasonVolumeMissing},
 		{names.VolumeZone, volumezone.ErrReasonConflict, helps},
 		{names.VolumeRestrictions, volumerestrictions.ErrReasonDiskConflict, helps},
-		{names.VolumeRestrictions, volumerestrictions.ErrReasonReadWriteOncePodConflict, capacity.ReasonVolumeInUse},
+		{names.VolumeRestrictions, volumerestrictions.ErrReasonReadWriteOncePodConflict, podneeds.ReasonVolumeInUse},
 
 		// These have no constant.
 		{names.DynamicResources, "Insufficient cpu", helps},
@@ -70,27 +71,27 @@ func TestReasonsOfTheSchedulerAreClassified(t *testing.T) {
 		{names.DynamicResources, "cannot schedule extended resource claim", helps},
 		{names.DynamicResources, "cannot fit resource", helps},
 		{names.DynamicResources, "asked by caller to stop allocating devices: enough", helps},
-		{names.DynamicResources, "resourceclaim in use", capacity.ReasonResourceClaimInUse},
-		{names.DynamicResources, "resourceclaim not available on the node", capacity.ReasonResourceClaimInUse},
-		{names.DynamicResources, "resource claim ns/c is in the process of being allocated", capacity.ReasonClaimPending},
-		{names.DynamicResources, "ResourceClaim unreserved for PodGroup", capacity.ReasonClaimPending},
-		{names.DynamicResources, "request r: device class c does not exist", capacity.ReasonResourceClaimMissing},
-		{names.DynamicResources, "resource claim ns/c, request r: unknown request type", capacity.ReasonResourceClaimMissing},
+		{names.DynamicResources, "resourceclaim in use", podneeds.ReasonResourceClaimInUse},
+		{names.DynamicResources, "resourceclaim not available on the node", podneeds.ReasonResourceClaimInUse},
+		{names.DynamicResources, "resource claim ns/c is in the process of being allocated", podneeds.ReasonClaimPending},
+		{names.DynamicResources, "ResourceClaim unreserved for PodGroup", podneeds.ReasonClaimPending},
+		{names.DynamicResources, "request r: device class c does not exist", podneeds.ReasonResourceClaimMissing},
+		{names.DynamicResources, "resource claim ns/c, request r: unknown request type", podneeds.ReasonResourceClaimMissing},
 		{names.DynamicResources, "node allocatable resource claim c shared by multiple pods",
-			capacity.ReasonResourceClaimInUse},
+			podneeds.ReasonResourceClaimInUse},
 		{names.DynamicResources, "node allocatable resource claim c is already used by another pod",
-			capacity.ReasonResourceClaimInUse},
+			podneeds.ReasonResourceClaimInUse},
 		{names.DynamicResources, "pod level request for cpu is insufficient to cover the aggregated container and " +
-			"node-allocatable DRA requests", capacity.ReasonPodInvalid},
+			"node-allocatable DRA requests", podneeds.ReasonPodInvalid},
 		{names.DynamicResources, "claim c: node-allocatable resource claim not referenced by any container within the pod",
-			capacity.ReasonPodInvalid},
+			podneeds.ReasonPodInvalid},
 		{names.NodeVolumeLimits, "ebs.csi.aws.com CSI driver is not installed on the node", helps},
-		{names.NodeDeclaredFeatures, "node(s) didn't match Pod's required features", capacity.ReasonNodeFeaturesMissing},
+		{names.NodeDeclaredFeatures, "node(s) didn't match Pod's required features", podneeds.ReasonNodeFeaturesMissing},
 		{names.GangScheduling, "waiting for minCount pods from a gang to appear in scheduling queue",
-			capacity.ReasonGroupWaiting},
+			podneeds.ReasonGroupWaiting},
 	} {
-		decision := capacity.Classify(pendingPod("p").Obj(), capacity.Facts{
-			Rejections: []capacity.Rejection{{Plugin: c.plugin, Reason: c.reason, Nodes: 3}},
+		decision := podneeds.Classify(pendingPod("p").Obj(), podneeds.Facts{
+			Rejections: []podneeds.Rejection{{Plugin: c.plugin, Reason: c.reason, Nodes: 3}},
 		})
 		if decision.Reason != c.want || decision.Request != (c.want == helps) {
 			t.Errorf("%s says %q: decided %s, want %s", c.plugin, c.reason, decision.Reason, c.want)
@@ -159,20 +160,20 @@ func TestRejectionsOfTheDefaultPlugins(t *testing.T) {
 		{name: "a node selector", pod: small().NodeSelector(map[string]string{"disk": "ssd"}).Obj(),
 			plugin: names.NodeAffinity, want: helps},
 		{name: "affinity to a node's name", pod: small().NodeAffinityIn("metadata.name", []string{"gone"},
-			st.NodeSelectorTypeMatchFields).Obj(), want: capacity.ReasonTiedToNode},
+			st.NodeSelectorTypeMatchFields).Obj(), want: podneeds.ReasonTiedToNode},
 		{name: "pod affinity", pod: small().PodAffinityExists("app", "zone", st.PodAffinityWithRequiredReq).Obj(),
 			plugin: names.InterPodAffinity, want: helps},
 		{name: "a missing topology label", plugin: names.PodTopologySpread, want: helps,
 			pod: small().SpreadConstraint(1, "rack", corev1.DoNotSchedule, nil, nil, nil, nil, nil).Obj()},
 		{name: "a missing claim", pod: small().PVC("data").Obj(), plugin: names.VolumeRestrictions,
-			want: capacity.ReasonVolumeClaimMissing},
-		{name: "a claim that is not made yet", pod: ephemeral, plugin: names.VolumeBinding, want: capacity.ReasonClaimPending},
+			want: podneeds.ReasonVolumeClaimMissing},
+		{name: "a claim that is not made yet", pod: ephemeral, plugin: names.VolumeBinding, want: podneeds.ReasonClaimPending},
 		{name: "an unbound claim that binds at once", pod: small().PVC("data").Obj(), plugin: names.VolumeBinding,
 			objects: []runtime.Object{claim("now", func(c *corev1.PersistentVolumeClaim) { c.Status.Phase = corev1.ClaimPending }),
-				class("now", immediate)}, want: capacity.ReasonVolumeClaimUnbound},
+				class("now", immediate)}, want: podneeds.ReasonVolumeClaimUnbound},
 		{name: "a claim without its volume", pod: small().PVC("data").Obj(), plugin: names.VolumeBinding,
 			objects: []runtime.Object{claim("late", func(c *corev1.PersistentVolumeClaim) { c.Status.Phase = corev1.ClaimLost }),
-				class("late", waits)}, want: capacity.ReasonVolumeMissing},
+				class("late", waits)}, want: podneeds.ReasonVolumeMissing},
 		{name: "a volume of another zone by label", pod: small().PVC("data").Obj(), plugin: names.VolumeZone,
 			node:    node("n").Label(corev1.LabelTopologyZone, "a").Obj(),
 			objects: []runtime.Object{claim("late", bound), class("late", waits), volume}, want: helps},
@@ -188,7 +189,7 @@ func TestRejectionsOfTheDefaultPlugins(t *testing.T) {
 			if len(rejections) != 1 || rejections[0].Plugin != c.plugin {
 				t.Fatalf("turned down by %+v, want plugin %q", rejections, c.plugin)
 			}
-			decision := capacity.Classify(c.pod, capacity.Facts{Rejections: rejections})
+			decision := podneeds.Classify(c.pod, podneeds.Facts{Rejections: rejections})
 			if decision.Reason != c.want {
 				t.Errorf("%s says %q: decided %s, want %s", c.plugin, rejections[0].Reason, decision.Reason, c.want)
 			}
@@ -197,7 +198,7 @@ func TestRejectionsOfTheDefaultPlugins(t *testing.T) {
 }
 
 // sayings runs the scheduler's default plugins for one pod and one node, and returns the statuses.
-func sayings(t *testing.T, pod *corev1.Pod, node *corev1.Node, objects []runtime.Object) []capacity.Rejection {
+func sayings(t *testing.T, pod *corev1.Pod, node *corev1.Node, objects []runtime.Object) []podneeds.Rejection {
 	t.Helper()
 	logger, ctx := ktesting.NewTestContext(t)
 	ctx, cancel := context.WithCancel(ctx)
@@ -252,5 +253,5 @@ func sayings(t *testing.T, pod *corev1.Pod, node *corev1.Node, objects []runtime
 			statuses.Set(node.Name, status)
 		}
 	}
-	return RejectionsOf(statuses, snapshot.NodeInfos())
+	return fromscheduler.RejectionsOf(statuses, snapshot.NodeInfos())
 }

@@ -16,11 +16,12 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/demand/podgroups"
-	"github.com/drover-sh/drover/internal/scheduling/exclusions"
-	"github.com/drover-sh/drover/internal/scheduling/featuregates"
-	"github.com/drover-sh/drover/tracing/provider"
+	"github.com/drover-sh/drover/internal/base/tracing/provider"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/demand/exclusions"
+	"github.com/drover-sh/drover/internal/demand/featuregates"
+	"github.com/drover-sh/drover/internal/demand/fromscheduler"
+	"github.com/drover-sh/drover/internal/demand/podgroups"
 )
 
 const (
@@ -113,13 +114,7 @@ func newFromArgs(
 		<-ctx.Done()
 		traces.Close()
 	}
-	runnables := []func(context.Context){groups.Run, templates.run, closeTracesOnShutdown}
-	if suppressor := p.writer.Suppressor(); suppressor != nil {
-		runnables = append(runnables, func(ctx context.Context) {
-			demand.WatchUpcomingNodes(ctx, client, args.CapacityNamespace, suppressor.SetNode, suppressor.DeleteNode)
-		})
-	}
-	p.start(ctx, runnables...)
+	p.start(ctx, groups.Run, templates.run, closeTracesOnShutdown)
 	return p, nil
 }
 
@@ -138,7 +133,7 @@ type dependencies struct {
 // newPlugin returns the plugin without starting anything.
 func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, deps dependencies) (*CapacityRequest, error) {
 	pods := handle.SharedInformerFactory().Core().V1().Pods()
-	judge := JudgeOf(handle)
+	judge := fromscheduler.JudgeOf(handle)
 	judge.Groups = deps.groups
 	judge.Templates = deps.templates
 	judge.Freshness = args.TemplateFreshness.Duration
@@ -197,9 +192,6 @@ func writerOptions(args *configv1alpha1.CapacityRequestArgs, deps dependencies) 
 	}
 	if *args.Events {
 		options.Events = deps.events
-	}
-	if args.Demand == configv1alpha1.DemandRequestsOnly {
-		options.Suppressor = demand.NewSuppressor()
 	}
 	return options
 }

@@ -8,7 +8,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/demand"
 )
 
 // +kubebuilder:rbac:groups=fleet.lucy.sh,namespace=fleet-system,resources=availablecapacities;upcomingnodes,verbs=list;watch

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/demand"
 )
 
 // sliceIndex is the name of the index of ResourceSlices by the name of their node.

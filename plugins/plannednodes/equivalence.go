@@ -13,8 +13,8 @@ import (
 	schedulerconfig "k8s.io/kubernetes/pkg/scheduler/apis/config"
 	intree "k8s.io/kubernetes/pkg/scheduler/framework/plugins"
 
-	"github.com/drover-sh/drover/internal/model/eviction"
-	"github.com/drover-sh/drover/internal/model/preemption"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/preemption"
 )
 
 // equivalenceKey is equal for pods that filters and preemption cannot tell apart. If the scheduler finds no node for one of them, it would

@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/drover-sh/drover/internal/capacity/preemption"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/internal/model/preemption"
 )
 
 func TestWhichPodsAreEquivalent(t *testing.T) {
@@ -122,11 +122,10 @@ func TestAPodThatFitsDoesNotWaitBehindLookalikes(t *testing.T) {
 func TestEveryHeldPodIsRetriedAfterMaxHold(t *testing.T) {
 	w := withLookalikes(cpuPod("web", "2"), func(*world) {}) // the plugin cannot know why only web fits
 	w.refuses.Insert("web/a")
+	w.enqueue(w.pods["web"]) // before the others, as the last of equivalent pods is not held
 	w.delete("running")
-	for w.where("web") != "held" { // the queue retries one of the pods itself
-		w.requeue()
-		w.run()
-	}
+	w.wait(3 * probePeriod)
+	expect(t, w, "web", "held")
 	w.refuses.Delete("web/a")
 	before := w.failures()
 	w.wait(maxHold + time.Second)

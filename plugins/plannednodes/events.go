@@ -10,7 +10,7 @@ import (
 	"k8s.io/klog/v2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // newEventHandler returns an informer's handler for objects of type T. It calls onSet for a new or changed object, and onDelete for a
@@ -110,7 +110,7 @@ func (p *PlannedNodes) deletePod(pod *corev1.Pod) {
 // Requested records that a CapacityRequest was written.
 func (p *PlannedNodes) Requested(request *fleetv1alpha1.CapacityRequest) {
 	// Plans refer to the profile that the manager computes from the request, so compute it in the same way.
-	profile, err := capacity.ProfileOf(request)
+	profile, err := podneeds.ProfileOf(request)
 	if err != nil {
 		return
 	}

@@ -3,8 +3,8 @@ package plannednodes
 import (
 	"testing"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
 )
 
 // The request of a pod that did not fit on its node gets exclusions, and so belongs to another need. The pod has to follow the plans of that need.
@@ -20,8 +20,8 @@ func TestPodFollowsThePlanOfItsNewRequest(t *testing.T) {
 			for range attempts {
 				w.schedule(w.pods["p"])
 			}
-			profile := capacity.ProfileOfPod(pod.Obj())
-			profile.Exclusions = []capacity.Exclusion{{Offerings: []string{"first"}}}
+			profile := podneeds.ProfileOfPod(pod.Obj())
+			profile.Exclusions = []podneeds.Exclusion{{Offerings: []string{"first"}}}
 			w.plugin.Requested(demand.RequestFor(pod.Obj(), profile))
 			second := upcoming("second")
 			second.Spec.Plan[profile.ID()] = 1

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/simulated"
 )
 
 // machine is a new machine that has a plan.
@@ -191,7 +192,7 @@ func isReadyForPods(node *corev1.Node, upcoming *fleetv1alpha1.UpcomingNode) boo
 	}
 	for i := range node.Spec.Taints {
 		taint := &node.Spec.Taints[i]
-		if taint.Effect == corev1.TaintEffectPreferNoSchedule {
+		if taint.Effect == corev1.TaintEffectPreferNoSchedule || simulated.IsTaint(*taint) { // the second is never removed
 			continue
 		}
 		isExpected := slices.ContainsFunc(upcoming.Spec.Taints, func(expected corev1.Taint) bool { return expected.MatchTaint(taint) })

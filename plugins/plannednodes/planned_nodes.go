@@ -51,7 +51,8 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
@@ -143,7 +144,7 @@ func (s nodeNamesState) Clone() fwk.StateData { return s }
 func (p *PlannedNodes) PreFilter(
 	_ context.Context, state fwk.CycleState, pod *corev1.Pod, _ []fwk.NodeInfo,
 ) (*fwk.PreFilterResult, *fwk.Status) {
-	if capacity.IsDaemonPod(pod) {
+	if podneeds.IsDaemonPod(pod) {
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
 	p.ensureTracked(pod)
@@ -155,14 +156,14 @@ func (p *PlannedNodes) PreFilter(
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
 	if deferrable {
-		state.Write(deferralKey, &deferralState{requests: capacity.RequestsOf(&pod.Spec), deferred: &atomic.Bool{}})
+		state.Write(deferralKey, &deferralState{requests: podneeds.RequestsOf(&pod.Spec), deferred: &atomic.Bool{}})
 	}
 	if len(plannedNodes) == 0 {
 		return nil, nil // do not write an empty set, because preemption copies the state for each node
 	}
 	state.Write(plannedNodesKey, nodeNamesState{Set: plannedNodes})
 	// Tell the CapacityRequest plugin not to request capacity if this attempt fails. The pod may still fit on a node that was not tried.
-	state.Write(capacity.NodesLeftKey, nodeNamesState{Set: plannedNodes})
+	state.Write(podneeds.NodesLeftKey, nodeNamesState{Set: plannedNodes})
 	return &fwk.PreFilterResult{NodeNames: plannedNodes}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // planTracker tracks the pending pods and the plans of new machines. It decides which nodes a pod may use, and when the pod is retried. It
@@ -207,7 +208,7 @@ func (t *planTracker) reservedForOthers(nodeName string, pod *corev1.Pod) (reque
 		podProfile = p.need.profile
 		requests = p.need.requests
 	} else {
-		requests = capacity.RequestsOf(&pod.Spec)
+		requests = podneeds.RequestsOf(&pod.Spec)
 	}
 	podPriority := corev1helpers.PodPriority(pod)
 	for profile, places := range m.places {

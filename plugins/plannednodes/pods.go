@@ -11,12 +11,13 @@ import (
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/preemption"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/capacity/preemption"
 )
 
 // needID identifies a need.
 type needID struct {
-	// profile is the ID of the pods' capacity.Profile.
+	// profile is the ID of the pods' podneeds.Profile.
 	profile string
 	// didNotFit is true for pods that did not fit on their planned nodes. Plans never refer to such a need, so its pods are treated like
 	// pods without a plan. Their room only stays reserved if need.dependsOnOtherPods is true.
@@ -216,10 +217,10 @@ func (t *planTracker) updateKey(p *trackedPod) {
 
 // canUsePlace reports whether an unbound pod is eligible for the room that plans reserve.
 func canUsePlace(pod *corev1.Pod) bool {
-	if pod.DeletionTimestamp != nil || capacity.IsTerminal(pod) {
+	if pod.DeletionTimestamp != nil || podneeds.IsTerminal(pod) {
 		return false
 	}
-	return !capacity.IsDaemonPod(pod) && len(pod.Spec.SchedulingGates) == 0
+	return !podneeds.IsDaemonPod(pod) && len(pod.Spec.SchedulingGates) == 0
 }
 
 // setPodSpec handles a pod whose spec is new or has changed. It puts the pod into the need for that spec. An earlier CapacityRequest no
@@ -227,7 +228,7 @@ func canUsePlace(pod *corev1.Pod) bool {
 func (t *planTracker) setPodSpec(tracked *trackedPod, pod *corev1.Pod) {
 	tracked.pod = pod
 	tracked.hasCapacityRequest = false
-	profile := capacity.ProfileOfPod(pod)
+	profile := podneeds.ProfileOfPod(pod)
 	t.setNeed(tracked, needID{profile: profile.ID()}, profile.Group != nil)
 }
 
@@ -304,7 +305,7 @@ func (t *planTracker) newNeed(id needID, pod *corev1.Pod, isGroup bool) *need {
 	return &need{
 		needID:             id,
 		priority:           corev1helpers.PodPriority(pod),
-		requests:           capacity.RequestsOf(&pod.Spec),
+		requests:           podneeds.RequestsOf(&pod.Spec),
 		dependsOnOtherPods: hasRequiredPodAffinity(pod) || hasHardSpreadConstraint(pod),
 		isGroup:            isGroup,
 		inGroupCycle:       t.groupCyclesEnabled && pod.Spec.SchedulingGroup != nil,
@@ -334,7 +335,7 @@ func hasHardSpreadConstraint(pod *corev1.Pod) bool {
 //
 // The request's profile can differ from the profile that setPod has computed from the pod alone. It also depends on volumes, PodGroups,
 // other pods and the scheduler's filters.
-func (t *planTracker) recordCapacityRequest(uid types.UID, profile capacity.Profile) {
+func (t *planTracker) recordCapacityRequest(uid types.UID, profile podneeds.Profile) {
 	id := needID{profile: profile.ID()}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	fwk "k8s.io/kube-scheduler/framework"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 var (
@@ -35,7 +35,7 @@ func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *co
 		return fwk.NewStatus(fwk.Skip)
 	}
 	state.Write(suitabilityKey, &suitabilityState{
-		requests:     capacity.RequestsOf(&pod.Spec),
+		requests:     podneeds.RequestsOf(&pod.Spec),
 		unmovable:    unmovable,
 		accelerators: accelerators,
 	})

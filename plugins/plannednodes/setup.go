@@ -16,7 +16,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/demand"
 )
 
 // informerQPS is the rate limit of the client that watches UpcomingNodes.

@@ -5,7 +5,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
 // These constants are the components of a node's suitability score. At the plugin's weight of 10 in the chart, they add up to about as much

@@ -9,7 +9,8 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // isUnmovable reports whether the pod must never be evicted by a consolidation. The node of such a pod cannot be removed until the pod ends.
@@ -17,7 +18,7 @@ func isUnmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
 	if _, isMirrorPod := pod.Annotations[corev1.MirrorPodAnnotationKey]; isMirrorPod {
 		return false
 	}
-	if pod.DeletionTimestamp != nil || capacity.IsDaemonPod(pod) {
+	if pod.DeletionTimestamp != nil || podneeds.IsDaemonPod(pod) {
 		return false
 	}
 	const isLastReadyPod = false
@@ -28,7 +29,7 @@ func isUnmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
 // mayBeUnmovable reports whether the pod is unmovable, or would be unmovable as the last Ready pod of its workload. The pod of a StatefulSet
 // is an example of the second case.
 func mayBeUnmovable(pod *corev1.Pod, cluster eviction.Cluster) bool {
-	if capacity.IsDaemonPod(pod) {
+	if podneeds.IsDaemonPod(pod) {
 		return false
 	}
 	const isLastReadyPod = true

@@ -18,9 +18,9 @@ import (
 	"k8s.io/utils/clock"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/polling"
-	"github.com/drover-sh/drover/internal/model/eviction"
 )
 
 // attractsJobs reports whether Score gives the node the points for running an unmovable pod.

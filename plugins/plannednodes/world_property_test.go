@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -107,7 +107,7 @@ func TestNoPodWaitsForAnExpiredPlan(t *testing.T) {
 				continue
 			}
 			for node, info := range w.infos {
-				if hasRoom(info, capacity.RequestsOf(&p.pod.Spec), nil, 0) {
+				if hasRoom(info, podneeds.RequestsOf(&p.pod.Spec), nil, 0) {
 					t.Fatalf("pod %s is %s, and node %s has room", name, w.where(name), node)
 				}
 			}
@@ -153,7 +153,7 @@ func TestPodsAreScheduledAsPlanned(t *testing.T) {
 			if p.pod.Spec.NodeName == "" {
 				t.Fatalf("pod %s is %s", name, w.where(name))
 			}
-			got[p.pod.Spec.NodeName][int(capacity.RequestsOf(&p.pod.Spec)["cpu"]/1000)]++
+			got[p.pod.Spec.NodeName][int(podneeds.RequestsOf(&p.pod.Spec)["cpu"]/1000)]++
 		}
 		for name, plan := range plans {
 			for shape, n := range plan {

@@ -17,8 +17,8 @@ import (
 	testingclock "k8s.io/utils/clock/testing"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -96,9 +96,11 @@ func (w *world) enqueue(p *worldPod) {
 	p.queued = !p.held
 }
 
-// requeue queues pods after an event, except those that only this plugin rejected.
+// requeue queues pods after an event, except those that only this plugin rejected. The order decides which of several equivalent pods is
+// not held, so it is fixed.
 func (w *world) requeue() {
-	for _, p := range w.pods {
+	for _, name := range slices.Sorted(maps.Keys(w.pods)) {
+		p := w.pods[name]
 		if p.pod.Spec.NodeName == "" && !p.queued && !p.held && !p.rejected {
 			w.enqueue(p)
 		}
@@ -106,7 +108,7 @@ func (w *world) requeue() {
 }
 
 // needOf returns the id of the pod's need.
-func needOf(pod *corev1.Pod) string { return capacity.ProfileOfPod(pod).ID() }
+func needOf(pod *corev1.Pod) string { return podneeds.ProfileOfPod(pod).ID() }
 
 func cpuPod(name, cpu string) *builders.PodBuilder {
 	return builders.Pod("ns", name).UID(name).Requests("cpu", cpu)
@@ -265,7 +267,7 @@ func (w *world) schedule(p *worldPod) {
 	for _, name := range names {
 		info := w.infos[name]
 		if info == nil || slices.ContainsFunc(info.Node().Spec.Taints, isHard) || w.refuses.Has(p.pod.Name+"/"+name) ||
-			!hasRoom(info, capacity.RequestsOf(&p.pod.Spec), nil, 0) {
+			!hasRoom(info, podneeds.RequestsOf(&p.pod.Spec), nil, 0) {
 			p.rejected = false
 			continue
 		}
@@ -288,7 +290,7 @@ func (w *world) schedule(p *worldPod) {
 		return
 	}
 	p.failures++
-	w.plugin.Requested(demand.RequestFor(p.pod, capacity.ProfileOfPod(p.pod)))
+	w.plugin.Requested(demand.RequestFor(p.pod, podneeds.ProfileOfPod(p.pod)))
 }
 
 // where returns the pod's node, or why it is pending.

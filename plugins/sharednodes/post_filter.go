@@ -9,7 +9,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 
-	"github.com/drover-sh/drover/internal/model/preemption"
+	"github.com/drover-sh/drover/internal/capacity/preemption"
 )
 
 // PostFilter ends preemption for a pod if other schedulers' pods have taken the room that was made for it. It always returns Unschedulable,

@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/drover-sh/drover/internal/model/conditions"
-	"github.com/drover-sh/drover/internal/model/preemption"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
+	"github.com/drover-sh/drover/internal/capacity/preemption"
 )
 
 // preemptionRecord is what the tracker knows about preemption for one pod.

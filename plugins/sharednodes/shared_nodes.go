@@ -27,7 +27,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 
-	"github.com/drover-sh/drover/internal/model/preemption"
+	"github.com/drover-sh/drover/internal/capacity/preemption"
 )
 
 // Name is the name of the plugin used in the plugin registry and configurations.

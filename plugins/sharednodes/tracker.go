@@ -14,7 +14,7 @@ import (
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/utils/clock"
 
-	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
 )
 
 // tracker follows what other schedulers nominate and bind, and what that means for this scheduler's pending pods. It is safe for concurrent

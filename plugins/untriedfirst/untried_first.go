@@ -12,7 +12,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/queuesort"
 
-	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
 )
 
 // Name is the name of the plugin used in the plugin registry and configurations.

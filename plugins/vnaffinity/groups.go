@@ -16,9 +16,9 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/demand"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/wire"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/wire"
 )
 
 // +kubebuilder:rbac:groups=loadbalance.k8s.io,resources=virtualnodeslices;watchgroups,verbs=list;watch

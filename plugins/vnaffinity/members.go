@@ -20,7 +20,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // membersRole implements the Members role. It spreads the pods of a WatchGroup over failure domains.
@@ -108,7 +108,7 @@ func (r *membersRole) appliesTo(pod *corev1.Pod) bool {
 
 // hasEnded reports whether the pod is terminating or has terminated.
 func hasEnded(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp != nil || capacity.IsTerminal(pod)
+	return pod.DeletionTimestamp != nil || podneeds.IsTerminal(pod)
 }
 
 // memberOf converts a pod of the group to a member. isActive is false if the pod has ended or is leaving the group.

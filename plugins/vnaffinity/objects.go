@@ -18,7 +18,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // objectsRole implements the Objects role. It ranks the domains for a pod that has a Virtual Node label or a hash key.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // domainsByHash returns the domains in the Virtual Node's order of preference. It uses rendezvous hashing, so few Virtual Nodes move when

@@ -21,11 +21,11 @@ import (
 	"sigs.k8s.io/yaml"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/watchgroup"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/link"
 	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
+	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
 // patience is the limit of each wait. It only detects hangs.

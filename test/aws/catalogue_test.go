@@ -14,9 +14,9 @@ import (
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/cloud/ec2"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/machines"
+	"github.com/drover-sh/drover/internal/providers/karpenter/ec2"
 )
 
 func TestOfferingsEqualKarpentersInstanceTypes(t *testing.T) {

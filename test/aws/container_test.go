@@ -72,6 +72,7 @@ func (k *kubelet) overrides(pod *corev1.Pod, kubeconfig string) (flags []string,
 		fields["autoscaler.tls.serverName"] = "drover-autoscaler." + pod.Namespace + ".svc"
 	case "drover-autoscaler":
 		fields["listenAddress"] = grpc
+		fields["metricsInsecure"] = true
 		fields["provider.karpenter.kubeconfig"] = kubeconfig
 		fields["standby.kubeconfig"] = kubeconfig
 		fields["standby.address"] = grpc

@@ -66,13 +66,20 @@ func TestAnOfferingsFile(t *testing.T) {
 			"--as=system:serviceaccount:fleet-system:drover-autoscaler")
 		b.check(unless(err != nil && strings.Contains(err.Error(), "may change only NodeClaims with the label"), "got %v", err))
 	})
-	b.run("a request learns that the node class is not Ready", func(b *bench) {
+	b.run("only administrators read that the node class is not Ready", func(b *bench) {
 		b.kubectl("patch", "ec2nodeclass", "default", "--type=merge", "-p", `{"spec": {"subnetSelectorTerms": [{"tags": {"no": "such"}}]}}`)
 		b.kubectl("wait", "--for=condition=Ready=False", "--timeout="+waitTimeout.String(), "ec2nodeclass/default")
 		b.create(app("late").Scheduler("drover-scheduler").NodeSelector(corev1.LabelInstanceTypeStable, "t3.large").Obj())
-		b.eventually("an Event names the node class", func() error {
-			events := b.kubectl("get", "events", "--field-selector=involvedObject.kind=CapacityRequest")
-			return unless(strings.Contains(events, "EC2NodeClass default is not Ready"), "got %s", events)
+		const cause = "EC2NodeClass default is not Ready"
+		var events string
+		b.eventually("an Event of the request says that the launch has failed", func() error {
+			events = b.kubectl("get", "events", "--field-selector=involvedObject.kind=CapacityRequest")
+			return unless(strings.Contains(events, "failed: only administrators see the error"), "got %s", events)
+		})
+		b.check(unless(!strings.Contains(events, cause), "tenants read the provider's text: %s", events))
+		b.eventually("an UpcomingNode names the node class", func() error {
+			upcoming := b.kubectl("get", "upcomingnodes", "-n", droverNamespace, "-o=yaml")
+			return unless(strings.Contains(strings.Join(strings.Fields(upcoming), " "), cause), "got %s", upcoming)
 		})
 	})
 }

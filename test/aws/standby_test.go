@@ -47,9 +47,9 @@ func TestTheStandbyTakesOverBeforeKarpenterDoes(t *testing.T) {
 func (b *bench) startLeader() *process.Process {
 	b.t.Helper()
 	const name = "first-autoscaler"
-	var set appsv1.StatefulSet
-	b.check(b.client.Get(b.t.Context(), client.ObjectKey{Namespace: droverNamespace, Name: "drover-autoscaler"}, &set))
-	pod := &corev1.Pod{Spec: set.Spec.Template.Spec}
+	var deployment appsv1.Deployment
+	b.check(b.client.Get(b.t.Context(), client.ObjectKey{Namespace: droverNamespace, Name: "drover-autoscaler"}, &deployment))
+	pod := &corev1.Pod{Spec: deployment.Spec.Template.Spec}
 	pod.Namespace = droverNamespace
 	pod.Name = name
 	var spec process.Spec

@@ -242,7 +242,7 @@ func TestTwinPoolsWithFaults(t *testing.T) {
 
 func TestTwinOutagesWithTheDefaults(t *testing.T) {
 	t.Parallel()
-	for _, workload := range []string{"statefulset/drover-autoscaler", "deployment/drover-manager"} {
+	for _, workload := range []string{"deployment/drover-autoscaler", "deployment/drover-manager"} {
 		t.Run(workload, func(t *testing.T) { interruptWithout(newSlowBench(t), workload) })
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/watchgroup"
 	"github.com/drover-sh/drover/internal/harness/process"
+	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
 // An admission is the webhook of the coordinators behind one address, like a Service.

@@ -17,10 +17,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
 	"github.com/drover-sh/drover/test/chaos/merge"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 // bound is the longest time that a Parent may wait for a reconcile after a fault. Most of it is the start of an API

@@ -24,13 +24,13 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
-	"github.com/drover-sh/drover/sharding/wire"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/wire"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 const (
@@ -44,6 +44,9 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	if os.Getenv(asMember) != "" {
+		os.Exit(memberMain())
+	}
 	ctrl.SetLogger(logr.Discard())
 	os.Exit(m.Run())
 }
@@ -58,7 +61,7 @@ type cluster struct {
 	user   *recording.Recorder
 	client client.Client // of the test
 
-	coordinatorPath, samplePath string
+	coordinatorPath string
 
 	admission    admission
 	members      []*member
@@ -85,9 +88,6 @@ func start(t *testing.T, o options) *cluster {
 	c := &cluster{t: t, work: o.work, workers: cmp.Or(o.workers, 5)}
 	var err error
 	if c.coordinatorPath, err = controlplane.Program("drover-coordinator"); err != nil {
-		t.Fatal(err)
-	}
-	if c.samplePath, err = controlplane.Program("parentchild"); err != nil {
 		t.Fatal(err)
 	}
 	if c.dir, err = os.MkdirTemp("", "drover-chaos-"); err != nil {

@@ -12,8 +12,8 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
 )
 
 // While both members are busy and all watches are delayed by a second, one member leaves, returns, and is suspended for longer

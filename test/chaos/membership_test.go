@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // When members join or leave, no object is written, and members list only the Virtual Nodes that move to them. The test counts
@@ -132,7 +131,7 @@ func listsOf(t *testing.T, log string) []listing {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.HasPrefix(e.UserAgent, "parentchild/") || e.ResponseStatus.Code != http.StatusOK ||
+		if e.UserAgent != memberAgent || e.ResponseStatus.Code != http.StatusOK ||
 			request.Query().Get("continue") != "" || !slices.Contains([]string{"parents", "children"}, e.ObjectRef.Resource) {
 			continue
 		}

@@ -38,7 +38,7 @@ func (p *program) start() {
 func (p *program) launch() {
 	p.lives++
 	spec := p.spec(p.lives)
-	spec.Env = []string{"POD_NAME=", "POD_NAMESPACE=", "POD_UID=", "CONTAINER_NAME="} // not in a Pod
+	spec.Env = append(spec.Env, "POD_NAME=", "POD_NAMESPACE=", "POD_UID=", "CONTAINER_NAME=") // not in a Pod
 	next, err := p.c.group.Start(spec)
 	if err != nil {
 		p.c.t.Errorf("%v", err) // not Fatal, which must be called from the goroutine of the test
@@ -145,11 +145,13 @@ func (c *cluster) newMember(i int) *member {
 	if err := clientcmd.WriteToFile(*config, kubeconfig); err != nil {
 		c.t.Fatal(err)
 	}
+	self, err := os.Executable()
+	if err != nil {
+		c.t.Fatal(err)
+	}
 	m.program = &program{c: c, name: name, spec: func(life int) process.Spec {
-		return process.Spec{Name: name, Path: c.samplePath, Args: []string{
-			"controller", "--kubeconfig", kubeconfig, "--watch-group", groupName, "--namespace", namespace, "--member", name,
-			"--record", m.record(life), "--qps", "-1", "--leave-timeout", "10s", "--work", c.work.String(),
-			"--workers", fmt.Sprint(c.workers),
+		return process.Spec{Name: name, Path: self, Env: []string{asMember + "=1"}, Args: []string{
+			"--kubeconfig", kubeconfig, "--member", name, "--record", m.record(life), "--work", c.work.String(), "--workers", fmt.Sprint(c.workers),
 		}}
 	}}
 	m.start()

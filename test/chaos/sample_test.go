@@ -13,19 +13,24 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
+	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 // A small version of the first experiment in section 7.2.2: Parents are created while the gate is closed, the gate opens, and the
 // scraper reports when all have their Child.
 func TestScraperReportsProgress(t *testing.T) {
 	const count = 50
+	sample, err := controlplane.Program("parentchild")
+	if err != nil {
+		t.Fatal(err)
+	}
 	c := start(t, options{members: 2, coordinators: 1, handoff: lbv1alpha1.HandoffExclusive})
 	c.gate(false)
 	run := func(name string, args ...string) *process.Process {
-		return c.launch(process.Spec{Name: name, Path: c.samplePath,
+		return c.launch(process.Spec{Name: name, Path: sample,
 			Args: append([]string{name, "--kubeconfig", c.cp.Kubeconfig()}, args...)})
 	}
 	run("creation", "--qps", "-1")

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
-	"github.com/drover-sh/drover/examples/parentchild/recording"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 // A slowProxy forwards requests to the API server, and delays the watches of Parents and Children, like an API server with a slow

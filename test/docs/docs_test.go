@@ -24,14 +24,14 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 	"sigs.k8s.io/yaml"
 
-	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/internal/app/kubectl"
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/pages"
+	"github.com/drover-sh/drover/internal/kubectl"
+	autoscalingv1beta1 "github.com/drover-sh/drover/internal/manager/buffers/v1beta1"
 )
 
 // pagesOf returns the root of the repository and its Markdown files.
@@ -235,10 +235,15 @@ func checkHelm(t *testing.T, args []string) error {
 	for i, arg := range args {
 		if i+1 < len(args) && (arg == "--set" || (arg == "-f" && !placeholder.MatchString(args[i+1]))) {
 			values = append(values, arg, args[i+1])
+		} else if arg == "-f" { // the reader's own file, which may have the required offerings
+			values = append(values, "--set-json", `autoscaler.offerings=[{"name": "own", "allocatable": {"cpu": "1"}, "domains": [{"name": "a", "stock": 1}]}]`)
 		}
 	}
 	if _, err := chart.Helm(t.Context(), append(slices.Clone(args), "--help")...); err != nil {
 		return err
+	}
+	if slices.Contains(args, "OLD_CHART") { // TestRelease runs these with the released chart
+		return nil
 	}
 	_, err := chart.Helm(t.Context(), append([]string{"template", "drover", chart.Dir}, values...)...)
 	return err

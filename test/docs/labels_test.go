@@ -25,7 +25,6 @@ var otherNames = map[string]string{
 	"fleet.lucy.sh/no-such-label":      "a selector that matches nothing",
 	"fleet.lucy.sh/kwok-machine":       "written only by earlier releases",
 	"fleet.lucy.sh/workload-uid":       "written only by earlier releases",
-	"backstop.drover.sh/upcoming":      "a hash key",
 	"kueue.drover.sh/promises":         "a hash key",
 	"backstop.drover.sh/gang":          "an index",
 	"backstop.drover.sh/victim":        "an index",
@@ -127,7 +126,7 @@ func keysOfProduct(t *testing.T, repository fs.FS) map[string]string {
 
 func mayHaveKeys(file string) bool {
 	if path.Ext(file) == ".go" {
-		return !strings.HasSuffix(file, "_test.go") && path.Base(file) != "deprecated.go"
+		return !strings.HasSuffix(file, "_test.go")
 	}
 	return strings.HasPrefix(file, "manifests/chart/")
 }

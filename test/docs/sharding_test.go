@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // Drover cannot keep an operator from copying the labels of a group to its pods, or from waiting for its own conversion webhook.

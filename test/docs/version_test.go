@@ -32,7 +32,7 @@ func TestEveryProgramPrintsItsVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := []string{"parentchild"}
+	var names []string
 	for _, command := range commands {
 		names = append(names, command.Name())
 	}
@@ -47,5 +47,17 @@ func TestEveryProgramPrintsItsVersion(t *testing.T) {
 		if out, err := exec.CommandContext(t.Context(), path, "--version").Output(); err != nil || !want.Match(out) {
 			t.Errorf("%s --version: %q, %v, want %s", path, out, err, want)
 		}
+	}
+}
+
+// Users copy the sample, so it prints the version of its own module.
+func TestTheSamplePrintsAVersion(t *testing.T) {
+	path, err := controlplane.Program("parentchild")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := regexp.MustCompile(`^parentchild version (\(devel\)|v\S+)\n$`)
+	if out, err := exec.CommandContext(t.Context(), path, "--version").Output(); err != nil || !want.Match(out) {
+		t.Errorf("%s --version: %q, %v, want %s", path, out, err, want)
 	}
 }

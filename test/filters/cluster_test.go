@@ -13,7 +13,7 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/controller/daemon"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 const (
@@ -69,7 +69,7 @@ func (c *cluster) podsOn(node string) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(c.running), func(p *corev1.Pod) bool { return p.Spec.NodeName != node })
 }
 
-// provenPods is how many pods a DaemonSet needs in these tests. With fewer it is only capacity.Daemon.Expected, and the planner may ignore it.
+// provenPods is how many pods a DaemonSet needs in these tests. With fewer it is only podneeds.Daemon.Expected, and the planner may ignore it.
 const provenPods = 3
 
 // nodesOf returns the nodes on which the DaemonSet controller runs the pods of a set.
@@ -134,7 +134,7 @@ func (c *cluster) String() string {
 		line("node "+n.Name, n.Labels, n.Spec, n.Status.Allocatable)
 		for _, p := range c.podsOn(n.Name) {
 			title := fmt.Sprintf("  pod %s/%s", p.Namespace, p.Name)
-			if capacity.IsTerminal(p) {
+			if podneeds.IsTerminal(p) {
 				title += " (ended)"
 			}
 			if p.DeletionTimestamp != nil {

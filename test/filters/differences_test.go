@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	fwk "k8s.io/kube-scheduler/framework"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -178,7 +178,7 @@ func selectorOfSpread(owner *corev1.Pod, s corev1.TopologySpreadConstraint) sele
 // splitsNeedOf reports whether a selector selects some of the pods with the profile of p, but not all.
 func (c *cluster) splitsNeedOf(p *corev1.Pod, selects selector) bool {
 	return slices.ContainsFunc(append(slices.Clone(c.running), c.pending), func(other *corev1.Pod) bool {
-		return selects(other) != selects(p) && capacity.ProfileOfPod(other).ID() == capacity.ProfileOfPod(p).ID()
+		return selects(other) != selects(p) && podneeds.ProfileOfPod(other).ID() == podneeds.ProfileOfPod(p).ID()
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package filters compares capacity/fit and the planner with the filter plugins of kube-scheduler, in small random clusters.
+// Package filters compares internal/capacity/fit and the planner with the filter plugins of kube-scheduler, in small random clusters.
 // docs/design/one-fit-check.md lists where they may differ.
 //
 // Start reading at TestFitAgreesWithTheFilters and TestThePlannerAgreesWithTheFilters.
@@ -21,7 +21,7 @@ import (
 	frameworkruntime "k8s.io/kubernetes/pkg/scheduler/framework/runtime"
 	"k8s.io/kubernetes/pkg/scheduler/metrics"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // filters runs kube-scheduler's own plugins, except those for volumes and devices.
@@ -61,7 +61,7 @@ func newFilters(t *testing.T) *filters {
 
 // refusals returns why the filters refuse the pending pod, by node. The reason is empty if they accept it.
 func (f *filters) refusals(c *cluster) map[string]string {
-	f.view.Snapshot = cache.NewSnapshot(slices.DeleteFunc(slices.Clone(c.running), capacity.IsTerminal), c.nodes)
+	f.view.Snapshot = cache.NewSnapshot(slices.DeleteFunc(slices.Clone(c.running), podneeds.IsTerminal), c.nodes)
 	state := framework.NewCycleState()
 	_, before, _ := f.framework.RunPreFilterPlugins(f.ctx, state, c.pending)
 	refusals := map[string]string{}

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/fit"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 

@@ -15,9 +15,10 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/plan"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 )
 
 // TestThePlannerAgreesWithTheFilters gives one machine after the other the only free room. The planner has to place as many of the
@@ -138,7 +139,7 @@ func (c *cluster) withRoomOnlyOn(node string) *cluster {
 		}
 		memory := int64(1)
 		for _, p := range c.podsOn(n.Name) {
-			memory += capacity.RequestsOf(&p.Spec)[corev1.ResourceMemory]
+			memory += podneeds.RequestsOf(&p.Spec)[corev1.ResourceMemory]
 		}
 		n.Status.Allocatable[corev1.ResourceMemory] = *resource.NewQuantity(memory, resource.BinarySI)
 	}
@@ -176,8 +177,8 @@ func placesOf(c *cluster) (map[string]int32, error) {
 }
 
 // rollUpOfRunning returns the roll-up of a cluster without its pending pods.
-func rollUpOfRunning(c *cluster) (r *capacity.Rollup, err error) {
-	r = capacity.NewRollup(capacity.DemandTotal)
+func rollUpOfRunning(c *cluster) (r *podneeds.Rollup, err error) {
+	r = podneeds.NewRollup()
 	for _, n := range namespaces {
 		r.UpsertNamespace(n)
 	}
@@ -199,7 +200,7 @@ func inputOf(c *cluster) (in *plan.Cluster, need string, err error) {
 	for i := range int(c.replicas) {
 		p := c.replica(i)
 		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable}}
-		err = errors.Join(err, r.UpsertPod(p), r.UpsertRequest(demand.RequestFor(p, capacity.ProfileOfPod(p))))
+		err = errors.Join(err, r.UpsertPod(p), r.UpsertRequest(demand.RequestFor(p, podneeds.ProfileOfPod(p))))
 		need, _ = r.NeedOf(types.NamespacedName{Namespace: p.Namespace, Name: p.Name})
 	}
 	snapshot, snapshotErr := wire.SnapshotFromProto(wire.SnapshotToProto(r.Snapshot()))

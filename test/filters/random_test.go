@@ -14,7 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -27,7 +27,7 @@ const (
 
 var apps = []string{"web", "api", "db"}
 
-var isDaemon = capacity.IsDaemonPod
+var isDaemon = podneeds.IsDaemonPod
 
 // defaultSeeds is how many clusters each test tries by default.
 const defaultSeeds = 1000

@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // rule is something that the filters decide by.
@@ -88,7 +88,7 @@ func withoutTerms(termsOf func(*corev1.Pod) *[]corev1.PodAffinityTerm, key strin
 		for _, p := range append(slices.Clone(c.running), c.pending) {
 			if terms := termsOf(p); p == c.pending || (own && p.Labels["app"] == c.pending.Labels["app"]) {
 				*terms = slices.DeleteFunc(*terms, func(t corev1.PodAffinityTerm) bool {
-					return t.TopologyKey == key && capacity.SelectsItself(&t, p) == own
+					return t.TopologyKey == key && podneeds.SelectsItself(&t, p) == own
 				})
 			}
 		}

@@ -14,11 +14,11 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/capacity/plan"
-	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/volumes"
 	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/internal/model/volumes"
+	"github.com/drover-sh/drover/internal/plan"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -182,7 +182,7 @@ func plansMoveToStatic(t *testing.T, c *cluster, s storage) bool {
 	if err := errors.Join(err, roomErr); err != nil {
 		t.Fatal(err)
 	}
-	in := &plan.Cluster{ID: "c", Needs: needs.Needs, Daemons: needs.Daemons, Standing: r.StandingAt(time.Unix(0, 0)), StaticRoom: room, Consolidate: true}
+	in := &plan.Cluster{ID: "c", Needs: needs.Needs, Daemons: needs.Daemons, Standing: r.SurveyAt(time.Unix(0, 0)).Pods, StaticRoom: room, Consolidate: true}
 	for _, n := range c.withRoomOnlyOn(source).machines() {
 		m := asMachine(n)
 		delete(in.Standing[m.ID], "") // the pods have no controller

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	rpc "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/protocol/providerevent"
 )
 
 // With an invalid configuration file, a program exits at once, and the error names the file, the field and the value. The tests
@@ -34,7 +36,6 @@ func TestBadInputConfiguration(t *testing.T) {
 	}{
 		{"manager", "no cluster", []any{"clusterID"}, "", []string{"clusterID"}},
 		{"manager", "cluster of a bad name", []any{"clusterID"}, "Not/A/Name", []string{"clusterID", "Not/A/Name"}},
-		{"manager", "unknown demand mode", []any{"demand"}, "Some", []string{"demand", "Some", "Total"}},
 		{"manager", "no autoscaler", []any{"autoscaler", "address"}, "", []string{"autoscaler.address"}},
 		{"manager", "certificate without a key", []any{"autoscaler", "tls", "keyFile"}, nil,
 			[]string{"autoscaler.tls.keyFile"}},
@@ -67,8 +68,6 @@ func TestBadInputConfiguration(t *testing.T) {
 		{"autoscaler", "state of an unknown kind", []any{"state"}, "floppy:///a", []string{"state", "floppy"}},
 
 		{"scheduler", "negative rate", []any{"profiles", 0, "pluginConfig", 0, "args", "qps"}, -1, []string{"qps", "-1"}},
-		{"scheduler", "unknown demand mode", []any{"profiles", 0, "pluginConfig", 0, "args", "demand"}, "Some",
-			[]string{"demand", "Some"}},
 		{"scheduler", "unknown argument", []any{"profiles", 0, "pluginConfig", 0, "args", "rate"}, 1, []string{"rate"}},
 		{"scheduler", "unknown field", []any{"profile"}, "x", []string{"profile"}},
 	} {
@@ -238,7 +237,7 @@ func TestBadInputRollUp(t *testing.T) {
 	}
 }
 
-// If a launch fails, the UpcomingNode and the verdict show the message of the provider.
+// If a launch fails, the UpcomingNode shows the message of the provider. Tenants read only that it has failed.
 func TestBadInputProviderError(t *testing.T) {
 	f := startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Provider.KWOK.Faults.FailLaunch = 1
@@ -260,15 +259,13 @@ func TestBadInputProviderError(t *testing.T) {
 	if message == "" {
 		t.Error("the failed UpcomingNode has no message")
 	}
-	// The beginning of the two messages may differ, but both end with the provider's message.
 	_, message, _ = strings.Cut(message, ": ")
-	f.waitFeed(t, "a verdict gives the provider's error", func(s *rpc.FeedState) bool {
-		for _, v := range s.Verdicts {
-			if v.State != "Met" && strings.Contains(v.Reason, message) {
-				return true
-			}
-		}
-		return false
+	if message == providerevent.Withheld {
+		t.Error("the failed UpcomingNode lacks the provider's message")
+	}
+	f.waitFeed(t, "a verdict says that the launch has failed", func(s *rpc.FeedState) bool {
+		return slices.ContainsFunc(s.Verdicts, func(v *rpc.Verdict) bool { return strings.Contains(v.Reason, providerevent.Withheld) })
 	})
+	expectOnlyInSystem(t, message)
 	remove(t, p)
 }

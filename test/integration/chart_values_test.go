@@ -33,36 +33,26 @@ func TestACoschedulingGangWithMinResourcesRuns(t *testing.T) {
 }
 
 // The autoscaler has only the method UpdateClusterNeeds, and its nodes lack Drover's label. It keeps the nodes that the roll-up asks for.
-func TestWithRequestsOnlyBoundPodsKeepTheNodesOfAnotherAutoscaler(t *testing.T) {
-	for name, c := range map[string]struct {
-		values    string
-		whenBound int
-	}{
-		"total":         {values: "", whenBound: 0},
-		"requests-only": {values: "demand=RequestsOnly", whenBound: 4},
-	} {
-		t.Run(name, func(t *testing.T) {
-			server := &documentsServer{}
-			address := serveRollUps(t, server)
-			startFleet(t, fleetOptions{values: c.values, without: []string{"autoscaler"}, manager: func(c *configv1alpha1.ManagerConfiguration) {
-				c.Autoscaler.Address = address
-				c.Autoscaler.TLS = configv1alpha1.ClientTLS{Insecure: true}
-			}})
-			staticNode(t, "small", "cpu", "1")
-			ns := namespace(t, "own-autoscaler-"+name)
-			train := replicas(t, ns, "train", 4, requests("cpu", "8"))
-			server.await(t, 4, 4)
+func TestAnAutoscalerOfThePaperKeepsItsNodes(t *testing.T) {
+	server := &documentsServer{}
+	address := serveRollUps(t, server)
+	startFleet(t, fleetOptions{without: []string{"autoscaler"}, manager: func(c *configv1alpha1.ManagerConfiguration) {
+		c.Autoscaler.Address = address
+		c.Autoscaler.TLS = configv1alpha1.ClientTLS{Insecure: true}
+	}})
+	staticNode(t, "small", "cpu", "1")
+	ns := namespace(t, "own-autoscaler")
+	train := replicas(t, ns, "train", 4, requests("cpu", "8"))
+	server.await(t, 4, 4)
 
-			for i := range 4 {
-				staticNode(t, fmt.Sprint("own-", i), "cpu", "8")
-			}
-			waitRunning(t, ns, "train", 4)
-			server.await(t, c.whenBound, 0)
-
-			remove(t, train)
-			server.await(t, 0, 0)
-		})
+	for i := range 4 {
+		staticNode(t, fmt.Sprint("own-", i), "cpu", "8")
 	}
+	waitRunning(t, ns, "train", 4)
+	server.await(t, 4, 0)
+
+	remove(t, train)
+	server.await(t, 0, 0)
 }
 
 // serveRollUps serves an autoscaler without TLS until the test ends, and returns its address.

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
 )
 
 const forLabelledNamespaces = "scheduler.defaultFor=LabelledNamespaces"

@@ -18,7 +18,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/capacity/devices"
 )
 
 const twoGPUOfferings = `

@@ -15,7 +15,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/capacity/devices"
 )
 
 // deviceOfferings has two offerings that describe their GPUs, and one that does not.

@@ -15,14 +15,14 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	rpc "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/transport"
+	"github.com/drover-sh/drover/internal/protocol/mtls"
 )
 
 // dial connects to the autoscaler with the certificate of a cluster.
 func (f *fleet) dial(t *testing.T, cluster string) *grpc.ClientConn {
 	t.Helper()
 	certs := certDirOf("manager-" + cluster)
-	creds, err := transport.ClientCredentials(configv1alpha1.ClientTLS{
+	creds, err := mtls.ClientCredentials(configv1alpha1.ClientTLS{
 		CAFile: filepath.Join(certs, "ca.crt"), CertFile: filepath.Join(certs, "tls.crt"),
 		KeyFile: filepath.Join(certs, "tls.key"),
 	})

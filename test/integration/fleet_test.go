@@ -148,7 +148,7 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 	if o.offerings == "" {
 		o.offerings = defaultOfferings
 	}
-	flags := clusterFlags(t)
+	flags := append(clusterFlags(t), withKWOK)
 	if !o.nativeGangs {
 		flags = append(flags, "--set=scheduler.featureGates.GenericWorkload=false")
 	}
@@ -221,10 +221,13 @@ func (f *fleet) configureAutoscaler(change func(*configv1alpha1.AutoscalerConfig
 	c.ListenAddress = address(f.grpcPort)
 	c.HealthProbeBindAddress = address(health)
 	c.MetricsBindAddress = address(metrics)
+	c.MetricsInsecure = true // it is not in a pod
 	certs := certDirOf("autoscaler")
 	c.TLS.CertFile = filepath.Join(certs, "tls.crt")
 	c.TLS.KeyFile = filepath.Join(certs, "tls.key")
 	c.TLS.ClientCAFile = filepath.Join(certs, "ca.crt")
+	// Without a standby, a killed autoscaler need not wait for its Lease. test/replicas has the standby.
+	c.Standby.Enabled = false
 	c.State = "file://" + filepath.Join(f.dir, "state")
 	if err := os.MkdirAll(filepath.Join(f.dir, "state"), 0o755); err != nil {
 		f.t.Fatal(err)

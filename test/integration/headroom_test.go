@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
+	autoscalingv1beta1 "github.com/drover-sh/drover/internal/manager/buffers/v1beta1"
 )
 
 // A CapacityBuffer gets a node without a pod. When a pod uses this node, another one is launched, until a CapacityQuota is

@@ -20,9 +20,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/polling"
+	autoscalingv1beta1 "github.com/drover-sh/drover/internal/manager/buffers/v1beta1"
 )
 
 // waitTimeout limits each wait.

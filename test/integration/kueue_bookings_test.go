@@ -21,7 +21,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/internal/kueue/provisioning"
+	"github.com/drover-sh/drover/kueue/admission"
 )
 
 // TestKueueBookings tests how a booking ends, with the real Kueue manager and its ProvisioningRequest check. There is no
@@ -130,7 +131,7 @@ func (k *kueueCluster) bookingQueue(attempts int32, others ...string) {
 			NodeLabels: map[string]string{corev1.LabelInstanceTypeStable: "gpu"},
 		}},
 		&kueue.ProvisioningRequestConfig{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.ProvisioningRequestConfigSpec{
-			ProvisioningClassName: provisioning.ClassName,
+			ProvisioningClassName: admission.ProvisioningClassName,
 			RetryStrategy: &kueue.ProvisioningRequestRetryStrategy{
 				BackoffLimitCount: &attempts, BackoffBaseSeconds: ptr.To[int32](1), BackoffMaxSeconds: ptr.To[int32](1),
 			},

@@ -16,7 +16,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
 // No offering is atomic. Each case has its own, so that none waits until the nodes of another are reclaimed.
@@ -39,7 +39,7 @@ func TestKueueLaunchesFirst(t *testing.T) {
 	waitAvailable(t, "known", 4)
 	onFleet := func(j *batchv1.Job) { j.Spec.Template.Spec.SchedulerName = "drover-scheduler" }
 	// Without a PodGroup object the label does not hold the pods back, but Drover sees a gang.
-	gang := func(j *batchv1.Job) { j.Spec.Template.Labels = map[string]string{capacity.LabelPodGroup: j.Name} }
+	gang := func(j *batchv1.Job) { j.Spec.Template.Labels = map[string]string{eviction.LabelPodGroup: j.Name} }
 	// in is like kueueCluster.in, but leaves hints and nodes to the autoscaler.
 	in := func(t *testing.T, flavor string, config fleetv1alpha1.CapacityCheckConfigSpec) *kueueCluster {
 		k := &kueueCluster{t: t, fleet: all.fleet, client: all.client, ns: "kueue-launch-" + flavor}

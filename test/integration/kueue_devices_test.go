@@ -14,7 +14,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/capacity/devices"
 )
 
 // TestKueueSharesOfUnknownGPUs tests claims on the real Kueue manager, in a cluster without nodes. The test stands for the autoscaler.

@@ -17,8 +17,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/kueue/admission"
 )
 
 const allowedFlavors = "kueue.x-k8s.io/workload-allowed-resource-flavors"
@@ -193,7 +193,7 @@ func fallbackOnTheFleet(t *testing.T) {
 		k := all.in(t, "kueue-fallback-racks")
 		k.topologyQueue("small-rack", "large-rack")
 		runs(k, "large-rack", []string{"small-rack"}, func(j *batchv1.Job) {
-			j.Spec.Template.Annotations = map[string]string{capacity.AnnotationRequiredTopology: fleetv1alpha1.LabelRack}
+			j.Spec.Template.Annotations = map[string]string{eviction.AnnotationRequiredTopology: fleetv1alpha1.LabelRack}
 		})
 	})
 
@@ -223,7 +223,7 @@ func (k *kueueCluster) topologyQueue(flavors ...string) {
 		Levels: []kueue.TopologyLevel{{NodeLabel: fleetv1alpha1.LabelRack}, {NodeLabel: corev1.LabelHostname}},
 	}}
 	k.create(topology,
-		&kueue.ProvisioningRequestConfig{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.ProvisioningRequestConfigSpec{ProvisioningClassName: provisioning.ClassName}},
+		&kueue.ProvisioningRequestConfig{ObjectMeta: metav1.ObjectMeta{Name: k.ns}, Spec: kueue.ProvisioningRequestConfigSpec{ProvisioningClassName: admission.ProvisioningClassName}},
 		&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "class"}, Spec: kueue.AdmissionCheckSpec{
 			ControllerName: kueue.ProvisioningRequestControllerName,
 			Parameters:     &kueue.AdmissionCheckParametersReference{APIGroup: kueue.SchemeGroupVersion.Group, Kind: "ProvisioningRequestConfig", Name: k.ns},

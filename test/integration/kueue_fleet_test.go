@@ -92,7 +92,7 @@ func TestKueueOnTheFleet(t *testing.T) {
 		k := all.in(t, "kueue-dispatcher")
 		f := all.fleet
 		var err error
-		if f.chart, err = chart.Render(t.Context(), "kueue.dispatcher=true"); err != nil {
+		if f.chart, err = chart.Render(t.Context(), "kueue.dispatcher=true", withKWOK); err != nil {
 			t.Fatal(err)
 		}
 		f.configureAutoscaler(nil)

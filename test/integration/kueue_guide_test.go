@@ -90,10 +90,10 @@ func TestKueueGuide(t *testing.T) {
 	})
 }
 
-// shippedOfferings returns the offerings file of the chart.
+// shippedOfferings returns the example offerings of the chart, with the taint of simulated nodes.
 func shippedOfferings(t *testing.T) (offerings string) {
 	t.Helper()
-	for _, m := range kindOf[corev1.ConfigMap](t, build(t, "default"), "ConfigMap") {
+	for _, m := range kindOf[corev1.ConfigMap](t, build(t, "default", withKWOK), "ConfigMap") {
 		offerings += m.Data["offerings.yaml"]
 	}
 	return offerings

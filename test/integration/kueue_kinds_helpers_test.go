@@ -83,12 +83,12 @@ func (k *kueueCluster) kubectl(args ...string) {
 	}
 }
 
-// removeJobs deletes the jobs of all cases, as clean waits until no namespace has workloads. It leaves the StatefulSet of the autoscaler.
+// removeJobs deletes the jobs of all cases, as clean waits until no namespace has workloads.
 func (k *kueueCluster) removeJobs() {
 	ctx, cancel := cleanupContext()
 	defer cancel()
 	for _, kinds := range []string{"leaderworkersets,jobsets,rayclusters,trainjobs,jobs,statefulsets", "workloads.kueue.x-k8s.io,topologies"} {
-		if out, err := kubectl(ctx, "delete", kinds, "--selector=app.kubernetes.io/part-of!=drover", "--all-namespaces", "--wait=false"); err != nil {
+		if out, err := kubectl(ctx, "delete", kinds, "--all", "--all-namespaces", "--wait=false"); err != nil {
 			k.t.Errorf("%v\n%s", err, out)
 		}
 	}

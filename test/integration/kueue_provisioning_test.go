@@ -15,8 +15,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/kueue/provisioning"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/kueue/provisioning"
 )
 
 // Two nodes in the first rack and four in the second: a job of three nodes fits only in the second.
@@ -72,7 +72,7 @@ func (k *kueueCluster) scalesUpIntoOneRack() {
 	})
 	k.job("train", 3, "8", func(job *batchv1.Job) {
 		job.Spec.Template.Spec.PriorityClassName = class.Name
-		job.Spec.Template.Annotations = map[string]string{capacity.AnnotationRequiredTopology: fleetv1alpha1.LabelRack}
+		job.Spec.Template.Annotations = map[string]string{eviction.AnnotationRequiredTopology: fleetv1alpha1.LabelRack}
 		job.Spec.Template.Spec.SchedulerName = "drover-scheduler"
 	})
 

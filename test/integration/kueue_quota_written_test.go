@@ -131,7 +131,7 @@ func quotaSurvivesTheManager(n *tenant) {
 	for _, off := range []string{"kueue.enabled", "manager.enabled"} {
 		refusal := off + ": must be true while the quota of ClusterQueue"
 		_, err := chart.Helm(n.t.Context(), "template", "drover", chart.Dir, "--dry-run=server", "--is-upgrade", "--kubeconfig", env.cp.Kubeconfig(),
-			"--api-versions", kueue.SchemeGroupVersion.String(), "--set", "kueue.enabled=true,"+off+"=false")
+			"--api-versions", kueue.SchemeGroupVersion.String(), withKWOK, "--set", "kueue.enabled=true,"+off+"=false")
 		if !strings.Contains(fmt.Sprint(err), refusal) {
 			n.t.Errorf("the chart without %s: got error %v, want one with %q", off, err, refusal)
 		}
@@ -140,7 +140,7 @@ func quotaSurvivesTheManager(n *tenant) {
 	if err := n.fleet.running["manager"].Kill(); err != nil {
 		n.t.Fatal(err)
 	}
-	uninstall := exec.CommandContext(n.t.Context(), program(n.t, "manager"), "remove-marks", "--termination-wait=0s", "--kubeconfig", n.fleet.kubeconfig("remove-marks"))
+	uninstall := exec.CommandContext(n.t.Context(), program(n.t, "manager"), "remove-marks", "--termination-wait=0s", "--kubeconfig", n.fleet.kubeconfig("uninstall"))
 	if out, err := uninstall.CombinedOutput(); err != nil {
 		n.t.Fatalf("%v\n%s", err, out)
 	}
@@ -155,7 +155,7 @@ func (n *tenant) expectLimitedRights(cohort *kueue.Cohort) {
 		otherField  = "may change only spec.resourceGroups"
 		noRecord    = `"annotations":{"` + writtenAnnotation + `":null}`
 	)
-	for _, account := range []string{"manager", "remove-marks"} {
+	for _, account := range []string{"manager", "uninstall"} {
 		config, err := clientcmd.BuildConfigFromFlags("", n.fleet.kubeconfig(account))
 		if err != nil {
 			n.t.Fatal(err)

@@ -108,7 +108,7 @@ func redeploy(t *testing.T) {
 
 // scaleToZero deletes all pods of the manifests.
 func scaleToZero(ctx context.Context) error {
-	if out, err := kubectl(ctx, "-n", system, "scale", "deployment,statefulset", "--all", "--replicas=0"); err != nil {
+	if out, err := kubectl(ctx, "-n", system, "scale", "deployment", "--all", "--replicas=0"); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
 	state, gone := poll(ctx, func(ctx context.Context) (bool, string) {

@@ -18,7 +18,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
 // TestKueueStates tests all state changes of a workload with the check, on the real Kueue manager. Each ends in the right state,
@@ -31,7 +31,7 @@ func TestKueueStates(t *testing.T) {
 		k.hint("gpu", 9)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{CheckPeriod: of(time.Second)}, "64", "gpu")
 		gang := func(j *batchv1.Job) {
-			j.Spec.Template.Labels = map[string]string{capacity.LabelPodGroup: j.Name}
+			j.Spec.Template.Labels = map[string]string{eviction.LabelPodGroup: j.Name}
 		}
 		k.job("launches", 2, "8", gang)
 		k.untilMessage("launches", "its nodes are launched first, as no matching offering supports atomic provisioning")
@@ -266,7 +266,7 @@ func TestKueueStates(t *testing.T) {
 		// The API stores whole seconds.
 		if held := evicted.Sub(retried); held < (delay-1)*time.Second {
 			t.Errorf("quota was released %s after a Retry with a delay of %d s: this Kueue does what its API says, and the check "+
-				"could use the state Retry (see kueue/internal/workloads/requeue.go and docs/guides/kueue.md)", held, delay)
+				"could use the state Retry (see internal/kueue/workloads/requeue.go and docs/guides/kueue.md)", held, delay)
 		}
 	})
 }

@@ -19,7 +19,6 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/kueue/admission"
-	"github.com/drover-sh/drover/kueue/provisioning"
 )
 
 const gpusPerNode = 8
@@ -179,7 +178,7 @@ func (n *tenant) newClass() queueOption {
 	n.t.Helper()
 	n.create(&kueue.ProvisioningRequestConfig{
 		ObjectMeta: metav1.ObjectMeta{Name: n.ns},
-		Spec:       kueue.ProvisioningRequestConfigSpec{ProvisioningClassName: provisioning.ClassName},
+		Spec:       kueue.ProvisioningRequestConfigSpec{ProvisioningClassName: admission.ProvisioningClassName},
 	})
 	return n.newAdmissionCheck(n.ns+"-class", kueue.AdmissionCheckSpec{
 		ControllerName: kueue.ProvisioningRequestControllerName,

@@ -24,19 +24,20 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/controllers/watchgroup"
-	"github.com/drover-sh/drover/internal/app/coordinator"
+	"github.com/drover-sh/drover/internal/base/inputs"
 	"github.com/drover-sh/drover/internal/harness/chart"
+	"github.com/drover-sh/drover/internal/sharding/coordinator"
+	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
-// build renders the chart with one of the combinations of values.
-func build(t *testing.T, name string) []*unstructured.Unstructured {
+// build renders the chart with one of the combinations of values, and with more flags of Helm.
+func build(t *testing.T, name string, flags ...string) []*unstructured.Unstructured {
 	t.Helper()
 	values, ok := chart.Combinations[name]
 	if !ok {
 		t.Fatalf("no combination %q", name)
 	}
-	objects, err := chart.Render(t.Context(), values)
+	objects, err := chart.Render(t.Context(), values, flags...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,12 +69,6 @@ func podTemplates(t *testing.T, objects []*unstructured.Unstructured) map[string
 		templates[d.Name] = d.Spec.Template
 	}
 	for _, s := range kindOf[appsv1.StatefulSet](t, objects, "StatefulSet") {
-		// The StatefulSet controller adds these volumes. Their type does not matter here.
-		for _, claim := range s.Spec.VolumeClaimTemplates {
-			s.Spec.Template.Spec.Volumes = append(s.Spec.Template.Spec.Volumes, corev1.Volume{
-				Name: claim.Name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
-			})
-		}
 		templates[s.Name] = s.Spec.Template
 	}
 	if len(templates) == 0 {
@@ -91,9 +86,8 @@ func TestManifestsAreAcceptedByTheAPIServer(t *testing.T) {
 				if strings.HasPrefix(u.GetAPIVersion(), "cert-manager.io/") {
 					continue
 				}
-				if u.GetKind() == "StatefulSet" {
-					u = u.DeepCopy()
-					u.SetName(u.GetName() + "-new") // the installed one has no volume claim without a StorageClass, and cannot get one
+				if u.GetKind() == "Deployment" {
+					u.SetName(u.GetName() + "-new") // an apply would keep the strategy that Helm has installed
 				}
 				object, err := json.Marshal(u)
 				if err != nil {
@@ -213,7 +207,7 @@ func TestManifestsMountAllFiles(t *testing.T) {
 func TestManifestsIdentity(t *testing.T) {
 	for _, name := range []string{"default", "cert-manager", "kueue", "sharded-manager", "sharded-autoscaler"} {
 		t.Run(name, func(t *testing.T) {
-			objects := build(t, name)
+			objects := build(t, name, withKWOK)
 			manager := &configv1alpha1.ManagerConfiguration{}
 			autoscaler := &configv1alpha1.AutoscalerConfiguration{}
 			shippedConfig(t, objects, "manager.yaml", manager)
@@ -265,12 +259,12 @@ func TestManifestsCoordinator(t *testing.T) {
 		t.Errorf("the Service leads to port %v, the webhook listens on %s", service.Spec.Ports[0].TargetPort, config.Webhook.BindAddress)
 	}
 	var text bytes.Buffer
-	if err := coordinator.WriteWebhook(strings.NewReader(`
-apiVersion: v1
-kind: List
+	if err := coordinator.WriteWebhook(inputs.Reader{Stderr: io.Discard, Stdin: strings.NewReader(`
+apiVersion: loadbalance.k8s.io/v1alpha1
+kind: WatchGroupList
 items:
 - {metadata: {namespace: a, name: b}, spec: {resources: [{resource: pods}]}}
-`), &text, io.Discard, system, ""); err != nil {
+`)}, &text, system, ""); err != nil {
 		t.Fatal(err)
 	}
 	var hook admissionregistrationv1.MutatingWebhookConfiguration
@@ -400,7 +394,7 @@ func TestManifestsNetworkIsClosed(t *testing.T) {
 
 // The controllers can create all pods: admission in the namespace accepts them.
 func TestManifestsWorkloadsCreateTheirPods(t *testing.T) {
-	want := map[string]int{"drover-scheduler": 2, "drover-manager": 2, "drover-autoscaler": 1, "drover-certificates": 1}
+	want := map[string]int{"drover-scheduler": 2, "drover-manager": 2, "drover-autoscaler": 2, "drover-certificates": 1}
 	eventually(t, "every replica exists as a pod", func(ctx context.Context) (bool, string) {
 		var pods corev1.PodList
 		if failure := list(ctx, &pods, client.InNamespace(system)); failure != "" {
@@ -421,11 +415,7 @@ func TestReadmeDeploys(t *testing.T) {
 	if len(commands) != 4 || !slices.Equal(commands[0].Args[:2], []string{"make", "images"}) || !slices.Equal(commands[1].Args[:2], []string{"helm", "install"}) {
 		t.Fatalf("commands %v", commands)
 	}
-	var offerings string
-	for _, m := range kindOf[corev1.ConfigMap](t, build(t, "default"), "ConfigMap") {
-		offerings += m.Data["offerings.yaml"]
-	}
-	startFleet(t, fleetOptions{offerings: offerings, kubeScheduler: true})
+	startFleet(t, fleetOptions{offerings: shippedOfferings(t), kubeScheduler: true})
 	staticNode(t, "small", "cpu", "1") // without a node, the back-stop would write the requests
 	ns := namespace(t, "example")
 	if out, err := enter(t.Context(), commands[2], "-n", ns); err != nil {

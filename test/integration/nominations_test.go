@@ -12,7 +12,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // 200 small pods and a large one need the same nodes. Without nominations, kube-scheduler would spread the small pods, and no
@@ -61,7 +61,7 @@ func waitSchedulable(t *testing.T, n int) {
 	eventually(t, fmt.Sprintf("%d nodes take pods", n), func(ctx context.Context) (bool, string) {
 		all, failure := nodes(ctx)
 		open := slices.DeleteFunc(all, func(node corev1.Node) bool {
-			return !capacity.IsReady(&node) || !capacity.Tolerates(nil, node.Spec.Taints)
+			return !podneeds.IsReady(&node) || !podneeds.Tolerates(nil, node.Spec.Taints)
 		})
 		return len(open) >= n, fmt.Sprint(len(open), failure)
 	})

@@ -17,7 +17,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
-// The provider never registers a Node. The test does it instead, like a kubelet with another host name and no provider ID.
+// The provider never registers a Node. The test does it instead, like a kubelet with another host name and another provider ID.
 func TestAMachineWithAnUnmatchedNodeIsNotTerminated(t *testing.T) {
 	f := startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Provider.KWOK.RegisterLatency = of(time.Hour)
@@ -26,6 +26,7 @@ func TestAMachineWithAnUnmatchedNodeIsNotTerminated(t *testing.T) {
 	}})
 	ns := namespace(t, "unmatched-node")
 	node := staticNode(t, "other-name", "cpu", "16")
+	must(t, "patch", "node", node.Name, "-p", `{"spec": {"providerID": "kwok://elsewhere/other-name"}}`) // kwok launches nothing beside real nodes
 	must(t, "label", "node", node.Name, fleetv1alpha1.LabelProvisioned+"=true")
 	job(t, ns, "train", 1, requests("cpu", "12"))
 	pods := waitRunning(t, ns, "train", 1)

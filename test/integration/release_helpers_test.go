@@ -27,6 +27,9 @@ const (
 // releaseValues is the file with the values of the chart, from the root of the repository.
 const releaseValues = "test/integration/testdata/release-values.yaml"
 
+// stateClaim has the state of the released autoscaler.
+const stateClaim = "pvc/state-drover-autoscaler-0"
+
 func must(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := kubectl(t.Context(), args...)
@@ -76,6 +79,11 @@ func onNode(t *testing.T, node string, command ...string) string {
 func wholeNode(s *corev1.PodSpec) {
 	requests("nvidia.com/gpu", "8")(s)
 	tolerateGPU(s)
+	tolerateSimulated(s)
+}
+
+func tolerateSimulated(s *corev1.PodSpec) {
+	s.Tolerations = append(s.Tolerations, corev1.Toleration{Key: "drover.sh/simulated", Operator: corev1.TolerationOpExists})
 }
 
 // podGetsNode creates a pod, and waits until it runs on a node that was launched for it. It deletes the pod after the test.

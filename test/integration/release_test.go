@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/harness/chart"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // This file has the steps of TestRelease that test today's installed chart.
@@ -33,6 +33,7 @@ func leader(ctx context.Context, lease string) (string, error) {
 		return "", err
 	}
 	pod, _, _ := strings.Cut(ptr.Deref(l.Spec.HolderIdentity, ""), "_")
+	pod, _, _ = strings.Cut(pod, "@") // the autoscaler adds its address
 	return pod, nil
 }
 
@@ -46,7 +47,7 @@ func waitOtherLeader(t *testing.T, lease, old string) {
 }
 
 func leaderChange(t *testing.T) {
-	for _, lease := range []string{"drover-manager", "drover-scheduler"} {
+	for _, lease := range []string{"drover-manager", "drover-scheduler", "drover-autoscaler"} {
 		old, err := leader(t.Context(), lease)
 		if err != nil {
 			t.Fatal(err)
@@ -175,7 +176,7 @@ func machinesWithKubelets(t *testing.T) {
 	// After the restart of the autoscaler, the saving would take half an hour to pay for two evictions at the default price.
 	upgrade := func(more ...string) {
 		t.Helper()
-		helm(t, append([]string{"upgrade", "drover", chart.Dir, "--wait", "--timeout=3m", "-f", releaseValues,
+		helm(t, append([]string{"upgrade", "drover", chart.Dir, "--wait", "--timeout=3m", "-f", releaseValues, withKWOK,
 			"--set", "image.tag=" + currentTag + ",kueue.enabled=false,autoscaler.config.policy.evictionPrice=0",
 			"--set-json", "pod=" + onControlPlane}, more...)...)
 	}
@@ -197,7 +198,7 @@ func machinesWithKubelets(t *testing.T) {
 	})
 
 	ns := namespace(t, "release-machines")
-	web := replicas(t, ns, "web", 2, requests("cpu", "100m"), func(s *corev1.PodSpec) {
+	web := replicas(t, ns, "web", 2, requests("cpu", "100m"), tolerateSimulated, func(s *corev1.PodSpec) {
 		s.Containers[0].Image = pauseImage(t)
 		s.TerminationGracePeriodSeconds = ptr.To[int64](3)
 	})
@@ -246,7 +247,27 @@ func joinAs(t *testing.T, worker, node string) {
 	onNode(t, worker, append(join, "--node-name="+node, "--ignore-preflight-errors=all")...)
 }
 
-// An uninstall removes Drover's objects and marks.
+// An uninstall stops while a user's WatchGroup depends on Drover, and changes nothing.
+func refusedUninstall(t *testing.T) {
+	ns := namespace(t, "release-refused")
+	mustApply(t, "{apiVersion: loadbalance.k8s.io/v1alpha1, kind: WatchGroup, metadata: {namespace: "+ns+", name: shop}, spec: {virtualNodes: 10}}")
+	before := droverPods(t)
+	_, err := chart.Helm(t.Context(), "uninstall", "drover", "--timeout=3m", "--kubeconfig", env.cp.Kubeconfig())
+	for _, want := range []string{ns + "/shop", "drover.sh/force-uninstall=true"} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got error %v, want one with %q", err, want)
+		}
+	}
+	after := droverPods(t)
+	for name, p := range before {
+		if after[name].UID != p.UID || after[name].DeletionTimestamp != nil {
+			t.Errorf("the refused uninstall has ended the pod %s", name)
+		}
+	}
+	must(t, "delete", "watchgroup", "-n", ns, "shop")
+}
+
+// An uninstall removes Drover's objects and marks. The CRDs and the namespace stay until the user deletes them.
 func uninstall(t *testing.T) {
 	// The manager may not change this node, so only the hook can remove the marks.
 	const node = "drover-control-plane"
@@ -258,6 +279,9 @@ func uninstall(t *testing.T) {
 	if strings.Contains(left, "fleet.lucy.sh/") || strings.Contains(left, `"unschedulable":true`) {
 		t.Errorf("node %s still has marks: %s", node, left)
 	}
+	must(t, "get", "secret", "-n", system, "drover-ca")
+	must(t, "delete", "namespace", system)
+	must(t, "delete", "-f", filepath.Join(env.root, chart.Dir, "crd"))
 	eventually(t, "nothing is left", func(ctx context.Context) (bool, string) {
 		kinds, err := kubectl(ctx, "api-resources", "--verbs=list", "-o", "name")
 		if err != nil {

@@ -28,6 +28,7 @@ import (
 
 // unusedButNeeded are permissions that no story uses, with the reason why the role has them. The keys are those of right.String.
 var unusedButNeeded = map[string]string{
+	"drover-autoscaler: patch nodes":                        "taints the simulated nodes of an earlier release; the tests of package kwok do that",
 	"drover-manager: get rollouts.argoproj.io":              "reads maxSurge before it releases the pod of a Rollout; the tests of package rollup do that",
 	"drover-manager: get rollouts/scale.argoproj.io":        "the same, if the pod has a PodDisruptionBudget",
 	"drover-coordinator: create leases.coordination.k8s.io": "the coordinator creates a Lease again that a user has deleted",
@@ -61,7 +62,7 @@ var usedByChance = map[string]string{
 func TestRBAC(t *testing.T) {
 	playEverything(t)
 	used := usedRights(t)
-	objects := build(t, "default")
+	objects := build(t, "default", withKWOK)
 	for _, name := range []string{"drover-scheduler", "drover-manager", "drover-autoscaler"} {
 		t.Run(name, func(t *testing.T) {
 			expectUsed(t, name, used[name], grantedTo(t, name, kindOf[rbacv1.ClusterRole](t, objects, "ClusterRole"),
@@ -166,7 +167,7 @@ func narrower(granted []right, use right) bool {
 
 // Only drover-certificates reads Secrets. No role has wildcards or can change roles.
 func TestRBACRolesAreNarrow(t *testing.T) {
-	objects := build(t, "kueue") // the default installation with Kueue
+	objects := build(t, "kueue", withKWOK) // the default installation with Kueue
 	rules := map[string][]rbacv1.PolicyRule{}
 	for _, r := range kindOf[rbacv1.ClusterRole](t, objects, "ClusterRole") {
 		rules[r.Name] = append(rules[r.Name], r.Rules...)

@@ -25,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/simulated"
 	retiring "github.com/drover-sh/drover/internal/removal/retire"
 )
 
@@ -258,7 +259,7 @@ func TestSecurityPodAboveTheQuota(t *testing.T) {
 func provisioned(name string) *corev1.Node {
 	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{
 		fleetv1alpha1.LabelProvisioned: name, "pool": "a",
-	}, Annotations: map[string]string{"owner": "a"}}}
+	}, Annotations: map[string]string{"owner": "a"}}, Spec: corev1.NodeSpec{ProviderID: simulated.ProviderID(ownCluster, name)}}
 }
 
 // ownNode creates a node that does not belong to Drover.
@@ -308,6 +309,41 @@ func TestSecurityAutoscalerChangesOnlyItsNodes(t *testing.T) {
 	}
 }
 
+// With kwok, the autoscaler's ServiceAccount can change only simulated nodes, and only by adding their taint.
+func TestSecurityKWOKChangesOnlySimulatedNodes(t *testing.T) {
+	const policy = "drover-autoscaler-simulated-nodes"
+	autoscaler := client.NewDryRunClient(as(t, system, "drover-autoscaler"))
+	patch := func(n *corev1.Node, patch string) error {
+		return autoscaler.Patch(t.Context(), n.DeepCopy(), client.RawPatch(types.JSONPatchType, []byte("["+patch+"]")))
+	}
+	const addTaint = `{"op": "add", "path": "/spec/taints/-", "value": {"key": "drover.sh/simulated", "value": "true", "effect": "NoSchedule"}}`
+	dedicated := []corev1.Taint{{Key: "dedicated", Effect: corev1.TaintEffectNoSchedule}}
+	for _, providerID := range []string{"", "metal://rack-1/real", "kwok://real"} {
+		n := provisioned("real")
+		n.Spec = corev1.NodeSpec{ProviderID: providerID, Taints: dedicated}
+		refused(t, "creating the node "+providerID, policy, autoscaler.Create(t.Context(), n.DeepCopy()))
+		create(t, n)
+		refused(t, "tainting the node "+providerID, policy, patch(n, addTaint))
+		refused(t, "deleting the node "+providerID, policy, autoscaler.Delete(t.Context(), n))
+		remove(t, n)
+	}
+
+	n := provisioned("simulated")
+	n.Spec.Taints = dedicated
+	created(t, n)
+	if err := patch(n, addTaint); err != nil {
+		t.Error(err)
+	}
+	for what, change := range map[string]string{
+		"adding another taint": `{"op": "add", "path": "/spec/taints/-", "value": {"key": "other", "effect": "NoExecute"}}`,
+		"removing a taint":     `{"op": "remove", "path": "/spec/taints/0"}`,
+		"cordoning":            `{"op": "add", "path": "/spec/unschedulable", "value": true}`,
+		"removing a label":     `{"op": "remove", "path": "/metadata/labels/pool"}`,
+	} {
+		refused(t, what, policy, patch(n, change))
+	}
+}
+
 // The manager's ServiceAccount can change nodes of the autoscaler as needed for a drain, and no other nodes.
 func TestSecurityManagerChangesOnlyItsNodes(t *testing.T) {
 	const policy = "drover-manager-nodes"
@@ -346,6 +382,7 @@ func TestSecurityManagerChangesOnlyItsNodes(t *testing.T) {
 	}))
 
 	own := provisioned("the-managers")
+	own.Spec.ProviderID = "" // only then could it be set
 	own.Spec.Taints = []corev1.Taint{taint("dedicated")}
 	created(t, own)
 	for _, change := range []func(*corev1.Node){retire, drain, release, keep} {
@@ -540,7 +577,7 @@ func TestSecurityDocumentedQuotas(t *testing.T) {
 
 // The policies name existing ServiceAccounts, and their expressions are valid.
 func TestSecurityPoliciesFitTheManifests(t *testing.T) {
-	objects := build(t, "default")
+	objects := build(t, "default", withKWOK)
 	accounts := map[string]bool{}
 	for _, a := range kindOf[corev1.ServiceAccount](t, objects, "ServiceAccount") {
 		accounts["request.userInfo.username == 'system:serviceaccount:"+a.Namespace+":"+a.Name+"'"] = true

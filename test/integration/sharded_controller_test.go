@@ -20,10 +20,10 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/watchgroup"
 	examplev1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/process"
+	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
 // TestShardedControllerUsesItsRights runs three replicas of the sample controller, and the coordinator with its webhook, with

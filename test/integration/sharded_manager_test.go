@@ -29,10 +29,10 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/internal/app/manager"
 	"github.com/drover-sh/drover/internal/harness/chart"
-	"github.com/drover-sh/drover/kueue/provisioning"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/manager"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // TestShardedManagers runs three replicas of the manager with manager.sharded, the permissions of the chart, the real coordinator
@@ -411,7 +411,7 @@ func (s *shardedFleet) decides(t *testing.T) (owner string) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if owned.Has(sharding.VirtualNodeOf(provisioning.HashKey, 1000)) && s.fleet.running[slice.Spec.Member].Running() {
+			if owned.Has(sharding.VirtualNodeOf(booking.HashKey, 1000)) && s.fleet.running[slice.Spec.Member].Running() {
 				owner = slice.Spec.Member
 				return true, ""
 			}

@@ -27,8 +27,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	providergrpc "github.com/drover-sh/drover/autoscaler/provider/grpc"
-	"github.com/drover-sh/drover/autoscaler/provider/kwok"
-	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/internal/providers/kwok"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // One scenario runs in the simulator and on the control plane. After each event, the control plane has to come to rest with the nodes that

@@ -23,9 +23,8 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
-	"github.com/drover-sh/drover/internal/model/eviction"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -87,7 +86,7 @@ func TestConsolidationCausesNoOutage(t *testing.T) {
 		})
 	}
 	waitFor("the replica with the quota is released", drain.Released)
-	protect := fmt.Sprintf(`{"metadata":{"annotations":{%q:"true"}}}`, capacity.AnnotationDoNotDisrupt)
+	protect := fmt.Sprintf(`{"metadata":{"annotations":{%q:"true"}}}`, eviction.AnnotationDoNotDisrupt)
 	if err := env.client.Patch(t.Context(), only, client.RawPatch(types.MergePatchType, []byte(protect))); err != nil {
 		t.Fatal(err)
 	}

@@ -23,14 +23,17 @@ import (
 
 	"github.com/go-logr/logr"
 
-	autoscalingv1beta1 "github.com/drover-sh/drover/api/autoscaling/v1beta1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	autoscalingv1beta1 "github.com/drover-sh/drover/internal/manager/buffers/v1beta1"
 )
 
 // system is the namespace that the manifests deploy to.
 const system = fleetv1alpha1.SystemNamespace
+
+// withKWOK is the flag of Helm for simulated nodes. A fleet writes its own offerings file, so its nodes have no taint.
+const withKWOK = "--set=kwok.enabled=true"
 
 // Clusters with certificates. The manifests use the first one.
 const (
@@ -107,7 +110,7 @@ func runSuite(m *testing.M) (code int, err error) {
 		Cluster: kubeconfig,
 		Dir:     filepath.Join(env.dir, "control-plane"), ControllerManager: true, KWOK: true,
 		// The manifests contain Drover's own CRDs. These are for optional kinds that Drover watches if they exist.
-		CRDPaths:              []string{podGroups, filepath.Join(env.root, "controllers", "rollup", "testdata", "autoscaling.yaml")},
+		CRDPaths:              []string{podGroups, filepath.Join(env.root, "internal", "manager", "rollup", "testdata", "autoscaling.yaml")},
 		ControllerManagerArgs: []string{"--feature-gates=" + env.apis.FeatureGates},
 		APIServerArgs: map[string][]string{
 			"feature-gates":  {env.apis.FeatureGates},
@@ -235,11 +238,11 @@ func certDir() string { return filepath.Join(env.dir, "certs") }
 
 func certDirOf(name string) string { return filepath.Join(certDir(), name) }
 
-// installChart installs the chart, or resets it to the defaults. Its pods stay pending, because the tests start the programs
-// themselves.
+// installChart installs the chart, or resets it to the defaults with simulated nodes. Its pods stay pending, because the tests start
+// the programs themselves.
 func installChart(ctx context.Context) error {
 	_, err := chart.Helm(ctx, "upgrade", "--install", "drover", chart.Dir, "--force-conflicts", "--kubeconfig", env.cp.Kubeconfig(),
-		"--set", "pod.schedulingGates[0].name=test")
+		"--set", "pod.schedulingGates[0].name=test", withKWOK)
 	return err
 }
 

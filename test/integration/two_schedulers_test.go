@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/drover-sh/drover/internal/model/conditions"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
 )
 
 // fullNode is a static node that is full of pods with a low priority. If they are preempted, they only stop when the test calls endVictims.

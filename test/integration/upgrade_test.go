@@ -36,6 +36,7 @@ func TestRelease(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
+		{"new installation with the defaults", newInstallation},
 		{"install the released commit", r.install},
 		{"upgrade", r.upgrade},
 		{"rollback", r.rollBack},
@@ -47,6 +48,7 @@ func TestRelease(t *testing.T) {
 		{"old manager and new autoscaler", r.oldManager},
 		{"new manager and old autoscaler", r.oldAutoscaler},
 		{"machines with kubelets", machinesWithKubelets},
+		{"refused uninstall", refusedUninstall},
 		{"uninstall", uninstall},
 	} {
 		if !t.Run(step.name, step.run) {
@@ -65,16 +67,8 @@ type release struct {
 	released, current map[string]string
 }
 
-// install replaces the suite's installation by Kueue's own chart and the released chart.
+// install installs Kueue's own chart and the released chart, whose autoscaler has its state in a volume claim.
 func (r *release) install(t *testing.T) {
-	if err := stopKueue(); err != nil { // that other tests have started on the host
-		t.Fatal(err)
-	}
-	must(t, "taint", "nodes", firstWorker, secondWorker, "test-")
-	helm(t, "uninstall", "drover", "--wait", "--ignore-not-found", "--no-hooks") // the pods of this installation have a scheduling gate
-	// Other tests have applied these.
-	must(t, "delete", "--ignore-not-found", "-f", filepath.Join(env.root, chart.Dir, "vnaffinity"), "-f", filepath.Join(env.root, chart.Dir, "kueue"))
-
 	kueueChart, err := moduleFile(t.Context(), "sigs.k8s.io/kueue", "charts/kueue")
 	if err != nil {
 		t.Fatal(err)
@@ -86,6 +80,7 @@ func (r *release) install(t *testing.T) {
 	helm(t, "install", "drover", r.chart, "--wait", "--timeout=3m", "-f", releaseValues, "--set", "image.tag="+releasedTag)
 	must(t, "rollout", "status", "-n", "kueue-system", "deployment/kueue-controller-manager", "--timeout=3m")
 	r.released = waitImages(t, func(string) string { return releasedTag })
+	must(t, "wait", "-n", system, "--for=jsonpath={.status.phase}=Bound", stateClaim)
 }
 
 // An upgrade replaces all of Drover's programs, and nothing else. Pods keep running on their nodes, a launch in flight completes,
@@ -114,6 +109,10 @@ func (r *release) upgrade(t *testing.T) {
 		}
 	}
 
+	must(t, "wait", "-n", system, `--for=jsonpath={.metadata.annotations.drover\.sh/state-moved-to}=kubernetes://`+system+"/autoscaler", stateClaim)
+	must(t, "wait", "-n", system, "--for=jsonpath={.status.readyReplicas}=2", "deployment/drover-autoscaler")
+
+	// Only the state that was moved has this machine.
 	if now := waitLaunchInFlight(t); now.UID != launch.UID {
 		t.Errorf("UpcomingNode %s is replaced by %s", launch.Name, now.Name)
 	}
@@ -139,7 +138,7 @@ func (r *release) upgrade(t *testing.T) {
 		t.Errorf("the workload has lost its quota: conditions %v, were %v", now.Status.Conditions, workload.Status.Conditions)
 	}
 
-	helm(t, "upgrade", "drover", chart.Dir, "-f", releaseValues, "--set", "image.tag="+currentTag+",autoscaler.offerings[0].domains[0].stock=10")
+	helm(t, "upgrade", "drover", chart.Dir, "-f", releaseValues, withKWOK, "--set", "image.tag="+currentTag+",autoscaler.offerings[0].domains[0].stock=10")
 	k.admitted(1, 1)
 	var trainers corev1.PodList
 	eventually(t, "the four pods of the workload run", func(ctx context.Context) (bool, string) {
@@ -155,7 +154,11 @@ func (r *release) rollBack(t *testing.T) {
 		helm(t, append(documentedHelm(t, "docs/guides/operations.md", "Stop reclaiming nodes"), "--wait", "--timeout=3m")...)
 		args := documentedHelm(t, "docs/guides/upgrade.md", "Rollback")
 		args[slices.Index(args, "REVISION")] = "1"
-		helm(t, append(args, "--wait", "--timeout=3m")...)
+		helm(t, args...) // the autoscaler is not Ready until its state is moved back
+		for _, command := range commandsOf(t, "docs/guides/upgrade.md", "Roll back to a volume claim") {
+			command.Args[slices.Index(command.Args, "OLD_CHART")] = r.chart
+			helm(t, command.Args[1:]...)
+		}
 	}
 	r.across(t, "release-rollback", rollBack, slices.Collect(maps.Keys(r.released))...)
 }
@@ -166,7 +169,7 @@ func (r *release) upgradeAgain(t *testing.T) {
 
 func upgradeAsDocumented(t *testing.T) {
 	t.Helper()
-	helm(t, append(documentedHelm(t, "docs/guides/upgrade.md", "Upgrade"), "--set", "image.tag="+currentTag, "--wait", "--timeout=3m")...)
+	helm(t, append(documentedHelm(t, "docs/guides/upgrade.md", "Upgrade"), withKWOK, "--set", "image.tag="+currentTag, "--wait", "--timeout=3m")...)
 }
 
 // documentedHelm returns the arguments of the first `helm upgrade` or `helm rollback` in a section of the docs.
@@ -190,10 +193,12 @@ func (r *release) oldManager(t *testing.T) {
 // An upgraded cluster works with the fleet's autoscaler that is not upgraded yet.
 func (r *release) oldAutoscaler(t *testing.T) {
 	// It starts with an empty state: a release does not have to read what a later one has stored.
-	replaceProgram(t, "drover-autoscaler", r.chart, "image.tag="+releasedTag+",autoscaler.config.state=file:///tmp")
+	must(t, "delete", "-n", system, "deployment/drover-autoscaler", "--cascade=foreground")
+	replaceProgram(t, "drover-autoscaler", r.chart, "image.tag="+releasedTag+",autoscaler.storage=EmptyDir")
 	r.waitOld(t, "drover-autoscaler", "drover-manager")
-	replace := func() { replaceProgram(t, "drover-manager", chart.Dir, "image.tag="+currentTag) }
+	replace := func() { replaceProgram(t, "drover-manager", chart.Dir, "kwok.enabled=true,image.tag="+currentTag) }
 	r.across(t, "release-old-autoscaler", replace, "drover-autoscaler")
+	must(t, "delete", "-n", system, "statefulset/drover-autoscaler", "--cascade=foreground") // Helm does not know it
 }
 
 // across calls replace while a pod runs in a new namespace. After it, only the programs old run their released images. The pod keeps

@@ -16,9 +16,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/demand/gangs"
+	"github.com/drover-sh/drover/internal/demand/pending"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/internal/scheduling/gangs"
-	"github.com/drover-sh/drover/internal/scheduling/pending"
 )
 
 // batchScheduler is Volcano or KAI.

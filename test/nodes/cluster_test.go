@@ -99,7 +99,7 @@ func useCluster(t *testing.T) {
 			return
 		}
 		for _, line := range []string{"kubectl get nodes,upcomingnodes,pods -A -o wide", "kubectl logs -n fleet-system --tail=40 deployment/drover-manager",
-			"kubectl logs -n fleet-system --tail=40 drover-autoscaler-0"} {
+			"kubectl logs -n fleet-system --tail=40 -l app.kubernetes.io/name=drover-autoscaler"} {
 			t.Log(try(line))
 		}
 	})

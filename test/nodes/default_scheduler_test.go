@@ -21,7 +21,7 @@ func TestKubeletsWithTheDefaultScheduler(t *testing.T) {
 	do(t, "kubectl create namespace shop")
 	t.Cleanup(func() { read(t, "kubectl delete namespace shop") })
 	do(t, "helm install drover manifests/chart --wait -f "+testdata+"values.yaml --set scheduler.defaultFor=AllNamespaces "+
-		"--set kueue.enabled=false,autoscaler.storage=EmptyDir,autoscaler.config.policy.dryRun=true")
+		"--set kueue.enabled=false")
 	awaitDefaultScheduler(t, "drover-scheduler")
 	do(t, "kubectl apply -n shop -f "+testdata+"unchanged.yaml")
 	awaitRunning(t, "web", "drover-scheduler")
@@ -37,21 +37,30 @@ func TestKubeletsWithTheDefaultScheduler(t *testing.T) {
 	do(t, "kubectl delete pods -n fleet-system -l app.kubernetes.io/name=drover-scheduler")
 	await(t, "condition=Available", "-n fleet-system deployment/drover-scheduler")
 
-	say("After the uninstall, new pods get kube-scheduler.")
-	do(t, "helm uninstall drover --wait")
+	say("A pending pod names drover-scheduler, so the uninstall is refused. The commands of the guide replace it.")
+	if _, err := try("helm uninstall drover --wait"); err == nil {
+		t.Fatal("the uninstall was not refused")
+	}
+	if out := do(t, "kubectl get events -n fleet-system --field-selector reason=UninstallRefused"); !strings.Contains(out, "shop/waits-") {
+		t.Errorf("the refusal does not name the pod of waits: %s", out)
+	}
+	do(t, "kubectl", goBack[0].Args[1:]...)
 	awaitDefaultScheduler(t, "default-scheduler")
-	do(t, "kubectl delete pods -n shop -l app!=waits")
-	awaitRunning(t, "web", "default-scheduler")
-	awaitRunning(t, "agent", "default-scheduler")
-
-	say("A pod that was pending still names drover-scheduler. The commands of the guide replace it.")
-	do(t, "kubectl label node drover-control-plane ready=true")
-	t.Cleanup(func() { read(t, "kubectl label node drover-control-plane ready-") })
 	for _, command := range goBack[1:] {
 		if out := do(t, "kubectl", command.Args[1:]...); !strings.Contains(out, "waits-") || strings.Contains(out, "web-") {
 			t.Errorf("got %q, want only the pod of waits", out)
 		}
 	}
+
+	say("After the uninstall, new pods get kube-scheduler, also without the label.")
+	do(t, "helm uninstall drover --wait")
+	do(t, "kubectl label namespace shop drover.sh/scheduler-")
+	awaitDefaultScheduler(t, "default-scheduler")
+	do(t, "kubectl delete pods -n shop -l app!=waits")
+	awaitRunning(t, "web", "default-scheduler")
+	awaitRunning(t, "agent", "default-scheduler")
+	do(t, "kubectl label node drover-control-plane ready=true")
+	t.Cleanup(func() { read(t, "kubectl label node drover-control-plane ready-") })
 	awaitRunning(t, "waits", "default-scheduler")
 }
 

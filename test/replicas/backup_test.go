@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/internal/autoscaler/store"
 	"github.com/drover-sh/drover/internal/base/blobstore"
 	"github.com/drover-sh/drover/internal/harness/autoscalers"
 )
@@ -25,9 +25,9 @@ func damageRecord(t *testing.T, f *autoscalers.Fleet, state string, m *manager) 
 		t.Fatal(err)
 	}
 	m.demand.Add(1)
-	f.Eventually("the error names the object and the guide", func(ctx context.Context) error {
+	f.Eventually("the error names the guide, and not the object", func(ctx context.Context) error {
 		answer := fmt.Sprint(m.send(ctx, 0, 1))
-		if !strings.Contains(answer, key) || !strings.Contains(answer, "operations.md#backups") {
+		if strings.Contains(answer, key) || !strings.Contains(answer, "operations.md#backups") {
 			return fmt.Errorf("the answer is %s", answer)
 		}
 		return nil
@@ -52,7 +52,7 @@ func TestABackupIsRestoredWhileTheAutoscalerRuns(t *testing.T) {
 			state := start(f, t.TempDir())
 			managers, stop := runManagers(t, f, 3)
 			defer stop()
-			maintenance, err := autoscaler.OpenStateMaintenance(t.Context(), state)
+			maintenance, err := store.OpenMaintenance(t.Context(), state)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -74,7 +74,7 @@ func TestABackupIsRestoredWhileTheAutoscalerRuns(t *testing.T) {
 			removed := managers[2]
 			damageRecord(t, f, state, restored)
 			damageRecord(t, f, state, removed)
-			succeeds(maintenance.Restore(t.Context(), &backup, healthy.cluster, restored.cluster))
+			succeeds(maintenance.Restore(t.Context(), &backup, store.DefaultMaxBackupSize, healthy.cluster, restored.cluster))
 			succeeds(maintenance.RemoveDamaged(t.Context(), removed.cluster))
 			grow(f, managers, 1)
 			awaitMachines(f, managers)

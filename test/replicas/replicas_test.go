@@ -15,7 +15,7 @@ import (
 	"github.com/go-logr/logr"
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/drover-sh/drover/autoscaler"
+	"github.com/drover-sh/drover/internal/autoscaler/store"
 	"github.com/drover-sh/drover/internal/harness/autoscalers"
 )
 
@@ -133,12 +133,12 @@ func compare(t *testing.T, f *autoscalers.Fleet, state string, managers []*manag
 	if launched := len(f.Cloud.Launched()); launched != want || len(exists) != want {
 		t.Errorf("%d machines were launched and %d exist, want %d", launched, len(exists), want)
 	}
-	store, err := autoscaler.OpenStore(t.Context(), state)
+	blobs, err := store.Open(t.Context(), state)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = store.Close() }()
-	saved, err := store.Load(t.Context(), nil)
+	defer func() { _ = blobs.Close() }()
+	saved, err := blobs.Load(t.Context(), nil)
 	if err != nil || len(saved.Corrupt) > 0 {
 		t.Fatalf("loading the state: %v, %v", err, saved.Corrupt)
 	}

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // TestScenarios runs each file and compares the result with its lines of the form

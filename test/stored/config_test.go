@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ import (
 )
 
 // releases are the folders of testdata, oldest first.
-var releases = []string{"b39c076", "afa68fa", "bd2cd162", "cc418e07", "b2a0407a", "fea20e46"}
+var releases = []string{"b39c076", "afa68fa", "bd2cd162", "cc418e07", "b2a0407a", "fea20e46", "e632f1fe"}
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -123,6 +124,11 @@ func read(t *testing.T, file string) (out []any, err error) {
 	return []any{c}, configv1alpha1.Load(file, c)
 }
 
+// isDefaultOfDemand reports whether a difference is that the field demand, which has no effect, has no default.
+func isDefaultOfDemand(difference string) bool {
+	return strings.HasSuffix(difference, "].demand: Total became <nil>")
+}
+
 // Each value that a release has read from a file, or filled in as a default, is the same today.
 func TestFilesOfEveryReleaseKeepTheirMeaning(t *testing.T) {
 	// The error names the field, and says what to do.
@@ -152,7 +158,8 @@ func TestFilesOfEveryReleaseKeepTheirMeaning(t *testing.T) {
 				must(t, err)
 				then, err := os.ReadFile(filepath.Join("testdata", release, "read", name+".json"))
 				must(t, err)
-				if diff := strings.Join(lost(t, json.RawMessage(then), got), "\n"); diff != converted[key] {
+				changes := slices.DeleteFunc(lost(t, json.RawMessage(then), got), isDefaultOfDemand)
+				if diff := strings.Join(changes, "\n"); diff != converted[key] {
 					t.Errorf("differences:\n%s\nwant: %s", diff, converted[key])
 				}
 			})

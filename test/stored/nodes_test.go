@@ -21,7 +21,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/autoscaler/provider/kwok"
+	"github.com/drover-sh/drover/internal/providers/kwok"
 )
 
 // createNodes creates the two Nodes that the provider kwok of a release has made.

@@ -13,6 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	batchv1 "k8s.io/api/batch/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -21,6 +23,7 @@ import (
 	resourcev1 "k8s.io/api/resource/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -31,8 +34,8 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/watchgroup"
-	"github.com/drover-sh/drover/sharding"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
 // Each group has its own resource, with an object that has the annotation, and one that has not.
@@ -52,6 +55,11 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 	statefulSet := &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Replicas: new(int32(0)), Selector: selector, Template: pods}}
 	replicaSet := &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(0)), Selector: selector, Template: pods}}
 	daemonSet := &appsv1.DaemonSet{Spec: appsv1.DaemonSetSpec{Selector: selector, Template: pods}}
+	job := &batchv1.Job{Spec: batchv1.JobSpec{Suspend: new(true), Template: *pods.DeepCopy()}}
+	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
+	cronJob := &batchv1.CronJob{Spec: batchv1.CronJobSpec{Schedule: "@yearly", Suspend: new(true), JobTemplate: batchv1.JobTemplateSpec{Spec: job.Spec}}}
+	claim := &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}}}
+	claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}
 	tests := []struct {
 		release, group string
 		kind           client.Object
@@ -92,6 +100,12 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 		{"fea20e46", "group-policy", daemonSet, []string{annotated}},
 		{"fea20e46", "ranges", nil, nil},
 		{"fea20e46", "keys", nil, nil},
+		{"e632f1fe", "default", job, []string{plain, annotated}},
+		{"e632f1fe", "annotated", cronJob, []string{annotated}},
+		{"e632f1fe", "annotated", claim, nil},
+		{"e632f1fe", "group-policy", &coordinationv1.Lease{}, []string{annotated}},
+		{"e632f1fe", "ranges", nil, nil},
+		{"e632f1fe", "keys", nil, nil},
 	}
 	want := map[client.Object]bool{}
 	for _, test := range tests {
@@ -219,6 +233,10 @@ func (c *cluster) editsKeepThePolicy(t *testing.T) {
 		{"server-side apply", "fea20e46", "default", serverSide, "policies All."},
 		{"replace", "fea20e46", "annotated", replace, "policies Annotated Owned."},
 		{"replace", "fea20e46", "group-policy", replace, "policies Annotated."},
+		{"apply", "e632f1fe", "default", apply, "policies All."},
+		{"server-side apply", "e632f1fe", "default", serverSide, "policies All."},
+		{"replace", "e632f1fe", "annotated", replace, "policies Annotated Owned."},
+		{"replace", "e632f1fe", "group-policy", replace, "policies Annotated."},
 		{"add a resource", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps"},{"resource":"pods"}]}`), "policies Annotated Annotated."},
 		{"select all", "b39c076", "default", spec(`{"optIn":"All"}`), "policies All."},
 		{"repeat the policy", "b39c076", "default", spec(`{"resources":[{"resource":"configmaps","optIn":"Annotated"}]}`), "policies Annotated."},

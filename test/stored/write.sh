@@ -10,9 +10,9 @@ trap 'rm -rf "$copy"' EXIT
 
 git -C "$root" archive "$release" | tar -x -C "$copy"
 cp "$root/go.mod" "$root/go.sum" "$copy"
-cp -R "$here/testdata/write/." "$fixtures/write/." "$copy"
-if [ -d "$copy/queue" ]; then cp "$root/queue/every_object_test.go" "$copy/queue"; fi
-for made in crd state queue read kueue sentences situations moves backups \
+cp -R "$here/testdata/write/." "$copy"
+cp -R "$fixtures/write/." "$copy"
+for made in crd state queue read kueue sentences situations moves backups roster \
 	nodes.json node-with-devices.json record.json share.json request.json machines.json; do
 	rm -rf "${fixtures:?}/$made"
 done

@@ -218,8 +218,12 @@ func (p *ProviderConfig) validate(path *field.Path) (errs field.ErrorList) {
 		set = append(set, "grpc")
 		errs = append(errs, p.GRPC.validate(path.Child("grpc"))...)
 	}
+	if p.None != nil {
+		set = append(set, "none")
+	}
 	if len(set) != 1 {
-		errs = append(errs, field.Invalid(path, strings.Join(set, ", "), "exactly one has to be set: provider.kwok, provider.karpenter, provider.clusterapi or provider.grpc"))
+		errs = append(errs, field.Invalid(path, strings.Join(set, ", "),
+			"exactly one has to be set: provider.kwok, provider.karpenter, provider.clusterapi, provider.grpc or provider.none"))
 	}
 	return errs
 }

@@ -63,6 +63,7 @@ func TestAutoscalerErrorsNameFieldAndValue(t *testing.T) {
 		{"key without TLS", "insecure: true", "insecure: true, keyFile: x.key", `tls.keyFile: Invalid value: "x.key"`},
 		{"no provider", "provider:\n  kwok:\n    offeringsFile: offerings.yaml\n    clusters: [{id: east}]", "provider: {}",
 			"provider.kwok"},
+		{"none beside a provider", "provider:", "provider:\n  none: {}", `provider: Invalid value: "kwok, none"`},
 		{"two providers", "provider:", "provider:\n  grpc: {address: \"provider:9444\"}", `provider: Invalid value: "kwok, grpc"`},
 		{"no address", "provider:", "provider:\n  grpc: {}", "provider.grpc.address: Required value"},
 		{"provider's TLS", "provider:", "provider:\n  grpc: {address: a, tls: {certFile: a.crt}}", "provider.grpc.tls.keyFile: Required value"},

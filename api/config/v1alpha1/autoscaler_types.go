@@ -15,9 +15,12 @@ type AutoscalerConfiguration struct {
 	// ListenAddress of the gRPC server. Default :9443.
 	ListenAddress string    `json:"listenAddress,omitempty"`
 	TLS           ServerTLS `json:"tls,omitempty"`
-	// HealthProbeBindAddress and MetricsBindAddress are host:port; "0" turns one off. Defaults :8081 and :8080.
+	// HealthProbeBindAddress and MetricsBindAddress are host:port; "0" turns one off. Defaults :8081 and :8080. In a pod, metrics are served
+	// with TLS, to clients that the API server authorizes. Outside a pod, they are served only with MetricsInsecure.
 	HealthProbeBindAddress string `json:"healthProbeBindAddress,omitempty"`
 	MetricsBindAddress     string `json:"metricsBindAddress,omitempty"`
+	// MetricsInsecure serves metrics without TLS and without authentication.
+	MetricsInsecure bool `json:"metricsInsecure,omitempty"`
 
 	// State is a gocloud.dev/blob URL, or kubernetes://<namespace>/<name> for the API server. Machines and the last roll-ups are stored
 	// there. Default file:///var/lib/drover.
@@ -103,6 +106,14 @@ type ProviderConfig struct {
 	ClusterAPI *ClusterAPIProvider `json:"clusterapi,omitempty"`
 	// GRPC is a provider of your own.
 	GRPC *GRPCProvider `json:"grpc,omitempty"`
+	// None launches nothing. Machines that are in the state stay as they are, until their provider is configured again.
+	None *NoProvider `json:"none,omitempty"`
+}
+
+// NoProvider makes the autoscaler plan as in a dry run.
+type NoProvider struct {
+	// OfferingsFile is a YAML file of kind OfferingList; it is read again when it changes. The list may be empty. Default: no offerings.
+	OfferingsFile string `json:"offeringsFile,omitempty"`
 }
 
 // KarpenterProvider creates a NodeClaim for each machine.

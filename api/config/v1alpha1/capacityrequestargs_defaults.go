@@ -19,7 +19,6 @@ func (a *CapacityRequestArgs) Kind() string { return "CapacityRequestArgs" }
 func (a *CapacityRequestArgs) Default() {
 	setDefault(&a.QPS, 200)
 	setDefault(&a.Burst, 400)
-	setDefault(&a.Demand, DemandTotal)
 	setDefault(&a.CapacityNamespace, fleetv1alpha1.SystemNamespace)
 	setDuration(&a.TemplateFreshness, DefaultTemplateFreshness)
 	setDuration(&a.RewritePeriod, 10*time.Minute)
@@ -32,7 +31,6 @@ func (a *CapacityRequestArgs) Validate() field.ErrorList {
 	return slices.Concat(
 		checkEach(field.NewPath("namespaces"), a.Namespaces, validation.IsDNS1123Label),
 		writeLimits(nil, a.QPS, a.Burst),
-		a.Demand.validate(),
 		check(field.NewPath("capacityNamespace"), a.CapacityNamespace, validation.IsDNS1123Label),
 		atLeast(field.NewPath("templateFreshness"), a.TemplateFreshness, time.Second),
 		atLeast(field.NewPath("rewritePeriod"), a.RewritePeriod, time.Second),

@@ -16,8 +16,8 @@ type CapacityRequestArgs struct {
 	// that writes do not slow the scheduler down.
 	QPS   float64 `json:"qps,omitempty"`
 	Burst int32   `json:"burst,omitempty"`
-	// Demand is Total (default) or RequestsOnly.
-	Demand DemandMode `json:"demand,omitempty"`
+	// Demand has no effect. Files of earlier releases have it.
+	Demand string `json:"demand,omitempty"`
 	// CapacityNamespace holds AvailableCapacity and UpcomingNode. Default fleet-system.
 	CapacityNamespace string `json:"capacityNamespace,omitempty"`
 	// TemplateFreshness is the age of status.observedTime at which an AvailableCapacity is stale. While one of them is stale, a request is

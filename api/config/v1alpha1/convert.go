@@ -16,7 +16,15 @@ import (
 // object is a YAML mapping before it is decoded into its type.
 type object = map[string]any
 
-// converter is a Configuration whose file had another form in release b39c076.
+// converter is a Configuration whose file may have an earlier form, which still loads:
+//
+//	file        written                                    read as
+//	offerings   resources                                  allocatable
+//	            taints: ["key=value:Effect"]               taints: [{key: key, value: value, effect: Effect}]
+//	            domains: [{zone: a, rack: r1, count: 4}]   domains: [{name: a/r1, stock: 4}]
+//	autoscaler  listenAddress: ":https"                    listenAddress: ":443"
+//
+// An offering must not mix the two forms. Scenario files take only the current form.
 type converter interface {
 	// convert changes the earlier form of a file to today's. It leaves values of a wrong type to the decoder.
 	convert(file object, from origins) field.ErrorList

@@ -25,7 +25,7 @@ type LabelWebhookConfig struct {
 	// /etc/drover-tls/tls.key.
 	CertFile string `json:"certFile,omitempty"`
 	KeyFile  string `json:"keyFile,omitempty"`
-	// CAFile is the authority of the certificate, in files of release b39c076. The coordinator may no longer write it into the
+	// CAFile is the authority of the certificate, which stored files may name. The coordinator does not write it into the
 	// MutatingWebhookConfiguration: it logs the command that does, and the condition LabelledLate of a WatchGroup says when that is needed.
 	CAFile string `json:"caFile,omitempty"`
 }

@@ -3,16 +3,15 @@ package v1alpha1
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/klog/v2"
 	"sigs.k8s.io/yaml"
 
 	"github.com/drover-sh/drover/internal/base/decoding"
+	"github.com/drover-sh/drover/internal/base/limited"
 )
 
 // GroupVersion is the apiVersion of every configuration file: config.drover.sh/v1alpha1.
@@ -31,37 +30,34 @@ type Configuration interface {
 	Kind() string
 }
 
-// Load reads the YAML file at path into c, sets defaults and validates it. Unknown fields, duplicate fields and a wrong apiVersion or kind
-// are errors, too. Errors name the file, the field and the value. Files of earlier releases are converted.
-//
-// Only the first YAML document is used. If the file has more, Load writes a warning to klog.
+// Load reads the YAML file at path into c, sets defaults and validates it. Unknown fields, duplicate fields, a wrong apiVersion or kind, and
+// a second YAML document are errors, too. Errors name the file, the field and the value. Files of earlier releases are converted.
 func Load(path string, c Configuration) error {
-	data, err := os.ReadFile(path)
+	data, err := limited.ReadFile(path, limited.File)
 	if err != nil {
 		return fmt.Errorf("reading configuration: %w", err)
 	}
 	if err := Decode(data, c); err != nil {
 		return fmt.Errorf("configuration file %s: %w", path, err)
 	}
-	decoding.WarnOfLaterDocuments(klog.Background(), path, data)
 	return nil
 }
 
-// Decode is Load for data in memory. It writes no warning.
+// Decode is Load for data in memory.
 func Decode(data []byte, c Configuration) error {
+	data, err := decoding.OnlyDocument(data)
+	if err != nil {
+		return err
+	}
 	var meta metav1.TypeMeta
 	if err := yaml.Unmarshal(data, &meta); err != nil {
-		return fmt.Errorf("not YAML: %w", err)
+		return fmt.Errorf("reading apiVersion and kind: %w", err)
 	}
 	if want := GroupVersion.String(); meta.APIVersion != want {
 		return field.Invalid(field.NewPath("apiVersion"), meta.APIVersion, "must be "+want)
 	}
 	if want := c.Kind(); meta.Kind != want {
 		return field.Invalid(field.NewPath("kind"), meta.Kind, "must be "+want)
-	}
-	data, err := yaml.YAMLToJSONStrict(data)
-	if err != nil {
-		return err
 	}
 	data, from, err := convert(data, c)
 	if err != nil {

@@ -17,7 +17,6 @@ func (c *ManagerConfiguration) Kind() string { return "ManagerConfiguration" }
 // Default implements Configuration.
 func (c *ManagerConfiguration) Default() {
 	c.setDefaults()
-	setDefault(&c.Demand, DemandTotal)
 
 	setDuration(&c.Autoscaler.BackoffBase, 500*time.Millisecond)
 	setDuration(&c.Autoscaler.BackoffMax, 30*time.Second)
@@ -60,7 +59,6 @@ func (c *ManagerConfiguration) Validate() field.ErrorList {
 	return slices.Concat(
 		c.validate(),
 		checkRequired(field.NewPath("clusterID"), c.ClusterID, "the cluster's name in the fleet", validation.IsDNS1123Subdomain),
-		c.Demand.validate(),
 		c.Autoscaler.validate(field.NewPath("autoscaler")),
 		c.RollUp.validate(field.NewPath("rollUp")),
 		c.Reclaim.validate(field.NewPath("reclaim")),

@@ -20,7 +20,7 @@ func TestManagerDefaults(t *testing.T) {
 	if err := Decode([]byte(minimalManager), &c); err != nil {
 		t.Fatal(err)
 	}
-	if c.Namespace != "fleet-system" || c.Demand != DemandTotal || c.MetricsBindAddress != ":8443" ||
+	if c.Namespace != "fleet-system" || c.MetricsBindAddress != ":8443" ||
 		c.HealthProbeBindAddress != ":8081" || c.RollUp.Period.Duration != 10*time.Second ||
 		c.RollUp.AcknowledgeConcurrency != 16 || !*c.Backstop.Enabled || !*c.LeaderElection.LeaderElect ||
 		c.Reclaim.MaxConcurrentDrains != 10 || c.Reclaim.SettleTime.Duration != 2*time.Second {
@@ -58,7 +58,6 @@ func TestManagerErrorsNameFieldAndValue(t *testing.T) {
 		name, more string
 		want       []string
 	}{
-		{"mode", "demand: Some", []string{"demand", "Some"}},
 		{"namespace", "namespace: a/b", []string{"namespace", "a/b"}},
 		{"address", "metricsBindAddress: here", []string{"metricsBindAddress", "here"}},
 		{"port", "healthProbeBindAddress: ':99999'", []string{"healthProbeBindAddress", ":99999"}},

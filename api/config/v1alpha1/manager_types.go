@@ -11,8 +11,8 @@ type ManagerConfiguration struct {
 
 	// ClusterID is the cluster's name in the fleet. With mutual TLS the client certificate has to contain it. Required.
 	ClusterID string `json:"clusterID"`
-	// Demand is Total (default) or RequestsOnly.
-	Demand DemandMode `json:"demand,omitempty"`
+	// Demand has no effect. Files of earlier releases have it.
+	Demand string `json:"demand,omitempty"`
 
 	Autoscaler  AutoscalerClient `json:"autoscaler"`
 	RollUp      RollUpConfig     `json:"rollUp,omitempty"`

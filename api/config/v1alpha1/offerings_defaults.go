@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
 var _ Configuration = &OfferingList{}
@@ -80,7 +80,7 @@ func (o *Offering) Validate(path *field.Path) field.ErrorList {
 	for _, name := range slices.Sorted(maps.Keys(o.Allocatable)) {
 		key := path.Child("allocatable").Key(name)
 		text := o.Allocatable[name]
-		if quantity, err := resource.ParseQuantity(text); err != nil {
+		if quantity, err := decoding.ParseQuantity(text); err != nil {
 			errs = append(errs, field.Invalid(key, text, "must be a quantity: "+err.Error()))
 		} else if quantity.Sign() <= 0 {
 			errs = append(errs, field.Invalid(key, text, "must be positive"))

@@ -70,13 +70,6 @@ func (c *LeaderElectionConfig) validate(path *field.Path) field.ErrorList {
 		above(path.Child("leaseDuration"), c.LeaseDuration, "renewDeadline", c.RenewDeadline))
 }
 
-func (m DemandMode) validate() field.ErrorList {
-	if m == DemandTotal || m == DemandRequestsOnly {
-		return nil
-	}
-	return field.ErrorList{field.NotSupported(field.NewPath("demand"), m, []DemandMode{DemandTotal, DemandRequestsOnly})}
-}
-
 func (c *TracingConfig) validate() (errs field.ErrorList) {
 	path := field.NewPath("tracing")
 	if c != nil && c.Endpoint != nil {

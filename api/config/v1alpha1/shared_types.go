@@ -27,16 +27,6 @@ type LeaderElectionConfig struct {
 	RetryPeriod   *metav1.Duration `json:"retryPeriod,omitempty"`   // default 2s
 }
 
-// DemandMode selects what a roll-up counts.
-type DemandMode string
-
-const (
-	// DemandTotal counts CapacityRequests, and all pods that are bound to nodes of the autoscaler. The default.
-	DemandTotal DemandMode = "Total"
-	// DemandRequestsOnly counts CapacityRequests only.
-	DemandRequestsOnly DemandMode = "RequestsOnly"
-)
-
 // TracingConfig configures OpenTelemetry traces. It has the fields of `tracing` in the configurations of kube-apiserver and kubelet.
 type TracingConfig struct {
 	// Endpoint is the host:port of a collector that takes OTLP over gRPC without TLS. Default localhost:4317.
@@ -48,7 +38,7 @@ type TracingConfig struct {
 
 // ClientTLS secures the connection to a gRPC server. The files are reloaded when they change.
 type ClientTLS struct {
-	// Insecure sends plain text; for tests and loopback only. Excludes every other field.
+	// Insecure sends plain text, and only to a loopback address or a Unix socket. Excludes every other field.
 	Insecure bool `json:"insecure,omitempty"`
 	// CAFile has the authorities of the server's certificate. Default: those of the system.
 	CAFile string `json:"caFile,omitempty"`
@@ -61,7 +51,7 @@ type ClientTLS struct {
 
 // ServerTLS secures a gRPC server by mutual TLS. The files are reloaded when they change.
 type ServerTLS struct {
-	// Insecure serves plain text and lets any caller act as any cluster; for tests and loopback only. Excludes every other field.
+	// Insecure serves plain text and lets any caller act as any cluster. The server must listen on a loopback address. Excludes every other field.
 	Insecure bool `json:"insecure,omitempty"`
 	// CertFile and KeyFile have the server's certificate. Required.
 	CertFile string `json:"certFile,omitempty"`

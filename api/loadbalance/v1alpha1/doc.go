@@ -3,7 +3,7 @@
 // "Cache-Consistent Dynamic Load Balancing for Kubernetes Controllers"; the fields for an exclusive handoff are an
 // addition.
 //
-// The package has only types and their validation. Package sharding/wire converts them for package sharding. Start reading at WatchGroup.
+// The package has only types and their validation. Start reading at WatchGroup.
 //
 // +kubebuilder:object:generate=true
 // +groupName=loadbalance.k8s.io

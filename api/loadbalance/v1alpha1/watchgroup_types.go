@@ -163,8 +163,10 @@ type WatchGroupSpec struct {
 	// +kubebuilder:validation:items:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Namespaces []string `json:"namespaces,omitempty"`
 
-	// OptIn is the policy for all resources, in groups of release b39c076. It applies in place of the default of the resources' optIn.
-	// With None, no object is labelled. In new groups, set optIn of each resource instead.
+	// OptIn is one policy for all resources, which stored groups may have. In new groups, set optIn of each resource instead.
+	// Annotated and None override All, which is the default of the resources' optIn. With None, no object is labelled.
+	// To select all objects, set this field to All. To give the resources different policies, remove it in the same change, or set it to All.
+	// The API server refuses to remove Annotated or None if all objects would then take part.
 	// +optional
 	// +kubebuilder:validation:Enum=All;Annotated;None
 	OptIn OptInPolicy `json:"optIn,omitempty"`
@@ -279,7 +281,7 @@ func (s WatchGroupSpec) WithDefaults() WatchGroupSpec {
 		if s.Resources[i].OptIn == "" {
 			s.Resources[i].OptIn = OptInAll
 		}
-		// The API server fills in All when it reads a group of release b39c076.
+		// The API server fills in All when it reads a stored group that has only spec.optIn.
 		if s.OptIn == OptInAnnotated && s.Resources[i].OptIn == OptInAll {
 			s.Resources[i].OptIn = OptInAnnotated
 		}

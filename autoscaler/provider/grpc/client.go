@@ -3,6 +3,7 @@ package grpc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/clock"
 
@@ -26,7 +28,7 @@ import (
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/base/certexpiry"
-	"github.com/drover-sh/drover/transport"
+	"github.com/drover-sh/drover/internal/protocol/mtls"
 )
 
 const (
@@ -59,30 +61,29 @@ type Provider struct {
 	open      chan struct{} // closed while there is a stream of events
 	// serverExpiry is that of the server's certificate when the last stream of events was opened.
 	serverExpiry time.Time
+	// loggedReasons has the reasons for outdated machines in the last list of each cluster.
+	loggedReasons map[string]sets.Set[string]
 }
 
 var _ provider.Interface = &Provider{}
 
 // FromConfig returns the provider at an address. It does not wait for a connection; an error means that the configuration is invalid.
 func FromConfig(cfg *configv1alpha1.GRPCProvider, log logr.Logger) (*Provider, error) {
-	creds, err := transport.ClientCredentials(cfg.TLS)
-	if err != nil {
-		return nil, fmt.Errorf("provider.grpc.%w", err)
-	}
-	conn, err := grpc.NewClient(cfg.Address, grpc.WithTransportCredentials(creds),
+	conn, err := mtls.NewClient(cfg.Address, cfg.TLS,
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: 5 * time.Second}),
 		// By default, a server closes connections with more than one ping in five minutes. The timeout also limits how long
 		// TCP waits for an acknowledgement.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 6 * time.Minute, Timeout: 10 * time.Second}))
 	if err != nil {
-		return nil, fmt.Errorf("provider.grpc.address: %q: %w", cfg.Address, err)
+		return nil, fmt.Errorf("provider.grpc.%w", err)
 	}
 	return New(conn, log), nil
 }
 
 // New returns the provider that a connection leads to.
 func New(conn grpc.ClientConnInterface, log logr.Logger) *Provider {
-	return &Provider{client: pb.NewProviderClient(conn), clusters: pb.NewClustersClient(conn), log: log, open: make(chan struct{})}
+	return &Provider{client: pb.NewProviderClient(conn), clusters: pb.NewClustersClient(conn), log: log, open: make(chan struct{}),
+		loggedReasons: map[string]sets.Set[string]{}}
 }
 
 // Run implements provider.Interface.
@@ -174,6 +175,9 @@ func (p *Provider) readOfferings(ctx context.Context) bool {
 		return false
 	}
 	p.answer = answer
+	if text := answer.GetOfferingsFileError(); text != "" {
+		p.log.Error(errors.New(text), "The provider ignores its changed offerings file")
+	}
 	if p.offerings, err = offeringsFrom(answer.GetOfferings()); err != nil {
 		p.log.Error(err, "Ignoring invalid offerings")
 	}
@@ -185,6 +189,16 @@ func (p *Provider) Offerings(context.Context) ([]provider.Offering, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.offerings, nil
+}
+
+// OfferingsFileError implements provider.OfferingsFileReader.
+func (p *Provider) OfferingsFileError() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if text := p.answer.GetOfferingsFileError(); text != "" {
+		return errors.New(text)
+	}
+	return nil
 }
 
 // awaitStream waits for a stream of events, so that the event after a call is not lost. If there is none after openTimeout,
@@ -246,6 +260,7 @@ func (p *Provider) List(ctx context.Context, cluster string) ([]provider.Instanc
 	if err != nil {
 		p.log.Error(err, "Ignoring invalid parts of the provider's list", "cluster", cluster)
 	}
+	p.withholdReasons(cluster, instances)
 	return instances, nil
 }
 

@@ -3,7 +3,7 @@ package grpc
 import (
 	"encoding/json"
 
-	"github.com/drover-sh/drover/internal/model/devices"
+	"github.com/drover-sh/drover/internal/capacity/devices"
 )
 
 func devicesTo(pools []devices.Pool) string {

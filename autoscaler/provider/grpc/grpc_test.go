@@ -23,9 +23,9 @@ import (
 
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	"github.com/drover-sh/drover/autoscaler/provider/providertest"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/providers/fake"
 )
 
 // serve runs a server with a service, and returns a connection to it.

@@ -3,6 +3,7 @@ package grpc
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -11,7 +12,7 @@ import (
 
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/transport"
+	"github.com/drover-sh/drover/internal/protocol/mtls"
 )
 
 // maxBehind is how many events a stream may be behind. After that it is closed, and the autoscaler opens another one.
@@ -52,7 +53,7 @@ func (s *service) send(event provider.Event) {
 
 // Watch implements pb.ProviderServer.
 func (s *service) Watch(_ *pb.WatchRequest, stream grpc.ServerStreamingServer[pb.Event]) error {
-	if err := transport.AuthorizeAutoscaler(stream.Context()); err != nil {
+	if err := mtls.AuthorizeAutoscaler(stream.Context()); err != nil {
 		return err
 	}
 	events := make(chan *pb.Event, maxBehind)
@@ -82,7 +83,7 @@ func (s *service) Watch(_ *pb.WatchRequest, stream grpc.ServerStreamingServer[pb
 
 // call authorizes the caller, calls f, and converts its error to a status.
 func call(ctx context.Context, f func() error) error {
-	if err := transport.AuthorizeAutoscaler(ctx); err != nil {
+	if err := mtls.AuthorizeAutoscaler(ctx); err != nil {
 		return err
 	}
 	err := f()
@@ -134,6 +135,11 @@ func (s *service) Offerings(ctx context.Context, _ *pb.OfferingsRequest) (*pb.Of
 		offerings, err := s.provider.Offerings(ctx)
 		for _, o := range offerings {
 			out.Offerings = append(out.Offerings, offeringTo(o))
+		}
+		if reader, is := s.provider.(provider.OfferingsFileReader); is {
+			if ignored := reader.OfferingsFileError(); ignored != nil {
+				out.OfferingsFileError = strings.ToValidUTF8(ignored.Error(), "")
+			}
 		}
 		return err
 	})

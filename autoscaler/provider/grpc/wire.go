@@ -18,7 +18,7 @@ import (
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/wire"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 )
 
 func taintsTo(in []corev1.Taint) (out []*pb.Taint) {

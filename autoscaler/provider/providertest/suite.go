@@ -29,10 +29,6 @@ type Faults struct {
 	Slow bool
 	// LaunchFailure is why launches fail; empty: they succeed.
 	LaunchFailure string
-	// DropEvents and DoubleEvents are always false.
-	//
-	// Deprecated: Delete the code that reads them. The suite does not ask for these faults.
-	DropEvents, DoubleEvents bool
 }
 
 // Subject is a provider under test.

@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/bench/internal/churn"
 	"github.com/drover-sh/drover/bench/internal/services"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 var offerings = []configv1alpha1.Offering{{Name: "large", Cost: 6, Allocatable: map[string]string{"cpu": "16", "memory": "64Gi"},

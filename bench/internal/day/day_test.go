@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/bench/internal/day"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // With -v, the test prints the figures.

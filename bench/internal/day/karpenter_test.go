@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
 	"github.com/drover-sh/drover/bench/internal/day"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // karpenterDay is the environment variable with the path of the program hack/machines/day.

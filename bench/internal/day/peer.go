@@ -8,12 +8,11 @@ import (
 	"math"
 	"os/exec"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
-	"github.com/drover-sh/drover/internal/scheduling/simpeer"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
-// SimulateWithPeer runs the day of a seed with kube-scheduler and another autoscaler. It starts the program, which has to answer each simpeer.Turn on its
-// standard input with a simpeer.Reply, as JSON, and to exit when the input ends.
+// SimulateWithPeer runs the day of a seed with kube-scheduler and another autoscaler. It starts the program, which has to answer each
+// simulate.PeerTurn on its standard input with a simulate.PeerReply, as JSON, and to exit when the input ends.
 func SimulateWithPeer(ctx context.Context, seed uint64, shape Shape, program *exec.Cmd) (*simulate.Result, error) {
 	in, inErr := program.StdinPipe()
 	out, outErr := program.StdoutPipe()
@@ -26,13 +25,14 @@ func SimulateWithPeer(ctx context.Context, seed uint64, shape Shape, program *ex
 	encoder := json.NewEncoder(in)
 	decoder := json.NewDecoder(out)
 	decoder.DisallowUnknownFields()
-	result, err := Simulate(simpeer.With(ctx, func(turn *simpeer.Turn) (*simpeer.Reply, error) {
+	peer := func(turn *simulate.PeerTurn) (*simulate.PeerReply, error) {
 		if err := encoder.Encode(turn); err != nil {
 			return nil, err
 		}
-		reply := &simpeer.Reply{}
+		reply := &simulate.PeerReply{}
 		return reply, decoder.Decode(reply)
-	}), seed, shape, KubeScheduler)
+	}
+	result, err := simulateWith(ctx, seed, shape, KubeScheduler, simulate.Options{Peer: peer})
 	return result, errors.Join(err, in.Close(), program.Wait())
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // Scheduler places the pods of a day.
@@ -23,11 +23,15 @@ var (
 
 // Simulate runs the day of a seed.
 func Simulate(ctx context.Context, seed uint64, shape Shape, scheduler Scheduler) (*simulate.Result, error) {
+	return simulateWith(ctx, seed, shape, scheduler, simulate.Options{})
+}
+
+func simulateWith(ctx context.Context, seed uint64, shape Shape, scheduler Scheduler, options simulate.Options) (*simulate.Result, error) {
 	scenario, err := Scenario(seed, shape, scheduler)
 	if err != nil {
 		return nil, fmt.Errorf("generating the day of seed %d: %w", seed, err)
 	}
-	result, err := simulate.Run(ctx, scenario)
+	result, err := simulate.RunWithOptions(ctx, scenario, options)
 	if err != nil {
 		return nil, fmt.Errorf("simulating the day %q of seed %d with %s: %w", shape.Name, seed, scheduler.Name, err)
 	}

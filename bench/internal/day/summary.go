@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 // Summary has the figures of several days.

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/drover-sh/drover/bench/comparison"
+	"github.com/drover-sh/drover/internal/harness/comparison"
 )
 
 // Rule is a way to constrain the pods of a service.

@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/drover-sh/drover/autoscaler/simulate"
-	"github.com/drover-sh/drover/bench/comparison"
 	"github.com/drover-sh/drover/bench/internal/services"
+	"github.com/drover-sh/drover/internal/harness/comparison"
+	"github.com/drover-sh/drover/internal/simulate"
 )
 
 type object = map[string]any

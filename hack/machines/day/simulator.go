@@ -19,7 +19,7 @@ import (
 	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 )
 
-// turn, reply and their parts are the types of the package internal/scheduling/simpeer, which describes them.
+// turn, reply and their parts mirror PeerTurn and PeerReply in internal/simulate/peer_messages.go, which describes them.
 type turn struct {
 	Now, Until time.Time
 	Offerings  []offering

@@ -1,7 +1,7 @@
 // Package backoff calculates the pauses of an exponential back-off. It has no state, no clock and no jitter: its callers count their
 // failures, and some store the count. A retry loop uses wait.Backoff of apimachinery instead, and a work queue its rate limiter.
 //
-// The engine's pause after a failed launch is in autoscaler/internal/engine/failures.
+// The engine's pause after a failed launch is in internal/autoscaler/engine/failures.
 package backoff
 
 import (

@@ -6,12 +6,13 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/drover-sh/drover/internal/base/limited"
 )
 
 // Collector has a series for each certificate. It reads the files at each scrape, as they are renewed while the program runs.
@@ -67,7 +68,7 @@ func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter
 
 // read returns the valid certificates of a PEM file. The code that uses the file reports its errors.
 func read(path string) (certificates []*x509.Certificate) {
-	data, _ := os.ReadFile(path)
+	data, _ := limited.ReadFile(path, limited.File)
 	for {
 		block, rest := pem.Decode(data)
 		if block == nil {

@@ -1,6 +1,7 @@
 package decoding
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -12,19 +13,50 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// Strict decodes JSON into a pointer. It rejects unknown and duplicate fields; names are case-sensitive, as in the API server. The
-// error for a value that cannot be decoded is a *field.Error.
+// Strict is Unmarshal, except that unknown and repeated fields are errors.
 func Strict(data []byte, into any) error {
-	unknown, err := kjson.UnmarshalStrict(data, into)
-	if err == nil {
-		return errors.Join(unknown...)
+	mistakes, err := Unmarshal(data, into)
+	errs := []error{err}
+	for _, mistake := range mistakes {
+		errs = append(errs, mistake)
+	}
+	return errors.Join(errs...)
+}
+
+// Unmarshal decodes JSON into a pointer, and returns the unknown and repeated fields. Names are case-sensitive, as in the API server. The
+// error for a value that cannot be decoded is a *field.Error.
+func Unmarshal(data []byte, into any) ([]Mistake, error) {
+	strictErrors, err := unmarshal(data, into)
+	if err == nil && len(strictErrors) == 0 {
+		return nil, nil
 	}
 	var content any
-	return cmp.Or(kjson.UnmarshalCaseSensitivePreserveInts(data, &content), wrongValue(nil, content, func(value any) error {
-		data, err := json.Marshal(value)
-		return cmp.Or(err, kjson.UnmarshalCaseSensitivePreserveInts(data, reflect.New(reflect.TypeOf(into).Elem()).Interface()))
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	if err := decoder.Decode(&content); err != nil {
+		return nil, err
+	}
+	if err == nil {
+		return mistakesOf(strictErrors, content), nil
+	}
+	return nil, cmp.Or(wrongValue(nil, content, func(value any) error {
+		part, err := json.Marshal(value)
+		if err == nil {
+			_, err = unmarshal(part, emptyLike(into))
+		}
+		return err
 	}), err)
 }
+
+func unmarshal(data []byte, into any) (strictErrors []error, _ error) {
+	if err := checkQuantities(data, into); err != nil {
+		return nil, err
+	}
+	return kjson.UnmarshalStrict(data, into)
+}
+
+// emptyLike returns a pointer to a new value of the same type.
+func emptyLike(pointer any) any { return reflect.New(reflect.TypeOf(pointer).Elem()).Interface() }
 
 // wrongValue returns an error with the path of the value that decode rejects, as errors about durations and quantities do not include it.
 func wrongValue(path *field.Path, value any, decode func(any) error) error {
@@ -48,5 +80,5 @@ func wrongValue(path *field.Path, value any, decode func(any) error) error {
 			}
 		}
 	}
-	return field.Invalid(path, value, err.Error())
+	return field.Invalid(path, shortened(value), err.Error())
 }

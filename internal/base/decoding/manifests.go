@@ -4,15 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kjson "sigs.k8s.io/json"
-	"sigs.k8s.io/yaml"
 )
 
 // Manifests is the content of a file with Kubernetes objects.
@@ -23,12 +24,6 @@ type Manifests struct {
 	Objects []Object
 	// HasList is true if the file has a list, even an empty one.
 	HasList bool
-	// Warnings are mistakes that may hide objects, such as a missing separator. The caller must show them, or refuse the file.
-	Warnings []error
-
-	// documents are the file's documents, with their lists still whole.
-	documents []Object
-	repeated  []repeatedKey
 }
 
 // Object is a document, or an item of a list. It is not validated, and may have no kind.
@@ -39,9 +34,12 @@ type Object struct {
 	// Position has the name of the file, the first line of the document, and the index in a list.
 	Position string
 	JSON     json.RawMessage
+	// Decoded points to the object in the Go type of its kind and version. Package inputs sets it, if it knows the type and all values are valid.
+	Decoded any
 
 	// source is the text of the document. It is empty for an item of a list.
-	source part
+	source   part
+	repeated []repeatedKey
 }
 
 // NameOf returns the name of a file in messages. The path "-" stands for standard input.
@@ -53,100 +51,119 @@ func NameOf(path string) string {
 }
 
 // ReadManifests reads files as people, Helm and kubectl write them: any number of YAML or JSON documents, with objects, lists or arrays, in
-// UTF-8 or UTF-16. If a document is broken, it returns the objects before that document together with the error.
+// UTF-8 or UTF-16. Mistakes that may hide objects, such as a missing separator, are errors. It does not check the fields of objects.
 func ReadManifests(path string, data []byte) (*Manifests, error) {
-	s := &splitter{file: NameOf(path)}
+	file := NameOf(path)
+	var s splitter
 	err := s.split(data)
-	m := &Manifests{File: s.file, Warnings: s.warnings, documents: s.documents, repeated: s.repeated}
-	for _, document := range s.documents {
-		m.add(document, 0)
+	if err := cmp.Or(err, s.merged); err != nil {
+		return nil, fmt.Errorf("%s, %w", file, err)
 	}
-	return m, err
+	m := &Manifests{File: file}
+	for _, document := range s.documents {
+		document.Position = fmt.Sprintf("%s, line %d", file, document.source.line)
+		if err := m.add(document, 0); err != nil {
+			return nil, err
+		}
+	}
+	return m, nil
 }
 
-// ReadOne returns the only object of a kind in a file, and warns of other kinds.
-//
-// If the file's first document has the kind, further objects of the kind and broken documents are only warnings. Released commands accept such files.
-func ReadOne(path string, data []byte, kind string) (_ Object, warnings []error, _ error) {
-	m, err := ReadManifests(path, data)
+// Only returns the object of a kind. It is an error if the file has none, or several.
+func (m *Manifests) Only(kind string) (Object, error) {
 	found := m.OfKind(kind)
 	if len(found) == 0 {
-		return Object{}, nil, cmp.Or(err, m.Missing(kind))
+		return Object{}, m.Missing(kind)
 	}
 	if len(found) > 1 {
-		err = fmt.Errorf("%s has %d objects of the kind %s (%s), but must have only one", m.File, len(found), kind, namesOf(found))
+		return Object{}, fmt.Errorf("%s has %d objects of the kind %s (%s), but must have only one", m.File, len(found), kind, namesOf(found))
 	}
-	warnings = append(m.Warnings, m.Ignored(func(o Object) bool { return o.Kind == kind })...)
-	if err == nil {
-		return found[0], warnings, nil
-	}
-	if first := m.Objects[0]; first.Kind == kind && !first.IsItem() {
-		return first, append(warnings, fmt.Errorf("only the first document is used: %w", err)), nil
-	}
-	return Object{}, nil, err
+	return found[0], nil
 }
 
 // header has the fields that objects and lists of all kinds share.
 type header struct {
 	metav1.TypeMeta
 	Metadata struct{ Name, Namespace string }
-	Items    json.RawMessage
+	Items    presence
 }
 
-// add adds an object, or the items of a list. depth is the number of lists around it.
-func (m *Manifests) add(o Object, depth int) {
-	if o.JSON[0] == '[' {
-		m.addItems(o, o.JSON, depth)
-		return
-	}
-	h := header{TypeMeta: o.TypeMeta}
-	_ = json.Unmarshal(o.JSON, &h) // a field of a wrong type stays empty; the caller finds the mistake if it decodes the object
-	o.TypeMeta = h.TypeMeta
-	o.Namespace = h.Metadata.Namespace
-	o.Name = h.Metadata.Name
-	switch {
-	case h.Items != nil && o.Kind == "": // kubectl prints the kind last
-		m.warn(o, "the list has no kind; its end may be missing")
-		m.addItems(o, h.Items, depth)
-	case h.Items != nil && strings.HasSuffix(o.Kind, "List"):
-		m.addItems(o, h.Items, depth)
-	default:
-		m.Objects = append(m.Objects, o)
-	}
+// presence says whether a field exists, without a copy of its value.
+type presence bool
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (p *presence) UnmarshalJSON([]byte) error {
+	*p = true
+	return nil
 }
 
 // maxDepth limits nested lists, because each level parses all of its content again.
 const maxDepth = 5
 
-func (m *Manifests) addItems(list Object, array json.RawMessage, depth int) {
-	if depth >= maxDepth {
-		m.warn(list, fmt.Sprintf("more than %d lists are nested", maxDepth))
-		return
+// add adds an object, or the items of a list. depth is the number of lists around it.
+func (m *Manifests) add(o Object, depth int) error {
+	if depth > maxDepth {
+		return fmt.Errorf("%s: more than %d lists are nested", o.Position, maxDepth)
 	}
-	var items []json.RawMessage
-	if json.Unmarshal(array, &items) != nil {
-		m.warn(list, "items: must be a list")
-		return
+	if o.JSON[0] == '[' {
+		return m.addItems(o, depth)
+	}
+	h := header{TypeMeta: o.TypeMeta}
+	_ = json.Unmarshal(o.JSON, &h) // a field of a wrong type stays empty, and the decoder of the object finds it
+	o.TypeMeta = h.TypeMeta
+	o.Namespace = h.Metadata.Namespace
+	o.Name = h.Metadata.Name
+	hasItems := bool(h.Items)
+	switch {
+	case hasItems && o.Kind == "": // kubectl prints the kind last
+		return fmt.Errorf("%s: the list has no kind; its end may be missing", o.Position)
+	case hasItems && strings.HasSuffix(o.Kind, "List"):
+		return m.addItems(o, depth)
+	}
+	m.Objects = append(m.Objects, o)
+	return nil
+}
+
+func (m *Manifests) addItems(list Object, depth int) error {
+	items, err := itemsOf(list.JSON)
+	if err != nil {
+		return list.Wrap(err)
+	}
+	repeated := byItem(list.repeated)
+	if own := repeated[""]; len(own) > 0 {
+		return list.Wrap(own[0].mistake())
 	}
 	m.HasList = true
-	itemType := metav1.TypeMeta{APIVersion: list.APIVersion, Kind: strings.TrimSuffix(list.Kind, "List")}
-	for i, item := range items {
-		m.add(Object{TypeMeta: itemType, Position: fmt.Sprintf("%s, items[%d]", list.Position, i), JSON: item}, depth+1)
+	var itemType metav1.TypeMeta
+	if list.Kind != "List" {
+		itemType = metav1.TypeMeta{APIVersion: list.APIVersion, Kind: strings.TrimSuffix(list.Kind, "List")}
 	}
-}
-
-func (m *Manifests) warn(o Object, message string) {
-	m.Warnings = append(m.Warnings, fmt.Errorf("%s: %s", o.Position, message))
-}
-
-// CheckRepeatedKeys returns an error if a key is repeated anywhere in the file. Objects have only the last value of such a key.
-func (m *Manifests) CheckRepeatedKeys() error {
-	for _, document := range m.documents {
-		if _, err := yaml.YAMLToJSONStrict(document.YAML()); err != nil {
-			return fmt.Errorf("%s: %w", m.File, err)
+	for i, data := range items {
+		index := fmt.Sprintf("[%d]", i)
+		item := Object{TypeMeta: itemType, Position: list.Position + ", items" + index, JSON: data, repeated: repeated[index]}
+		if err := m.add(item, depth+1); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// itemsOf returns the items of a list or an array.
+func itemsOf(data []byte) ([]json.RawMessage, error) {
+	var list struct {
+		metav1.TypeMeta `json:",inline"`
+		Metadata        json.RawMessage   `json:"metadata"`
+		Items           []json.RawMessage `json:"items"`
+	}
+	if data[0] == '[' {
+		err := json.Unmarshal(data, &list.Items)
+		return list.Items, err
+	}
+	strictErrors, err := kjson.UnmarshalStrict(data, &list)
+	if err != nil {
+		return nil, errors.New("items: must be a list")
+	}
+	return list.Items, errors.Join(strictErrors...)
 }
 
 // OfKind returns the objects that have one of the kinds.
@@ -159,6 +176,15 @@ func (m *Manifests) OfKind(kinds ...string) (objects []Object) {
 	return objects
 }
 
+// Ignored returns a warning about the objects that a command does not use, or nil if there are none.
+func (m *Manifests) Ignored(used func(Object) bool) error {
+	others := slices.DeleteFunc(slices.Clone(m.Objects), used)
+	if len(others) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s: other objects are ignored: %s", m.File, countKinds(others))
+}
+
 // Missing returns the error for a file that lacks what a command wants. The error says what the file has instead.
 func (m *Manifests) Missing(wanted string) error {
 	return fmt.Errorf("%s has no %s; found: %s", m.File, wanted, cmp.Or(countKinds(m.Objects), "no objects"))
@@ -167,7 +193,7 @@ func (m *Manifests) Missing(wanted string) error {
 func countKinds(objects []Object) string {
 	counts := map[string]int{}
 	for _, o := range objects {
-		counts[cmp.Or(o.Kind, "without a kind")]++
+		counts[o.Kind]++
 	}
 	var found []string
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
@@ -182,6 +208,25 @@ func namesOf(objects []Object) string {
 		names = append(names, cmp.Or(o.Name, "no name"))
 	}
 	return strings.Join(names, ", ")
+}
+
+// Wrap adds the object's position, kind and name to an error.
+func (o *Object) Wrap(err error) error {
+	name := strings.TrimSpace(o.Kind + " " + strings.Trim(o.Namespace+"/"+o.Name, "/"))
+	if name == "" {
+		return fmt.Errorf("%s: %w", o.Position, err)
+	}
+	return fmt.Errorf("%s: %s: %w", o.Position, name, err)
+}
+
+// Decode decodes the object into a pointer. It skips unknown fields, which package inputs has found already.
+func (o *Object) Decode(into any) error {
+	if reflect.TypeOf(o.Decoded) == reflect.TypeOf(into) {
+		reflect.ValueOf(into).Elem().Set(reflect.ValueOf(o.Decoded).Elem())
+		return nil
+	}
+	_, err := Unmarshal(o.JSON, into)
+	return WithoutSecrets(err)
 }
 
 // IsItem reports whether the object is in a list or an array.

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-const engine = "autoscaler/internal/engine"
+const engine = "internal/autoscaler/engine"
 
 // listedParts matches the names in a line such as "  - offering, stock: what the provider offers".
 var listedParts = regexp.MustCompile(`(?m)^ +- ([\w/, ]+):`)

@@ -14,11 +14,11 @@ import (
 	"testing"
 )
 
-const planModel = modulePath + "/capacity/plan/internal/model"
+const planModel = modulePath + "/internal/plan/model"
 
 var (
 	// passes are the packages that change a placement.
-	passes = []string{modulePath + "/capacity/plan", modulePath + "/capacity/plan/internal/packers", modulePath + "/capacity/plan/internal/alternatives"}
+	passes = []string{modulePath + "/internal/plan", modulePath + "/internal/plan/packers", modulePath + "/internal/plan/alternatives"}
 	// journaled are the types of the model whose changes Try has to undo.
 	journaled = []string{"Host", "Marks", "Placement", "Tally", "Setbacks"}
 	// notJournaled are types that a placement points to, but that are no part of it.

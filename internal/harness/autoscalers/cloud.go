@@ -12,9 +12,9 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
-	"github.com/drover-sh/drover/autoscaler/provider/fake"
 	providergrpc "github.com/drover-sh/drover/autoscaler/provider/grpc"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/providers/fake"
 )
 
 // Cloud is the simulated cloud of all replicas. It records all launches.

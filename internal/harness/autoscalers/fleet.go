@@ -18,14 +18,14 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/internal/app/certificates"
-	"github.com/drover-sh/drover/internal/app/coordinator"
+	"github.com/drover-sh/drover/internal/certificates"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/objectstore"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/wire"
-	"github.com/drover-sh/drover/transport"
+	"github.com/drover-sh/drover/internal/protocol/mtls"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/coordinator"
+	"github.com/drover-sh/drover/internal/sharding/wire"
 )
 
 const (
@@ -236,7 +236,7 @@ func (f *Fleet) waitForTakeover(r *Replica) {
 // Dial connects to a replica with the certificate of a cluster.
 func (f *Fleet) Dial(cluster string, r *Replica) *grpc.ClientConn {
 	f.t.Helper()
-	creds, err := transport.ClientCredentials(configv1alpha1.ClientTLS{CAFile: f.path("ca.crt"), CertFile: f.path(cluster + ".crt"),
+	creds, err := mtls.ClientCredentials(configv1alpha1.ClientTLS{CAFile: f.path("ca.crt"), CertFile: f.path(cluster + ".crt"),
 		KeyFile: f.path(cluster + ".key"), ServerName: "drover-autoscaler." + namespace + ".svc"})
 	if err != nil {
 		f.t.Fatal(err)

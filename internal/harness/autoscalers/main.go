@@ -15,10 +15,10 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/autoscaler/provider/grpc"
-	"github.com/drover-sh/drover/autoscaler/replicas"
-	"github.com/drover-sh/drover/internal/app/coordinator"
+	"github.com/drover-sh/drover/internal/autoscaler/replicas"
+	"github.com/drover-sh/drover/internal/autoscaler/server"
+	"github.com/drover-sh/drover/internal/sharding/coordinator"
 )
 
 // Environment variables of the processes that a Fleet starts.
@@ -64,7 +64,7 @@ func run(ctx context.Context, role string, args []string) error {
 	if err != nil {
 		return err
 	}
-	return autoscaler.Serve(ctx, &c, args[0], provider, members, klog.Background())
+	return server.Serve(ctx, &c, args[0], provider, members, klog.Background())
 }
 
 // Usage has the resources that a replica uses.

@@ -21,11 +21,14 @@ import (
 // Dir is the directory of the chart in the repository.
 const Dir = "manifests/chart"
 
+// oneOffering has the values for a valid offering.
+const oneOffering = "autoscaler.offerings[0].name=a,autoscaler.offerings[0].allocatable.cpu=4,autoscaler.offerings[0].domains[0].name=a"
+
 // Combinations are the combinations of values in the documentation, by name.
 var Combinations = map[string]string{
 	"default":             "",
 	"cert-manager":        "certificates.issuer=CertManager",
-	"clusterapi":          "clusterapi.enabled=true,clusterapi.clusters[0].id=east,clusterapi.clusters[0].namespace=default",
+	"clusterapi":          "clusterapi.enabled=true,clusterapi.clusters[0].id=east,clusterapi.clusters[0].namespace=default," + oneOffering,
 	"default-scheduler":   "scheduler.defaultFor=AllNamespaces",
 	"dispatcher":          "kueue.dispatcher=true",
 	"external-autoscaler": "autoscaler.enabled=false,manager.config.autoscaler.address=autoscaler.fleet.example:9443",
@@ -36,7 +39,8 @@ var Combinations = map[string]string{
 	"sharded-manager":     "manager.sharded=true,manager.replicas=3,coordinator.enabled=true",
 	"karpenter-fleet":     "karpenter.enabled=true,karpenter.nodePools.enabled=true,karpenter.clusters[0].id=east,karpenter.reservations.cr-1=4",
 	"karpenter-served":    "karpenter.enabled=true,karpenter.nodePools.enabled=true,autoscaler.enabled=false,manager.config.autoscaler.address=fleet.example.com:9443",
-	"standby":             "karpenter.enabled=true,karpenter.nodePools.enabled=true,autoscaler.standby=true",
+	"kwok":                "kwok.enabled=true",
+	"no-standby":          "autoscaler.standby=false",
 	"vnaffinity":          "manager.enabled=false,autoscaler.enabled=false,vnaffinity.enabled=true",
 	"watchgroup":          "scheduler.enabled=false,manager.enabled=false,autoscaler.enabled=false,coordinator.enabled=true",
 }

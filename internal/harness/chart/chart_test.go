@@ -2,6 +2,7 @@ package chart
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +25,9 @@ func TestCombinationsInstallTheirObjects(t *testing.T) {
 		}
 		for _, u := range objects {
 			object := u.GetKind() + " " + u.GetName()
+			if strings.HasPrefix(object, "Job "+uninstallJob) {
+				object = "Job " + uninstallJob // without the hash
+			}
 			if slices.Contains(combinations[object], name) {
 				t.Errorf("%s: %s is there twice", name, object)
 			}
@@ -111,18 +115,13 @@ func TestValuesReachTheObjects(t *testing.T) {
 		{"image.registry=r.example/drover,image.tag=v1", "Deployment", "drover-manager", []string{"image"}, "r.example/drover/drover-manager:v1"},
 		{"scheduler.resources.requests.cpu=2", "Deployment", "drover-scheduler", []string{"resources", "requests", "cpu"}, int64(2)},
 		{"scheduler.resources.requests.cpu=2", "Deployment", "drover-scheduler", []string{"resources", "requests", "memory"}, "256Mi"},
-		{"pod.nodeSelector.pool=system", "StatefulSet", "drover-autoscaler", []string{"nodeSelector", "pool"}, "system"},
+		{"pod.nodeSelector.pool=system", "Deployment", "drover-autoscaler", []string{"nodeSelector", "pool"}, "system"},
 		{"coordinator.replicas=5", "Deployment", "drover-coordinator", []string{"replicas"}, int64(5)},
-		{"crds.keep=true", "CustomResourceDefinition", "watchgroups.loadbalance.k8s.io", []string{"helm.sh/resource-policy"}, "keep"},
-		{"crds.keep=true", "Job", "drover-uninstall", []string{"args"}, []any{"uninstall", "--namespace=fleet-system"}},
-		{"", "Job", "drover-uninstall", []string{"args"}, []any{"uninstall"}},
-		{"", "CustomResourceDefinition", "watchgroups.loadbalance.k8s.io", []string{"helm.sh/resource-policy"}, nil},
+		{"", "CustomResourceDefinition", "watchgroups.loadbalance.k8s.io", []string{"helm.sh/resource-policy"}, "keep"},
 		{"serviceMonitor.enabled=true,serviceMonitor.labels.release=p", "ServiceMonitor", "drover-manager", []string{"release"}, "p"},
 		{"alerts.enabled=true,alerts.labels.release=p", "PrometheusRule", "drover", []string{"release"}, "p"},
-		{"autoscaler.volumeClaim.storageClassName=gp3", "StatefulSet", "drover-autoscaler", []string{"storageClassName"}, "gp3"},
-		{"autoscaler.credentials=bucket", "StatefulSet", "drover-autoscaler", []string{"envFrom"},
+		{"autoscaler.credentials=bucket", "Deployment", "drover-autoscaler", []string{"envFrom"},
 			[]any{map[string]any{"secretRef": map[string]any{"name": "bucket"}}}},
-		{"autoscaler.sharded=true,autoscaler.config.state=s3://b", "StatefulSet", "drover-autoscaler", []string{"volumeClaimTemplates"}, nil},
 		{"dashboards.enabled=true", "ConfigMap", "drover-dashboard-capacity", []string{"grafana_dashboard"}, "1"},
 	} {
 		t.Run(c.values+" "+strings.Join(c.path, "."), func(t *testing.T) {
@@ -140,10 +139,6 @@ func TestValuesReachTheObjects(t *testing.T) {
 			u := objects[i].Object
 			pod, _, _ := unstructured.NestedMap(u, "spec", "template", "spec")
 			containers, _, _ := unstructured.NestedSlice(pod, "containers")
-			claims, _, _ := unstructured.NestedSlice(u, "spec", "volumeClaimTemplates")
-			for _, claim := range claims {
-				containers = append(containers, claim.(map[string]any)["spec"])
-			}
 			places := []any{u["spec"], pod, u["metadata"].(map[string]any)["annotations"], u["metadata"].(map[string]any)["labels"]}
 			for _, place := range append(places, containers...) {
 				fields, _ := place.(map[string]any)
@@ -185,7 +180,7 @@ func TestAlertsAreThoseOfTheEnabledComponents(t *testing.T) {
 
 // A cluster's id may be a number, and a namespace may contain the default id.
 func TestUnusualNames(t *testing.T) {
-	out, err := Helm(t.Context(), "template", "drover", Dir, "--set-string", "clusterID=123456789012", "--set", "namespace=cluster-1-fleet")
+	out, err := Helm(t.Context(), "template", "drover", Dir, "--set-string", "clusterID=123456789012", "--set", "namespace=cluster-1-fleet,kwok.enabled=true")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,5 +227,31 @@ func TestNoMutatingAdmissionPolicyInOldKubernetes(t *testing.T) {
 		if got := strings.Contains(out, "kind: MutatingAdmissionPolicy\n"); got != want {
 			t.Errorf("Kubernetes %s: MutatingAdmissionPolicy %v, want %v", version, got, want)
 		}
+	}
+}
+
+// The images are only for Linux, and Windows nodes often have no taint.
+func TestAllPodsSelectLinuxAndPreferNodesThatDroverHasNotLaunched(t *testing.T) {
+	objects, err := Render(t.Context(), nodePoolMode+"coordinator.enabled=true,pod.nodeSelector.pool=system,autoscaler.config.previousState="+inVolume)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var checked int
+	for _, u := range objects {
+		pod, found, _ := unstructured.NestedMap(u.Object, "spec", "template", "spec")
+		if !found {
+			continue
+		}
+		checked++
+		if want := (map[string]any{"kubernetes.io/os": "linux", "pool": "system"}); !cmp.Equal(pod["nodeSelector"], want) {
+			t.Errorf("%s selects %v, want %v", u.GetName(), pod["nodeSelector"], want)
+		}
+		preferred, _, _ := unstructured.NestedSlice(pod, "affinity", "nodeAffinity", "preferredDuringSchedulingIgnoredDuringExecution")
+		if !strings.Contains(fmt.Sprint(preferred), "key:fleet.lucy.sh/provisioned operator:DoesNotExist") {
+			t.Errorf("%s prefers %v", u.GetName(), preferred)
+		}
+	}
+	if checked < 7 {
+		t.Errorf("checked %d workloads, want at least the five programs, the move and a hook", checked)
 	}
 }

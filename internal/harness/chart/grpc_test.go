@@ -19,7 +19,7 @@ func TestAProviderElsewhereMayHaveItsOwnCA(t *testing.T) {
 				t.Errorf("with %q, the chart lacks %q", values, want)
 			}
 		}
-		if strings.Contains(out, "kwok:") {
+		if strings.Contains(out, " kwok:\n") {
 			t.Errorf("with %q, the chart also has the provider kwok", values)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	fileMode     = "karpenter.enabled=true,"
-	nodePoolMode = fileMode + "karpenter.nodePools.enabled=true,"
+	fileMode     = "karpenter.enabled=true," + oneOffering + ","
+	nodePoolMode = "karpenter.enabled=true,karpenter.nodePools.enabled=true,"
 	oldest       = "--kube-version=v1.34.1-eks-113cf36"
 )
 
@@ -29,6 +29,8 @@ func texts(t *testing.T, objects []*unstructured.Unstructured) map[string]string
 			switch name {
 			case "autoscaler.yaml":
 				err = configv1alpha1.Decode([]byte(content), &configv1alpha1.AutoscalerConfiguration{})
+			case "offerings.yaml":
+				err = configv1alpha1.Decode([]byte(content), &configv1alpha1.OfferingList{})
 			case "manager.yaml":
 				err = configv1alpha1.Decode([]byte(content), &configv1alpha1.ManagerConfiguration{})
 			}
@@ -46,22 +48,36 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 		autoscalerConfig = "ConfigMap autoscaler-config"
 		managerConfig    = "ConfigMap manager-config"
 		offerings        = "ConfigMap autoscaler-offerings"
-		autoscaler       = "StatefulSet autoscaler"
+		autoscaler       = "Deployment autoscaler"
 		scheduler        = "Deployment scheduler"
 		fence            = "MutatingAdmissionPolicy karpenter-fence"
 		identity         = "NetworkPolicy autoscaler-identity"
 		offNodePools     = `{"key":"karpenter.sh/nodepool","operator":"DoesNotExist"}`
 		exists           = "apiVersion"
 		slicesRole       = "ClusterRole autoscaler-devices"
-		withDevices      = "autoscaler.offerings[0].name=gpu,autoscaler.offerings[0].devices[0].driver=gpu.nvidia.com"
+		withDevices      = oneOffering + ",autoscaler.offerings[0].devices[0].driver=gpu.nvidia.com,autoscaler.offerings[0].devices[0].devices[0].name=gpu"
+		taint            = "- effect: NoSchedule key: drover.sh/simulated"
+		nodesRole        = "ClusterRole autoscaler"
 	)
 	type byObject = map[string]string
 	for name, c := range map[string]struct {
 		values, flags string
 		has, lacks    byObject
 	}{
+		"the defaults": {
+			has:   byObject{autoscalerConfig: "provider: none: offeringsFile", offerings: "offerings: []", autoscaler: `"replicas":2`},
+			lacks: byObject{nodesRole: exists, autoscaler: "persistentVolumeClaim"}},
+		"offerings without a provider": {values: oneOffering, has: byObject{autoscalerConfig: "provider: none:", offerings: "name: a"},
+			lacks: byObject{offerings: taint}},
+		"simulated nodes": {values: "kwok.enabled=true",
+			has: byObject{autoscalerConfig: "provider: kwok:", offerings: "name: cpu-general provisioningTime: 10s taints: " + taint, nodesRole: exists}},
+		"simulated nodes of the user": {values: "kwok.enabled=true," + oneOffering, has: byObject{offerings: "name: a taints: " + taint},
+			lacks: byObject{offerings: "cpu-general"}},
+		"simulated nodes in the earlier form": {values: "kwok.enabled=true",
+			flags: `--set-json autoscaler.offerings=[{"name":"a","resources":{"cpu":1},"domains":[{"zone":"a"}]}]`,
+			has:   byObject{offerings: "taints: - drover.sh/simulated=true:NoSchedule"}},
 		"NodePools": {values: nodePoolMode,
-			has: byObject{managerConfig: "backstop: schedulerNames: []", offerings: "offerings: []", "Job give-back": `"args":["give-back","--uninstall=fleet-system"]`,
+			has: byObject{managerConfig: "backstop: schedulerNames: []", offerings: "offerings: []", "Role give-back": "impersonate",
 				autoscaler: offNodePools, scheduler: offNodePools, "Deployment manager": offNodePools, "Deployment certificates": offNodePools},
 			// By default, nominations lists kube-scheduler, whose pods the back-stop then serves without a delay.
 			lacks: byObject{fence: exists, identity: exists, autoscalerConfig: "offeringsFile", managerConfig: "nominations"}},
@@ -74,10 +90,10 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 				"metricsService: karpenter nodePools: fallback: after: 60s namespace: fleet-system namespace: k pricePeriod"},
 			lacks: byObject{"Role autoscaler-karpenter": "proxy", "ClusterRole autoscaler-fleet": exists}},
 		"an autoscaler elsewhere": {values: nodePoolMode + "clusterID=east,autoscaler.enabled=false,manager.config.autoscaler.address=fleet:9443",
-			has:   byObject{"ClusterRole autoscaler-fleet": `["east"]`, "Role autoscaler-karpenter": "karpenter:http-metrics", "Job give-back": exists},
+			has:   byObject{"ClusterRole autoscaler-fleet": `["east"]`, "Role autoscaler-karpenter": "karpenter:http-metrics", "Role give-back": exists},
 			lacks: byObject{autoscaler: exists, "Service autoscaler": exists, "Role autoscaler-state": exists}},
-		"NodePools in another cloud": {values: nodePoolMode + "karpenter.nodePools.instanceTypes[0].name=d4",
-			has: byObject{autoscalerConfig: "offeringsFile", offerings: "offerings: - name: d4"}},
+		"NodePools in another cloud": {values: nodePoolMode + strings.ReplaceAll(oneOffering, "autoscaler.offerings", "karpenter.nodePools.instanceTypes"),
+			has: byObject{autoscalerConfig: "offeringsFile", offerings: "offerings: - allocatable: cpu: 4"}},
 		"NodePools beside Auto Mode": {values: nodePoolMode, flags: "-a eks.amazonaws.com/v1/NodeClass -a karpenter.k8s.aws/v1",
 			has: byObject{autoscalerConfig: "nodePools"}},
 		"NodePools and the user's affinity": {values: nodePoolMode, flags: `--set-json pod.affinity={"nodeAffinity":{}}`,
@@ -86,14 +102,14 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 			has:   byObject{managerConfig: "backstop: schedulerNames: []"},
 			lacks: byObject{scheduler: exists, "ServiceMonitor scheduler": exists, "PrometheusRule drover": `"name":"drover-scheduler"`}},
 		"an offerings file": {values: fileMode,
-			has:   byObject{fence: exists, offerings: "cpu-general"},
-			lacks: byObject{autoscalerConfig: "terminationGracePeriod", "ClusterRole autoscaler-nodepools": exists, "Job give-back": exists}},
+			has:   byObject{fence: exists, offerings: "name: a"},
+			lacks: byObject{offerings: taint, autoscalerConfig: "terminationGracePeriod", "ClusterRole autoscaler-nodepools": exists, "Role give-back": exists}},
 		"an offerings file and startup taints": {
 			values: fileMode + "karpenter.startupTaints[0].key=cni,karpenter.startupTaints[0].effect=NoExecute,karpenter.terminationGracePeriod=48h",
 			has:    byObject{autoscalerConfig: "startupTaints: - effect: NoExecute key: cni terminationGracePeriod: 48h"}},
 		"an offerings file on 1.34": {values: fileMode + "karpenter.fence=false", flags: oldest,
 			has: byObject{managerConfig: "schedulerNames: - default-scheduler"}, lacks: byObject{fence: exists}},
-		"kwok with devices":      {values: withDevices, has: byObject{slicesRole: "resourceslices", "ClusterRoleBinding autoscaler-devices": exists}},
+		"kwok with devices":      {values: "kwok.enabled=true," + withDevices, has: byObject{slicesRole: "resourceslices", "ClusterRoleBinding autoscaler-devices": exists}},
 		"Karpenter with devices": {values: fileMode + withDevices, lacks: byObject{slicesRole: exists}},
 		"gRPC with devices": {values: withDevices, lacks: byObject{slicesRole: exists},
 			flags: `--set-json autoscaler.config.provider={"kwok":null,"grpc":{"address":"p:1","tls":{"caFile":"a","certFile":"b","keyFile":"c"}}}`},
@@ -106,15 +122,18 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 			has: byObject{"ServiceAccount autoscaler": `"eks.amazonaws.com/role-arn":"role/cluster-1"`, autoscaler: "drover.sh/identity",
 				identity: `{"ports":[{"port":80,"protocol":"TCP"}],"to":[{"ipBlock":{"cidr":"169.254.170.23/32"}}]}`},
 			lacks: byObject{identity: "169.254.169.254", "ServiceAccount manager": "role-arn"}},
-		"a standby": {values: nodePoolMode + "autoscaler.standby=true,namespace=n",
+		"a standby": {values: "namespace=n",
 			has:   byObject{autoscaler: `"replicas":2`, autoscalerConfig: "standby: enabled: true state: kubernetes://n/autoscaler"},
 			lacks: byObject{autoscaler: `"name":"state"`}},
-		"a standby with a bucket": {values: "autoscaler.standby=true,autoscaler.config.state=s3://b",
+		"a standby with a bucket": {values: "autoscaler.config.state=s3://b",
 			has: byObject{autoscalerConfig: "standby: enabled: true state: s3://b"}, lacks: byObject{"Role autoscaler-state": exists}},
-		"a standby that is stopped": {values: "autoscaler.standby=true,autoscaler.replicas=0", has: byObject{autoscaler: `"replicas":0`}},
-		"NodePools keep their claim if Helm cannot read the cluster": {values: nodePoolMode,
-			has: byObject{autoscaler: "volumeClaimTemplates", autoscalerConfig: "state: file:///var/lib/drover"}, lacks: byObject{autoscalerConfig: "standby"}},
-		"a state that leaves a bucket": {values: "autoscaler.config.state=kubernetes://fleet-system/a,autoscaler.config.previousState=s3://b",
+		"a standby that is stopped": {values: "autoscaler.replicas=0", has: byObject{autoscaler: `"replicas":0`}},
+		"no standby": {values: "autoscaler.standby=false",
+			has: byObject{autoscaler: `"strategy":{"type":"Recreate"}`, autoscalerConfig: "standby: enabled: false state: kubernetes://fleet-system/autoscaler"}},
+		"shards": {values: Combinations["sharded-autoscaler"],
+			has:   byObject{"StatefulSet autoscaler": `"podManagementPolicy":"Parallel","replicas":3`, autoscalerConfig: "standby: enabled: false"},
+			lacks: byObject{autoscaler: exists, "StatefulSet autoscaler": "initContainers"}},
+		"a state that leaves a bucket": {values: "autoscaler.standby=false,autoscaler.config.state=kubernetes://fleet-system/a,autoscaler.config.previousState=s3://b",
 			has: byObject{identity: exists, "Role autoscaler-state": exists}},
 		"GCS": {values: "autoscaler.config.state=gs://b", has: byObject{identity: "169.254.169.252/32"}},
 		"Azure": {values: "autoscaler.config.state=azblob://b", flags: `--set-string autoscaler.podLabels.azure\.workload\.identity/use=true`,
@@ -144,7 +163,7 @@ func TestWhatCannotWorkIsRefused(t *testing.T) {
 		{"vnaffinity.enabled=true", oldest, "vnaffinity.enabled: must be false before Kubernetes 1.36"},
 		{Combinations["scheduler-only"], oldest, "manager.enabled: must be true before Kubernetes 1.36"},
 		{backstop + ".schedulerNames={drover-scheduler}", oldest, "must be enabled for default-scheduler"},
-		{"", oldest + " -a karpenter.sh/v1", "would get nodes from both autoscalers"},
+		{"kwok.enabled=true", oldest + " -a karpenter.sh/v1", "would get nodes from both autoscalers"},
 		{fileMode, oldest, "karpenter.fence: needs MutatingAdmissionPolicy"},
 		{fileMode, "--kube-version=1.35.0", "karpenter.fence: needs MutatingAdmissionPolicy"},
 		{fileMode + backstop + ".schedulerNames={drover-scheduler,default-scheduler}", "", "[drover-scheduler default-scheduler]: must be [drover-scheduler]"},
@@ -168,9 +187,13 @@ func TestWhatCannotWorkIsRefused(t *testing.T) {
 		{"autoscaler.config.previousState=/var/lib", "", "autoscaler.config.previousState: /var/lib: must begin with"},
 		{"autoscaler.standby=yes", "", "at '/autoscaler/standby'"},
 		{"autoscaler.config.standby.enabled=true", "", "set autoscaler.standby"},
-		{"autoscaler.standby=true," + Combinations["sharded-autoscaler"], "", "autoscaler.standby: must not be true where"},
-		{"autoscaler.standby=true,autoscaler.config.state=file:///tmp", "", "autoscaler.config.state: file:///tmp: must be in the API server"},
-		{"autoscaler.standby=true,autoscaler.config.previousState=file:///tmp", "", "autoscaler.config.previousState: file:///tmp: must be empty"},
+		{"autoscaler.config.state=file:///var/lib/drover", "", "set autoscaler.config.previousState to its URL"},
+		{"autoscaler.config.previousState=s3://b", "", "autoscaler.config.previousState: s3://b: must be empty with a standby"},
+		{"karpenter.enabled=true", "", "autoscaler.offerings: required"},
+		{"clusterapi.enabled=true", "", "autoscaler.offerings: required"},
+		{fileMode + "kwok.enabled=true", "", "kwok.enabled: must be false with karpenter.enabled"},
+		{"autoscaler.config.provider.kwok.launchLatency=1s", "", "set kwok.enabled=true"},
+		{"kwok.enabled=true,autoscaler.config.provider.grpc.address=p:1", "", "the providers grpc and kwok: must be one"},
 		{"autoscaler.config.state=gcs://b", "", "autoscaler.config.state: gcs://b: must begin with"},
 	} {
 		if _, err := Render(t.Context(), c.values, strings.Fields(c.flags)...); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -185,13 +208,14 @@ func TestNotesSayWhatToDoNext(t *testing.T) {
 		t.Fatal(err)
 	}
 	for values, want := range map[string]string{
-		"":                                     "with schedulerName: drover-scheduler",
+		"":                                     "Drover writes CapacityRequests, and launches nothing.\nNext, choose a provider",
+		oneOffering:                            "Drover writes CapacityRequests and plans nodes for them, and launches nothing",
+		"kwok.enabled=true":                    "with schedulerName: drover-scheduler",
 		forLabelled:                            "New pods go to drover-scheduler, in namespaces with the label drover.sh/scheduler=true",
 		fileMode:                               "Restart the workloads",
 		fileMode + "karpenter.fence=false":     "WARNING: karpenter.fence is false",
 		nodePoolMode:                           "kubectl label nodepool NAME fleet.lucy.sh/managed=true",
 		nodePoolMode + "autoscaler.replicas=0": "WARNING: autoscaler.replicas is 0",
-		"autoscaler.storage=EmptyDir":          "state is in an emptyDir.",
 	} {
 		out, err := Helm(t.Context(), "install", "drover", Dir, "--dry-run=client", "--kubeconfig", noCluster, "--set", values)
 		if _, notes, _ := strings.Cut(out, "\nNOTES:"); err != nil || !strings.Contains(notes, want) {

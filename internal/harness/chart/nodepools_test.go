@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/internal/harness/controlplane"
@@ -39,16 +38,6 @@ func (c *cluster) refuses(values, reason string) {
 	}
 }
 
-// wantClaim checks whether the autoscaler would get a volume claim in the cluster as it is.
-func (c *cluster) wantClaim(when, values string, want bool) {
-	c.t.Helper()
-	objects, err := Render(c.t.Context(), values, "--dry-run=server", "--kubeconfig", c.plane.Kubeconfig())
-	c.check(err)
-	if got := strings.Contains(texts(c.t, objects)["StatefulSet autoscaler"], "volumeClaimTemplates"); got != want {
-		c.t.Errorf("%s: the autoscaler has a volume claim: %v, want %v", when, got, want)
-	}
-}
-
 // installKarpenter creates Karpenter's CRDs and testdata/nodepools.yaml.
 func (c *cluster) installKarpenter() {
 	c.t.Helper()
@@ -68,10 +57,7 @@ func TestReleaseWithNodePools(t *testing.T) {
 	c.refuses(nodePoolMode, "karpenter.nodePools.namespace: kube-system: must be karpenter")
 
 	const values = nodePoolMode + "karpenter.nodePools.namespace=karpenter,"
-	checkChoiceOfVolume(c, values+"autoscaler.standby=false,")
-	c.helm("install", "drover", Dir, "--set", values+"autoscaler.storage=EmptyDir")
-	c.wantClaim("after an installation without a claim", values, false)
-	c.refuses(values+"autoscaler.volumeClaim.storageClassName=gp2", "kubectl delete statefulset")
+	c.helm("install", "drover", Dir, "--set", values)
 	checkPatchesOfTheAutoscaler(c)
 	checkPatchesOfTheManager(c)
 
@@ -87,20 +73,6 @@ func TestReleaseWithNodePools(t *testing.T) {
 	if text := config.Data["manager.yaml"]; !strings.Contains(text, "default-scheduler") {
 		t.Errorf("after an upgrade of the cluster, the manager does not serve kube-scheduler any more:\n%s", text)
 	}
-}
-
-func checkChoiceOfVolume(c *cluster, values string) {
-	c.wantClaim("without a StorageClass", values, false)
-	c.wantClaim("with a named class", values+"autoscaler.volumeClaim.storageClassName=gp3", true)
-	c.refuses(values+"autoscaler.storage=VolumeClaim", "autoscaler.volumeClaim.storageClassName: required")
-	_, err := c.clients.StorageV1().StorageClasses().Create(c.t.Context(), &storagev1.StorageClass{Provisioner: "kubernetes.io/aws-ebs",
-		ObjectMeta: metav1.ObjectMeta{Name: "gp2", Annotations: map[string]string{"storageclass.kubernetes.io/is-default-class": "true"}}}, metav1.CreateOptions{})
-	c.check(err)
-	c.wantClaim("with a default class that has no driver", values, false)
-	_, err = c.clients.StorageV1().CSIDrivers().Create(c.t.Context(), &storagev1.CSIDriver{ObjectMeta: metav1.ObjectMeta{Name: "ebs.csi.aws.com"}}, metav1.CreateOptions{})
-	c.check(err)
-	c.wantClaim("with a default class", values, true)
-	c.wantClaim("with a bucket", values+"autoscaler.config.state=s3://b", false)
 }
 
 func checkPatchesOfTheAutoscaler(c *cluster) {

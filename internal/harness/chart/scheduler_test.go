@@ -43,7 +43,7 @@ func TestTheSchedulerFollowsTheCluster(t *testing.T) {
 			all := texts(t, objects)
 			got := all["Deployment scheduler"] + all["ConfigMap scheduler-config"]
 			for part, want := range map[string]bool{
-				`"image":"drover-scheduler:latest"`:    true,
+				`"image":"drover-scheduler:`:           true,
 				`"command":["/drover-scheduler-1.37"]`: c.next,
 				"podGroupPostFilter":                   c.next,
 				"--feature-gates":                      c.gates != "",

@@ -19,26 +19,25 @@ func writeFile(t *testing.T, dir, name, text string) string {
 func TestHelmRefusesAMisspeltValue(t *testing.T) {
 	const plugin = "scheduler.config.profiles[0].pluginConfig[0]."
 	args := func(name, value string) string { return plugin + "name=" + name + "," + plugin + "args." + value }
-	const offering = "autoscaler.offerings[0].name=a,autoscaler.offerings[0]."
+	const offering = oneOffering + ",autoscaler.offerings[0]."
 	for _, test := range []struct{ values, want string }{
 		{"autoscaler.stanby=true", "'stanby' not allowed"},
 		{"autoscaler.config.policy.disableReclaims=true", "'disableReclaims' not allowed"},
 		{"autoscaler.config.policy.consolidationDelay=5min", "/policy/consolidationDelay': '5min'"},
 		{"autoscaler.config.kind=Autoscaler", "/config/kind'"},
 		{"manager.config.rollup.period=5s", "'rollup' not allowed"},
-		{"manager.config.demand=total", "/config/demand'"},
 		{"coordinator.config.backfill.qps=many", "/backfill/qps'"},
 		{"scheduler.config.leaderElection.leaseDuration=5", "/leaseDuration'"},
 		{args("CapacityRequest", "qsp=1"), "'qsp' not allowed"},
 		{args("PlannedNodes", "reservationTime=1m"), "missing properties 'apiVersion', 'kind'"},
 		{args("NodeResourcesFit", "scoringStrategy.type=Most"), "/scoringStrategy/type'"},
 		{offering + "allocatable.memory=8GB", "/allocatable/memory': '8GB'"},
+		{offering + "allocatable.cpus=8", "'cpus'"},
 		{offering + "domains[0].stok=1", "'stok' not allowed"},
 		{"karpenter.nodePools.instanceTypes[0].price=1", "'price' not allowed"},
 		{"pod.nodeSelectors.pool=system", "'nodeSelectors' not allowed"},
 		{"pod.tolerations[0].operator=Exist", "/tolerations/0/operator'"},
 		{"manager.resources.limits.memory=1GB", "/limits/memory': '1GB'"},
-		{"autoscaler.volumeClaim.storageClass=gp3", "'storageClass' not allowed"},
 	} {
 		if _, err := Render(t.Context(), test.values); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got error %v, want one with %q", test.values, err, test.want)
@@ -83,6 +82,7 @@ func TestTheChartsOwnConfigurationsAreValidValues(t *testing.T) {
 		data, _ := u.Object["data"].(map[string]any)
 		for _, program := range []string{"scheduler", "manager", "autoscaler", "coordinator"} {
 			if text, found := data[program+".yaml"].(string); found {
+				text = strings.Replace(text, "standby:\n  enabled: true\n", "", 1) // only autoscaler.standby may set that
 				values = append(values, program+":\n config:\n  "+strings.ReplaceAll(text, "\n", "\n  "))
 			}
 		}

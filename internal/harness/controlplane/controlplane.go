@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	"github.com/drover-sh/drover/internal/app/certificates"
+	"github.com/drover-sh/drover/internal/certificates"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 

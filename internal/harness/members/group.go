@@ -25,12 +25,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	"github.com/drover-sh/drover/controllers/membership"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 	"github.com/drover-sh/drover/internal/harness/polling"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
-	"github.com/drover-sh/drover/sharding/wire"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/membership"
+	"github.com/drover-sh/drover/internal/sharding/wire"
 )
 
 // Name is the name of the WatchGroup, and VirtualNodes the number of its Virtual Nodes.

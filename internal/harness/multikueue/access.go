@@ -15,8 +15,8 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/app/certificates"
-	"github.com/drover-sh/drover/transport"
+	"github.com/drover-sh/drover/internal/certificates"
+	"github.com/drover-sh/drover/internal/protocol/mtls"
 )
 
 // dispatcherID is the name in the dispatcher's certificate.
@@ -64,7 +64,7 @@ func (a *access) dispatcher() (configv1alpha1.ClientTLS, error) {
 
 // describe calls the autoscaler as the dispatcher does.
 func (a *access) describe(ctx context.Context, cluster string) (view *fleetpb.ClusterView, err error) {
-	credentials, err := transport.ClientCredentials(a.dispatcherTLS)
+	credentials, err := mtls.ClientCredentials(a.dispatcherTLS)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func (s *setup) autoscaler() *Program {
 	}
 	health := s.address()
 	return s.program(process.Spec{Name: "drover-autoscaler", Path: s.bin("drover-autoscaler")}, "http://"+health+"/readyz", &configv1alpha1.AutoscalerConfiguration{
-		TypeMeta: kind("AutoscalerConfiguration"), ListenAddress: s.access.address, TLS: tls, HealthProbeBindAddress: health, MetricsBindAddress: s.address(),
+		TypeMeta: kind("AutoscalerConfiguration"), ListenAddress: s.access.address, TLS: tls, HealthProbeBindAddress: health, MetricsBindAddress: "0",
 		State:    "file://" + filepath.ToSlash(filepath.Join(s.options.Dir, "state")) + "?create_dir=true",
 		Provider: configv1alpha1.ProviderConfig{KWOK: provider}, Policy: s.options.Policy,
 		Dispatchers: []configv1alpha1.DispatcherRight{{Name: dispatcherID, Clusters: []string{s.East.ID, s.West.ID}}},

@@ -13,7 +13,7 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	capacitywire "github.com/drover-sh/drover/capacity/wire"
+	capacitywire "github.com/drover-sh/drover/internal/protocol/wire"
 	"github.com/drover-sh/drover/internal/removal"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )

@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // adviceInterval is the minimum time between two SpreadAdvices for the same workload. It equals the API server's default lifetime of an
@@ -73,7 +73,7 @@ func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, runningPods []*corev1.P
 func toleratesDrain(pod *corev1.Pod, node *corev1.Node) bool {
 	// The node may not have the cordon's taint yet, because kube-controller-manager adds it a little later.
 	cordonTaint := corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
-	return capacity.Tolerates(pod.Spec.Tolerations, []corev1.Taint{reclaimTaint(node), cordonTaint})
+	return podneeds.Tolerates(pod.Spec.Tolerations, []corev1.Taint{reclaimTaint(node), cordonTaint})
 }
 
 // CountsDrainedNodes reports whether the pod has a hard spread constraint by host name that ignores taints.

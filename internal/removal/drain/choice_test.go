@@ -14,7 +14,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -31,6 +33,7 @@ func hosting(node *builders.NodeBuilder, pods ...*builders.PodBuilder) *Host {
 
 func takenBelow(priority int32, h *Host) *Host {
 	h.Below = &priority
+	h.instruction = &Instruction{Removal: RemovalOf(removal.Removal{}, h.Below), Below: h.Below}
 	return h
 }
 
@@ -286,34 +289,34 @@ func TestChoose(t *testing.T) {
 		{
 			rule:       "an annotation of a pod keeps its node",
 			count:      1,
-			candidates: []*Host{hosting(worker("a"), web("p1").Annotation(capacity.AnnotationDoNotDisrupt, "true"))},
+			candidates: []*Host{hosting(worker("a"), web("p1").Annotation(eviction.AnnotationDoNotDisrupt, "true"))},
 			others:     []*Host{hosting(worker("x"))},
-			kept:       map[string]string{"a": capacity.AnnotationDoNotDisrupt},
+			kept:       map[string]string{"a": eviction.AnnotationDoNotDisrupt},
 		},
 		{
 			rule:  "an annotation of a node keeps it, even if it is empty",
 			count: 3,
-			candidates: []*Host{hosting(worker("a").Annotation(capacity.AnnotationDoNotDisrupt, "true")),
-				hosting(worker("b").Annotation(capacity.AnnotationNoScaleDown, "true")), hosting(worker("c").Annotation(capacity.AnnotationNoScaleDown, "false"))},
+			candidates: []*Host{hosting(worker("a").Annotation(eviction.AnnotationDoNotDisrupt, "true")),
+				hosting(worker("b").Annotation(podneeds.AnnotationNoScaleDown, "true")), hosting(worker("c").Annotation(podneeds.AnnotationNoScaleDown, "false"))},
 			want: "c",
-			kept: map[string]string{"a": capacity.AnnotationDoNotDisrupt, "b": capacity.AnnotationNoScaleDown},
+			kept: map[string]string{"a": eviction.AnnotationDoNotDisrupt, "b": podneeds.AnnotationNoScaleDown},
 		},
 		{
 			rule:  "no annotation keeps a node that its provider terminates",
 			count: 2,
-			candidates: []*Host{takenBelow(math.MaxInt32, hosting(worker("a").Annotation(capacity.AnnotationDoNotDisrupt, "true"))),
-				takenBelow(math.MaxInt32, hosting(worker("b"), builders.Pod("ns", "bare"), web("p").Annotation(capacity.AnnotationDoNotDisrupt, "true")))},
+			candidates: []*Host{takenBelow(math.MaxInt32, hosting(worker("a").Annotation(eviction.AnnotationDoNotDisrupt, "true"))),
+				takenBelow(math.MaxInt32, hosting(worker("b"), builders.Pod("ns", "bare"), web("p").Annotation(eviction.AnnotationDoNotDisrupt, "true")))},
 			want: "a b",
 		},
 		{
 			rule:  "an annotation can keep a pod for a while after its start",
 			count: 3,
-			candidates: []*Host{hosting(worker("a"), web("p1").Annotation(capacity.AnnotationDoNotDisrupt, "1h").Started(noon.Add(-59*time.Minute))),
-				hosting(worker("b"), web("p2").Annotation(capacity.AnnotationDoNotDisrupt, "1h").Started(noon.Add(-time.Hour))),
-				hosting(worker("c"), web("p3").Annotation(capacity.AnnotationDoNotDisrupt, "soon").Started(noon))},
+			candidates: []*Host{hosting(worker("a"), web("p1").Annotation(eviction.AnnotationDoNotDisrupt, "1h").Started(noon.Add(-59*time.Minute))),
+				hosting(worker("b"), web("p2").Annotation(eviction.AnnotationDoNotDisrupt, "1h").Started(noon.Add(-time.Hour))),
+				hosting(worker("c"), web("p3").Annotation(eviction.AnnotationDoNotDisrupt, "soon").Started(noon))},
 			others: []*Host{hosting(worker("x"))},
 			want:   "b c",
-			kept:   map[string]string{"a": capacity.AnnotationDoNotDisrupt + ": 1h"},
+			kept:   map[string]string{"a": eviction.AnnotationDoNotDisrupt + ": 1h"},
 		},
 		{
 			rule:       "pending pods get the free resources first",
@@ -395,7 +398,7 @@ func TestPodsOfChosenNodesFitElsewhere(t *testing.T) {
 				Free: capacity.Resources{corev1.ResourceCPU: rapid.Int64Range(0, 8).Draw(t, "free"), corev1.ResourcePods: 20}},
 				Closed: rapid.IntRange(0, 5).Draw(t, "closed") == 0}
 			for j := range rapid.IntRange(0, 4).Draw(t, "pods") {
-				p := Resident{Name: fmt.Sprintf("p%d-%d", i, j), Pod: fit.Pod{Profile: capacity.Profile{
+				p := Resident{Name: fmt.Sprintf("p%d-%d", i, j), Pod: fit.Pod{Profile: podneeds.Profile{
 					Priority:  rapid.Int32Range(0, 3).Draw(t, "priority"),
 					Resources: capacity.Resources{corev1.ResourceCPU: rapid.Int64Range(1, 4).Draw(t, "cpu")}}}}
 				if rapid.IntRange(0, 9).Draw(t, "stays") == 0 {
@@ -582,7 +585,7 @@ func TestAnEmptyNodeGetsPodsOnlyForAReason(t *testing.T) {
 			}},
 		{rule: "it is a static node", cause: capacity.RemovalSurplus, moves: true, change: func(to *Host) { to.Machine = "" }},
 		{rule: "the pod's node is replaced", cause: capacity.RemovalReplaced, moves: true},
-		{rule: "an older autoscaler sends no targets", cause: capacity.RemovalSurplus, guessed: true, moves: true},
+		{rule: "an autoscaler that states no cause sends no targets", cause: capacity.RemovalSurplus, guessed: true, moves: true},
 	} {
 		from := hosting(worker("from").Zone("z1"), pod)
 		to := hosting(worker("to").Zone("z1"))

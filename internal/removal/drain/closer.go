@@ -9,8 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // reopenPeriod is how long a node stays open after a pending pod needed it. Similar pods are likely to follow in that time.
@@ -51,8 +51,8 @@ func (c *closer) run(s *step) {
 
 // isListedAsClosed reports whether the feed asks to close the node.
 //
-// An older version of Drover closed nodes with a cordon. For such a node the result is false, so that the closer removes the cordon. A
-// later check closes the node again with the taint.
+// For a node that is closed with a cordon, the result is false, so that the closer removes the cordon. A later check
+// closes the node again with the taint.
 func (s *step) isListedAsClosed(node *corev1.Node) bool {
 	_, listed := slices.BinarySearch(s.feed.Closed, machineOf(node))
 	return listed && !isClosedByCordon(node)
@@ -84,7 +84,7 @@ func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 // permanentProtectionReason returns a reason to leave the node open if an annotation on the node or on one of its pods blocks the drain
 // indefinitely. Closing such a node would be useless. It returns "" if there is no such annotation.
 //
-// The manager has to check this itself, because an older autoscaler (commit cc418e07) also asks to close such nodes.
+// The manager has to check this itself, because the autoscaler learns of the annotation only from a later survey.
 func permanentProtectionReason(node *corev1.Node, pods []*corev1.Pod) string {
 	for _, pod := range pods {
 		if !Evictable(pod) || isTerminating(pod) {
@@ -95,7 +95,7 @@ func permanentProtectionReason(node *corev1.Node, pods []*corev1.Pod) string {
 			return fmt.Sprintf("pod %s %s, and does not end by itself", nameOf(pod), podInfo.Protection)
 		}
 	}
-	return capacity.DoNotDrainReason(node)
+	return podneeds.DoNotDrainReason(node)
 }
 
 // startAction starts a Close or Reopen action. It does nothing if the node has an action in flight, is being drained, or is going away.

@@ -10,11 +10,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
 	"github.com/drover-sh/drover/internal/base/timeutil"
-	"github.com/drover-sh/drover/internal/model/conditions"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/conditions"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // These timeouts limit how long an unschedulable pod waits for a new machine. After that, a closed node is reopened for the pod.
@@ -97,14 +97,14 @@ func newRoomForPending(p *pass, nodesToClose []*corev1.Node) roomForPending {
 		}
 	}
 	for _, node := range nodesToClose {
-		usableIfReopened := !node.Spec.Unschedulable && capacity.IsReady(node)
+		usableIfReopened := !node.Spec.Unschedulable && podneeds.IsReady(node)
 		if host := sim.hostByName[node.Name]; host != nil && usableIfReopened {
 			host.closedInSimulation = false
 			room.toClose = append(room.toClose, host)
 		}
 	}
 	// Nodes that are already closed come first.
-	slices.SortStableFunc(room.toClose, func(a, b *simulatedHost) int { return capacity.CompareBools(b.Closed, a.Closed) })
+	slices.SortStableFunc(room.toClose, func(a, b *simulatedHost) int { return podneeds.CompareBools(b.Closed, a.Closed) })
 	return room
 }
 
@@ -172,7 +172,7 @@ func daemonSetsBlockedByClosing(cluster eviction.Cluster) []*appsv1.DaemonSet {
 		return nil
 	}
 	return filter(cluster.DaemonSets(), func(set *appsv1.DaemonSet) bool {
-		return set.DeletionTimestamp == nil && !capacity.Tolerates(capacity.DaemonOf(set).Tolerations, []corev1.Taint{closedTaint})
+		return set.DeletionTimestamp == nil && !podneeds.Tolerates(podneeds.DaemonOf(set).Tolerations, []corev1.Taint{closedTaint})
 	})
 }
 
@@ -182,9 +182,9 @@ func missingDaemonReason(node *corev1.Node, pods []*corev1.Pod, daemonSets []*ap
 	taintsIfOpen := slices.DeleteFunc(slices.Clone(node.Spec.Taints), OfReclaim)
 	for _, set := range daemonSets {
 		hasRunningPod := slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
-			return metav1.IsControlledBy(pod, set) && !isTerminating(pod) && !capacity.IsTerminal(pod)
+			return metav1.IsControlledBy(pod, set) && !isTerminating(pod) && !podneeds.IsTerminal(pod)
 		})
-		if !hasRunningPod && capacity.DaemonOf(set).RunsOn(node.Labels, taintsIfOpen) {
+		if !hasRunningPod && podneeds.DaemonOf(set).RunsOn(node.Labels, taintsIfOpen) {
 			return fmt.Sprintf("DaemonSet %s/%s has to start a pod on it", set.Namespace, set.Name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
@@ -15,7 +16,7 @@ import (
 // listed gives the world the node a, which the feed lists as closed. A Job uses one of its two cores.
 func listed(w *world) {
 	w.node("a", 2)
-	w.add(member("build", "Job", "build").Annotation(capacity.AnnotationDoNotDisrupt, "true").Node("a"))
+	w.add(member("build", "Job", "build").Annotation(eviction.AnnotationDoNotDisrupt, "true").Node("a"))
 	w.feed.Closed = []string{"a"}
 }
 
@@ -88,7 +89,7 @@ func TestANodeThatCc418e07HasCordonedIsOpened(t *testing.T) {
 	for name, feed := range map[string]drain.Feed{"without a feed": {Unknown: true}, "by today's feed": {}, "by that release's feed": {Closed: []string{"a"}}} {
 		w := newWorld(t)
 		w.node("a", 2)
-		w.add(replica("db").Annotation(capacity.AnnotationDoNotDisrupt, "true").Node("a"))
+		w.add(replica("db").Annotation(eviction.AnnotationDoNotDisrupt, "true").Node("a"))
 		w.nodes["a"].Spec.Unschedulable = true
 		w.nodes["a"].Annotations = map[string]string{"fleet.lucy.sh/cordoned-by-reclaim": "closed"}
 		w.feed = feed

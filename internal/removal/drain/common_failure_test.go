@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -193,7 +194,7 @@ func TestTheAutoscalerLearnsWhichPodsAMachineWithoutADrainHasToLose(t *testing.T
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			serving(w, database("budgeted").Label("app", "budgeted"), database("free"), database("protected"))
-			w.pods["protected-0"].Annotations = map[string]string{capacity.AnnotationDoNotDisrupt: "true"}
+			w.pods["protected-0"].Annotations = map[string]string{eviction.AnnotationDoNotDisrupt: "true"}
 			w.cluster.Budgets = func(string) []*policyv1.PodDisruptionBudget {
 				return []*policyv1.PodDisruptionBudget{{
 					Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "budgeted"}}},

@@ -4,7 +4,8 @@ import (
 	"testing"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -12,7 +13,7 @@ func TestRoomIsKeptForADaemonSetOnlyWhereItCanStart(t *testing.T) {
 	rejected := func(message string) func(*world) {
 		return func(w *world) {
 			w.daemons = []fit.Daemon{{UID: builders.DaemonSet("ns", "agent").Obj().UID,
-				Daemon: capacity.Daemon{Resources: capacity.Resources{"cpu": 2000}}}}
+				Daemon: podneeds.Daemon{Resources: capacity.Resources{"cpu": 2000}}}}
 			w.add(builders.Pod("ns", "agent").Daemon("agent").ForNode("x").Unschedulable(message))
 			w.slow["cordon a"] = true
 			draining(w, surplus)

@@ -9,9 +9,9 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/model/devices"
-	"github.com/drover-sh/drover/internal/model/devices/allocation"
+	"github.com/drover-sh/drover/internal/capacity/devices"
+	"github.com/drover-sh/drover/internal/capacity/devices/allocation"
+	"github.com/drover-sh/drover/internal/capacity/fit"
 	"github.com/drover-sh/drover/internal/removal"
 )
 

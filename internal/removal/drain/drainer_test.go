@@ -13,6 +13,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/removal"
 	"github.com/drover-sh/drover/internal/removal/drain"
@@ -289,7 +291,7 @@ func TestADrainIsGivenUp(t *testing.T) {
 			w.errs["try a"] = errBudget
 			draining(w, surplus)
 			w.skip()
-			w.add(replica("a1").Node("a").Annotation(capacity.AnnotationDoNotDisrupt, "true"))
+			w.add(replica("a1").Node("a").Annotation(eviction.AnnotationDoNotDisrupt, "true"))
 			w.step()
 			w.wait(time.Minute)
 		}, "0s uncordon a; 0s Kept a: pod ns/a1 carries..."},
@@ -419,7 +421,7 @@ func TestTheCauseSelectsTheBrakes(t *testing.T) {
 		{"forced drains ignore protection and MaxConcurrentDrains", func(w *world) {
 			w.config.MaxConcurrentDrains = 1
 			w.node("a", 4, "a1")
-			w.nodes["a"].Annotations = map[string]string{capacity.AnnotationNoScaleDown: "true"}
+			w.nodes["a"].Annotations = map[string]string{podneeds.AnnotationNoScaleDown: "true"}
 			w.node("b", 4)
 			w.add(builders.Pod("ns", "bare").Node("b"))
 			w.send(reclaim("r", forced, 1, "a"), reclaim("s", forced, 1, "b"))

@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -94,7 +94,7 @@ func (s *step) explainStall(dr *nodeDrain, batch evictionBatch) string {
 		return fmt.Sprintf("the workload of pod %s has had too few available pods for %s", nameOf(batch.heldBackPod), deadline)
 	}
 	cause := "a PodDisruptionBudget or a finalizer holds them"
-	if !capacity.IsReady(dr.node) && len(dr.runningPods()) == 0 {
+	if !podneeds.IsReady(dr.node) && len(dr.runningPods()) == 0 {
 		cause = "the node is not Ready"
 	}
 	return fmt.Sprintf("%d pods did not leave within %s, among them %s: %s", len(dr.pods), deadline, nameOf(dr.pods[0]), cause)

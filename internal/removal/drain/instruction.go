@@ -110,7 +110,7 @@ func (i *Instruction) Lists(machine string) bool {
 // RemovalOf returns the cause and the urgency of an instruction's removal. Normally that is sentRemoval, the value that the autoscaler
 // sent. If sentRemoval is unknown, or is a preemption without a priorityLimit, the result is inferred from priorityLimit.
 //
-// Older autoscalers send only priorityLimit (see Instruction.Below). In that case, nil means a surplus node, math.MaxInt32 means a forced
+// An autoscaler may send only priorityLimit (see Instruction.Below). In that case, nil means a surplus node, math.MaxInt32 means a forced
 // interruption, and any other value means a preemption.
 func RemovalOf(sentRemoval removal.Removal, priorityLimit *int32) removal.Removal {
 	lacksPriority := sentRemoval.Obeys(removal.Priority) && priorityLimit == nil

@@ -6,8 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/model/podspread"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podspread"
 )
 
 // movingPods describes a group of identical pods that need a node, and the slots where they can go. A slot is the room for one such pod.

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/model/podspread"
+	"github.com/drover-sh/drover/internal/capacity/podspread"
 )
 
 // annotationCordoned marks a node that Drover has cordoned for a drain. If a cordoned node lacks this annotation, someone else cordoned it,
@@ -66,8 +66,7 @@ var closedTaint = corev1.Taint{Key: fleetv1alpha1.TaintClosed, Effect: corev1.Ta
 
 func isClosedTaint(t corev1.Taint) bool { return t.Key == closedTaint.Key }
 
-// isClosedByCordon reports whether an older version of Drover (commit cc418e07) has closed the node. That version used a cordon instead of
-// the taint.
+// isClosedByCordon reports whether the node is closed in the earlier form: with a cordon and an annotation instead of the taint.
 func isClosedByCordon(node *corev1.Node) bool {
 	return node.Annotations[annotationCordoned] == "closed"
 }

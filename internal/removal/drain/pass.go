@@ -11,9 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -62,7 +62,7 @@ func newPass(s *step) *pass {
 func findDaemonsWithoutRoom(pending []*corev1.Pod) map[string][]types.UID {
 	daemonSets := map[string][]types.UID{}
 	for _, pod := range pending {
-		if node := capacity.NodeWithoutRoom(pod); node != "" {
+		if node := podneeds.NodeWithoutRoom(pod); node != "" {
 			daemonSets[node] = append(daemonSets[node], metav1.GetControllerOfNoCopy(pod).UID)
 		}
 	}

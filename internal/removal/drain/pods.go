@@ -9,23 +9,24 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // Evictable reports whether a drain has to evict the pod. A drain ignores DaemonSet pods, mirror pods and pods that have terminated.
 func Evictable(pod *corev1.Pod) bool {
-	return !capacity.IsDaemonPod(pod) && !capacity.IsMirrorPod(pod) && !capacity.IsTerminal(pod)
+	return !podneeds.IsDaemonPod(pod) && !podneeds.IsMirrorPod(pod) && !podneeds.IsTerminal(pod)
 }
 
 // UnmovableReason returns why the pod must not be evicted now. It returns "" if the pod may be evicted.
 func UnmovableReason(pod *corev1.Pod, now time.Time) string {
-	if reason := capacity.DoNotEvictReason(pod); reason != "" {
+	if reason := podneeds.DoNotEvictReason(pod); reason != "" {
 		return reason
 	}
-	if !now.Before(capacity.ProtectedUntil(pod)) {
+	if !now.Before(podneeds.ProtectedUntil(pod)) {
 		return ""
 	}
-	return "carries " + capacity.AnnotationDoNotDisrupt + ": " + pod.Annotations[capacity.AnnotationDoNotDisrupt]
+	return "carries " + eviction.AnnotationDoNotDisrupt + ": " + pod.Annotations[eviction.AnnotationDoNotDisrupt]
 }
 
 func isTerminating(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil }

@@ -9,10 +9,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/model/eviction"
-	"github.com/drover-sh/drover/internal/model/podspread"
-	"github.com/drover-sh/drover/internal/model/volumes"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/capacity/podspread"
+	"github.com/drover-sh/drover/internal/capacity/volumes"
 )
 
 // Resident is a pod that has to move to another node if its own node is drained.
@@ -32,7 +33,7 @@ type Resident struct {
 	workload eviction.Workload
 	// profileWithVolumes is the pod's profile plus the node requirements of its volumes. It says exactly where the pod can run, so the pod
 	// need not be assumed to be tied to its current zone. It is nil if the pod has no volumes, or if any of them is unknown.
-	profileWithVolumes *capacity.Profile
+	profileWithVolumes *podneeds.Profile
 	// successorRequests are the resource requests of the pod's successor. They are set only if the pod may have been resized in place.
 	successorRequests capacity.Resources
 	spreadRules       podspread.SpreadRules
@@ -81,16 +82,16 @@ func (r *Resident) addDetails(pod *corev1.Pod, cluster eviction.Cluster) {
 
 // addResizedRequests sets the requests of a pod that may have been resized in place, and the requests of its successor.
 func (r *Resident) addResizedRequests(pod *corev1.Pod, cluster eviction.Cluster) {
-	granted := capacity.RequestsOf(eviction.Granted(pod))
+	granted := podneeds.RequestsOf(eviction.Granted(pod))
 	template := cmp.Or(cluster.RolloutOf(r.workload).Template, &corev1.PodSpec{})
-	r.successorRequests = eviction.Resize(r.Resources, granted, capacity.RequestsOf(template))
+	r.successorRequests = eviction.Resize(r.Resources, granted, podneeds.RequestsOf(template))
 	// For the running pod, do as the scheduler does: count the granted or the desired requests, whichever are larger.
 	r.Resources = eviction.Resize(r.Resources, granted, r.Resources)
 }
 
 // addVolumeRequirements sets profileWithVolumes and updates ProfileID. It does nothing if any volume of the pod is unknown.
 func (r *Resident) addVolumeRequirements(pod *corev1.Pod, cluster eviction.Cluster) {
-	var boundVolumes []capacity.Volume
+	var boundVolumes []podneeds.Volume
 	podInfo := eviction.Of(pod)
 	for _, claim := range podInfo.Claims() {
 		volume := cluster.Volume(volumeNameOf(cluster, pod.Namespace, claim))

@@ -1,7 +1,7 @@
 package drain
 
 import (
-	"github.com/drover-sh/drover/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/fit"
 )
 
 // simulatedHost is the state of a host in a simulation. The simulation never changes the embedded Host.

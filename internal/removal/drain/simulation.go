@@ -9,9 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/fit"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -131,7 +131,7 @@ func neededByPendingPodReason(pod Resident) string {
 func largestFirst(pods []Resident) []Resident {
 	return slices.SortedStableFunc(slices.Values(pods), func(a, b Resident) int {
 		return cmp.Or(
-			capacity.CompareBools(len(a.Joins) > 0, len(b.Joins) > 0),
+			podneeds.CompareBools(len(a.Joins) > 0, len(b.Joins) > 0),
 			cmp.Compare(b.Resources[corev1.ResourceCPU], a.Resources[corev1.ResourceCPU]),
 			cmp.Compare(b.Resources[corev1.ResourceMemory], a.Resources[corev1.ResourceMemory]),
 			cmp.Compare(a.Name, b.Name),

@@ -6,7 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // spreadCheck decides which hosts a pod may move to. A move must not break the pod's hard spread constraints. It also must not leave the
@@ -60,7 +60,7 @@ func newSpreadCheck(sim *simulation, sourceHost *simulatedHost, pod Resident, wa
 //
 //   - The constraint honors taints and the host is closed, so the scheduler does not count the host either.
 //   - The host is being drained, and the pod may wait until the host is deleted.
-func (c *spreadCheck) ignoresHost(constraint capacity.Spread, host *simulatedHost) bool {
+func (c *spreadCheck) ignoresHost(constraint podneeds.Spread, host *simulatedHost) bool {
 	if constraint.HonorTaints && host.closedInSimulation {
 		return true
 	}

@@ -7,10 +7,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/base/timeutil"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal"
 )
 
@@ -84,7 +84,7 @@ func (w *workloads) outlastsEviction(pod *corev1.Pod) bool {
 	if !eviction.IsReady(pod) || !w.isOnDepartingNode(pod) {
 		return false
 	}
-	isAnnotated := pod.Annotations[eviction.AnnotationDoNotDisrupt] == "true" || w.step.now.Before(capacity.ProtectedUntil(pod))
+	isAnnotated := pod.Annotations[eviction.AnnotationDoNotDisrupt] == "true" || w.step.now.Before(podneeds.ProtectedUntil(pod))
 	budget := w.cluster.BudgetOf(pod)
 	return isAnnotated || (budget != nil && budget.Status.DisruptionsAllowed == 0)
 }
@@ -194,7 +194,7 @@ func (s *step) expectProviderEvictions(next Feed) {
 	}
 	var pods []*corev1.Pod
 	for _, node := range s.view.Nodes() {
-		if undrained.Has(machineOf(node)) && capacity.IsReady(node) {
+		if undrained.Has(machineOf(node)) && podneeds.IsReady(node) {
 			pods = append(pods, s.servingPodsOn(node)...)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/internal/base/timeutil"
-	"github.com/drover-sh/drover/internal/model/eviction"
-	"github.com/drover-sh/drover/internal/model/podspread"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podspread"
 )
 
 // taintRequestTimeout limits how long nodes stay tainted while a successor waits to be scheduled. The taints must not stay for long,

@@ -5,7 +5,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
 // unavailableBudget counts how many more pods of each workload may become unavailable. It is valid for one evictionBatch.

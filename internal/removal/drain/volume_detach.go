@@ -8,8 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // detachTimeout limits how long an empty node waits for its volumes to detach. After six minutes, Kubernetes detaches them by force.
@@ -20,7 +20,7 @@ const detachTimeout = 6 * time.Minute
 //
 // If the machine were terminated earlier, the successors of these pods could not start until the Node object is deleted.
 func (s *step) mustWaitForDetach(dr *nodeDrain) (mustWait bool) {
-	if dr.instruction.Forced || !capacity.IsReady(dr.node) {
+	if dr.instruction.Forced || !podneeds.IsReady(dr.node) {
 		return false
 	}
 	holdsResources := s.hasUnusedAttachedVolumes(dr.node) || slices.ContainsFunc(s.view.PodsOn(dr.node.Name), awaitsKubeletCleanup)
@@ -36,7 +36,7 @@ func (s *step) mustWaitForDetach(dr *nodeDrain) (mustWait bool) {
 // When the kubelet has finished, it sets the pod's grace period to zero. That is a better signal than the pod's absence, because a finalizer
 // may keep the object.
 func awaitsKubeletCleanup(pod *corev1.Pod) bool {
-	return capacity.IsTerminal(pod) && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) > 0
+	return podneeds.IsTerminal(pod) && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) > 0
 }
 
 // hasUnusedAttachedVolumes reports whether a volume is attached to the node although no pod there uses it. Volumes that are in use do not
@@ -47,11 +47,11 @@ func (s *step) hasUnusedAttachedVolumes(node *corev1.Node) bool {
 		return false
 	}
 	for _, pod := range s.view.PodsOn(node.Name) {
-		if capacity.IsTerminal(pod) {
+		if podneeds.IsTerminal(pod) {
 			continue
 		}
 		for i := range pod.Spec.Volumes {
-			if claim := capacity.ClaimOf(pod, &pod.Spec.Volumes[i]); claim != "" {
+			if claim := podneeds.ClaimOf(pod, &pod.Spec.Volumes[i]); claim != "" {
 				unused.Delete(volumeNameOf(s.workloads.cluster, pod.Namespace, claim))
 			}
 		}

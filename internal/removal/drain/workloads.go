@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/model/eviction"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // workloads answers questions about workloads and their pods. It caches what it reads, and is valid for one step.
@@ -42,7 +42,7 @@ func (w *workloads) podsOf(workload eviction.Workload) []*corev1.Pod {
 func (w *workloads) boundPods(yield func(*corev1.Pod) bool) {
 	for _, node := range w.step.view.Nodes() {
 		for _, pod := range w.step.view.PodsOn(node.Name) {
-			if !capacity.IsTerminal(pod) && !yield(pod) {
+			if !podneeds.IsTerminal(pod) && !yield(pod) {
 				return
 			}
 		}
@@ -64,7 +64,7 @@ func (w *workloads) isReadyOnHealthyNode(pod *corev1.Pod) bool {
 		return false
 	}
 	node := w.step.view.Node(pod.Spec.NodeName)
-	return node != nil && capacity.IsReady(node) && !w.step.isGoingAway(node)
+	return node != nil && podneeds.IsReady(node) && !w.step.isGoingAway(node)
 }
 
 // isOnDepartingNode reports whether the pod's node is going away.

@@ -42,7 +42,7 @@ const (
 	Stopped Reason = "Stopped"
 	// Outdated means that the machine has to be replaced, and that this has not begun.
 	Outdated Reason = "Outdated"
-	// TerminationFails means that the provider fails to terminate the machine. The message is its error.
+	// TerminationFails means that the provider fails to terminate the machine. The message says where to find its error.
 	TerminationFails Reason = "TerminationFails"
 )
 

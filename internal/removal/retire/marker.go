@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -146,7 +146,7 @@ func leaves(node *corev1.Node) bool {
 // spend defers the writes to pods that exceed the budget.
 func (m *Marker) spend(now time.Time, out *Output) {
 	slices.SortFunc(out.Pods, func(a, b PodWrite) int {
-		return cmp.Or(capacity.CompareBools(b.urgent, a.urgent), cmp.Compare(a.Change, b.Change), cmp.Compare(a.Cost, b.Cost),
+		return cmp.Or(podneeds.CompareBools(b.urgent, a.urgent), cmp.Compare(a.Change, b.Change), cmp.Compare(a.Cost, b.Cost),
 			cmp.Compare(a.Pod.Spec.NodeName, b.Pod.Spec.NodeName), cmp.Compare(a.Pod.Namespace, b.Pod.Namespace), cmp.Compare(a.Pod.Name, b.Pod.Name))
 	})
 	allowed := min(len(out.Pods), max(0, int(m.budget.TokensAt(now))))

@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 const (
@@ -61,7 +61,7 @@ func PodMarked(pod *corev1.Pod) bool {
 }
 
 // active reports whether a ReplicaSet counts the pod.
-func active(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil && !capacity.IsTerminal(pod) }
+func active(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil && !podneeds.IsTerminal(pod) }
 
 // Change is what a write does to the deletion cost of a pod. The constants are in the order in which the budget is spent, after urgent writes.
 type Change int

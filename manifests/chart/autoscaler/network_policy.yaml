@@ -1,4 +1,4 @@
-# Allows this cluster's manager to reach the autoscaler. For other clusters, add a policy with their addresses: see manifests/examples/fleet.yaml.
+# Allows this cluster's manager to reach the autoscaler. For other clusters, add a load balancer and a policy: see manifests/examples/fleet.yaml.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

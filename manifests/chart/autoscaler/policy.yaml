@@ -1,5 +1,6 @@
 # The autoscaler's role allows it to create and delete all nodes, NodeClaims of Karpenter, and Machines of Cluster API. This policy restricts it to
-# those with the label fleet.lucy.sh/provisioned, which the provider sets. Simulated nodes of release b39c076 have fleet.lucy.sh/kwok-machine instead.
+# those with the label fleet.lucy.sh/provisioned, which the provider sets. Simulated nodes in the earlier form have fleet.lucy.sh/kwok-machine instead.
+# kwok/policy.yaml has further rules for Nodes.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

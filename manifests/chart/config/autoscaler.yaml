@@ -6,14 +6,11 @@ tls:
   keyFile: /etc/drover-tls/tls.key
   # With mutual TLS, a client can act only as the cluster in its certificate.
   clientCAFile: /etc/drover-tls/ca.crt
-state: file:///var/lib/drover
+state: kubernetes://fleet-system/autoscaler
+standby:
+  enabled: true
 metricsBindAddress: ":8080"
 healthProbeBindAddress: ":8081"
 provider:
-  kwok:
+  none:
     offeringsFile: /etc/drover-offerings/offerings.yaml
-    clusters:
-    # Without a kubeconfig it is the autoscaler's own cluster.
-    - id: "cluster-1"
-    launchLatency: 5s
-    registerLatency: 5s

@@ -38,7 +38,6 @@ profiles:
       namespaces: [] # all
       qps: 200
       burst: 400
-      demand: Total
       capacityNamespace: fleet-system
       templateFreshness: 10m
       rewritePeriod: 10m

@@ -192,8 +192,10 @@ spec:
                   rule: duration(self) >= duration('0s')
               optIn:
                 description: |-
-                  OptIn is the policy for all resources, in groups of release b39c076. It applies in place of the default of the resources' optIn.
-                  With None, no object is labelled. In new groups, set optIn of each resource instead.
+                  OptIn is one policy for all resources, which stored groups may have. In new groups, set optIn of each resource instead.
+                  Annotated and None override All, which is the default of the resources' optIn. With None, no object is labelled.
+                  To select all objects, set this field to All. To give the resources different policies, remove it in the same change, or set it to All.
+                  The API server refuses to remove Annotated or None if all objects would then take part.
                 enum:
                 - All
                 - Annotated

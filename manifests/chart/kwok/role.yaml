@@ -12,4 +12,5 @@ rules:
   - create
   - delete
   - list
+  - patch
   - watch

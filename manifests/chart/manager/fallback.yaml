@@ -52,7 +52,7 @@ roleRef:
   name: drover-manager-nodepools
 subjects:
 - kind: ServiceAccount
-  name: drover-remove-marks
+  name: drover-uninstall
   namespace: fleet-system
 - kind: ServiceAccount
   name: drover-manager
@@ -76,7 +76,7 @@ spec:
   - name: is-the-manager
     expression: >-
       request.userInfo.username == 'system:serviceaccount:fleet-system:drover-manager' ||
-      request.userInfo.username == 'system:serviceaccount:fleet-system:drover-remove-marks'
+      request.userInfo.username == 'system:serviceaccount:fleet-system:drover-uninstall'
   variables:
   - name: parts
     expression: >-

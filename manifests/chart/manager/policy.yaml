@@ -30,7 +30,7 @@ spec:
   - name: effects
     expression: "{'fleet.lucy.sh/reclaiming': 'NoSchedule', 'fleet.lucy.sh/closed': 'NoSchedule', 'fleet.lucy.sh/retiring': 'PreferNoSchedule', 'fleet.lucy.sh/steering': 'PreferNoSchedule'}"
   validations:
-  # Simulated nodes of release b39c076 have the second label.
+  # Simulated nodes in the earlier form have the second label.
   - expression: "['fleet.lucy.sh/provisioned', 'fleet.lucy.sh/kwok-machine'].exists(l, l in oldObject.metadata.?labels.orValue({}))"
     message: the manager may change only nodes with the label fleet.lucy.sh/provisioned, which their provider sets
     reason: Forbidden

@@ -110,6 +110,14 @@ groups:
       summary: The provider fails to terminate machines.
       description: '{{ $value }} machines of cluster {{ $labels.cluster }} may still run, and cost money.'
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverterminationsfail
+  - alert: DroverFileIgnored
+    expr: max by (file) (drover_autoscaler_file_ignored) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The autoscaler ignores a changed file.
+      description: The {{ $labels.file }} file is invalid. The last valid one is used, but only until the next restart, which will fail.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverfileignored
   - alert: DroverCertificateExpires
     expr: min by (certificate) (drover_autoscaler_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
     for: 10m

@@ -33,7 +33,8 @@
 {{- fail (printf "manager.config.backstop: %s: must be enabled for default-scheduler before Kubernetes 1.36, or no pod gets a node: %s" (toJson $backstop) $reason) }}
 {{- end }}
 {{- $other := or (.Capabilities.APIVersions.Has "karpenter.sh/v1") (lookup "v1" "ConfigMap" "kube-system" "cluster-autoscaler-status") }}
-{{- if and $other (not .Values.karpenter.enabled) (not (hasKey $backstop "schedulerNames")) (not (dig "policy" "dryRun" false .Values.autoscaler.config)) }}
+{{- $launchesNothing := or (eq (include "drover.provider" .) "none") (dig "policy" "dryRun" false .Values.autoscaler.config) }}
+{{- if and $other (not .Values.karpenter.enabled) (not (hasKey $backstop "schedulerNames")) (not $launchesNothing) }}
 {{- fail "manager.config.backstop.schedulerNames: required before Kubernetes 1.36 in a cluster with Karpenter or Cluster Autoscaler: pods of default-scheduler would get nodes from both autoscalers. With Karpenter, set karpenter.enabled=true,karpenter.nodePools.enabled=true. If taints and selectors keep the pods apart, set it to {default-scheduler}" }}
 {{- end }}
 {{- end }}
@@ -54,7 +55,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- if and (not $values.coordinator.enabled) (.Capabilities.APIVersions.Has "loadbalance.k8s.io/v1alpha1") }}
+{{- if and (not $values.coordinator.enabled) (.Capabilities.APIVersions.Has "loadbalance.k8s.io/v1alpha1") (lookup "apps/v1" "Deployment" $values.namespace "drover-coordinator") }}
 {{- range (lookup "loadbalance.k8s.io/v1alpha1" "WatchGroup" "" "").items }}
 {{- fail (printf "coordinator.enabled: must be true until WatchGroup %s/%s is deleted: only the coordinator removes its finalizer" .metadata.namespace .metadata.name) }}
 {{- end }}
@@ -75,7 +76,7 @@
 {{- fail "autoscaler.config.state: required where autoscaler.sharded is true: a bucket, such as s3://name?region=eu-west-1" }}
 {{- end }}
 {{- if and (gt (int $values.autoscaler.replicas) 1) (not $values.autoscaler.sharded) }}
-{{- fail (printf "autoscaler.replicas: %v: must be 0 or 1 where autoscaler.sharded is false. For a second pod that takes over, set autoscaler.standby=true" $values.autoscaler.replicas) }}
+{{- fail (printf "autoscaler.replicas: %v: must be 0 or 1 where autoscaler.sharded is false. A standby does not count" $values.autoscaler.replicas) }}
 {{- end }}
 {{- end }}
 
@@ -89,58 +90,6 @@
 {{- end }}
 {{- if and (include "drover.live" .) (not (.Capabilities.APIVersions.Has "scheduling.x-k8s.io/v1alpha1/PodGroup")) }}
 {{- fail "coscheduling.enabled: true, but the cluster lacks the CRD podgroups.scheduling.x-k8s.io, so drover-scheduler would schedule no pods. First install that CRD of scheduler-plugins" }}
-{{- end }}
-{{- end }}
-{{- end }}
-
-{{- define "drover.check.standby" }}
-{{- $values := .Values.autoscaler }}
-{{- $standby := include "drover.standby" . }}
-{{- $config := include "drover.config" (list . "autoscaler") | fromYaml }}
-{{- $installed := include "drover.installedConfig" . | fromYaml }}
-{{- $procedure := "see \"Add a standby\" in docs/guides/upgrade.md" }}
-{{- if hasKey (default dict $values.config.standby) "enabled" }}
-{{- fail "autoscaler.config.standby.enabled: must not be set: set autoscaler.standby, which also gives the rights for it" }}
-{{- end }}
-{{- if and $standby $values.sharded }}
-{{- fail "autoscaler.standby: must not be true where autoscaler.sharded is true: shards take over from each other" }}
-{{- end }}
-{{- if and (or $standby $values.sharded) $config.previousState }}
-{{- fail (printf "autoscaler.config.previousState: %v: must be empty with a standby or with shards. First move the state with one pod: %s" $config.previousState $procedure) }}
-{{- end }}
-{{- if and $standby (include "drover.usesDirectory" .) }}
-{{- fail (printf "autoscaler.config.state: %v: must be in the API server or in a bucket where the autoscaler has a standby: %s" $config.state $procedure) }}
-{{- end }}
-{{- $hasClaim := lookup "v1" "PersistentVolumeClaim" .Values.namespace "state-drover-autoscaler-0" }}
-{{- if and $standby $hasClaim (hasPrefix "file:" (toString $installed.state)) }}
-{{- fail (printf "autoscaler.standby: true, but the state is still in the volume claim. First move it: %s" $procedure) }}
-{{- end }}
-{{- $leavesAPIServer := and (hasPrefix "kubernetes:" (toString $installed.state)) (not (include "drover.stateInAPIServer" .)) }}
-{{- if and $values.enabled $leavesAPIServer }}
-{{- fail (printf "autoscaler.config.state: %v: the state is in %s, and would be lost. Set autoscaler.config.state to that to keep it there, or autoscaler.config.previousState to move it" $config.state $installed.state) }}
-{{- end }}
-{{- end }}
-
-{{- define "drover.check.storage" }}
-{{- if .Values.autoscaler.enabled }}
-{{- $ownNamespace := printf "kubernetes://%s/" .Values.namespace }}
-{{- range $field, $state := pick .Values.autoscaler.config "state" "previousState" }}
-{{- $shared := or (regexMatch "^(s3|gs|azblob)://" (toString $state)) (hasPrefix $ownNamespace (toString $state)) }}
-{{- $local := and (regexMatch "^(file|mem):" (toString $state)) (not $.Values.autoscaler.sharded) }}
-{{- if and $state (not $shared) (not $local) }}
-{{- fail (printf "autoscaler.config.%s: %v: must begin with s3://, gs://, azblob:// or %s, or with file:// where autoscaler.sharded is false" $field $state $ownNamespace) }}
-{{- end }}
-{{- end }}
-{{- $storage := include "drover.storage" . }}
-{{- with lookup "apps/v1" "StatefulSet" .Values.namespace "drover-autoscaler" }}
-{{- if ne (empty .spec.volumeClaimTemplates) (ne $storage "VolumeClaim") }}
-{{- fail (printf "autoscaler.storage: these values need the volume %s, but the volume claims of a StatefulSet cannot change. First run: kubectl delete statefulset -n %s drover-autoscaler" $storage $.Values.namespace) }}
-{{- end }}
-{{- else }}
-{{- $named := pick (default dict .Values.autoscaler.volumeClaim) "storageClassName" "volumeName" "selector" }}
-{{- if and (eq $storage "VolumeClaim") (include "drover.live" .) (not $named) (not (include "drover.claimBinds" .)) }}
-{{- fail "autoscaler.volumeClaim.storageClassName: required: the cluster has no default StorageClass that works, so the autoscaler would not start. Name a class, or set autoscaler.storage=EmptyDir" }}
-{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

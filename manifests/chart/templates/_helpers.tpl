@@ -41,39 +41,8 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- end -}}
 {{- if eq $name "autoscaler" -}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.autoscaler.sharded) -}}
-{{- if include "drover.standby" $root -}}
-{{- $_ := set $config "standby" (dict "enabled" true) -}}
-{{- $_ := set $config "state" (printf "kubernetes://%s/autoscaler" $values.namespace) -}}
-{{- end -}}
-{{- $file := $config.provider.kwok.offeringsFile -}}
-{{- if ($values.grpc).address -}}
-{{- if or $values.karpenter.enabled $values.clusterapi.enabled -}}
-{{- fail (printf "grpc.address %q: must be empty with karpenter.enabled or clusterapi.enabled" $values.grpc.address) -}}
-{{- end -}}
-{{- $tls := pick $config.tls "certFile" "keyFile" -}}
-{{- $_ := set $tls "caFile" (ternary $config.tls.clientCAFile "/etc/drover-provider-ca/ca.crt" (empty $values.grpc.caConfigMap)) -}}
-{{- $_ := set $config "provider" (dict "grpc" (dict "address" $values.grpc.address "tls" $tls)) -}}
-{{- else if $values.clusterapi.enabled -}}
-{{- $_ := set $config "provider" (dict "clusterapi" (dict "offeringsFile" $file "clusters" $values.clusterapi.clusters)) -}}
-{{- else if include "drover.nodePools" $root -}}
-{{- $_ := set $config "policy" (dict "secondNode" true) -}}
-{{- $pools := omit $values.karpenter.nodePools "enabled" "instanceTypes" -}}
-{{- $_ := set $pools "namespace" (default "kube-system" $pools.namespace) -}}
-{{- /* The Lease has to outlast three roll-ups. Helm parses a duration only as the change of a date. */ -}}
-{{- $period := toDate "2006 MST" "1970 UTC" | dateModify (dig "rollUp" "period" "0s" $values.manager.config | toString) | unixEpoch -}}
-{{- $_ := set $pools "fallback" (dict "namespace" $values.namespace "after" (printf "%ds" (max 60 (mul 3 $period)))) -}}
-{{- /* Helm's --set passes a fraction as a string. */ -}}
-{{- with $pools.vmMemoryOverheadPercent }}{{ $_ := set $pools "vmMemoryOverheadPercent" (float64 .) }}{{ end -}}
-{{- $karpenter := dict "cluster" $values.clusterID "nodePools" $pools -}}
-{{- if $values.karpenter.nodePools.instanceTypes }}{{ $_ := set $karpenter "offeringsFile" $file }}{{ end -}}
-{{- $_ := set $config "provider" (dict "karpenter" $karpenter) -}}
-{{- else if $values.karpenter.enabled -}}
-{{- $karpenter := dict "cluster" $values.clusterID "offeringsFile" $file -}}
-{{- range $field, $value := pick $values.karpenter "nodeClass" "startupTaints" "terminationGracePeriod" -}}
-{{- if $value }}{{ $_ := set $karpenter $field $value }}{{ end -}}
-{{- end -}}
-{{- $_ := set $config "provider" (dict "karpenter" $karpenter) -}}
-{{- end -}}
+{{- $_ := set $config "standby" (dict "enabled" (not (empty (include "drover.standby" $root)))) -}}
+{{- include "drover.setProvider" (list $root $config) -}}
 {{- end -}}
 {{- with $values.tracing.endpoint -}}
 {{- $tracing := dict "endpoint" . "samplingRatePerMillion" (int $values.tracing.samplingRatePerMillion) -}}
@@ -83,17 +52,25 @@ clusters get theirs from the autoscaler's cluster. */}}
 {{- end -}}
 {{- if has $name (list "manager" "coordinator") }}{{ $_ := set $config "namespace" $values.namespace }}{{ end -}}
 {{- $config = mustMergeOverwrite $config (deepCopy (index $values $name).config) -}}
-{{- if include "drover.requestsOnly" $root -}}
-{{- if eq $name "manager" }}{{ $_ := set $config "demand" "RequestsOnly" }}{{ end -}}
-{{- range $config.profiles }}{{ include "drover.setRequestsOnly" . }}{{ end -}}
-{{- end -}}
-{{- if and (eq $name "autoscaler") $config.provider.karpenter }}{{ include "drover.addClusters" (list $root $config.provider.karpenter) }}{{ end -}}
+{{- if eq $name "autoscaler" }}{{ include "drover.completeAutoscalerConfig" (list $root $config) }}{{ end -}}
 {{- if eq $name "scheduler" }}{{ range $config.profiles }}{{ include "drover.setGroupPlugins" (list $root (default dict .plugins)) }}{{ end }}{{ end -}}
-{{- if and (eq $name "autoscaler") $values.kueue.dispatcher -}}
+{{- toYaml $config -}}
+{{- end -}}
+
+{{/* drover.completeAutoscalerConfig changes the autoscaler's configuration after the user's `config` is merged into it. It prints nothing. */}}
+{{- define "drover.completeAutoscalerConfig" -}}
+{{- $root := index . 0 -}}
+{{- $config := index . 1 -}}
+{{- $values := $root.Values -}}
+{{- $providers := default dict $config.provider -}}
+{{- range $name, $section := $providers }}{{ if kindIs "invalid" $section }}{{ $_ := unset $providers $name }}{{ end }}{{ end -}}
+{{- if gt (len $providers) 1 }}{{ $_ := unset $providers "none" }}{{ end -}}
+{{- with $providers.karpenter }}{{ include "drover.addClusters" (list $root .) }}{{ end -}}
+{{- if hasPrefix "file:" (toString $config.previousState) }}{{ $_ := unset $config "previousState" }}{{ end -}}{{/* a Job makes that move */}}
+{{- if $values.kueue.dispatcher -}}
 {{- /* The release's dispatcher gets the right for all clusters, unless `config` has an entry for it. */ -}}
 {{- $listed := false -}}
 {{- range $config.dispatchers }}{{ if eq (toString .name) $values.clusterID }}{{ $listed = true }}{{ end }}{{ end -}}
 {{- if not $listed }}{{ $_ := set $config "dispatchers" (append (default list $config.dispatchers) (dict "name" $values.clusterID)) }}{{ end -}}
 {{- end -}}
-{{- toYaml $config -}}
 {{- end -}}

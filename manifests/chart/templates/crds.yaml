@@ -1,11 +1,15 @@
 {{- /* Helm does not upgrade CustomResourceDefinitions in a chart's folder crds. */}}
-{{- if .Values.crds.install }}
 {{- range $path, $_ := .Files.Glob "crd/*.yaml" }}
----
-{{- $crd := $.Files.Get $path | trimPrefix "---\n" }}
-{{- if $.Values.crds.keep }}
-{{- $crd = $crd | replace "\nmetadata:\n  annotations:\n" "\nmetadata:\n  annotations:\n    helm.sh/resource-policy: keep\n" }}
+{{- $install := $.Values.crds.install }}
+{{- if not $install }}
+{{- /* An upgrade deletes a CRD that leaves the release, unless the cluster's copy has the policy. So such a CRD gets the policy first. */}}
+{{- $file := base $path | trimSuffix ".yaml" | split "_" }}
+{{- $installed := dig "metadata" "annotations" dict (lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" (print $file._1 "." $file._0)) }}
+{{- $install = and (eq (get $installed "meta.helm.sh/release-name") $.Release.Name) (ne (get $installed "helm.sh/resource-policy") "keep") }}
 {{- end }}
-{{ $crd }}
+{{- if $install }}
+{{- $start := "\nmetadata:\n  annotations:" }}
+---
+{{ $.Files.Get $path | trimPrefix "---\n" | replace $start (print $start (include "drover.keep" $ | nindent 4)) }}
 {{- end }}
 {{- end }}

@@ -15,8 +15,8 @@ metadata:
     app.kubernetes.io/part-of: drover
 spec:
   podSelector:
-    matchLabels:
-      app.kubernetes.io/name: drover-autoscaler
+    matchExpressions:
+    - {key: app.kubernetes.io/name, operator: In, values: [drover-autoscaler, drover-move-state]}
   policyTypes: [Egress]
   egress:
   {{- range $cidr, $ports := $agent }}

@@ -4,6 +4,8 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ .Values.namespace }}
+  annotations:
+    {{- include "drover.keep" . | nindent 4 }}
   labels:
     app.kubernetes.io/part-of: drover
     pod-security.kubernetes.io/enforce: restricted

@@ -1,7 +1,6 @@
 {{- /* Installs the files in the folder of each enabled part. */}}
 {{- $values := .Values }}
-{{- range list "version" "components" "defaultFor" "coscheduling" "demand" "standby" "storage" "fleet" "karpenter" "kueue" }}{{ include (print "drover.check." .) $ }}{{ end }}
-{{- $kwok := and $values.autoscaler.enabled (not (or $values.karpenter.enabled $values.clusterapi.enabled ($values.grpc).address)) }}
+{{- range list "version" "components" "defaultFor" "coscheduling" "fleet" "karpenter" "provider" "offerings" "state" "kueue" "imageTag" }}{{ include (print "drover.check." .) $ }}{{ end }}
 {{- $devices := false }}
 {{- range $values.autoscaler.offerings }}{{ $devices = or $devices .devices }}{{ end }}
 {{- $parts := dict
@@ -9,17 +8,18 @@
   "scheduler" (include "drover.installs" (list . "scheduler"))
   "vnaffinity" (and $values.scheduler.enabled $values.vnaffinity.enabled)
   "manager" $values.manager.enabled
-  "remove-marks" $values.manager.enabled
+  "uninstall" (include "drover.needsUninstall" .)
   "sharded-manager" (and $values.manager.enabled $values.manager.sharded)
   "kueue" (and $values.manager.enabled (or $values.kueue.enabled $values.kueue.dispatcher))
   "autoscaler" (or $values.autoscaler.enabled $values.karpenter.enabled)
-  "kwok" $kwok
-  "kwok-devices" (and $kwok $devices (not (dig "config" "provider" "grpc" nil $values.autoscaler)))
+  "kwok" $values.kwok.enabled
+  "kwok-devices" (and $values.kwok.enabled $devices)
   "karpenter" $values.karpenter.enabled
   "karpenter-fleet" (include "drover.servedFromElsewhere" .)
   "nodepools" (include "drover.nodePools" .)
   "clusterapi" (and $values.autoscaler.enabled $values.clusterapi.enabled)
   "sharded-autoscaler" (and $values.autoscaler.enabled $values.autoscaler.sharded)
+  "autoscaler-start" (and $values.autoscaler.enabled (not $values.autoscaler.sharded))
   "standby" (include "drover.standby" .)
   "autoscaler-replicas" (or (include "drover.standby" .) (and $values.autoscaler.enabled $values.autoscaler.sharded))
   "autoscaler-state" (and $values.autoscaler.enabled (include "drover.stateInAPIServer" .))
@@ -32,6 +32,7 @@
 }}
 {{- $omitted := dict
   "coordinator/mutating_policy.yaml" (include "drover.before136" .)
+  "autoscaler/metrics_rights.yaml" (not $values.autoscaler.enabled)
   "autoscaler/network_policy.yaml" (not $values.autoscaler.enabled)
   "autoscaler/pod_disruption_budget.yaml" (not $values.autoscaler.enabled)
   "autoscaler/service.yaml" (not $values.autoscaler.enabled)

@@ -34,12 +34,10 @@ spec:
   endpoints:
   - port: metrics
     honorLabels: true # some metrics have a label namespace, of a WatchGroup
-    {{- if ne $name "autoscaler" }}
     scheme: https
     # The certificates are self-signed.
     tlsConfig: {insecureSkipVerify: true}
     bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-    {{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

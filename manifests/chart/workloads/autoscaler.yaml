@@ -1,5 +1,6 @@
+# A Deployment, as it replaces a pod whose node is dead. A StatefulSet waits until that Node is deleted, which may need the autoscaler.
 apiVersion: apps/v1
-kind: StatefulSet
+kind: Deployment
 metadata:
   name: drover-autoscaler
   namespace: fleet-system
@@ -8,8 +9,9 @@ metadata:
     app.kubernetes.io/part-of: drover
 spec:
   replicas: 1
-  serviceName: drover-autoscaler
-  podManagementPolicy: Parallel # otherwise an upgrade does not replace a pod that is not Ready
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxSurge: 0, maxUnavailable: 1}
   selector:
     matchLabels:
       app.kubernetes.io/name: drover-autoscaler
@@ -28,8 +30,6 @@ spec:
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       topologySpreadConstraints:
@@ -39,6 +39,16 @@ spec:
         labelSelector:
           matchLabels:
             app.kubernetes.io/name: drover-autoscaler
+      # Together with the spread, this outweighs the preference for nodes that Drover has not launched.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: drover-autoscaler
       containers:
       - name: autoscaler
         image: drover-autoscaler:latest
@@ -85,8 +95,6 @@ spec:
         - name: tls
           mountPath: /etc/drover-tls
           readOnly: true
-        - name: state
-          mountPath: /var/lib/drover
         - name: tmp
           mountPath: /tmp
       volumes:
@@ -102,11 +110,3 @@ spec:
       - name: tmp
         emptyDir:
           sizeLimit: 16Mi
-  volumeClaimTemplates:
-  - metadata:
-      name: state
-    spec:
-      accessModes: [ReadWriteOnce]
-      resources:
-        requests:
-          storage: 1Gi

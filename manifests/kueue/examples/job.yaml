@@ -1,5 +1,5 @@
 # A job with 32 GPUs for the queue in capacity-check.yaml. Kueue starts it when the queue has quota and the fleet has capacity. The admission check adds
-# the tolerations for the taints of the nodes.
+# the toleration for the GPU nodes, and the flavor the one for simulated nodes.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -24,6 +24,8 @@ metadata:
 spec:
   nodeLabels:
     node.kubernetes.io/instance-type: a3-highgpu-8g
+  tolerations:
+  - {key: drover.sh/simulated, operator: Exists, effect: NoSchedule} # allows simulated nodes
 ---
 apiVersion: kueue.x-k8s.io/v1beta2
 kind: ResourceFlavor
@@ -32,6 +34,8 @@ metadata:
 spec:
   nodeLabels:
     node.kubernetes.io/instance-type: a3-ultragpu-8g
+  tolerations:
+  - {key: drover.sh/simulated, operator: Exists, effect: NoSchedule} # allows simulated nodes
 ---
 apiVersion: kueue.x-k8s.io/v1beta2
 kind: ClusterQueue

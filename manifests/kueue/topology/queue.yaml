@@ -18,6 +18,7 @@ spec:
     node.kubernetes.io/instance-type: a3-highgpu-8g
   tolerations: # unlike the check, the class adds none
   - {key: nvidia.com/gpu, operator: Exists, effect: NoSchedule}
+  - {key: drover.sh/simulated, operator: Exists, effect: NoSchedule} # allows simulated nodes
   topologyName: racks
 ---
 apiVersion: kueue.x-k8s.io/v1beta2

@@ -1,5 +1,5 @@
 // Package merge combines the records of the processes of a sharded controller with the changes in etcd to one history, for package
-// sharding/history. Start reading at History.
+// internal/sharding/history. Start reading at History.
 package merge
 
 import (
@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/drover-sh/drover/examples/parentchild/recording"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 // A Change is a change of an object in etcd. One of Object, Slice and Lease is set.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/drover-sh/drover/examples/parentchild/recording"
-	"github.com/drover-sh/drover/sharding"
-	"github.com/drover-sh/drover/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
 	"github.com/drover-sh/drover/test/chaos/merge"
+	"github.com/drover-sh/drover/test/chaos/recording"
 )
 
 const ms = time.Millisecond

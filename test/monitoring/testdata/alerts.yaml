@@ -22,6 +22,7 @@ tests:
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0x30 3x90}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="accepted"}', values: 0+1x120}
   - {series: 'drover_autoscaler_failed_terminations{cluster="east"}', values: 0x30 1x5 0x90}
+  - {series: 'drover_autoscaler_file_ignored{file="offerings"}', values: 0x30 1x2 0x90}
   - {series: 'drover_rollup_certificate_expiry_timestamp_seconds{certificate="autoscaler.tls.certFile"}', values: 1296000x120}
   - {series: 'drover_autoscaler_certificate_expiry_timestamp_seconds{certificate="tls.certFile"}', values: 1296000x120}
   - {series: 'drover_watchgroup_certificate_expiry_timestamp_seconds{certificate="webhook.certFile"}', values: 1296000x120}
@@ -56,6 +57,8 @@ tests:
   - {series: 'drover_autoscaler_machines{cluster="east",state="Failed"}', values: 1x120}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0+1x120}
   - {series: 'drover_autoscaler_failed_terminations{cluster="east"}', values: 1x120}
+  - {series: 'drover_autoscaler_file_ignored{file="offerings"}', values: 1x120}
+  - {series: 'drover_autoscaler_file_ignored{file="configuration"}', values: 1x60 0x60}
   - {series: 'drover_rollup_certificate_expiry_timestamp_seconds{certificate="autoscaler.tls.certFile"}', values: 1123200x120}
   - {series: 'drover_autoscaler_certificate_expiry_timestamp_seconds{certificate="tls.certFile"}', values: 1123200x120}
   - {series: 'drover_watchgroup_certificate_expiry_timestamp_seconds{certificate="webhook.certFile"}', values: 1123200x120}
@@ -86,6 +89,7 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverEvictionsRefused",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesFail",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverProviderRefusesCalls",alertstate="firing",severity="critical",verb="launch"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverFileIgnored",alertstate="firing",severity="warning",file="offerings"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverTerminationsFail",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverCertificateExpires",alertstate="firing",severity="warning",program="manager",certificate="autoscaler.tls.certFile"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverCertificateExpires",alertstate="firing",severity="warning",program="autoscaler",certificate="tls.certFile"}'}

@@ -36,7 +36,7 @@ type RoomReport struct {
 	Workloads []*WorkerWorkload `protobuf:"bytes,4,rep,name=workloads,proto3" json:"workloads,omitempty"`
 	// False if the report has only cluster_id.
 	Complete bool `protobuf:"varint,5,opt,name=complete,proto3" json:"complete,omitempty"`
-	// Not set by an older manager, or if the devices take more than 1 MiB. Devices on Ready nodes are then only counted by class.
+	// Not set if the devices take more than 1 MiB. Devices on Ready nodes are then only counted by class.
 	Devices       *WorkerDevices `protobuf:"bytes,6,opt,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

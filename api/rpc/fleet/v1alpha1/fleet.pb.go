@@ -147,7 +147,8 @@ type ClusterCapacityNeeds struct {
 	ClusterUid string `protobuf:"bytes,15,opt,name=cluster_uid,json=clusterUid,proto3" json:"cluster_uid,omitempty"`
 	// Not set if the cluster has no DeviceClass.
 	Devices *ClusterDevices `protobuf:"bytes,16,opt,name=devices,proto3" json:"devices,omitempty"`
-	// Not set until the sender has read FeedState.awaited, or if it is of an earlier release. The autoscaler then keeps the last value for a while.
+	// Not set until the sender has read FeedState.awaited. The autoscaler then keeps the last value, so send an empty message
+	// when no successor is missing.
 	Successors *Successors `protobuf:"bytes,17,opt,name=successors,proto3" json:"successors,omitempty"`
 	// Free room on nodes that are not the autoscaler's, sorted by id. At most 256. A saving may move running pods there.
 	StaticRoom    []*StaticNode `protobuf:"bytes,18,rep,name=static_room,json=staticRoom,proto3" json:"static_room,omitempty"`
@@ -1298,7 +1299,10 @@ type CapacityQuota struct {
 	// By resource, as Kubernetes quantities. "nodes" is the number of nodes.
 	Limits map[string]string `protobuf:"bytes,3,rep,name=limits,proto3" json:"limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// What the nodes take of the limits beyond the allocatable resources of the autoscaler's machines.
-	Used          map[string]string `protobuf:"bytes,4,rep,name=used,proto3" json:"used,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Used map[string]string `protobuf:"bytes,4,rep,name=used,proto3" json:"used,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Why the operator does not know the limits. While it is set, launch no node that meets the requirements, and keep those that exist.
+	// `limits` then has "nodes": "0", for an autoscaler that does not know this field.
+	Problem       string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1359,6 +1363,13 @@ func (x *CapacityQuota) GetUsed() map[string]string {
 		return x.Used
 	}
 	return nil
+}
+
+func (x *CapacityQuota) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
 }
 
 type MachinePods struct {
@@ -2800,8 +2811,13 @@ type FeedState struct {
 	Ended []string `protobuf:"bytes,16,rep,name=ended,proto3" json:"ended,omitempty"`
 	// The last Successors.awaited of the cluster. An operator that has just started continues with them.
 	Awaited []*AwaitedWorkload `protobuf:"bytes,20,rep,name=awaited,proto3" json:"awaited,omitempty"`
-	// What fails at the provider, for people: its list of the cluster's machines, or a termination. Empty if nothing does.
+	// What fails at the provider, for people: its list of the cluster's machines, or a termination. Or that there is no provider. Empty if
+	// nothing fails. Like all messages and reasons of the feed, it may be shown to tenants, so it must not quote the provider.
 	ProviderError string `protobuf:"bytes,17,opt,name=provider_error,json=providerError,proto3" json:"provider_error,omitempty"`
+	// provider_error with the provider's own text, which may have secrets. The cluster shows it only in Drover's namespace. May be empty.
+	PrivateProviderError string `protobuf:"bytes,18,opt,name=private_provider_error,json=privateProviderError,proto3" json:"private_provider_error,omitempty"`
+	// The files that the autoscaler ignores because they have become invalid, for people. The cluster shows it only in Drover's namespace.
+	IgnoredFiles  string `protobuf:"bytes,19,opt,name=ignored_files,json=ignoredFiles,proto3" json:"ignored_files,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2962,6 +2978,20 @@ func (x *FeedState) GetProviderError() string {
 	return ""
 }
 
+func (x *FeedState) GetPrivateProviderError() string {
+	if x != nil {
+		return x.PrivateProviderError
+	}
+	return ""
+}
+
+func (x *FeedState) GetIgnoredFiles() string {
+	if x != nil {
+		return x.IgnoredFiles
+	}
+	return ""
+}
+
 // RetiringMachine is a machine that the cluster does not need: it has no pods, or they fit on other machines. New pods should go there only
 // if they fit nowhere else, and workloads that shrink should lose their pods there first. Nothing is evicted for it.
 type RetiringMachine struct {
@@ -3032,7 +3062,7 @@ type StayingMachine struct {
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// A brake: Disabled | Hold | Delay | Rate | Budget | Refusal. Or Headroom: the plan keeps room free there. Or Leaving: the machine is
 	// going to be removed when the machines for its pods are Ready. Or Learning: its devices are awaited. Or Unused: a node for its pods got
-	// none. Or TerminationFails: the message has the provider's error. Receivers have to accept other values.
+	// none. Or TerminationFails: the provider cannot terminate it. Receivers have to accept other values.
 	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Details for people.
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -3182,9 +3212,11 @@ type UpcomingMachine struct {
 	// least five minutes after the node has become Ready.
 	StartupDeadline *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=startup_deadline,json=startupDeadline,proto3" json:"startup_deadline,omitempty"`
 	// No machine in service has its node_name or its provider_id. So a Node with these is its own, even with the label of an earlier machine.
-	OwnsHost      bool `protobuf:"varint,12,opt,name=owns_host,json=ownsHost,proto3" json:"owns_host,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OwnsHost bool `protobuf:"varint,12,opt,name=owns_host,json=ownsHost,proto3" json:"owns_host,omitempty"`
+	// message with the provider's own text, which may have secrets. The cluster shows it only in Drover's namespace. May be empty.
+	PrivateMessage string `protobuf:"bytes,13,opt,name=private_message,json=privateMessage,proto3" json:"private_message,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UpcomingMachine) Reset() {
@@ -3299,6 +3331,13 @@ func (x *UpcomingMachine) GetOwnsHost() bool {
 		return x.OwnsHost
 	}
 	return false
+}
+
+func (x *UpcomingMachine) GetPrivateMessage() string {
+	if x != nil {
+		return x.PrivateMessage
+	}
+	return ""
 }
 
 type Offering struct {
@@ -4060,12 +4099,13 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\rcreation_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\fcreationTime\x12 \n" +
 	"\vprovisioned\x18\x04 \x01(\tR\vprovisioned\x12\x12\n" +
 	"\x04zone\x18\x05 \x01(\tR\x04zone\x12#\n" +
-	"\rinstance_type\x18\x06 \x01(\tR\finstanceType\"\xfc\x02\n" +
+	"\rinstance_type\x18\x06 \x01(\tR\finstanceType\"\x96\x03\n" +
 	"\rCapacityQuota\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12S\n" +
 	"\frequirements\x18\x02 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12I\n" +
 	"\x06limits\x18\x03 \x03(\v21.fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntryR\x06limits\x12C\n" +
-	"\x04used\x18\x04 \x03(\v2/.fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntryR\x04used\x1a9\n" +
+	"\x04used\x18\x04 \x03(\v2/.fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntryR\x04used\x12\x18\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblem\x1a9\n" +
 	"\vLimitsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
@@ -4203,7 +4243,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x80\a\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xdb\a\n" +
 	"\tFeedState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -4224,7 +4264,9 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x10device_templates\x18\x0f \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\x12\x14\n" +
 	"\x05ended\x18\x10 \x03(\tR\x05ended\x12A\n" +
 	"\aawaited\x18\x14 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\x12%\n" +
-	"\x0eprovider_error\x18\x11 \x01(\tR\rproviderError\"p\n" +
+	"\x0eprovider_error\x18\x11 \x01(\tR\rproviderError\x124\n" +
+	"\x16private_provider_error\x18\x12 \x01(\tR\x14privateProviderError\x12#\n" +
+	"\rignored_files\x18\x13 \x01(\tR\fignoredFiles\"p\n" +
 	"\x0fRetiringMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x0fsaving_per_hour\x18\x02 \x01(\x01R\rsavingPerHour\x12%\n" +
@@ -4243,7 +4285,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb3\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x05\n" +
 	"\x0fUpcomingMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\x05R\x05shape\x12K\n" +
@@ -4258,7 +4300,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04plan\x18\n" +
 	" \x03(\v21.fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntryR\x04plan\x12E\n" +
 	"\x10startup_deadline\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x0fstartupDeadline\x12\x1b\n" +
-	"\towns_host\x18\f \x01(\bR\bownsHost\x1a9\n" +
+	"\towns_host\x18\f \x01(\bR\bownsHost\x12'\n" +
+	"\x0fprivate_message\x18\r \x01(\tR\x0eprivateMessage\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +

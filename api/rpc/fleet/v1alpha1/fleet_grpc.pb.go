@@ -263,6 +263,7 @@ type CapacityFeedClient interface {
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FeedState], error)
 	// ReportMachines tells what the cluster saw of machines: a node that registered, became ready, is being drained, is
 	// drained, or is gone. Idempotent; the operator repeats it until it is acknowledged.
+	// With a report without machines, the operator asks whether the autoscaler has this service.
 	ReportMachines(ctx context.Context, in *MachineReport, opts ...grpc.CallOption) (*MachineReportAck, error)
 }
 
@@ -314,6 +315,7 @@ type CapacityFeedServer interface {
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[FeedState]) error
 	// ReportMachines tells what the cluster saw of machines: a node that registered, became ready, is being drained, is
 	// drained, or is gone. Idempotent; the operator repeats it until it is acknowledged.
+	// With a report without machines, the operator asks whether the autoscaler has this service.
 	ReportMachines(context.Context, *MachineReport) (*MachineReportAck, error)
 	mustEmbedUnimplementedCapacityFeedServer()
 }

@@ -570,12 +570,12 @@ type Instance struct {
 	NodeName   string `protobuf:"bytes,4,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// The provider is going to end the machine.
 	Interrupted bool `protobuf:"varint,5,opt,name=interrupted,proto3" json:"interrupted,omitempty"`
-	// Why the machine has to be replaced, for users; empty if it does not.
+	// Why the machine has to be replaced; empty if it does not. Only the log of the autoscaler has this text.
 	Outdated string `protobuf:"bytes,6,opt,name=outdated,proto3" json:"outdated,omitempty"`
 	// The provider has no record of launching the machine, so it may belong to somebody else. The autoscaler manages it only if it has requested the
 	// machine itself, or if the cluster has its Node.
 	Foreign bool `protobuf:"varint,7,opt,name=foreign,proto3" json:"foreign,omitempty"`
-	// Why the last attempt to terminate the machine has failed, for users.
+	// Why the last attempt to terminate the machine has failed. Only administrators see it.
 	TerminateError string `protobuf:"bytes,8,opt,name=terminate_error,json=terminateError,proto3" json:"terminate_error,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -704,10 +704,12 @@ func (*OfferingsRequest) Descriptor() ([]byte, []int) {
 }
 
 type OfferingsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Offerings     []*Offering            `protobuf:"bytes,1,rep,name=offerings,proto3" json:"offerings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Offerings []*Offering            `protobuf:"bytes,1,rep,name=offerings,proto3" json:"offerings,omitempty"`
+	// Optional: why the server ignores its changed file of offerings, and answers with the last valid ones. It is shown to administrators.
+	OfferingsFileError string `protobuf:"bytes,2,opt,name=offerings_file_error,json=offeringsFileError,proto3" json:"offerings_file_error,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *OfferingsResponse) Reset() {
@@ -745,6 +747,13 @@ func (x *OfferingsResponse) GetOfferings() []*Offering {
 		return x.Offerings
 	}
 	return nil
+}
+
+func (x *OfferingsResponse) GetOfferingsFileError() string {
+	if x != nil {
+		return x.OfferingsFileError
+	}
+	return ""
 }
 
 // Offering is a kind of node.
@@ -1055,7 +1064,7 @@ type Event struct {
 	// As in Instance.
 	ProviderId string `protobuf:"bytes,4,opt,name=provider_id,json=providerId,proto3" json:"provider_id,omitempty"`
 	NodeName   string `protobuf:"bytes,5,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
-	// Shown to users.
+	// Only administrators see it.
 	Message       string `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1184,9 +1193,10 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\boutdated\x18\x06 \x01(\tR\boutdated\x12\x18\n" +
 	"\aforeign\x18\a \x01(\bR\aforeign\x12'\n" +
 	"\x0fterminate_error\x18\b \x01(\tR\x0eterminateError\"\x12\n" +
-	"\x10OfferingsRequest\"U\n" +
+	"\x10OfferingsRequest\"\x87\x01\n" +
 	"\x11OfferingsResponse\x12@\n" +
-	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\"\xbf\a\n" +
+	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\x120\n" +
+	"\x14offerings_file_error\x18\x02 \x01(\tR\x12offeringsFileError\"\xbf\a\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rinstance_type\x18\x02 \x01(\tR\finstanceType\x12F\n" +

@@ -56,7 +56,7 @@ type ProviderClient interface {
 	// event LaunchFailed. If members run already, do not end them. Send Launched for these first, and list them as outdated: the autoscaler drains them.
 	//
 	// The Node registers with the labels and taints of the request. It needs the label fleet.lucy.sh/provisioned, with any value. Requests have it
-	// with the machine's id, except those of v0.4.0 and earlier. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
+	// with the machine's id. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
 	// node-role.kubernetes.io/worker: set these after the registration.
 	//
 	// A Node belongs to a machine if it has the id in that label, or its provider_id (kubelet --provider-id), or its node_name while either has no
@@ -165,7 +165,7 @@ type ProviderServer interface {
 	// event LaunchFailed. If members run already, do not end them. Send Launched for these first, and list them as outdated: the autoscaler drains them.
 	//
 	// The Node registers with the labels and taints of the request. It needs the label fleet.lucy.sh/provisioned, with any value. Requests have it
-	// with the machine's id, except those of v0.4.0 and earlier. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
+	// with the machine's id. A kubelet does not start with most labels of kubernetes.io and k8s.io, such as
 	// node-role.kubernetes.io/worker: set these after the registration.
 	//
 	// A Node belongs to a machine if it has the id in that label, or its provider_id (kubelet --provider-id), or its node_name while either has no

@@ -10,9 +10,9 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/wire"
-	"github.com/drover-sh/drover/demand"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 
 // Cluster is a cluster whose pods were placed in a random order, within their rules.
 type Cluster struct {
-	rollup   *capacity.Rollup
+	rollup   *podneeds.Rollup
 	random   *rand.Rand
 	services []*service
 	// nodes has all nodes, and byZone those that may get more pods.
@@ -48,7 +48,7 @@ type node struct {
 // Empty returns a cluster without nodes and pods.
 func Empty(size Size) *Cluster {
 	random := rand.New(rand.NewPCG(1, 1))
-	return &Cluster{rollup: capacity.NewRollup(capacity.DemandTotal), random: random, services: newServices(size, random),
+	return &Cluster{rollup: podneeds.NewRollup(), random: random, services: newServices(size, random),
 		byZone: map[string][]*node{}, large: newService("batch", "large", nodeType.milliCPU()-largeSlack, 8<<10)}
 }
 
@@ -114,7 +114,7 @@ func (c *Cluster) bind(s *service, pod *corev1.Pod, n *node) {
 func (c *Cluster) addPending(s *service) *corev1.Pod {
 	pod := s.newPod()
 	must(c.rollup.UpsertPod(pod))
-	must(c.rollup.UpsertRequest(demand.RequestFor(pod, capacity.ProfileOfPod(pod))))
+	must(c.rollup.UpsertRequest(demand.RequestFor(pod, podneeds.ProfileOfPod(pod))))
 	return pod
 }
 

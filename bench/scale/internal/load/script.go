@@ -12,6 +12,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // Script is a series of roll-ups of one cluster, and the machines that it has at the start. It is immutable.
@@ -37,7 +38,7 @@ type step struct {
 
 // Script applies changes to the cluster, and returns their script.
 func (c *Cluster) Script(changes ...Change) *Script {
-	s := &Script{LargeNeed: capacity.ProfileOfPod(c.large.template).ID(), record: c.record()}
+	s := &Script{LargeNeed: podneeds.ProfileOfPod(c.large.template).ID(), record: c.record()}
 	for _, n := range c.nodes {
 		s.Machines = append(s.Machines, files.Machine{Name: n.name, Offering: nodeType.name(), Domain: n.zone})
 		s.Pods += n.pods

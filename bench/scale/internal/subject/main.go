@@ -1,5 +1,5 @@
-// Command subject is the program that the benchmark measures. The Makefile builds it twice: in the work tree, and in the tree of the last
-// release. So it uses only that release's public API.
+// Command subject is the program that the benchmark measures. The Makefile builds two versions: the work tree's, and the last
+// release's own. Both have to measure the same work.
 //
 //	subject serve FILE   runs the autoscaler for a files.Server, until it is killed
 //	subject plan FILE    runs a files.Scenario, and prints files.Plans
@@ -19,8 +19,8 @@ import (
 	"k8s.io/klog/v2"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
+	"github.com/drover-sh/drover/internal/autoscaler/server"
 )
 
 func main() {
@@ -56,7 +56,7 @@ func serve(path string) error {
 	group, ctx := errgroup.WithContext(context.Background())
 	context.AfterFunc(ctx, func() { _ = debug.Close() })
 	group.Go(debug.ListenAndServe)
-	group.Go(func() error { return autoscaler.Serve(ctx, config, path, cloud, nil, klog.Background()) })
+	group.Go(func() error { return server.Serve(ctx, config, path, cloud, nil, klog.Background()) })
 	return group.Wait()
 }
 

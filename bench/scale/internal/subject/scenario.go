@@ -10,15 +10,19 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
-	"github.com/drover-sh/drover/autoscaler"
 	"github.com/drover-sh/drover/bench/scale/internal/subject/files"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/capacity/plan"
+	"github.com/drover-sh/drover/internal/autoscaler/engine"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/checkpoint"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/scope"
+	"github.com/drover-sh/drover/internal/autoscaler/server"
+	"github.com/drover-sh/drover/internal/plan"
 )
 
 // player runs an engine in virtual time.
 type player struct {
-	engine *autoscaler.Engine
+	engine *engine.Engine
 	now    time.Time
 	// plans are those of the current step.
 	plans files.Plans
@@ -60,31 +64,32 @@ func newPlayer(scenario *files.Scenario) (*player, error) {
 		return nil, err
 	}
 	p := &player{now: time.Now()}
-	p.engine = autoscaler.NewEngine(autoscaler.PolicyFrom(scenario.Policy), p.plan, autoscaler.RandomID)
+	p.engine = engine.New(scope.PolicyFrom(scenario.Policy), p.plan, server.RandomID)
 	p.engine.SetOfferings(p.now, offerings)
 	if len(scenario.Record) == 0 {
 		return p, nil
 	}
-	record := &autoscaler.Record{}
+	record := &checkpoint.Record{}
 	if err := json.Unmarshal(scenario.Record, record); err != nil {
 		return nil, fmt.Errorf("decoding the record: %w", err)
 	}
-	p.engine.Restore(p.now, autoscaler.Saved{Records: []*autoscaler.Record{record}})
+	p.engine.Restore(p.now, engine.Saved{Records: []*checkpoint.Record{record}})
 	return p, nil
 }
 
-func decode(data []byte) (*autoscaler.RollUp, error) {
+func decode(data []byte) (*rollups.RollUp, error) {
 	message := &fleetpb.ClusterCapacityNeeds{}
 	if err := proto.Unmarshal(data, message); err != nil {
 		return nil, fmt.Errorf("decoding a roll-up: %w", err)
 	}
-	return autoscaler.RollUpFromProto(message)
+	return rollups.RollUpFromProto(message)
 }
 
 // run delivers a roll-up, and makes the passes that are due until the engine is quiet.
-func (p *player) run(step files.Step, rollUp *autoscaler.RollUp) files.Plans {
+func (p *player) run(step files.Step, rollUp *rollups.RollUp) files.Plans {
 	p.now = p.now.Add(step.After)
-	p.engine.RollUp(p.now, rollUp)
+	_ = p.engine.Accept(p.now, rollUp) // a scenario has one sender, and its roll-ups are in order
+	p.engine.SkipMachineList(p.now, rollUp.Cluster)
 	p.plans = files.Plans{}
 	launched := map[string]bool{}
 	for due := p.engine.PassDue(); !due.IsZero() && due.Sub(p.now) < step.Quiet; due = p.engine.PassDue() {

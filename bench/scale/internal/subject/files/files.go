@@ -1,5 +1,5 @@
-// Package files has the files through which the benchmark and the program under test talk. It is also compiled in the tree of the last
-// release, so it uses nothing newer. Start reading at Server, then Scenario.
+// Package files has the files through which the benchmark and the program under test talk. The last release's program reads
+// and writes them, too, so their JSON form has to stay the same. Start reading at Server, then Scenario.
 package files
 
 import (

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestWriteFixturesOfTheQueue needs everyObject of today's queue/every_object_test.go, which write.sh copies.
+// TestWriteFixturesOfTheQueue needs everyObject of every_object_test.go beside this file, which the release lacks.
 func TestWriteFixturesOfTheQueue(t *testing.T) {
 	for name, data := range everyObject(t) {
 		path := filepath.Join(os.Getenv("FIXTURES"), "queue", name)

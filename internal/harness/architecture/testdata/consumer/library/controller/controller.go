@@ -18,6 +18,7 @@ import (
 func Run(ctx context.Context, config *rest.Config, r reconcile.Reconciler, pods func(context.Context) ([]reconcile.Request, error)) error {
 	shards := sharded.New(sharded.Options{
 		WatchGroup: "webs", Namespace: "shop", Member: "web-0", Weight: 2, LeaveTimeout: time.Second, Resync: sharded.Resync{Period: time.Hour},
+		Record: func(r sharded.Record) { ctrl.Log.Info(r.String()) },
 	})
 	mgr, err := ctrl.NewManager(config, ctrl.Options{NewCache: shards.NewCache, NewClient: shards.NewClient})
 	if err != nil {
@@ -31,7 +32,12 @@ func Run(ctx context.Context, config *rest.Config, r reconcile.Reconciler, pods 
 	if err != nil {
 		return err
 	}
-	if err := sharded.ControllerManagedBy(mgr).For(&corev1.Pod{}).ByKey(sharded.Keys{Of: reconcile.Request.String, List: pods}).Complete(r); err != nil {
+	keys := sharded.Keys{
+		Of: reconcile.Request.String, List: pods,
+		Takeover: func(context.Context, sharded.Epoch) (bool, error) { return true, nil },
+		Lost:     func(context.Context, sharded.Epoch, func(reconcile.Request) bool) {},
+	}
+	if err := sharded.ControllerManagedBy(mgr).For(&corev1.Pod{}).ByKey(keys).Complete(r); err != nil {
 		return err
 	}
 	return mgr.Start(shards.LeaveOn(ctx))

@@ -26,7 +26,7 @@ func Run(ctx context.Context, address string, photos func(context.Context) iter.
 			return err
 		}
 	}
-	resync := queue.Resync{Queue: q, Name: "photos", Keys: photos}
+	resync := queue.Resync{Queue: q, Name: "photos", Keys: photos, When: queue.Schedule{Period: 24 * time.Hour}}
 	go resync.Run(ctx)
 	d := queue.Dispatcher{Queue: q, Reconciler: queue.Func(resize), Concurrency: 4, MaxAttempts: 3}
 	return d.Run(ctx)

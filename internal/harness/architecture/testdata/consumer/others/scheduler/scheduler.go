@@ -20,9 +20,3 @@ func Plugins(configFile func() string) runtime.Registry {
 		vnaffinity.Name:      vnaffinity.Factory(configFile),
 	}
 }
-
-// PlainPlugins do not know the configuration file.
-var PlainPlugins = runtime.Registry{
-	capacityrequest.Name: capacityrequest.New,
-	vnaffinity.Name:      vnaffinity.New,
-}

@@ -1,0 +1,81 @@
+// Package app has the command drover-scheduler: kube-scheduler with all of Drover's plugins. Import it to build that scheduler with
+// further plugins. Start reading at NewCommand.
+package app
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/component-base/metrics/legacyregistry"
+	_ "k8s.io/component-base/metrics/prometheus/clientgo" // metrics of the API client
+	_ "k8s.io/component-base/metrics/prometheus/version"  // metric with the build's version
+	"k8s.io/component-base/version/verflag"
+	kubescheduler "k8s.io/kubernetes/cmd/kube-scheduler/app"
+	"k8s.io/kubernetes/pkg/scheduler/framework/runtime"
+
+	"github.com/drover-sh/drover/internal/base/component"
+	"github.com/drover-sh/drover/internal/base/decoding"
+	"github.com/drover-sh/drover/internal/base/limited"
+	"github.com/drover-sh/drover/internal/base/version"
+	"github.com/drover-sh/drover/internal/demand/featuregates"
+)
+
+func init() { legacyregistry.Registerer().MustRegister(version.Metric()) }
+
+// prepareGates has to run before kube-scheduler adds the flag --feature-gates. After that, the defaults of the gates cannot change.
+var prepareGates = sync.OnceFunc(func() { utilruntime.Must(featuregates.Prepare(utilfeature.DefaultMutableFeatureGate)) })
+
+// NewCommand returns the command drover-scheduler, with kube-scheduler's flags. Pass it to Run of k8s.io/component-base/cli.
+func NewCommand(options ...Option) *cobra.Command {
+	prepareGates()
+	var command *cobra.Command
+	configFile := func() string { return command.Flag("config").Value.String() }
+	command = kubescheduler.NewSchedulerCommand(func(registry runtime.Registry) error {
+		return registerPlugins(registry, configFile, options)
+	})
+	command.Use = "drover-scheduler"
+	run := command.RunE
+	command.RunE = func(c *cobra.Command, args []string) error {
+		// The flag is kube-scheduler's, which handles its other values, such as raw.
+		if c.Flag("version").Value.String() == string(verflag.VersionTrue) {
+			_, err := fmt.Fprintln(c.OutOrStdout(), c.Name(), "version", version.Get())
+			return err
+		}
+		applyLogFormat(c)
+		if err := component.LimitMemory(c.Context()); err != nil {
+			return err
+		}
+		if err := checkOneDocument(configFile()); err != nil {
+			return err
+		}
+		err := setGates(c)
+		if err == nil {
+			err = run(c, args)
+		}
+		// Errors of kube-scheduler about its configuration do not name the file.
+		if file := configFile(); err != nil && file != "" && !strings.Contains(err.Error(), file) {
+			return fmt.Errorf("running with configuration file %s: %w", file, err)
+		}
+		return err
+	}
+	return command
+}
+
+// checkOneDocument refuses a configuration file with a second document, which kube-scheduler would drop.
+func checkOneDocument(file string) error {
+	if file == "" {
+		return nil
+	}
+	data, err := limited.ReadFile(file, limited.File)
+	if err != nil {
+		return fmt.Errorf("reading configuration: %w", err)
+	}
+	if _, err := decoding.OnlyDocument(data); err != nil {
+		return fmt.Errorf("configuration file %s: %w", file, err)
+	}
+	return nil
+}

@@ -1,0 +1,203 @@
+// Package failures remembers what has gone wrong in a cluster, so that plans avoid it. It never launches or terminates a machine.
+//
+// Start reading at Backoffs, for launches that the provider refuses. UnhealthyPools and RegistrationTimeouts are for machines that do not become Ready,
+// Setbacks and UnusedLaunchBudget for nodes that get no pods, Interruptions for spot pools, and Flapping for reclaims that were in vain.
+// NodeHealth says whether the
+// cluster's reports prove that a Node is down.
+package failures
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/inventory"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/scope"
+	"github.com/drover-sh/drover/internal/base/backoff"
+	"github.com/drover-sh/drover/internal/base/maputil"
+	"github.com/drover-sh/drover/internal/capacity/nodelabels"
+)
+
+// Backoffs are the pauses without launches for a cluster, in the pools where launches have failed.
+type Backoffs struct {
+	*scope.Scope
+	of map[inventory.Pool]*Backoff
+	// quotas are the pauses that many pools share, by their requirements as text.
+	quotas map[string]*quotaBackoff
+}
+
+// NewBackoffs returns the state without pauses.
+func NewBackoffs(s *scope.Scope) Backoffs {
+	return Backoffs{Scope: s, of: map[inventory.Pool]*Backoff{}, quotas: map[string]*quotaBackoff{}}
+}
+
+// Backoff is one pause.
+type Backoff struct {
+	// message is why the last launch has failed. Tenants read it, so it never quotes the provider.
+	message string
+	// failedAt is the last failure that extended the pause.
+	failedAt time.Time
+	pause    time.Duration
+}
+
+func (b *Backoff) until() time.Time { return b.failedAt.Add(b.pause) }
+
+// extend records a failed launch. Launches that were requested together extend the pause only once.
+func (b *Backoff) extend(now time.Time, p *scope.Policy, m *machine.Machine, message string) {
+	b.message = message
+	if b.pause == 0 || m.RequestedAt.After(b.failedAt) {
+		b.failedAt = now
+		b.pause = backoff.Next(b.pause, p.BackoffBase, p.BackoffMax)
+	}
+}
+
+// quotaBackoff is the pause for a provider's quota. Smaller offerings than those that have failed may still fit, and are tried one machine at a time.
+type quotaBackoff struct {
+	Backoff
+	provider.Quota
+	// millicores is the size of the smallest machine that has failed during this pause.
+	millicores int64
+}
+
+func (q *quotaBackoff) counts(o *provider.Offering) bool {
+	fails := func(r capacity.Requirement) bool { return !r.Matches(nodelabels.Source(&o.Offering, r.Key)) }
+	return o != nil && !o.Prepaid && !slices.ContainsFunc(q.Requirements, fails)
+}
+
+// Fail records a failed launch.
+func (s Backoffs) Fail(now time.Time, m *machine.Machine, message string) {
+	if s.of[m.Pool()] == nil {
+		s.of[m.Pool()] = &Backoff{}
+	}
+	s.of[m.Pool()].extend(now, &s.Policy, m, message)
+}
+
+// FailLate records that machines like m have not become Ready so many times in a row. Their launches have ended the earlier pauses.
+func (s Backoffs) FailLate(now time.Time, m *machine.Machine, message string, times int) {
+	s.Fail(now, m, message)
+	if times > 1 {
+		s.of[m.Pool()].pause = s.Policy.BackoffMax
+	}
+}
+
+// Exceed records a launch that has failed because of a quota.
+func (s Backoffs) Exceed(now time.Time, m *machine.Machine, quota provider.Quota, message string) {
+	key := fmt.Sprint(quota.Requirements)
+	size := m.Allocatable[corev1.ResourceCPU]
+	if o := s.Offering(m.Offering); o != nil {
+		size = inventory.CapacityOf(o, corev1.ResourceCPU)
+	}
+	if s.quotas[key] == nil {
+		s.quotas[key] = &quotaBackoff{Quota: quota}
+	}
+	q := s.quotas[key]
+	if size < q.millicores || !m.RequestedAt.Before(q.until()) {
+		q.millicores = size
+	}
+	q.extend(now, &s.Policy, m, message)
+}
+
+// Launched ends the pauses for quotas that a machine has shown to have room again.
+func (s Backoffs) Launched(m *machine.Machine) {
+	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool {
+		return q.counts(s.Offering(m.Offering)) && !m.RequestedAt.Before(q.until())
+	})
+}
+
+// Covering returns the pauses that apply to a pool, ended or not.
+func (s Backoffs) Covering(at inventory.Pool) (all []*Backoff) {
+	if b := s.of[at]; b != nil {
+		all = append(all, b)
+	}
+	for _, q := range s.quotas {
+		if q.counts(s.Offering(at.Offering)) {
+			all = append(all, &q.Backoff)
+		}
+	}
+	return all
+}
+
+// Has reports whether a pool has a pause of its own, ended or not.
+func (s Backoffs) Has(at inventory.Pool) bool { return s.of[at] != nil }
+
+// End removes that pause.
+func (s Backoffs) End(at inventory.Pool) { delete(s.of, at) }
+
+// FailedBeside reports whether a launch in the machine's pool has failed since it was requested.
+func (s Backoffs) FailedBeside(m *machine.Machine) bool {
+	b := s.of[m.Pool()]
+	return b != nil && !m.RequestedAt.After(b.failedAt)
+}
+
+// Expire removes pauses that are so old that the next launches may succeed. The feed shows the others as missing stock.
+func (s Backoffs) Expire(now time.Time, trials map[*Backoff]bool) {
+	old := func(b *Backoff) bool { return !trials[b] && !now.Before(b.until().Add(s.Policy.BackoffMax)) }
+	maps.DeleteFunc(s.of, func(_ inventory.Pool, b *Backoff) bool { return old(b) })
+	maps.DeleteFunc(s.quotas, func(_ string, q *quotaBackoff) bool { return old(&q.Backoff) })
+	if len(s.of)+len(s.quotas) > 0 {
+		s.SchedulePublish()
+	}
+}
+
+// Closed returns the domains in which launches are paused, by offering.
+func (s Backoffs) Closed(now time.Time) map[string][]string {
+	out := map[string][]string{}
+	for _, at := range inventory.SortedPools(s.of) {
+		if s.RequeueIfBefore(now, s.of[at].until()) {
+			out[at.Offering] = append(out[at.Offering], at.Domain)
+		}
+	}
+	for _, q := range s.quotas {
+		if !s.RequeueIfBefore(now, q.until()) {
+			continue
+		}
+		for i := range s.Stock.Offerings {
+			if o := &s.Stock.Offerings[i]; inventory.CapacityOf(o, corev1.ResourceCPU) >= q.millicores && q.counts(o) {
+				out[o.Name] = make([]string, len(o.Domains))
+				for j, d := range o.Domains {
+					out[o.Name][j] = d.Name
+				}
+			}
+		}
+	}
+	return out
+}
+
+// byZone counts the pools in which launches have failed lately.
+func (s Backoffs) byZone() (pools map[string]int) {
+	for at := range s.of {
+		if o := s.Offering(at.Offering); o != nil {
+			zone := inventory.ZoneIn(&o.Offering, inventory.DomainOf(&o.Offering, at.Domain))
+			maputil.Put(&pools, zone, pools[zone]+1)
+		}
+	}
+	return pools
+}
+
+// Describe describes a recent failed launch in a usable area: preferably one for a quota, then one of the named offering.
+func (s Backoffs) Describe(now time.Time, offering string, usable func(Area) bool) string {
+	text := func(what string, b *Backoff) string {
+		return fmt.Sprintf("%s: %s; tried again after %s", what, b.message, b.until().UTC().Format(time.TimeOnly))
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.quotas)) {
+		q := s.quotas[key]
+		affects := func(o provider.Offering) bool {
+			return (offering == "" || o.Name == offering) && q.counts(&o) && usable(Area{Pool: inventory.Pool{Offering: o.Name}})
+		}
+		if now.Before(q.until()) && slices.ContainsFunc(s.Stock.Offerings, affects) {
+			return text("a quota of the provider is used up", &q.Backoff)
+		}
+	}
+	paused := slices.DeleteFunc(inventory.SortedPools(s.of), func(at inventory.Pool) bool { return !now.Before(s.of[at].until()) || !usable(Area{Pool: at}) })
+	if len(paused) == 0 {
+		return ""
+	}
+	at := paused[max(0, slices.IndexFunc(paused, func(at inventory.Pool) bool { return at.Offering == offering }))]
+	return text(fmt.Sprintf("launching %s in %s failed", at.Offering, at.Domain), s.of[at])
+}

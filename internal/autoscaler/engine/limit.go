@@ -1,0 +1,206 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/inventory"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/lifecycle"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
+	"github.com/drover-sh/drover/internal/capacity/nodelabels"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/plan"
+)
+
+const (
+	// launchWindow is the period in which launches count against a limit's launchesPerMinute.
+	launchWindow      = time.Minute
+	millicoresPerCore = 1000
+)
+
+// remainingLimits returns how much a cluster may still launch under each of its limits. The limits come from the policy, from the cluster's
+// CapacityQuotas, and from node groups.
+func remainingLimits(now time.Time, machines *lifecycle.Machines, quotas []podneeds.Quota) (limits []plan.Limit) {
+	if machines.Unreachable { // add an exhausted limit, which stops all launches and shows its text in the verdicts
+		limits = append(limits, plan.Limit{Text: unreachableReason, Unit: plan.UnitLaunches})
+	}
+	for _, entry := range machines.Policy.Limits {
+		if entry.Cluster == "" || entry.Cluster == machines.ID {
+			limits = append(limits, policyLimits(now, machines, entry)...)
+		}
+	}
+	limits = append(limits, unreadableQuotaLimits(quotas)...)
+	for _, quota := range quotas {
+		if quota.Problem != "" {
+			continue
+		}
+		quota.Name = "CapacityQuota " + quota.Name
+		limits = append(limits, quotaLimits(machines, quota, plan.UnitResource)...)
+	}
+	for _, group := range machines.Stock.Index.Groups {
+		quota := podneeds.Quota{Name: group.Name, Requirements: group.Requirements, Limits: group.Limits}
+		limits = append(limits, quotaLimits(machines, quota, plan.UnitCapacity)...)
+	}
+	return limits
+}
+
+// unreadableQuotaLimits returns an exhausted limit for each quota whose limits are unknown. It is a limit of launches, so no machine is
+// reclaimed to make room under it.
+func unreadableQuotaLimits(quotas []podneeds.Quota) (limits []plan.Limit) {
+	for _, quota := range quotas {
+		if quota.Problem != "" {
+			limits = append(limits, plan.Limit{Text: quota.Problem, Requirements: quota.Requirements, Unit: plan.UnitLaunches})
+		}
+	}
+	return limits
+}
+
+// policyLimits returns how much is left under one entry of Policy.Limits. The result has one plan.Limit for each field that the entry sets,
+// such as Machines or Cores. If the entry limits the launch rate, policyLimits also schedules a plan for when the oldest launch leaves
+// launchWindow.
+func policyLimits(now time.Time, machines *lifecycle.Machines, entry configv1alpha1.Limit) (limits []plan.Limit) {
+	var usedMachines, usedMillicores, usedCost, recentLaunches float64
+	for _, m := range machines.Sorted() {
+		count, millicores, cost := policyUsageOf(machines, m, entry.Offering)
+		countsAsLaunch := count > 0 && entry.LaunchesPerMinute > 0
+		isRecentLaunch := countsAsLaunch && machines.RequeueIfBefore(now, m.RequestedAt.Add(launchWindow))
+		if isRecentLaunch {
+			recentLaunches++
+		}
+		if m.UsesStock() {
+			usedMachines += count
+			usedMillicores += millicores
+			usedCost += cost
+		}
+	}
+	addIfSet := func(field string, value float64, limit plan.Limit) {
+		if value == 0 {
+			return
+		}
+		limit.Text = fmt.Sprintf("%s %v", field, value)
+		limit.Offering = entry.Offering
+		if entry.Offering != "" {
+			limit.Text += " of offering " + entry.Offering
+		}
+		limits = append(limits, limit)
+	}
+	maxMachines := float64(entry.Machines)
+	maxCores := float64(entry.Cores)
+	maxLaunches := float64(entry.LaunchesPerMinute)
+	addIfSet("machines", maxMachines, plan.Limit{Unit: plan.UnitMachines, Left: maxMachines - usedMachines})
+	addIfSet("cores", maxCores, plan.Limit{Unit: plan.UnitResource, Resource: corev1.ResourceCPU, Left: maxCores*millicoresPerCore - usedMillicores})
+	addIfSet("costPerHour", entry.CostPerHour, plan.Limit{Unit: plan.UnitCost, Left: entry.CostPerHour - usedCost})
+	addIfSet("launchesPerMinute", maxLaunches, plan.Limit{Unit: plan.UnitLaunches, Left: maxLaunches - recentLaunches})
+	return limits
+}
+
+// alternativesOf returns the offerings that the provider may launch instead of a machine's planned offering. It returns nil once the machine
+// is launched. Until then, limits assume the worst case among these offerings.
+func alternativesOf(machines *lifecycle.Machines, m *machine.Machine) (alternatives []*provider.Offering) {
+	if m.State != machine.Requested {
+		return nil
+	}
+	for _, name := range m.Alternatives {
+		if o := machines.Offering(name); o != nil {
+			alternatives = append(alternatives, o)
+		}
+	}
+	return alternatives
+}
+
+// policyUsageOf returns how much a machine counts against a limit in the policy. The limit applies to limitedOffering, or to all offerings if
+// that is "". If the provider may still choose among several offerings for the machine, the highest values among them count.
+func policyUsageOf(machines *lifecycle.Machines, m *machine.Machine, limitedOffering string) (count, millicores, cost float64) {
+	if limitedOffering == "" || limitedOffering == m.Offering {
+		count = 1
+		millicores = float64(m.Allocatable[corev1.ResourceCPU])
+		cost = m.Cost
+	}
+	for _, o := range alternativesOf(machines, m) {
+		if limitedOffering == "" || limitedOffering == o.Name {
+			count = 1
+			millicores = max(millicores, float64(o.Allocatable[corev1.ResourceCPU]))
+			cost = max(cost, inventory.CostIn(&o.Offering, m.Domain))
+		}
+	}
+	return count, millicores, cost
+}
+
+// wouldMatchAs reports whether a machine would meet the requirements if the provider launched it from the alternative offering o. It uses the
+// offering's value of a label if that value is fixed, and the machine's value otherwise.
+func wouldMatchAs(m *machine.Machine, o *provider.Offering, requirements []capacity.Requirement) bool {
+	for _, r := range requirements {
+		nodeLabels := nodelabels.Source(&o.Offering, r.Key)
+		_, offeringHasLabel := nodeLabels[r.Key]
+		isChosenAtLaunch := slices.ContainsFunc(o.Choices, func(choice capacity.Requirement) bool { return choice.Key == r.Key })
+		if !offeringHasLabel || isChosenAtLaunch {
+			nodeLabels = m.KnownLabels()
+		}
+		if !r.Matches(nodeLabels) {
+			return false
+		}
+	}
+	return true
+}
+
+// quotaUsed returns how much of a quota's resource is used by the cluster's machines. If the provider may still choose among several offerings
+// for a machine, the largest offering that matches the quota counts.
+func quotaUsed(machines *lifecycle.Machines, quota podneeds.Quota, name corev1.ResourceName, unit plan.Unit) (used float64) {
+	for _, m := range machines.Sorted() {
+		var largest int64
+		if m.UsesStock() && capacity.MatchesAll(quota.Requirements, m.KnownLabels()) {
+			largest = quotaUsageOf(m.Allocatable, m.Learned, machines.Offering(m.Offering), name, unit)
+		}
+		for _, o := range alternativesOf(machines, m) {
+			amount := quotaUsageOf(o.Allocatable, nil, o, name, unit)
+			if amount > largest && wouldMatchAs(m, o, quota.Requirements) {
+				largest = amount
+			}
+		}
+		used += float64(largest)
+	}
+	return used
+}
+
+// quotaLimits returns how much is left of each resource in a quota. It subtracts both Quota.Used and the usage of the autoscaler's own
+// machines.
+func quotaLimits(machines *lifecycle.Machines, quota podneeds.Quota, unit plan.Unit) (limits []plan.Limit) {
+	for _, name := range slices.Sorted(maps.Keys(quota.Limits)) {
+		value := cmp.Or(quota.Limits.Strings()[string(name)], "0")
+		limit := plan.Limit{
+			Text:         fmt.Sprintf("%s %s of %s", name, value, quota.Name),
+			Requirements: quota.Requirements,
+			Unit:         unit,
+			Resource:     name,
+			Left:         float64(quota.Limits[name]) - float64(quota.Used[name]) - quotaUsed(machines, quota, name, unit),
+		}
+		if name == capacity.ResourceNodes {
+			limit.Unit = plan.UnitMachines
+		}
+		limits = append(limits, limit)
+	}
+	return limits
+}
+
+// quotaUsageOf returns how much of a quota's resource one machine uses. reportedByNodes takes precedence over allocatable, which is only what
+// the offering promises. o is the machine's offering, or nil if the offering is unknown.
+func quotaUsageOf(allocatable, reportedByNodes capacity.Resources, o *provider.Offering, name corev1.ResourceName, unit plan.Unit) int64 {
+	if name == capacity.ResourceNodes {
+		return 1
+	}
+	if unit == plan.UnitCapacity && o != nil {
+		return inventory.CapacityOf(o, name)
+	}
+	if amount, reported := reportedByNodes[name]; reported {
+		return amount
+	}
+	return allocatable[name]
+}

@@ -1,0 +1,76 @@
+package autoscaler
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
+)
+
+// surveyAll lets the operator's roll-ups have a survey, in which each of these machines has one pod and all others have none.
+func surveyAll(w *world, withPod []string) {
+	o := w.operator("east")
+	w.onTurn = func() {
+		o.standing = map[string]map[string]int32{}
+		for id := range o.nodes {
+			o.standing[id] = map[string]int32{}
+		}
+		for _, id := range withPod {
+			o.standing[id] = map[string]int32{o.needs[0].ID: 1}
+		}
+	}
+}
+
+// The machines expire after 20 minutes. The pauses begin when a new machine is given back, and last for 15, 45 and 135 minutes.
+func TestAfterAReplacementInVainTheNextWaitsLongerEachTime(t *testing.T) {
+	for name, test := range map[string]struct{ machines, slowed int }{"within the budget": {4, 0}, "beyond the budget": {40, 40}} {
+		t.Run(name, func(t *testing.T) {
+			policy := testPolicy()
+			policy.ExpireAfter = 20 * time.Minute
+			policy.MaxReplacements = intstr.FromString("100%")
+			policy.RegistrationDeadline = 2 * time.Minute
+			w := newWorld(t, policy, small(200))
+			w.active("east", int32(test.machines))
+			old := w.existing()
+			surveyAll(w, old)
+			w.operator("east").refuse = func(machine string) string {
+				if slices.Contains(old, machine) {
+					return "a reason that the autoscaler does not know"
+				}
+				return ""
+			}
+			w.advance(35 * time.Minute)
+			w.wantLaunches(2 * test.machines)
+			if got := w.engine().Status("east").Slowed; got != test.slowed {
+				t.Errorf("the status has %d pauses, want %d", got, test.slowed)
+			}
+			w.advance(45 * time.Minute)
+			w.wantLaunches(3 * test.machines)
+			w.advance(2 * time.Hour)
+			w.wantLaunches(4 * test.machines)
+		})
+	}
+}
+
+func TestHeadroomAndBookingsAreNotUnused(t *testing.T) {
+	for name, headroom := range map[string]int32{"headroom": 40, "bookings": 0} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, testPolicy(), small(200))
+			w.operator("east").booked = true
+			surveyAll(w, nil)
+			need := cpuNeed(10, 40)
+			need.Headroom = headroom
+			w.demand("east", need)
+			w.advance(5 * time.Minute)
+			w.want("east", states{machine.Active: 40})
+			w.demand("east")
+			w.advance(5 * time.Minute)
+			if got := w.engine().Status("east"); len(got.Machines) > 0 || got.UnusedNodes > 0 {
+				t.Errorf("got the machines %v and %d unused ones, want none", got.Machines, got.UnusedNodes)
+			}
+		})
+	}
+}

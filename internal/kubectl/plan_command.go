@@ -1,0 +1,142 @@
+package kubectl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/inputs"
+)
+
+// planFlags select the instance types and prices of a plan.
+type planFlags struct {
+	prices, metrics string
+	files           []string
+	ignoreNodePools bool
+	reader          inputs.Reader
+}
+
+func (c *command) plan() *cobra.Command {
+	var flags planFlags
+	cmd := &cobra.Command{
+		Use:   "plan",
+		Short: "Compares the nodes of a cluster with those that Drover would launch for its pods",
+		Long: `Reads the nodes and pods of a cluster, and runs Drover's planner on them until it finds no further saving.
+If the cluster has NodePools of Karpenter, it plans as if Drover had taken them over.
+It works without Drover in the cluster, and changes nothing.`,
+		Example: `  kubectl drover plan
+  kubectl drover plan -f my-nodepools.yaml
+  kubectl drover plan --prices my-prices.yaml -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			flags.reader.Stdin = cmd.InOrStdin()
+			flags.reader.Stderr = cmd.ErrOrStderr()
+			p, err := c.planOf(cmd.Context(), &flags)
+			if err != nil {
+				return err
+			}
+			return c.print(cmd.OutOrStdout(), p)
+		},
+	}
+	cmd.Flags().StringVar(&flags.prices, "prices", "", "aws, azure, gcp, or a file in the same format; empty: Karpenter's, or those of the nodes' cloud")
+	cmd.Flags().StringVar(&flags.metrics, "metrics", "", "file with the metrics of Karpenter's leader on AWS; empty: read them through the API server")
+	cmd.Flags().StringSliceVarP(&flags.files, "filename", "f", nil,
+		"file or folder with NodePools and EC2NodeClasses, which replace those of the same name in the plan; - reads standard input")
+	cmd.Flags().BoolVar(&flags.ignoreNodePools, "ignore-nodepools", false, "plan with the price list alone, as in a cluster without Karpenter")
+	flags.reader.Validation.AddFlag(cmd)
+	cmd.MarkFlagsMutuallyExclusive("prices", "metrics")
+	cmd.MarkFlagsMutuallyExclusive("ignore-nodepools", "metrics")
+	cmd.MarkFlagsMutuallyExclusive("ignore-nodepools", "filename")
+	_ = cmd.RegisterFlagCompletionFunc("prices", cobra.FixedCompletions(slices.Sorted(maps.Values(clouds)), cobra.ShellCompDirectiveDefault))
+	return cmd
+}
+
+// planKinds are the kinds that a plan reads, besides PodGroups and those of Karpenter.
+func planKinds() []client.ObjectList {
+	return append(coreKinds(), moveKinds()...)
+}
+
+func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
+	reader, err := c.cluster.reader()
+	if err != nil {
+		return nil, err
+	}
+	o, err := readObjects(ctx, reader, planKinds())
+	if err != nil {
+		return nil, err
+	}
+	if err := o.readGroups(ctx, reader); err != nil {
+		return nil, err
+	}
+	o.readGangs(ctx, reader)
+	list, notes, err := c.nodePoolPrices(ctx, reader, o, flags)
+	if err != nil {
+		return nil, err
+	}
+	var listNotes []string
+	switch {
+	case list != nil:
+	case flags.prices == "":
+		list, listNotes, err = defaultPrices(all[*corev1.Node](o))
+		if hasInstalledOfferings(ctx, reader) {
+			listNotes = append(listNotes, installedOfferingsNote)
+		}
+	default:
+		list, err = readPrices(flags.prices, flags.reader)
+	}
+	if err != nil {
+		return nil, err
+	}
+	search := newBlockerSearch(o, unmanagedNodes(all[*corev1.Node](o), list), c.clock.Now())
+	p := makePlan(o, list, search.assumingLabel().blockers(), c.clock.Now())
+	p.noteAssumedLabel(search, list, c.clock.Now())
+	p.Differences = findDifferences(list, search)
+	p.Notes = slices.Concat(notes, listNotes, list.doubts(), p.Notes)
+	return p, nil
+}
+
+const installedOfferingsNote = "The plan uses list prices, not the offerings of the installed Drover. " +
+	"For these offerings and the cost of Drover's nodes, run kubectl drover status."
+
+// hasInstalledOfferings reports whether the cluster has AvailableCapacities. A plan does not need them, so an error counts as none.
+func hasInstalledOfferings(ctx context.Context, reader client.Reader) bool {
+	var offerings fleetv1alpha1.AvailableCapacityList
+	err := reader.List(ctx, &offerings, client.Limit(1))
+	return err == nil && len(offerings.Items) > 0
+}
+
+// nodePoolPrices returns the offerings of the NodePools, or nil if the plan has to be made without NodePools.
+func (c *command) nodePoolPrices(ctx context.Context, reader client.Reader, o *objects, flags *planFlags) (_ *prices, notes []string, _ error) {
+	if flags.ignoreNodePools {
+		return nil, nil, nil
+	}
+	k, err := readKarpenter(ctx, reader, flags.files, flags.reader)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case len(k.pools) == 0 && (flags.metrics != "" || len(flags.files) > 0):
+		return nil, nil, errors.New("--metrics and --filename need a NodePool, and none was found in the cluster or in a file")
+	case len(k.pools) == 0:
+		return nil, k.notes, nil
+	case isCloud(flags.prices) && flags.prices != "aws":
+		return nil, []string{fmt.Sprintf("With --prices %s, the plan ignores the NodePools.", flags.prices)}, nil
+	}
+	m, err := readMarket(ctx, c.cluster, flags, o, k)
+	if err != nil {
+		return nil, nil, err
+	}
+	list := k.prices(m)
+	if list == nil {
+		k.note("The plan ignores the NodePools, so an installation may launch other nodes")
+	} else if list.replacesAll {
+		k.note("The NodePools are only in files, so the plan may replace any node. An installation replaces only the nodes of its NodePools")
+	}
+	return list, k.notes, nil
+}

@@ -1,0 +1,33 @@
+package kubectl
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+)
+
+// explainDaemon explains the pod of a DaemonSet whose node may be replaced, and names what keeps the node.
+func (s *clusterSnapshot) explainDaemon(w *Why, pod *corev1.Pod, d podneeds.Decision) {
+	w.add("request", "There is none: %s.", d.Message)
+	name := podneeds.NodeWithoutRoom(pod)
+	for _, node := range all[*corev1.Node](s.objects) {
+		if why := podneeds.DoNotDrainReason(node); node.Name == name && why != "" {
+			w.add("machine", "Node %s is not replaced: %s.", name, why)
+			return
+		}
+	}
+	for _, other := range all[*corev1.Pod](s.objects) {
+		if name == "" || other.Spec.NodeName != name || isPerNode(other) || podneeds.IsTerminal(other) {
+			continue
+		}
+		why := podneeds.DoNotEvictReason(other)
+		if until := podneeds.ProtectedUntil(other); why == "" && until.After(s.now) {
+			why = "is protected for another " + duration.HumanDuration(until.Sub(s.now))
+		}
+		if why != "" {
+			w.add("machine", "Node %s is not replaced: pod %s/%s %s.", name, other.Namespace, other.Name, why)
+			return
+		}
+	}
+}

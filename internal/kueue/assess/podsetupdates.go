@@ -1,0 +1,109 @@
+package assess
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/kueue/dra"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
+	"github.com/drover-sh/drover/internal/kueue/promisemark"
+)
+
+// This file has what the check adds to the pods of a workload: tolerations, a node selector and the promise.
+
+// maxTolerations is how many tolerations Kueue's API allows in one update.
+const maxTolerations = 8
+
+// updates returns what the pods of each set need to run on the nodes that were found for them. It does not tie them to these nodes, or a
+// lost pod could not go to another offering of its flavors. Only the dispatcher's choice and the result of apart become a node selector.
+func updates(w *Workload, world World, used map[string][]*Hint, placed []nodefit.Placement) []kueue.PodSetUpdate {
+	if w.HasPods {
+		return nil // added pods get no tolerations, and stay gated if a node selector contradicts theirs
+	}
+	taints := map[string][]corev1.Taint{}
+	for name, hints := range used {
+		for _, h := range hints {
+			taints[name] = append(taints[name], h.Template.Taints...)
+		}
+	}
+	shares := nodefit.Shares(placed)
+	nodes := map[string][]*fit.Node{}
+	for _, share := range shares {
+		nodes[share.Set] = append(nodes[share.Set], share.Node)
+		taints[share.Set] = append(taints[share.Set], share.Node.Taints...)
+	}
+	var out []kueue.PodSetUpdate
+	for _, set := range w.Concerned() {
+		u := kueue.PodSetUpdate{Name: kueue.PodSetReference(set.Name), Tolerations: podsets.Missing(set.Profile.Tolerations, taints[set.Name])}
+		for _, t := range set.Extra {
+			if podsets.NamesDevice(&set.Profile, t.Key) && !slices.Contains(u.Tolerations, t) {
+				u.Tolerations = append(u.Tolerations, t)
+			}
+		}
+		if len(w.PodSets) > 1 && !set.PlacedByKueue {
+			u.NodeSelector = apart(placedSet{PodSet: set, nodes: nodes[set.Name], hints: used[set.Name]}, shares, world)
+		}
+		for key, value := range set.Chosen {
+			if _, selected := set.Pinned[key]; !selected { // Kueue rejects changes of existing keys
+				u.NodeSelector = labels.Merge(u.NodeSelector, labels.Set{key: value})
+			}
+		}
+		// Tolerations for promised nodes come first. If there are too many, the pods cannot use the other nodes, but the API
+		// server accepts the update.
+		u.Tolerations = u.Tolerations[:min(len(u.Tolerations), maxTolerations)]
+		if len(u.NodeSelector) > 0 || len(u.Tolerations) > 0 {
+			out = append(out, u)
+		}
+	}
+	return out
+}
+
+// Promiser returns the name under which the check writes its promise for the workload. The template of a copied job, or of an elastic job
+// that has grown, has the annotation of an earlier workload. Kueue does not let a check change it, so such a workload has a name of its own.
+func (w *Workload) Promiser(check string) string {
+	if w.Replaces || w.HasOldPromise {
+		return check + "-" + string(w.UID)
+	}
+	return check
+}
+
+// WritePromise adds the annotation to all pod sets that the check applies to.
+func WritePromise(us []kueue.PodSetUpdate, check string, w *Workload, nodes map[string]int32) []kueue.PodSetUpdate {
+	name := promisemark.Annotation(w.Promiser(check))
+	for i := range w.PodSets {
+		set := &w.PodSets[i]
+		if !set.Concerned || set.Count+set.Started == 0 {
+			continue
+		}
+		m := promisemark.Mark{Workload: w.UID, Reserved: w.Reserved.Unix(), PodSet: set.Name, Nodes: nodes, Started: set.Started}
+		nodes = nil
+		if _, there := set.Annotated[name]; !there {
+			us = m.Put(us, name)
+		}
+	}
+	return us
+}
+
+// ExtraTolerations returns the tolerations that the pods of a set may get for the nodes of hints.
+func ExtraTolerations(set *PodSet, hints []Hint, selected bool) []corev1.Toleration {
+	var matching, large [][]corev1.Taint
+	for i := range hints {
+		h := &hints[i]
+		if !meets(&h.Template, &set.Profile) {
+			continue
+		}
+		matching = append(matching, h.Template.Taints)
+		if dra.LargeEnough(h.Node(), &set.Profile) {
+			large = append(large, h.Template.Taints)
+		}
+	}
+	if len(large) == 0 {
+		large = matching // so that the rejection can name the largest node
+	}
+	return podsets.NeededTolerations(&set.Profile, large, selected)
+}

@@ -1,0 +1,148 @@
+package assess
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/collect"
+	"github.com/drover-sh/drover/internal/kueue/describe"
+	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
+)
+
+// PodSet is what a pod set of a workload needs, including its flavors.
+type PodSet struct {
+	Name  string
+	Count int32
+	// Profile has the pod's own needs, and the labels and tolerations of its flavors.
+	Profile podneeds.Profile
+	// Flavor is the flavor for messages: that of the dominant resource.
+	Flavor string
+	// Selected: a flavor has node labels. The pods then get tolerations for the taints of these nodes, if they need them.
+	Selected bool
+	// Own are the requests of the template itself, without resources that only the quota has. A rejection depends only on these.
+	Own capacity.Resources
+	// Extra are the tolerations that the check may add.
+	Extra []corev1.Toleration
+	// Pinned are the node labels that the pod, its flavors and other checks already select.
+	Pinned map[string]string
+	// Annotated are the annotations that the pod has, or gets from other checks.
+	Annotated map[string]string
+	// Concerned is false if the check does not apply to any flavor of the pod set (onFlavors), or leaves it to another check or
+	// stage.
+	Concerned bool
+	// Fenced is true if the fence for Karpenter keeps the pods off Drover's nodes. The set is not Concerned then.
+	Fenced bool
+
+	// Slices are the layers of slices whose pods have to share a domain, the largest first. A set with slices is a gang.
+	Slices []nodefit.Slice
+	// Chosen are the labels of the nodes that the dispatcher has chosen. They are part of Profile, and the pods get them as a node selector.
+	Chosen map[string]string
+	// PlacedByKueue: a flavor has a topology, so Kueue chooses the nodes.
+	PlacedByKueue bool
+	// Started is how many pods an elastic job had before it grew. They are not part of Count.
+	Started int32
+	// UnusableVolume says why no pod of the set can start.
+	UnusableVolume string
+}
+
+// nested reports whether the pods have to share domains on several levels, such as each slice a rack and all of them a zone.
+func (p *PodSet) nested() bool {
+	return len(p.Slices) > 1 || (len(p.Slices) == 1 && p.Profile.Group.TopologyKey != "")
+}
+
+// OnNodes returns the pod set for placement on existing nodes.
+func (p *PodSet) OnNodes(policy fleetv1alpha1.AtomicProvisioningPolicy) nodefit.PodSet {
+	profile := p.Profile
+	profile.Tolerations = slices.Concat(profile.Tolerations, p.Extra)
+	if profile.Group != nil && policy != fleetv1alpha1.AtomicWaive {
+		profile = profile.WithMinCount(p.Count)
+	}
+	return nodefit.PodSet{Name: p.Name, Profile: profile.Canonical(), Count: p.Count, Slices: p.Slices}
+}
+
+// OnHint returns a pod of the set for placement on nodes of a matching hint.
+func (p *PodSet) OnHint() *fit.Pod {
+	return &fit.Pod{Profile: podneeds.Profile{Resources: p.Profile.Resources, AntiAffinity: p.Profile.AntiAffinity, Devices: p.Profile.Devices}}
+}
+
+// Gang reports whether the pods have to run together.
+func (p *PodSet) Gang() bool { return p.Profile.Group != nil }
+
+// asks returns what a pod set needs, as text.
+func asks(set *PodSet) string { return describe.Pods(set.Count, set.Profile.Resources, set.Flavor) }
+
+// Needs returns the start of a message about a pod set that waits.
+func Needs(set *PodSet) string { return "needs " + asks(set) + "; " }
+
+// Needs returns the start of a message about a workload that waits. It names the pod set that is hardest to place.
+func (w *Workload) Needs() string { return Needs(hardestFirst(w.Concerned())[0]) }
+
+// Concerned returns the pod sets that the check applies to.
+func (w *Workload) Concerned() []*PodSet {
+	var out []*PodSet
+	for i := range w.PodSets {
+		if w.PodSets[i].Concerned && w.PodSets[i].Count > 0 {
+			out = append(out, &w.PodSets[i])
+		}
+	}
+	return out
+}
+
+// Workload is a workload with quota reserved.
+type Workload struct {
+	// Key identifies the workload and the check.
+	Key string
+	UID types.UID
+	// Name is "<namespace>/<name>", for messages.
+	Name     string
+	Priority int32
+	// Queued is the time by which workloads of equal priority are sorted.
+	Queued time.Time
+	// Reserved is when the quota was reserved.
+	Reserved time.Time
+	// Retries is how often the check has returned Retry for the workload.
+	Retries int32
+	// Running: the workload was admitted before the check was added.
+	Running bool
+	PodSets []PodSet
+	Config  fleetv1alpha1.CapacityCheckConfigSpec // with defaults
+
+	// Replaces: the workload replaces an earlier one of an elastic job.
+	Replaces bool
+	// HasOldPromise: its template has the check's promise for another workload, as the job is a copy of one that was admitted.
+	HasOldPromise bool
+	// HasPods: pods of that job run. PodSets then count only the added pods.
+	HasPods bool
+	// Dispatched: the dispatcher has reserved stock for the workload.
+	Dispatched bool
+	// StrictQueue is its ClusterQueue if that is StrictFIFO, and otherwise empty.
+	StrictQueue string
+	// PodPriority is the lowest priority of its pods. Priority is Kueue's, which the scheduler does not know.
+	PodPriority int32
+	// Victims are the pods that are preempted for it once it has passed the check.
+	Victims ledger.Victims
+	// Interrupted: it was running until Kueue evicted it for a lost node.
+	Interrupted bool
+	// Stages have the pod sets that run at the same time, in the order of their starts; nil if all do.
+	Stages [][]PodSet
+	// Awaits is another check that comes before this one and is not Ready; empty if there is none.
+	Awaits string
+	// KeepsApproval: its timeout is over, and a back-off would make Kueue reset another check that it has passed.
+	KeepsApproval bool
+	// Basis is that of the start that the last pass has found.
+	Basis collect.Basis
+}
+
+// HasSeveralPods reports whether Kueue admits more than one pod with the workload.
+func (w *Workload) HasSeveralPods() bool {
+	sets := w.Concerned()
+	return len(sets) > 1 || (len(sets) == 1 && sets[0].Count > 1)
+}

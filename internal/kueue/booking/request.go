@@ -1,0 +1,139 @@
+package booking
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/capacity/podsetslice"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
+)
+
+// OfRequest is the booking of a ProvisioningRequest.
+type OfRequest struct {
+	*Booking
+	pr       *autoscalingv1.ProvisioningRequest
+	workload *kueue.Workload // nil if unknown
+}
+
+// ForRequest returns the booking of a ProvisioningRequest. pods are its existing pods. The profiles of the pod sets are those of the existing
+// CapacityRequests; call SetTemplates if some of these are missing.
+func ForRequest(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*corev1.Pod) OfRequest {
+	return ForWorkload(c, pr, pods, nil, nil)
+}
+
+// ForWorkload is ForRequest for a request that Kueue has made for a workload, which may be nil. Kueue announces all pods of an elastic job
+// that has grown. The booking leaves out those that were started before, and those that the job does not want any more.
+func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*corev1.Pod, wl *kueue.Workload, started map[string]int32) OfRequest {
+	owner := metav1.OwnerReference{
+		APIVersion: autoscalingv1.SchemeGroupVersion.String(), Kind: "ProvisioningRequest", Name: pr.Name, UID: pr.UID,
+	}
+	sets := announced(pr)
+	for i := range sets {
+		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name))
+	}
+	b := New(c, pr.Namespace, owner, "", "", sets, pods)
+	for name, cr := range b.requests {
+		i, known := b.names[name]
+		if !known || sets[i].Profile.Resources != nil {
+			continue
+		}
+		sets[i].Profile = podneeds.ProfileOfRequest(&cr.Spec)
+		if s, is := slicedOf(cr); is {
+			sets[i].Profile = podneeds.ProfileOfRequest(&s.Spec)
+			sets[i].Slices = podsetslice.Valid(s.Slices)
+		}
+	}
+	return OfRequest{Booking: b, pr: pr, workload: wl}
+}
+
+// announced returns the names and counts of a request's pod sets. Kueue names a pod template after the request and the pod set.
+func announced(pr *autoscalingv1.ProvisioningRequest) []nodefit.PodSet {
+	sets := make([]nodefit.PodSet, len(pr.Spec.PodSets))
+	for i, set := range pr.Spec.PodSets {
+		sets[i].Count = set.Count
+		if name, is := strings.CutPrefix(set.PodTemplateRef.Name, "ppt-"+pr.Name+"-"); is {
+			sets[i].Name = name
+		}
+	}
+	return sets
+}
+
+// podSetOf returns a pod set of the workload; nil if there is none.
+func podSetOf(wl *kueue.Workload, name string) *kueue.PodSet {
+	if wl == nil {
+		return nil
+	}
+	i := slices.IndexFunc(wl.Spec.PodSets, func(s kueue.PodSet) bool { return string(s.Name) == name })
+	if i < 0 {
+		return nil
+	}
+	return &wl.Spec.PodSets[i]
+}
+
+// unwanted returns by how many pods a pod set has shrunk since the workload got its quota.
+func unwanted(wl *kueue.Workload, name string) int32 {
+	set := podSetOf(wl, name)
+	if set == nil || wl.Status.Admission == nil {
+		return 0
+	}
+	for _, a := range wl.Status.Admission.PodSetAssignments {
+		if a.Name == set.Name {
+			return max(0, ptr.Deref(a.Count, set.Count)-podsets.Wanted(wl, set))
+		}
+	}
+	return 0
+}
+
+// Names returns the names of all CapacityRequests, written or not, each with the index of its pod set. There are none if the booking has
+// more than MaxPods.
+func (b OfRequest) Names() map[string]int { return b.names }
+
+// Shrunk reports whether the booking holds requests for pods that are not announced any more. Write deletes them.
+func (b OfRequest) Shrunk() bool {
+	for name, cr := range b.requests {
+		if _, announced := b.names[name]; !announced && podOf(cr) == "" {
+			return true
+		}
+	}
+	return false
+}
+
+// SetTemplates sets the profiles of the pod sets. pods has a pod for each of their templates, in order.
+//
+// Pod sets that require one topology domain (kueue.x-k8s.io/podset-required-topology, or required affinity to themselves) or have slices
+// are a group each, or one group if Kueue places them together. All others are one group. The capacity of a group is provisioned completely
+// or not at all.
+func (b OfRequest) SetTemplates(pods []*corev1.Pod) {
+	describe(b.PodSets, b.pr, pods, b.workload)
+	b.keepGroupNames(pods)
+}
+
+// describe gives the sets the profiles and the topology of the pods. The topology of the workload, which may be nil, has precedence: for
+// some kinds of jobs, Kueue's templates lack the annotations.
+func describe(sets []nodefit.PodSet, pr *autoscalingv1.ProvisioningRequest, pods []*corev1.Pod, wl *kueue.Workload) {
+	prefix := pr.Namespace + "/provisioning/" + stemOf(pr.Name, string(pr.UID)) + "/"
+	for i, pod := range pods {
+		set := &sets[i]
+		set.Profile = podneeds.ProfileOfPod(pod)
+		t := podsets.TopologyOf(ptr.Deref(podSetOf(wl, set.Name), kueue.PodSet{}).TopologyRequest, pod.Annotations)
+		if own := set.Profile.Group; own != nil && !t.Required() {
+			t.Key = own.TopologyKey
+		}
+		alone := "all"
+		if t.Required() {
+			alone = "set-" + strconv.Itoa(i)
+		}
+		t.Group = Short(t.Group, maxStem)
+		t.Apply(set, prefix, alone)
+	}
+	podsets.AllOrNone(sets)
+}

@@ -1,0 +1,132 @@
+package pass
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
+	"github.com/drover-sh/drover/internal/kueue/promisemark"
+)
+
+// census counts the pods of a set.
+type census struct {
+	// nodes has the node of each pod that has a working one.
+	nodes []*corev1.Node
+	// homeless have no working node, and absent are wanted and do not exist.
+	homeless, absent int32
+}
+
+// count finds the lacking pods.
+func (a *admitted) count(c *cluster, now time.Time) {
+	if len(a.pods) > 0 {
+		a.seen = max(a.seen, somePods)
+	}
+	a.present = map[string][]*corev1.Node{}
+	counts := make([]census, len(a.w.PodSets))
+	var short int32
+	for i := range a.w.PodSets {
+		counts[i] = a.censusOf(&a.w.PodSets[i], c)
+		a.present[a.w.PodSets[i].Name] = counts[i].nodes
+		short += counts[i].homeless + counts[i].absent
+	}
+	if short != a.short {
+		a.short = short
+		a.changed = now
+		a.offeredSince = time.Time{}
+	}
+	if a.holds && a.seen != allPods {
+		a.offeredSince = a.passedAt // its promise is the offer
+	}
+	if a.seen == somePods && short == 0 {
+		a.seen = allPods
+	}
+	a.lacking = nil
+	a.absent = 0
+	for i := range a.w.PodSets {
+		set := &a.w.PodSets[i]
+		pods := counts[i].homeless
+		if now.Before(a.changed.Add(recreation)) {
+			pods += counts[i].absent
+			a.absent += counts[i].absent
+		}
+		if a.holds {
+			pods = max(pods, a.missing[set.Name])
+		}
+		if pods > 0 {
+			a.lacking = append(a.lacking, a.members(set, pods))
+		}
+	}
+	if len(a.w.Stages) > 0 {
+		a.countStages(c)
+	}
+}
+
+func (a *admitted) censusOf(set *assess.PodSet, c *cluster) (n census) {
+	if !set.Concerned || a.seen == noPods || podsets.Replaced(a.object) {
+		return n
+	}
+	var succeeded int32
+	for _, pod := range a.podsOf(set, c) {
+		switch node := c.nodeByName()[pod.Spec.NodeName]; {
+		case pod.Status.Phase == corev1.PodSucceeded:
+			succeeded++
+		case podneeds.IsTerminal(pod):
+		case a.works(node):
+			n.nodes = append(n.nodes, node)
+		default:
+			n.homeless++
+		}
+	}
+	open := max(0, podsets.Unfinished(a.object, set.Name, set.Count+set.Started, succeeded)-int32(len(n.nodes)))
+	n.homeless = min(n.homeless, max(0, set.Count+set.Started-int32(len(n.nodes))))
+	n.absent = max(0, open-n.homeless)
+	return n
+}
+
+// podsOf returns the pods of a set that are not being deleted.
+func (a *admitted) podsOf(set *assess.PodSet, c *cluster) []*corev1.Pod {
+	if a.elastic() {
+		pods, _ := c.elastic.Pods(a.object, set.Name)
+		return pods
+	}
+	if len(a.w.PodSets) == 1 {
+		return a.pods
+	}
+	return slices.DeleteFunc(slices.Clone(a.pods), func(pod *corev1.Pod) bool {
+		m, _ := promisemark.Read(pod.Annotations[promisemark.Annotation(a.w.Promiser(a.check))])
+		return cmp.Or(m.PodSet, pod.Labels[podsets.LabelPodSet]) != set.Name
+	})
+}
+
+// works reports whether a node exists, and its end is not announced.
+func (a *admitted) works(n *corev1.Node) bool {
+	if n == nil || n.DeletionTimestamp != nil || !podneeds.IsReady(n) {
+		return false
+	}
+	drained := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
+	return !drained && !slices.Contains(a.object.Status.UnhealthyNodes, kueue.UnhealthyNode{Name: n.Name})
+}
+
+// members returns some pods of a set. If others of their gang have nodes, they are single pods in the domains of these.
+func (a *admitted) members(set *assess.PodSet, pods int32) nodefit.PodSet {
+	out := set.OnNodes(a.w.Config.AtomicProvisioning)
+	out.Count = pods
+	var gang []*corev1.Node
+	for i := range a.w.PodSets {
+		if other := &a.w.PodSets[i]; set.Gang() && other.Gang() && other.Profile.Group.Name == set.Profile.Group.Name {
+			gang = append(gang, a.present[other.Name]...)
+		}
+	}
+	if len(gang) == 0 {
+		return out
+	}
+	return podsets.Beside(out, gang[0], a.present[set.Name])
+}

@@ -1,0 +1,55 @@
+package pass
+
+import (
+	"time"
+
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/flavorfallback"
+	"github.com/drover-sh/drover/internal/kueue/ledger"
+)
+
+// Reasons of a decision that no assessment has.
+const (
+	ReasonTooManyPods = "TooManyPods"
+	reasonCollecting  = "Collecting"
+)
+
+// Decision is the state of the check for one workload.
+type Decision struct {
+	State   kueue.CheckState
+	Reason  string
+	Message string
+	// RequeueAfter is the back-off of a Retry.
+	RequeueAfter time.Duration
+	// Nodes are the promised nodes by hint, for Ready in mode Hint.
+	Nodes map[string]int32
+	// Updates are what the pods need in addition to their flavors to run on these nodes.
+	Updates []kueue.PodSetUpdate
+
+	// options has a line for each flavor that was considered. It is the message of the condition CapacityChosen.
+	options string
+	// start describes when a Pending workload starts; empty if it need not wait.
+	start shownStart
+	// request has to be written first; nil if the workload gets no new requests.
+	request *Request
+	// course is written with a Retry; nil: it stays as it is.
+	course *flavorfallback.Course
+	// byRetry: a move to other flavors sets the check's state, and does not deactivate the workload.
+	byRetry bool
+}
+
+// conclude returns the decision for a workload without CapacityRequests. A Ready takes its room.
+func conclude(w *assess.Workload, a assess.Result, world assess.World) Decision {
+	switch {
+	case a.Outlook >= assess.CertainStock:
+		a.Hold(world, ledger.Promised)
+		return Decision{State: kueue.CheckStateReady, Reason: a.Reason, Message: a.Text, Nodes: a.Nodes, Updates: a.Updates}
+	case a.Outlook == assess.LaunchFirst:
+		return pending(w, a.Reason, a.Text)
+	case a.Outlook == assess.Never:
+		return Decision{State: kueue.CheckStateRejected, Reason: a.Reason, Message: a.Text}
+	}
+	return wait(w, world, a.Reason, a.Text)
+}

@@ -1,0 +1,238 @@
+package pass
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/collect"
+	"github.com/drover-sh/drover/internal/kueue/flavorfallback"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/shares"
+)
+
+// option is a choice of flavors with what a workload can get there.
+type option struct {
+	flavors.Choice
+	assess.Result
+	workload *assess.Workload // nil for the assigned choice
+	// lost is why the workload cannot start there; empty if it can.
+	lost string
+	// chance is that of collecting nodes there, if there is no capacity.
+	chance collect.Chance
+	// inDoubt: it has capacity only if the counts are up to date.
+	inDoubt bool
+}
+
+// options are the flavors that were considered for a workload.
+type options struct {
+	// all are the choices in the queue's order of preference. The assigned one is among them, even if it could not be chosen.
+	all      []option
+	excluded []flavors.Excluded
+	// assigned is the name of the choice in which the workload has quota; empty if it has none.
+	assigned string
+}
+
+// A scale weighs the flavors of workloads, for one pass.
+type scale struct {
+	cluster *cluster
+	world   assess.World
+	quotas  map[string]*flavors.Quota // by ClusterQueue
+}
+
+// queueOf returns a ClusterQueue, and whether it offers a choice.
+func queueOf(c *cluster, name string) (q flavors.Queue, several bool) {
+	cq := c.queues[name]
+	if cq == nil {
+		return q, false
+	}
+	q = flavors.Queue{Groups: cq.Spec.ResourceGroups, Flavors: c.flavors, Borrows: cq.Spec.CohortName != ""}
+	return q, slices.ContainsFunc(q.Groups, func(g kueue.ResourceGroup) bool { return len(g.Flavors) > 1 })
+}
+
+func (s *scale) quota(queue string) *flavors.Quota {
+	if s.quotas[queue] == nil {
+		s.quotas[queue] = flavors.QuotaOf(s.cluster.queues[queue])
+	}
+	return s.quotas[queue]
+}
+
+// weigh assesses the workload in each choice of flavors that it does not have. It changes nothing.
+func (s *scale) weigh(it *item, c *flavorfallback.Course) (o options) {
+	wl := it.object
+	q, _ := queueOf(s.cluster, c.Queue)
+	var choices []flavors.Choice
+	choices, o.excluded = choicesFor(q, it, c)
+	if it.phase.HasQuota() {
+		assigned := flavors.Assigned(wl.Status.Admission, q)
+		o.assigned = assigned.Name()
+		if !slices.ContainsFunc(choices, func(c flavors.Choice) bool { return c.Name() == o.assigned }) {
+			o.all = append(o.all, option{Choice: assigned})
+		}
+		o.excluded = slices.DeleteFunc(o.excluded, func(e flavors.Excluded) bool { return slices.Contains(assigned.Flavors, e.Flavor) })
+	}
+	for _, choice := range choices {
+		if choice.Name() == o.assigned {
+			o.all = append(o.all, option{Choice: choice})
+		} else {
+			o.all = append(o.all, s.option(it, c, choice))
+		}
+	}
+	return o
+}
+
+// choicesFor returns the choices that a workload is allowed in its queue.
+func choicesFor(q flavors.Queue, it *item, c *flavorfallback.Course) ([]flavors.Choice, []flavors.Excluded) {
+	wl := it.object
+	if wl.Status.Admission == nil && len(wl.Status.ResourceRequests) == 0 {
+		charged := *wl
+		charged.Status.ResourceRequests = c.Requests
+		wl = &charged
+	}
+	var allowed []string
+	if own := flavorfallback.OwnRestriction(wl); own != nil {
+		allowed = flavors.Parse(*own)
+	}
+	if it.w.Dispatched {
+		allowed = q.Narrow(allowed, flavors.Parse(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))
+	}
+	return flavors.Choices(wl, q, allowed)
+}
+
+// movedTo reads a workload as if it had a choice of flavors. These may have other checks, which would move it back if they find no capacity.
+// So a pod set counts if any check for capacity applies to it.
+func movedTo(in *cluster, it *item, c *flavorfallback.Course, choice flavors.Choice) assess.Workload {
+	admission := &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(c.Queue), PodSetAssignments: choice.Assignments}
+	w := in.workloadIn(it.object, checkOf(in, c), it.state, admission)
+	strategy := in.queues[c.Queue].Spec.AdmissionChecksStrategy
+	if strategy == nil || w.Stages != nil {
+		return w
+	}
+	for _, a := range choice.Assignments {
+		checked := slices.ContainsFunc(strategy.AdmissionChecks, func(rule kueue.AdmissionCheckStrategyRule) bool {
+			return in.forCapacity(string(rule.Name)) && appliesTo(rule.OnFlavors, &a)
+		})
+		if i := slices.IndexFunc(w.PodSets, func(set assess.PodSet) bool { return set.Name == string(a.Name) }); i >= 0 && checked {
+			w.PodSets[i].Concerned = !w.PodSets[i].Fenced
+		}
+	}
+	return w
+}
+
+func (s *scale) option(it *item, c *flavorfallback.Course, choice flavors.Choice) option {
+	w := movedTo(s.cluster, it, c, choice)
+	o := option{Choice: choice, Result: assess.Of(&w, s.world), workload: &w}
+	o.inDoubt = assess.DependsOnDoubted(&w, &o.Result, s.world, false)
+	if !it.phase.HasQuota() { // a workload with quota does not move to preempt
+		if then := assess.AfterOthers(&w, &o.Result, s.world); then != nil && then.Reason == assess.ReasonPreempting {
+			o.Result = *then
+		}
+	}
+	s.cluster.explainUnused(&w, &o.Result)
+	switch until := c.Failed[choice.Name()]; {
+	case o.Lacks():
+		o.lost = o.Text
+		// A quota that follows the stock has no room for a workload without machines.
+		follows, _ := shares.Follows(s.cluster.queues[c.Queue])
+		if o.Outlook == assess.Never || w.Dispatched || follows || !hasTurn(&w, c, s.world.Now) ||
+			(!c.CollectsIn(choice.Name()) && (until.After(s.world.Now) || !s.world.Emptied.Of(it.check, &w).Suffices(&o.Result))) {
+			break
+		}
+		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.
+		if why := s.lacksQuota(it, c, choice); why != "" && w.StrictQueue == "" {
+			o.lost += "; it could collect nodes there, but " + why
+		} else {
+			o.chance = placeOf(c, choice.Name(), &o.Result).Chance()
+		}
+	case o.Reason == assess.ReasonHintsStaleOpen:
+		o.lost = "the autoscaler has not confirmed its stock"
+	case o.Outlook == assess.LaunchFirst && until.After(s.world.Now):
+		o.lost = "a launch has failed there, and is not tried again before " + until.Format(time.RFC3339)
+	default:
+		o.lost = s.lacksQuota(it, c, choice)
+	}
+	return o
+}
+
+// lacksQuota returns why Kueue would give the workload no quota in a choice; empty if it may.
+func (s *scale) lacksQuota(it *item, c *flavorfallback.Course, choice flavors.Choice) string {
+	switch {
+	case c.NoQuota[choice.Name()].After(s.world.Now):
+		return "Kueue has given it no quota there, and it does not move there again before " + c.NoQuota[choice.Name()].Format(time.RFC3339)
+	case !it.phase.HasQuota() && c.InTransit(s.world.Now) && c.Move.To == choice.Name():
+		return "" // the queue's status may still have the quota that the workload has just released
+	}
+	return s.quota(c.Queue).Lacks(it.object, choice)
+}
+
+// keep takes the capacity and the quota of an option for the rest of the pass.
+func (s *scale) keep(o *option, queue string) {
+	o.Hold(s.world, ledger.Moving)
+	s.quota(queue).Take(o.Choice)
+}
+
+// open returns the options to which the workload can go, best first: those with capacity. If there are none, it returns the best one for
+// collecting nodes, provided that it is better than the chance that the workload has.
+func (o *options) open(has collect.Chance) []*option {
+	out := slices.DeleteFunc(o.others(), func(o *option) bool { return o.lost != "" })
+	if len(out) > 0 {
+		return out
+	}
+	for _, each := range o.others() {
+		if each.chance > has {
+			out = []*option{each}
+			has = each.chance
+		}
+	}
+	return out
+}
+
+// others returns the choices that the workload does not have, whatever their capacity is.
+func (o *options) others() (out []*option) {
+	for i := range o.all {
+		if o.all[i].Name() != o.assigned {
+			out = append(out, &o.all[i])
+		}
+	}
+	return out
+}
+
+func choicesOf(options []*option) (out []flavors.Choice) {
+	for _, o := range options {
+		out = append(out, o.Choice)
+	}
+	return out
+}
+
+// lines returns the message of the condition CapacityChosen. assigned is the text for the flavors that the workload has, to is where it
+// moves, if anywhere, and but says why another option with capacity is not taken.
+func (o *options) lines(assigned string, to *option, but string) string {
+	var lines []string
+	for i := range o.all {
+		each := &o.all[i]
+		why := each.lost
+		switch {
+		case each.Name() == o.assigned:
+			why = assigned
+		case each == to && to.chance != collect.NoChance:
+			why = "the workload moves there to collect nodes; " + each.Text
+		case each == to:
+			why = "the workload moves there; " + each.Text
+		case why == "" && each.Outlook == assess.LaunchFirst:
+			why = "may have capacity, but " + but
+		case why == "":
+			why = "has capacity, but " + but
+		}
+		lines = append(lines, messages.FlavorLine(each.Name(), why))
+	}
+	for _, e := range o.excluded {
+		lines = append(lines, messages.FlavorLine(e.Flavor, e.Why))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,176 @@
+package pass
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/collect"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/shares"
+	"github.com/drover-sh/drover/internal/kueue/timeline"
+)
+
+// This file has the order in which workloads get capacity.
+
+func byQueueOrder(a, b *item) int {
+	return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
+}
+
+// rank is a place in the order of a pass. Equal ranks stay in the order of the queue.
+type rank struct {
+	claims   claims
+	priority int32
+	// firmSince comes before the age: an older workload may get its quota later, and must not break a start that was shown.
+	firmSince time.Time
+	age       age
+}
+
+// claims are reasons to come before all priorities, as bits. A higher one outweighs all lower ones.
+type claims int
+
+const (
+	// noVictim is lacking only while yieldsTo is true.
+	noVictim claims = 1 << iota
+	movesToCapacity
+	reservedByDispatcher
+	launchUnderWay
+	lostANode
+	// awaitsNoCheck: only capacity keeps it from starting.
+	awaitsNoCheck
+	// notRevoked: an approval would start it at once, whatever the pass decides.
+	notRevoked
+)
+
+// age is the result of isOld.
+type age int
+
+const (
+	young age = iota
+	old
+)
+
+func (a *rank) compare(b *rank) int {
+	return cmp.Or(cmp.Compare(b.claims, a.claims), cmp.Compare(b.priority, a.priority),
+		a.firmSince.Compare(b.firmSince), cmp.Compare(b.age, a.age))
+}
+
+func (c *cluster) rankOf(it *waiter, waiting []*item) rank {
+	r := rank{priority: it.w.Priority, firmSince: cmp.Or(it.history.firmSince, timeline.Never), age: young}
+	if it.w.StrictQueue != "" {
+		r.firmSince = timeline.Never
+	}
+	if c.Now.Before(it.history.irrevocableUntil) {
+		r.claims |= notRevoked
+	}
+	if it.w.Awaits == "" {
+		r.claims |= awaitsNoCheck
+	}
+	if resumes(&it.w, c.Now) {
+		r.claims |= lostANode
+	}
+	if it.ownsLaunch() {
+		r.claims |= launchUnderWay
+	}
+	if it.w.Dispatched {
+		r.claims |= reservedByDispatcher
+	}
+	if it.course.GoesFirst(c.Now) {
+		r.claims |= movesToCapacity
+	}
+	if !c.yieldsTo(it.item, waiting, c.Now) {
+		r.claims |= noVictim
+	}
+	if isOld(it.item, c.Now) {
+		r.age = old
+	}
+	return r
+}
+
+// ownsLaunch reports whether the workload has a launch under way for which it has got the stock in its turn. One that
+// borrows stays behind the lender, so that it loses its nodes if they come too late.
+func (it *waiter) ownsLaunch() bool {
+	return it.underWay() && it.history.origin == inTurn && it.history.borrowsUntil.IsZero()
+}
+
+// contest withdraws the standing requests of later workloads for the offerings of an interrupted one. The autoscaler would plan them on its
+// nodes, and reclaim the rest of these.
+func contest(w *assess.Workload, world assess.World) {
+	for _, set := range w.Concerned() {
+		for _, h := range world.Matching(set) {
+			world.Taken.Contest(h.Name)
+		}
+	}
+}
+
+// resumes reports whether the workload comes first because a lost node has interrupted it. That lasts for the time of one launch.
+func resumes(w *assess.Workload, now time.Time) bool {
+	return w.Interrupted && w.Awaits == "" && now.Before(w.Reserved.Add(w.Config.LaunchTimeout.Duration))
+}
+
+// yieldsTo reports whether a workload that Kueue has preempted comes last, because one of a queue that reclaims has had quota for longer.
+// A quota that follows the stock may return at once, as when a sold-out cloud is tried again. The victim must not get its machines back then.
+func (c *cluster) yieldsTo(it *item, waiting []*item, now time.Time) bool {
+	if !it.phase.HasQuota() || apimeta.FindStatusCondition(it.object.Status.Conditions, kueue.WorkloadPreempted) == nil {
+		return false
+	}
+	queueOf := func(it *item) *kueue.ClusterQueue { return c.queues[string(it.object.Status.Admission.ClusterQueue)] }
+	own := queueOf(it)
+	if own == nil || own.Spec.CohortName == "" || own.Annotations[shares.AnnotationFollows] != "true" {
+		return false
+	}
+	return slices.ContainsFunc(waiting, func(other *item) bool {
+		if !other.phase.HasQuota() || other.w.Reserved.After(it.w.Reserved) || now.Sub(other.w.Reserved) >= other.w.Config.LaunchTimeout.Duration {
+			return false
+		}
+		queue := queueOf(other)
+		return queue != nil && queue != own && flavors.Reclaims(&queue.Spec)
+	})
+}
+
+// isOld reports whether a workload comes before the others of its priority, as it may collect. In a StrictFIFO queue only the age counts,
+// so that no gang overtakes a single pod.
+func isOld(it *item, now time.Time) bool {
+	if it.w.StrictQueue != "" {
+		return !now.Before(collector(&it.w).From())
+	}
+	return collector(&it.w).Eligible(now) || it.course.Turn != nil
+}
+
+// strictQueue returns the name of a ClusterQueue if it is StrictFIFO.
+func (c *cluster) strictQueue(name string) string {
+	if cq := c.queues[name]; cq != nil && cq.Spec.QueueingStrategy == kueue.StrictFIFO {
+		return name
+	}
+	return ""
+}
+
+// blockQueue closes the nodes that a workload of a StrictFIFO queue waits for to the later workloads of that queue, and reports whether it has.
+// One that would not fit even when the running jobs have ended blocks nothing.
+func blockQueue(check string, w *assess.Workload, fit *collect.Fit, a *assess.Result, world assess.World) bool {
+	if w.StrictQueue == "" || w.Awaits != "" || w.HasPods || a.Outlook == assess.Never || a.Outlook >= assess.CertainStock {
+		return false
+	}
+	if a.Outlook == assess.LaunchFirst {
+		// After a wait, a launch on an unknown stock is likely to fail, also if it has upcoming nodes.
+		if !fit.Holds(world.Now) {
+			return false
+		}
+		a = &assess.Result{Outlook: assess.LaunchFirst, Lacking: w.Concerned(), Hints: world.Matching(w.Concerned()[0])}
+		if !a.OnUnknownStock() {
+			return false
+		}
+	}
+	if a.Lacks() && world.Emptied.Of(check, w).Suffices(a) {
+		fit.Confirm(collect.WithStock, world.Now)
+	}
+	if !fit.Holds(world.Now) {
+		return false
+	}
+	assess.CloseIn(w.StrictQueue, check, w, a, world)
+	return true
+}

@@ -1,0 +1,157 @@
+package pass
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/checks"
+	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// This file has the workloads with several admission checks.
+//
+// One that awaits another check, such as an approval, comes last in the order, and gets no launch. The other check may itself wait for this
+// one. So this one is Ready meanwhile if capacity is left over, and becomes Pending again before any other workload gets that capacity.
+
+const reasonOtherCheck = workloads.ReasonOtherCheck
+
+// awaited returns a check that is not Ready, and that comes before the given one; empty if there is none. Checks for capacity come last:
+// first those that make ProvisioningRequests, then Drover's.
+func (c *cluster) awaited(wl *kueue.Workload, check string) string {
+	if apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) {
+		return ""
+	}
+	for _, s := range wl.Status.AdmissionChecks {
+		name := string(s.Name)
+		before := !c.forCapacity(name) || (c.check(name) == nil && c.check(check) != nil)
+		if name != check && before && s.State != kueue.CheckStateReady {
+			return name
+		}
+	}
+	return ""
+}
+
+// approved reports whether a workload has passed a check that is not for capacity. Kueue resets that if the workload loses its quota.
+func (c *cluster) approved(wl *kueue.Workload) bool {
+	return slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {
+		return s.State == kueue.CheckStateReady && !c.forCapacity(string(s.Name))
+	})
+}
+
+// leavesToOthers reports whether one of Drover's checks leaves a pod set to another check, as both would wait for the same machines. The
+// class comes first, then mode Provision, then the name.
+func (c *cluster) leavesToOthers(k *checks.Check, wl *kueue.Workload, queue string, set *assess.PodSet, a *kueue.PodSetAssignment) bool {
+	if set.Annotated[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName && c.classServes(wl, set) {
+		return true
+	}
+	launches := func(k *checks.Check) bool { return k.Config.Mode == fleetv1alpha1.CapacityCheckProvision }
+	return slices.ContainsFunc(c.Checks, func(other *checks.Check) bool {
+		first := cmp.Or(podneeds.CompareBools(launches(k), launches(other)), cmp.Compare(other.Object.Name, k.Object.Name)) < 0
+		return first && workloads.StateOf(wl, other.Object.Name) != nil && appliesTo(c.onFlavors(queue, other.Object.Name), a)
+	})
+}
+
+// classServes reports whether the ProvisioningRequest that a pod set names is for these pods: Kueue has made it for this workload, or a
+// user has made it and it holds room. A copied job names the request of the original.
+func (c *cluster) classServes(wl *kueue.Workload, set *assess.PodSet) bool {
+	if state, _ := workloads.ConsumedBy(wl); state != nil {
+		return true
+	}
+	name := set.Annotated[autoscalingv1.ProvisioningRequestPodAnnotationKey]
+	return c.Class != nil && slices.ContainsFunc(c.Class.Booked(), func(b booking.Booked) bool {
+		return b.Workload == nil && b.Request != nil && b.Request.Namespace == wl.Namespace && b.Request.Name == name
+	})
+}
+
+// awaitsOtherCheck reports whether the workload gets no launch. The class cannot take its answer back, so it waits only for its timeout.
+func (t *turn) awaitsOtherCheck() bool {
+	if t.w.Awaits == "" || t.got.Outlook == assess.Never {
+		return false
+	}
+	return t.role == atCheck || t.world.Now.Sub(t.w.Reserved) < t.w.Config.LaunchTimeout.Duration
+}
+
+// awaitText is the message of a workload that awaits another check.
+func (t *turn) awaitText() string {
+	text := "it waits for the check " + t.w.Awaits + ", and keeps no machines until then"
+	if t.got.Lacks() {
+		return t.got.Text + "; " + text
+	}
+	return t.w.Needs() + text
+}
+
+// awaitOtherCheck returns the decision for a workload in the phase Awaiting.
+func (t *turn) awaitOtherCheck() Decision {
+	t.withdraw()
+	a := &t.got
+	if a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPreempting {
+		a = a.Afterwards
+	}
+	certain := a.Outlook >= assess.CertainStock && !t.standing(a)
+	if a.Lacks() || t.defers(a, t.world) || (!certain && !t.goesFirst()) {
+		return pending(&t.w, reasonOtherCheck, t.awaitText())
+	}
+	a.Hold(t.world, ledger.Promised)
+	return Decision{
+		State: kueue.CheckStateReady, Reason: reasonOtherCheck, Nodes: a.Nodes, Updates: a.Updates,
+		Message: "capacity is left for it, which is reserved once the check " + t.w.Awaits + " is Ready",
+	}
+}
+
+// goesFirst reports whether the check is Ready without the launch that it would need. Nothing shows whether the other check waits for this
+// one. So this one tries that for one check period after launchTimeout, and whenever its wait has doubled.
+func (t *turn) goesFirst() bool {
+	for after := max(t.w.Config.LaunchTimeout.Duration, time.Second); ; after *= 2 {
+		from := t.w.Reserved.Add(after)
+		until := from.Add(min(t.w.Config.CheckPeriod.Duration, after/2))
+		if t.world.Now.Before(from) || after > math.MaxInt64/2 {
+			t.round.againAt(from)
+			return false
+		}
+		if t.world.Now.Before(until) {
+			t.round.againAt(until)
+			return true
+		}
+	}
+}
+
+// revoke reports whether a decision ends an earlier Ready. It then makes the check Pending before all other writes of the pass, and the next
+// pass decides again. Kueue does not let the updates of a Ready check change.
+func (t *turn) revoke(d Decision) bool {
+	if t.state.State != kueue.CheckStateReady || (d.State == kueue.CheckStateReady && equality.Semantic.DeepEqual(d.Updates, t.state.PodSetUpdates)) {
+		return false
+	}
+	d = pending(&t.w, reasonOtherCheck, "it waits for the check "+t.w.Awaits)
+	actions := stateActions(t.round.cluster, t.item, d)
+	if t.rank.claims&notRevoked != 0 { // no other workload has got its capacity
+		t.round.do(actions...)
+	} else {
+		t.round.result.Revoked[t.w.Key] = actions[0].(SetStatus)
+	}
+	return true
+}
+
+// passedAt returns when the promise of a Ready check has begun. The time of another check's state is not reliable, so after an approval it is
+// that of the admission.
+func (c *cluster) passedAt(wl *kueue.Workload, state *kueue.AdmissionCheckState) time.Time {
+	if !c.approved(wl) || slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool { return s.State != kueue.CheckStateReady }) {
+		return state.LastTransitionTime.Time
+	}
+	if admitted := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadAdmitted); admitted != nil && admitted.Status == metav1.ConditionTrue {
+		return admitted.LastTransitionTime.Time
+	}
+	return c.Now
+}

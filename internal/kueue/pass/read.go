@@ -1,0 +1,175 @@
+package pass
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/checks"
+	"github.com/drover-sh/drover/internal/kueue/describe"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
+	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// workload reads a workload with quota, in the flavors that Kueue has assigned.
+func (c *cluster) workload(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState) assess.Workload {
+	return c.workloadIn(wl, k, state, wl.Status.Admission)
+}
+
+// workloadIn reads a workload as if it had the admission.
+func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState, admission *kueue.Admission) assess.Workload {
+	w := assess.Workload{
+		Key: booking.KeyOf(promisemark.CheckID(k.Object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
+		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
+		Retries: workloads.BackoffsOf(wl, state), Config: k.Config,
+		StrictQueue: c.strictQueue(string(admission.ClusterQueue)), Interrupted: workloads.Interrupted(wl),
+		Dispatched: wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != "",
+		Running:    apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),
+	}
+	if cond := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved); cond != nil {
+		w.Reserved = cond.LastTransitionTime.Time
+	}
+	w.Awaits = c.awaited(wl, k.Object.Name)
+	w.KeepsApproval = c.approved(wl) && c.Now.Sub(w.Reserved) >= k.Config.Timeout.Duration
+	ofCheck := slices.Contains(c.Checks, k)
+	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.Object.Name)
+	passed := state.State == kueue.CheckStateReady && w.Awaits == ""
+	sets := podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices)
+	for _, set := range sets {
+		out := c.podSet(wl, &set, onFlavors)
+		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && ofCheck { // the class gives pods no selector
+			out.Chosen = chosen
+			out.Profile = podsets.Select(out.Profile, chosen)
+		}
+		applyUpdates(&out, wl, k.Object.Name, passed)
+		if ofCheck && c.leavesToOthers(k, wl, string(admission.ClusterQueue), &out, set.Assignment) {
+			out.Concerned = false
+		}
+		if !passed {
+			out.Extra = c.tolerationsOf(&out)
+		}
+		_, annotated := set.Template.Annotations[promisemark.Annotation(k.Object.Name)]
+		w.HasOldPromise = w.HasOldPromise || annotated
+		w.PodSets = append(w.PodSets, out)
+	}
+	c.readPriority(&w, sets, string(admission.ClusterQueue))
+	c.countAdded(&w, wl, state)
+	if ofCheck { // a ProvisioningRequest has all pod sets
+		w.SetStages(c.Stages[wl.UID].Sets)
+	}
+	return w
+}
+
+// chosenNodes returns the labels of the nodes that the dispatcher has chosen, unless Kueue has assigned other flavors, or nodes.
+func chosenNodes(wl *kueue.Workload, a *kueue.PodSetAssignment) map[string]string {
+	if a.TopologyAssignment != nil || a.DelayedTopologyRequest != nil {
+		return nil
+	}
+	dispatched := flavors.Parse(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors])
+	for _, flavor := range a.Flavors {
+		if !slices.Contains(dispatched, string(flavor)) {
+			return nil
+		}
+	}
+	return podsets.DispatchedNodes(wl)
+}
+
+// applyUpdates adds what the checks that are Ready give the pods. Kueue rejects a workload for good if two checks set the same key.
+func applyUpdates(p *assess.PodSet, wl *kueue.Workload, check string, passed bool) {
+	for i := range wl.Status.AdmissionChecks {
+		s := &wl.Status.AdmissionChecks[i]
+		for _, u := range s.PodSetUpdates {
+			if string(u.Name) != p.Name || (string(s.Name) == check && !passed) {
+				continue
+			}
+			if string(s.Name) != check {
+				maps.Copy(p.Pinned, u.NodeSelector)
+				maps.Copy(p.Annotated, u.Annotations)
+			}
+			if s.State == kueue.CheckStateReady && len(u.Tolerations)+len(u.NodeSelector) > 0 {
+				p.Profile.Tolerations = slices.Concat(p.Profile.Tolerations, u.Tolerations)
+				p.Profile = podsets.Select(p.Profile, u.NodeSelector)
+			}
+		}
+	}
+}
+
+// onFlavors returns the flavors for which a queue uses the check; none: all.
+func (c *cluster) onFlavors(queue, check string) []kueue.ResourceFlavorReference {
+	cq := c.queues[queue]
+	if cq == nil || cq.Spec.AdmissionChecksStrategy == nil {
+		return nil
+	}
+	for _, rule := range cq.Spec.AdmissionChecksStrategy.AdmissionChecks {
+		if string(rule.Name) == check {
+			return rule.OnFlavors
+		}
+	}
+	return nil
+}
+
+// appliesTo reports whether a check for some flavors applies to a pod set.
+func appliesTo(onFlavors []kueue.ResourceFlavorReference, a *kueue.PodSetAssignment) bool {
+	for _, name := range a.Flavors {
+		if slices.Contains(onFlavors, name) {
+			return true
+		}
+	}
+	return len(onFlavors) == 0
+}
+
+func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue.ResourceFlavorReference) assess.PodSet {
+	out := assess.PodSet{
+		Name: set.Name, Count: set.Count, Profile: set.Profile, Slices: set.Slices, Own: set.Own,
+		Concerned: appliesTo(onFlavors, set.Assignment), Selected: len(set.NodeLabels) > 0, PlacedByKueue: c.hasTopology(set.Assignment),
+		Pinned: map[string]string{}, Annotated: map[string]string{},
+	}
+	if c.Fence.Applies(wl.Namespace, &set.Template.Spec, set.NodeLabels) {
+		out.Fenced = true
+		out.Concerned = false
+	}
+	out.Profile = c.References.Apply(out.Profile, wl.Namespace, podsets.CommonSpec(wl, &set.Template.Spec, set.Count))
+	out.UnusableVolume = c.References.UnusableVolume(wl, &set.Template.Spec)
+	maps.Copy(out.Pinned, set.Template.Spec.NodeSelector)
+	maps.Copy(out.Pinned, set.NodeLabels)
+	maps.Copy(out.Annotated, set.Template.Annotations)
+	flavors := set.Assignment.Flavors
+	name, _ := describe.Dominant(out.Profile.Resources)
+	out.Flavor = string(flavors[name])
+	if out.Flavor == "" && len(flavors) > 0 {
+		out.Flavor = string(flavors[slices.Sorted(maps.Keys(flavors))[0]])
+	}
+	return out
+}
+
+// tolerationsOf is ExtraTolerations for a cluster, whose own nodes may make tainted offerings unnecessary.
+func (c *cluster) tolerationsOf(set *assess.PodSet) []corev1.Toleration {
+	extra := assess.ExtraTolerations(set, c.hints, set.Selected)
+	if len(extra) > 0 && c.carries(set) {
+		return assess.ExtraTolerations(set, c.hints, false)
+	}
+	return extra
+}
+
+// carries reports whether the Ready nodes have room for a set without further tolerations, when the pods that can end have ended.
+func (c *cluster) carries(set *assess.PodSet) bool {
+	sets := []nodefit.PodSet{{Profile: set.Profile, Count: set.Count, Slices: set.Slices}}
+	shape := fmt.Sprintln(nodefit.KindOf(sets), set.Count, assess.TopologyKey([]*assess.PodSet{set}), set.Slices)
+	if _, known := c.carried[shape]; !known {
+		p := nodefit.Of(c.emptied()).Place(sets)
+		p.GiveBack()
+		c.carried[shape] = p.Complete()
+	}
+	return c.carried[shape]
+}

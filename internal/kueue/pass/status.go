@@ -1,0 +1,137 @@
+package pass
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// maxMessage is the limit of Kueue's schema and of an Event's note.
+const maxMessage = 1000
+
+// maxConditionMessage is the limit of a condition's message.
+const maxConditionMessage = 32768
+
+func shorten(text string, bytes int) string {
+	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
+}
+
+// stateActions returns the writes for a decision of the check; none if the workload has it already.
+func stateActions(c *cluster, it *item, d Decision) (chain []Action) {
+	cond, changed := chosen(it, d, c.Now)
+	changed = changed && writesCondition(c, it, d)
+	if d.State == kueue.CheckStatePending && d.start.text != "" {
+		d.Message = messages.WithNote(d.Message, "; "+d.start.text)
+	}
+	d.Message = shorten(d.Message, maxMessage)
+	said := it.state.State == d.State && it.state.Message == d.Message
+	if said && !changed {
+		return nil
+	}
+	wl := it.object
+	// If deactivating it has failed before, another message would trigger the next pass immediately.
+	if d.State != kueue.CheckStateRetry || !saidBefore(it.state.Message, d.Message) {
+		wl = withState(it, d, c.Now)
+		if changed {
+			setConditions(wl, cond, d.start)
+		}
+		chain = append(chain, SetStatus{Before: it.object, After: wl})
+	}
+	if d.State == kueue.CheckStateRetry {
+		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: it.w.Retries + 1})
+	}
+	if !said {
+		chain = append(chain, Report{Workload: wl, State: d.State, Check: it.check, Reason: d.Reason, Message: d.Message, Waited: c.Now.Sub(it.w.Reserved)})
+	}
+	return postpone(it, d, chain)
+}
+
+// withState returns a copy of the workload with the state of its check. Retry does not change the state: see workloads.Store.SendBack.
+func withState(it *item, d Decision, now time.Time) *kueue.Workload {
+	wl := it.object.DeepCopy()
+	s := workloads.StateOf(wl, it.check)
+	if s.State != d.State && d.State != kueue.CheckStateRetry {
+		s.State = d.State
+		s.LastTransitionTime = metav1.NewTime(now)
+	}
+	s.Message = d.Message
+	s.PodSetUpdates = d.Updates
+	s.RequeueAfterSeconds = nil
+	return wl
+}
+
+// courseActions is stateActions for a workload that has no state of the check to be written: it has no quota, or its check is Kueue's own.
+func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
+	wl := it.object
+	if cond, changed := chosen(it, d, now); (d.options != "" || d.start.text != "") && changed {
+		wl = wl.DeepCopy()
+		setConditions(wl, cond, d.start)
+		chain = append(chain, SetStatus{Before: it.object, After: wl})
+	}
+	if d.State == kueue.CheckStateRetry {
+		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: workloads.RetriesOf(wl) + 1})
+	}
+	return postpone(it, d, chain)
+}
+
+// asReturn returns how a Retry sends its workload back.
+func (d *Decision) asReturn() workloads.Return {
+	return workloads.Return{After: d.RequeueAfter, Course: d.course, Moves: d.Reason == reasonMoving, ByRetry: d.byRetry}
+}
+
+// saidBefore reports whether two messages of a Retry differ only in the pause.
+func saidBefore(have, want string) bool {
+	have, sent := messages.CutPause(have)
+	want, _ = messages.CutPause(want)
+	return have == want && sent != ""
+}
+
+// writesCondition reports whether the decision is shown as CapacityChosen. Of several checks of a workload, the first that waits writes it.
+func writesCondition(c *cluster, it *item, d Decision) bool {
+	for _, s := range it.object.Status.AdmissionChecks {
+		name := string(s.Name)
+		if name == it.check && d.State != kueue.CheckStateReady {
+			return true
+		}
+		if name != it.check && c.check(name) != nil && s.State == kueue.CheckStatePending {
+			return false
+		}
+	}
+	return true
+}
+
+// chosen returns the condition CapacityChosen for a decision, and whether it has changed. Its time is when its reason was first given since
+// the workload got its quota.
+func chosen(it *item, d Decision, now time.Time) (cond metav1.Condition, changed bool) {
+	message := cmp.Or(d.options, d.Message)
+	if sets := it.w.Concerned(); d.options == "" && len(sets) > 0 && sets[0].Flavor != "" {
+		message = messages.FlavorLine(sets[0].Flavor, d.Message)
+	}
+	if d.State == kueue.CheckStatePending && d.start.text != "" {
+		message = messages.WithStart(message, d.start.text)
+	}
+	cond = metav1.Condition{
+		Type: fleetv1alpha1.ConditionCapacityChosen, Status: metav1.ConditionFalse, Reason: d.Reason,
+		Message: shorten(message, maxConditionMessage), LastTransitionTime: metav1.NewTime(now),
+	}
+	if now.Before(it.w.Reserved) { // Kueue's clock is ahead
+		cond.LastTransitionTime.Time = it.w.Reserved
+	}
+	if d.State == kueue.CheckStateReady {
+		cond.Status = metav1.ConditionTrue
+	}
+	have := apimeta.FindStatusCondition(it.object.Status.Conditions, cond.Type)
+	if have == nil || have.Status != cond.Status || have.Reason != cond.Reason || have.LastTransitionTime.Time.Before(it.w.Reserved) {
+		return cond, true
+	}
+	cond.LastTransitionTime = have.LastTransitionTime
+	return cond, have.Message != cond.Message
+}

@@ -1,0 +1,68 @@
+package pass
+
+import (
+	"slices"
+	"time"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/timeline"
+)
+
+// role is how a waiter is served.
+type role int
+
+const (
+	atCheck role = iota
+	atClass
+	withoutQuota
+	// standIn only keeps the nodes that a workload collects in flavors that it does not have. The workload has another waiter, too.
+	standIn
+)
+
+// waiter is a place in the order of one pass.
+type waiter struct {
+	*item
+	role    role
+	rank    rank
+	launch  launch
+	history *history
+}
+
+// waitersOf returns the workloads of a queue in the order of decision.
+func waitersOf(c *cluster, waiting []*item, histories map[string]*history) []*waiter {
+	var failed []*fleetv1alpha1.UpcomingNode
+	for i := range c.Upcoming {
+		if c.Upcoming[i].Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
+			failed = append(failed, &c.Upcoming[i])
+		}
+	}
+	out := make([]*waiter, 0, len(waiting))
+	for _, it := range waiting {
+		w := &waiter{item: it, role: withoutQuota, history: &history{}}
+		if it.phase.HasQuota() {
+			w = resume(it, histories[it.w.Key], c.Now)
+			w.launch = w.readLaunch(c, failed)
+		}
+		w.rank = c.rankOf(w, waiting)
+		out = append(out, w)
+		if isAway(c, it, c.Now) {
+			ofCollector := rank{claims: noVictim | awaitsNoCheck, priority: it.w.Priority, firmSince: timeline.Never, age: old}
+			out = append(out, &waiter{item: it, role: standIn, rank: ofCollector, history: &history{}})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *waiter) int { return a.rank.compare(&b.rank) })
+	return out
+}
+
+// resume returns a workload with quota in the phase in which the last pass has left it. h may be nil.
+func resume(it *item, h *history, now time.Time) *waiter {
+	if h == nil || !h.reserved.Equal(it.w.Reserved) {
+		h = historyOf(it, now)
+	}
+	it.phase = h.phase
+	it.w.Basis = h.basis
+	if it.request != nil {
+		return &waiter{item: it, role: atClass, history: h}
+	}
+	return &waiter{item: it, role: atCheck, history: h}
+}

@@ -1,0 +1,241 @@
+package shares
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// state is how far a workload has come.
+type state int
+
+const (
+	// queued: it waits for quota.
+	queued state = iota
+	// unapproved: it has quota, and keeps no machines while it waits for another check.
+	unapproved
+	// outrun: it is a variant that keeps its quota and gets no machines, as another variant of its workload runs.
+	outrun
+	// stuck: it has quota, and the check has found no machines for it.
+	stuck
+	// starting: it has quota, and gets machines or has not been checked yet.
+	starting
+	// running: it is admitted.
+	running
+)
+
+// claim is what a workload has or wants of the quota.
+type claim struct {
+	workload *kueue.Workload
+	queue    *Holder
+	state    state
+	// needs has one entry for each choice of flavors, the best first. A workload with quota has only its own.
+	needs []need
+	// podPriority is the lowest of its pods. podsPreempt is whether all of them may preempt.
+	podPriority int32
+	podsPreempt bool
+}
+
+func newClaim(wl *kueue.Workload, queue *Holder, classes podsets.Priorities) *claim {
+	c := &claim{workload: wl, queue: queue, podPriority: math.MaxInt32, podsPreempt: true}
+	for i := range wl.Spec.PodSets {
+		spec := &wl.Spec.PodSets[i].Template.Spec
+		priority, preempts := classes.Of(spec)
+		c.podPriority = min(c.podPriority, priority)
+		c.podsPreempt = c.podsPreempt && preempts && len(spec.ResourceClaims) == 0 // the scheduler does not preempt for claims
+	}
+	return c
+}
+
+// need is the quota for all pods of a workload, and that for the fewest with which Kueue admits it.
+type need struct{ all, least Amounts }
+
+func (c *claim) priority() int32 { return ptr.Deref(c.workload.Spec.Priority, 0) }
+
+// claimsOf returns the claims of all workloads that have quota, and of those that wait for it beside followers, by state, priority and age.
+func claimsOf(in *Input) (claims []*claim) {
+	queues := map[kueue.ClusterQueueReference]*Holder{}
+	for _, h := range in.Holders {
+		if cq, is := h.Object.(*kueue.ClusterQueue); is {
+			queues[kueue.ClusterQueueReference(cq.Name)] = h
+		}
+	}
+	reserved := map[string]Amounts{} // by namespace/name
+	for _, wl := range in.Workloads {
+		if wl.Status.Admission == nil || ended(wl) || queues[wl.Status.Admission.ClusterQueue] == nil {
+			continue
+		}
+		own := needOf(wl, wl.Status.Admission.PodSetAssignments)
+		reserved[client.ObjectKeyFromObject(wl).String()] = own.all
+		c := newClaim(wl, queues[wl.Status.Admission.ClusterQueue], in.Priorities)
+		c.state = stateOf(wl)
+		c.needs = []need{own}
+		claims = append(claims, c)
+	}
+	for _, wl := range in.Workloads {
+		queue := queues[in.LocalQueues[types.NamespacedName{Namespace: wl.Namespace, Name: string(wl.Spec.QueueName)}]]
+		if wl.Status.Admission != nil || ended(wl) || held(wl) || queue == nil || len(queue.tree.followers) == 0 ||
+			ptr.Deref(queue.queue().StopPolicy, kueue.None) != kueue.None {
+			continue
+		}
+		c := newClaim(wl, queue, in.Priorities)
+		c.addChoices(in.Flavors, reserved[wl.Annotations[messages.AnnotationReplaces]])
+		claims = append(claims, c)
+	}
+	markOutrun(claims)
+	slices.SortStableFunc(claims, func(a, b *claim) int {
+		return cmp.Or(cmp.Compare(b.state, a.state), cmp.Compare(b.priority(), a.priority()),
+			a.workload.CreationTimestamp.Compare(b.workload.CreationTimestamp.Time), cmp.Compare(a.workload.Name, b.workload.Name))
+	})
+	return claims
+}
+
+func markOutrun(claims []*claim) {
+	runs := map[types.UID]bool{} // by parent
+	for _, c := range claims {
+		if parent := flavors.Parent(c.workload); parent != nil && c.state == running {
+			runs[parent.UID] = true
+		}
+	}
+	for _, c := range claims {
+		if parent := flavors.Parent(c.workload); parent != nil && c.state == stuck && runs[parent.UID] {
+			c.state = outrun
+		}
+	}
+}
+
+// ended reports whether a workload counts for no quota. A parent leaves that to its variants.
+func ended(wl *kueue.Workload) bool {
+	return apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) || workloads.IsParent(wl)
+}
+
+// held reports whether a workload gets no quota, however much there is.
+func held(wl *kueue.Workload) bool {
+	reasons := []string{kueue.WorkloadInadmissible, kueue.WorkloadQuotaReservedReasonMisconfigured, kueue.WorkloadQuotaReservedReasonSuspended}
+	quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
+	return !ptr.Deref(wl.Spec.Active, true) || apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued) ||
+		(quota != nil && slices.Contains(reasons, quota.Reason))
+}
+
+// getsMachines are the reasons of the condition CapacityChosen for which a workload that waits has machines in sight.
+var getsMachines = []string{workloads.ReasonProvisioning, workloads.ReasonPodsTerminating}
+
+func stateOf(wl *kueue.Workload) state {
+	quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
+	chosen := apimeta.FindStatusCondition(wl.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
+	switch {
+	case apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted):
+		return running
+	case quota == nil || chosen == nil || chosen.LastTransitionTime.Before(&quota.LastTransitionTime):
+		return starting
+	case chosen.Reason == workloads.ReasonOtherCheck:
+		return unapproved
+	case chosen.Status == metav1.ConditionTrue || slices.Contains(getsMachines, chosen.Reason):
+		return starting
+	}
+	return stuck
+}
+
+// addChoices sets the needs of a queued workload. An elastic job that grows has a part of them already.
+func (c *claim) addChoices(all map[string]*kueue.ResourceFlavor, has Amounts) {
+	var allowed []string
+	if list, restricted := c.workload.Annotations[flavors.AnnotationAllowed]; restricted {
+		allowed = flavors.Parse(list)
+	}
+	queue := flavors.Queue{Groups: GroupsOf(c.queue.Object), Flavors: all, Borrows: c.queue.parent() != ""}
+	choices, _ := flavors.Choices(c.workload, queue, allowed)
+	for _, choice := range choices {
+		n := needOf(c.workload, choice.Assignments)
+		keepsFlavors := true
+		for cell, amount := range has {
+			_, used := n.all[cell]
+			keepsFlavors = keepsFlavors && used
+			n.all[cell] = max(n.all[cell]-amount, 0)
+			n.least[cell] = max(n.least[cell]-amount, 0)
+		}
+		if keepsFlavors {
+			c.needs = append(c.needs, n)
+		}
+	}
+}
+
+func needOf(wl *kueue.Workload, assignments []kueue.PodSetAssignment) need {
+	n := need{all: Amounts{}, least: Amounts{}}
+	for _, a := range assignments {
+		i := slices.IndexFunc(wl.Spec.PodSets, func(set kueue.PodSet) bool { return set.Name == a.Name })
+		if i < 0 {
+			continue
+		}
+		set := &wl.Spec.PodSets[i]
+		charged := int64(ptr.Deref(a.Count, set.Count))
+		// Kueue releases the quota of pods that have succeeded.
+		pods := min(charged, int64(set.Count-reclaimable(wl, a.Name)))
+		fewest := min(pods, int64(ptr.Deref(set.MinCount, set.Count)))
+		for name, flavor := range a.Flavors {
+			cell := Cell{Flavor: string(flavor), Resource: name}
+			amount := cell.amount(a.ResourceUsage[name])
+			n.all[cell] += scale(amount, max(pods, 0), charged)
+			n.least[cell] += scale(amount, max(fewest, 0), charged)
+		}
+	}
+	return n
+}
+
+func reclaimable(wl *kueue.Workload, set kueue.PodSetReference) (pods int32) {
+	for _, done := range wl.Status.ReclaimablePods {
+		if done.Name == set {
+			pods += done.Count
+		}
+	}
+	return pods
+}
+
+// mayPreempt reports whether the policies of the queue let Kueue preempt another workload for this one.
+func (c *claim) mayPreempt(other *claim) bool {
+	policies := c.queue.queue().Preemption
+	if policies == nil || other.queue.tree != c.queue.tree {
+		return false
+	}
+	policy := policies.ReclaimWithinCohort
+	if other.queue == c.queue {
+		policy = policies.WithinClusterQueue
+	}
+	return policy == kueue.PreemptionPolicyAny || (policy != "" && policy != kueue.PreemptionPolicyNever && other.priority() < c.priority())
+}
+
+// mayRequeue reports whether the workload can lose its quota without harm.
+func (c *claim) mayRequeue(victims []*claim) bool {
+	wl := c.workload
+	switch {
+	case !workloads.Reserved(wl) || podsets.Replaces(wl) || workloads.IsCopy(wl) || flavors.Parent(wl) != nil:
+		return false // Kueue would stop the pods of an elastic job, MultiKueue would replace a copy, and Kueue itself activates variants
+	case len(victims) > 0:
+		return !slices.ContainsFunc(victims, c.preemptedInVain)
+	}
+	// Kueue would reset an approval.
+	return !slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool { return s.State == kueue.CheckStateReady })
+}
+
+// preemptedInVain reports whether a victim has got quota again while this workload held its own. So this one could not use the machines,
+// for example as they are in the wrong zone. To queue it again would repeat the preemption without end.
+func (c *claim) preemptedInVain(victim *claim) bool {
+	condition := func(of *claim, kind string) *metav1.Condition {
+		return apimeta.FindStatusCondition(of.workload.Status.Conditions, kind)
+	}
+	again := condition(victim, kueue.WorkloadQuotaReserved)
+	return condition(victim, kueue.WorkloadPreempted) != nil && again != nil &&
+		!again.LastTransitionTime.Before(&condition(c, kueue.WorkloadQuotaReserved).LastTransitionTime)
+}

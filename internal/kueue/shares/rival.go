@@ -1,0 +1,80 @@
+package shares
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/messages"
+)
+
+const (
+	// A writer keeps restoring an object if it has done so this many times in a row, each within rivalTime after it was lowered.
+	rivalRestores = 3
+	rivalTime     = time.Minute
+)
+
+// Rival detects another writer that keeps restoring the numbers of an object, such as a GitOps tool. Kueue would give too much quota each
+// time, and preempt for it afterwards. The zero value is ready to use.
+//
+// Such a writer is invisible while the numbers are its own. So after a pause, a probe lowers them by one unit.
+type Rival struct {
+	// lowered is the result of Drover's last write; nil if that has lowered nothing, or if another writer has changed the numbers since.
+	lowered client.Object
+	// changed is when the present lowering or pause began.
+	changed  time.Time
+	restores int
+}
+
+// Wrote records a write of Drover.
+func (r *Rival) Wrote(object client.Object, now time.Time) {
+	if r.lowered == nil {
+		r.changed = now
+	}
+	r.lowered = nil
+	if object.GetAnnotations()[messages.AnnotationWrittenQuota] != "" {
+		r.lowered = object
+	}
+}
+
+// Observe takes the present version of the object, and reports whether a writer keeps restoring it.
+func (r *Rival) Observe(object client.Object, now time.Time) bool {
+	switch {
+	case r.lowered == nil || object.GetGeneration() < r.lowered.GetGeneration():
+	case !sameGroups(object, r.lowered):
+		before, _ := Written(r.lowered)
+		after, _ := Written(object)
+		restores := r.restores + 1
+		if !sameGroups(before, after) {
+			restores = 0 // it has new numbers
+		}
+		*r = Rival{changed: now, restores: restores}
+	case now.Sub(r.changed) >= rivalTime:
+		r.restores = 0
+	}
+	return r.restores >= rivalRestores
+}
+
+// Probe returns the quotas for an object with a rival: none in the pause, and then one that is lower by a unit.
+func (r *Rival) Probe(written client.Object, now time.Time) map[Cell]Quota {
+	if r.lowered == nil && now.Sub(r.changed) < rivalTime {
+		return nil
+	}
+	probe := map[Cell]Quota{}
+	eachQuota(written, func(cell Cell, q *kueue.ResourceQuota) {
+		if lower := cell.amount(q.NominalQuota) - cell.amount(cell.quantity(1)); len(probe) == 0 && lower >= 0 {
+			quota := Quota{Nominal: lower}
+			if q.LendingLimit != nil && q.LendingLimit.Equal(q.NominalQuota) {
+				quota.Lending = &lower // Kueue refuses a higher one
+			}
+			probe[cell] = quota
+		}
+	})
+	return probe
+}
+
+func sameGroups(a, b client.Object) bool {
+	return equality.Semantic.DeepEqual(GroupsOf(a), GroupsOf(b))
+}

@@ -1,0 +1,87 @@
+// Package workloads reads and writes Kueue's Workloads for the admission check. It knows how to make Kueue release a workload's quota and
+// queue it again, and how to treat the copies of MultiKueue and the parents of variants.
+//
+// It knows nothing about nodes or stock: the admission check decides which workload is sent back. Start reading at Store.SendBack.
+package workloads
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/expectations"
+	"github.com/drover-sh/drover/internal/kueue/flavorfallback"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+)
+
+// Store reads workloads from the cache and writes them. It reads its own writes back, even if the cache does not show them yet.
+type Store struct {
+	client  client.Client
+	live    client.Reader // of what the cache does not have
+	owner   client.FieldOwner
+	written expectations.Written[*kueue.Workload]
+	// mu guards written during concurrent calls of PatchStatus.
+	mu sync.Mutex
+}
+
+// NewStore returns a store that writes as the field manager owner.
+func NewStore(c client.Client, live client.Reader, owner string) *Store {
+	return &Store{client: c, live: live, owner: client.FieldOwner(owner), written: expectations.Written[*kueue.Workload]{}}
+}
+
+// All returns all workloads, whose fields must not be changed. A pass reads them once: between two reads, one could get its quota, and would
+// then count neither as resting nor as waiting.
+func (s *Store) All(ctx context.Context) ([]kueue.Workload, error) {
+	var all kueue.WorkloadList
+	if err := s.client.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("listing workloads: %w", err)
+	}
+	seen := map[types.UID]bool{}
+	for i := range all.Items {
+		seen[all.Items[i].UID] = true
+		all.Items[i] = *s.written.Newest(&all.Items[i])
+	}
+	s.written.Keep(seen)
+	return all.Items, nil
+}
+
+func (s *Store) patch(ctx context.Context, before, after *kueue.Workload) error {
+	err := s.client.Patch(ctx, after, expectations.ChangeOf(before), s.owner)
+	if err == nil {
+		s.written.Add(before, after)
+	}
+	return err
+}
+
+// PatchStatus writes the change of the status. It fails if others have changed the workload meanwhile. Several calls may run at a
+// time, but not beside other methods.
+func (s *Store) PatchStatus(ctx context.Context, before, after *kueue.Workload) error {
+	err := s.client.Status().Patch(ctx, after, expectations.ChangeOf(before), s.owner)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.written.Add(before, after)
+	return nil
+}
+
+// IsSentBack reports whether a workload has one of the annotations of a Retry, or a course.
+func IsSentBack(wl *kueue.Workload) bool {
+	a := wl.Annotations
+	return a[messages.AnnotationQueuedAgain] != "" || a[AnnotationRetries] != "" || a[flavorfallback.Annotation] != ""
+}
+
+// SentBack returns the workloads of which IsSentBack is true.
+func SentBack(all []kueue.Workload) (out []*kueue.Workload) {
+	for i := range all {
+		if IsSentBack(&all[i]) {
+			out = append(out, &all[i])
+		}
+	}
+	return out
+}

@@ -1,0 +1,137 @@
+package nodeset
+
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/internal/plan/mathutil"
+)
+
+const (
+	// drawsPerPod ends the search for few pods before the effort is spent.
+	drawsPerPod = 30
+	// maxRemoved is how many nodes one step may replace.
+	maxRemoved = 3
+)
+
+// search has the state of one call of Search. A set of nodes is a list of the indexes of their types.
+type search struct {
+	dealer
+	needs needs
+	// typesIn has the types of each zone, the cheapest first, without those for which a cheaper one stands in.
+	typesIn [][]int
+	random  mathutil.RandomSequence
+	// lacking is a buffer for lack.
+	lacking []int64
+}
+
+func newSearch(p *Problem, level Level, effort int) *search {
+	s := &search{dealer: dealer{Problem: p, level: level, effort: effort}, needs: needsOf(p)}
+	s.lacking = make([]int64, len(s.needs.total))
+	s.typesIn = make([][]int, len(p.NodesInZone))
+	for i, t := range p.Types {
+		if !slices.ContainsFunc(s.typesIn[t.Zone], func(other int) bool { return s.standsIn(other, i) }) {
+			s.typesIn[t.Zone] = append(s.typesIn[t.Zone], i)
+		}
+	}
+	for range p.NodesInZone {
+		s.inZone = append(s.inZone, make([]int32, p.Counters))
+	}
+	given := make([]int, len(p.Lots))
+	for i := range given {
+		given[i] = i
+	}
+	for range p.Shuffles {
+		order := slices.Clone(given)
+		mathutil.Shuffle(&s.random, order)
+		s.orders = append(s.orders, order)
+	}
+	s.orders = append(s.orders, given)
+	return s
+}
+
+// improve replaces a few nodes at a time by cheaper ones.
+func (s *search) improve(best *Result, effort int) *Result {
+	tried := map[uint64]bool{}
+	kept := s.effort - effort
+	for draws := min(drawsPerPod, 2*len(s.Types)) * s.needs.pods; draws > 0 && s.effort > kept; draws-- {
+		next, found := s.neighbour(best)
+		if !found {
+			continue
+		}
+		slices.Sort(next)
+		key := hash(next)
+		if !tried[key] && s.launchable(next) && s.deal(next, noFurtherNode) {
+			best = s.result()
+		}
+		tried[key] = true
+	}
+	return best
+}
+
+// neighbour replaces a few of the nodes by others in their zones. It reports whether that set costs less, and has what the pods need.
+func (s *search) neighbour(r *Result) ([]int, bool) {
+	types := r.types()
+	s.effort -= 2 * len(types)
+	zones := make([]int, 0, maxRemoved)
+	limit := 0.0
+	for range 1 + s.random.Below(min(maxRemoved, len(types))) {
+		i := s.random.Below(len(types))
+		zones = append(zones, s.Types[types[i]].Zone)
+		limit += s.Types[types[i]].Cost
+		types = slices.Delete(types, i, i+1)
+	}
+	// All new nodes but the last one are of any size. The last one has to have what is still lacking.
+	clear(s.lacking)
+	for i := range s.random.Below(len(zones) + 1) {
+		if t, found := s.draw(zones[i], limit); found {
+			types = append(types, t)
+			limit -= s.Types[t].Cost
+		}
+	}
+	last := zones[len(zones)-1]
+	lacksRoom := s.lack(s.lacking, types, last)
+	if lacksRoom || len(types) < s.needs.nodes || s.random.Below(2) == 0 {
+		t, found := s.draw(last, limit)
+		if !found {
+			return types, false
+		}
+		types = append(types, t)
+	}
+	lacks := func(zone int) bool { return s.lack(s.lacking, types, zone) }
+	return types, len(types) >= s.needs.nodes && !slices.ContainsFunc(zones, lacks)
+}
+
+// draw returns any type in a zone that has what is lacking, and costs less than limit.
+func (s *search) draw(zone int, limit float64) (drawn int, found bool) {
+	candidates := 0
+	for _, t := range s.typesIn[zone] {
+		if !cheaper(s.Types[t].Cost, limit) {
+			break
+		}
+		s.effort--
+		if !within(s.lacking, s.Types[t].Room) {
+			continue
+		}
+		candidates++
+		if s.random.Below(candidates) == 0 {
+			drawn = t
+		}
+	}
+	return drawn, candidates > 0
+}
+
+func (r *Result) types() []int {
+	types := make([]int, len(r.Nodes))
+	for i, n := range r.Nodes {
+		types[i] = n.Type
+	}
+	return types
+}
+
+// hash identifies a set of nodes. A collision only leaves out a candidate.
+func hash(types []int) (sum uint64) {
+	for _, t := range types {
+		sum = sum*1_000_003 + uint64(t) + 1
+	}
+	return sum
+}

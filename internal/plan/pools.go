@@ -1,0 +1,196 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/nodelabels"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/capacity/pricing"
+	"github.com/drover-sh/drover/internal/plan/mathutil"
+	"github.com/drover-sh/drover/internal/plan/model"
+)
+
+// The functions in this file translate offerings to the pools of the model.
+
+// occupiedFactor makes nodes of other clusters cost more than any free ones. The cost also grows with the priority of their pods.
+const occupiedFactor = 1000
+
+// avoidedFactor is how many times its price a node of a pool in Cluster.Avoided counts.
+const avoidedFactor = 2
+
+// failingFactor is how many times its price a node counts for each failure in Cluster.Failing.
+const failingFactor = 100
+
+// endsSoonerShare is how much more a node counts for each rank in Cluster.EndsSooner. It only breaks ties: mathutil.CompareCosts just notices it.
+const endsSoonerShare = 1e-8
+
+func (c *Cluster) failures(pl *model.Pool) int { return c.Failing[pl.OfferingName][pl.Domain] }
+
+// capacityOf returns the resources of an offering's nodes in the cluster.
+func (p preparation) capacityOf(o *capacity.Offering) model.Vector {
+	if allocatable, differs := p.in.Allocatable[o.Name]; differs {
+		return p.Space.Capacity(allocatable)
+	}
+	return p.Space.Capacity(o.Allocatable)
+}
+
+// addPools adds the pools without their shapes, and returns the most that any node has of each resource.
+func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vector) {
+	largest = make(model.Vector, len(p.Space.Names))
+	p.Geographic = map[string]bool{corev1.LabelTopologyZone: true}
+	dearest := 0.0
+	named := slices.ContainsFunc(p.in.Needs, func(n podneeds.Need) bool { return len(n.Profile.Exclusions) > 0 })
+	for i := range offerings {
+		o := &offerings[i]
+		closed := p.in.Closed[o.Name]
+		avoided := p.in.Avoided[o.Name]
+		for j, v := range p.capacityOf(o) {
+			largest[j] = max(largest[j], v)
+		}
+		for _, d := range o.Domains {
+			pl := &model.Pool{PoolName: model.PoolName{OfferingName: o.Name, Domain: d.Name}, Offering: o, DomainLabels: d.Labels, Named: named, Avoided: slices.Contains(avoided, d.Name)}
+			setCost(pl, cmp.Or(d.Cost, o.Cost), p.NodePrice)
+			pl.Cost *= 1 + endsSoonerShare*float64(p.in.EndsSooner[o.Name])
+			dearest = max(dearest, pl.Cost)
+			for key := range nodelabels.OfDomain(d) {
+				p.Geographic[key] = true
+			}
+			pl.Zone = p.ZoneOf(o.Labels, d.Labels)
+			pl.Unpaused = slices.Contains(p.in.Unpaused[o.Name], d.Name)
+			pl.Closed = slices.Contains(closed, d.Name)
+			if !pl.Closed {
+				pl.Available = max(0, p.available(offerings, o, d))
+			}
+			pl.Uses = p.LimitUses.Of(pl)
+			p.AllPools = append(p.AllPools, pl)
+		}
+	}
+	p.Tiers = model.SetTiers(p.AllPools)
+	for _, pl := range p.AllPools {
+		pl.MachineTier = pl.Tier
+		if failures := p.in.failures(pl); failures > 0 {
+			pl.Cost *= failingFactor * float64(failures)
+			pl.Tier = 0
+		}
+	}
+	byName := func(a, b *model.Pool) int { return a.Compare(b.PoolName) }
+	slices.SortStableFunc(p.AllPools, byName)
+	if occupied := p.occupiedPools(dearest); len(occupied) > 0 {
+		p.AllPools = append(p.AllPools, occupied...)
+		slices.SortStableFunc(p.AllPools, byName)
+	}
+	for i, pl := range p.AllPools {
+		pl.Index = i
+	}
+	p.linkStocks()
+	return largest
+}
+
+// available returns the stock of an offering in a domain.
+func (p preparation) available(offerings []capacity.Offering, o *capacity.Offering, in capacity.Domain) int32 {
+	name, shares := p.in.SameStock[o.Name]
+	if !shares {
+		return in.Available
+	}
+	for i := range offerings {
+		for _, d := range offerings[i].Domains {
+			if offerings[i].Name == name && d.Name == in.Name {
+				return d.Available
+			}
+		}
+	}
+	return 0
+}
+
+// linkStocks sets Problem.SameStock.
+func (p preparation) linkStocks() {
+	if len(p.in.SameStock) == 0 {
+		return
+	}
+	p.SameStock = map[int][]int{}
+	for _, pl := range p.AllPools {
+		if pl.Closed || p.in.SameStock[pl.OfferingName] == "" {
+			continue
+		}
+		at := p.in.stockOf(pl.PoolName)
+		for _, other := range p.AllPools {
+			if other == pl || other.Closed || p.in.stockOf(other.PoolName) != at || !ptr.Equal(other.Occupied, pl.Occupied) {
+				continue
+			}
+			p.SameStock[pl.Index] = append(p.SameStock[pl.Index], other.Index)
+			if other.PoolName == at { // the outer loop skips it
+				p.SameStock[other.Index] = append(p.SameStock[other.Index], pl.Index)
+			}
+		}
+	}
+}
+
+// occupiedRows returns Cluster.Occupied, with a copy of each row for the offerings that share its stock.
+func (c *Cluster) occupiedRows() []Occupied {
+	rows := slices.Clone(c.Occupied)
+	for _, name := range mathutil.SortedKeys(c.SameStock) {
+		for _, o := range c.Occupied {
+			if o.Offering == c.SameStock[name] {
+				o.Offering = name
+				rows = append(rows, o)
+			}
+		}
+	}
+	return rows
+}
+
+// occupiedPools returns a pool for each entry of Cluster.Occupied. dearest is the highest cost of a free node.
+func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
+	occupied := slices.SortedFunc(slices.Values(p.in.occupiedRows()), func(a, b Occupied) int {
+		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Machines, b.Machines))
+	})
+	priorities := 0 // how many different ones there were so far
+	for i, o := range occupied {
+		if i == 0 || o.Priority != occupied[i-1].Priority {
+			priorities++
+		}
+		if free := p.Offered(model.PoolName{OfferingName: o.Offering, Domain: o.Domain}); free != nil && !free.Closed {
+			pl := *free
+			pl.Occupied = &model.Occupants{Priority: o.Priority}
+			pl.Available = o.Machines
+			pl.Cost += dearest * occupiedFactor * float64(priorities)
+			pl.Tier = 0
+			pools = append(pools, &pl)
+		}
+	}
+	return pools
+}
+
+func setCost(pl *model.Pool, cost, nodePrice float64) {
+	pl.Price = mathutil.Price(cost)
+	pl.Prepaid = pricing.IsToken(cost, pl.Offering.Allocatable)
+	if pl.Prepaid {
+		pl.Price = cost // price would make all sizes equal
+	}
+	pl.Cost = pl.Price + nodePrice
+	if pl.Avoided {
+		pl.Cost = avoidedFactor*pl.Price + nodePrice
+	}
+}
+
+// usedBy returns how much of the limit a node of the pool uses.
+func (l *Limit) usedBy(pl *model.Pool) float64 {
+	switch {
+	case l.Offering != "" && l.Offering != pl.Offering.Name:
+		return 0
+	case slices.ContainsFunc(l.Requirements, pl.Fails):
+		return 0
+	case l.Unit == UnitCapacity && pl.Offering.Capacity[l.Resource] > 0:
+		return float64(pl.Offering.Capacity[l.Resource])
+	case l.Unit == UnitResource, l.Unit == UnitCapacity:
+		return float64(pl.Offering.Allocatable[l.Resource])
+	case l.Unit == UnitCost:
+		return pl.Price
+	}
+	return 1
+}

@@ -1,0 +1,193 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/maputil"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/capacity/pricing"
+	"github.com/drover-sh/drover/internal/plan/mathutil"
+	"github.com/drover-sh/drover/internal/plan/model"
+)
+
+// preparation translates the input of Make to the problem of the model.
+type preparation struct {
+	*model.Problem
+	in *Cluster
+	// core is the corePrice of the offerings.
+	core float64
+}
+
+// prepare returns the problem with some of the cluster's needs as its demands. machines is the result of translate.
+func prepare(offerings []capacity.Offering, in *Cluster, machines []model.Machine, needs []podneeds.Need) preparation {
+	p := preparation{Problem: model.NewProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in, core: corePrice(offerings)}
+	p.NodePrice = nodePrice(p.core, in)
+	p.IgnoresPlans = in.IgnoresPlans
+	p.PreferenceShare = in.PreferenceShare
+	p.Growth = in.Growth
+	largest := p.addPools(offerings)
+	p.AddDemands(needs, largest, in.hasTried)
+	shapes := p.ListPools(in.Daemons, len(offerings), p.capacityOf)
+	p.addMachines(machines, shapes)
+	p.Finish(shapes)
+	p.AddStatic(in.StaticRoom)
+	return p
+}
+
+func limitsOf(in *Cluster) []model.Limit {
+	limits := make([]model.Limit, len(in.Limits))
+	for i := range in.Limits {
+		l := &in.Limits[i]
+		// A limit for one offering is for nodes of one size.
+		limits[i] = model.Limit{Left: l.Left, OfNodes: l.Unit == UnitMachines && l.Offering == "", UsedBy: l.usedBy}
+	}
+	return limits
+}
+
+// hasTried reports whether the scheduler has had a node for pods of a need.
+func (c *Cluster) hasTried(need string) bool {
+	return slices.ContainsFunc(c.Setbacks, func(b Setback) bool { return b.Need == need }) ||
+		slices.ContainsFunc(c.Machines, func(m Machine) bool { return m.Settled && m.Allotment.Pods[need] > 0 })
+}
+
+var machineStates = map[MachineState]model.MachineState{MachineActive: model.StateActive, MachineInFlight: model.StateInFlight, MachineReclaiming: model.StateReclaiming}
+
+// translate returns the machines with their parts of the survey.
+func (c *Cluster) translate(machines []Machine) []model.Machine {
+	out := make([]model.Machine, len(machines))
+	for i := range machines {
+		m := &machines[i]
+		running, surveyed := c.Standing[m.ID]
+		out[i] = model.Machine{
+			Index: i, ID: m.ID, Group: m.Group, At: model.PoolName{OfferingName: m.Offering, Domain: m.Domain}, Labels: m.Labels, State: machineStates[m.State],
+			Settled: m.Settled, Reused: m.Reused, Unschedulable: m.Unschedulable, ReclaimRefused: m.ReclaimRefused, NoMerge: m.NoMerge,
+			Planned: m.Allotment.Pods, Running: running, RunningDemands: running, Surveyed: surveyed,
+		}
+	}
+	return out
+}
+
+// countDrained counts the nodes without pods that are going. The survey also has the machines that are being replaced or terminated.
+func (c *Cluster) countDrained(machines []model.Machine) (drained int) {
+	for _, pods := range c.Standing {
+		if len(pods) == 0 {
+			drained++
+		}
+	}
+	for i := range machines {
+		if m := &machines[i]; m.Surveyed && len(m.Running) == 0 && m.State != model.StateReclaiming {
+			drained--
+		}
+	}
+	return drained
+}
+
+func (p preparation) addMachines(machines []model.Machine, shapes *model.Shapes) {
+	p.Replaced = p.in.translate(p.in.Replaced)
+	p.Drained = p.in.countDrained(machines)
+	p.Machines = make([]model.Node, len(machines))
+	for i := range p.Machines {
+		p.Machines[i].Machine = &machines[i]
+	}
+	slices.SortStableFunc(p.Machines, func(a, b model.Node) int {
+		return cmp.Or(cmp.Compare(a.State(), b.State()), cmp.Compare(a.Machine.ID, b.Machine.ID))
+	})
+	var labels []map[string]string
+	name := map[string]string{}
+	for i := range p.Machines {
+		n := &p.Machines[i]
+		m := &p.in.Machines[n.Machine.Index]
+		capacity := model.Vector(nil)
+		n.Pool = p.Offered(n.At())
+		n.Zone = p.ZoneOf(m.Labels)
+		labels = labels[:0]
+		n.Cost = p.costOf(m, n.Pool)
+		n.Prepaid = pricing.IsToken(m.Cost, m.Allocatable)
+		if pl := n.Pool; pl != nil {
+			n.Tier = pl.MachineTier
+			n.Prepaid = pl.Prepaid
+			capacity = pl.Shape.Capacity
+			labels = pl.Menu.Without(pl.AppendLabels(labels), m.Labels)
+		}
+		labels = append(labels, m.Labels)
+		if m.Labels[model.HostnameKey] == "" {
+			name[model.HostnameKey] = m.ID
+			labels = append(labels, name)
+		}
+		if len(m.Allocatable) > 0 || n.Pool == nil {
+			capacity = p.Space.Capacity(m.Allocatable)
+		}
+		n.Shape = shapes.Of(m.Taints, capacity, labels...)
+	}
+}
+
+// costOf returns the cost of a machine. If neither it nor a pool has a price, it is estimated from that of a core.
+func (p preparation) costOf(m *Machine, pl *model.Pool) float64 {
+	switch {
+	case pl == nil:
+		return mathutil.Price(cmp.Or(m.Cost, p.core*model.CoresOf(m.Allocatable))) + p.NodePrice
+	case pl.Offering.Spot || pl.Price != mathutil.Price(pl.Offering.Cost):
+		return pl.Price + p.NodePrice // Machine.Cost may be an earlier price, or that of another domain
+	}
+	return max(mathutil.Price(m.Cost), pl.Price+p.NodePrice)
+}
+
+// nodePrice returns the cost of a node besides its offering's price; by default corePrice. It covers the
+// kubelet, DaemonSets, addresses, image pulls, and the load on the scheduler and the API server.
+func nodePrice(core float64, in *Cluster) float64 {
+	if in.NodeCost != nil {
+		return mathutil.Price(*in.NodeCost)
+	}
+	return core
+}
+
+// corePrice returns the lowest price of one core, but at least two thirds of the lower quartile: the shared cores of a burstable type cost a
+// tenth of others. Defaults are multiples of it, so that they hold in any currency. Prepaid offerings do not count.
+func corePrice(offerings []capacity.Offering) float64 {
+	var prices []float64
+	for i := range offerings {
+		if o := &offerings[i]; model.CoresOf(o.Allocatable) >= 1 && !pricing.IsToken(o.Cost, o.Allocatable) {
+			prices = append(prices, mathutil.Price(o.Cost)/model.CoresOf(o.Allocatable))
+		}
+	}
+	if len(prices) == 0 {
+		return 0
+	}
+	slices.Sort(prices)
+	return max(prices[0], prices[(len(prices)-1)/4]*2/3)
+}
+
+func newResourceSpace(offerings []capacity.Offering, in *Cluster) *model.ResourceSpace {
+	exists := map[corev1.ResourceName]bool{}
+	for i := range offerings {
+		for name := range offerings[i].Allocatable {
+			exists[name] = true
+		}
+	}
+	for _, allocatable := range in.Allocatable {
+		for name := range allocatable {
+			exists[name] = true
+		}
+	}
+	for i := range in.Machines {
+		if i > 0 && maputil.Same(in.Machines[i].Allocatable, in.Machines[i-1].Allocatable) {
+			continue
+		}
+		for name := range in.Machines[i].Allocatable {
+			exists[name] = true
+		}
+	}
+	requested := map[corev1.ResourceName]bool{}
+	for i := range in.Needs {
+		for name, v := range in.Needs[i].Profile.Resources {
+			if v > 0 && exists[name] && name != corev1.ResourcePods {
+				requested[name] = true
+			}
+		}
+	}
+	return model.SpaceOf(mathutil.SortedKeys(requested))
+}

@@ -1,0 +1,254 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/plan/mathutil"
+	"github.com/drover-sh/drover/internal/plan/model"
+)
+
+// A search for a pool goes in rounds. The pending pods get places on new nodes of the least doubtful pool, as usual. Beside these,
+// nodes without planned pods are launched in pools with other traits. The scheduler uses whichever it accepts, and the rest is
+// reclaimed. All these nodes are trials. The first round has room for all pods in each pool, and later rounds one node.
+
+const (
+	// maxTrialPools bounds the pools of a round for pods that have to be in the same domains.
+	maxTrialPools = 8
+	// maxSpareTrials bounds the trials without planned pods in a cluster.
+	maxSpareTrials = 64
+	// maxTrialCost bounds the price of the room for all pods in further pools, as a multiple of the price of their planned nodes.
+	maxTrialCost = 32
+)
+
+// markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it reports the setback for a pause.
+func (p *planner) markTrials() {
+	for _, d := range p.Demands {
+		s := &p.TallyOf(d).Setbacks
+		if s.Paused > 0 && p.Missing(d) > 0 {
+			p.reasons[d.Index].why = whyPaused(s, d)
+		}
+		if s.Need == nil || d.Pending == 0 {
+			continue
+		}
+		for _, h := range p.AddedHosts() {
+			if h.PodsOf(d) > 0 && !h.Claimed() {
+				model.Assign(p.Placement, &h.Trial, append(h.Trial, d))
+			}
+		}
+		if p.Missing(d) == 0 || slices.ContainsFunc(p.Hosts, func(h *model.Host) bool { return h.Awaits(d) }) {
+			continue
+		}
+		for _, b := range s.Pools {
+			if b.Closed {
+				p.reasons[d.Index].why = whyPaused(s, d)
+				if !s.Need.Closed {
+					p.plan.Setbacks = append(p.plan.Setbacks, p.addSetback(d, Setback{Need: d.ID, Closed: true}))
+				}
+				break
+			}
+		}
+	}
+}
+
+// round is the part of a round for pods of a demand that have to be in the same domains.
+type round struct {
+	*model.Placement
+	demand *model.Demand
+	within model.Where
+	// hosts are the added nodes with the pods. cost is their price.
+	hosts []*model.Host
+	pods  int32
+	cost  float64
+	// spare has the room that is left on the trials without planned pods, if the scheduler accepts them. All rounds share it.
+	spare map[*model.Host]model.Vector
+}
+
+// addSpareTrials adds the trials without planned pods. They get the stock and the limits that all other nodes have left.
+func (p *planner) addSpareTrials() {
+	var rounds []*round
+	left := int32(maxSpareTrials)
+	spare := map[*model.Host]model.Vector{}
+	for _, h := range p.Hosts {
+		if !h.Added() && len(h.Trial) > 0 && h.Pods == 0 {
+			left--
+		}
+		for _, d := range h.Trial {
+			if s := &p.TallyOf(d).Setbacks; !h.Added() || d.Unit.Gang() || len(s.Pools) == 0 || s.Paused >= d.Pending || s.Doubt(h.Pool) == model.DoubtNone {
+				continue
+			}
+			w := pinned(d, h)
+			i := slices.IndexFunc(rounds, func(r *round) bool { return r.demand == d && slices.Equal(r.within.Labels, w.Labels) })
+			if i < 0 {
+				i = len(rounds)
+				rounds = append(rounds, &round{Placement: p.Placement, demand: d, within: w, spare: spare})
+			}
+			r := rounds[i]
+			r.hosts = append(r.hosts, h)
+			r.pods += h.PodsOf(d)
+			r.cost += h.Cost
+		}
+	}
+	for i, r := range rounds {
+		left -= r.extend(mathutil.CeilDiv(max(left, 0), int32(len(rounds)-i)))
+	}
+}
+
+// pinned returns the domains of h that the known rules for d may depend on.
+func pinned(d *model.Demand, h *model.Host) (w model.Where) {
+	for _, key := range d.DomainKeys {
+		if !slices.Contains(d.Soft, key) || slices.ContainsFunc(d.Spreads, func(s *model.Spread) bool { return s.Key == key }) {
+			w = w.With(key, h.Shape.Labels[key])
+		}
+	}
+	return w
+}
+
+// candidate is a pool for a trial, with the number of its nodes that have room for all pods of the round.
+type candidate struct {
+	*model.Pool
+	traits []model.Label
+	nodes  int32
+	// shared is a trial of an earlier round that also has that room; nil if there is none.
+	shared *model.Host
+}
+
+// extend adds up to most nodes in pools with the traits that the round lacks, and returns how many. Traits that many pools have come
+// first, such as a zone or a capacity type, and so do pools in which few and cheap nodes have room for the pods.
+func (r *round) extend(most int32) (added int32) {
+	candidates, lacking := r.candidates()
+	s := &r.TallyOf(r.demand).Setbacks
+	budget := maxTrialCost * r.cost
+	for range maxTrialPools - 1 {
+		best := candidate{}
+		gain := 0.0
+		for _, c := range candidates {
+			sum := 0
+			for _, trait := range c.traits {
+				sum += lacking[trait]
+			}
+			g := float64(sum) / (float64(c.nodes)*float64(c.nodes)*c.Cost + mathutil.Tiny)
+			better := best.Pool == nil || cmp.Or(podneeds.CompareBools(s.Dear(best.Pool), s.Dear(c.Pool)),
+				podneeds.CompareBools(c.shared != nil, best.shared != nil), cmp.Compare(g, gain)) > 0
+			if sum > 0 && better && (c.shared != nil || (r.Launchable(c.Pool) > 0 && added < most)) {
+				best = c
+				gain = g
+			}
+		}
+		if best.Pool == nil {
+			break
+		}
+		for _, trait := range best.traits {
+			delete(lacking, trait)
+		}
+		if best.shared != nil {
+			r.try(best.shared)
+			continue
+		}
+		n := min(best.nodes, r.Launchable(best.Pool))
+		if !s.First || n > most-added || float64(n)*best.Cost > budget {
+			n = 1
+		}
+		for range n {
+			h := r.Add(best.Pool)
+			r.spare[h] = slices.Clone(h.Free)
+			r.try(h)
+		}
+		added += n
+		budget -= float64(n) * best.Cost
+	}
+	return added
+}
+
+// try makes a host a trial of the round.
+func (r *round) try(h *model.Host) {
+	model.Assign(r.Placement, &h.Trial, append(h.Trial, r.demand))
+	model.Take(r.spare[h], r.demand, r.pods)
+}
+
+// sharedTrials returns a trial of each pool that has room for all pods of the round. Pods with rules may keep others off their node, so they
+// share none.
+func (r *round) sharedTrials() map[*model.Pool]*model.Host {
+	shared := map[*model.Pool]*model.Host{}
+	for _, h := range r.AddedHosts() {
+		free, isSpare := r.spare[h]
+		if isSpare && !r.demand.Ruled() && !h.Trial[0].Ruled() && !slices.Contains(h.Trial, r.demand) && model.FitCount(free, r.demand) >= r.pods {
+			shared[h.Pool] = h
+		}
+	}
+	return shared
+}
+
+// candidates returns the pools that were not tried yet, and how many of them have each trait that the round lacks.
+func (r *round) candidates() (candidates []candidate, lacking map[model.Label]int) {
+	d := r.demand
+	s := &r.TallyOf(r.demand).Setbacks
+	lacking = map[model.Label]int{}
+	shared := r.sharedTrials()
+	for pl := range r.LaunchablePools(model.Load{Demand: d}) {
+		per := r.RoomOnNew(pl.Shape, d, model.ForEmptyNode)
+		if b := s.Pools[pl.PoolName]; b != nil {
+			per = min(per, b.Pods)
+		}
+		if per <= 0 || pl.Occupied != nil || !r.within.Allows(pl.Shape) {
+			continue
+		}
+		c := candidate{Pool: pl, traits: pl.Traits(), nodes: mathutil.CeilDiv(r.pods, per), shared: shared[pl]}
+		if d.HostSpread != nil {
+			c.nodes = max(c.nodes, int32(len(r.hosts)))
+		}
+		candidates = append(candidates, c)
+		for _, trait := range c.traits {
+			// In the first round, a trait of a failed pool is not worth room for all pods. Later it may help together with others.
+			if !s.First || !s.Suspect[trait] {
+				lacking[trait]++
+			}
+		}
+	}
+	// A trait counts as tried only if it has room for all pods.
+	for _, trait := range r.hosts[0].Pool.Traits() {
+		if !slices.ContainsFunc(r.hosts, func(h *model.Host) bool { return !slices.Contains(h.Pool.Traits(), trait) }) {
+			delete(lacking, trait)
+		}
+	}
+	return candidates, lacking
+}
+
+// witnesses returns an empty machine for each search with Setback.Watch, the cheapest one. They are not reclaimed, unless a
+// consolidation would evict pods to them.
+func witnesses(p *model.Placement) map[*model.Host]bool {
+	cheapest := map[*model.Demand]*model.Host{}
+	for _, h := range p.Hosts {
+		if h.Leaving {
+			return nil
+		}
+		for _, d := range h.Full {
+			// An empty machine is a domain without pods, which may keep a spread from all others.
+			if d.SpreadHard() && d.Pending < d.Count {
+				continue
+			}
+			if b := p.TallyOf(d).Need; b != nil && b.Watch && h.Active() && h.Pods == 0 && (cheapest[d] == nil || h.Cost < cheapest[d].Cost) {
+				cheapest[d] = h
+			}
+		}
+	}
+	kept := map[*model.Host]bool{}
+	for _, h := range cheapest {
+		kept[h] = true
+	}
+	return kept
+}
+
+// whyPaused returns the reason for a verdict while the search pauses.
+func whyPaused(s *model.Setbacks, d *model.Demand) string {
+	var tried []string
+	for _, at := range slices.SortedFunc(maps.Keys(s.Pools), model.PoolName.Compare) {
+		if s.Failed(at) {
+			tried = append(tried, at.OfferingName+" in "+at.Domain)
+		}
+	}
+	return fmt.Sprintf("%d pod(s) stay pending although there was room for them on %s", d.Pending, cmp.Or(firstFew(tried, " "), "new nodes"))
+}

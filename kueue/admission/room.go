@@ -1,0 +1,71 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/dispatch"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
+	"github.com/drover-sh/drover/internal/kueue/pass"
+	"github.com/drover-sh/drover/internal/kueue/timeline"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// AddFreeRoom sets the nodes and devices of a report for a MultiKueue dispatcher. It reads only caches, and also works on a replica that
+// does not decide.
+func (c *Controller) AddFreeRoom(ctx context.Context, report *fleetpb.RoomReport) error {
+	var all kueue.WorkloadList
+	if err := booking.List(ctx, c.client, []client.ObjectList{&all}); err != nil {
+		return err
+	}
+	cluster, free, err := c.freeRoom(ctx)
+	if err != nil {
+		return err
+	}
+	var states map[string][]timeline.State
+	if ends := workloads.OwnersOf(all.Items).Ends(c.clock.Now()); ends.Any() {
+		states = ends.States(cluster)
+	}
+	report.Nodes, report.Devices = dispatch.Nodes(free.Nodes(), states, cluster.DeviceClasses())
+	return nil
+}
+
+// freeRoom returns the cluster, and the room on its Ready nodes that is neither promised by the check nor booked for a ProvisioningRequest.
+func (c *Controller) freeRoom(ctx context.Context) (*booking.Cluster, *nodefit.Room, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	cluster, err := c.cluster.Read(ctx, c.client)
+	if err != nil {
+		return nil, nil, err
+	}
+	held, err := c.heldByCheck(ctx, cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	if c.class != nil {
+		booked, err := c.class.Held(ctx, cluster)
+		if err != nil {
+			return nil, nil, fmt.Errorf("reading what ProvisioningRequests have booked: %w", err)
+		}
+		held = append(held, booked...)
+	}
+	free := cluster.Room(booking.IsReady)
+	for _, h := range held {
+		free.Hold(h)
+	}
+	return cluster, free, nil
+}
+
+// heldByCheck returns the room on existing nodes that the admission check has promised to workloads.
+func (c *Controller) heldByCheck(ctx context.Context, cluster *booking.Cluster) ([]nodefit.Holding, error) {
+	snapshot, err := c.readCheckSnapshot(ctx, cluster)
+	if err != nil {
+		return nil, fmt.Errorf("reading what the admission check has promised: %w", err)
+	}
+	return pass.Held(snapshot, c.memory), nil
+}

@@ -1,0 +1,10 @@
+apiVersion: config.drover.sh/v1alpha1
+kind: CoordinatorConfiguration
+webhook:
+  bindAddress: ":9443"
+  certFile: /etc/drover-tls/tls.crt
+  keyFile: /etc/drover-tls/tls.key
+backfill:
+  qps: 100
+metricsBindAddress: ":8443"
+healthProbeBindAddress: ":8081"

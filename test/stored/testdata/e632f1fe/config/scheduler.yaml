@@ -1,0 +1,61 @@
+# kube-scheduler's configuration with Drover's plugins, for pods with schedulerName: drover-scheduler.
+apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+clientConnection:
+  # A pod that waits for a new node needs two requests. At kube-scheduler's default of 50, a burst of pods would wait for this limit.
+  qps: 500
+  burst: 1000
+leaderElection:
+  leaderElect: true
+  resourceName: drover-scheduler
+  resourceNamespace: fleet-system
+  leaseDuration: 5s
+  renewDeadline: 4s
+  retryPeriod: 250ms
+profiles:
+- schedulerName: drover-scheduler
+  plugins:
+    queueSort: # the same in all profiles
+      disabled:
+      - name: PrioritySort
+      enabled:
+      - name: UntriedFirst # a new leader first tries pods that the last one has not tried
+    multiPoint:
+      enabled:
+      - name: PlannedNodes # reserves new nodes for the pods that they were launched for
+        weight: 10 # scores pods with several hard spreads, pods that cannot be moved, and all pods if nodes have GPUs
+      - name: SharedNodes # respects the nominations of other schedulers
+    postFilter:
+      enabled:
+      - name: SharedNodes # before DefaultPreemption: ends preemption for a pod whose room another scheduler's pods have taken
+      - name: CapacityRequest # after DefaultPreemption: runs only if preemption does not help
+  pluginConfig:
+  - name: CapacityRequest
+    args:
+      apiVersion: config.drover.sh/v1alpha1
+      kind: CapacityRequestArgs
+      # Every field is optional; these are the defaults.
+      namespaces: [] # all
+      qps: 200
+      burst: 400
+      demand: Total
+      capacityNamespace: fleet-system
+      templateFreshness: 10m
+      rewritePeriod: 10m
+      events: true
+      shutdownGracePeriod: 5s
+  - name: PlannedNodes
+    args:
+      apiVersion: config.drover.sh/v1alpha1
+      kind: PlannedNodesArgs
+      capacityNamespace: fleet-system
+      reservationTime: 1m
+  # Pods prefer nodes with many pods, so that others become empty and can be reclaimed. Only pods with spread constraints are spread.
+  - name: NodeResourcesFit
+    args:
+      scoringStrategy:
+        type: MostAllocated
+        resources: [{name: cpu, weight: 1}, {name: memory, weight: 1}]
+  - name: PodTopologySpread
+    args:
+      defaultingType: List
