@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -66,13 +67,22 @@ func (k *kueueCluster) submit(c kindCase) {
 		k.t.Fatalf("%v\n%s", err, out)
 	}
 	if c.file != "" {
-		k.kubectl("create", "--validate=false", "-f", filepath.Join("testdata", "kinds", c.file))
+		k.applyWhenAccepted(filepath.Join("testdata", "kinds", c.file))
 		return
 	}
 	k.job("elastic", c.pods, "8", func(j *batchv1.Job) {
 		j.Annotations = map[string]string{"kueue.x-k8s.io/elastic-job": "true"}
 		j.Spec.Completions = new(int32(100))
 		j.Spec.Template.Spec.SchedulerName = "drover-scheduler"
+	})
+}
+
+// applyWhenAccepted applies a file until all its objects exist. Kueue's webhook refuses a TrainJob until its cache has the TrainingRuntime.
+func (k *kueueCluster) applyWhenAccepted(file string) {
+	k.t.Helper()
+	eventually(k.t, file+" is accepted", func(ctx context.Context) (bool, string) {
+		out, err := kubectl(ctx, "-n", k.ns, "apply", "--validate=false", "-f", file)
+		return err == nil, fmt.Sprintf("%v\n%s", err, out)
 	})
 }
 
