@@ -387,15 +387,20 @@ type Successors struct {
 	// The machines that run a Ready pod of a workload whose successor has failed, each with the name of one such workload.
 	Kept map[string]string `protobuf:"bytes,2,rep,name=kept,proto3" json:"kept,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// If it is set, the successors of several workloads have failed, and the cluster starts no saving or replacement that evicts a Ready pod.
+	// See also stopped_namespace.
 	StopReason string `protobuf:"bytes,3,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
 	// With stop_reason: the machines without a Ready pod of a service, sorted.
 	WithoutReadyPods []string `protobuf:"bytes,4,rep,name=without_ready_pods,json=withoutReadyPods,proto3" json:"without_ready_pods,omitempty"`
 	// With stop_reason: the machines that run a failed successor, each with the time of the earliest eviction that lacks one there.
 	FailingSince map[string]*timestamppb.Timestamp `protobuf:"bytes,5,rep,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The machines of FeedState.terminating that no drain has emptied, sorted. `awaited` accounts for their pods.
-	Undrained     []string `protobuf:"bytes,6,rep,name=undrained,proto3" json:"undrained,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Undrained []string `protobuf:"bytes,6,rep,name=undrained,proto3" json:"undrained,omitempty"`
+	// With stop_reason: if it is set, all of these workloads are in this namespace. Then stop_reason and without_ready_pods are only about its pods.
+	StoppedNamespace string `protobuf:"bytes,7,opt,name=stopped_namespace,json=stoppedNamespace,proto3" json:"stopped_namespace,omitempty"`
+	// The machines on which a released pod still runs, sorted. The survey counts the successors of these pods instead.
+	WithReleasedPods []string `protobuf:"bytes,8,rep,name=with_released_pods,json=withReleasedPods,proto3" json:"with_released_pods,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Successors) Reset() {
@@ -466,6 +471,20 @@ func (x *Successors) GetFailingSince() map[string]*timestamppb.Timestamp {
 func (x *Successors) GetUndrained() []string {
 	if x != nil {
 		return x.Undrained
+	}
+	return nil
+}
+
+func (x *Successors) GetStoppedNamespace() string {
+	if x != nil {
+		return x.StoppedNamespace
+	}
+	return ""
+}
+
+func (x *Successors) GetWithReleasedPods() []string {
+	if x != nil {
+		return x.WithReleasedPods
 	}
 	return nil
 }
@@ -2669,10 +2688,12 @@ type PendingDaemon struct {
 	// What one of the pods takes. It differs from the DaemonOverhead if the DaemonSet is new or has a new template.
 	Resources    map[string]string `protobuf:"bytes,1,rep,name=resources,proto3" json:"resources,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	AntiAffinity []*AntiAffinity   `protobuf:"bytes,2,rep,name=anti_affinity,json=antiAffinity,proto3" json:"anti_affinity,omitempty"`
-	// The machines on which a pod is pending, by id.
+	// The machines on which a pod is pending, and that may be replaced for it, by id.
 	Machines []string `protobuf:"bytes,3,rep,name=machines,proto3" json:"machines,omitempty"`
 	// The machines that run such a pod. They are not listed if the DaemonOverhead describes the same pod.
-	Running       []string `protobuf:"bytes,4,rep,name=running,proto3" json:"running,omitempty"`
+	Running []string `protobuf:"bytes,4,rep,name=running,proto3" json:"running,omitempty"`
+	// The other machines on which a pod is pending. They run pods of other namespaces, which the DaemonSet may not move.
+	Kept          []string `protobuf:"bytes,5,rep,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2731,6 +2752,13 @@ func (x *PendingDaemon) GetMachines() []string {
 func (x *PendingDaemon) GetRunning() []string {
 	if x != nil {
 		return x.Running
+	}
+	return nil
+}
+
+func (x *PendingDaemon) GetKept() []string {
+	if x != nil {
+		return x.Kept
 	}
 	return nil
 }
@@ -4001,7 +4029,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tFreeEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xef\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xca\x04\n" +
 	"\n" +
 	"Successors\x12A\n" +
 	"\aawaited\x18\x01 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\x12@\n" +
@@ -4010,7 +4038,9 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"stopReason\x12,\n" +
 	"\x12without_ready_pods\x18\x04 \x03(\tR\x10withoutReadyPods\x12Y\n" +
 	"\rfailing_since\x18\x05 \x03(\v24.fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntryR\ffailingSince\x12\x1c\n" +
-	"\tundrained\x18\x06 \x03(\tR\tundrained\x1a7\n" +
+	"\tundrained\x18\x06 \x03(\tR\tundrained\x12+\n" +
+	"\x11stopped_namespace\x18\a \x01(\tR\x10stoppedNamespace\x12,\n" +
+	"\x12with_released_pods\x18\b \x03(\tR\x10withReleasedPods\x1a7\n" +
 	"\tKeptEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a[\n" +
@@ -4232,12 +4262,13 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\apending\x18\b \x01(\v2%.fleet.lucy.sh.v1alpha1.PendingDaemonR\apending\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa2\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb6\x02\n" +
 	"\rPendingDaemon\x12R\n" +
 	"\tresources\x18\x01 \x03(\v24.fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntryR\tresources\x12I\n" +
 	"\ranti_affinity\x18\x02 \x03(\v2$.fleet.lucy.sh.v1alpha1.AntiAffinityR\fantiAffinity\x12\x1a\n" +
 	"\bmachines\x18\x03 \x03(\tR\bmachines\x12\x18\n" +
-	"\arunning\x18\x04 \x03(\tR\arunning\x1a<\n" +
+	"\arunning\x18\x04 \x03(\tR\arunning\x12\x12\n" +
+	"\x04kept\x18\x05 \x03(\tR\x04kept\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
