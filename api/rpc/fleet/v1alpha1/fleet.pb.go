@@ -1050,7 +1050,9 @@ type NodeStates struct {
 	// Like untried_nodes, but it counts the Nodes whose taints the pending pods tolerate, from the moment that they do.
 	Untried int32 `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
 	// If it is set, a termination that was delayed is made only while its machine is listed as absent, not Ready or drained.
-	Ready         *ReadyNodes `protobuf:"bytes,6,opt,name=ready,proto3" json:"ready,omitempty"`
+	Ready *ReadyNodes `protobuf:"bytes,6,opt,name=ready,proto3" json:"ready,omitempty"`
+	// A sender that knows the volumes always sets it. Without it, MachinePods.local says which machines have local volumes.
+	Kept          *KeptNodes `protobuf:"bytes,7,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1127,6 +1129,131 @@ func (x *NodeStates) GetReady() *ReadyNodes {
 	return nil
 }
 
+func (x *NodeStates) GetKept() *KeptNodes {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+// KeptNodes says which machines must not be terminated, whatever their pods are. Its lists are sorted.
+type KeptNodes struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The hosts that have the local volume of a bound claim. Only an interruption may end their machines.
+	VolumeHosts []*VolumeHost `protobuf:"bytes,1,rep,name=volume_hosts,json=volumeHosts,proto3" json:"volume_hosts,omitempty"`
+	// The machines of `not_ready` that must not be repaired, because an annotation protects their Node or one of its pods.
+	Protected     []string `protobuf:"bytes,2,rep,name=protected,proto3" json:"protected,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeptNodes) Reset() {
+	*x = KeptNodes{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptNodes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptNodes) ProtoMessage() {}
+
+func (x *KeptNodes) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptNodes.ProtoReflect.Descriptor instead.
+func (*KeptNodes) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *KeptNodes) GetVolumeHosts() []*VolumeHost {
+	if x != nil {
+		return x.VolumeHosts
+	}
+	return nil
+}
+
+func (x *KeptNodes) GetProtected() []string {
+	if x != nil {
+		return x.Protected
+	}
+	return nil
+}
+
+type VolumeHost struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The value by which the volume's node affinity names the node, usually the name of the Node.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Empty if no Node of a machine has that value. The Node may have been deleted, while its machine still has the data.
+	Machine string `protobuf:"bytes,2,opt,name=machine,proto3" json:"machine,omitempty"`
+	// One of the host's claims, as namespace/name.
+	Claim         string `protobuf:"bytes,3,opt,name=claim,proto3" json:"claim,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VolumeHost) Reset() {
+	*x = VolumeHost{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VolumeHost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VolumeHost) ProtoMessage() {}
+
+func (x *VolumeHost) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VolumeHost.ProtoReflect.Descriptor instead.
+func (*VolumeHost) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *VolumeHost) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *VolumeHost) GetMachine() string {
+	if x != nil {
+		return x.Machine
+	}
+	return ""
+}
+
+func (x *VolumeHost) GetClaim() string {
+	if x != nil {
+		return x.Claim
+	}
+	return ""
+}
+
 // ReadyNodes describes the Ready Nodes of the autoscaler's provider. Its lists are sorted.
 type ReadyNodes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1148,7 +1275,7 @@ type ReadyNodes struct {
 
 func (x *ReadyNodes) Reset() {
 	*x = ReadyNodes{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1160,7 +1287,7 @@ func (x *ReadyNodes) String() string {
 func (*ReadyNodes) ProtoMessage() {}
 
 func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1173,7 +1300,7 @@ func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyNodes.ProtoReflect.Descriptor instead.
 func (*ReadyNodes) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadyNodes) GetDrained() []string {
@@ -1240,7 +1367,7 @@ type UnmatchedNode struct {
 
 func (x *UnmatchedNode) Reset() {
 	*x = UnmatchedNode{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1252,7 +1379,7 @@ func (x *UnmatchedNode) String() string {
 func (*UnmatchedNode) ProtoMessage() {}
 
 func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1265,7 +1392,7 @@ func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmatchedNode.ProtoReflect.Descriptor instead.
 func (*UnmatchedNode) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *UnmatchedNode) GetName() string {
@@ -1328,7 +1455,7 @@ type CapacityQuota struct {
 
 func (x *CapacityQuota) Reset() {
 	*x = CapacityQuota{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1340,7 +1467,7 @@ func (x *CapacityQuota) String() string {
 func (*CapacityQuota) ProtoMessage() {}
 
 func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1353,7 +1480,7 @@ func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityQuota.ProtoReflect.Descriptor instead.
 func (*CapacityQuota) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CapacityQuota) GetName() string {
@@ -1405,7 +1532,7 @@ type MachinePods struct {
 	Jobs int32 `protobuf:"varint,5,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	// How many of the protected pods, the others under the empty id, run to completion or are protected only for a time. Only in `standing`.
 	Transient int32 `protobuf:"varint,6,opt,name=transient,proto3" json:"transient,omitempty"`
-	// How many pods have a local volume there, terminating ones included. Only in `standing`.
+	// How many pods have a local volume there, terminating ones included. Only in `standing`. NodeStates.kept overrides it.
 	Local int32 `protobuf:"varint,7,opt,name=local,proto3" json:"local,omitempty"`
 	// How many of the protected pods are so only because their workload lacks a replica. They may move at a deadline. Only in `standing`.
 	Degraded int32 `protobuf:"varint,8,opt,name=degraded,proto3" json:"degraded,omitempty"`
@@ -1420,7 +1547,7 @@ type MachinePods struct {
 
 func (x *MachinePods) Reset() {
 	*x = MachinePods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1432,7 +1559,7 @@ func (x *MachinePods) String() string {
 func (*MachinePods) ProtoMessage() {}
 
 func (x *MachinePods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1445,7 +1572,7 @@ func (x *MachinePods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinePods.ProtoReflect.Descriptor instead.
 func (*MachinePods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MachinePods) GetMachine() string {
@@ -1573,7 +1700,7 @@ type CapacityNeed struct {
 
 func (x *CapacityNeed) Reset() {
 	*x = CapacityNeed{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1585,7 +1712,7 @@ func (x *CapacityNeed) String() string {
 func (*CapacityNeed) ProtoMessage() {}
 
 func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1598,7 +1725,7 @@ func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityNeed.ProtoReflect.Descriptor instead.
 func (*CapacityNeed) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CapacityNeed) GetRequirements() []*NodeSelectorRequirement {
@@ -1774,7 +1901,7 @@ type PodTerm struct {
 
 func (x *PodTerm) Reset() {
 	*x = PodTerm{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1913,7 @@ func (x *PodTerm) String() string {
 func (*PodTerm) ProtoMessage() {}
 
 func (x *PodTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +1926,7 @@ func (x *PodTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodTerm.ProtoReflect.Descriptor instead.
 func (*PodTerm) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PodTerm) GetTopologyKey() string {
@@ -1828,7 +1955,7 @@ type Exclusion struct {
 
 func (x *Exclusion) Reset() {
 	*x = Exclusion{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +1967,7 @@ func (x *Exclusion) String() string {
 func (*Exclusion) ProtoMessage() {}
 
 func (x *Exclusion) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +1980,7 @@ func (x *Exclusion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exclusion.ProtoReflect.Descriptor instead.
 func (*Exclusion) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Exclusion) GetOfferings() []string {
@@ -1882,7 +2009,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1894,7 +2021,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1907,7 +2034,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Membership) GetSet() string {
@@ -1942,7 +2069,7 @@ type TermPods struct {
 
 func (x *TermPods) Reset() {
 	*x = TermPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +2081,7 @@ func (x *TermPods) String() string {
 func (*TermPods) ProtoMessage() {}
 
 func (x *TermPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +2094,7 @@ func (x *TermPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermPods.ProtoReflect.Descriptor instead.
 func (*TermPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TermPods) GetTerm() *PodTerm {
@@ -1994,7 +2121,7 @@ type Domains struct {
 
 func (x *Domains) Reset() {
 	*x = Domains{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2133,7 @@ func (x *Domains) String() string {
 func (*Domains) ProtoMessage() {}
 
 func (x *Domains) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2146,7 @@ func (x *Domains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domains.ProtoReflect.Descriptor instead.
 func (*Domains) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Domains) GetTopologyKey() string {
@@ -2047,7 +2174,7 @@ type DomainPods struct {
 
 func (x *DomainPods) Reset() {
 	*x = DomainPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2059,7 +2186,7 @@ func (x *DomainPods) String() string {
 func (*DomainPods) ProtoMessage() {}
 
 func (x *DomainPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2072,7 +2199,7 @@ func (x *DomainPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainPods.ProtoReflect.Descriptor instead.
 func (*DomainPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DomainPods) GetTopologyKey() string {
@@ -2108,7 +2235,7 @@ type TopologySpread struct {
 
 func (x *TopologySpread) Reset() {
 	*x = TopologySpread{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2120,7 +2247,7 @@ func (x *TopologySpread) String() string {
 func (*TopologySpread) ProtoMessage() {}
 
 func (x *TopologySpread) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2133,7 +2260,7 @@ func (x *TopologySpread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologySpread.ProtoReflect.Descriptor instead.
 func (*TopologySpread) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TopologySpread) GetTopologyKey() string {
@@ -2196,7 +2323,7 @@ type NodeSelectorRequirement struct {
 
 func (x *NodeSelectorRequirement) Reset() {
 	*x = NodeSelectorRequirement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2208,7 +2335,7 @@ func (x *NodeSelectorRequirement) String() string {
 func (*NodeSelectorRequirement) ProtoMessage() {}
 
 func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2221,7 +2348,7 @@ func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelectorRequirement.ProtoReflect.Descriptor instead.
 func (*NodeSelectorRequirement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *NodeSelectorRequirement) GetKey() string {
@@ -2256,7 +2383,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2395,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2408,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Acknowledgement) GetAcknowledged() bool {
@@ -2307,7 +2434,7 @@ type RequirementSet struct {
 
 func (x *RequirementSet) Reset() {
 	*x = RequirementSet{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2319,7 +2446,7 @@ func (x *RequirementSet) String() string {
 func (*RequirementSet) ProtoMessage() {}
 
 func (x *RequirementSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2332,7 +2459,7 @@ func (x *RequirementSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementSet.ProtoReflect.Descriptor instead.
 func (*RequirementSet) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RequirementSet) GetRequirements() []*NodeSelectorRequirement {
@@ -2354,7 +2481,7 @@ type Toleration struct {
 
 func (x *Toleration) Reset() {
 	*x = Toleration{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2493,7 @@ func (x *Toleration) String() string {
 func (*Toleration) ProtoMessage() {}
 
 func (x *Toleration) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2506,7 @@ func (x *Toleration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Toleration.ProtoReflect.Descriptor instead.
 func (*Toleration) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Toleration) GetKey() string {
@@ -2421,7 +2548,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2433,7 +2560,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2446,7 +2573,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Taint) GetKey() string {
@@ -2481,7 +2608,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2620,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2633,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Group) GetName() string {
@@ -2534,7 +2661,7 @@ type AntiAffinity struct {
 
 func (x *AntiAffinity) Reset() {
 	*x = AntiAffinity{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2546,7 +2673,7 @@ func (x *AntiAffinity) String() string {
 func (*AntiAffinity) ProtoMessage() {}
 
 func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2559,7 +2686,7 @@ func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AntiAffinity.ProtoReflect.Descriptor instead.
 func (*AntiAffinity) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AntiAffinity) GetTopologyKey() string {
@@ -2598,7 +2725,7 @@ type DaemonOverhead struct {
 
 func (x *DaemonOverhead) Reset() {
 	*x = DaemonOverhead{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2610,7 +2737,7 @@ func (x *DaemonOverhead) String() string {
 func (*DaemonOverhead) ProtoMessage() {}
 
 func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +2750,7 @@ func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaemonOverhead.ProtoReflect.Descriptor instead.
 func (*DaemonOverhead) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DaemonOverhead) GetNodeAffinity() []*RequirementSet {
@@ -2700,7 +2827,7 @@ type PendingDaemon struct {
 
 func (x *PendingDaemon) Reset() {
 	*x = PendingDaemon{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +2839,7 @@ func (x *PendingDaemon) String() string {
 func (*PendingDaemon) ProtoMessage() {}
 
 func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +2852,7 @@ func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingDaemon.ProtoReflect.Descriptor instead.
 func (*PendingDaemon) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PendingDaemon) GetResources() map[string]string {
@@ -2772,7 +2899,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2784,7 +2911,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2797,7 +2924,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SubscribeRequest) GetClusterId() string {
@@ -2852,7 +2979,7 @@ type FeedState struct {
 
 func (x *FeedState) Reset() {
 	*x = FeedState{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2864,7 +2991,7 @@ func (x *FeedState) String() string {
 func (*FeedState) ProtoMessage() {}
 
 func (x *FeedState) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2877,7 +3004,7 @@ func (x *FeedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedState.ProtoReflect.Descriptor instead.
 func (*FeedState) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FeedState) GetClusterId() string {
@@ -3035,7 +3162,7 @@ type RetiringMachine struct {
 
 func (x *RetiringMachine) Reset() {
 	*x = RetiringMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3047,7 +3174,7 @@ func (x *RetiringMachine) String() string {
 func (*RetiringMachine) ProtoMessage() {}
 
 func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3060,7 +3187,7 @@ func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetiringMachine.ProtoReflect.Descriptor instead.
 func (*RetiringMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RetiringMachine) GetId() string {
@@ -3102,7 +3229,7 @@ type StayingMachine struct {
 
 func (x *StayingMachine) Reset() {
 	*x = StayingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3114,7 +3241,7 @@ func (x *StayingMachine) String() string {
 func (*StayingMachine) ProtoMessage() {}
 
 func (x *StayingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3127,7 +3254,7 @@ func (x *StayingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StayingMachine.ProtoReflect.Descriptor instead.
 func (*StayingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StayingMachine) GetId() string {
@@ -3170,7 +3297,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3182,7 +3309,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3195,7 +3322,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -3249,7 +3376,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3261,7 +3388,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3274,7 +3401,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -3393,7 +3520,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3405,7 +3532,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3418,7 +3545,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Offering) GetName() string {
@@ -3542,7 +3669,7 @@ type Reclaim struct {
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3554,7 +3681,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3567,7 +3694,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Reclaim) GetId() string {
@@ -3691,7 +3818,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3703,7 +3830,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3716,7 +3843,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -3799,7 +3926,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3811,7 +3938,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3824,7 +3951,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -3860,7 +3987,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +3999,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +4012,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -3946,7 +4073,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4085,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4098,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -4100,7 +4227,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\tselective\x18\x03 \x01(\bR\tselective\x1a9\n" +
 	"\vCountsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xcb\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x82\x02\n" +
 	"\n" +
 	"NodeStates\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x1b\n" +
@@ -4108,7 +4235,16 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\bcordoned\x18\x03 \x03(\tR\bcordoned\x12\x18\n" +
 	"\amanaged\x18\x04 \x01(\x05R\amanaged\x12\x18\n" +
 	"\auntried\x18\x05 \x01(\x05R\auntried\x128\n" +
-	"\x05ready\x18\x06 \x01(\v2\".fleet.lucy.sh.v1alpha1.ReadyNodesR\x05ready\"\x81\x03\n" +
+	"\x05ready\x18\x06 \x01(\v2\".fleet.lucy.sh.v1alpha1.ReadyNodesR\x05ready\x125\n" +
+	"\x04kept\x18\a \x01(\v2!.fleet.lucy.sh.v1alpha1.KeptNodesR\x04kept\"p\n" +
+	"\tKeptNodes\x12E\n" +
+	"\fvolume_hosts\x18\x01 \x03(\v2\".fleet.lucy.sh.v1alpha1.VolumeHostR\vvolumeHosts\x12\x1c\n" +
+	"\tprotected\x18\x02 \x03(\tR\tprotected\"P\n" +
+	"\n" +
+	"VolumeHost\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\amachine\x18\x02 \x01(\tR\amachine\x12\x14\n" +
+	"\x05claim\x18\x03 \x01(\tR\x05claim\"\x81\x03\n" +
 	"\n" +
 	"ReadyNodes\x12\x18\n" +
 	"\adrained\x18\x01 \x03(\tR\adrained\x12\x1a\n" +
@@ -4431,7 +4567,7 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*RollUpChange)(nil),            // 0: fleet.lucy.sh.v1alpha1.RollUpChange
 	(*ClusterCapacityNeeds)(nil),    // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
@@ -4445,173 +4581,177 @@ var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*DeviceTemplate)(nil),          // 9: fleet.lucy.sh.v1alpha1.DeviceTemplate
 	(*DeviceClaims)(nil),            // 10: fleet.lucy.sh.v1alpha1.DeviceClaims
 	(*NodeStates)(nil),              // 11: fleet.lucy.sh.v1alpha1.NodeStates
-	(*ReadyNodes)(nil),              // 12: fleet.lucy.sh.v1alpha1.ReadyNodes
-	(*UnmatchedNode)(nil),           // 13: fleet.lucy.sh.v1alpha1.UnmatchedNode
-	(*CapacityQuota)(nil),           // 14: fleet.lucy.sh.v1alpha1.CapacityQuota
-	(*MachinePods)(nil),             // 15: fleet.lucy.sh.v1alpha1.MachinePods
-	(*CapacityNeed)(nil),            // 16: fleet.lucy.sh.v1alpha1.CapacityNeed
-	(*PodTerm)(nil),                 // 17: fleet.lucy.sh.v1alpha1.PodTerm
-	(*Exclusion)(nil),               // 18: fleet.lucy.sh.v1alpha1.Exclusion
-	(*Membership)(nil),              // 19: fleet.lucy.sh.v1alpha1.Membership
-	(*TermPods)(nil),                // 20: fleet.lucy.sh.v1alpha1.TermPods
-	(*Domains)(nil),                 // 21: fleet.lucy.sh.v1alpha1.Domains
-	(*DomainPods)(nil),              // 22: fleet.lucy.sh.v1alpha1.DomainPods
-	(*TopologySpread)(nil),          // 23: fleet.lucy.sh.v1alpha1.TopologySpread
-	(*NodeSelectorRequirement)(nil), // 24: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	(*Acknowledgement)(nil),         // 25: fleet.lucy.sh.v1alpha1.Acknowledgement
-	(*RequirementSet)(nil),          // 26: fleet.lucy.sh.v1alpha1.RequirementSet
-	(*Toleration)(nil),              // 27: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 28: fleet.lucy.sh.v1alpha1.Taint
-	(*Group)(nil),                   // 29: fleet.lucy.sh.v1alpha1.Group
-	(*AntiAffinity)(nil),            // 30: fleet.lucy.sh.v1alpha1.AntiAffinity
-	(*DaemonOverhead)(nil),          // 31: fleet.lucy.sh.v1alpha1.DaemonOverhead
-	(*PendingDaemon)(nil),           // 32: fleet.lucy.sh.v1alpha1.PendingDaemon
-	(*SubscribeRequest)(nil),        // 33: fleet.lucy.sh.v1alpha1.SubscribeRequest
-	(*FeedState)(nil),               // 34: fleet.lucy.sh.v1alpha1.FeedState
-	(*RetiringMachine)(nil),         // 35: fleet.lucy.sh.v1alpha1.RetiringMachine
-	(*StayingMachine)(nil),          // 36: fleet.lucy.sh.v1alpha1.StayingMachine
-	(*NodeShape)(nil),               // 37: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 38: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 39: fleet.lucy.sh.v1alpha1.Offering
-	(*Reclaim)(nil),                 // 40: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 41: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 42: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 43: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 44: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 45: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	nil,                             // 46: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	nil,                             // 47: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	nil,                             // 48: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	nil,                             // 49: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	nil,                             // 50: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	nil,                             // 51: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	nil,                             // 52: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	nil,                             // 53: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	nil,                             // 54: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 55: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 56: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 57: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 58: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 59: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 60: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 61: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 62: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 63: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 64: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 65: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 66: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 67: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 68: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 69: google.protobuf.Duration
+	(*KeptNodes)(nil),               // 12: fleet.lucy.sh.v1alpha1.KeptNodes
+	(*VolumeHost)(nil),              // 13: fleet.lucy.sh.v1alpha1.VolumeHost
+	(*ReadyNodes)(nil),              // 14: fleet.lucy.sh.v1alpha1.ReadyNodes
+	(*UnmatchedNode)(nil),           // 15: fleet.lucy.sh.v1alpha1.UnmatchedNode
+	(*CapacityQuota)(nil),           // 16: fleet.lucy.sh.v1alpha1.CapacityQuota
+	(*MachinePods)(nil),             // 17: fleet.lucy.sh.v1alpha1.MachinePods
+	(*CapacityNeed)(nil),            // 18: fleet.lucy.sh.v1alpha1.CapacityNeed
+	(*PodTerm)(nil),                 // 19: fleet.lucy.sh.v1alpha1.PodTerm
+	(*Exclusion)(nil),               // 20: fleet.lucy.sh.v1alpha1.Exclusion
+	(*Membership)(nil),              // 21: fleet.lucy.sh.v1alpha1.Membership
+	(*TermPods)(nil),                // 22: fleet.lucy.sh.v1alpha1.TermPods
+	(*Domains)(nil),                 // 23: fleet.lucy.sh.v1alpha1.Domains
+	(*DomainPods)(nil),              // 24: fleet.lucy.sh.v1alpha1.DomainPods
+	(*TopologySpread)(nil),          // 25: fleet.lucy.sh.v1alpha1.TopologySpread
+	(*NodeSelectorRequirement)(nil), // 26: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*Acknowledgement)(nil),         // 27: fleet.lucy.sh.v1alpha1.Acknowledgement
+	(*RequirementSet)(nil),          // 28: fleet.lucy.sh.v1alpha1.RequirementSet
+	(*Toleration)(nil),              // 29: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 30: fleet.lucy.sh.v1alpha1.Taint
+	(*Group)(nil),                   // 31: fleet.lucy.sh.v1alpha1.Group
+	(*AntiAffinity)(nil),            // 32: fleet.lucy.sh.v1alpha1.AntiAffinity
+	(*DaemonOverhead)(nil),          // 33: fleet.lucy.sh.v1alpha1.DaemonOverhead
+	(*PendingDaemon)(nil),           // 34: fleet.lucy.sh.v1alpha1.PendingDaemon
+	(*SubscribeRequest)(nil),        // 35: fleet.lucy.sh.v1alpha1.SubscribeRequest
+	(*FeedState)(nil),               // 36: fleet.lucy.sh.v1alpha1.FeedState
+	(*RetiringMachine)(nil),         // 37: fleet.lucy.sh.v1alpha1.RetiringMachine
+	(*StayingMachine)(nil),          // 38: fleet.lucy.sh.v1alpha1.StayingMachine
+	(*NodeShape)(nil),               // 39: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 40: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 41: fleet.lucy.sh.v1alpha1.Offering
+	(*Reclaim)(nil),                 // 42: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 43: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 44: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 45: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 46: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 47: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	nil,                             // 48: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	nil,                             // 49: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	nil,                             // 50: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	nil,                             // 51: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	nil,                             // 52: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	nil,                             // 53: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 57: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 58: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 59: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 60: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 61: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 62: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 63: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 64: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 65: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 66: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 67: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 68: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 69: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 70: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 71: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
-	1,  // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	15, // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	68, // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
-	16, // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
-	31, // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
-	15, // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	14, // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
-	11, // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	69, // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
-	5,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
-	3,  // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
-	2,  // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
-	45, // 12: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	28, // 13: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	46, // 14: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	4,  // 15: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	47, // 16: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	48, // 17: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	68, // 18: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
-	68, // 19: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
-	6,  // 20: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	8,  // 21: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
-	9,  // 22: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	49, // 23: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	7,  // 24: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
-	50, // 25: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	6,  // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	6,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	51, // 28: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	52, // 29: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	12, // 30: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
-	13, // 31: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
-	53, // 32: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	68, // 33: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
-	24, // 34: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	54, // 35: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	55, // 36: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	56, // 37: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	24, // 38: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	57, // 39: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	23, // 40: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	27, // 41: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	29, // 42: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	30, // 43: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	26, // 44: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	22, // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	26, // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	17, // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	17, // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	18, // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
-	19, // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
-	20, // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
-	21, // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	26, // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	10, // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
-	24, // 55: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	17, // 56: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	58, // 57: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	59, // 58: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	24, // 59: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	26, // 60: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	27, // 61: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	60, // 62: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	30, // 63: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	17, // 64: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	32, // 65: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	61, // 66: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	30, // 67: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	68, // 68: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	37, // 69: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	38, // 70: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	39, // 71: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	40, // 72: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	41, // 73: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	35, // 74: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	36, // 75: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	9,  // 76: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	4,  // 77: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	68, // 78: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	62, // 79: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	63, // 80: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	28, // 81: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	64, // 82: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	68, // 83: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	68, // 84: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	65, // 85: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	68, // 86: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	24, // 87: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	69, // 88: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	15, // 89: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	43, // 90: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	66, // 91: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	67, // 92: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	68, // 93: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
-	1,  // 94: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	0,  // 95: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	33, // 96: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	42, // 97: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	25, // 98: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	25, // 99: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	34, // 100: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	44, // 101: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	98, // [98:102] is the sub-list for method output_type
-	94, // [94:98] is the sub-list for method input_type
-	94, // [94:94] is the sub-list for extension type_name
-	94, // [94:94] is the sub-list for extension extendee
-	0,  // [0:94] is the sub-list for field type_name
+	1,   // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	17,  // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	70,  // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	18,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
+	33,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
+	17,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	16,  // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
+	11,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
+	71,  // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	5,   // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
+	3,   // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
+	2,   // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
+	47,  // 12: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	30,  // 13: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	48,  // 14: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	4,   // 15: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	49,  // 16: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	50,  // 17: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	70,  // 18: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
+	70,  // 19: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
+	6,   // 20: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	8,   // 21: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
+	9,   // 22: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	51,  // 23: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	7,   // 24: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
+	52,  // 25: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	6,   // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	6,   // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	53,  // 28: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	54,  // 29: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	14,  // 30: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
+	12,  // 31: fleet.lucy.sh.v1alpha1.NodeStates.kept:type_name -> fleet.lucy.sh.v1alpha1.KeptNodes
+	13,  // 32: fleet.lucy.sh.v1alpha1.KeptNodes.volume_hosts:type_name -> fleet.lucy.sh.v1alpha1.VolumeHost
+	15,  // 33: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
+	55,  // 34: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	70,  // 35: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
+	26,  // 36: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	56,  // 37: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	57,  // 38: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	58,  // 39: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	26,  // 40: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	59,  // 41: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	25,  // 42: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	29,  // 43: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	31,  // 44: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	32,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	28,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	24,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	28,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	19,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	19,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	20,  // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
+	21,  // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	22,  // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	23,  // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	28,  // 55: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	10,  // 56: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
+	26,  // 57: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	19,  // 58: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	60,  // 59: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	61,  // 60: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	26,  // 61: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	28,  // 62: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	29,  // 63: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	62,  // 64: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	32,  // 65: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	19,  // 66: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	34,  // 67: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	63,  // 68: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	32,  // 69: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	70,  // 70: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	39,  // 71: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	40,  // 72: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	41,  // 73: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	42,  // 74: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	43,  // 75: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	37,  // 76: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	38,  // 77: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	9,   // 78: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	4,   // 79: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	70,  // 80: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	64,  // 81: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	65,  // 82: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	30,  // 83: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	66,  // 84: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	70,  // 85: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	70,  // 86: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	67,  // 87: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	70,  // 88: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	26,  // 89: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	71,  // 90: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	17,  // 91: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	45,  // 92: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	68,  // 93: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	69,  // 94: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	70,  // 95: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
+	1,   // 96: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	0,   // 97: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	35,  // 98: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	44,  // 99: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	27,  // 100: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	27,  // 101: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	36,  // 102: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	46,  // 103: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	100, // [100:104] is the sub-list for method output_type
+	96,  // [96:100] is the sub-list for method input_type
+	96,  // [96:96] is the sub-list for extension type_name
+	96,  // [96:96] is the sub-list for extension extendee
+	0,   // [0:96] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -4619,15 +4759,15 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 	if File_fleet_v1alpha1_fleet_proto != nil {
 		return
 	}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[15].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[40].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[17].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[42].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   68,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
