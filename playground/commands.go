@@ -28,6 +28,7 @@ func Up(ctx context.Context, o Options) error {
 	if o.KubeScheduler || o.OwnPodsOnly {
 		example = "bin/control-plane/kubectl apply -f manifests/examples/pod.yaml   # a pod gets a node if it names drover-scheduler, or has passed the Kueue check"
 	}
+	o.interactive = true
 	return with(ctx, o, func(p *Playground) error {
 		o.Console.Line(`
 export KUBECONFIG=%s

@@ -45,6 +45,9 @@ type Options struct {
 	KubeScheduler bool
 	// Console shows the progress.
 	Console *Console
+
+	// interactive is true if a user creates the pods, and no story. Kueue then sees all pods, as in a real cluster.
+	interactive bool
 }
 
 // Playground is a control plane, Drover's programs and, by option, Kueue and kube-scheduler.
@@ -73,7 +76,8 @@ func newPlayground(o Options, cluster, root string) *Playground {
 	return &Playground{
 		Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir},
 		// The check needs this gate to move a workload to another flavor.
-		kueueOptions: &kueuemanager.Options{Dir: filepath.Join(o.Dir, "kueue"), FeatureGates: map[string]bool{"ConcurrentAdmission": true}},
+		kueueOptions: &kueuemanager.Options{Dir: filepath.Join(o.Dir, "kueue"), FeatureGates: map[string]bool{"ConcurrentAdmission": true},
+			SeesAllPods: o.interactive},
 	}
 }
 

@@ -48,7 +48,7 @@ func TestKubeRay(t *testing.T) {
 		t.Skip("needs the KubeRay operator: make test-kuberay")
 	}
 	startKubeRay(t, operator)
-	restartKueue(t, "ray", kueuemanager.Options{Frameworks: []string{"batch/job", "ray.io/rayjob", "ray.io/raycluster"}})
+	restartKueue(t, "ray", kueuemanager.Options{Frameworks: []string{"ray.io/rayjob", "ray.io/raycluster"}})
 	k := startKueueWithout(t).in(t, "kuberay")
 	k.fleet.setOfferings(t, rayOfferings)
 	k.rayQueue()

@@ -39,7 +39,7 @@ const twinSeedsEnv = "DROVER_TWIN_SEEDS"
 func TestKueueTwins(t *testing.T) {
 	first, last := twinSeeds(t)
 	restartKueue(t, "twins", kueuemanager.Options{
-		Frameworks: append(startJobControllers(t).Frameworks, "pod"), FeatureGates: map[string]bool{"ConcurrentAdmission": true},
+		Frameworks: startJobControllers(t).Frameworks, FeatureGates: map[string]bool{"ConcurrentAdmission": true},
 		Configuration: map[string]any{"fairSharing": map[string]any{"preemptionStrategies": []string{"LessThanOrEqualToFinalShare", "LessThanInitialShare"}}},
 	})
 	cluster := startSharedCluster(t)

@@ -35,9 +35,10 @@ var converted = []string{
 
 // hooks has the address and authority of Kueue's webhooks, and the enabled integrations.
 type hooks struct {
-	host       string
-	ca         []byte
-	frameworks []string
+	host        string
+	ca          []byte
+	frameworks  []string
+	seesAllPods bool
 }
 
 // installCRDs installs the CRDs of Kueue and of ProvisioningRequest. If the latter is missing when Kueue starts, Kueue disables its provisioning
@@ -115,7 +116,9 @@ func installWebhooks(ctx context.Context, c client.Client, hooks hooks) error {
 				return !hooks.wanted(w.Rules)
 			})
 			for i := range mutating.Webhooks {
-				hooks.useURL(&mutating.Webhooks[i].ClientConfig)
+				hook := &mutating.Webhooks[i]
+				hooks.useURL(&hook.ClientConfig)
+				hook.MatchConditions = hooks.conditionsFor(hook.Rules)
 			}
 			obj = &mutating
 		case "ValidatingWebhookConfiguration":
@@ -127,7 +130,9 @@ func installWebhooks(ctx context.Context, c client.Client, hooks hooks) error {
 				return !hooks.wanted(w.Rules)
 			})
 			for i := range validating.Webhooks {
-				hooks.useURL(&validating.Webhooks[i].ClientConfig)
+				hook := &validating.Webhooks[i]
+				hooks.useURL(&hook.ClientConfig)
+				hook.MatchConditions = hooks.conditionsFor(hook.Rules)
 			}
 			obj = &validating
 		default:
@@ -144,14 +149,31 @@ func (h hooks) wanted(rules []admissionregistrationv1.RuleWithOperations) bool {
 	for _, rule := range rules {
 		for _, group := range rule.APIGroups {
 			switch {
-			case group == "kueue.x-k8s.io", group == "batch",
-				group == "" && (slices.Contains(h.frameworks, "pod") || slices.Contains(h.frameworks, frameworkLeaderWorkerSet)),
-				group != "" && slices.ContainsFunc(h.frameworks, func(f string) bool { return strings.HasPrefix(f, group+"/") }):
+			case group == "kueue.x-k8s.io", group == "batch", isOfPodsOrApps(group),
+				slices.ContainsFunc(h.frameworks, func(f string) bool { return strings.HasPrefix(f, group+"/") }):
 				return true
 			}
 		}
 	}
 	return false
+}
+
+func isOfPodsOrApps(group string) bool { return group == "" || group == "apps" }
+
+// conditionsFor limits the webhooks for pods, Deployments and StatefulSets. See Options.SeesAllPods.
+func (h hooks) conditionsFor(rules []admissionregistrationv1.RuleWithOperations) []admissionregistrationv1.MatchCondition {
+	if !slices.ContainsFunc(rules[0].APIGroups, isOfPodsOrApps) {
+		return nil
+	}
+	conditions := []admissionregistrationv1.MatchCondition{
+		{Name: "outside-the-system", Expression: fmt.Sprintf("!(request.namespace in ['kube-system', '%s'])", Namespace)},
+	}
+	if h.seesAllPods {
+		return conditions
+	}
+	const namesQueue = "has(object.metadata.labels) && 'kueue.x-k8s.io/queue-name' in object.metadata.labels"
+	const hasQueuedParent = "has(object.metadata.annotations) && 'kueue.x-k8s.io/pod-suspending-parent' in object.metadata.annotations"
+	return append(conditions, admissionregistrationv1.MatchCondition{Name: "in-a-queue", Expression: namesQueue + " || " + hasQueuedParent})
 }
 
 // useURL replaces a webhook's Service by its URL.

@@ -28,19 +28,16 @@ var jobKinds = []jobKind{
 		program: "jobset", webhooks: "config/components/webhook/manifests.yaml", configVersion: "config.jobset.x-k8s.io/v1alpha1",
 	},
 	{
-		framework: frameworkLeaderWorkerSet, module: "sigs.k8s.io/lws", crds: "config/crd/bases",
+		framework: "leaderworkerset.x-k8s.io/leaderworkerset", module: "sigs.k8s.io/lws", crds: "config/crd/bases",
 		program: "lws", webhooks: "config/webhook/manifests.yaml", configVersion: "config.lws.x-k8s.io/v1alpha1",
 	},
 	{framework: "ray.io/raycluster", module: "github.com/ray-project/kuberay/ray-operator", crds: "config/crd/bases/ray.io_rayclusters.yaml"},
 	{framework: "trainer.kubeflow.org/trainjob", module: "github.com/kubeflow/trainer/v2", crds: "manifests/base/crds"},
 }
 
-// frameworkLeaderWorkerSet depends on Kueue's webhook for pods.
-const frameworkLeaderWorkerSet = "leaderworkerset.x-k8s.io/leaderworkerset"
-
 // Jobs are the running controllers of JobSet and LeaderWorkerSet.
 type Jobs struct {
-	// Frameworks are the values of Options.Frameworks for all installed kinds, and for Job.
+	// Frameworks are the values of Options.Frameworks for all installed kinds.
 	Frameworks []string
 
 	client   client.Client
@@ -51,7 +48,7 @@ type Jobs struct {
 // StartJobs installs the CRDs of JobSet, LeaderWorkerSet, RayCluster and TrainJob, and starts the controllers and webhooks of the first two.
 // For the others, Kueue makes Workloads, but no controller makes pods. Call it before Start. dir gets the logs, and ctx limits the start only.
 func StartJobs(ctx context.Context, cluster Cluster, dir string) (_ *Jobs, err error) {
-	j := &Jobs{Frameworks: []string{"batch/job"}}
+	j := &Jobs{}
 	root, err := controlplane.RepositoryRoot()
 	if err != nil {
 		return nil, err

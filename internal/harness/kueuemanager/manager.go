@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
@@ -41,6 +42,9 @@ const (
 	attempts = 3
 )
 
+// builtInFrameworks are the integrations that Kueue's own manifests turn on for the kinds of Kubernetes.
+var builtInFrameworks = []string{"batch/job", "pod", "deployment", "statefulset"}
+
 // Cluster is a control plane, such as *controlplane.ControlPlane.
 type Cluster interface {
 	Config() *rest.Config
@@ -51,9 +55,11 @@ type Cluster interface {
 type Options struct {
 	// Dir of certificates, configuration and logs. It is created. After Stop, it still has the logs. Required.
 	Dir string
-	// Frameworks are Kueue's integrations. Default: batch/job. Only their webhooks and those of batch/v1 are installed: a webhook without a running
-	// Kueue blocks writes.
+	// Frameworks are Kueue's integrations in addition to builtInFrameworks. Only the webhooks of the integrations are installed.
 	Frameworks []string
+	// SeesAllPods sends all pods, Deployments and StatefulSets to Kueue's webhooks, as Kueue's own manifests do. Otherwise only those that name a
+	// queue are sent. The webhook refuses a pod while Kueue is stopped, or while its cache lacks the pod's namespace or owner.
+	SeesAllPods bool
 	// FeatureGates turns Kueue's feature gates on or off, such as ConcurrentAdmission.
 	FeatureGates map[string]bool
 	// DispatcherName is multiKueue.dispatcherName. Default: Kueue's own dispatcher, which copies a workload to all workers at once.
@@ -78,9 +84,7 @@ func Start(ctx context.Context, cluster Cluster, o Options) (_ *Manager, err err
 	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return nil, fmt.Errorf("kueuemanager: Options.Dir %q: %w", o.Dir, err)
 	}
-	if len(o.Frameworks) == 0 {
-		o.Frameworks = []string{"batch/job"}
-	}
+	o.Frameworks = sets.List(sets.New(builtInFrameworks...).Insert(o.Frameworks...))
 	binary, err := controlplane.Binary("kueue")
 	if err != nil {
 		return nil, err
@@ -124,7 +128,7 @@ func (m *Manager) start(ctx context.Context, cluster Cluster, o Options, binary 
 	if err := keys.write(certDir); err != nil {
 		return err
 	}
-	hooks := hooks{host: fmt.Sprintf("https://127.0.0.1:%d", port), ca: keys.caCert, frameworks: o.Frameworks}
+	hooks := hooks{host: fmt.Sprintf("https://127.0.0.1:%d", port), ca: keys.caCert, frameworks: o.Frameworks, seesAllPods: o.SeesAllPods}
 	if err := install(ctx, cluster.Config(), hooks, keys); err != nil {
 		return err
 	}
