@@ -75,7 +75,9 @@ func dropRules(spec *corev1.PodSpec) {
 // run returns an entry for each drained node whose pods do not fit.
 func (c roomCheck) run() map[string]noRoom {
 	podsOn := map[string][]*corev1.Pod{}
+	evictions := c.cluster.forEvictions()
 	for _, pod := range all[*corev1.Pod](c.cluster.objects) {
+		pod = evictions.WithoutKueuePlacement(pod)
 		podsOn[pod.Spec.NodeName] = append(podsOn[pod.Spec.NodeName], c.cluster.judge.Devices.WithDevices(pod))
 	}
 	found := c.refused(podsOn)

@@ -81,6 +81,8 @@ func (r *podRules) protection(pod *corev1.Pod) (why, remedy string) {
 	return "", ""
 }
 
+const movesAtDeadline = "Drover evicts it only at a deadline, such as policy.replacement.expireAfter."
+
 const allowDowntime = "allow an outage with the pod annotation " + fleetv1alpha1.AnnotationAllowDowntime + "=true."
 
 func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
@@ -92,11 +94,18 @@ func (r *podRules) workload(pod *corev1.Pod) (why, remedy string) {
 	if p.Ready && eviction.FollowsJobs(pod, slices.Values(r.bound)) {
 		return eviction.FollowsJobsReason, "Make the affinity a preferred one."
 	}
+	why = p.HeldByKueue(r.cluster)
+	if why != "" {
+		return why, "Delete the pod yourself when its queue has room. " + movesAtDeadline
+	}
 	why = p.HeldByVolume(r.cluster)
 	if why != "" {
 		return why, "Give the workload a ReadWriteMany volume, or " + allowDowntime
 	}
 	why = p.Stays(r.cluster, false)
+	if why != "" && p.DependsOnKueue() {
+		return why, "Wait for the end of the pod. " + movesAtDeadline
+	}
 	if why != "" {
 		return why, "Wait for the end of the Job or gang. If it may be restarted, annotate its pods or their namespace with " +
 			fleetv1alpha1.AnnotationEvictionWeight + "=1."

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/capacity/pricing"
 	"github.com/drover-sh/drover/internal/removal/drain"
@@ -27,6 +28,7 @@ func (a *nodeAnswer) explainDrain() {
 	for _, pod := range a.pods {
 		if _, released := pod.Annotations[fleetv1alpha1.AnnotationReleased]; released {
 			a.add("keeps", "Pod %s/%s is evicted when its successor is Ready.", pod.Namespace, pod.Name)
+			a.explainGatedSuccessor(rules.pods[eviction.WorkloadOf(pod)])
 		} else if why, remedy := rules.budget(pod); why != "" {
 			a.add("keeps", "Pod %s/%s %s.", pod.Namespace, pod.Name, why)
 			a.remedy("%s", remedy)
@@ -34,6 +36,14 @@ func (a *nodeAnswer) explainDrain() {
 	}
 	a.explainShortages(rules)
 	a.remedy("The autoscaler terminates the machine when the drain has ended.")
+}
+
+// explainGatedSuccessor names a pod of a workload that waits for Kueue, if there is one.
+func (a *nodeAnswer) explainGatedSuccessor(pods []*corev1.Pod) {
+	if i := slices.IndexFunc(pods, eviction.IsGatedByKueue); i >= 0 {
+		a.add("keeps", "The successor %s waits for Kueue to admit it.", podName(pods[i]))
+		a.remedy("Give its queue unused quota for one more pod. See kubectl drover why -n %s pod/%s.", pods[i].Namespace, pods[i].Name)
+	}
 }
 
 func (a *nodeAnswer) lastEvent() *corev1.Event {

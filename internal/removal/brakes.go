@@ -57,6 +57,8 @@ const (
 	Rollout
 	// Failures: no drain starts to evict Ready pods while several workloads lack the successors of evicted pods.
 	Failures
+	// Admission: a pod that Kueue manages is evicted only if its successor will run, or at a deadline of the user.
+	Admission
 )
 
 // Removal is the cause of a removal, with its urgency.
@@ -68,11 +70,11 @@ type Removal struct {
 
 // brakes has the brakes of each removal. docs/reference/removal.md shows the same table.
 var brakes = map[Removal][]Brake{
-	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures},
-	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures},
-	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Rollout, Failures},
+	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
+	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
+	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Rollout, Failures, Admission},
 	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements},
-	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Protection, Concurrency, WholeNode, Failures},
+	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Protection, Concurrency, WholeNode, Failures, Admission},
 	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, FailedDrain, Priority, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled, Refusal},

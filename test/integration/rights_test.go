@@ -31,6 +31,7 @@ var unusedButNeeded = map[string]string{
 	"drover-autoscaler: patch nodes":                        "taints the simulated nodes of an earlier release; the tests of package kwok do that",
 	"drover-manager: get rollouts.argoproj.io":              "reads maxSurge before it releases the pod of a Rollout; the tests of package rollup do that",
 	"drover-manager: get rollouts/scale.argoproj.io":        "the same, if the pod has a PodDisruptionBudget",
+	"drover-manager: get clusterqueues.kueue.x-k8s.io":      "reads the queue before it releases a pod of Kueue; TestKueueServicesMove does that",
 	"drover-coordinator: create leases.coordination.k8s.io": "the coordinator creates a Lease again that a user has deleted",
 	"parentchild-controller: update parents/finalizers.parentchild.drover.sh": "needed with OwnerReferencesPermissionEnforcement " +
 		"to create a Child that blocks the deletion of its Parent; not in the audit log",

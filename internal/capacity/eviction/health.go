@@ -57,11 +57,12 @@ const (
 	ShortOfReadyPods   Shortage = "too many of its pods are pending or not Ready"
 	ShortOfNewPods     Shortage = "its newest pods do not become Ready"
 	ShortOfSuccessors  Shortage = "it has only one Ready pod, and its other pods do not start"
+	ShortOfAdmission   Shortage = "Kueue has not admitted all of its pods, and may not admit a successor"
 )
 
 // EndsAtDeadline reports whether the workload's pods move one at a time when a deadline of the user has passed.
 func (s Shortage) EndsAtDeadline() bool {
-	return s == ShortOfReplicas || s == ShortOfReadyPods || s == ShortOfNewPods
+	return s == ShortOfReplicas || s == ShortOfReadyPods || s == ShortOfNewPods || s == ShortOfAdmission
 }
 
 // Health is the state of a workload's replicas. The survey, the drain and kubectl drover all judge by it, so no node is launched for a pod
@@ -83,6 +84,8 @@ type Health struct {
 	broken, brokenNew countByNode
 	// firstBroken has the lowest ordinal, in a workload that creates its pods in order.
 	firstBroken Replica
+	// hasGated is true if a broken replica waits for Kueue.
+	hasGated bool
 }
 
 type countByNode struct {
@@ -127,6 +130,7 @@ func (c Cluster) HealthOf(pod *corev1.Pod, pods []*corev1.Pod, now time.Time) *H
 // AddBroken notes that one of the replicas is broken.
 func (h *Health) AddBroken(r Replica) {
 	h.broken.add(r.Node)
+	h.hasGated = h.hasGated || r.Terms.gated
 	if r.Node != "" && r.Created.After(h.NewestReady) {
 		h.brokenNew.add(r.Node)
 	}
@@ -175,6 +179,8 @@ func (h *Health) shortageOfPods(r Replica) Shortage {
 		return ShortOfBudget
 	case broken > 0 && h.firstBroken.Node != r.Node && h.Rollout.precedes(h.firstBroken.Name, r.Name):
 		return ShortOfPredecessor
+	case h.hasGated && r.Terms.kueue == needsAdmission:
+		return ShortOfAdmission
 	case h.Budget == nil && broken > 0 && h.Pods-broken <= h.replicas()-h.Rollout.MaxUnavailable(h.replicas()):
 		return ShortOfReadyPods
 	case incomplete:

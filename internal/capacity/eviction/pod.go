@@ -53,6 +53,10 @@ type Pod struct {
 	onePerDomain bool
 	// claims are the PersistentVolumeClaims that a successor would use, too.
 	claims []string
+	// kueue is what its successor needs from Kueue.
+	kueue kueueRole
+	// gated is the result of IsGatedByKueue.
+	gated bool
 }
 
 // Of reads a pod. It is cheap: for most pods it allocates nothing.
@@ -63,6 +67,8 @@ func Of(pod *corev1.Pod) Pod {
 	p.weight, p.weighed, _ = parseWeight(pod.Annotations) // CheckWeight reports the error
 	p.finite = p.Workload.Kind == "Job" || pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
 	p.gang = p.Workload.Kind == "RayCluster" || inGang(pod)
+	p.kueue = kueueRoleOf(pod)
+	p.gated = IsGatedByKueue(pod)
 	return p
 }
 
@@ -93,8 +99,11 @@ func (p *Pod) Stays(c Cluster, lastReady bool) string {
 	return ""
 }
 
-// losesWork is the part of Stays for Jobs and gangs. An eviction weight allows their eviction.
+// losesWork is the part of Stays for Jobs and gangs. An eviction weight allows their eviction, unless the successor depends on Kueue.
 func (p *Pod) losesWork(c Cluster) string {
+	if p.finite && p.DependsOnKueue() {
+		return "runs to completion, and Kueue may not run its successor"
+	}
 	gang := p.gang || p.gangByGroup
 	if (p.finite || gang) && !p.weighed {
 		what := "runs to completion"
@@ -142,13 +151,16 @@ func (p *Pod) HeldByVolume(c Cluster) string {
 }
 
 // Serves reports whether the pod is a Ready replica of a service, which is down without such a pod. A pod that runs to completion is none.
-func (p *Pod) Serves() bool { return p.Ready && !p.finite && p.Workload.Kind != "" }
+func (p *Pod) Serves() bool { return p.Ready && p.IsReplica() }
+
+// IsReplica is Serves for a pod that need not be Ready.
+func (p *Pod) IsReplica() bool { return !p.finite && p.Workload.Kind != "" }
 
 // SameTerms reports whether two versions of a pod differ at most in whether they are Ready.
 func (p *Pod) SameTerms(o *Pod) bool {
 	return p.Workload == o.Workload && p.Protection == o.Protection && p.weight == o.weight && p.weighed == o.weighed &&
 		p.AllowsDowntime == o.AllowsDowntime && p.finite == o.finite && p.gang == o.gang && p.gangByGroup == o.gangByGroup &&
-		p.obstacle == o.obstacle && p.onePerDomain == o.onePerDomain && slices.Equal(p.claims, o.claims)
+		p.obstacle == o.obstacle && p.onePerDomain == o.onePerDomain && slices.Equal(p.claims, o.claims) && p.kueue == o.kueue && p.gated == o.gated
 }
 
 // ProtectionOf returns why only a forced removal may evict the pod. It is empty if the pod has no such protection.
@@ -178,6 +190,7 @@ func IsReady(pod *corev1.Pod) bool {
 // inGang does not count an affinity of pods to each other: they run together, but do not fail together.
 func inGang(pod *corev1.Pod) bool {
 	group := pod.Spec.SchedulingGroup
+	sharesDomain := pod.Annotations[AnnotationRequiredTopology] != "" && !NeedsAdmission(pod) // Kueue places such a pod on its own
 	return pod.Labels[LabelPodGroup] != "" || pod.Labels[LabelKueuePodGroup] != "" || pod.Labels[labelLeaderWorkerGroup] != "" ||
-		pod.Annotations[AnnotationRequiredTopology] != "" || (group != nil && group.PodGroupName != nil && *group.PodGroupName != "")
+		sharesDomain || (group != nil && group.PodGroupName != nil && *group.PodGroupName != "")
 }

@@ -352,7 +352,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	known.row = nil
 	known.ofNode = IsDaemonPod(p) || IsMirrorPod(p)
 	if !known.ofNode {
-		known.row, err = r.acquire(profileOf(p, &rules))
+		known.row, err = r.acquire(profileOf(eviction.WithoutKueuePlacement(p), &rules))
 		terms = eviction.Of(p).WithGang(known.gangMember().Gang != "")
 	}
 	known.takes = nil

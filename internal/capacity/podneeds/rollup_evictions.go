@@ -3,6 +3,7 @@ package podneeds
 import (
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/internal/capacity/eviction"
@@ -18,6 +19,8 @@ type evictions struct {
 	down map[eviction.Workload]map[*pod]time.Time
 	// scales has the Deployments and StatefulSets that state their replicas.
 	scales map[eviction.Workload]scale
+	// selectHost are the Deployments and StatefulSets whose template selects a host name.
+	selectHost sets.Set[eviction.Workload]
 	// incomplete has the workloads with too few pods in the last survey, each with the time of the last survey before that began.
 	incomplete map[eviction.Workload]time.Time
 	surveyedAt time.Time
@@ -36,7 +39,7 @@ type scale struct {
 func newEvictions() evictions {
 	store := eviction.NewStore()
 	return evictions{store: store, cluster: store.Cluster(), serving: map[eviction.Workload][]*pod{},
-		scales: map[eviction.Workload]scale{}, down: map[eviction.Workload]map[*pod]time.Time{}}
+		scales: map[eviction.Workload]scale{}, selectHost: sets.New[eviction.Workload](), down: map[eviction.Workload]map[*pod]time.Time{}}
 }
 
 // set replaces the terms of a pod. Those of a deleted pod are the zero value.
@@ -117,4 +120,19 @@ func (e *evictions) setScale(w eviction.Workload, replicas *int32, ordered bool)
 		e.version++
 	}
 	return e.isSingle(w) != wasSingle && len(e.serving[w]) > 1
+}
+
+// setTemplate records whether a workload selects a host name, and reports whether that is a change. template is nil for a deleted workload.
+func (e *evictions) setTemplate(w eviction.Workload, template *corev1.PodSpec) (changed bool) {
+	before := e.selectHost.Has(w)
+	e.selectHost.Delete(w)
+	if eviction.SelectsHost(template) {
+		e.selectHost.Insert(w)
+	}
+	return e.selectHost.Has(w) != before
+}
+
+// isTiedToHost reports whether the row of a pod may lack a host name that its successor would select, too.
+func (e *evictions) isTiedToHost(p *pod) bool {
+	return p.terms.DependsOnKueue() && e.selectHost.Has(p.terms.Workload)
 }

@@ -30,8 +30,8 @@ type Survey struct {
 	Transient map[string]int32
 	// OldestJob has by machine when the oldest pod of Jobs and Transient started, in Unix seconds. It is nil if there is none.
 	OldestJob map[string]int64
-	// Degraded counts the protected pods that are so only because their workload lacks a replica. They may move at a deadline of the
-	// user. It is nil if there are none.
+	// Degraded counts the protected pods that are so only because their workload lacks a replica, or because Kueue may not run their
+	// successors. They may move at a deadline of the user. It is nil if there are none.
 	Degraded map[string]int32
 	// Indispensable counts the pods that their workload cannot spare now, also if it is about to recover. Only machines with other
 	// protected pods than those of Degraded have an entry. It is nil if there are none.
@@ -131,7 +131,7 @@ func (r *Rollup) surveyNode(n *node, now time.Time, short *shortages, unsteerabl
 		steps += int64(math.Round(weight * weightSteps))
 		s.weighed = s.weighed || weight != eviction.OrdinaryWeight
 		shortage := short.lasting[p]
-		blocked := (shortage != "" && !shortage.EndsAtDeadline()) || r.budgetBlocks(short.budgets, p)
+		blocked := (shortage != "" && !shortage.EndsAtDeadline()) || r.budgetBlocks(short.budgets, p) || r.evictions.isTiedToHost(p)
 		if p.row != nil && len(p.row.profile.Joins) > 0 && p.terms.IsRecreatedLate() {
 			s.timed = true // the result depends on other nodes
 			if p.terms.Ready && r.sets.followsJobs(p.row.profile.Joins) {
@@ -152,7 +152,7 @@ func (r *Rollup) surveyNode(n *node, now time.Time, short *shortages, unsteerabl
 			s.pods[""]++
 			s.transient++
 			s.noteJob(p)
-		case shortage != "":
+		case shortage != "" || p.terms.HeldByKueue(r.evictions.cluster) != "":
 			s.pods[""]++
 			s.degraded++
 		case r.evictions.stays(p) || (r.running.shrunk(p) && !n.holdsTemplates) || unsteerable.Has(p):
@@ -207,6 +207,7 @@ func (r *Rollup) UpsertDeployment(d *appsv1.Deployment) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(types.NamespacedName{Namespace: d.Namespace, Name: d.Name}, d))
 	workload := eviction.Workload{Namespace: d.Namespace, Kind: "Deployment", Name: d.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, d.Spec.Replicas, false))
+	r.reconsiderIf(r.evictions.setTemplate(workload, &d.Spec.Template.Spec))
 	r.recountAll(r.running.setTemplate(workload, &d.Spec.Template.Spec))
 }
 
@@ -215,6 +216,7 @@ func (r *Rollup) DeleteDeployment(key types.NamespacedName) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(key, nil))
 	workload := eviction.Workload{Namespace: key.Namespace, Kind: "Deployment", Name: key.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, nil, false))
+	r.reconsiderIf(r.evictions.setTemplate(workload, nil))
 	r.recountAll(r.running.setTemplate(workload, nil))
 }
 
@@ -222,6 +224,7 @@ func (r *Rollup) DeleteDeployment(key types.NamespacedName) {
 func (r *Rollup) UpsertStatefulSet(s *appsv1.StatefulSet) {
 	workload := eviction.Workload{Namespace: s.Namespace, Kind: "StatefulSet", Name: s.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, s.Spec.Replicas, s.Spec.PodManagementPolicy != appsv1.ParallelPodManagement))
+	r.reconsiderIf(r.evictions.setTemplate(workload, &s.Spec.Template.Spec))
 	r.recountAll(r.running.setTemplate(workload, &s.Spec.Template.Spec))
 }
 
@@ -229,6 +232,7 @@ func (r *Rollup) UpsertStatefulSet(s *appsv1.StatefulSet) {
 func (r *Rollup) DeleteStatefulSet(key types.NamespacedName) {
 	workload := eviction.Workload{Namespace: key.Namespace, Kind: "StatefulSet", Name: key.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, nil, false))
+	r.reconsiderIf(r.evictions.setTemplate(workload, nil))
 	r.recountAll(r.running.setTemplate(workload, nil))
 }
 

@@ -100,7 +100,7 @@ func (s *stepper) work(ctx context.Context, a *drain.Action) error {
 	switch {
 	case err == nil || ctx.Err() != nil:
 	case refusedForNow(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) || errors.Is(err, drain.ErrNotEmpty) ||
-		errors.Is(err, drain.ErrNotReady) || errors.Is(err, drain.ErrNoSurge):
+		errors.Is(err, drain.ErrNotReady) || errors.Is(err, drain.ErrNoSurge) || errors.Is(err, drain.ErrMayPreempt):
 		ctrl.LoggerFrom(ctx).V(1).Info("A step of a drain has to wait", "node", a.Node.Name, "reason", err.Error())
 	default:
 		return reconcile.TerminalError(fmt.Errorf("node %s, reclaim %s: %w", a.Node.Name, a.Instruction.ID, err))

@@ -39,6 +39,9 @@ func (c *actor) release(ctx context.Context, a *drain.Action) error {
 		if err := c.checkBudget(ctx, pod, setOwner); err != nil {
 			return err
 		}
+		if err := c.checkPreemption(ctx, pod); err != nil {
+			return err
+		}
 		if err := c.patchPod(ctx, pod, func(pod *corev1.Pod) { drain.MarkReleased(pod, setOwner, a.Node) }); err != nil {
 			return fmt.Errorf("releasing pod %s/%s from its ReplicaSet: %w", pod.Namespace, pod.Name, err)
 		}

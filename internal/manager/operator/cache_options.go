@@ -81,16 +81,16 @@ func strip(obj any) (any, error) {
 		o.Labels = nil
 		o.Status = appsv1.DeploymentStatus{Conditions: eviction.DeploymentFailures(o)}
 		o.Spec = appsv1.DeploymentSpec{Strategy: o.Spec.Strategy, Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds,
-			Template: onlyRequests(&o.Spec.Template.Spec)}
+			Template: stripTemplate(&o.Spec.Template.Spec)}
 	case *appsv1.StatefulSet:
 		o.Labels = nil
 		o.Status = appsv1.StatefulSetStatus{}
 		o.Spec = appsv1.StatefulSetSpec{Replicas: o.Spec.Replicas, Ordinals: o.Spec.Ordinals, MinReadySeconds: o.Spec.MinReadySeconds,
-			PodManagementPolicy: o.Spec.PodManagementPolicy, Template: onlyRequests(&o.Spec.Template.Spec)}
+			PodManagementPolicy: o.Spec.PodManagementPolicy, Template: stripTemplate(&o.Spec.Template.Spec)}
 	case *appsv1.ReplicaSet:
 		o.Labels = nil
 		o.Status = appsv1.ReplicaSetStatus{Conditions: o.Status.Conditions} // its only condition is ReplicaFailure
-		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: onlyRequests(&o.Spec.Template.Spec)}
+		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: stripTemplate(&o.Spec.Template.Spec)}
 	case *resourcev1.ResourceClaim:
 		o.Spec.Devices.Config = nil
 		o.Status.Devices = nil
@@ -162,8 +162,10 @@ func grantedResources(pod *corev1.Pod, statuses []corev1.ContainerStatus) (out [
 	return out
 }
 
-func onlyRequests(spec *corev1.PodSpec) corev1.PodTemplateSpec {
+// stripTemplate keeps the requests and the node selector of a pod template.
+func stripTemplate(spec *corev1.PodSpec) corev1.PodTemplateSpec {
 	spec.Containers = stripContainers(spec.Containers)
 	spec.InitContainers = stripContainers(spec.InitContainers)
-	return corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: spec.Containers, InitContainers: spec.InitContainers, Resources: spec.Resources}}
+	return corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: spec.Containers, InitContainers: spec.InitContainers, Resources: spec.Resources,
+		NodeSelector: spec.NodeSelector}}
 }

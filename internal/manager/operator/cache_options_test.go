@@ -83,6 +83,8 @@ func TestAStrippedDeploymentHasOnlyWhatADrainReads(t *testing.T) {
 	want.Spec.MinReadySeconds = 10
 	spec := builders.Pod("ns", "p").Requests("cpu", "1").Obj().Spec
 	want.Spec.Template.Spec.Containers = []corev1.Container{{Name: spec.Containers[0].Name, Resources: spec.Containers[0].Resources}}
+	spec.NodeSelector = map[string]string{corev1.LabelHostname: "a"}
+	want.Spec.Template.Spec.NodeSelector = spec.NodeSelector
 	whole := want.DeepCopy()
 	whole.Spec.Template.Spec = spec
 	whole.Status.Replicas = 3

@@ -113,7 +113,7 @@ var ErrNoSurge = errors.New("the owner of its ReplicaSet, or its PodDisruptionBu
 // eviction and then move the pod themselves. They react only to a real eviction, not to a dry run.
 var ErrWebhook = errors.New("a webhook has denied the eviction")
 
-// PodError identifies the pod that made an action fail. The caller must wrap ErrNoSurge and ErrWebhook in a PodError.
+// PodError identifies the pod that made an action fail. The caller must wrap ErrNoSurge, ErrMayPreempt and ErrWebhook in a PodError.
 type PodError struct {
 	Pod types.UID
 	Err error

@@ -18,8 +18,8 @@ type evictionBatch struct {
 	toEvict []*corev1.Pod
 	// witnesses are the replicas that keep the workloads available. They must still be Ready when the pods in toEvict are evicted.
 	witnesses []*corev1.Pod
-	// toReleaseFromReplicaSet lists the pods to detach from their ReplicaSets. Each is the only pod of its workload. Once it is detached, its
-	// ReplicaSet starts a successor while the pod keeps running.
+	// toReleaseFromReplicaSet lists the pods to detach from their ReplicaSets. Each is the only pod of its workload, or Kueue has to
+	// admit its successor. Once it is detached, its ReplicaSet starts a successor while the pod keeps running.
 	toReleaseFromReplicaSet []*corev1.Pod
 	// podAwaitingSuccessor is an example of a pod that must stay until its successor is Ready. It is nil if there is no such pod.
 	podAwaitingSuccessor *corev1.Pod
@@ -39,12 +39,13 @@ func (b evictionBatch) isEmpty() bool {
 }
 
 // awaitsSuccessor reports whether the pod has to stay until its ReplicaSet has started a successor. This is true from the decision to
-// detach the pod from its ReplicaSet until the pod is selected for eviction.
+// detach the pod from its ReplicaSet until the pod is selected for eviction. It is also true while a pod that Kueue manages waits for
+// its turn.
 func (b evictionBatch) awaitsSuccessor(pod *corev1.Pod) bool {
 	if containsPod(b.toReleaseFromReplicaSet, pod) {
 		return true
 	}
-	return Released(pod) && !containsPod(b.toEvict, pod)
+	return (Released(pod) || eviction.NeedsAdmission(pod)) && !containsPod(b.toEvict, pod)
 }
 
 // batchBuilder examines the pods of a node one by one, and builds the next evictionBatch of its drain.
@@ -59,7 +60,7 @@ type batchBuilder struct {
 	batch evictionBatch
 	// selectedPods is the set of pods that the builder has selected for eviction so far.
 	selectedPods map[types.UID]bool
-	// waitingWorkloads is the set of workloads whose last Ready pod waits for a successor.
+	// waitingWorkloads is the set of workloads whose last Ready pod waits for a successor, or whose pod has passed the Admission brake.
 	waitingWorkloads map[eviction.Workload]bool
 	// successorHasPodAffinity is true if any of the awaited successors has a required pod affinity.
 	successorHasPodAffinity bool
@@ -117,6 +118,10 @@ func (b *batchBuilder) examine(pod *corev1.Pod) {
 		b.batch.pausedPods = append(b.batch.pausedPods, pausedPod{pod: pod, reason: reason})
 		return
 	}
+	if b.waitsForAdmission(pod, &podInfo) {
+		b.recordWaitForSuccessor(pod)
+		return
+	}
 	if !podInfo.Serves() { // the remaining rules protect only the Ready replicas of a service
 		b.selectedPods[pod.UID] = true
 		return
@@ -149,7 +154,7 @@ func (b *batchBuilder) examine(pod *corev1.Pod) {
 // examineLastReadyPod handles a pod that has no available sibling to take over. It selects the pod for eviction if the drain accepts the
 // downtime. Otherwise it records that the pod waits for a successor.
 func (b *batchBuilder) examineLastReadyPod(pod *corev1.Pod, workload eviction.Workload, siblings []*corev1.Pod, sharesVolume bool) {
-	mayEvict := b.awaitSuccessorOrAcceptDowntime(pod, b.workloads.siblingsToAwait(b.drain, pod, siblings))
+	mayEvict := b.mayLoseLastReadyPod(pod, siblings) || b.awaitSuccessorOrAcceptDowntime(pod, b.workloads.siblingsToAwait(b.drain, pod, siblings))
 	// The limit on unavailable pods does not apply to pods that share a volume. No successor can start until all of them have left, so
 	// holding one back would only prolong the downtime.
 	if mayEvict && !sharesVolume {
@@ -159,8 +164,13 @@ func (b *batchBuilder) examineLastReadyPod(pod *corev1.Pod, workload eviction.Wo
 	if mayEvict {
 		return
 	}
-	b.batch.podAwaitingSuccessor = pod
 	b.waitingWorkloads[workload] = true
+	b.recordWaitForSuccessor(pod)
+}
+
+// recordWaitForSuccessor records that the pod stays until its successor is Ready.
+func (b *batchBuilder) recordWaitForSuccessor(pod *corev1.Pod) {
+	b.batch.podAwaitingSuccessor = pod
 	if hasRequiredPodAffinity(pod) {
 		b.successorHasPodAffinity = true
 	}

@@ -9,6 +9,7 @@
 //   - progress.go takes one node from its cordon to its report.
 //   - batch.go selects the pods that a drain may evict now. It applies the rules in last_ready_pod.go, pauses.go and unavailable_budget.go.
 //   - places.go checks, just before an eviction, that another node can take the pod.
+//   - kueue.go starts the successor first if Kueue has to admit it.
 //   - common_failure.go starts no drain while the evicted pods of several workloads lack their successors.
 //
 // # Terms

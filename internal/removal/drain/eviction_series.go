@@ -141,6 +141,9 @@ func (w *workloads) startSuccessorTimeouts() {
 			_, isEvicted := series.evictedAt[pod.UID]
 			return (isEvicted && w.step.evictions.wasAttempted(pod, w.step.now)) || (w.isOnDepartingNode(pod) && !w.outlastsEviction(pod))
 		}
+		if slices.ContainsFunc(w.podsOf(workload), w.isDeniedByKueue) {
+			series.isolated = true // a full queue says nothing about the new nodes
+		}
 		switch {
 		case w.awaitsOnlyProtectedPods(workload):
 			series.failsAt = time.Time{}

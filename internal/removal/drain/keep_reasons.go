@@ -11,12 +11,15 @@ import (
 )
 
 // keepReasonBeforeCordon checks the pods of a node before its cordon. It returns why one of them must stay, or "" if all may be evicted. It
-// applies the Rollout and Stay brakes, and Instruction.SparesJobs.
+// applies the Admission, Rollout and Stay brakes, and Instruction.SparesJobs.
 func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*corev1.Pod) string {
 	for _, pod := range pods {
 		podInfo := w.cluster.Of(pod)
 		if isTerminating(pod) || podInfo.Protection != "" { // the Protection brake handles protected pods
 			continue
+		}
+		if reason := w.kueueKeepReason(instruction, pod, &podInfo); reason != "" {
+			return reason
 		}
 		if instruction.Obeys(removal.Rollout) {
 			if reason := w.unhealthyWorkloadReason(instruction, pod, &podInfo); reason != "" {
@@ -37,7 +40,7 @@ func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*cor
 }
 
 // keepReasonAfterCordon returns why one of the pods on a cordoned node must not be evicted. It returns "" if all pods may be evicted.
-// It applies the Stay brake and Instruction.SparesJobs.
+// It applies the Admission and Stay brakes, and Instruction.SparesJobs.
 func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*corev1.Pod) string {
 	// Do not give up the drain here for a last Ready pod. Another drain may have just evicted a sibling, and the replacement may still be
 	// starting. nextBatch decides whether to wait for it.
@@ -46,6 +49,9 @@ func (w *workloads) keepReasonAfterCordon(instruction *Instruction, pods []*core
 		podInfo := w.cluster.Of(pod)
 		if isTerminating(pod) || podInfo.Protection != "" { // the Protection brake handles protected pods
 			continue
+		}
+		if reason := w.kueueKeepReason(instruction, pod, &podInfo); reason != "" {
+			return reason
 		}
 		if !w.stayRulesApply(instruction, &podInfo) {
 			continue
@@ -87,6 +93,8 @@ func (w *workloads) unhealthyWorkloadReason(instruction *Instruction, pod *corev
 		switch w.shortageOf(pod, podInfo.Workload) { // lastingPauseReason handles the other shortages, as it knows whether they are about to end
 		case eviction.ShortOfBudget, eviction.ShortOfReadyPods, eviction.ShortOfDomains, eviction.ShortOfSuccessors:
 			return fmt.Sprintf("the workload of pod %s has too few available pods", nameOf(pod))
+		case eviction.ShortOfAdmission:
+			return pausedPod{pod: pod, reason: string(eviction.ShortOfAdmission)}.String()
 		}
 	}
 	if reason := w.lastingPauseReason(pod, podInfo); reason != "" {

@@ -72,17 +72,16 @@ func (b *batchBuilder) awaitSuccessorOrAcceptDowntime(pod *corev1.Pod, siblings 
 
 // noSuccessorReason returns why no successor can start while the pod still runs. It returns "" if a successor can start first.
 func (b *batchBuilder) noSuccessorReason(pod *corev1.Pod) string {
-	if errors.Is(b.drain.podErrs[pod.UID], ErrNoSurge) {
-		return ErrNoSurge.Error()
-	}
-	if b.drain.isLimitedByQuota(pod) {
-		return errQuota.Error()
+	for _, obstacle := range []error{ErrNoSurge, ErrMayPreempt, errQuota} {
+		if errors.Is(b.drain.podErrs[pod.UID], obstacle) {
+			return obstacle.Error()
+		}
 	}
 	podInfo := eviction.Of(pod)
 	return podInfo.NoSuccessor(b.workloads.cluster)
 }
 
-// requestSuccessor makes a ReplicaSet create a successor for its only pod. The first call adds the pod to the batch's list of pods to
+// requestSuccessor makes a ReplicaSet create a successor for a pod. The first call adds the pod to the batch's list of pods to
 // detach. Later calls wait for the successor to be created, and give up the drain after noSuccessorTimeout.
 func (b *batchBuilder) requestSuccessor(pod *corev1.Pod) {
 	_, alreadyWaiting := b.previousAwaitingSiblingSince[pod.UID]
@@ -96,9 +95,16 @@ func (b *batchBuilder) requestSuccessor(pod *corev1.Pod) {
 	}
 	b.workloads.step.requeueAt(waitingSince.Add(podCreationTimeout)) // at that time, the restorer gives the pod back to its ReplicaSet
 	if b.workloads.step.reachedOrRequeue(waitingSince.Add(noSuccessorTimeout)) {
-		b.batch.refusal = fmt.Sprintf("pod %s is the last Ready pod of its workload, and its ReplicaSet has created no successor: "+
-			"a quota or an admission policy may forbid one", nameOf(pod))
+		b.batch.refusal = whyItAwaitsSuccessor(pod) + ", and its ReplicaSet has created no successor: a quota or an admission policy may forbid one"
 	}
+}
+
+// whyItAwaitsSuccessor says why the successor of a pod has to start first.
+func whyItAwaitsSuccessor(pod *corev1.Pod) string {
+	if eviction.NeedsAdmission(pod) {
+		return fmt.Sprintf("pod %s would lose its quota in Kueue", nameOf(pod))
+	}
+	return fmt.Sprintf("pod %s is the last Ready pod of its workload", nameOf(pod))
 }
 
 // acceptDowntimeOrGiveUp handles a last Ready pod whose successor cannot start first. The reason parameter says what prevents that.

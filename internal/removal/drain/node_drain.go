@@ -52,7 +52,7 @@ type nodeDrain struct {
 	dryRunPassed []*corev1.Pod
 	// evictErr is the error from the last eviction, dry-run eviction, or attempt to detach pods from their ReplicaSets.
 	evictErr error
-	// podErrs maps a pod to the ErrWebhook or ErrNoSurge that actions have returned for it, or to errQuota.
+	// podErrs maps a pod to the ErrWebhook, ErrNoSurge or ErrMayPreempt that actions have returned for it, or to errQuota.
 	podErrs map[types.UID]error
 	// initialWidths records how many zones and nodes each workload had before this drain moved any of its pods.
 	initialWidths workloadWidths

@@ -87,7 +87,7 @@ func (p *pass) describePending(pending []*corev1.Pod) (residents []Resident) {
 
 // describe returns the Resident for a pod. Unlike ResidentOf, it includes details from other objects, such as the pod's volumes.
 func (p *pass) describe(pod *corev1.Pod, fitCluster fit.Cluster, now time.Time) Resident {
-	resident := p.step.Describe(pod, fitCluster, now)
+	resident := p.step.Describe(p.step.workloads.cluster.WithoutKueuePlacement(pod), fitCluster, now)
 	resident.addDetails(pod, p.step.workloads.cluster)
 	resident.Unmovable = cmp.Or(resident.Unmovable, p.step.volumeWaitReason(pod))
 	return resident

@@ -77,9 +77,25 @@ func (s *step) evictBatch(dr *nodeDrain, batch evictionBatch) {
 		pods := filter(dr.runningPods(), func(pod *corev1.Pod) bool { return !s.isExemptFromDryRun(dr, batch, pod) })
 		s.startAction(dr, Action{Verb: DryRun, Pods: pods})
 	case len(batch.toReleaseFromReplicaSet) > 0:
-		s.startAction(dr, Action{Verb: Release, Pods: batch.toReleaseFromReplicaSet})
+		s.releasePodsThatFit(dr, batch)
 	default:
 		s.evictPodsThatFit(dr, batch)
+	}
+}
+
+// releasePodsThatFit detaches pods of a batch from their ReplicaSets. If none has a place yet, it goes on with the batch's evictions.
+func (s *step) releasePodsThatFit(dr *nodeDrain, batch evictionBatch) {
+	if slices.ContainsFunc(batch.toReleaseFromReplicaSet, eviction.NeedsAdmission) && !s.ensurePlaceCheck() {
+		return
+	}
+	pods := s.selectReleases(dr, batch.toReleaseFromReplicaSet)
+	switch {
+	case len(pods) > 0:
+		s.startAction(dr, Action{Verb: Release, Pods: pods})
+	case len(batch.toEvict) > 0:
+		s.evictPodsThatFit(dr, batch)
+	default:
+		s.postponeFitCheck(dr)
 	}
 }
 
@@ -135,12 +151,7 @@ func (s *step) evictPodsThatFit(dr *nodeDrain, batch evictionBatch) {
 		if !s.ensurePlaceCheck() {
 			return
 		}
-		pods, dr.noFitReason = s.placeCheck.admit(dr.node.Name, pods)
-		// An eviction on this node is waiting for other drains to finish with their temporary taints. While those drains make progress, do
-		// not treat this drain as stalled.
-		if s.placeCheck.nodesWaitingForTaints.Has(dr.node.Name) {
-			dr.lastProgressAt = timeutil.Latest(dr.lastProgressAt, s.steerer.lastProgressAt)
-		}
+		pods = s.podsThatFit(dr, pods)
 	}
 	if len(pods) == 0 {
 		s.postponeFitCheck(dr)
@@ -150,6 +161,17 @@ func (s *step) evictPodsThatFit(dr *nodeDrain, batch evictionBatch) {
 		s.workloads.addToEvictionSeries(pods)
 	}
 	s.startAction(dr, Action{Verb: EvictAll, Pods: pods, Witnesses: batch.witnesses})
+}
+
+// podsThatFit returns the pods that have a place on another node, and may leave now. Call ensurePlaceCheck first.
+func (s *step) podsThatFit(dr *nodeDrain, pods []*corev1.Pod) []*corev1.Pod {
+	pods, dr.noFitReason = s.placeCheck.admit(dr.node.Name, pods)
+	// An eviction on this node is waiting for other drains to finish with their temporary taints. While those drains make progress, do
+	// not treat this drain as stalled.
+	if s.placeCheck.nodesWaitingForTaints.Has(dr.node.Name) {
+		dr.lastProgressAt = timeutil.Latest(dr.lastProgressAt, s.steerer.lastProgressAt)
+	}
+	return pods
 }
 
 // ensurePlaceCheck prepares this step's check of whether pods fit on other nodes. Building the check is expensive, so it returns false if

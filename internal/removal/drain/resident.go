@@ -72,6 +72,9 @@ func (r Resident) successor() Resident {
 // addDetails adds the information that ResidentOf leaves out: the pod's start time, its in-place resizes, and the requirements of its volumes.
 func (r *Resident) addDetails(pod *corev1.Pod, cluster eviction.Cluster) {
 	r.startTime = pod.Status.StartTime
+	if eviction.NeedsAdmission(pod) {
+		r.spreadRules = r.spreadRules.WithSuccessorFirst()
+	}
 	if eviction.MayBeResized(pod) {
 		r.addResizedRequests(pod, cluster)
 	}

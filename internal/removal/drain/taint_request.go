@@ -119,7 +119,7 @@ func (r *taintRequest) observePods(s *step) (successorBound bool) {
 		case !r.initiallyBound.Has(pod.UID):
 			newPodBound = true
 		case isOldPod && !isTerminating(pod): // the old pod has not been evicted yet
-			successorCanExist = false
+			successorCanExist = Released(pod)
 		case isOldPod: // the old pod is terminating
 			r.lastActivityAt = s.now
 			if !workload.Replicated() { // the controller creates the successor only after this pod is gone
