@@ -79,7 +79,8 @@ func (a *admitted) censusOf(set *assess.PodSet, c *cluster) (n census) {
 		case pod.Status.Phase == corev1.PodSucceeded:
 			succeeded++
 		case podneeds.IsTerminal(pod):
-		case a.works(node):
+		case a.works(node), node != nil && pod.Annotations[fleetv1alpha1.AnnotationReleased] != "":
+			// A released pod needs no other node. Its successor has its own Workload, which would wait for the room that is held here.
 			n.nodes = append(n.nodes, node)
 		default:
 			n.homeless++

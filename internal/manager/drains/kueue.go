@@ -15,6 +15,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/capacity/eviction"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -51,7 +52,7 @@ func (c *actor) checkPreemption(ctx context.Context, pod *corev1.Pod) error {
 // mayPreemptFor reports whether a queue preempts workloads, and lacks the nominal quota for a second pod like one that it has admitted.
 // A pod does not name its flavor, so each flavor counts that has reserved enough for the pod.
 func mayPreemptFor(queue *kueue.ClusterQueue, pod *corev1.Pod) bool {
-	if !preempts(queue.Spec.Preemption) {
+	if !flavors.Preempts(queue) {
 		return false
 	}
 	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
@@ -72,11 +73,6 @@ func mayPreemptFor(queue *kueue.ClusterQueue, pod *corev1.Pod) bool {
 		}
 	}
 	return false
-}
-
-func preempts(p *kueue.ClusterQueuePreemption) bool {
-	isOn := func(policy kueue.PreemptionPolicy) bool { return policy != "" && policy != kueue.PreemptionPolicyNever }
-	return p != nil && (isOn(p.WithinClusterQueue) || isOn(p.ReclaimWithinCohort))
 }
 
 func reservedIn(queue *kueue.ClusterQueue, flavor kueue.ResourceFlavorReference, name corev1.ResourceName) resource.Quantity {
