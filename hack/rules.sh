@@ -35,6 +35,7 @@ without() {
 
 status=0
 without 1-killed $engine/failures/node_health.go DownFor '!e.RequeueIfBefore(now, start.Add(limit))'
+without 1-volume $engine/rollups/kept.go HasLocalVolume false internal/removal/drain/local_volumes.go localVolumeReason '""'
 without 2-excess internal/removal/drain/unavailable_budget.go take true
 without 546 internal/removal/drain/pauses.go pauseReason '""'         # the successor before further evictions
 without 600 internal/removal/drain/common_failure.go risksReadyPods false # the stop for a common cause

@@ -41,7 +41,7 @@ type blockerSearch struct {
 	pods      map[string][]*corev1.Pod
 	survey    moveSurvey
 	rules     *podRules
-	awaited   eviction.AwaitedClaims
+	claims    eviction.LocalClaims
 	// labelAssumed: the pods of kube-system may be evicted, whatever its labels are.
 	labelAssumed bool
 }
@@ -49,7 +49,7 @@ type blockerSearch struct {
 func newBlockerSearch(o *objects, unmanaged map[string]string, now time.Time) *blockerSearch {
 	s := &blockerSearch{objects: o, unmanaged: unmanaged, pods: podsToEvict(o), rules: newPodRules(o, now)}
 	s.survey = surveyMoves(o, s.unmanaged, now)
-	s.awaited = s.rules.cluster.AwaitedClaims()
+	s.claims = s.rules.cluster.LocalClaims()
 	return s
 }
 
@@ -73,8 +73,8 @@ func (s *blockerSearch) ofNode(node *corev1.Node, pods []*corev1.Pod) (found []b
 	if len(found) > 0 {
 		return found
 	}
-	if claim := s.awaited.On(node); claim != "" {
-		return []blocker{{why: "a StatefulSet needs its local volume, of the claim " + claim, remedy: "Delete the claim, or scale the StatefulSet down."}}
+	if claim := s.claims.On(node); claim != "" {
+		return []blocker{{why: "it has the local volume of the claim " + claim, remedy: remedyLocalClaim}}
 	}
 	if s.survey.keepsNode(node.Name) { // the reason depends on which pods share the node
 		return []blocker{{why: "a move could narrow the spread of its pods", remedy: remedySpread}}

@@ -20,7 +20,7 @@ func TestPlanCountsOnlySavingsThatDroverMakes(t *testing.T) {
 	single := yamlObject("apps/v1", "StatefulSet", "namespace: shop, name: w-h", "spec: {replicas: 1}")
 	withClaim := pod("ReplicaSet", "", "volumes: [{name: d, persistentVolumeClaim: {claimName: data}}]")
 	volume := yamlObject("v1", "PersistentVolume", "name: v", "")
-	local := yamlObject("v1", "PersistentVolume", "name: v", `spec: {claimRef: {namespace: shop, name: data-w-h-0},
+	local := yamlObject("v1", "PersistentVolume", "name: v", `spec: {claimRef: {namespace: shop, name: data},
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [a]}]}]}}}
 status: {phase: Bound}`)
 	broken := strings.Replace(yamlPod("w2", "", "ReplicaSet", "", ""), "True", "False", 1)
@@ -62,7 +62,7 @@ status: {phase: Bound}`)
 		"ReadWriteOnce":                 {objects: []string{withClaim, volume, claim("ReadWriteOnce")}, want: "only one node can use"},
 		"ReadWriteMany":                 {objects: []string{withClaim, volume, claim("ReadWriteMany")}},
 		"unread claim":                  {objects: []string{withClaim}, forbid: "PersistentVolumeClaim", want: "was not read"},
-		"local volume without its pod":  {objects: []string{single, local}, want: "needs its local volume"},
+		"local volume without its pod":  {objects: []string{claim("ReadWriteOnce"), local}, want: "has the local volume of the claim"},
 		"resized":                       {objects: []string{pod("ReplicaSet", "generation: 2", ""), larger}},
 		"resized beyond its node":       {objects: []string{pod("ReplicaSet", "generation: 2", ""), strings.Replace(larger, `"2"`, `"20"`, 1)}, want: "was resized"},
 	} {

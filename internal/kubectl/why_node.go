@@ -156,8 +156,7 @@ func (a *nodeAnswer) explainMachine(machine string) {
 	}
 	a.add("node", "%s%s (%s).%s", origin, as, typeAndZone(a.node.Labels), a.priceText(machine, a.node.Labels))
 	if !podneeds.IsReady(a.node) {
-		a.add("node", "It is not Ready.")
-		a.remedy("The autoscaler replaces a node that is not Ready for policy.replacement.unreadyAfter, unless too many are not.")
+		a.explainNotReady()
 	}
 	a.explainUse(machine)
 	if at := slices.IndexFunc(a.cluster.upcoming, func(un *fleetv1alpha1.UpcomingNode) bool { return un.Name == machine }); at >= 0 {

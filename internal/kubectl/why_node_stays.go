@@ -127,12 +127,17 @@ func (a *nodeAnswer) explainRetiring(f retire.Figures, fits bool) {
 	a.add("retiring", "Evicting its pods has a price of about %s.%s", pricing.Format(f.EvictionPrice), payback)
 }
 
-// explainKeepers names the node's protection and the pods that must not be moved, and reports whether there are any.
+// explainKeepers names the node's protection, its local volume and the pods that must not be moved, and reports whether there are any.
 func (a *nodeAnswer) explainKeepers() (kept bool) {
 	if why := podneeds.DoNotDrainReason(a.node); why != "" {
 		kept = true
 		a.add("keeps", "It must not be drained: %s.", why)
 		a.remedy("Remove the annotation from the node.")
+	}
+	if claim := a.localClaim(); claim != "" {
+		kept = true
+		a.add("keeps", "It has the local volume of the claim %s.", claim)
+		a.remedy(remedyLocalClaim)
 	}
 	for _, pod := range all[*corev1.Pod](a.cluster.objects) {
 		if claim, node := a.cluster.forEvictions().Provisioning(pod); node == a.node.Name {

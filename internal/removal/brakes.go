@@ -43,7 +43,9 @@ const (
 	Room
 	// Priority: the node's pods have to have a lower priority than those that get its stock.
 	Priority
-	// Protection: annotations forbid to drain the node or to evict one of its pods.
+	// LocalVolume: a bound claim has a local volume on the node. The autoscaler applies this brake, too.
+	LocalVolume
+	// Protection: annotations forbid to drain the node or to evict one of its pods. The autoscaler applies this brake to repairs.
 	Protection
 	// Concurrency: maxConcurrentDrains.
 	Concurrency
@@ -70,12 +72,12 @@ type Removal struct {
 
 // brakes has the brakes of each removal. docs/reference/removal.md shows the same table.
 var brakes = map[Removal][]Brake{
-	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
-	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
-	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode, Successor, Rollout, Failures, Admission},
-	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements},
-	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Protection, Concurrency, WholeNode, Failures, Admission},
-	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, FailedDrain, Priority, Protection, Concurrency, WholeNode},
+	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, LocalVolume, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
+	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, LocalVolume, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
+	{Cause: capacity.RemovalReplaced}:                  {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, Room, LocalVolume, Protection, Concurrency, WholeNode, Successor, Rollout, Failures, Admission},
+	{Cause: capacity.RemovalReplaced, Forced: true}:    {Disabled, Hold, Silence, Replacements, LocalVolume, Protection},
+	{Cause: capacity.RemovalRenewed}:                   {Disabled, Hold, Silence, Budget, Replacements, NoStock, Refusal, FailedDrain, LocalVolume, Protection, Concurrency, WholeNode, Failures, Admission},
+	{Cause: capacity.RemovalPreempted}:                 {Disabled, Hold, Silence, Rate, Budget, Refusal, FailedDrain, Priority, LocalVolume, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted}:               {Disabled, Refusal, FailedDrain, Room, Protection, Concurrency, WholeNode},
 	{Cause: capacity.RemovalInterrupted, Forced: true}: {Disabled, Refusal},
 }

@@ -21,7 +21,7 @@ func TestTheDocsShowTheTableOfBrakes(t *testing.T) {
 	named := map[string]Brake{"Disabled": Disabled, "Hold": Hold, "Silence": Silence, "Delay": Delay, "Rate": Rate, "Budget": Budget,
 		"Replacements": Replacements, "NoStock": NoStock, "Refusal": Refusal, "FailedDrain": FailedDrain, "Room": Room, "Priority": Priority, "Protection": Protection,
 		"Concurrency": Concurrency, "WholeNode": WholeNode, "Successor": Successor, "Stay": Stay, "Rollout": Rollout, "Failures": Failures,
-		"Admission": Admission}
+		"Admission": Admission, "LocalVolume": LocalVolume}
 	columns := cells(lines[0])[2:]
 	if len(columns) != len(brakes) {
 		t.Errorf("the docs have %d removals, the code has %d", len(columns), len(brakes))

@@ -185,6 +185,8 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
 	message.Nodes = nodeStatesOf(c, c.drains.Nodes(), feed)
 	message.Nodes.Ready.AttachDriver, message.Nodes.Ready.AttachLimits = attachLimits.ByInstanceType(slices.Values(c.drains.Nodes()))
+	machineOf := func(node *corev1.Node) string { return c.nodes[node.Name].machine }
+	message.Nodes.Kept = convert.KeptNodes(c.rollup, slices.Values(c.drains.Nodes()), machineOf, c.now())
 	message.Nodes.Untried = snapshot.UntriedUsableNodes
 	if feed.GetSurvey() || c.rollup.NeedsSurvey() {
 		message.Standing = wire.SurveyToProto(c.rollup.SurveyAt(c.now()))

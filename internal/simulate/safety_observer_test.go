@@ -28,6 +28,8 @@ type observer struct {
 	pendingAt, stuckAt time.Time
 	engine             *engine.Engine
 	seen               map[*node]*nodeLog
+	// machines has the machine of each node, until the machine has ended.
+	machines map[*node]*machine
 	// usedAt is when the cluster last had each number of nodes with pods.
 	usedAt map[int]time.Time
 	// deadSince has the zones whose Nodes are all dead.
@@ -50,7 +52,7 @@ type nodeLog struct {
 
 func newObserver(ctx context.Context) *observer {
 	return &observer{referee: referee{ctx: ctx}, seen: map[*node]*nodeLog{}, usedAt: map[int]time.Time{}, deadSince: map[string]time.Time{},
-		moving: map[*workload]move{}, firstBoundAt: map[*workload]time.Time{}, outcomes: outcomeLog{movedAt: map[*workload]time.Time{}}}
+		machines: map[*node]*machine{}, moving: map[*workload]move{}, firstBoundAt: map[*workload]time.Time{}, outcomes: outcomeLog{movedAt: map[*workload]time.Time{}}}
 }
 
 func (o *observer) watch() watch { return watch{step: o.step, evicted: o.evicted, bound: o.bound} }
@@ -85,6 +87,7 @@ func (o *observer) step(s *simulation) {
 		}
 	}
 	o.checkNodes()
+	o.checkVolumes()
 	o.checkClosures()
 	o.checkZones()
 	o.checkSuccessors()
@@ -210,31 +213,13 @@ func (o *observer) awaitsPods(n *node) bool {
 	})
 }
 
-// hasAwaitedData reports whether the node is open to pods, and a pending pod has a local volume there. Removing the node would destroy the
-// pod's data.
-func (o *observer) hasAwaitedData(n *node) bool {
-	keepsPodsOff := func(t corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }
-	if n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, keepsPodsOff) {
-		return false
-	}
-	isOnNode := func(claim *corev1.PersistentVolumeClaim) bool {
-		volume, found := get[*corev1.PersistentVolume](o.c.objects, "", claim.Spec.VolumeName)
-		if !found || volume.Spec.NodeAffinity == nil {
-			return false
-		}
-		requirement := volume.Spec.NodeAffinity.Required.NodeSelectorTerms[0].MatchExpressions[0]
-		return requirement.Key == hostKey && slices.Contains(requirement.Values, n.Labels[hostKey])
-	}
-	return slices.ContainsFunc(o.c.waiting, func(p *pod) bool { return slices.ContainsFunc(volumeClaimsOf(o.c.objects, p), isOnNode) })
-}
-
 // finish checks that the cluster has recovered.
 func (o *observer) finish() {
 	const settledWithin = 35 * time.Minute
 	for id, m := range o.cloud.machines {
 		n := o.c.nodes[id]
 		neverRegistered := n == nil && o.since(m.RequestedAt) > settledWithin
-		isUnused := n != nil && o.since(o.seen[n].usedAt) > settledWithin && !o.awaitsPods(n) && !o.hasAwaitedData(n)
+		isUnused := n != nil && o.since(o.seen[n].usedAt) > settledWithin && !o.awaitsPods(n) && o.localClaimOn(n) == ""
 		if neverRegistered || isUnused {
 			o.find("6-leaked", "machine %s has no pods", id)
 		}

@@ -55,7 +55,7 @@ func randomFaultyCluster(seed uint64) string {
 		// Half of the faults hit while machines are launched or drained.
 		randomFault(g, pick(g.Rand, g.IntN(60*60), 60*pick(g.Rand, changes...)+g.IntN(90)))
 	}
-	return g.String() + zonalService(seed) + filler
+	return g.String() + zonalService(seed) + filler + idleLocalVolumes(seed)
 }
 
 func containersOf(millicores int) string {

@@ -119,7 +119,7 @@ func (c closing) shouldClose(now time.Time, m *machine.Machine) bool {
 	if m.DueState.Get().DueFor.Kind == machine.ReplacedNoRoom {
 		return false // a DaemonSet pod is pending on the machine, and should get the room that a Job leaves
 	}
-	if c.mustStayOpenForNow(now, m) || c.hasPermanentlyProtectedPods(m) {
+	if c.mustStayOpenForNow(now, m) || c.hasPermanentlyProtectedPods(m) || c.demand.HasLocalVolume(m) {
 		return false
 	}
 	// A closed machine stays closed after its last Job has ended. Otherwise the next Job would arrive before the drain starts.

@@ -51,6 +51,7 @@
 // One cluster:
 //
 //   - cluster.go: connects the parts, and processes roll-ups and reports
+//   - local_volumes.go: keeps the machines that have local volumes
 //   - plan_input.go: builds the planner's input
 //   - plan_apply.go: applies a plan
 //   - save.go, restore.go: converts the state to a record, and back

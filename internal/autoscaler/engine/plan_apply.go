@@ -22,6 +22,7 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, planIn
 	c.devices.Explain(p.Verdicts)
 	p.Verdicts = c.deviceLearner.Explain(now, p.Verdicts)
 	c.groups.restrictReclaims(now, p)
+	c.keepVolumesInPlan(p)
 	c.verdicts.set(now, p.Verdicts, p.Launches)
 	c.gangBackoff.update(now, p)
 	needsSurvey := c.needsSurvey(now, planInput, p)
@@ -69,6 +70,7 @@ func (c *cluster) applyRemovals(now time.Time, p *plan.Plan) {
 		c.retiring.set(now, nil)
 		return
 	}
+	c.cancelRemovalsOfVolumes(now)
 	c.retiring.set(now, p.Retiring)
 	c.replacer.closing.followRetiring(now)
 	if !c.brakes.stops(surplusRemoval) {

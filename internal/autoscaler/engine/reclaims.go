@@ -213,6 +213,9 @@ func (r *reclaims) candidates(now time.Time, inst *instruction) (draining, selec
 // low enough priority, and the machine must not belong to a reservation. For a saving, the last plan must have listed the machine as a
 // candidate.
 func (r *reclaims) causeApplies(inst *instruction, m *machine.Machine) bool {
+	if inst.Obeys(removal.LocalVolume) && r.demand.HasLocalVolume(m) {
+		return false
+	}
 	if inst.Cause == capacity.RemovalPreempted {
 		return r.demand.Priority(m) < inst.BelowPriority && !m.Reserved()
 	}

@@ -40,16 +40,17 @@ func (r *repairs) run(now time.Time) {
 	anyNodeIsReady := r.machines.Count((*machine.Machine).Up) > len(unready)
 	// Ignore the Nodes that the provider excludes from repairs. They stay not Ready, and would make each later failure look like an outage.
 	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.NoRepair != "" })
+	repairable := slices.DeleteFunc(slices.Clone(unready), r.isKept)
 	maxRepairs, _ := r.brakes.maxReplacements()
-	r.updateOutage(len(unready), maxRepairs)
+	r.updateOutage(r.countFailed(unready, repairable), maxRepairs)
 	activeRepairs := r.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, r.Scope, m) })
-	for _, m := range unready {
-		r.updateOutageSince(m)
+	for _, m := range repairable {
+		r.markOutage(m)
 		allowed := !r.outage
 		if r.outageDelayHasPassed(now, m) {
 			// The Node has failed in an outage, and has not come back. Such Nodes are repaired one at a time.
 			r.held = true
-			allowed = anyNodeIsReady && activeRepairs == 0 && r.mayRepairAfterOutage(now, m)
+			allowed = anyNodeIsReady && activeRepairs == 0 && !r.RequeueIfBefore(now, r.lastAt.Add(outageRepairInterval))
 		}
 		if !allowed || !r.brakes.groups.allowsRepair(now, m.NodeGroup) {
 			continue
@@ -65,6 +66,25 @@ func (r *repairs) run(now time.Time) {
 	}
 }
 
+// isKept reports whether the LocalVolume or the Protection brake forbids the repair of a machine.
+func (r *repairs) isKept(m *machine.Machine) bool {
+	return r.brakes.demand.HasLocalVolume(m) || r.brakes.demand.ProtectsFromRepair(m)
+}
+
+// countFailed returns how many of the unready Nodes count towards an outage. A kept Node may stay not Ready for weeks, and would make each
+// later failure look like an outage. So it counts only if it has failed at about the same time as a repairable one.
+func (r *repairs) countFailed(unready, repairable []*machine.Machine) (failed int) {
+	for _, m := range unready {
+		failedTogether := func(other *machine.Machine) bool {
+			return other.Downtime.Get().UnreadySince.Sub(m.Downtime.Get().UnreadySince).Abs() <= r.Policy.UnreadyAfter
+		}
+		if !r.isKept(m) || slices.ContainsFunc(repairable, failedTogether) {
+			failed++
+		}
+	}
+	return failed
+}
+
 // updateOutage records whether the number of unready Nodes exceeds the limit, and logs the start of an outage.
 func (r *repairs) updateOutage(unreadyNodes, limit int) {
 	outage := unreadyNodes > limit
@@ -75,26 +95,8 @@ func (r *repairs) updateOutage(unreadyNodes, limit int) {
 	r.held = outage
 }
 
-// mayRepairAfterOutage reports whether a machine that has failed in an outage may be repaired now. At least outageRepairInterval must have
-// passed since the last repair, and the machine must have no pods with a local volume.
-func (r *repairs) mayRepairAfterOutage(now time.Time, m *machine.Machine) bool {
-	if repairedRecently := r.RequeueIfBefore(now, r.lastAt.Add(outageRepairInterval)); repairedRecently {
-		return false
-	}
-	// Pods with a local volume can run nowhere else, so a repair would only destroy their data.
-	podsWithLocalVolumes := r.brakes.demand.Last.Local[m.ID]
-	return podsWithLocalVolumes == 0
-}
-
-// updateOutageSince marks a machine whose Node is not Ready as part of the current outage, if there is one.
-//
-// While removals are disabled or the cluster is unreachable, it clears the mark instead. Afterwards the machine is marked again only if there
-// still is an outage.
-func (r *repairs) updateOutageSince(m *machine.Machine) {
-	if r.brakes.disabledReason() != "" {
-		r.machines.EndOutage(m)
-		return
-	}
+// markOutage marks a machine whose Node is not Ready as part of the current outage, if there is one. The mark stays until the Node is Ready.
+func (r *repairs) markOutage(m *machine.Machine) {
 	if r.outage && m.Downtime.Get().OutageSince.IsZero() {
 		m.Downtime.Edit().OutageSince = m.Downtime.Get().UnreadySince
 		r.ScheduleSave()

@@ -27,7 +27,8 @@ func (r replacer) updateDueState(now time.Time, m *machine.Machine, lacksRoom bo
 		expiredAt := m.RequestedAt.Add(r.Policy.ExpireAfter)
 		since = timeutil.Earliest(since, expiredAt)
 	}
-	*m.DueState.Edit() = machine.DueState{DueFor: why, DueSince: since, Held: r.isBlockedByPods(m, why.Kind)}
+	held := r.demand.HasLocalVolume(m) || r.isBlockedByPods(m, why.Kind)
+	*m.DueState.Edit() = machine.DueState{DueFor: why, DueSince: since, Held: held}
 }
 
 // dueReason reports whether a machine with a Ready Node has to be replaced, and why. If several reasons apply, the reasons with a deadline

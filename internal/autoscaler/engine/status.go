@@ -38,6 +38,8 @@ type Status struct {
 	Slowed int
 	// RepairsHeld is true if repairs are held back because too many Nodes are not Ready.
 	RepairsHeld bool
+	// KeptNodes lists the nodes that stay only because of a local volume, or because an annotation forbids their repair.
+	KeptNodes []KeptNode
 	// DrainsStopped is true if savings and replacements are stopped because the successors of several workloads have failed.
 	DrainsStopped bool
 	// FailedTerminations counts the machines that the provider fails to terminate.
@@ -76,6 +78,7 @@ func (e *Engine) Status(id string) Status {
 		Slowed:         c.unusedLaunches.Slowed(c.demand.HeardAt),
 	}
 	status.FailedTerminations = len(c.machines.FailedTerminations())
+	status.KeptNodes = c.keptNodes()
 	status.ForeignMachines = c.machines.LeftAlone()
 	if c.Stock != e.shared.Stock {
 		status.OwnOfferings = c.Stock.Remaining()

@@ -83,9 +83,9 @@ func victimsIn(now time.Time, c *cluster, claimant *claims, belowPriority int32)
 }
 
 // mayPreempt reports whether a machine could be preempted, if its pods had a low enough priority. That is not the case if the machine is
-// already leaving, if it belongs to a reservation, or if its cluster has recently refused to drain it.
+// already leaving, if it belongs to a reservation, if it has a local volume, or if its cluster has recently refused to drain it.
 func (c *cluster) mayPreempt(now time.Time, m *machine.Machine) bool {
-	if m.Leaving() || m.Reserved() || c.reclaims.wasRecentlyRefused(now, preemptedRemoval, m) {
+	if m.Leaving() || m.Reserved() || c.demand.HasLocalVolume(m) || c.reclaims.wasRecentlyRefused(now, preemptedRemoval, m) {
 		return false
 	}
 	// A machine that is launched but not Ready is skipped. It may already have pods that its cluster has not reported yet.

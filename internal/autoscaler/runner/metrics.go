@@ -63,7 +63,7 @@ type gaugeSet struct {
 	machines, pods, held, silent, halted, reclaims, available, feeds   *prometheus.GaugeVec
 	overdue, overdueFor, closed, repairsHeld, drainsStopped, unmatched *prometheus.GaugeVec
 	cost, bound, reserved, unused, slowed, unreachable                 *prometheus.GaugeVec
-	failedTerminations, foreign, ignored                               *prometheus.GaugeVec
+	failedTerminations, foreign, ignored, kept                         *prometheus.GaugeVec
 	all                                                                []*prometheus.GaugeVec
 }
 
@@ -83,6 +83,8 @@ func newGaugeSet() (v gaugeSet) {
 	v.overdueFor = gauge("longest_overdue_seconds", "The longest time for which a machine in service has been due for replacement.", "cluster")
 	v.closed = gauge("closed_machines", "Machines that get no new pods, so that they can be replaced or removed.", "cluster")
 	v.repairsHeld = gauge("cluster_repairs_held", "1 while more Nodes are not Ready than may be replaced at a time, and until they are repaired.", "cluster")
+	v.kept = gauge("kept_node", "1 for each node that is NotReady, Outdated or Empty, and stays for the local volume of a claim. "+
+		"Without a claim, an annotation forbids its repair.", "cluster", "node", "claim", "state")
 	v.drainsStopped = gauge("cluster_drains_stopped", "1 while savings and replacements wait, as the successors of several workloads have failed.", "cluster")
 	v.unmatched = gauge("unmatched_nodes", "Ready Nodes with the provider's label that match no machine.", "cluster")
 	v.unused = gauge("unused_nodes", "Nodes of the last day that were launched for pods, and got none.", "cluster")
@@ -133,6 +135,9 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			v.overdueFor.WithLabelValues(id).Set(now.Sub(cmp.Or(s.OverdueSince, now)).Seconds())
 			v.closed.WithLabelValues(id).Set(float64(s.Closed))
 			v.repairsHeld.WithLabelValues(id).Set(one[s.RepairsHeld])
+			for _, node := range s.KeptNodes {
+				v.kept.WithLabelValues(id, node.Name, node.Claim, string(node.State)).Set(1)
+			}
 			v.drainsStopped.WithLabelValues(id).Set(one[s.DrainsStopped])
 			v.unmatched.WithLabelValues(id).Set(float64(s.UnmatchedNodes))
 			v.unused.WithLabelValues(id).Set(float64(s.UnusedNodes))

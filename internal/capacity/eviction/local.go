@@ -2,23 +2,49 @@ package eviction
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// NamesNode reports whether a requirement of a volume ties it to its node. Drivers such as TopoLVM have their own label with the node's name.
+// Kubernetes has no field that says that a volume is local. Its node affinity shows that, but each CSI driver may use a label of its own.
+// These are the endings of such labels: topology.topolvm.io/node and openebs.io/nodeid name a node, and topology.gke.io/zone does not.
+var (
+	nodeKeyEndings = []string{"node", "nodeid", "node-id", "nodename", "node-name", "host", "hostid", "host-id", "hostname", "machine", "instance-id"}
+	zoneKeyEndings = []string{"zone", "zone-id", "region"}
+)
+
+func hasEnding(key string, endings []string) bool {
+	key = strings.ToLower(key)
+	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(key, ending) })
+}
+
+// isFlag reports whether the values only switch a label on, as in example.com/storage-node=true.
+func isFlag(values []string) bool { return len(values) == 0 || values[0] == "true" || values[0] == "" }
+
+// NamesNode reports whether a requirement of a volume ties it to its node.
 func NamesNode(key string, values []string, node string) bool {
-	return key == corev1.LabelHostname || key == metav1.ObjectNameField || (len(values) == 1 && values[0] == node)
+	if key == corev1.LabelHostname || key == metav1.ObjectNameField {
+		return true
+	}
+	return (len(values) == 1 && values[0] == node) || (hasEnding(key, nodeKeyEndings) && !isFlag(values))
 }
 
 // IsLocal reports whether a volume that is used on a node can be used on no other.
 func IsLocal(v *corev1.PersistentVolume, node string) bool {
 	return slices.ContainsFunc(requirementsOf(v), func(r corev1.NodeSelectorRequirement) bool { return NamesNode(r.Key, r.Values, node) })
+}
+
+// MayBeLocal is false for a volume that keeps no node, whatever its claim and the names of the nodes are.
+func MayBeLocal(v *corev1.PersistentVolume) bool {
+	released := v.Status.Phase == corev1.VolumeReleased || v.Status.Phase == corev1.VolumeFailed
+	return v.Spec.ClaimRef != nil && !released && slices.ContainsFunc(requirementsOf(v), mayNameNode)
+}
+
+func mayNameNode(r corev1.NodeSelectorRequirement) bool {
+	return r.Operator == corev1.NodeSelectorOpIn && !isFlag(r.Values) && !hasEnding(r.Key, zoneKeyEndings)
 }
 
 func requirementsOf(v *corev1.PersistentVolume) (all []corev1.NodeSelectorRequirement) {
@@ -30,56 +56,83 @@ func requirementsOf(v *corev1.PersistentVolume) (all []corev1.NodeSelectorRequir
 	return all
 }
 
-// AwaitedClaims finds the claims on a node's local volumes that belong to current replicas of a StatefulSet. Their pods may not exist yet: after
-// a failure, a StatefulSet creates one after the other.
-type AwaitedClaims struct {
-	cluster Cluster
-	// byValue has the claims of bound volumes, by each value that their node affinity requires.
-	byValue map[string][]*corev1.ObjectReference
+// LocalClaims says which nodes have the local volume of a bound claim. Such a claim keeps its node, also if no pod uses it.
+//
+// A host is a value by which a volume may name its node: the Node's name, its host name, or its value of a driver's label.
+type LocalClaims struct {
+	// ByHost has the first claim of each host, as namespace/name. A host need not have a Node. It must not be changed.
+	ByHost map[string]string
+	// nodeKeys are the labels whose values are hosts, sorted.
+	nodeKeys []string
 }
 
-// AwaitedClaims reads all volumes.
-func (c Cluster) AwaitedClaims() AwaitedClaims {
-	a := AwaitedClaims{cluster: c, byValue: map[string][]*corev1.ObjectReference{}}
-	if c.Volumes == nil || c.StatefulSet == nil {
-		return a
+// LocalClaims reads all volumes.
+func (c Cluster) LocalClaims() LocalClaims {
+	if c.Volumes == nil || c.Claim == nil {
+		return LocalClaims{}
 	}
+	byHost := map[string]string{}
+	nodeKeys := sets.New(corev1.LabelHostname)
 	for _, v := range c.Volumes() {
-		for _, r := range requirementsOf(v) {
-			if v.Status.Phase == corev1.VolumeBound && v.Spec.ClaimRef != nil && r.Operator == corev1.NodeSelectorOpIn && len(r.Values) == 1 {
-				a.byValue[r.Values[0]] = append(a.byValue[r.Values[0]], v.Spec.ClaimRef)
+		if !MayBeLocal(v) || !c.hasLastingClaim(v) {
+			continue
+		}
+		claim := v.Spec.ClaimRef.Namespace + "/" + v.Spec.ClaimRef.Name
+		requirements := slices.DeleteFunc(requirementsOf(v), func(r corev1.NodeSelectorRequirement) bool { return !mayNameNode(r) })
+		for _, r := range requirements {
+			selectsLocalDisk := v.Spec.Local != nil && len(requirements) == 1
+			if selectsLocalDisk || hasEnding(r.Key, nodeKeyEndings) {
+				nodeKeys.Insert(r.Key)
+			}
+			for _, host := range r.Values { // a volume with several hosts has a copy on each, or on an unknown one
+				if first := byHost[host]; first == "" || claim < first {
+					byHost[host] = claim
+				}
 			}
 		}
 	}
-	return a
+	return LocalClaims{ByHost: byHost, nodeKeys: sets.List(nodeKeys)}
 }
 
-// On returns the first such claim of a node as namespace/name; empty if it has none.
-func (a AwaitedClaims) On(node *corev1.Node) (first string) {
-	for _, claim := range slices.Concat(a.byValue[node.Name], a.byValue[node.Labels[corev1.LabelHostname]]) {
-		if name := claim.Namespace + "/" + claim.Name; (first == "" || name < first) && a.ofReplica(claim) {
-			first = name
+// hasLastingClaim reports whether the volume's claim exists, and outlasts its pods. A volume names its claim before the claim names the
+// volume, and counts from then on.
+//
+// A claim that is being deleted does not count: it stays while it has a pod, and a pod on a dead node stays until that node is repaired.
+func (c Cluster) hasLastingClaim(v *corev1.PersistentVolume) bool {
+	ref := v.Spec.ClaimRef
+	claim := c.Claim(ref.Namespace, ref.Name)
+	if claim == nil || claim.DeletionTimestamp != nil || endsWithItsPod(claim) {
+		return false
+	}
+	if claim.Spec.VolumeName != "" {
+		return claim.Spec.VolumeName == v.Name
+	}
+	return ref.UID == "" || claim.UID == "" || ref.UID == claim.UID
+}
+
+// endsWithItsPod reports whether only pods own a claim, as with a generic ephemeral volume.
+func endsWithItsPod(claim *corev1.PersistentVolumeClaim) bool {
+	isOtherOwner := func(owner metav1.OwnerReference) bool { return owner.APIVersion != "v1" || owner.Kind != "Pod" }
+	return len(claim.OwnerReferences) > 0 && !slices.ContainsFunc(claim.OwnerReferences, isOtherOwner)
+}
+
+// HostsOf returns the keys of ByHost that name the node.
+func (l LocalClaims) HostsOf(node *corev1.Node) (hosts []string) {
+	if l.ByHost[node.Name] != "" {
+		hosts = append(hosts, node.Name)
+	}
+	for _, key := range l.nodeKeys {
+		if host := node.Labels[key]; l.ByHost[host] != "" && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
 		}
 	}
-	return first
+	return hosts
 }
 
-// ofReplica goes by the claim's name, which is TEMPLATE-STATEFULSET-ORDINAL. By default, it has no owner.
-func (a AwaitedClaims) ofReplica(claim *corev1.ObjectReference) bool {
-	parts := strings.Split(claim.Name, "-")
-	last := len(parts) - 1
-	ordinal, err := strconv.Atoi(parts[last])
-	for i := 1; i < last && err == nil; i++ {
-		if set := a.cluster.StatefulSet(claim.Namespace, strings.Join(parts[i:last], "-")); set != nil && hasOrdinal(set, ordinal) {
-			return true
-		}
+// On returns a claim that keeps the node, as namespace/name. It is empty if there is none.
+func (l LocalClaims) On(node *corev1.Node) string {
+	if hosts := l.HostsOf(node); len(hosts) > 0 {
+		return l.ByHost[hosts[0]]
 	}
-	return false
-}
-
-func hasOrdinal(set *appsv1.StatefulSet, ordinal int) bool {
-	if set.Spec.Ordinals != nil {
-		ordinal -= int(set.Spec.Ordinals.Start)
-	}
-	return ordinal >= 0 && ordinal < int(ptr.Deref(set.Spec.Replicas, 1))
+	return ""
 }

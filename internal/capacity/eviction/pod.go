@@ -171,9 +171,17 @@ func ProtectionOf(pod *corev1.Pod) string {
 	case pod.Annotations[AnnotationDoNotDisrupt] == "true":
 		return "carries " + AnnotationDoNotDisrupt + ": true"
 	case metav1.GetControllerOfNoCopy(pod) == nil:
-		return "has no controller that would create it again"
+		return noController
 	}
 	return ""
+}
+
+// noController is the only protection that no user has asked for.
+const noController = "has no controller that would create it again"
+
+// HasProtectingAnnotation reports whether a user has protected the pod without a time limit.
+func (p *Pod) HasProtectingAnnotation() bool {
+	return p.Protection != "" && p.Protection != noController
 }
 
 // TiedToNode reports whether the pods of a group, which may be nil, have to share a node. A drain finds no place for such a pod, as its

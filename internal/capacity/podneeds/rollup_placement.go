@@ -242,7 +242,10 @@ func (r *Rollup) UpsertVolume(name, namespace string, v Volume) {
 }
 
 // DeleteVolume removes a PersistentVolume if it is known.
-func (r *Rollup) DeleteVolume(name string) { r.recountAll(r.running.setVolume(name, "", nil)) }
+func (r *Rollup) DeleteVolume(name string) {
+	r.SetLocalVolume(name, nil)
+	r.recountAll(r.running.setVolume(name, "", nil))
+}
 
 func (r *Rollup) recountAll(pods sets.Set[*pod]) {
 	for p := range pods {
@@ -250,7 +253,7 @@ func (r *Rollup) recountAll(pods sets.Set[*pod]) {
 	}
 }
 
-// UpsertVolumeClaim adds or updates a PersistentVolumeClaim. It reads the access modes and the selected node. Unknown claims count as ReadWriteOnce.
+// UpsertVolumeClaim adds or updates a PersistentVolumeClaim. It keeps a reference to it. Unknown claims count as ReadWriteOnce.
 func (r *Rollup) UpsertVolumeClaim(c *corev1.PersistentVolumeClaim) {
 	r.setClaim(types.NamespacedName{Namespace: c.Namespace, Name: c.Name}, c)
 }
@@ -265,6 +268,7 @@ func (r *Rollup) setClaim(key types.NamespacedName, c *corev1.PersistentVolumeCl
 		r.recountAll(r.running.users[key])
 	}
 	r.setChosenNode(key, eviction.ChosenNode(c))
+	r.setLocalClaim(key, c)
 }
 
 // reconsiderIf is for an object that may have changed the terms on which the pods of any node may be evicted.

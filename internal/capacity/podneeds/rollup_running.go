@@ -25,10 +25,12 @@ type running struct {
 	resized   podsBy[eviction.Workload]
 	// rows counts the pods with a runningRow.
 	rows int
+	// local has the volumes that keep their nodes, also without a pod.
+	local localVolumes
 }
 
 func newRunning() running {
-	return running{volumes: map[types.NamespacedName]map[string]Volume{}, claims: map[string]types.NamespacedName{},
+	return running{volumes: map[types.NamespacedName]map[string]Volume{}, claims: map[string]types.NamespacedName{}, local: newLocalVolumes(),
 		users: podsBy[types.NamespacedName]{}, templates: map[eviction.Workload]capacity.Resources{}, resized: podsBy[eviction.Workload]{}}
 }
 

@@ -29,6 +29,7 @@ func Upsert(r *podneeds.Rollup, v *corev1.PersistentVolume) {
 		return
 	}
 	r.UpsertVolume(v.Name, claim.Namespace, Bound(claim.Name, v))
+	r.SetLocalVolume(v.Name, v)
 }
 
 // volumeZoneSeparator separates the zones of a regional volume in a label's value.

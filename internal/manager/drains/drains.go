@@ -19,6 +19,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/conditions"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/manager/fleetclient"
 	"github.com/drover-sh/drover/internal/manager/operator"
 	"github.com/drover-sh/drover/internal/manager/publisher"
@@ -76,6 +77,11 @@ func Setup(ctx context.Context, env operator.Env, feed *fleetclient.Feed, report
 		s.keys.Controller(env, 1).
 			Watches(&corev1.Node{}, operator.OnEvents(func(node *corev1.Node) {
 				if drain.ReclaimOf(node) != "" || drain.Closed(node) || drain.Steered(node) {
+					s.keys.Enqueue(operator.PassKey)
+				}
+			})).
+			Watches(&corev1.PersistentVolume{}, operator.OnEvents(func(v *corev1.PersistentVolume) {
+				if eviction.MayBeLocal(v) {
 					s.keys.Enqueue(operator.PassKey)
 				}
 			})).

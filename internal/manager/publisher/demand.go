@@ -337,6 +337,7 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	}
 	omitted = d.omitted(snapshot.Omitted)
 	states := d.nodes.states(d.feed, d.hasPods)
+	states.Kept = convert.KeptNodes(d.rollup, maps.Values(d.nodes.seen), d.feed.MachineOf, now)
 	clusterUID := d.clusterUID
 	successors := d.successors
 	states.Ready.AttachDriver, states.Ready.AttachLimits = d.attachLimits.ByInstanceType(maps.Values(d.nodes.seen))

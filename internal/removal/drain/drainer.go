@@ -104,6 +104,8 @@ type step struct {
 	placeCheck *placeCheck
 	// expectedPods maps a node's name to the unbound pods that wait for a volume on that node. It is nil until expectedPodsOn fills it.
 	expectedPods map[string][]*corev1.Pod
+	// localClaims is nil until localVolumeReason reads the volumes.
+	localClaims *eviction.LocalClaims
 }
 
 // Step records the results of the finished actions, and decides what to do next. Call it:
@@ -112,6 +114,7 @@ type step struct {
 //   - when a node with the reclaim taint, or a pod on such a node, has changed;
 //   - when a pod is Unschedulable while any node has the reclaim taint;
 //   - when a pod that is detached from its ReplicaSet has changed (see Released);
+//   - when a volume that may be local has changed;
 //   - when an action has ended;
 //   - at the time in Output.Next.
 //

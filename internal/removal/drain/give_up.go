@@ -25,6 +25,12 @@ func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
 	if reason := s.workloads.keepReasonAfterCordon(dr.instruction, dr.pods); reason != "" {
 		return reason
 	}
+	// A claim may have been bound since the cordon. Reading all volumes is expensive, so this waits until the drain could end.
+	if len(dr.pods) == 0 {
+		if reason := s.localVolumeReason(dr.instruction, dr.node); reason != "" {
+			return reason
+		}
+	}
 	if dr.phase != phaseEvicting {
 		return s.stopReasonFor(dr.instruction, dr.node)
 	}

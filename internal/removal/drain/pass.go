@@ -11,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/capacity/fit"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal"
@@ -26,10 +25,7 @@ type pass struct {
 	hosts map[string]*Host
 	// fitCluster returns View.Fit, and caches the result.
 	fitCluster func() fit.Cluster
-	// awaitedClaims returns the PersistentVolumeClaims that are bound to local volumes and that a StatefulSet still needs. It caches the
-	// result.
-	awaitedClaims func() eviction.AwaitedClaims
-	cluster       Cluster
+	cluster    Cluster
 	// daemonsWithoutRoom maps a node's name to the DaemonSets whose pods do not fit on that node. The pass reserves no resources for these
 	// pods, so other pods may use the node's free resources.
 	daemonsWithoutRoom map[string][]types.UID
@@ -41,7 +37,6 @@ func newPass(s *step) *pass {
 		nodeByMachine: map[string]*corev1.Node{},
 		hosts:         map[string]*Host{},
 		fitCluster:    sync.OnceValue(s.view.Fit),
-		awaitedClaims: sync.OnceValue(s.workloads.cluster.AwaitedClaims),
 	}
 	nodes := sortedNodes(s.view.Nodes())
 	for _, node := range nodes {
@@ -292,8 +287,8 @@ func (p *pass) keepReason(node *corev1.Node, instruction *Instruction) string {
 	if reason := s.steerer.keepReason(node.Name); reason != "" && instruction.Obeys(removal.Rollout) {
 		return reason
 	}
-	if claim := p.awaitedClaims().On(node); claim != "" && instruction.Obeys(removal.Rollout) {
-		return "a StatefulSet needs its local volume, of the claim " + claim
+	if reason := s.localVolumeReason(instruction, node); reason != "" {
+		return reason
 	}
 	return s.workloads.keepReasonBeforeCordon(instruction, evictablePods(s.view.PodsOn(node.Name)))
 }

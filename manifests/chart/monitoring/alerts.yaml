@@ -174,6 +174,24 @@ groups:
       summary: Too many nodes are not Ready.
       description: Cluster {{ $labels.cluster }} has more such nodes than may be replaced at a time. After 90 minutes, they are terminated one by one.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverrepairsheld
+  - alert: DroverNodeNotRepaired
+    expr: max by (cluster, node, claim) (drover_autoscaler_kept_node{state="NotReady"}) == 1
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: A node is not Ready, and Drover must not repair it.
+      description: >-
+        Node {{ $labels.node }} of cluster {{ $labels.cluster }} waits for you. It has
+        {{ if $labels.claim }}the local volume of the claim {{ $labels.claim }}{{ else }}a local volume or a protecting annotation{{ end }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovernodenotrepaired
+  - alert: DroverClaimKeepsNode
+    expr: max by (cluster, node, claim) (drover_autoscaler_kept_node{state!="NotReady", claim!=""}) == 1
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: A local volume keeps a node that is empty or has to be replaced.
+      description: Node {{ $labels.node }} of cluster {{ $labels.cluster }} stays for the local volume of the claim {{ $labels.claim }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverclaimkeepsnode
   - alert: DroverDrainsStopped
     expr: max by (cluster) (drover_autoscaler_cluster_drains_stopped) == 1
     for: 5m

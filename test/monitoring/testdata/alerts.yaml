@@ -32,6 +32,8 @@ tests:
   - {series: 'drover_autoscaler_unmatched_nodes{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_slowed_launches{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: 'drover_autoscaler_cluster_repairs_held{cluster="east"}', values: 0x30 1x5 0x90}
+  - {series: 'drover_autoscaler_kept_node{cluster="east",node="a",claim="shop/db",state="NotReady"}', values: _x30 1x5 stale}
+  - {series: 'drover_autoscaler_kept_node{cluster="east",node="b",claim="shop/old",state="Empty"}', values: _x30 1x30 stale}
   - {series: 'drover_autoscaler_cluster_drains_stopped{cluster="east"}', values: 0x30 1x2 0x90}
   - {series: drover_autoscaler_store_errors_total, values: 0x30 1x90}
   - {series: 'drover_autoscaler_rollups_total{result="refused"}', values: 0x30 1x90}
@@ -68,6 +70,8 @@ tests:
   - {series: 'drover_autoscaler_unmatched_nodes{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_slowed_launches{cluster="east"}', values: 1x120}
   - {series: 'drover_autoscaler_cluster_repairs_held{cluster="east"}', values: 1x120}
+  - {series: 'drover_autoscaler_kept_node{cluster="east",node="a",claim="shop/db",state="NotReady"}', values: 1x120}
+  - {series: 'drover_autoscaler_kept_node{cluster="east",node="b",claim="shop/old",state="Empty"}', values: 1x120}
   - {series: 'drover_autoscaler_cluster_drains_stopped{cluster="east"}', values: 1x120}
   - {series: drover_autoscaler_store_errors_total, values: 0+1x120}
   - {series: 'drover_autoscaler_rollups_total{result="refused"}', values: 0+1x120}
@@ -100,6 +104,8 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverNodeUnmatched",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesUnused",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverRepairsHeld",alertstate="firing",severity="critical",cluster="east"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverNodeNotRepaired",alertstate="firing",severity="critical",cluster="east",node="a",claim="shop/db"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverClaimKeepsNode",alertstate="firing",severity="warning",cluster="east",node="b",claim="shop/old"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverDrainsStopped",alertstate="firing",severity="critical",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverDemandRefused",alertstate="firing",severity="critical"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverMachinesNotListed",alertstate="firing",severity="critical"}'}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/scope"
@@ -98,10 +99,21 @@ func (e NodeHealth) MayEnd(m *machine.Machine) bool {
 		return false
 	case !m.Revocable():
 		return true
-	case m.Recovered || !e.heardSinceDelay(m):
+	case m.Recovered || !e.heardSinceDelay(m) || e.IsKeptAfterAll(m):
 		return false
 	}
 	return e.ready() == nil || nodes.ConfirmsDown(m.ID) || nodes.Drained.Has(m.ID)
+}
+
+// KeptByVolume reports whether the machine has a local volume, and the provider is not about to end it.
+func (e NodeHealth) KeptByVolume(m *machine.Machine) bool {
+	return m.Cause != capacity.RemovalInterrupted && e.demand.HasLocalVolume(m)
+}
+
+// IsKeptAfterAll reports whether a local volume keeps the machine, or an annotation forbids its repair, while its termination is delayed.
+func (e NodeHealth) IsKeptAfterAll(m *machine.Machine) bool {
+	repairIsForbidden := m.Replaced.Kind == machine.ReplacedUnready && e.demand.ProtectsFromRepair(m)
+	return m.Revocable() && e.heardSinceDelay(m) && (e.KeptByVolume(m) || repairIsForbidden)
 }
 
 func (e NodeHealth) heardSinceDelay(m *machine.Machine) bool {

@@ -72,8 +72,20 @@ func (s *Machines) Observe(now time.Time, m *machine.Machine, o rollups.Observat
 			s.advance(now, m, machine.Active, "its Node is Ready")
 		}
 	case o.State == rollups.ObservedGone && (m.State == machine.Registered || m.Up()):
-		m.NodeGone = true
-		s.Terminate(now, m, "its Node is gone from the cluster")
+		s.nodeGone(now, m)
+	}
+}
+
+// nodeGone terminates a machine whose Node was deleted, unless it has a local volume. The kubelet may register again.
+func (s *Machines) nodeGone(now time.Time, m *machine.Machine) {
+	if s.NodeHealth.KeptByVolume(m) {
+		s.Wake(now) // the plan asks for a survey, which shows that the Node has vanished
+		return
+	}
+	m.NodeGone = true
+	s.Terminate(now, m, "its Node is gone from the cluster")
+	if !s.Contact.Current(now) { // only a current roll-up shows the machine's volumes
+		m.Delay(now)
 	}
 }
 

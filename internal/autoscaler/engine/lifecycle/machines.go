@@ -235,9 +235,20 @@ func (s *Machines) prove(now time.Time, m *machine.Machine) {
 }
 
 func (s *Machines) failLate(now time.Time, m *machine.Machine, why string) {
+	// After a lost state, a machine that has long been in service looks like a launch.
+	if s.NodeHealth.KeptByVolume(m) || (m.Found && s.demand.ProtectsFromRepair(m)) {
+		s.keepInService(now, m)
+		return
+	}
 	s.Backoffs.FailLate(now, m, why, s.RegistrationTimeouts.Missed(now, m))
 	s.UnhealthyPools.Fail(now, m)
 	s.fail(now, m, why)
+}
+
+// keepInService makes a machine Active that must not be terminated. If it has no Ready Node, it is repaired when nothing keeps it any more.
+func (s *Machines) keepInService(now time.Time, m *machine.Machine) {
+	m.Message = ""
+	s.Enter(now, m, machine.Active, "it must not be terminated, and counts as in service")
 }
 
 // Reprice gives the current price to spot machines, to those that are or were prepaid, and to those whose offering was unknown.

@@ -17,6 +17,9 @@ import (
 // recheckTermination is for a machine that the provider still lists.
 func (s *Machines) recheckTermination(now time.Time, m *machine.Machine) {
 	switch node := s.NodeHealth.PossibleNode(m); {
+	case s.NodeHealth.IsKeptAfterAll(m):
+		s.revoke(now, m, "it has a local volume, or an annotation protects it")
+		s.keepInService(now, m)
 	case s.NodeHealth.HasPodsAgain(m):
 		s.revoke(now, m, "its Node has pods")
 	case !s.Tombstones[m.ID].IsZero() && s.NodeHealth.InService(m):

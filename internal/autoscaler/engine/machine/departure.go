@@ -88,7 +88,7 @@ func (d *Departure) ReplacedText() string {
 type DueState struct {
 	DueFor   ReplacementReason
 	DueSince time.Time
-	// Held: its pods forbid the replacement.
+	// Held: its pods or its local volumes forbid the replacement.
 	Held bool
 }
 

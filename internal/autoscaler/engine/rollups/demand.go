@@ -37,6 +37,8 @@ type Demand struct {
 	Known bool
 	// Successors is from the last roll-up that had any.
 	Successors Successors
+	// kept is from the last roll-up.
+	kept keptNodes
 	// HasHeadroom: a need has some.
 	HasHeadroom bool
 	// rollUps counts the values of Last.
@@ -121,6 +123,10 @@ func (d *Demand) Update(now time.Time, r *RollUp, busy bool) {
 	}
 	if !reflect.DeepEqual(last.StaticRoom, r.StaticRoom) {
 		d.WakeWithin(now, staticRoomDelay)
+	}
+	if kept := r.Message.GetNodes().GetKept(); !proto.Equal(kept, last.Message.GetNodes().GetKept()) {
+		d.kept = d.kept.next(kept)
+		d.Wake(now)
 	}
 	d.follow(change)
 	d.updateSuccessors(now, r.Message.GetSuccessors())

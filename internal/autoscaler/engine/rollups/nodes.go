@@ -44,6 +44,9 @@ func nodeStatesFromProto(in *fleetpb.NodeStates) (*NodeStates, error) {
 	if n := in.GetUntried(); n < 0 {
 		return nil, fmt.Errorf("nodes.untried: %d: must not be negative", n)
 	}
+	if err := checkKeptNodes(in.GetKept()); err != nil {
+		return nil, fmt.Errorf("nodes.kept.%w", err)
+	}
 	var out *NodeStates
 	if in != nil {
 		out = &NodeStates{Absent: sets.New(in.GetAbsent()...).Insert(ready.GetUnnamed()...), NotReady: sets.New(in.GetNotReady()...),

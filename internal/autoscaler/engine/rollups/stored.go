@@ -13,9 +13,10 @@ func (r *RollUp) WithoutSurvey() *fleetpb.ClusterCapacityNeeds {
 	out.Standing = nil
 	out.Successors = storedPart(out.GetSuccessors())
 	out.StaticRoom = nil
-	if out.GetNodes().GetReady() != nil { // only a current roll-up is evidence
+	if out.GetNodes().GetReady() != nil || out.GetNodes().GetKept() != nil { // only a current roll-up is evidence
 		out.Nodes = proto.CloneOf(out.GetNodes())
 		out.Nodes.Ready = nil
+		out.Nodes.Kept = nil
 	}
 	return out
 }

@@ -1,0 +1,87 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
+	"github.com/drover-sh/drover/internal/plan"
+	"github.com/drover-sh/drover/internal/removal"
+)
+
+// The data of a local volume ends with its machine. So a bound claim keeps the machine, unless the provider ends it anyway. This file takes
+// such machines out of plans and drains. Repairs, replacements and preemption do not choose them.
+
+const localVolumeReason = "it has the local volume of a bound claim"
+
+// keepVolumesInPlan edits a plan so that no machine with a local volume is surplus or retires. Such a machine is paid for in any case, so
+// it should get pods.
+func (c *cluster) keepVolumesInPlan(p *plan.Plan) {
+	hasVolume := func(id string) bool {
+		m := c.machines.ByID[id]
+		return m != nil && c.demand.HasLocalVolume(m)
+	}
+	for _, sets := range [][]plan.ReclaimSet{p.Reclaims, p.Withheld} {
+		for i := range sets {
+			set := &sets[i]
+			set.Candidates = slices.DeleteFunc(set.Candidates, hasVolume)
+			set.Surplus = slices.DeleteFunc(set.Surplus, hasVolume)
+			set.Count = int32(len(set.Surplus))
+		}
+	}
+	p.Retiring = slices.DeleteFunc(p.Retiring, func(r plan.Retiring) bool { return hasVolume(r.Machine) })
+}
+
+// cancelRemovalsOfVolumes cancels the drains and replacements of machines whose claims were bound after the removal began.
+func (c *cluster) cancelRemovalsOfVolumes(now time.Time) {
+	for _, m := range c.machines.Sorted() {
+		if !m.Up() || !removalOf(m.Cause).Obeys(removal.LocalVolume) || !c.demand.HasLocalVolume(m) {
+			continue
+		}
+		if m.State == machine.Reclaiming {
+			c.reclaims.withdraw(now, m, localVolumeReason)
+		} else if m.AwaitsReplacement() {
+			c.replacer.cancel(m, localVolumeReason)
+		}
+	}
+}
+
+// KeptState says why a kept node would otherwise be removed.
+type KeptState string
+
+// States of kept nodes.
+const (
+	KeptNotReady KeptState = "NotReady"
+	KeptOutdated KeptState = "Outdated"
+	KeptEmpty    KeptState = "Empty"
+)
+
+// KeptNode is a node that waits for a person, because it has a local volume, or because an annotation forbids its repair.
+type KeptNode struct {
+	Name string
+	// Claim is namespace/name. It is empty if an annotation keeps the node, or if the cluster does not name its claims.
+	Claim string
+	State KeptState
+}
+
+// keptNodes returns the nodes that would be removed without their local volumes, or repaired without their annotations.
+func (c *cluster) keptNodes() (nodes []KeptNode) {
+	for _, m := range c.machines.Sorted() {
+		if m.State != machine.Active || (!c.demand.HasLocalVolume(m) && !c.demand.ProtectsFromRepair(m)) {
+			continue
+		}
+		node := KeptNode{Name: m.NodeName, Claim: c.demand.LocalClaim(m)}
+		switch {
+		case !m.Downtime.Get().UnreadySince.IsZero():
+			node.State = KeptNotReady
+		case m.Due():
+			node.State = KeptOutdated
+		case !c.demand.HasPods(m):
+			node.State = KeptEmpty
+		default:
+			continue
+		}
+		nodes = append(nodes, node)
+	}
+	return nodes
+}

@@ -1,0 +1,22 @@
+# A Deployment with a zonal volume is scaled to 0. Its node goes, although it is the only one of its zone.
+# expect: nodes == 0
+until: 3h
+offerings:
+- {name: m-4, allocatable: {cpu: 3900m, memory: 14400Mi}, cost: 0.192, domains: [{name: a, stock: 100}]}
+nodes: [{offering: '', launch: 30s, register: 20s}]
+clusters:
+- id: prod
+  scheduler: drover
+  objects:
+  - {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: zonal}, provisioner: example.com/zonal, volumeBindingMode: WaitForFirstConsumer}
+  - {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: default}, spec: {storageClassName: zonal, accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}}
+events:
+- cluster: prod
+  create:
+    name: db
+    template:
+      metadata: {labels: {app: db}}
+      spec:
+        containers: [{name: c, resources: {requests: {cpu: "3"}}}]
+        volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+- {at: 1h, cluster: prod, scale: {name: db, replicas: 0}}
