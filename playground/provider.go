@@ -57,7 +57,7 @@ func (p *provider) start(ctx context.Context, in *Playground) error {
 }
 
 func (p *provider) newKarpenter(ctx context.Context, in *Playground, offerings []configv1alpha1.Offering) (*machines.Controllers, error) {
-	if _, err := in.kubectl(ctx, "apply", "-f", "playground/stories/karpenter.yaml"); err != nil {
+	if _, err := in.kubectl(ctx, "apply", "-f", "playground/stories/karpenter.yaml", "-f", "manifests/chart/nodepools/protection.yaml"); err != nil {
 		return nil, err
 	}
 	types := filepath.Join(p.dir, "instance-types.json")

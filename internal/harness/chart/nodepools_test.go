@@ -60,6 +60,7 @@ func TestReleaseWithNodePools(t *testing.T) {
 	c.helm("install", "drover", Dir, "--set", values)
 	checkPatchesOfTheAutoscaler(c)
 	checkPatchesOfTheManager(c)
+	checkProtectionOfNodes(c)
 
 	c.check(c.kubectl("annotate", "nodepool", "general", "fleet.lucy.sh/taken-over=true"))
 	const off = fileMode + "karpenter.fence=false"
