@@ -17,7 +17,7 @@ func (p *Playground) createAccounts(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	files := chartFiles("manager", "service_account", "role", "role_bindings", "policy", "fallback")
+	files := chartFiles("manager", "service_account", "role", "role_bindings", "policy", "drained_nodes", "fallback")
 	if p.Kueue {
 		files = append(files, chartFiles("kueue", "role", "role_bindings", "policy")...)
 	}

@@ -115,6 +115,8 @@ func (d *drains) carryOut(a *drain.Action) (err error) {
 		d.c.changeNode(n, drain.MarkSteered)
 	case drain.Unsteer:
 		d.c.changeNode(n, drain.MarkUnsteered)
+	case drain.Confirm:
+		d.c.changeNode(n, drain.MarkDrained)
 	case drain.Exclude: // there are no load balancers
 	case drain.Uncordon, drain.Reopen:
 		delete(d.tainted, n.Name)

@@ -118,7 +118,7 @@ func (s *simulation) damage(ctx context.Context, c *cluster, f *Fault) (repairs 
 	case volumesLate:
 		return []func(){c.resumeProvisioner}
 	case nodesOpened:
-		openNodes(c, f)
+		openNodes(c, f, &s.cloud.faults)
 	case zoneDown:
 		for _, id := range slices.Sorted(maps.Keys(s.clusters)) {
 			for _, n := range s.clusters[id].sortedNodes() {

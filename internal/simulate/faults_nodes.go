@@ -50,19 +50,24 @@ func cordon(c *cluster, n *node) (undo func()) {
 }
 
 // openNodes acts as an administrator who looks at the cluster once a minute, and opens the nodes that Drover has cordoned.
-func openNodes(c *cluster, f *Fault) {
+//
+// The chart's admission policy refuses that for a drained node. The administrator overrides the refusal only while the provider or the store
+// fails, as the machine is not terminated then.
+func openNodes(c *cluster, f *Fault, fleet *faults) {
 	if !slices.Contains(c.faults, f) {
 		return
 	}
+	overrides := fleet.has(providerFails) || fleet.has(stateUnwritable)
 	for _, n := range c.sortedNodes() {
-		if drain.ReclaimOf(n.Node) != "" {
+		refused := drain.Drained(n.Node) && !overrides
+		if drain.ReclaimOf(n.Node) != "" && !refused {
 			delete(c.drains.tainted, n.Name)
 			c.changeNode(n, drain.MarkUncordoned)
 			c.manager.repeat(n)
 			c.manager.heard = false
 		}
 	}
-	c.agenda.after(time.Minute, func() { openNodes(c, f) })
+	c.agenda.after(time.Minute, func() { openNodes(c, f, fleet) })
 }
 
 func (n *node) dead() bool { return n.outages > 0 }

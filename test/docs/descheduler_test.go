@@ -10,11 +10,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
 // Only the manager taints nodes with running pods, and its admission policy has all taints that it may set.
-func TestTheDeschedulerIsToldToIgnoreEveryTaintOfDrover(t *testing.T) {
+func TestEveryTaintOfDroverIsToleratedOrExcludedFromTheDescheduler(t *testing.T) {
 	root, _ := pagesOf(t)
 	policy, err := os.ReadFile(filepath.Join(root, "manifests/chart/manager/policy.yaml"))
 	if err != nil {
@@ -25,10 +26,15 @@ func TestTheDeschedulerIsToldToIgnoreEveryTaintOfDrover(t *testing.T) {
 		want = append(want, string(match[1]))
 	}
 	got := excludedTaints(t, filepath.Join(root, "docs/guides/descheduler.md"))
+	var pod corev1.Pod
+	eviction.AddDrainTolerations(&pod)
+	for _, toleration := range pod.Spec.Tolerations {
+		got = append(got, toleration.Key)
+	}
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
-		t.Errorf("the guide excludes %q, want %q", got, want)
+		t.Errorf("pods tolerate or the guide excludes %q, want %q", got, want)
 	}
 }
 

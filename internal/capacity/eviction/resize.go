@@ -10,8 +10,15 @@ import (
 // resizable are the resources that an in-place resize can change.
 var resizable = []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 
-// MayBeResized reports whether the pod has a node, and its spec has changed since its creation.
-func MayBeResized(pod *corev1.Pod) bool { return pod.Generation > 1 && pod.Spec.NodeName != "" }
+// MayBeResized reports whether the pod has a node, and its spec has changed since its creation. The tolerations for a drain
+// are one change, which does not count.
+func MayBeResized(pod *corev1.Pod) bool {
+	specChanges := pod.Generation - 1
+	if HasDrainTolerations(pod) {
+		specChanges--
+	}
+	return specChanges > 0 && pod.Spec.NodeName != ""
+}
 
 // Granted returns the pod's spec with the requests that its kubelet has applied. A resize may be deferred for ever.
 func Granted(pod *corev1.Pod) *corev1.PodSpec {

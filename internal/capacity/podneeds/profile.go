@@ -11,6 +11,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
 // ProfileOfPod returns what the pod needs of a node, in canonical form. It reads only the spec and the labels, so the profile is the same
@@ -28,7 +29,7 @@ func profileOf(pod *corev1.Pod, rules *podRules) Profile {
 		Resources:    RequestsOf(&pod.Spec),
 		Priority:     corev1helpers.PodPriority(pod),
 		Spread:       rules.spread,
-		Tolerations:  pod.Spec.Tolerations,
+		Tolerations:  eviction.OwnTolerations(&pod.Spec),
 		AntiAffinity: atMost(maxAntiAffinity, append(hostPortsOf(&pod.Spec), rules.apart...)),
 		Group:        groupOf(pod, rules),
 		Joins:        rules.joins,

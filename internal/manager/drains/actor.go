@@ -60,6 +60,7 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 	case drain.Exclude:
 		return c.exclude(ctx, a)
 	case drain.Close:
+		c.tolerateBeforeTaint(ctx, a.Node.Name)
 		return c.announce(ctx, a.Node, drain.MarkClosed, "Closed", "The node is to go, and waits for pods to end. New pods get other nodes")
 	case drain.Steer:
 		return c.patch(ctx, a.Node, drain.MarkSteered)
@@ -68,7 +69,7 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 	case drain.Reopen:
 		return c.announce(ctx, a.Node, drain.MarkUncordoned, "Reopened", strings.TrimSuffix("The node gets new pods again: "+a.Refusal, ": "))
 	case drain.Confirm:
-		return c.confirm(ctx, a.Node.Name)
+		return c.confirm(ctx, a.Node)
 	case drain.Release:
 		return c.release(ctx, a)
 	case drain.Restore:
@@ -106,6 +107,9 @@ func (c *actor) cordon(ctx context.Context, a *drain.Action) error {
 		if err := evictPod(ctx, c.client, pod, dryRunTimeout, client.DryRunAll); apierrors.IsForbidden(err) {
 			return err
 		}
+	}
+	if a.Instruction.NeedsTolerations() {
+		c.tolerateBeforeTaint(ctx, a.Node.Name)
 	}
 	if err := c.patch(ctx, a.Node, func(node *corev1.Node) { drain.MarkCordoned(node, a.Instruction.ID, c.clock.Now()) }); err != nil {
 		return fmt.Errorf("cordoning node %s for reclaim %s: %w", a.Node.Name, a.Instruction.ID, err)
@@ -149,13 +153,21 @@ func (c *actor) event(node *corev1.Node, reason, note string, args ...any) {
 	c.recorder.Eventf(node.DeepCopy(), nil, corev1.EventTypeNormal, reason, "Drain", "%s", operator.Truncate(fmt.Sprintf(note, args...)))
 }
 
-func (c *actor) confirm(ctx context.Context, node string) error {
+// confirm carries out Confirm. The patch fails if the node has changed since the step, so a user cannot have opened or protected it meanwhile.
+func (c *actor) confirm(ctx context.Context, node *corev1.Node) error {
 	var list corev1.PodList
-	if err := c.live.List(ctx, &list, client.MatchingFields{"spec.nodeName": node}); err != nil {
-		return fmt.Errorf("checking that node %s is empty: %w", node, err)
+	if err := c.live.List(ctx, &list, client.MatchingFields{"spec.nodeName": node.Name}); err != nil {
+		return fmt.Errorf("checking that node %s is empty: %w", node.Name, err)
 	}
 	if slices.ContainsFunc(list.Items, func(pod corev1.Pod) bool { return drain.Evictable(&pod) }) {
 		return drain.ErrNotEmpty
+	}
+	switch err := c.patch(ctx, node, drain.MarkDrained); {
+	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || deniedByWebhook(err):
+		// If the drain waited for the annotation, such a policy would keep every node for ever.
+		ctrl.LoggerFrom(ctx).Info("A drained node cannot be annotated, so nothing keeps users from opening it", "reason", err.Error())
+	case err != nil:
+		return fmt.Errorf("marking node %s as drained: %w", node.Name, err)
 	}
 	return nil
 }

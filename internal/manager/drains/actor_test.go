@@ -38,7 +38,9 @@ func actorFor(t *testing.T, verb drain.Verb, pods int, funcs interceptor.Funcs) 
 	for i := range pods {
 		a.Pods = append(a.Pods, builders.Pod("default", fmt.Sprint("p-", i)).Node("node").Obj())
 	}
-	c := fake.NewClientBuilder().WithInterceptorFuncs(funcs).Build()
+	nodeOf := func(pod client.Object) []string { return []string{pod.(*corev1.Pod).Spec.NodeName} }
+	c := fake.NewClientBuilder().WithInterceptorFuncs(funcs).
+		WithIndex(&corev1.Pod{}, operator.IndexPodNode, nodeOf).WithIndex(&corev1.Pod{}, "spec.nodeName", nodeOf).Build()
 	if err := c.Create(t.Context(), a.Node); err != nil {
 		t.Fatal(err)
 	}
@@ -186,5 +188,16 @@ func TestNoPodIsEvictedIfAWitnessIsNotReadyAnyMore(t *testing.T) {
 		if err := actor.carryOut(t.Context(), action); !errors.Is(err, c.want) || evicted != (c.want == nil) {
 			t.Errorf("%s: got %v, and an eviction: %v; want %v", name, err, evicted, c.want)
 		}
+	}
+}
+
+func TestANodeThatWasOpenedSinceTheStepIsNotConfirmed(t *testing.T) {
+	actor, action := actorFor(t, drain.Confirm, 0, interceptor.Funcs{})
+	actor.live = actor.client
+	if err := actor.patch(t.Context(), action.Node, drain.MarkUncordoned); err != nil {
+		t.Fatal(err)
+	}
+	if err := actor.carryOut(t.Context(), action); !apierrors.IsConflict(err) {
+		t.Errorf("got %v, want a conflict", err)
 	}
 }

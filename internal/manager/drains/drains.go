@@ -74,6 +74,7 @@ func Setup(ctx context.Context, env operator.Env, feed *fleetclient.Feed, report
 		operator.AddIndex(ctx, env, &corev1.Pod{}, indexReleased, releasedIndex),
 		s.evictions.AddWorkers(env, int(env.Config.Reclaim.MaxConcurrentDrains)+operator.Workers, s.work), // forced drains exceed the limit
 		s.others.AddWorkers(env, operator.Workers, s.work),
+		setupTolerations(env, feed, s.actor),
 		s.keys.Controller(env, 1).
 			Watches(&corev1.Node{}, operator.OnEvents(func(node *corev1.Node) {
 				if drain.ReclaimOf(node) != "" || drain.Closed(node) || drain.Steered(node) {

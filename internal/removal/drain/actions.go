@@ -82,7 +82,8 @@ const (
 	EvictAll
 	// EvictEach tries to evict every pod in Pods, even if some evictions fail.
 	EvictEach
-	// Confirm reads the node's pods directly from the API server, and fails with ErrNotEmpty if any pod is Evictable.
+	// Confirm reads the node's pods directly from the API server, and fails with ErrNotEmpty if any pod is Evictable. It then marks the
+	// node with MarkDrained, and fails if the node has changed since the step read it.
 	Confirm
 	// Release detaches each pod in Pods from its ReplicaSet with MarkReleased, and stops at the first failure. It fails if a pod has
 	// changed since the step read it.

@@ -73,7 +73,7 @@ func spreadAdviceFor(pod *corev1.Pod, node *corev1.Node, runningPods []*corev1.P
 func toleratesDrain(pod *corev1.Pod, node *corev1.Node) bool {
 	// The node may not have the cordon's taint yet, because kube-controller-manager adds it a little later.
 	cordonTaint := corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
-	return podneeds.Tolerates(pod.Spec.Tolerations, []corev1.Taint{reclaimTaint(node), cordonTaint})
+	return podneeds.Tolerates(eviction.OwnTolerations(&pod.Spec), []corev1.Taint{reclaimTaint(node), cordonTaint})
 }
 
 // CountsDrainedNodes reports whether the pod has a hard spread constraint by host name that ignores taints.

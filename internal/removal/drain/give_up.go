@@ -15,6 +15,10 @@ import (
 // to the node despite its cordon.
 func (s *step) giveUpReason(dr *nodeDrain, batch evictionBatch) string {
 	if dr.instruction.Obeys(removal.Protection) {
+		// Once the node is reported as drained, a protection comes too late.
+		if reason := podneeds.DoNotDrainReason(dr.node); reason != "" && dr.phase != phaseDrained {
+			return reason
+		}
 		if reason := s.protectedPodReason(dr); reason != "" {
 			return reason
 		}

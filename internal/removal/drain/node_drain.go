@@ -90,7 +90,8 @@ type nodeDrain struct {
 // update records the current state of the node and its pods, and whether the drain's instruction still lists the node.
 //
 // While the node is listed, two kinds of drains go back to phaseCordoned so that a pass examines them: a drain that was inherited from an
-// earlier Drainer, and a finished drain whose node has received new pods.
+// earlier Drainer, and a finished drain whose node has received new pods. An inherited drain that had finished stays finished: the
+// autoscaler may have its report, so no pass may return the node to service.
 func (dr *nodeDrain) update(node *corev1.Node, pods []*corev1.Pod, instructions []*Instruction, now time.Time) {
 	if len(pods) < len(dr.pods) {
 		dr.lastProgressAt = now
@@ -106,6 +107,9 @@ func (dr *nodeDrain) update(node *corev1.Node, pods []*corev1.Pod, instructions 
 	}
 	dr.instruction = instructions[index]
 	dr.withdrawnAt = time.Time{}
+	if dr.phase == phaseInherited && Drained(node) {
+		dr.phase = phaseDrained
+	}
 	receivedPodsAfterDrain := dr.phase == phaseDrained && len(pods) > 0
 	if dr.phase == phaseInherited || receivedPodsAfterDrain {
 		dr.phase = phaseCordoned

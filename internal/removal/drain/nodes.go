@@ -16,17 +16,39 @@ import (
 // and it stays cordoned when its drain ends.
 const annotationCordoned = "fleet.lucy.sh/cordoned-by-reclaim"
 
+// annotationDrained marks a node whose machine may be terminated at any moment. Its value is the ID of the instruction. The admission policy
+// drover-drained-nodes refuses to open or to protect such a node.
+const annotationDrained = "fleet.lucy.sh/drained"
+
 // MarkCordoned cordons a node and adds the reclaim taint. The taint's value is the ID of the instruction.
 func MarkCordoned(node *corev1.Node, instruction string, now time.Time) {
-	if !node.Spec.Unschedulable {
-		node.Spec.Unschedulable = true
-		metav1.SetMetaDataAnnotation(&node.ObjectMeta, annotationCordoned, instruction)
-	}
+	markUnschedulable(node, instruction)
+	delete(node.Annotations, annotationDrained) // an earlier drain may have left it
 	// Kubernetes stores whole seconds. Round up, so that SettleTime does not end early.
 	since := metav1.NewTime(now.Add(time.Second - 1).Truncate(time.Second))
 	node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{
 		Key: fleetv1alpha1.TaintReclaiming, Value: instruction, Effect: corev1.TaintEffectNoSchedule, TimeAdded: &since,
 	})
+}
+
+func markUnschedulable(node *corev1.Node, instruction string) {
+	if !node.Spec.Unschedulable {
+		node.Spec.Unschedulable = true
+		metav1.SetMetaDataAnnotation(&node.ObjectMeta, annotationCordoned, instruction)
+	}
+}
+
+// MarkDrained records on a node that its drain has ended. It cordons the node again if a user has uncordoned it during the drain.
+func MarkDrained(node *corev1.Node) {
+	instruction := ReclaimOf(node)
+	markUnschedulable(node, instruction)
+	metav1.SetMetaDataAnnotation(&node.ObjectMeta, annotationDrained, instruction)
+}
+
+// Drained reports whether the node has got MarkDrained in its current drain.
+func Drained(node *corev1.Node) bool {
+	instruction := ReclaimOf(node)
+	return instruction != "" && node.Annotations[annotationDrained] == instruction
 }
 
 // ReclaimOf returns the ID of the instruction that requested the node's drain. It returns "" if the node has no reclaim taint.
@@ -77,8 +99,9 @@ func Closed(node *corev1.Node) bool {
 	return markedClosed && ReclaimOf(node) == ""
 }
 
-// MarkUncordoned undoes MarkCordoned, MarkExcluded and MarkClosed.
+// MarkUncordoned undoes MarkCordoned, MarkDrained, MarkExcluded and MarkClosed.
 func MarkUncordoned(node *corev1.Node) {
+	delete(node.Annotations, annotationDrained)
 	if node.Labels[corev1.LabelNodeExcludeBalancers] == excludedByDrover {
 		delete(node.Labels, corev1.LabelNodeExcludeBalancers)
 	}

@@ -166,6 +166,8 @@ func (w *world) carryOut(a *drain.Action) *drain.Action {
 	switch a.Verb {
 	case drain.Cordon:
 		drain.MarkCordoned(node, a.Instruction.ID, w.now)
+	case drain.Confirm:
+		drain.MarkDrained(node)
 	case drain.Exclude:
 		drain.MarkExcluded(node)
 	case drain.Steer:

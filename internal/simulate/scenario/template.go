@@ -46,7 +46,7 @@ func (c *converter) templateOf(w *workload) corev1.PodTemplateSpec {
 		Volumes:                   claimedVolumes(in.Volumes),
 		NodeSelector:              in.NodeSelector,
 		Affinity:                  in.Affinity,
-		Tolerations:               in.Tolerations,
+		Tolerations:               eviction.OwnTolerations(in),
 		TopologySpreadConstraints: in.TopologySpreadConstraints,
 		SchedulingGates:           slices.DeleteFunc(in.SchedulingGates, isKueueGate),
 		Priority:                  c.priorityOf(in),

@@ -24,7 +24,7 @@ spec:
       [{'before': dyn(oldObject.metadata.?labels.orValue({})), 'after': dyn(object.metadata.?labels.orValue({})),
       'free': dyn(['fleet.lucy.sh/machine', 'node.kubernetes.io/exclude-from-external-load-balancers'])},
       {'before': dyn(oldObject.metadata.?annotations.orValue({})), 'after': dyn(object.metadata.?annotations.orValue({})),
-      'free': dyn(['fleet.lucy.sh/cordoned-by-reclaim', 'fleet.lucy.sh/retiring', 'fleet.lucy.sh/stays'])},
+      'free': dyn(['fleet.lucy.sh/cordoned-by-reclaim', 'fleet.lucy.sh/drained', 'fleet.lucy.sh/retiring', 'fleet.lucy.sh/stays'])},
       {'before': dyn(oldObject.spec), 'after': dyn(object.spec), 'free': dyn(['taints', 'unschedulable'])}]
   # The manager's own taints.
   - name: effects
@@ -40,7 +40,7 @@ spec:
       object.metadata.?finalizers == oldObject.metadata.?finalizers &&
       object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
     message: >-
-      the manager may change only the label fleet.lucy.sh/machine, the annotations fleet.lucy.sh/cordoned-by-reclaim,
+      the manager may change only the label fleet.lucy.sh/machine, the annotations fleet.lucy.sh/cordoned-by-reclaim, fleet.lucy.sh/drained,
       fleet.lucy.sh/retiring and fleet.lucy.sh/stays, spec.unschedulable and its own taints of a node,
       and its label node.kubernetes.io/exclude-from-external-load-balancers
     reason: Forbidden
@@ -182,7 +182,7 @@ spec:
   validationActions: [Deny]
 ---
 # The manager's role allows it to patch all pods, which includes their images and labels. This policy restricts it to deletion costs that no user
-# has set, and to releasing a pod from its ReplicaSet until its successor is Ready.
+# has set, to releasing a pod from its ReplicaSet until its successor is Ready, and to adding the tolerations for a drain to a bound pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -209,6 +209,15 @@ spec:
     expression: "'controller.kubernetes.io/pod-deletion-cost'"
   - name: free
     expression: "[variables.cost, 'fleet.lucy.sh/deletion-cost', 'fleet.lucy.sh/released']"
+  - name: drainTolerations
+    expression: >-
+      ['fleet.lucy.sh/closed', 'fleet.lucy.sh/reclaiming', 'node.kubernetes.io/unschedulable']
+      .map(k, dyn({'key': k, 'operator': 'Exists', 'effect': 'NoSchedule'}))
+  - name: addsOnlyDrainTolerations
+    expression: >-
+      has(oldObject.spec.nodeName) &&
+      dyn(object.spec).?tolerations.orValue([]) == dyn(oldObject.spec).?tolerations.orValue([]) + variables.drainTolerations &&
+      [dyn(oldObject.spec), dyn(object.spec)].all(s, s.all(k, k == 'tolerations' || dyn(oldObject.spec)[?k] == dyn(object.spec)[?k]))
   - name: ownersBefore
     expression: dyn(oldObject.metadata.?ownerReferences.orValue([]))
   - name: ownersAfter
@@ -222,12 +231,12 @@ spec:
   - expression: >-
       variables.before.all(k, k in variables.free || k in variables.after) &&
       variables.after.all(k, k in variables.free || (k in variables.before && variables.before[k] == variables.after[k])) &&
-      object.spec == oldObject.spec &&
+      (object.spec == oldObject.spec || variables.addsOnlyDrainTolerations) &&
       object.metadata.?labels == oldObject.metadata.?labels &&
       object.metadata.?finalizers == oldObject.metadata.?finalizers
     message: >-
       the manager may change only the owners of a pod, and its annotations controller.kubernetes.io/pod-deletion-cost,
-      fleet.lucy.sh/deletion-cost and fleet.lucy.sh/released
+      fleet.lucy.sh/deletion-cost and fleet.lucy.sh/released. It may also add the tolerations for a drain to a pod that has a node
     reason: Forbidden
   - expression: >-
       variables.ownersBefore == variables.ownersAfter ||

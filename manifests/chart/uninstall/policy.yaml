@@ -25,7 +25,7 @@ spec:
       [{'before': dyn(oldObject.metadata.?labels.orValue({})), 'after': dyn(object.metadata.?labels.orValue({})),
       'marks': dyn(['node.kubernetes.io/exclude-from-external-load-balancers'].filter(k, oldObject.metadata.?labels[?k].orValue('') == 'drover'))},
       {'before': dyn(variables.annotations), 'after': dyn(object.metadata.?annotations.orValue({})),
-      'marks': dyn(['fleet.lucy.sh/cordoned-by-reclaim', 'fleet.lucy.sh/retiring', 'fleet.lucy.sh/stays'] +
+      'marks': dyn(['fleet.lucy.sh/cordoned-by-reclaim', 'fleet.lucy.sh/drained', 'fleet.lucy.sh/retiring', 'fleet.lucy.sh/stays'] +
       ['fleet.lucy.sh/taken-over', 'karpenter.sh/do-not-disrupt'].filter(k, 'fleet.lucy.sh/taken-over' in variables.annotations))}]
   validations:
   - expression: >-
