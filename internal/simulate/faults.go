@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -57,6 +58,8 @@ func (v *validator) fault(event *field.Path, e *Event) {
 			v.require(!set, path.Child(name), value, "is only for "+strings.Join(kinds, " and "))
 		}
 	}
+	isNamespace := f.Namespace == "" || len(validation.IsDNS1123Label(f.Namespace)) == 0
+	parameter("namespace", f.Namespace, f.Namespace != "", isNamespace, "must be the name of a namespace", podsRefused, podsCrash)
 	parameter("zone", f.Zone, f.Zone != "", v.offers("", f.Zone) && zoneOf(f.Zone) == f.Zone, "must be a zone of the offerings", zoneDown)
 	parameter("count", f.Count, f.Count != 0, f.Count > 0, "must be positive", nodesNotReady, nodesCordoned, machinesDie)
 	parameter("delay", f.Delay.Duration.String(), f.Delay.Duration != 0, f.Delay.Duration > 0, "must be positive", messagesLate)
@@ -75,6 +78,11 @@ func (fs faults) find(kind string) *Fault {
 }
 
 func (fs faults) has(kind string) bool { return fs.find(kind) != nil }
+
+// hasIn reports whether a fault of a kind affects the pods of a namespace.
+func (fs faults) hasIn(kind, namespace string) bool {
+	return slices.ContainsFunc(fs, func(f *Fault) bool { return f.Kind == kind && (f.Namespace == "" || f.Namespace == namespace) })
+}
 
 func (fs faults) zoneIsDown(zone string) bool {
 	return slices.ContainsFunc(fs, func(f *Fault) bool { return f.Kind == zoneDown && f.Zone == zone })

@@ -67,7 +67,7 @@ func (c *cluster) newPod(w *workload, r *revision, name string) *pod {
 		object.Name = string(object.UID)
 	}
 	object.CreationTimestamp = metav1.NewTime(c.now())
-	p := &pod{Pod: &object, workload: w, revision: r, created: c.now(), crashes: w != nil && c.faults.has(podsCrash)}
+	p := &pod{Pod: &object, workload: w, revision: r, created: c.now(), crashes: w != nil && c.faults.hasIn(podsCrash, object.Namespace)}
 	c.pods[client.ObjectKeyFromObject(p)] = p
 	makeDeviceClaims(c.objects, p)
 	makeVolumeClaims(c.objects, p)

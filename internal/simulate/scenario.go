@@ -178,6 +178,8 @@ type Fault struct {
 	Kind string `json:"kind"`
 	// For is how long it lasts. Default: until the end.
 	For metav1.Duration `json:"for,omitzero"`
+	// Namespace limits podsRefused and podsCrash to the pods of one namespace. Default: all namespaces.
+	Namespace string `json:"namespace,omitempty"`
 	// Zone is for zoneDown.
 	Zone string `json:"zone,omitempty"`
 	// Count is the number of nodes, for nodesNotReady, nodesCordoned and machinesDie.

@@ -66,7 +66,7 @@ func (s *statefulSet) sync() {
 func (s *statefulSet) create(ordinal int, hash string) {
 	c := s.w.c
 	name := fmt.Sprintf("%s-%d", s.w.Name, ordinal)
-	if c.faults.has(podsRefused) || c.pod(types.NamespacedName{Namespace: s.object.Namespace, Name: name}) != nil {
+	if c.faults.hasIn(podsRefused, s.object.Namespace) || c.pod(types.NamespacedName{Namespace: s.object.Namespace, Name: name}) != nil {
 		return
 	}
 	for _, template := range s.w.VolumeClaimTemplates {

@@ -34,14 +34,20 @@ func randomUncooperativeCluster(seed uint64) string {
 		workloads = 15 + g.IntN(25)
 		mostReplicas = 3
 	}
+	// Half of the clusters have several namespaces. Their workloads start one after the other, so that many nodes have only one of them.
+	namespaces := []string{namespace}
+	if seed%8 >= 4 {
+		namespaces = []string{namespace, "second", "third"}
+	}
 	for i := range workloads {
+		turn := i * len(namespaces) / workloads
 		selector := fmt.Sprintf("{matchLabels: {app: w%d}}", i)
 		kind := pick(g.Rand, kindDeployment, kindDeployment, kindStatefulSet, kindStatefulSet+", podManagementPolicy: Parallel")
-		g.line("- {cluster: c, create: {name: w%d, kind: %s, replicas: %d, template: {metadata: {labels: {app: w%[1]d}}, spec: {%[4]s}}}}",
-			i, kind, 1+g.IntN(mostReplicas), join("%s", containersOf(pick(g.Rand, 250, 1000, 2000)), chartRules(g, selector)))
+		g.line("- {at: %dm, cluster: c, create: {name: w%d, namespace: %s, kind: %s, replicas: %d, template: {metadata: {labels: {app: w%[2]d}}, spec: {%[6]s}}}}",
+			5*turn, i, namespaces[turn], kind, 1+g.IntN(mostReplicas), join("%s", containersOf(pick(g.Rand, 250, 1000, 2000)), chartRules(g, selector)))
 		if g.chance(70) {
-			g.line("- {cluster: c, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: w%d}, spec: {selector: %s, %s}}}",
-				i, selector, pick(g.Rand, "maxUnavailable: 50%", "minAvailable: 1"))
+			g.line("- {cluster: c, apply: {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: w%d, namespace: %s}, spec: {selector: %s, %s}}}",
+				i, namespaces[turn], selector, pick(g.Rand, "maxUnavailable: 50%", "minAvailable: 1"))
 		}
 	}
 	g.line("- {at: 60m, cluster: c, fault: {kind: %s, for: 3h}}", pick(g.Rand, podsRefused, podsCrash))
@@ -57,7 +63,7 @@ func randomUncooperativeCluster(seed uint64) string {
 
 func judgeSuccession(ctx context.Context, scenario *Scenario) (v verdict, err error) {
 	lost := sets.New[*workload]()
-	lostOn := map[*node]int{}
+	var losses []loss
 	mostNodes := 0
 	result, err := runWith(ctx, scenario, watch{evicted: func(p *pod) {
 		faults := p.workload.c.faults
@@ -68,14 +74,14 @@ func judgeSuccession(ctx context.Context, scenario *Scenario) (v verdict, err er
 			v.findings = append(v.findings, finding{"2-unreplaced", fmt.Sprintf("pod %s is evicted, although the first has no successor", p.Name)})
 		}
 		lost.Insert(p.workload)
-		lostOn[p.node]++
+		losses = append(losses, loss{node: p.node, namespace: p.Namespace})
 		mostNodes = max(mostNodes, nodesWithPods(p.workload.c))
 	}})
 	if err != nil {
 		return verdict{}, err
 	}
 	budget := (mostNodes + 9) / 10
-	if others := lostBeyond(budget, slices.Collect(maps.Values(lostOn))); others > 2 {
+	if others := lostBeyondBound(budget, losses); others > 2 {
 		text := fmt.Sprintf("%d workloads have lost a pod, %d of them beyond a budget of %d nodes", lost.Len(), others, budget)
 		v.findings = append(v.findings, finding{"2-together", text})
 	}
@@ -86,10 +92,34 @@ func nodesWithPods(c *cluster) int {
 	return len(slices.DeleteFunc(c.sortedNodes(), (*node).empty))
 }
 
-// lostBeyond sums the losses of all nodes but those with the most.
-func lostBeyond(nodes int, losses []int) (sum int) {
-	slices.Sort(losses)
-	for _, lost := range losses[:max(len(losses)-nodes, 0)] {
+// loss is the eviction of a Ready pod that gets no successor.
+type loss struct {
+	node      *node
+	namespace string
+}
+
+// lostBeyondBound counts the losses outside of the batches that the bound allows. The losses are in their order. The bound allows one batch
+// of nodes. While only one namespace has lost pods, it allows a second batch, which has no pod of that namespace.
+func lostBeyondBound(batch int, losses []loss) int {
+	var ofFirstNamespace, ofOthers []loss
+	for _, l := range losses {
+		if l.namespace == losses[0].namespace {
+			ofFirstNamespace = append(ofFirstNamespace, l)
+		} else {
+			ofOthers = append(ofOthers, l)
+		}
+	}
+	return min(lostBeyond(batch, losses), lostBeyond(batch, ofFirstNamespace)+lostBeyond(batch, ofOthers))
+}
+
+// lostBeyond counts the losses of all nodes but those with the most.
+func lostBeyond(nodes int, losses []loss) (sum int) {
+	byNode := map[*node]int{}
+	for _, l := range losses {
+		byNode[l.node]++
+	}
+	counts := slices.Sorted(maps.Values(byNode))
+	for _, lost := range counts[:max(len(counts)-nodes, 0)] {
 		sum += lost
 	}
 	return sum

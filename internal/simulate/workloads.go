@@ -122,7 +122,7 @@ func (ws *workloads) resume() {
 		w := ws.byName[name]
 		w.touch()
 		for _, p := range w.pods {
-			if p.crashes && !ws.c.faults.has(podsCrash) {
+			if p.crashes && !ws.c.faults.hasIn(podsCrash, p.Namespace) {
 				p.crashes = false
 				ws.c.finishStart(p)
 			}
@@ -242,7 +242,7 @@ func (w *workload) scale(r *revision, replicas int) {
 		}
 	}
 	for range replicas - len(own) {
-		if !w.c.faults.has(podsRefused) {
+		if !w.c.faults.hasIn(podsRefused, r.template.Namespace) {
 			w.c.newPod(w, r, "")
 		}
 	}

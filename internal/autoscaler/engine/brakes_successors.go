@@ -12,13 +12,23 @@ func (b *brakes) keepsPods(m *machine.Machine) bool {
 	return b.isStopped(m) || b.demand.Successors.Keeps(m.ID) != ""
 }
 
-// isStopped reports whether the Failures brake applies to a machine. It does not apply if the drain would evict no Ready pod.
+// isStopped reports whether the Failures brake applies to a machine. It does not apply if the drain would evict no Ready pod, or none of
+// the only namespace that is stopped.
 func (b *brakes) isStopped(m *machine.Machine) bool {
 	successors := b.demand.Successors
 	if successors.StopReason() == "" || !b.demand.HasPods(m) {
 		return false
 	}
 	return !successors.LacksReadyPods(m.ID) && !b.mayCauseFailures(m)
+}
+
+// failuresKeepOpen reports whether the Failures brake keeps a saving from closing a machine. If the whole cluster is stopped, that includes
+// machines without Ready pods, as the pods that they turn away may fail on new machines.
+func (b *brakes) failuresKeepOpen(m *machine.Machine) bool {
+	if b.demand.Successors.StopsOneNamespace() {
+		return b.isStopped(m)
+	}
+	return b.demand.Successors.StopReason() != ""
 }
 
 // mayCauseFailures reports whether successors fail on a machine whose template has changed since they started. The new template may be the

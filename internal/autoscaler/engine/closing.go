@@ -122,6 +122,9 @@ func (c closing) shouldClose(now time.Time, m *machine.Machine) bool {
 	if c.mustStayOpenForNow(now, m) || c.hasPermanentlyProtectedPods(m) || c.demand.HasLocalVolume(m) {
 		return false
 	}
+	if c.brakes.keepsPods(m) {
+		return false // its drain would be refused, so another machine gets the turn
+	}
 	// A closed machine stays closed after its last Job has ended. Otherwise the next Job would arrive before the drain starts.
 	blockedByPods := m.DueState.Get().Held
 	return blockedByPods || m.Closed
@@ -317,7 +320,7 @@ func (c closing) shouldCloseOversized(now time.Time, m *machine.Machine) bool {
 // allowsSaving reports whether a saving may keep pods off a machine. It may not while savings are stopped, or while a spread needs the machine.
 func (c closing) allowsSaving(m *machine.Machine) bool {
 	neededBySpread := m.Retiring != nil && m.Retiring.Untainted
-	return !neededBySpread && !c.brakes.stops(consolidation) && c.demand.Successors.StopReason() == ""
+	return !neededBySpread && !c.brakes.stops(consolidation) && !c.brakes.failuresKeepOpen(m)
 }
 
 // giveUpIfInVain opens a machine that is closed for a saving, if it has a long Job, if it has been closed for closingTurn, or if the nodes

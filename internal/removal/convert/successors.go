@@ -16,7 +16,8 @@ func SuccessorsToProto(s *drain.Successors) *fleetpb.Successors {
 	if s == nil {
 		return nil
 	}
-	out := &fleetpb.Successors{StopReason: s.StopReason, WithoutReadyPods: s.WithoutReadyPods, Undrained: s.Undrained}
+	out := &fleetpb.Successors{StopReason: s.StopReason, StoppedNamespace: s.StoppedNamespace, WithoutReadyPods: s.WithoutReadyPods,
+		Undrained: s.Undrained}
 	for _, a := range s.Awaited {
 		row := &fleetpb.AwaitedWorkload{Namespace: a.Workload.Namespace, Kind: a.Workload.Kind, Name: a.Workload.Name, Missing: int32(a.Missing),
 			Replicas: int32(a.Replicas), Unavailable: int32(a.Unavailable), EvictedAt: timestamppb.New(a.EvictedAt), Isolated: a.Isolated,

@@ -16,6 +16,8 @@ import (
 
 // This file is the Failures brake. The other rules protect one workload at a time. With a bad node image, they would still let each
 // workload of the cluster lose a pod.
+//
+// A tenant can break its own workloads. So while all workloads without successors are in one namespace, the brake applies only to its pods.
 
 const (
 	// severalWorkloads is how many workloads without successors point to a cause that they share.
@@ -30,13 +32,39 @@ const (
 	restoredPodCountsFor = time.Hour
 )
 
+// failureScope is the pods to which the Failures brake applies. With the zero value, it applies to none.
+type failureScope struct {
+	wholeCluster bool
+	// namespace is set if the brake applies only to the pods of one namespace.
+	namespace string
+}
+
+// scopeOf returns the pods that may share a cause with these workloads, which lack successors.
+func scopeOf(workloads []eviction.Workload) failureScope {
+	if len(workloads) < severalWorkloads {
+		return failureScope{}
+	}
+	namespace := workloads[0].Namespace
+	if slices.ContainsFunc(workloads, func(w eviction.Workload) bool { return w.Namespace != namespace }) {
+		return failureScope{wholeCluster: true}
+	}
+	return failureScope{namespace: namespace}
+}
+
+func (f failureScope) isEmpty() bool { return f == failureScope{} }
+
+func (f failureScope) covers(pod *corev1.Pod) bool {
+	return f.wholeCluster || (f.namespace != "" && pod.Namespace == f.namespace)
+}
+
 // commonFailure is the state of the Failures brake.
 type commonFailure struct {
-	// suspected is true while several workloads have no successor yet. New drains wait.
-	suspected bool
-	// stopReason is set while the successors of several workloads have failed. New drains are refused.
+	// suspected is set while several workloads have no successor, or none yet. New drains of these pods wait.
+	suspected failureScope
+	// stopped is set while the successors of several workloads have failed. New drains of these pods are refused, with stopReason.
+	stopped    failureScope
 	stopReason string
-	// hasWaitingDrains is true if a drain has waited since suspected became true.
+	// hasWaitingDrains is true if a drain has waited since suspected or stopped last changed.
 	hasWaitingDrains bool
 	// workedAt is the latest time at which a new pod is known to have worked.
 	workedAt time.Time
@@ -50,8 +78,7 @@ type commonFailure struct {
 // updateFailures counts the workloads that lack successors, and schedules a pass if that lets drains start or stops them.
 func (s *step) updateFailures() {
 	f := &s.failures
-	var failed []eviction.Workload
-	unproven := 0
+	var failed, unproven []eviction.Workload
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
 		s.requeueAt(series.failsAt)
@@ -63,26 +90,40 @@ func (s *step) updateFailures() {
 		case series.hasFailed(s.now):
 			failed = append(failed, workload)
 		case s.workloads.replacementStatusOf(workload).availableSuccessors == 0:
-			unproven++
+			unproven = append(unproven, workload)
 		}
 	}
 	failed = append(failed, s.failedOnlyReplicas()...)
 	slices.SortFunc(failed, compareWorkloads)
 	failed = slices.Compact(failed)
-	wasStopped := f.stopReason != ""
-	f.stopReason = ""
-	if len(failed) >= severalWorkloads {
-		f.stopReason = fmt.Sprintf("pods of %d workloads have no available successor, among them %s and %s", len(failed), failed[0], failed[1])
+	stopped := scopeOf(failed)
+	suspected := scopeOf(slices.Concat(failed, unproven))
+	if stopped != f.stopped {
+		f.nextScanAt = time.Time{}
 	}
-	isStopped := f.stopReason != ""
-	f.suspected = !isStopped && len(failed)+unproven >= severalWorkloads
-	if isStopped != wasStopped || (f.hasWaitingDrains && !f.suspected) {
+	if stopped != f.stopped || (f.hasWaitingDrains && suspected != f.suspected) {
 		f.hasWaitingDrains = false
 		s.schedulePassIn(0)
 	}
+	f.stopped = stopped
+	f.suspected = suspected
+	f.stopReason = describeStop(stopped, failed)
 	if f.hasWaitingDrains {
 		s.pollSuccessors()
 	}
+}
+
+// describeStop returns the reason for a stop, or "" if there is none. failed is sorted. For the whole cluster, it names workloads of two
+// namespaces.
+func describeStop(stopped failureScope, failed []eviction.Workload) string {
+	if stopped.isEmpty() {
+		return ""
+	}
+	const format = "pods of %d workloads have no available successor, among them %s and %s"
+	if stopped.wholeCluster {
+		return fmt.Sprintf(format, len(failed), failed[0], failed[len(failed)-1])
+	}
+	return fmt.Sprintf(format+". Only nodes with Ready pods of namespace %s wait", len(failed), failed[0], failed[1], stopped.namespace)
 }
 
 // failedOnlyReplicas returns the workloads whose successor was to start first, and has failed. They have lost no pod, and have no series.
@@ -139,7 +180,8 @@ func compareWorkloads(a, b eviction.Workload) int {
 
 // waitsForSuccessors reports whether the drain of a node has to wait for the outcome of earlier drains. If so, a pass follows the wait.
 func (s *step) waitsForSuccessors(instruction *Instruction, node *corev1.Node) bool {
-	if !s.failures.suspected || !s.risksReadyPods(instruction, node) {
+	isRefused := s.stopReasonFor(instruction, node) != ""
+	if isRefused || !s.risksReadyPods(s.failures.suspected, instruction, node) {
 		return false
 	}
 	s.failures.hasWaitingDrains = true
@@ -149,15 +191,18 @@ func (s *step) waitsForSuccessors(instruction *Instruction, node *corev1.Node) b
 
 // stopReasonFor returns why the drain of a node must not start. It returns "" unless the successors of several workloads have failed.
 func (s *step) stopReasonFor(instruction *Instruction, node *corev1.Node) string {
-	if s.failures.stopReason == "" || !s.risksReadyPods(instruction, node) {
+	if !s.risksReadyPods(s.failures.stopped, instruction, node) {
 		return ""
 	}
 	return s.failures.stopReason
 }
 
-// risksReadyPods reports whether the Failures brake applies to the drain of a node.
-func (s *step) risksReadyPods(instruction *Instruction, node *corev1.Node) bool {
-	return instruction.Obeys(removal.Failures) && !instruction.DespiteFailures && len(s.servingPodsOn(node)) > 0
+// risksReadyPods reports whether the drain of a node obeys the Failures brake, and would evict a Ready pod in the scope.
+func (s *step) risksReadyPods(scope failureScope, instruction *Instruction, node *corev1.Node) bool {
+	if scope.isEmpty() || !instruction.Obeys(removal.Failures) || instruction.DespiteFailures {
+		return false
+	}
+	return slices.ContainsFunc(s.servingPodsOn(node), scope.covers)
 }
 
 // servingPodsOn returns the Ready replicas of services that a drain of the node would evict.

@@ -13,9 +13,9 @@ import (
 // when a deadline of the user has passed, its pods move one at a time.
 
 // movesAtDeadline reports whether the exception applies to a Ready pod. It does not apply if the workload lacks a replica because of an
-// eviction, or while drains are stopped.
+// eviction, or while the drains of its namespace are stopped.
 func (w *workloads) movesAtDeadline(instruction *Instruction, pod *corev1.Pod, workload eviction.Workload) bool {
-	if !instruction.AtDeadline || w.step.failures.stopReason != "" || w.successorHasFailed(workload) {
+	if !instruction.AtDeadline || w.step.failures.stopped.covers(pod) || w.successorHasFailed(workload) {
 		return false
 	}
 	return w.shortageOf(pod, workload).EndsAtDeadline()

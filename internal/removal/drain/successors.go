@@ -24,7 +24,9 @@ type Successors struct {
 	Kept map[string]eviction.Workload
 	// StopReason is set while the successors of several workloads have failed. The fields below are set only then.
 	StopReason string
-	// WithoutReadyPods is the sorted list of machines whose drain would evict no Ready replica of a service.
+	// StoppedNamespace is set if all of these workloads are in one namespace. The stop then applies only to its pods.
+	StoppedNamespace string
+	// WithoutReadyPods is the sorted list of machines whose drain would evict no Ready replica of a service to which the stop applies.
 	WithoutReadyPods []string
 	// FailingSince maps a machine that runs failed successors to the time of the earliest eviction that they were to make up for.
 	FailingSince map[string]time.Time
@@ -41,7 +43,7 @@ type Awaited struct {
 }
 
 func (s *step) describeSuccessors() *Successors {
-	out := &Successors{StopReason: s.failures.stopReason, Undrained: sets.List(s.undrained)}
+	out := &Successors{StopReason: s.failures.stopReason, StoppedNamespace: s.failures.stopped.namespace, Undrained: sets.List(s.undrained)}
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
 		isProtected := s.workloads.awaitsOnlyProtectedPods(workload)
@@ -63,7 +65,6 @@ func (s *step) describeSuccessors() *Successors {
 		}
 	}
 	if out.StopReason == "" {
-		s.failures.nextScanAt = time.Time{}
 		return out
 	}
 	if s.reachedOrRequeue(s.failures.nextScanAt) {
@@ -128,7 +129,7 @@ func (s *step) scanReadyPods(failing map[string]time.Time) {
 	f.withoutReadyPods = nil
 	for _, node := range filter(nodes, func(node *corev1.Node) bool { return machineOf(node) != "" }) {
 		pods := s.servingPodsOn(node)
-		if len(pods) == 0 {
+		if !slices.ContainsFunc(pods, f.stopped.covers) {
 			f.withoutReadyPods = append(f.withoutReadyPods, machineOf(node))
 		}
 		if node.CreationTimestamp.Time.Before(newestFailing) {

@@ -198,7 +198,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Evicted pods of several workloads have no successors.
-      description: In cluster {{ $labels.cluster }}, savings and replacements are stopped until new pods become Ready.
+      description: In cluster {{ $labels.cluster }}, savings and replacements are stopped until new pods become Ready, in one namespace or in all.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverdrainsstopped
   - alert: DroverDemandRefused
     expr: sum(increase(drover_autoscaler_rollups_total{result=~"refused|invalid"}[2m])) > 0

@@ -53,7 +53,10 @@ func (s Successors) Keeps(machine string) string { return s.message.GetKept()[ma
 // StopReason is empty unless the successors of several workloads have failed.
 func (s Successors) StopReason() string { return s.message.GetStopReason() }
 
-// LacksReadyPods reports whether no Ready pod of a service runs on the machine. That is known only with a StopReason.
+// StopsOneNamespace reports whether there is a StopReason that applies only to the pods of one namespace.
+func (s Successors) StopsOneNamespace() bool { return s.message.GetStoppedNamespace() != "" }
+
+// LacksReadyPods reports whether the machine runs no Ready pod of a service to which the StopReason applies.
 func (s Successors) LacksReadyPods(machine string) bool {
 	_, found := slices.BinarySearch(s.message.GetWithoutReadyPods(), machine)
 	return found
@@ -114,5 +117,5 @@ func checkSuccessors(in *fleetpb.Successors) error {
 			return err
 		}
 	}
-	return checkText("stop_reason", in.GetStopReason(), maxText)
+	return cmp.Or(checkText("stop_reason", in.GetStopReason(), maxText), checkText("stopped_namespace", in.GetStoppedNamespace(), maxText))
 }

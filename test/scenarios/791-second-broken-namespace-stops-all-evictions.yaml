@@ -1,0 +1,31 @@
+# No new pod becomes Ready. The first node has four databases of one namespace, which looks like its own fault. The first pod of another
+# namespace fails, too, and then no further node is drained. The sixth eviction is that of the crashing pod, whose node a saving removes.
+# expect: evictions == 6
+# expect: reclaims == 2
+until: 5h
+offerings:
+- {name: m16, template: old, cost: 0.768, allocatable: {cpu: "16", memory: 64Gi}, domains: [{name: a, stock: 200}]}
+nodes: [{offering: "", launch: 30s, register: 30s}]
+clusters: [{id: c, scheduler: drover, pods: {start: 20s, stop: 10s}}]
+events:
+- {at: 0s, cluster: c, create: {name: tenant0, namespace: tenant, kind: StatefulSet, template: &pod {spec: {containers: [{name: c, resources: {requests: {cpu: "4"}}}]}}}}
+- {at: 0s, cluster: c, create: {name: tenant1, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant2, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant3, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant4, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant5, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant6, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant7, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant8, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant9, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant10, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 0s, cluster: c, create: {name: tenant11, namespace: tenant, kind: StatefulSet, template: *pod}}
+- {at: 10m, cluster: c, create: {name: web, namespace: shop, replicas: 16, template: *pod}}
+- {at: 20m, cluster: c, create: {name: bank0, namespace: bank, kind: StatefulSet, template: *pod}}
+- {at: 20m, cluster: c, create: {name: bank1, namespace: bank, kind: StatefulSet, template: *pod}}
+- {at: 20m, cluster: c, create: {name: bank2, namespace: bank, kind: StatefulSet, template: *pod}}
+- {at: 20m, cluster: c, create: {name: bank3, namespace: bank, kind: StatefulSet, template: *pod}}
+- {at: 59m, cluster: c, fault: {kind: podsCrash}}
+- {at: 60m, offering: m16, template: new}
+- {at: 85m, cluster: c, fault: {kind: managerDown, for: 1m}}
+- {at: 3h, fault: {kind: autoscalerDown, for: 1m}}
