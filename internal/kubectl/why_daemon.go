@@ -25,9 +25,21 @@ func (s *clusterSnapshot) explainDaemon(w *Why, pod *corev1.Pod, d podneeds.Deci
 		if until := podneeds.ProtectedUntil(other); why == "" && until.After(s.now) {
 			why = "is protected for another " + duration.HumanDuration(until.Sub(s.now))
 		}
+		if why == "" && s.mayNotMove(pod, other) {
+			why = "is in another namespace, and namespace " + pod.Namespace + " lacks the label " + podneeds.TrustLabel
+		}
 		if why != "" {
 			w.add("machine", "Node %s is not replaced: pod %s/%s %s.", name, other.Namespace, other.Name, why)
 			return
 		}
 	}
+}
+
+// mayNotMove reports whether the pod of a DaemonSet is known to lack the right to move another pod.
+func (s *clusterSnapshot) mayNotMove(daemon, other *corev1.Pod) bool {
+	if other.Namespace == daemon.Namespace || other.DeletionTimestamp != nil || podneeds.IsSystemDaemon(daemon) {
+		return false
+	}
+	namespace := find[*corev1.Namespace](s.objects, "", daemon.Namespace)
+	return namespace != nil && !podneeds.TrustsDaemonSets(namespace.Labels)
 }

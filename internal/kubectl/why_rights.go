@@ -52,11 +52,21 @@ func readForNamespace(ctx context.Context, reader client.Reader, namespace strin
 		o.unreadElsewhere[kind] = o.unread[kind]
 		delete(o.unread, kind)
 	}
+	o.readNamespace(ctx, reader, namespace)
 	if !seesAll[*corev1.Pod](o) {
 		reader = local
 	}
 	o.readGangs(ctx, reader)
 	return o, nil
+}
+
+// readNamespace reads one Namespace. The answers only have fewer details without it, so an error is ignored.
+func (o *objects) readNamespace(ctx context.Context, reader client.Reader, name string) {
+	key := client.ObjectKey{Name: name}
+	namespace := &corev1.Namespace{}
+	if err := reader.Get(ctx, key, namespace); err == nil {
+		o.found[reflect.TypeFor[*corev1.Namespace]()] = map[client.ObjectKey]client.Object{key: namespace}
+	}
 }
 
 // describesFleet reports whether the objects of a kind are machines or offerings. These are not in the namespace of a workload.

@@ -20,6 +20,10 @@ const (
 	// the NodePool back, even if its configuration names it.
 	LabelManaged = "fleet.lucy.sh/managed"
 
+	// LabelTrustedDaemonSets is set by administrators on a Namespace. With the value true, a node that has no room for a DaemonSet of that
+	// namespace is replaced even if it runs pods of other namespaces.
+	LabelTrustedDaemonSets = "fleet.lucy.sh/trusted-daemonsets"
+
 	// AnnotationTakenOver is set by the autoscaler on the NodePools that it has taken over, and on their NodeClaims and Nodes. On a Node it means
 	// that karpenter.sh/do-not-disrupt is only there to keep Karpenter away, and does not protect the Node from Drover.
 	AnnotationTakenOver = "fleet.lucy.sh/taken-over"

@@ -85,6 +85,9 @@ func classifyDaemon(pod *corev1.Pod, facts Facts) *Decision {
 	if d := noTemplate(anywhere, facts.Templates, false); d != nil {
 		return no(d.Reason, "%s, and it is not replaced: %s", problem, d.Message)
 	}
-	return no(ReasonNoRoomForDaemon, "%s. Drover replaces the node within the disruption budgets only if an offering is large enough for this pod, "+
-		"and the node's pods may be evicted and have room on new nodes with the DaemonSet. Otherwise, %s", problem, advice)
+	terms := "an offering is large enough for this pod, and the node's pods may be evicted and have room on new nodes with the DaemonSet"
+	if !IsSystemDaemon(pod) {
+		terms += ". Pods of other namespaces are evicted only if an administrator has given this namespace the label " + TrustLabel + " to allow that"
+	}
+	return no(ReasonNoRoomForDaemon, "%s. Drover replaces the node within the disruption budgets only if %s. Otherwise, %s", problem, terms, advice)
 }

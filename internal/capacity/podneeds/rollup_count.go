@@ -71,6 +71,7 @@ func (r *Rollup) recount(o *owner) {
 	if at != p.presence && r.NeedsSurvey() {
 		r.version++
 	}
+	r.daemons.changePending(at != p.presence && len(r.daemons.pending) > 0)
 	r.sets.place(p, at)
 }
 
@@ -263,6 +264,7 @@ func (r *Rollup) bind(p *pod, name string) {
 		p.node = nil
 		old.invalidate()
 		delete(old.pods, p.key)
+		r.daemons.changePending(len(r.daemons.pending) > 0)
 		r.dropNode(old)
 	}
 	if name != "" {

@@ -170,6 +170,11 @@ func (d *daemons) changePending(affected bool) {
 	}
 }
 
+// seeNamespace is called before the labels of a namespace are stored. They are nil for a deleted namespace.
+func (d *daemons) seeNamespace(name string, labels map[string]string) {
+	d.changePending(TrustsDaemonSets(labels) != TrustsDaemonSets(d.sets.namespaces[name]))
+}
+
 // rows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace. of has the DaemonSet of each row.
 func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet, omitted int) {
 	pending := d.pending.bySet()
@@ -178,7 +183,7 @@ func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet, o
 	var entries []entry
 	for _, key := range slices.SortedFunc(maps.Keys(d.byName), compareNames) {
 		s := d.byName[key]
-		if row, counts := s.withPending(pending[s.id], nodes); counts {
+		if row, counts := d.withPending(s, pending[s.id], nodes); counts {
 			rows = append(rows, row)
 			all = append(all, s)
 			entries = append(entries, entry{size: row.Size(), namespaces: []string{key.Namespace}})

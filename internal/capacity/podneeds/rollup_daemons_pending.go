@@ -19,11 +19,17 @@ type PendingDaemon struct {
 	// Resources and AntiAffinity are what one of the pods takes, as in a Daemon.
 	Resources    capacity.Resources
 	AntiAffinity []AntiAffinity
-	// Machines are those on which a pod is pending, sorted. Pods for other nodes than the autoscaler's are not listed.
+	// Machines are those on which a pod is pending, and that may be replaced for it, sorted. Pods for other nodes than the autoscaler's are
+	// not listed.
 	Machines []string
+	// Kept are the other machines on which a pod is pending, sorted. They run pods of other namespaces, which the DaemonSet may not move.
+	Kept []string
 	// Running are the machines that run such a pod, sorted. They are not listed if the Daemon describes the same pod.
 	Running []string
 }
+
+// AllMachines returns the machines on which a pod is pending: Machines, and then Kept.
+func (p *PendingDaemon) AllMachines() []string { return slices.Concat(p.Machines, p.Kept) }
 
 // pendingDaemons are the pods of DaemonSets that the scheduler has rejected for lack of room, and for which it preempts no other pod.
 type pendingDaemons map[types.NamespacedName]pendingDaemonPod
@@ -34,6 +40,8 @@ type pendingDaemonPod struct {
 	// takes is what the pod takes of a node, and size is its ID.
 	takes Profile
 	size  string
+	// isSystem is the result of IsSystemDaemon.
+	isSystem bool
 }
 
 // upsert reports whether the pod is one of them, or was.
@@ -51,10 +59,11 @@ func (p pendingDaemons) upsert(key types.NamespacedName, pod *corev1.Pod) bool {
 	takes := takenBy(pod)
 	if node != "" && takes.Check() == nil {
 		p[key] = pendingDaemonPod{
-			set:   objectID{namespace: pod.Namespace, uid: metav1.GetControllerOfNoCopy(pod).UID},
-			node:  node,
-			takes: takes,
-			size:  takes.id(),
+			set:      objectID{namespace: pod.Namespace, uid: metav1.GetControllerOfNoCopy(pod).UID},
+			node:     node,
+			takes:    takes,
+			size:     takes.id(),
+			isSystem: IsSystemDaemon(pod),
 		}
 	}
 	return true
@@ -76,9 +85,10 @@ func (p pendingDaemons) bySet() map[objectID][]pendingDaemonPod {
 	return out
 }
 
-// withPending is daemon for a DaemonSet that may have pending pods. These exist, so a quota has admitted them, and the DaemonSet counts if
-// they and the running ones are most of its pods. The row itself reserves only what running pods take, as the pending ones may never run.
-func (s *daemonSet) withPending(pods []pendingDaemonPod, nodes map[string]*node) (Daemon, bool) {
+// withPending is daemonSet.daemon for a DaemonSet that may have pending pods. These exist, so a quota has admitted them, and the DaemonSet
+// counts if they and the running ones are most of its pods. The row itself reserves only what running pods take, as the pending ones may
+// never run.
+func (d *daemons) withPending(s *daemonSet, pods []pendingDaemonPod, nodes map[string]*node) (Daemon, bool) {
 	row, counts := s.daemon()
 	existing := int32(len(pods))
 	for _, size := range s.sizes {
@@ -95,19 +105,28 @@ func (s *daemonSet) withPending(pods []pendingDaemonPod, nodes map[string]*node)
 	}
 	usual := mostFrequentSize(pods)
 	pending := &PendingDaemon{Resources: usual.takes.Resources, AntiAffinity: usual.takes.AntiAffinity}
-	var names []string
-	for _, pod := range pods {
-		names = append(names, pod.node)
-	}
-	pending.Machines = machinesOf(names, nodes)
+	pending.Machines, pending.Kept = d.machinesWithoutRoom(pods, nodes)
 	same := counts && Profile{Resources: row.Resources, AntiAffinity: row.AntiAffinity}.id() == usual.size
 	if size := s.sizes[usual.size]; size != nil && !same {
 		pending.Running = machinesOf(slices.Collect(maps.Keys(size.nodes)), nodes)
 	}
-	if !same || len(pending.Machines) > 0 {
+	if !same || len(pending.Machines)+len(pending.Kept) > 0 {
 		row.Pending = pending
 	}
 	return row, true
+}
+
+// machinesWithoutRoom returns PendingDaemon.Machines and PendingDaemon.Kept for the pending pods of one DaemonSet.
+func (d *daemons) machinesWithoutRoom(pods []pendingDaemonPod, nodes map[string]*node) (replaceable, kept []string) {
+	var replaceableNodes, keptNodes []string
+	for _, pod := range pods {
+		if d.mayReplace(nodes[pod.node], pod) {
+			replaceableNodes = append(replaceableNodes, pod.node)
+		} else {
+			keptNodes = append(keptNodes, pod.node)
+		}
+	}
+	return machinesOf(replaceableNodes, nodes), machinesOf(keptNodes, nodes)
 }
 
 // mostFrequentSize returns a pod of the size that most of them have.
@@ -146,7 +165,7 @@ func (p *PendingDaemon) size() (n int) {
 	if p == nil {
 		return 0
 	}
-	for _, machine := range slices.Concat(p.Machines, p.Running) {
+	for _, machine := range slices.Concat(p.Machines, p.Kept, p.Running) {
 		n += len(machine) + 2
 	}
 	return n + Profile{Resources: p.Resources, AntiAffinity: p.AntiAffinity}.Size()

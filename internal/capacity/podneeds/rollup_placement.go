@@ -192,12 +192,14 @@ func (r *Rollup) NeedsSurvey() bool { return r.podsWithRules > 0 || r.running.ro
 // UpsertNamespace adds or updates a namespace. A namespaceSelector may select its labels, and its annotation may give its pods an eviction
 // weight. Unknown namespaces have only their name.
 func (r *Rollup) UpsertNamespace(ns *corev1.Namespace) {
+	r.daemons.seeNamespace(ns.Name, ns.Labels)
 	r.sets.setNamespace(ns.Name, ns.Labels)
 	r.reconsiderIf(r.evictions.store.SetNamespace(ns.Name, ns))
 }
 
 // DeleteNamespace removes a namespace if it is known.
 func (r *Rollup) DeleteNamespace(name string) {
+	r.daemons.seeNamespace(name, nil)
 	r.sets.setNamespace(name, nil)
 	r.reconsiderIf(r.evictions.store.SetNamespace(name, nil))
 }

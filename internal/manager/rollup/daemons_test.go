@@ -6,7 +6,13 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -49,4 +55,41 @@ func TestADaemonSetCountsOnceItsStatusIsWritten(t *testing.T) {
 	want("cpu 1, selectors 1", "cpu 2, selectors 0")
 	writeStatus(agent, 2)
 	want("cpu 1, selectors 0", "cpu 2, selectors 0")
+}
+
+func TestTheLabelOfItsNamespaceDecidesWhetherADaemonSetMovesOtherPods(t *testing.T) {
+	c := api(t)
+	tenant := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "daemon-tenant"}}
+	if err := c.Create(t.Context(), tenant); client.IgnoreAlreadyExists(err) != nil {
+		t.Fatal(err)
+	}
+	agent := builders.DaemonSet(tenant.Name, "agent").Requests("cpu", "2").Obj()
+	node := managed(0)
+	create(t, c, agent, node, builders.Pod("default", "web").Node(node.Name).Obj())
+	agent.Status = appsv1.DaemonSetStatus{ObservedGeneration: agent.Generation, DesiredNumberScheduled: 1}
+	if err := c.Status().Update(t.Context(), agent); err != nil {
+		t.Fatal(err)
+	}
+	pending := builders.Pod(tenant.Name, "agent").Daemon("agent").Requests("cpu", "2").ForNode(node.Name).Unschedulable("1 Insufficient cpu").Obj()
+	pending.OwnerReferences[0].UID = agent.UID
+	pending.Status.Phase = corev1.PodPending // create writes only a status with a phase
+	create(t, c, pending)
+	autoscaler, conn := newFakeAutoscaler(t)
+	startManager(t, conn, testConfig())
+	for _, step := range []struct {
+		label                  string
+		wantMachines, wantKept int
+	}{{"null", 0, 1}, {`"true"`, 1, 0}, {"null", 0, 1}} {
+		patch := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%s}}}`, fleetv1alpha1.LabelTrustedDaemonSets, step.label)
+		if err := c.Patch(t.Context(), tenant, client.RawPatch(types.MergePatchType, patch)); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, func() error {
+			daemons := autoscaler.lastRollup().GetDaemons()
+			isWanted := func(d *fleetpb.DaemonOverhead) bool {
+				return len(d.GetPending().GetMachines()) == step.wantMachines && len(d.GetPending().GetKept()) == step.wantKept
+			}
+			return is(slices.ContainsFunc(daemons, isWanted), "the roll-up has the DaemonSets %v, want %+v", daemons, step)
+		})
+	}
 }

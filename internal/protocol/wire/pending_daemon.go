@@ -12,7 +12,7 @@ func pendingDaemonToProto(p *podneeds.PendingDaemon) *pb.PendingDaemon {
 		return nil
 	}
 	return &pb.PendingDaemon{Resources: p.Resources.Strings(), AntiAffinity: each(p.AntiAffinity, antiAffinityToProto),
-		Machines: p.Machines, Running: p.Running}
+		Machines: p.Machines, Kept: p.Kept, Running: p.Running}
 }
 
 // pendingDaemonFromProto is the inverse of pendingDaemonToProto. It sorts the machines.
@@ -25,5 +25,6 @@ func pendingDaemonFromProto(in *pb.PendingDaemon) (*podneeds.PendingDaemon, erro
 		return nil, err
 	}
 	return &podneeds.PendingDaemon{Resources: pod.Resources, AntiAffinity: pod.AntiAffinity,
-		Machines: slices.Sorted(slices.Values(in.GetMachines())), Running: slices.Sorted(slices.Values(in.GetRunning()))}, nil
+		Machines: slices.Sorted(slices.Values(in.GetMachines())), Kept: slices.Sorted(slices.Values(in.GetKept())),
+		Running: slices.Sorted(slices.Values(in.GetRunning()))}, nil
 }

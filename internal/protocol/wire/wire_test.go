@@ -163,6 +163,7 @@ func TestDaemonsAreConvertedBothWays(t *testing.T) {
 		}
 		if rapid.Bool().Draw(t, "pending") {
 			want.Pending = &podneeds.PendingDaemon{Resources: genResources(t), AntiAffinity: genAntiAffinity(t), Machines: []string{"a", "b"},
+				Kept:    []string{"d"},
 				Running: []string{"c"}}
 		}
 		got, err := DaemonFromProto(overTheWire(t, DaemonToProto(want), &pb.DaemonOverhead{}))

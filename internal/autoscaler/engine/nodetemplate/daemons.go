@@ -70,10 +70,20 @@ type Daemon struct {
 	room *daemonRoom
 }
 
+// pendingOn reports whether a pod of the DaemonSet has no room on the machine.
 func (d Daemon) pendingOn(m *machine.Machine) bool {
+	_, isKept := slices.BinarySearch(d.row.Pending.Kept, m.ID)
+	return isKept || d.mayReplace(m)
+}
+
+// mayReplace reports whether a pod of the DaemonSet has no room on the machine, and the DaemonSet may move the pods that run there.
+func (d Daemon) mayReplace(m *machine.Machine) bool {
 	_, found := slices.BinarySearch(d.row.Pending.Machines, m.ID)
 	return found
 }
+
+// hasKeptMachines reports whether some of its pods stay pending, because it may not move the pods of their machines.
+func (d Daemon) hasKeptMachines() bool { return len(d.row.Pending.Kept) > 0 }
 
 // usual reports whether most pods that run are like the pending ones.
 func (d Daemon) usual() bool {
@@ -119,7 +129,7 @@ func (s *PendingDaemons) Update(now time.Time) {
 	s.takeTurns(now)
 	for i := range s.current {
 		d := &s.current[i]
-		if d.possible {
+		if d.possible || (d.hasKeptMachines() && fitsAnyOffering(d.row.Pending, s.Offerings())) {
 			if in := roomInputOf(s.demand.Last, rows, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
 				d.lastRoom = newDaemonRoom(rows, d.index, s.corrections.Expected(s.demand.Last))
 				d.roomInput = in
@@ -149,7 +159,7 @@ func (s *PendingDaemons) takeTurns(now time.Time) {
 	slices.SortFunc(s.current, func(a, b Daemon) int { return a.index - b.index })
 }
 
-// follow sets the machines with a pending pod.
+// follow sets the machines that may be replaced for a pending pod.
 func (w *daemonWait) follow(now time.Time, machines []string) {
 	last := w.since
 	w.since = make(map[string]time.Time, len(machines))
@@ -158,9 +168,9 @@ func (w *daemonWait) follow(now time.Time, machines []string) {
 	}
 }
 
-// WaitFor reports whether a pod is pending on a machine for which a new node has room.
+// WaitFor reports whether a machine may be replaced for a pending pod for which a new node has room.
 func (s *PendingDaemons) WaitFor(m *machine.Machine) bool {
-	return slices.ContainsFunc(s.current, func(d Daemon) bool { return d.room != nil && d.pendingOn(m) })
+	return slices.ContainsFunc(s.current, func(d Daemon) bool { return d.room != nil && d.mayReplace(m) })
 }
 
 // NeedsSurvey reports whether a machine may have to be replaced. That depends on its pods.

@@ -58,7 +58,7 @@ func (s *PendingDaemons) learnLabels(now time.Time, rows []podneeds.Daemon) {
 		if rows[i].Pending == nil {
 			continue
 		}
-		for _, id := range rows[i].Pending.Machines {
+		for _, id := range rows[i].Pending.AllMachines() {
 			if m := s.machines.ByID[id]; m != nil && !m.Relabelled {
 				s.learnFrom(m, &rows[i])
 			}

@@ -172,10 +172,12 @@ func (s *PendingDaemons) Describe(in *plan.Cluster) {
 		running.Resources = d.row.Pending.Resources
 		running.AntiAffinity = d.row.Pending.AntiAffinity
 		running.Expected = false
-		// A pod that few nodes run is certain while machines are replaced for it, and afterwards if it is the usual one. It must make no need
-		// impossible.
+		// A pod that few nodes run is certain while machines are replaced for it, and afterwards if it is the usual one. It is also certain
+		// while machines are kept, as that may last for ever: new nodes would be too small, and savings would move their pods again. It must
+		// make no need impossible.
 		next := running
-		wanted := d.room != nil && d.trial.begun() && (replacing || d.usual())
+		isRolledOut := d.trial.begun() && (replacing || d.usual())
+		wanted := d.room != nil && (isRolledOut || d.hasKeptMachines())
 		next.Expected = (d.row.Expected || !d.usual()) && (!wanted || slices.ContainsFunc(in.Needs, d.room.excludes))
 		in.Daemons[d.index] = onlyOn(next, capacity.Requirement{Key: key, Operator: capacity.OperatorDoesNotExist})
 		in.Daemons = append(in.Daemons,

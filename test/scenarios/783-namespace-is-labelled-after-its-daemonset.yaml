@@ -1,0 +1,13 @@
+# The pods of a tenant's DaemonSet wait for an hour. Then an administrator labels its namespace, and the nodes are replaced.
+# expect: pending == 0
+# expect: evictions == 8
+until: 3h
+offerings:
+- {name: m-4, cost: 0.17, allocatable: {cpu: "4", memory: 16Gi}, domains: [{name: a, stock: 100}]}
+nodes: [{offering: '', launch: 5s, register: 55s}]
+clusters:
+- {id: prod, scheduler: drover, pods: {start: 15s, stop: 15s}}
+events:
+- {at: 0s, cluster: prod, create: {name: web, namespace: shop, replicas: 8, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, resources: {requests: {cpu: "1"}}}]}}}}
+- {at: 1h, cluster: prod, apply: {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: cache, namespace: tenant}, spec: {template: {spec: {containers: [{name: c, resources: {requests: {cpu: "2"}}}]}}}}}
+- {at: 2h, cluster: prod, apply: {apiVersion: v1, kind: Namespace, metadata: {name: tenant, labels: {fleet.lucy.sh/trusted-daemonsets: "true"}}}}

@@ -1,0 +1,15 @@
+# The label is removed while the first new nodes start. No pod is evicted, and these nodes go again.
+# expect: evictions == 0
+# expect: launches >= 3
+# expect: nodes == 2
+until: 4h
+offerings:
+- {name: m-4, cost: 0.17, allocatable: {cpu: "4", memory: 16Gi}, domains: [{name: a, stock: 100}]}
+nodes: [{offering: '', launch: 5s, register: 55s}]
+clusters:
+- {id: prod, scheduler: drover, pods: {start: 15s, stop: 15s}}
+events:
+- {at: 0s, cluster: prod, apply: {apiVersion: v1, kind: Namespace, metadata: {name: tenant, labels: {fleet.lucy.sh/trusted-daemonsets: "true"}}}}
+- {at: 0s, cluster: prod, create: {name: web, namespace: shop, replicas: 8, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, resources: {requests: {cpu: "1"}}}]}}}}
+- {at: 1h, cluster: prod, apply: {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: cache, namespace: tenant}, spec: {template: {spec: {containers: [{name: c, resources: {requests: {cpu: "2"}}}]}}}}}
+- {at: 61m, cluster: prod, apply: {apiVersion: v1, kind: Namespace, metadata: {name: tenant}}}
