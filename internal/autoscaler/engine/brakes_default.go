@@ -59,10 +59,11 @@ func (b *brakes) maySubstitute(m *machine.Machine) bool {
 }
 
 // updateStoppingSince sets Machine.StoppingSince when a drain has evicted all pods of a machine. It clears the time if the machine has
-// pods again, or is no longer being drained.
+// pods again, or is no longer being drained. Released pods are not stopping: they run until their successors are available, or the cluster
+// gives the drain up.
 func (b *brakes) updateStoppingSince(now time.Time) {
 	for _, m := range b.machines.Sorted() {
-		if m.State != machine.Reclaiming || b.demand.HasPods(m) {
+		if m.State != machine.Reclaiming || b.demand.HasPods(m) || b.demand.Successors.RunsReleasedPods(m.ID) {
 			m.StoppingSince = time.Time{}
 		} else if m.StoppingSince.IsZero() {
 			m.StoppingSince = now

@@ -17,7 +17,7 @@ func SuccessorsToProto(s *drain.Successors) *fleetpb.Successors {
 		return nil
 	}
 	out := &fleetpb.Successors{StopReason: s.StopReason, StoppedNamespace: s.StoppedNamespace, WithoutReadyPods: s.WithoutReadyPods,
-		Undrained: s.Undrained}
+		Undrained: s.Undrained, WithReleasedPods: s.WithReleasedPods}
 	for _, a := range s.Awaited {
 		row := &fleetpb.AwaitedWorkload{Namespace: a.Workload.Namespace, Kind: a.Workload.Kind, Name: a.Workload.Name, Missing: int32(a.Missing),
 			Replicas: int32(a.Replicas), Unavailable: int32(a.Unavailable), EvictedAt: timestamppb.New(a.EvictedAt), Isolated: a.Isolated,

@@ -44,7 +44,7 @@ func (w *workloads) isStalled(dr *nodeDrain) bool {
 		}
 		workload := eviction.WorkloadOf(pod)
 		lastProgressAt = timeutil.Latest(lastProgressAt, w.step.history[workload].lastEvictionAt)
-		timeout := w.startupTimeout(pod) + w.cluster.RolloutOf(workload).MinReady
+		timeout := w.startupTimeout(pod) + w.minReadyWait(workload)
 		if timeout > deadline && w.hasPodStartingElsewhere(workload, dr.node.Name, timeout) {
 			deadline = timeout
 		}
@@ -56,6 +56,12 @@ func (w *workloads) isStalled(dr *nodeDrain) bool {
 // time, but at least startupDeadlineFactor times DrainDeadline.
 func (w *workloads) startupTimeout(pod *corev1.Pod) time.Duration {
 	return max(startupDeadlineFactor*w.step.config.DrainDeadline.Duration, expectedStartup(pod))
+}
+
+// minReadyWait returns how much the minReadySeconds of a workload extend a deadline. That is limited, because a waiting drain uses the
+// disruption budget of all namespaces.
+func (w *workloads) minReadyWait(workload eviction.Workload) time.Duration {
+	return min(w.cluster.RolloutOf(workload).MinReady, maxStartupTime)
 }
 
 // expectedStartup returns 1.5 times the time that the pod took to become Ready. It returns 0 if that is unknown.

@@ -78,7 +78,7 @@ func (w *workloads) addToEvictionSeries(pods []*corev1.Pod) {
 
 // successorTimeout returns how long the successor of a pod may take to become available.
 func (w *workloads) successorTimeout(pod *corev1.Pod) time.Duration {
-	return max(w.step.config.DrainDeadline.Duration, expectedStartup(pod)) + w.cluster.RolloutOf(eviction.WorkloadOf(pod)).MinReady
+	return max(w.step.config.DrainDeadline.Duration, expectedStartup(pod)) + w.minReadyWait(eviction.WorkloadOf(pod))
 }
 
 // newEvictionSeries returns a series that begins with the current pods of the workload.

@@ -20,6 +20,8 @@ type Successors struct {
 	Awaited []Awaited
 	// Undrained is the sorted list of machines that are terminated without a drain. Awaited accounts for their pods.
 	Undrained []string
+	// WithReleasedPods is the sorted list of machines on which a released pod still runs. Their drains have not ended.
+	WithReleasedPods []string
 	// Kept maps a machine to a workload that has a Ready pod there, and whose successor has failed or waits for a grace period to end.
 	Kept map[string]eviction.Workload
 	// StopReason is set while the successors of several workloads have failed. The fields below are set only then.
@@ -44,6 +46,7 @@ type Awaited struct {
 
 func (s *step) describeSuccessors() *Successors {
 	out := &Successors{StopReason: s.failures.stopReason, StoppedNamespace: s.failures.stopped.namespace, Undrained: sets.List(s.undrained)}
+	out.WithReleasedPods = s.machinesWithReleasedPods()
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
 		isProtected := s.workloads.awaitsOnlyProtectedPods(workload)
@@ -72,6 +75,16 @@ func (s *step) describeSuccessors() *Successors {
 	}
 	out.WithoutReadyPods = s.failures.withoutReadyPods
 	return out
+}
+
+func (s *step) machinesWithReleasedPods() (machines []string) {
+	for _, dr := range s.drains {
+		if slices.ContainsFunc(dr.runningPods(), Released) {
+			machines = append(machines, machineOf(dr.node))
+		}
+	}
+	slices.Sort(machines)
+	return machines
 }
 
 // awaitsOnlyProtectedPods reports whether successors are missing, and only for pods that the provider cannot evict yet.

@@ -31,6 +31,12 @@ func (s Successors) AccountsFor(machine string) bool {
 	return found
 }
 
+// RunsReleasedPods reports whether pods on the machine wait for their successors. The survey does not show these pods.
+func (s Successors) RunsReleasedPods(machine string) bool {
+	_, found := slices.BinarySearch(s.message.GetWithReleasedPods(), machine)
+	return found
+}
+
 // AwaitsEvictions reports whether a pod is about to leave its node, so that the time for its successor has not begun. A protected pod does
 // not count, as it may run for days.
 func (s Successors) AwaitsEvictions() bool {
@@ -87,7 +93,8 @@ func (d *Demand) updateSuccessors(now time.Time, next *fleetpb.Successors) {
 		d.Note("", "savings and replacements "+stopText(next.GetStopReason()))
 	}
 	isStopped := next.GetStopReason() != "" || last.GetStopReason() != ""
-	if isStopped || !maps.Equal(last.GetKept(), next.GetKept()) {
+	sameMachines := maps.Equal(last.GetKept(), next.GetKept()) && slices.Equal(last.GetWithReleasedPods(), next.GetWithReleasedPods())
+	if isStopped || !sameMachines {
 		d.Wake(now)
 	}
 }
@@ -111,6 +118,9 @@ func checkSuccessors(in *fleetpb.Successors) error {
 	}
 	if n := max(len(in.GetKept()), len(in.GetWithoutReadyPods()), len(in.GetFailingSince()), len(in.GetUndrained())); n > maxListedNodes {
 		return fmt.Errorf("kept, without_ready_pods, failing_since, undrained: %d machines: must be at most %d", n, maxListedNodes)
+	}
+	if n := len(in.GetWithReleasedPods()); n > maxListedNodes {
+		return fmt.Errorf("with_released_pods: %d machines: must be at most %d", n, maxListedNodes)
 	}
 	for machine, workload := range in.GetKept() {
 		if err := checkText(fmt.Sprintf("kept[%.63q]", machine), workload, maxText); err != nil {
