@@ -6,11 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -21,7 +23,10 @@ import (
 
 // TestKueueServicesMove tests that savings and replacements move a service of Kueue, and that it loses no replica.
 func TestKueueServicesMove(t *testing.T) {
-	c := startSharedCluster(t)
+	c := startSharedClusterWith(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+		c.Policy.Replacement.MaxNodes = new(intstr.FromString("100%")) // so that the tenants do not wait for each other
+		c.Policy.SettleTime = of(time.Second)
+	}})
 	// The saving runs alone, as consolidation waits while a cluster grows.
 	t.Run("saving", func(t *testing.T) { savingWaitsForTheQuotaOfASuccessor(c.newTenant(t, "saving")) })
 	c.runTenants(map[string]func(*tenant){

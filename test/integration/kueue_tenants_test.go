@@ -51,8 +51,13 @@ type tenant struct {
 
 func startSharedCluster(t *testing.T) *sharedCluster {
 	t.Helper()
+	return startSharedClusterWith(t, fleetOptions{kubeScheduler: true})
+}
+
+func startSharedClusterWith(t *testing.T, options fleetOptions) *sharedCluster {
+	t.Helper()
 	c := &sharedCluster{
-		kueueCluster: startKueueWith(t, fleetOptions{kubeScheduler: true}).in(t, "kueue-tenants"),
+		kueueCluster: startKueueWith(t, options).in(t, "kueue-tenants"),
 		offerings:    map[string][]configv1alpha1.Offering{},
 		admissions:   map[string][]string{},
 		admitted:     map[types.UID]*kueue.Workload{},

@@ -27,6 +27,7 @@ func TestWhenASuccessorMayPreempt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			queue := &kueue.ClusterQueue{}
+			queue.Spec.CohortName = "cohort"
 			queue.Spec.Preemption = test.preemption
 			queue.Spec.ResourceGroups = []kueue.ResourceGroup{{Flavors: []kueue.FlavorQuotas{{
 				Name: "any", Resources: []kueue.ResourceQuota{{Name: corev1.ResourceCPU, NominalQuota: resource.MustParse(test.quota)}},
