@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -25,7 +24,6 @@ import (
 func TestKueueServicesMove(t *testing.T) {
 	c := startSharedClusterWith(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Policy.Replacement.MaxNodes = new(intstr.FromString("100%")) // so that the tenants do not wait for each other
-		c.Policy.SettleTime = of(time.Second)
 	}})
 	// The saving runs alone, as consolidation waits while a cluster grows.
 	t.Run("saving", func(t *testing.T) { savingWaitsForTheQuotaOfASuccessor(c.newTenant(t, "saving")) })
