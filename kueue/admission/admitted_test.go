@@ -103,14 +103,15 @@ func TestARunningJobGetsTheNextMachine(t *testing.T) {
 }
 
 func TestTheSuccessorOfAReleasedPodGetsTheNextMachine(t *testing.T) {
-	l, pods := running(t, reservedFor("gang", 1, 0))
+	l, pods := running(t, reservedFor("gang", 2, 0))
+	l.restart()
 	n := h100("n1")
 	l.update(n, func() {
 		n.Spec.Taints = []corev1.Taint{{Key: fleetv1alpha1.TaintReclaiming, Effect: corev1.TaintEffectNoSchedule}}
 	})
 	l.update(pods[0], func() { metav1.SetMetaDataAnnotation(&pods[0].ObjectMeta, fleetv1alpha1.AnnotationReleased, "web") })
-	l.submit(reservedFor("successor", 1, 0))
 	l.count(1)
+	l.submit(reservedFor("successor", 1, 0))
 	l.is("successor", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
