@@ -56,7 +56,7 @@ func startAsking(c *cluster, cloud *cloud) {
 
 // offeredTo returns a function that lists the cluster's AvailableCapacity.
 func offeredTo(c *cluster) func() []*fleetv1alpha1.AvailableCapacity {
-	return func() []*fleetv1alpha1.AvailableCapacity { return offered(c.feed) }
+	return func() []*fleetv1alpha1.AvailableCapacity { return offered(c.published) }
 }
 
 // ListPlugins implements exclusions.Framework.

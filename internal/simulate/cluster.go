@@ -17,17 +17,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/tools/cache"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/devices/allocation"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/demand"
-	"github.com/drover-sh/drover/internal/demand/clusterstate"
 	"github.com/drover-sh/drover/internal/demand/fromscheduler"
-	"github.com/drover-sh/drover/internal/demand/nomination"
 	"github.com/drover-sh/drover/internal/removal/convert"
 )
 
@@ -74,7 +70,8 @@ type cluster struct {
 	nominations nominations
 	marks       marks
 	rollup      *podneeds.Rollup
-	feed        *fleetpb.FeedState
+	// feed is the last one that this manager has received. published is the last one of any manager: its objects outlast a restart.
+	feed, published *fleetpb.FeedState
 	// needs has the names of the workloads by the IDs of their needs.
 	needs map[string]string
 }
@@ -106,7 +103,7 @@ func (n *node) empty() bool {
 
 func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, record recorder) (*cluster, error) {
 	c := &cluster{
-		Cluster: in, agenda: agenda, record: record, objects: newObjects(), rollup: podneeds.NewRollup(),
+		Cluster: in, agenda: agenda, record: record, objects: newObjects(),
 		random: rand.New(rand.NewPCG(seed, uint64(len(in.ID)))), //nolint:gosec // a simulation has to be reproducible
 		pods:   map[types.NamespacedName]*pod{}, nodes: map[string]*node{}, needs: map[string]string{},
 	}
@@ -115,8 +112,6 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	c.daemons = daemons{c: c}
 	c.drains = drains{c: c, tainted: map[string]bool{}, closed: map[string]bool{}}
 	c.manager = &manager{}
-	c.newManager()
-	c.nominations = nominations{c: c, planned: map[string]*plannedMachine{}, cleared: map[*pod]*nomination.Clearing{}}
 	var err error
 	if c.scheduler, err = newScheduler(ctx, in.Scheduler, c.objects, c.random, agenda); err != nil {
 		return nil, err
@@ -124,6 +119,7 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	c.scheduler.refuses = c.refuses
 	c.judge = fromscheduler.JudgeOf(c.scheduler.framework)
 	c.judge.DaemonSets = c.daemons.in // as in the back-stop
+	c.newManager()
 	c.feedRollup()
 	c.objects.addNamespace(namespace)
 	for _, raw := range in.Objects {
@@ -131,14 +127,8 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 			return nil, err
 		}
 	}
-	for i := range in.Headroom {
-		h := &in.Headroom[i]
-		pod := demand.PodOf(h.namespace(), &h.Template, demand.Devices{})
-		need, err := c.rollup.UpsertHeadroom(types.NamespacedName{Namespace: h.namespace(), Name: h.Name}, pod, int32(h.Replicas))
-		if err != nil {
-			return nil, fmt.Errorf("headroom %s: %w", h.Name, err)
-		}
-		c.needs[need] = "headroom " + h.Name
+	if err := c.countHeadroom(); err != nil {
+		return nil, err
 	}
 	for i, group := range in.StaticNodes {
 		allocatable := corev1.ResourceList{corev1.ResourcePods: resource.MustParse("110")}
@@ -154,44 +144,6 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 		}
 	}
 	return c, nil
-}
-
-// feedRollup makes the roll-up follow the cluster's objects, as the manager's informers do.
-func (c *cluster) feedRollup() {
-	for _, kind := range clusterstate.Kinds {
-		switch kind.New().(type) {
-		case *corev1.Pod, *appsv1.DaemonSet, *policyv1.PodDisruptionBudget:
-			continue // their controllers pass them on, after they have added the devices or the status
-		}
-		informer := c.objects.kinds[kind.Type]
-		if informer == nil {
-			continue // the simulator does not store this kind
-		}
-		upsert := func(object any) { must(kind.Upsert(c.rollup, object.(client.Object))) }
-		informer.handlers = append(informer.handlers, cache.ResourceEventHandlerFuncs{
-			AddFunc:    upsert,
-			UpdateFunc: func(_, object any) { upsert(object) },
-			DeleteFunc: func(object any) { kind.Delete(c.rollup, client.ObjectKeyFromObject(object.(client.Object))) },
-		})
-	}
-}
-
-// newManager replaces the manager by one that knows only the cluster's objects.
-func (c *cluster) newManager() {
-	c.feed = nil
-	c.drains.restart()
-	c.marks = newMarks(c)
-	c.manager = &manager{c: c, changed: map[string]*node{}, upcoming: c.manager.upcoming, receivedAt: c.now(),
-		session: fmt.Sprint("manager-", c.now().Sub(epoch))}
-}
-
-// startManager ends an outage of the manager.
-func (c *cluster) startManager() {
-	c.newManager()
-	for name := range c.nodes {
-		c.marks.marker.Touch(name)
-	}
-	c.manager.reconnect()
 }
 
 func (c *cluster) now() time.Time { return c.agenda.now }
@@ -227,7 +179,7 @@ func (c *cluster) reconcile(ctx context.Context) error {
 	}
 	c.daemons.roll()
 	c.workloads.sync()
-	if managed {
+	if managed && c.feed != nil {
 		c.nominations.step()
 	}
 	if left := c.stalledUntil.Sub(c.now()); left > 0 {

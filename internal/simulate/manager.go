@@ -73,6 +73,7 @@ func (m *manager) receive(feed *fleetpb.FeedState) {
 		return a.GetId() == b.GetId()
 	})
 	m.c.feed = feed
+	m.c.published = feed
 	for _, id := range feed.GetEnded() {
 		if n := m.c.nodes[id]; n != nil && n.dead() {
 			m.c.removeNode(n)

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 	"k8s.io/utils/ptr"
@@ -25,6 +26,18 @@ type nominations struct {
 	planned map[string]*plannedMachine
 	cleared map[*pod]*nomination.Clearing
 	starts  nomination.Starts
+	// inherited has the pods that an earlier manager has nominated for a node that exists. They look like nominations of a scheduler.
+	inherited sets.Set[*pod]
+}
+
+func newNominations(c *cluster) nominations {
+	ns := nominations{c: c, planned: map[string]*plannedMachine{}, cleared: map[*pod]*nomination.Clearing{}, inherited: sets.New[*pod]()}
+	for _, p := range c.waiting {
+		if c.nodes[c.scheduler.nominated.nodes[p.UID]] != nil {
+			ns.inherited.Insert(p)
+		}
+	}
+	return ns
 }
 
 type plannedMachine struct {
@@ -55,7 +68,8 @@ func (ns *nominations) step() {
 	for _, p := range c.waiting {
 		if need, profile := c.rollup.NeedOf(client.ObjectKeyFromObject(p)); need != "" {
 			needs[need] = profile
-			pods = append(pods, &nomination.Pod{Pod: p.Pod, Need: need, Nominated: current.nodes[p.UID], Cleared: ns.clearingOf(p).Node})
+			pods = append(pods, &nomination.Pod{Pod: p.Pod, Need: need, Nominated: current.nodes[p.UID],
+				Keep: ns.inherited.Has(p), Cleared: ns.clearingOf(p).Node})
 		}
 	}
 	for _, change := range nomination.Changes(nodes, pods, needs) {
@@ -141,6 +155,7 @@ func (ns *nominations) clear(p *pod) {
 
 // withdraw removes the nomination of a pod, and returns its node. Other pods may use the room then.
 func (ns *nominations) withdraw(p *pod) string {
+	ns.inherited.Delete(p)
 	node := ns.c.scheduler.nominated.remove(p.Pod)
 	ns.c.retry = ns.c.retry || ns.c.nodes[node] != nil
 	return node

@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/demand"
@@ -44,8 +45,9 @@ type pod struct {
 	why string
 	// hopeless: no new node would help.
 	hopeless bool
-	// requested: it has a CapacityRequest.
+	// requested: it has a CapacityRequest, which is request.
 	requested bool
+	request   *fleetv1alpha1.CapacityRequest
 	// crashes: it does not become Ready.
 	crashes bool
 	// chosen is the node on which it waits for a volume, before it is bound.

@@ -173,6 +173,7 @@ func (c *cluster) writeRequest(p *pod, decision podneeds.Decision) {
 	}
 	c.needs[profile.ID()] = p.workload.Name
 	request := demand.RequestFor(p.Pod, profile)
+	p.request = request
 	if err := c.rollup.UpsertRequest(request); err != nil {
 		p.why = err.Error()
 		p.hopeless = true
