@@ -8,6 +8,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -38,7 +39,7 @@ func nodeNamed(target string) (name string, isNode bool) {
 // nodeKinds are the kinds that explainNode reads.
 func nodeKinds() []client.ObjectList {
 	return append(coreKinds(), &corev1.EventList{}, &corev1.NamespaceList{}, &appsv1.DeploymentList{}, &appsv1.StatefulSetList{}, &storagev1.CSINodeList{},
-		&fleetv1alpha1.CapacityRequestList{}, &fleetv1alpha1.UpcomingNodeList{}, &fleetv1alpha1.AvailableCapacityList{})
+		&batchv1.CronJobList{}, &fleetv1alpha1.CapacityRequestList{}, &fleetv1alpha1.UpcomingNodeList{}, &fleetv1alpha1.AvailableCapacityList{})
 }
 
 // nodeAnswer builds the explanation of a node. The remedies come last, each of them once.

@@ -155,6 +155,7 @@ func (a *nodeAnswer) explainKeepers() (kept bool) {
 			}
 		}
 	}
+	kept = a.explainReservation() || kept
 	return a.explainShortages(rules) || kept
 }
 

@@ -171,6 +171,14 @@ func (c *cluster) reschedule() {
 	c.wake()
 }
 
+// reservationsChanged is for a change that may reserve a static node, or end that. The real manager sends it with its next periodic roll-up.
+func (c *cluster) reservationsChanged() {
+	if len(c.StaticNodes) > 0 {
+		c.moves++
+		c.wake()
+	}
+}
+
 // reconcile runs the controllers of Kubernetes once.
 func (c *cluster) reconcile(ctx context.Context) error {
 	managed := !c.faults.has(managerDown)

@@ -31,6 +31,7 @@ func newDeployment(w *workload) *deployment {
 	object := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace(), Name: w.Name}}
 	d := &deployment{w: w, object: object}
 	object.Spec.Replicas = &w.replicas
+	object.Spec.Template = w.Template
 	object.Spec.Strategy.Type = w.Strategy
 	w.store(object)
 	// A scenario may describe a single ReplicaSet, and select its pods by this label.

@@ -2,8 +2,10 @@ package simulate
 
 import (
 	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/capacity"
 )
@@ -13,6 +15,8 @@ type job struct {
 	w         *workload
 	revision  *revision
 	succeeded int
+	// finished stands for the pods that have succeeded on static nodes. They exist until the Job is deleted. Only the roll-up gets it.
+	finished *corev1.Pod
 }
 
 func newJob(w *workload) *job {
@@ -29,8 +33,30 @@ func (j *job) run(p *pod) {
 		if p.phase == ready {
 			j.succeeded++
 			j.w.c.removePod(p)
+			j.keepFinishedPod(p)
 		}
 	})
+}
+
+func (j *job) keepFinishedPod(p *pod) {
+	if j.finished != nil || p.node.machine != "" {
+		return
+	}
+	j.finished = new(*p.Pod)
+	j.finished.Status = corev1.PodStatus{Phase: corev1.PodSucceeded}
+	j.publishFinishedPod()
+}
+
+func (j *job) publishFinishedPod() {
+	if j.finished != nil {
+		_ = j.w.c.rollup.UpsertPod(j.finished) // an invalid pod was reported when it was created
+	}
+}
+
+func (j *job) deleteFinishedPod() {
+	if j.finished != nil {
+		j.w.c.rollup.DeletePod(client.ObjectKeyFromObject(j.finished))
+	}
 }
 
 // lose counts the eviction of a pod. Its work has cost the largest share that the pod has of a resource of its node.

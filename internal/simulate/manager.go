@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
 	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/manager/feedsync"
 	"github.com/drover-sh/drover/internal/manager/rollup"
 	"github.com/drover-sh/drover/internal/protocol/wire"
@@ -72,6 +73,9 @@ func (m *manager) receive(feed *fleetpb.FeedState) {
 	m.heard = m.heard && slices.EqualFunc(feed.GetDeviceTemplates(), m.c.feed.GetDeviceTemplates(), func(a, b *fleetpb.DeviceTemplate) bool {
 		return a.GetId() == b.GetId()
 	})
+	if m.c.feed == nil {
+		m.learnOfferings(feed)
+	}
 	m.c.feed = feed
 	m.c.published = feed
 	for _, id := range feed.GetEnded() {
@@ -103,6 +107,16 @@ func (m *manager) receive(feed *fleetpb.FeedState) {
 		m.c.agenda.after(m.c.scheduler.reservation, m.c.wake) // then other pods may use the room of their plans
 	}
 	m.c.wake()
+}
+
+// learnOfferings passes the offerings to the roll-up. No event of a scenario changes their nodes.
+func (m *manager) learnOfferings(feed *fleetpb.FeedState) {
+	var templates []podneeds.Template
+	for _, o := range offered(feed) {
+		templates = append(templates, podneeds.TemplateOf(o))
+	}
+	m.c.rollup.SetOfferings(templates)
+	m.c.reservationsChanged()
 }
 
 // reportInterval is how often the manager repeats that a Node is not Ready.
@@ -182,7 +196,7 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 	message.Successors = c.drains.successors
 	message.Devices = c.supplies(snapshot.Needs, feed)
 	attachLimits := attachLimitsOf(c.objects)
-	message.StaticRoom = wire.StaticRoomToProto(c.rollup.StaticRoomForSavings(c.now(), snapshot.Needs, fit.OnStaticNode, attachLimits.LowestOn))
+	message.StaticRoom = wire.StaticRoomToProto(c.rollup.StaticRoomForSavings(snapshot.Needs, fit.OnStaticNode, attachLimits.LowestOn))
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
 	message.Nodes = nodeStatesOf(c, c.drains.Nodes(), feed)
 	message.Nodes.Ready.AttachDriver, message.Nodes.Ready.AttachLimits = attachLimits.ByInstanceType(slices.Values(c.drains.Nodes()))

@@ -80,6 +80,11 @@ func (c *cluster) fillRollup() {
 	for _, b := range c.budgets.byName {
 		b.publish(c.rollup)
 	}
+	for _, w := range c.workloads.byName {
+		if j, ok := w.controller.(*job); ok {
+			j.publishFinishedPod()
+		}
+	}
 	must(c.countHeadroom())
 	for _, object := range list[*corev1.Pod](c.objects) {
 		p := c.pod(client.ObjectKeyFromObject(object))

@@ -26,6 +26,7 @@ func newStatefulSet(w *workload) *statefulSet {
 		Spec:       appsv1.StatefulSetSpec{Replicas: &w.replicas, Selector: &metav1.LabelSelector{MatchLabels: w.Template.Labels}},
 	}}
 	s.object.Spec.PodManagementPolicy = w.PodManagementPolicy
+	s.object.Spec.Template = w.Template
 	w.store(s.object)
 	return s
 }

@@ -64,6 +64,7 @@ func (ws *workloads) create(in Workload) {
 		w.controller = newDeployment(w)
 	}
 	ws.byName[in.Name] = w
+	ws.c.reservationsChanged()
 	w.touch()
 }
 
@@ -89,6 +90,10 @@ func (ws *workloads) delete(name string) {
 	for _, object := range w.objects {
 		ws.c.objects.remove(object)
 	}
+	if j, ok := w.controller.(*job); ok {
+		j.deleteFinishedPod()
+	}
+	ws.c.reservationsChanged()
 	ws.c.dropDeleted()
 }
 

@@ -178,7 +178,7 @@ func plansMoveToStatic(t *testing.T, c *cluster, s storage) bool {
 		limits.SetNode(&s.nodes[i])
 	}
 	needs := r.Snapshot()
-	room, roomErr := wire.StaticRoomFromProto(wire.StaticRoomToProto(r.StaticRoomForSavings(time.Time{}, needs.Needs, fit.OnStaticNode, limits.LowestOn)))
+	room, roomErr := wire.StaticRoomFromProto(wire.StaticRoomToProto(r.StaticRoomForSavings(needs.Needs, fit.OnStaticNode, limits.LowestOn)))
 	if err := errors.Join(err, roomErr); err != nil {
 		t.Fatal(err)
 	}

@@ -101,7 +101,7 @@ func (c Cluster) LocalClaims() LocalClaims {
 func (c Cluster) hasLastingClaim(v *corev1.PersistentVolume) bool {
 	ref := v.Spec.ClaimRef
 	claim := c.Claim(ref.Namespace, ref.Name)
-	if claim == nil || claim.DeletionTimestamp != nil || endsWithItsPod(claim) {
+	if claim == nil || claim.DeletionTimestamp != nil || EndsWithItsPod(claim) {
 		return false
 	}
 	if claim.Spec.VolumeName != "" {
@@ -110,8 +110,8 @@ func (c Cluster) hasLastingClaim(v *corev1.PersistentVolume) bool {
 	return ref.UID == "" || claim.UID == "" || ref.UID == claim.UID
 }
 
-// endsWithItsPod reports whether only pods own a claim, as with a generic ephemeral volume.
-func endsWithItsPod(claim *corev1.PersistentVolumeClaim) bool {
+// EndsWithItsPod reports whether only pods own a claim, as with a generic ephemeral volume.
+func EndsWithItsPod(claim *corev1.PersistentVolumeClaim) bool {
 	isOtherOwner := func(owner metav1.OwnerReference) bool { return owner.APIVersion != "v1" || owner.Kind != "Pod" }
 	return len(claim.OwnerReferences) > 0 && !slices.ContainsFunc(claim.OwnerReferences, isOtherOwner)
 }

@@ -64,6 +64,7 @@ type Rollup struct {
 	running      running
 	provisioning provisioning
 	preemptions  preemptions
+	pinning      pinning
 	// surveyEpoch changes with everything that may affect the survey of any node.
 	surveyEpoch uint64
 	// podsWithRules is the count of all rows that have a hard rule between pods.
@@ -222,6 +223,7 @@ func NewRollup() *Rollup {
 		evictions:    newEvictions(),
 		running:      newRunning(),
 		preemptions:  newPreemptions(),
+		pinning:      pinning{templates: map[eviction.Workload]*Profile{}},
 		provisioning: provisioning{chosen: map[types.NamespacedName]string{}, users: podsBy[types.NamespacedName]{}},
 		bookings:     bookings{held: counter[bookingID]{}, pods: map[bookingID]sets.Set[*pod]{}},
 		attempts:     attempts{pods: counter[attempt]{}, restricted: sets.New[*node]()},

@@ -30,16 +30,12 @@ type node struct {
 	room capacity.Resources
 	// holdsTemplates: its pods would also fit if those that have shrunk had the size of their templates. It is valid while sized is set.
 	holdsTemplates, sized bool
-	// selective has, by the ID of their row, the pods of a static node that select nodes. Unlike all other counts, it includes the past.
-	selective          map[string]*selectivePods
-	selectiveIsCurrent bool
 }
 
 func (n *node) invalidate() {
 	n.survey = nil
 	n.room = nil
 	n.sized = false
-	n.selectiveIsCurrent = false
 }
 
 func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }

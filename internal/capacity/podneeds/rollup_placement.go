@@ -22,7 +22,8 @@ type Survey struct {
 	// spare, their group has to share a node, or the Snapshot did not include them. The others are in Unprotected.
 	Pods map[string]map[string]int32
 	// Unprotected counts by machine the pods under the need "" that may be evicted for other causes than a saving: those of Jobs and
-	// gangs, those whose spread the scheduler might narrow, and the last Ready pod of a workload whose successor cannot start first.
+	// gangs, those whose spread the scheduler might narrow, those that it might put on a reserved static node, and the last Ready pod of a
+	// workload whose successor cannot start first.
 	Unprotected map[string]int32
 	// Jobs counts those of Unprotected that run to completion, and would lose their work. It is nil if there are none.
 	Jobs map[string]int32
@@ -59,7 +60,7 @@ type nodeSurvey struct {
 func (r *Rollup) SurveyAt(now time.Time) Survey {
 	budgets := &budgetIndex{all: r.budgets}
 	short := r.evictions.shortages(budgets, now)
-	unsteerable := r.unsteerable()
+	unsteerable := r.unsteerable().Union(r.podsThatFitOnDedicatedNodes())
 	dependent := sets.New[*node]() // their survey depends on other nodes
 	for p := range unsteerable.Union(sets.KeySet(short.lasting)) {
 		dependent.Insert(p.node)
@@ -204,13 +205,12 @@ func (r *Rollup) DeleteNamespace(name string) {
 	r.reconsiderIf(r.evictions.store.SetNamespace(name, nil))
 }
 
-// UpsertDeployment adds or updates a Deployment. It reads the replicas, the strategy and the requests. Unknown Deployments have the default strategy.
+// UpsertDeployment adds or updates a Deployment. It reads the replicas, the strategy and the template. Unknown Deployments have the default strategy.
 func (r *Rollup) UpsertDeployment(d *appsv1.Deployment) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(types.NamespacedName{Namespace: d.Namespace, Name: d.Name}, d))
 	workload := eviction.Workload{Namespace: d.Namespace, Kind: "Deployment", Name: d.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, d.Spec.Replicas, false))
-	r.reconsiderIf(r.evictions.setTemplate(workload, &d.Spec.Template.Spec))
-	r.recountAll(r.running.setTemplate(workload, &d.Spec.Template.Spec))
+	r.setTemplate(workload, &d.Spec.Template.Spec)
 }
 
 // DeleteDeployment removes a Deployment if it is known.
@@ -218,24 +218,28 @@ func (r *Rollup) DeleteDeployment(key types.NamespacedName) {
 	r.reconsiderIf(r.evictions.store.SetDeployment(key, nil))
 	workload := eviction.Workload{Namespace: key.Namespace, Kind: "Deployment", Name: key.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, nil, false))
-	r.reconsiderIf(r.evictions.setTemplate(workload, nil))
-	r.recountAll(r.running.setTemplate(workload, nil))
+	r.setTemplate(workload, nil)
 }
 
-// UpsertStatefulSet adds or updates a StatefulSet. It reads the replicas, their order and the requests.
+// UpsertStatefulSet adds or updates a StatefulSet. It reads the replicas, their order and the template.
 func (r *Rollup) UpsertStatefulSet(s *appsv1.StatefulSet) {
 	workload := eviction.Workload{Namespace: s.Namespace, Kind: "StatefulSet", Name: s.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, s.Spec.Replicas, s.Spec.PodManagementPolicy != appsv1.ParallelPodManagement))
-	r.reconsiderIf(r.evictions.setTemplate(workload, &s.Spec.Template.Spec))
-	r.recountAll(r.running.setTemplate(workload, &s.Spec.Template.Spec))
+	r.setTemplate(workload, &s.Spec.Template.Spec)
 }
 
 // DeleteStatefulSet removes a StatefulSet if it is known.
 func (r *Rollup) DeleteStatefulSet(key types.NamespacedName) {
 	workload := eviction.Workload{Namespace: key.Namespace, Kind: "StatefulSet", Name: key.Name}
 	r.reconsiderIf(r.evictions.setScale(workload, nil, false))
-	r.reconsiderIf(r.evictions.setTemplate(workload, nil))
-	r.recountAll(r.running.setTemplate(workload, nil))
+	r.setTemplate(workload, nil)
+}
+
+// setTemplate replaces the pod template of a workload. spec is nil for a deleted workload.
+func (r *Rollup) setTemplate(w eviction.Workload, spec *corev1.PodSpec) {
+	r.pinning.setTemplate(w, spec)
+	r.reconsiderIf(r.evictions.setTemplate(w, spec))
+	r.recountAll(r.running.setTemplate(w, spec))
 }
 
 // UpsertVolume adds or updates the PersistentVolume with this name, which is bound to the claim v.Claim in the namespace.

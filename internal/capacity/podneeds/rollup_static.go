@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -65,18 +64,15 @@ func (n *StaticNode) size() int {
 func sizeOfRefusal(need string) int { return framing + len(need) }
 
 // StaticRoomForSavings returns static nodes that have room for a pod which runs on a machine, sorted by ID. needs are those of the last Snapshot.
-// The result has at most 64 nodes, and takes at most 64 KiB in a message. It costs O(nodes). Call it for each roll-up, as it also
-// records how much room the pods need that can run only on static nodes. attachLimit returns how many volumes a node can attach.
+// The result has at most 64 nodes, and takes at most 64 KiB in a message. It leaves out the nodes that are reserved for pods
+// which can run only on static nodes. attachLimit returns how many volumes a node can attach.
 //
 // Version does not follow this room: no pod waits for it, so the next periodic roll-up is early enough.
-func (r *Rollup) StaticRoomForSavings(now time.Time, needs []Need, fit StaticFit, attachLimit func(node string) int32) (room []StaticNode) {
+func (r *Rollup) StaticRoomForSavings(needs []Need, fit StaticFit, attachLimit func(node string) int32) (room []StaticNode) {
 	var open []*node
+	reserved := r.reservations().nodes
 	for _, n := range r.nodes {
-		if !n.static() {
-			continue
-		}
-		r.recordSelectivePods(now, n)
-		if n.offersRoom() {
+		if _, isReserved := reserved[n]; n.static() && n.offersRoom() && !isReserved {
 			open = append(open, n)
 		}
 	}
@@ -116,9 +112,8 @@ func (n *node) offersRoom() bool {
 
 // staticSearch is one call of StaticRoomForSavings.
 type staticSearch struct {
-	fit    StaticFit
-	rules  *staticRules
-	pinned pinnedCheck
+	fit   StaticFit
+	rules *staticRules
 	// running are the needs with pods on machines. summaries has an entry for each.
 	running   []*Need
 	summaries []*PodSummary
@@ -131,7 +126,6 @@ type staticSearch struct {
 
 func newStaticSearch(r *Rollup, needs []Need, fit StaticFit) *staticSearch {
 	s := &staticSearch{fit: fit, requested: sets.New(corev1.ResourcePods)}
-	s.pinned = newPinnedCheck(r.nodes)
 	keys := sets.New(corev1.LabelTopologyZone)
 	for i := range needs {
 		n := &needs[i]
@@ -196,7 +190,7 @@ func (s *staticSearch) inTurns(nodes []*node) []*node {
 	}
 	var candidates []candidate
 	for _, n := range nodes {
-		if free := s.pinned.freeForSavings(n); s.smallestPod.Fits(free) {
+		if free := n.free(); s.smallestPod.Fits(free) {
 			candidates = append(candidates, candidate{node: n, meanPods: s.meanPodsIn(free)})
 		}
 	}
@@ -252,7 +246,7 @@ func (s *staticSearch) describe(n *node, maxSize int) (described StaticNode, usa
 			described.Labels[key] = n.name
 		}
 	}
-	for name, amount := range s.pinned.freeForSavings(n) {
+	for name, amount := range n.free() {
 		if amount > 0 && s.requested.Has(name) {
 			described.Free[name] = amount
 		}

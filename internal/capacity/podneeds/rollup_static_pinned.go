@@ -1,170 +1,134 @@
 package podneeds
 
 import (
+	"cmp"
 	"maps"
-	"time"
+	"slices"
+	"strings"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/capacity/digest"
 	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
-// A pod is pinned if its node selector or affinity matches no machine. If a saving gave its room on a static node to other pods, no launch
-// could help it, and Drover never drains a static node. So savings leave the room that pinned pods have had lately, and
-// room for their rollouts.
+// This file finds the pinned pods: those that neither an offering nor a machine can run. No launch helps such a pod, and Drover never drains
+// a static node. So the static nodes that can run it are reserved: see rollup_static_reserved.go.
+//
+// The result follows from the cluster's objects, so it is the same after a restart.
 
-// pinnedMemory is how long that room is left. It covers a daily load, and a daily CronJob.
-const pinnedMemory = 25 * time.Hour
+// systemPriority is that of system-cluster-critical, the lower one of Kubernetes' own PriorityClasses. Pods with these preempt other pods,
+// so they need no reserved node.
+const systemPriority = 2_000_000_000
 
-// selectivePods are the pods of one row on a static node, if the row selects nodes.
-type selectivePods struct {
-	profile *Profile
-	// running is their number, and peak the highest since peakAt.
-	running, peak int32
-	peakAt        time.Time
-	// endByThemselves: they belong to Jobs, so they may return although none is left.
-	endByThemselves bool
-	// surge is true if they belong to a Deployment or ReplicaSet, whose rollout starts a new pod before an old one ends.
-	surge bool
-	// services are the workloads of the pods that do not belong to Jobs.
-	services sets.Set[eviction.Workload]
+// pinning has what the search for pinned pods needs, besides the pods and the volumes.
+type pinning struct {
+	offerings []offering
+	// templates has the profiles of the pods that workloads will create.
+	templates map[eviction.Workload]*Profile
 }
 
-// recordSelectivePods updates node.selective of a static node.
-func (r *Rollup) recordSelectivePods(now time.Time, n *node) {
-	if !n.selectiveIsCurrent {
-		n.countSelectivePods()
+// offering is a Template with the result of its method Room.
+type offering struct {
+	Template
+	room capacity.Resources
+}
+
+// SetOfferings replaces the kinds of nodes that the autoscaler can launch. Without them, only the machines show which pods a launch would help.
+func (r *Rollup) SetOfferings(templates []Template) {
+	r.pinning.offerings = make([]offering, len(templates))
+	for i, t := range templates {
+		r.pinning.offerings[i] = offering{Template: t, room: t.Room()}
 	}
-	for _, s := range n.selective {
-		if s.running >= s.peak || now.Sub(s.peakAt) > pinnedMemory {
-			s.peak = s.running
-			s.peakAt = now
+}
+
+// UpsertCronJob adds or updates a CronJob. It reads which nodes its pods can run on.
+func (r *Rollup) UpsertCronJob(c *batchv1.CronJob) {
+	r.pinning.setTemplate(eviction.Workload{Namespace: c.Namespace, Kind: "CronJob", Name: c.Name}, &c.Spec.JobTemplate.Spec.Template.Spec)
+}
+
+// DeleteCronJob removes a CronJob if it is known.
+func (r *Rollup) DeleteCronJob(key types.NamespacedName) {
+	r.pinning.setTemplate(eviction.Workload{Namespace: key.Namespace, Kind: "CronJob", Name: key.Name}, nil)
+}
+
+// setTemplate replaces the template of a workload. spec is nil for a deleted workload.
+func (x *pinning) setTemplate(w eviction.Workload, spec *corev1.PodSpec) {
+	delete(x.templates, w)
+	if spec == nil || strings.HasPrefix(spec.PriorityClassName, "system-") {
+		return
+	}
+	p := Profile{Resources: RequestsOf(spec), Tolerations: spec.Tolerations}
+	p.setSets(canonicalSets(requirementSetsOf(spec)))
+	if spec.NodeName != "" {
+		p = p.WithRequirements(capacity.Requirement{Key: fieldNodeName, Operator: capacity.OperatorIn, Values: []string{spec.NodeName}})
+	}
+	x.templates[w] = new(p.WithDeviceTolerations())
+}
+
+// isOffered reports whether a new node could run a pod, as far as its labels, taints and size decide.
+func (x *pinning) isOffered(p *Profile) bool {
+	return slices.ContainsFunc(x.offerings, func(o offering) bool { return p.Resources.Fits(o.room) && o.Admits(*p) })
+}
+
+// candidate is a kind of pods that no offering can run. Exactly one of row, workload and claim says where it comes from.
+type candidate struct {
+	profile  *Profile
+	row      *row
+	workload eviction.Workload
+	claim    types.NamespacedName
+}
+
+// unofferedPods returns the pods that exist or are to be expected, and that no offering can run. These are the pods in any phase, the
+// templates of the workloads without a Ready pod, and the pods that need a bound volume.
+func (r *Rollup) unofferedPods() (all []candidate) {
+	add := func(c candidate) {
+		if c.profile.Priority < systemPriority && !r.pinning.isOffered(c.profile) {
+			all = append(all, c)
 		}
 	}
-	maps.DeleteFunc(n.selective, func(id string, s *selectivePods) bool {
-		maps.DeleteFunc(s.services, func(w eviction.Workload, _ sets.Empty) bool { return !r.evictions.isKnown(w) })
-		workloadIsGone := r.rows[id] == nil && !s.endByThemselves && !r.evictions.anyWithoutReadyPod(s.services)
-		return s.peak == 0 || workloadIsGone
-	})
-}
-
-// isKnown reports whether a workload has a Ready pod, or is a Deployment or StatefulSet that exists.
-func (e *evictions) isKnown(w eviction.Workload) bool {
-	_, exists := e.scales[w]
-	return exists || len(e.serving[w]) > 0
-}
-
-// anyWithoutReadyPod reports whether one of the workloads has no Ready pod, as after it was scaled to zero.
-func (e *evictions) anyWithoutReadyPod(workloads sets.Set[eviction.Workload]) bool {
-	for w := range workloads {
-		if len(e.serving[w]) == 0 {
-			return true
+	for _, w := range r.rows {
+		add(candidate{profile: &w.profile, row: w})
+	}
+	for workload, profile := range r.pinning.templates {
+		// Admission can change a pod, so a pod is better evidence than its template.
+		if len(r.evictions.serving[workload]) == 0 {
+			add(candidate{profile: profile, workload: workload})
 		}
 	}
-	return false
-}
-
-func (n *node) countSelectivePods() {
-	n.selectiveIsCurrent = true
-	for _, s := range n.selective {
-		s.running = 0
-	}
-	for _, p := range n.pods {
-		if p.terminal || p.row == nil || len(p.row.profile.Requirements) == 0 {
+	for claim, volumes := range r.running.volumes {
+		if object := r.running.local.claims[claim]; object != nil && eviction.EndsWithItsPod(object) {
 			continue
 		}
-		if n.selective == nil {
-			n.selective = map[string]*selectivePods{}
-		}
-		s := entryOf(n.selective, p.row.id, selectivePods{profile: &p.row.profile, services: sets.New[eviction.Workload]()})
-		s.running++
-		s.surge = s.surge || p.terms.Workload.Replicated()
-		if p.terms.EndsByItself() {
-			s.endByThemselves = true
-		} else {
-			s.services.Insert(p.terms.Workload)
+		if profile := profileOfVolumes(volumes); len(profile.Requirements) > 0 {
+			add(candidate{profile: &profile, claim: claim})
 		}
 	}
+	return all
 }
 
-// pinnedCheck finds the room that pinned pods need.
-type pinnedCheck struct {
-	nodes map[string]*node
-	// known says which rows are pinned, by ID.
-	known map[string]bool
-	// surgePods has an entry for each node selector and affinity of pinned Deployments. It has the largest requests among their pods.
-	surgePods map[string]*Profile
+// profileOfVolumes returns the profile of a pod that needs nothing of a node but these volumes.
+func profileOfVolumes(volumes map[string]Volume) Profile {
+	tolerant := Profile{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}
+	return tolerant.WithVolumes(slices.Collect(maps.Values(volumes)))
 }
 
-func newPinnedCheck(nodes map[string]*node) pinnedCheck {
-	c := pinnedCheck{nodes: nodes, known: map[string]bool{}, surgePods: map[string]*Profile{}}
-	for _, n := range nodes {
-		for id, s := range n.selective {
-			if s.surge && c.isPinned(id, s.profile) {
-				c.addSurgePod(s.profile)
-			}
+// describe names the object that a candidate comes from.
+func (r *Rollup) describe(c candidate) string {
+	switch {
+	case c.workload.Kind != "":
+		return c.workload.String()
+	case c.row == nil:
+		return "PersistentVolumeClaim " + c.claim.String()
+	}
+	var names []string
+	for _, p := range r.pods {
+		if p.row == c.row || p.countedIn() == c.row {
+			names = append(names, "Pod "+p.key.String())
 		}
 	}
-	return c
-}
-
-func (c pinnedCheck) addSurgePod(p *Profile) {
-	var key digest.Encoder
-	for _, set := range p.Sets() {
-		encodeRequirements(&key, set)
-	}
-	largest := entryOf(c.surgePods, string(key), Profile{Requirements: p.Requirements, Alternatives: p.Alternatives, Resources: capacity.Resources{}})
-	raiseTo(largest.Resources, p.Resources)
-}
-
-// raiseTo sets each resource in amounts to at least its value in least.
-func raiseTo(amounts, least capacity.Resources) {
-	for name, amount := range least {
-		amounts[name] = max(amounts[name], amount)
-	}
-}
-
-// freeForSavings returns the free room of a static node, without the room that pinned pods need to return to their peak, and to roll out.
-func (c pinnedCheck) freeForSavings(n *node) capacity.Resources {
-	free := n.free()
-	for id, s := range n.selective {
-		if s.peak == s.running || !c.isPinned(id, s.profile) {
-			continue
-		}
-		for range s.peak - s.running {
-			free = free.Sub(s.profile.Resources)
-			free[corev1.ResourcePods]--
-		}
-	}
-	return free.Sub(c.roomForRollouts(n))
-}
-
-// roomForRollouts returns the room for the largest surge pod that can run on a node. That is enough for all rollouts, because they can take
-// turns. Each such node keeps this room, because the scheduler does not know about it, and may fill it on some of them.
-func (c pinnedCheck) roomForRollouts(n *node) capacity.Resources {
-	room := capacity.Resources{}
-	for _, p := range c.surgePods {
-		if p.MatchesLabels(n.labels) {
-			raiseTo(room, p.Resources)
-			room[corev1.ResourcePods] = 1
-		}
-	}
-	return room
-}
-
-func (c pinnedCheck) isPinned(id string, p *Profile) bool {
-	if pinned, known := c.known[id]; known {
-		return pinned
-	}
-	for _, n := range c.nodes {
-		if n.managed() && p.MatchesLabels(n.labels) {
-			c.known[id] = false
-			return false
-		}
-	}
-	c.known[id] = true
-	return true
+	slices.Sort(names)
+	return cmp.Or(cmp.Or(names...), "a CapacityRequest or CapacityBuffer")
 }

@@ -4,13 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/fit"
@@ -23,7 +20,7 @@ func besideStatic(t *testing.T, onAllNodes bool, static *builders.NodeBuilder, p
 	t.Helper()
 	r := podneeds.NewRollup()
 	r.SetCountsOnAllNodes(onAllNodes)
-	r.UpsertNode(builders.Node("m").Machine("m").Allocatable("cpu", "8", "pods", "10").Ready().Obj())
+	r.UpsertNode(builders.Node("m").Machine("m").Label("disk", "ssd").Allocatable("cpu", "8", "pods", "10").Ready().Obj())
 	r.UpsertNode(static.Obj())
 	for _, pod := range pods {
 		if err := r.UpsertPod(pod.Obj()); err != nil {
@@ -31,7 +28,7 @@ func besideStatic(t *testing.T, onAllNodes bool, static *builders.NodeBuilder, p
 		}
 	}
 	needs := r.Snapshot().Needs
-	return r.StaticRoomForSavings(time.Time{}, needs, fit.OnStaticNode, twoVolumes), needs
+	return r.StaticRoomForSavings(needs, fit.OnStaticNode, twoVolumes), needs
 }
 
 // twoVolumes is the attach limit of each node.
@@ -82,52 +79,6 @@ func TestAStaticNodeThatNoRunningPodCanUseIsLeftOut(t *testing.T) {
 	} {
 		if room, _ := besideStatic(t, tc.onAllNodes, tc.node, tc.pods...); len(room) > 0 {
 			t.Errorf("%s: got %v, want no room", name, room)
-		}
-	}
-}
-
-func TestSavingsLeaveTheRoomThatPinnedPodsHaveHad(t *testing.T) {
-	for name, tc := range map[string]struct {
-		owner, selects string
-		// left is how many of three pods are still there after some time.
-		left  int
-		after time.Duration
-		free  int64
-	}{
-		"a Deployment may roll out":     {"ReplicaSet", "static", 3, time.Hour, 2000},
-		"a StatefulSet has no surge":    {"StatefulSet", "static", 3, time.Hour, 2500},
-		"a service has shrunk":          {"ReplicaSet", "static", 1, time.Hour, 2000},
-		"it has shrunk two days ago":    {"ReplicaSet", "static", 1, 48 * time.Hour, 3000},
-		"it was deleted":                {"ReplicaSet", "static", 0, time.Hour, 4000},
-		"it exists, but has no pod":     {"StatefulSet", "static", 0, time.Hour, 2500},
-		"Jobs have ended":               {"Job", "static", 0, time.Hour, 2500},
-		"they have ended two days ago":  {"Job", "static", 0, 48 * time.Hour, 4000},
-		"a machine could run them, too": {"Job", "any", 0, time.Hour, 4000},
-	} {
-		r := podneeds.NewRollup()
-		r.UpsertNode(builders.Node("m").Machine("m").Label("any", "true").Obj())
-		r.UpsertNode(openStatic().Label("static", "true").Label("any", "true").Obj())
-		pods := []*corev1.Pod{onMachine("web").Obj()}
-		for _, app := range []string{"a", "b", "c"} {
-			pods = append(pods, onStatic(app).Owner(tc.owner, "pinned").NodeSelector(tc.selects, "true").Obj())
-		}
-		for _, pod := range pods {
-			if err := r.UpsertPod(pod); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if tc.owner == "StatefulSet" {
-			r.UpsertStatefulSet(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "pinned"},
-				Spec: appsv1.StatefulSetSpec{Replicas: new(int32(1))}})
-		}
-		start := time.Unix(1e9, 0)
-		r.StaticRoomForSavings(start, r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
-		for _, pod := range pods[1+tc.left:] {
-			r.DeletePod(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
-		}
-		room := r.StaticRoomForSavings(start.Add(tc.after), r.Snapshot().Needs, fit.OnStaticNode, twoVolumes)
-		if len(room) != 1 || room[0].Free[corev1.ResourceCPU] != tc.free {
-			t.Errorf("%s: got %v, want %d millicores", name, room, tc.free)
 		}
 	}
 }

@@ -32,6 +32,7 @@ var Kinds = []Kind{
 	kind(neverFails(volumes.Upsert), byName((*podneeds.Rollup).DeleteVolume)),
 	kind(neverFails((*podneeds.Rollup).UpsertDeployment), (*podneeds.Rollup).DeleteDeployment),
 	kind(neverFails((*podneeds.Rollup).UpsertStatefulSet), (*podneeds.Rollup).DeleteStatefulSet),
+	kind(neverFails((*podneeds.Rollup).UpsertCronJob), (*podneeds.Rollup).DeleteCronJob),
 	kind((*podneeds.Rollup).UpsertDaemonSet, (*podneeds.Rollup).DeleteDaemonSet),
 	kind((*podneeds.Rollup).UpsertRequest, (*podneeds.Rollup).DeleteRequest),
 	kind((*podneeds.Rollup).UpsertPod, (*podneeds.Rollup).DeletePod),

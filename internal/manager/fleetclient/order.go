@@ -98,6 +98,14 @@ func (s *State) offerings() (all []feedposition.Offering) {
 	return all
 }
 
+// Templates describes the nodes of the offerings.
+func (s *State) Templates() (all []podneeds.Template) {
+	for _, o := range s.offerings() {
+		all = append(all, o.Template)
+	}
+	return all
+}
+
 // sameLabels reports whether two versions of an offering match the same machines.
 func sameLabels(a, b *fleetv1alpha1.AvailableCapacitySpec) bool {
 	return maps.Equal(a.NodeTemplate.Labels, b.NodeTemplate.Labels) && slices.Equal(a.OptionalLabels, b.OptionalLabels) &&

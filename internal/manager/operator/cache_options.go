@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -91,6 +92,11 @@ func strip(obj any) (any, error) {
 		o.Labels = nil
 		o.Status = appsv1.ReplicaSetStatus{Conditions: o.Status.Conditions} // its only condition is ReplicaFailure
 		o.Spec = appsv1.ReplicaSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds, Template: stripTemplate(&o.Spec.Template.Spec)}
+	case *batchv1.CronJob:
+		o.Labels = nil
+		o.Status = batchv1.CronJobStatus{}
+		job := batchv1.JobSpec{Template: stripTemplate(&o.Spec.JobTemplate.Spec.Template.Spec)}
+		o.Spec = batchv1.CronJobSpec{JobTemplate: batchv1.JobTemplateSpec{Spec: job}}
 	case *resourcev1.ResourceClaim:
 		o.Spec.Devices.Config = nil
 		o.Status.Devices = nil
@@ -162,10 +168,12 @@ func grantedResources(pod *corev1.Pod, statuses []corev1.ContainerStatus) (out [
 	return out
 }
 
-// stripTemplate keeps the requests and the node selector of a pod template.
+// stripTemplate keeps the requests of a pod template, and what decides on which nodes its pods can run.
 func stripTemplate(spec *corev1.PodSpec) corev1.PodTemplateSpec {
-	spec.Containers = stripContainers(spec.Containers)
-	spec.InitContainers = stripContainers(spec.InitContainers)
-	return corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: spec.Containers, InitContainers: spec.InitContainers, Resources: spec.Resources,
-		NodeSelector: spec.NodeSelector}}
+	kept := corev1.PodSpec{Containers: stripContainers(spec.Containers), InitContainers: stripContainers(spec.InitContainers), Resources: spec.Resources,
+		NodeName: spec.NodeName, NodeSelector: spec.NodeSelector, Tolerations: spec.Tolerations, PriorityClassName: spec.PriorityClassName}
+	if spec.Affinity != nil && spec.Affinity.NodeAffinity != nil {
+		kept.Affinity = &corev1.Affinity{NodeAffinity: spec.Affinity.NodeAffinity}
+	}
+	return corev1.PodTemplateSpec{Spec: kept}
 }

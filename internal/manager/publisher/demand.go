@@ -238,6 +238,7 @@ func (d *Demand) onFeed(c fleetclient.Change) {
 			d.signal()
 		}
 		d.feed = c.State
+		d.rollup.SetOfferings(c.Templates())
 		d.nodes.identify(c.State)
 	})
 }
@@ -328,7 +329,7 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	if d.feed.Survey || d.rollup.NeedsSurvey() {
 		survey = d.rollup.SurveyAt(now)
 	}
-	staticRoom := d.rollup.StaticRoomForSavings(now, snapshot.Needs, fit.OnStaticNode, d.attachLimits.LowestOn)
+	staticRoom := d.rollup.StaticRoomForSavings(snapshot.Needs, fit.OnStaticNode, d.attachLimits.LowestOn)
 	ignoresPlans := 2*d.rollup.PendingOf(unplanned) > d.rollup.Pending()
 	for name, r := range d.unacknowledged {
 		if !r.done.Load() && d.rollup.Counted(name) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/proto"
@@ -51,7 +50,7 @@ func rollUpOf5000(t testing.TB, needs int) *podneeds.Rollup {
 }
 
 func staticRoomOf(r *podneeds.Rollup, needs []podneeds.Need) []podneeds.StaticNode {
-	return r.StaticRoomForSavings(time.Time{}, needs, fit.OnStaticNode, volumes.NewLimits().LowestOn)
+	return r.StaticRoomForSavings(needs, fit.OnStaticNode, volumes.NewLimits().LowestOn)
 }
 
 func BenchmarkTheRoomOf5000StaticNodes(b *testing.B) {

@@ -1,0 +1,198 @@
+package podneeds
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/digest"
+)
+
+// This file keeps savings off the reserved nodes: the static nodes that can run a pinned pod. No object says how far a workload will grow,
+// so all of their free room is reserved. A saving plans no pod there. The scheduler does not know the plan, so a saving also evicts no
+// pod that fits on a dedicated node: a reserved node that ordinary pods hardly use.
+
+// sharedFrom is the part of a reserved node that ordinary pods have to request for the node to be shared. In a busy cluster the scheduler
+// gives such a node's room to any new pod. Keeping evicted pods off it would stop nearly all savings, and protect little.
+const sharedFrom = 0.25
+
+// reservations are the reserved nodes, and the pods that they are reserved for.
+type reservations struct {
+	// nodes has one of the kinds of pinned pods for each node.
+	nodes map[*node]candidate
+	// rows and claims are those of the pinned pods.
+	rows   sets.Set[*row]
+	claims sets.Set[types.NamespacedName]
+}
+
+func (r *Rollup) reservations() *reservations {
+	found := &reservations{nodes: map[*node]candidate{}, rows: sets.New[*row](), claims: sets.New[types.NamespacedName]()}
+	index := newNodeIndex(r.nodes)
+	if !slices.ContainsFunc(index.all, (*node).static) {
+		return found
+	}
+	isPinned := map[string]bool{}
+	for _, c := range r.unofferedPods() {
+		key := placementKey(c.profile)
+		if _, known := isPinned[key]; !known {
+			nodes := index.staticNodesIfPinned(c.profile)
+			isPinned[key] = len(nodes) > 0
+			for _, n := range nodes {
+				found.nodes[n] = c
+			}
+		}
+		if isPinned[key] {
+			found.rows.Insert(c.row)
+			found.claims.Insert(c.claim)
+		}
+	}
+	found.addPodsWithDevices(r)
+	return found
+}
+
+// addPodsWithDevices reserves the static nodes that run a pod with ResourceClaims. The roll-up does not know which nodes have its devices.
+func (x *reservations) addPodsWithDevices(r *Rollup) {
+	withDevices := sets.New[*row]()
+	for _, w := range r.rows {
+		if w.profile.Devices != nil {
+			withDevices.Insert(w)
+		}
+	}
+	if withDevices.Len() == 0 {
+		return
+	}
+	for _, p := range r.pods {
+		if p.node != nil && p.node.static() && withDevices.Has(p.row) {
+			x.nodes[p.node] = candidate{profile: &p.row.profile, row: p.row}
+			x.rows.Insert(p.row)
+		}
+	}
+}
+
+// isOrdinary reports whether a pod takes room on its static node, although it could run on a machine.
+func (x *reservations) isOrdinary(p *pod) bool {
+	if p.row == nil || p.ended || p.row.profile.Priority >= systemPriority || x.rows.Has(p.row) {
+		return false
+	}
+	return !slices.ContainsFunc(p.terms.Claims(), func(name string) bool { return x.claims.Has(p.claim(name)) })
+}
+
+// dedicatedNodes returns the reserved nodes that are not shared. Those with most free cpu come first.
+func (x *reservations) dedicatedNodes() (nodes []*node) {
+	for n := range x.nodes {
+		if !x.isShared(n) {
+			nodes = append(nodes, n)
+		}
+	}
+	slices.SortFunc(nodes, func(a, b *node) int {
+		return cmp.Or(cmp.Compare(b.freeCPU(), a.freeCPU()), cmp.Compare(a.name, b.name))
+	})
+	return nodes
+}
+
+// isShared reports whether ordinary pods request more than sharedFrom of a node's cpu or memory.
+func (x *reservations) isShared(n *node) bool {
+	var cpu, memory float64
+	for _, p := range n.pods {
+		if x.isOrdinary(p) {
+			cpu += float64(p.row.profile.Resources[corev1.ResourceCPU])
+			memory += float64(p.row.profile.Resources[corev1.ResourceMemory])
+		}
+	}
+	size := capacity.ResourcesOf(n.allocatable)
+	return cpu > sharedFrom*float64(size[corev1.ResourceCPU]) || memory > sharedFrom*float64(size[corev1.ResourceMemory])
+}
+
+// placementKey returns the same text for profiles with the same node affinity, tolerations and requests.
+func placementKey(p *Profile) string {
+	var key digest.Encoder
+	for _, set := range p.Sets() {
+		encodeRequirements(&key, set)
+	}
+	for _, t := range p.Tolerations {
+		key.Texts([]string{t.Key, string(t.Operator), t.Value, string(t.Effect)})
+	}
+	key.Texts([]string{fmt.Sprint(p.Resources)})
+	return string(key)
+}
+
+// podsThatFitOnDedicatedNodes returns the pods on machines whose successors the scheduler might put on a dedicated node.
+func (r *Rollup) podsThatFitOnDedicatedNodes() sets.Set[*pod] {
+	found := sets.New[*pod]()
+	open := r.reservations().dedicatedNodes()
+	if len(open) == 0 {
+		return found
+	}
+	fits := map[*row]bool{}
+	for _, n := range r.nodes {
+		if !n.managed() || n.draining {
+			continue
+		}
+		for _, p := range n.pods {
+			w := p.countedIn()
+			if w == nil || p.row == nil {
+				continue
+			}
+			if _, known := fits[w]; !known {
+				fits[w] = slices.ContainsFunc(withCPUFor(p, open), func(to *node) bool { return to.attracts(p) })
+			}
+			if fits[w] {
+				found.Insert(p)
+			}
+		}
+	}
+	return found
+}
+
+// attracts reports whether the scheduler might choose a static node for the successor of a pod, although a machine has room for it.
+func (n *node) attracts(p *pod) bool {
+	profile := &p.countedIn().profile
+	return n.ready && !n.avoided && n.free()[corev1.ResourcePods] > 0 && n.takes(profile) && !n.hasReplicaThatRepels(p)
+}
+
+// hasReplicaThatRepels reports whether the node runs a pod like p, which keeps p off it by an anti-affinity or a host port.
+func (n *node) hasReplicaThatRepels(p *pod) bool {
+	if len(p.row.profile.AntiAffinity) == 0 {
+		return false
+	}
+	for _, other := range n.pods {
+		if other.row == p.row && !other.ended {
+			return true
+		}
+	}
+	return false
+}
+
+// Reservation is a static node whose free room is kept for pods that no new node could run.
+type Reservation struct {
+	Node string
+	// For names an object that needs the node, such as "Deployment shop/ingress".
+	For string
+}
+
+// ReservationThatKeeps returns why no saving evicts the pods of a machine's Node: the scheduler might put one of them on a dedicated node.
+// It also returns that pod. The reservation is nil if there is no such pod.
+func (r *Rollup) ReservationThatKeeps(name string) (types.NamespacedName, *Reservation) {
+	var pods []*pod
+	for p := range r.podsThatFitOnDedicatedNodes() {
+		if p.node.name == name && !p.ended {
+			pods = append(pods, p)
+		}
+	}
+	if len(pods) == 0 {
+		return types.NamespacedName{}, nil
+	}
+	first := slices.MinFunc(pods, func(a, b *pod) int { return compareNames(a.key, b.key) })
+	reserved := r.reservations()
+	for _, n := range reserved.dedicatedNodes() {
+		if n.attracts(first) {
+			return first.key, &Reservation{Node: n.name, For: r.describe(reserved.nodes[n])}
+		}
+	}
+	return types.NamespacedName{}, nil
+}

@@ -1,0 +1,26 @@
+# Two static nodes are for a service that selects them. No saving moves other pods there, so the service can grow from 2 to 10 pods.
+# expect: pending == 0
+# expect: evictions == 0
+seed: 1
+until: 5h
+offerings:
+- {name: m-8, cost: 0.35, allocatable: {cpu: '8', memory: 32Gi}, domains: [{name: a, stock: 100}]}
+nodes: [{offering: '', launch: 5s, register: 55s}]
+clusters:
+- id: drover
+  scheduler: drover
+  staticNodes: [{count: 2, allocatable: {cpu: '8', memory: 32Gi}, labels: {pool: licensed}}]
+- id: stock
+  scheduler: stock
+  staticNodes: [{count: 2, allocatable: {cpu: '8', memory: 32Gi}, labels: {pool: licensed}}]
+events:
+- {at: 0s, cluster: drover, create: {name: solver, replicas: 2, template: {metadata: {labels: {app: solver}}, spec: {nodeSelector: {pool: licensed}, containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 1m, cluster: drover, create: {name: old, replicas: 14, template: {metadata: {labels: {app: old}}, spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 10m, cluster: drover, create: {name: web, replicas: 12, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 20m, cluster: drover, delete: {name: old}}
+- {at: 3h, cluster: drover, scale: {name: solver, replicas: 10}}
+- {at: 0s, cluster: stock, create: {name: solver, replicas: 2, template: {metadata: {labels: {app: solver}}, spec: {nodeSelector: {pool: licensed}, containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 1m, cluster: stock, create: {name: old, replicas: 14, template: {metadata: {labels: {app: old}}, spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 10m, cluster: stock, create: {name: web, replicas: 12, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, resources: {requests: {cpu: '1'}}}]}}}}
+- {at: 20m, cluster: stock, delete: {name: old}}
+- {at: 3h, cluster: stock, scale: {name: solver, replicas: 10}}
