@@ -132,6 +132,7 @@ func (p *present) start() *steps {
 	in, daemons := p.plannerInput(&snapshot)
 	in.IgnoresPlans = p.ignoresPlans()
 	in.Standing = survey.Pods
+	in.Replicas = survey.Replicas
 	in.EvictionWeights = survey.EvictionWeights
 	s := &steps{planBuilder: p.planBuilder, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
 		launches: map[string]plan.Launch{}, before: map[string]plan.Allotment{}, drifted: map[string][]string{}}

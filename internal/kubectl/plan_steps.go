@@ -214,6 +214,7 @@ func (s *steps) carryOut(made *plan.Plan) (changed bool) {
 		machines = append(machines, plan.Machine{ID: id, Offering: o.Name, Domain: launch.Domain, State: plan.MachineActive,
 			Labels: labelsOf(o, &launch), Taints: o.Taints, Cost: domainOf(o, launch.Domain).Cost, Allotment: launch.Allotment, ReclaimRefused: true})
 	}
+	s.in.Replicas = replicasAfter(s.in, machines)
 	s.in.Machines = machines
 	s.in.Standing = map[string]map[string]int32{}
 	for _, m := range machines {

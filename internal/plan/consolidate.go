@@ -51,6 +51,7 @@ func (c consolidation) run(plan *Plan) {
 	}
 	effort := min(c.Effort, maxSearch)
 	markBusy(c.Placement)
+	c.FollowReplicas()
 	next := laps{retiring: model.Lap{Completed: true}}
 	if c.in.Review != nil {
 		c.Effort = effort
@@ -205,7 +206,7 @@ func (c consolidation) repackNewNodes() {
 	c.Improve(model.Revision{
 		Pack:   func() bool { return packers.Repack(c.Placement, model.SpareRoom) },
 		Better: func(model.Outcome) bool { return alternatives.MinValuesCost(c.Placement, c.AddedHosts()...) <= more },
-		Guards: []model.Guard{c.KeepsAllWidths(), c.KeepsSpotLimits(), passesRehearsal(c.Placement, 0)},
+		Guards: []model.Guard{c.KeepsAllWidths(), c.KeepsServices, c.KeepsSpotLimits(), passesRehearsal(c.Placement, 0)},
 	})
 }
 

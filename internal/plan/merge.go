@@ -49,7 +49,7 @@ func (c consolidation) mergers(most int32) (found []merger) {
 func merge(found []merger, rehearse bool) bool {
 	return slices.ContainsFunc(found, func(m merger) bool {
 		r := m.revision()
-		r.Guards = []model.Guard{leavesHalfOfLimits(m.p), m.p.KeepsAllWidths(), m.p.KeepsAllowedPlaces()}
+		r.Guards = []model.Guard{leavesHalfOfLimits(m.p), m.p.KeepsAllWidths(), m.p.KeepsServices, m.p.KeepsAllowedPlaces()}
 		if rehearse {
 			r.Guards = append(r.Guards, passesRehearsal(m.p, m.saving/2))
 		}

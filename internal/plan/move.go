@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 
@@ -59,7 +60,7 @@ func (m *mover) vacate(from *model.Host, launch bool, guards ...model.Guard) boo
 		Removes: []*model.Host{from},
 		Pack:    func() bool { return m.moveAll(from, loads, launch) },
 		Better:  m.pays(from, m.PriceFor(from.Cost, from.Shape, loads...)),
-		Guards:  append([]model.Guard{alternatives.KeepsSpotApart(m.Placement, from, loads), m.KeepsWidths(loads)}, guards...),
+		Guards:  append([]model.Guard{alternatives.KeepsSpotApart(m.Placement, from, loads), m.KeepsWidths(loads), m.KeepsServices}, guards...),
 	})
 }
 
@@ -106,7 +107,9 @@ func (m *mover) moveAll(from *model.Host, loads []model.Load, launch bool) bool 
 	for _, l := range loads {
 		m.Place(from, l.Demand, -l.Pods)
 	}
+	placed := m.moveReplicas(from, loads)
 	for _, l := range loads {
+		l.Pods -= placed[l.Demand]
 		move := m.move
 		if l.Demand.SpreadHard() {
 			move = m.moveSpread
@@ -202,33 +205,46 @@ func takesPodsOf(h *model.Host, from *model.Host) bool {
 // moveToFreeRoom places the load on hosts within w, the static ones first. It returns how many pods have no room.
 func (m *mover) moveToFreeRoom(from *model.Host, l model.Load, w model.Where) (rest int32) {
 	rest = l.Pods
-	for _, h := range m.staticTargets(from) {
-		if rest > 0 && m.Spend(1) && w.Allows(h.Shape) {
-			n := min(rest, m.Room(h, l.Demand, model.ForNewPods))
+	if rest == 0 {
+		return 0
+	}
+	for h := range m.targets(from, l.Demand) {
+		if n := min(rest, m.Room(h, l.Demand, model.ForNewPods)); n > 0 && w.Allows(h.Shape) {
 			m.Place(h, l.Demand, n)
 			rest -= n
 		}
-	}
-	for i := 0; rest > 0; i++ {
-		if i < len(m.to) {
-			i = m.free.Next(i, l.Demand.Request)
-		}
-		if i == len(m.Hosts) || !m.Spend(1) {
+		if rest == 0 {
 			break
 		}
-		h := m.Hosts[i]
-		if i < len(m.to) { // the remaining hosts were added later
-			h = m.to[i].Host
-			m.visited = append(m.visited, i)
-		}
-		n := min(rest, m.Room(h, l.Demand, model.ForNewPods))
-		if n == 0 || !takesPodsOf(h, from) || !w.Allows(h.Shape) {
-			continue
-		}
-		m.Place(h, l.Demand, n)
-		rest -= n
 	}
 	return rest
+}
+
+// targets returns the hosts that may get pods of d from a host, the static ones first, while the effort lasts.
+func (m *mover) targets(from *model.Host, d *model.Demand) iter.Seq[*model.Host] {
+	return func(yield func(*model.Host) bool) {
+		for _, h := range m.staticTargets(from) {
+			if !m.Spend(1) || !yield(h) {
+				return
+			}
+		}
+		for i := 0; ; i++ {
+			if i < len(m.to) {
+				i = m.free.Next(i, d.Request)
+			}
+			if i == len(m.Hosts) || !m.Spend(1) {
+				return
+			}
+			h := m.Hosts[i]
+			if i < len(m.to) { // the remaining hosts were added later
+				h = m.to[i].Host
+				m.visited = append(m.visited, i)
+			}
+			if takesPodsOf(h, from) && !yield(h) {
+				return
+			}
+		}
+	}
 }
 
 // exchange moves all pods of a host to one cheaper new node, if there is one, and marks it as leaving. This does not change
@@ -240,6 +256,7 @@ func (m *mover) exchange(from *model.Host, guards ...model.Guard) bool {
 	if from.Has((*model.Demand).JoinsByHost) { // the pods that they need may have left
 		guards = append([]model.Guard{m.KeepsRulesBetweenPods()}, guards...)
 	}
+	guards = append([]model.Guard{m.KeepsServices}, guards...)
 	limit := from.Cost - leastSavingOf(from)
 	pack := func() bool {
 		pl := cheaperPool(m.Placement, from, limit)

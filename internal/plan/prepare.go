@@ -65,7 +65,7 @@ func (c *Cluster) translate(machines []Machine) []model.Machine {
 		out[i] = model.Machine{
 			Index: i, ID: m.ID, Group: m.Group, At: model.PoolName{OfferingName: m.Offering, Domain: m.Domain}, Labels: m.Labels, State: machineStates[m.State],
 			Settled: m.Settled, Reused: m.Reused, Unschedulable: m.Unschedulable, ReclaimRefused: m.ReclaimRefused, NoMerge: m.NoMerge,
-			Planned: m.Allotment.Pods, Running: running, RunningDemands: running, Surveyed: surveyed,
+			Planned: m.Allotment.Pods, Running: running, RunningDemands: running, Surveyed: surveyed, Replicas: c.Replicas[m.ID],
 		}
 	}
 	return out

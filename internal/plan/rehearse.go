@@ -30,6 +30,11 @@ type rehearsal struct {
 	stage *model.Placement
 	// siblings are those of the pod that is being placed.
 	siblings siblings
+	// onStage has the host of the stage for each machine of the plan.
+	onStage map[*model.Host]*model.Host
+	// replicas are those that move, and moved has the hosts that they have got in a run.
+	replicas []*model.Replica
+	moved    map[*model.Replica]*model.Host
 	// tolerance is what the machines may cost that stay because one of their pods gets no node.
 	tolerance float64
 }
@@ -39,6 +44,8 @@ type evicted struct {
 	*model.Demand
 	from  *model.Host
 	skews []*model.Skew
+	// replica is set if the survey names the pod's service.
+	replica *model.Replica
 }
 
 // leavesWith reports whether a drain may evict two pods together. Nodes take turns, and so do pods that ask to be apart.
@@ -58,7 +65,12 @@ func newRehearsal(plan *model.Placement) rehearsal {
 	for _, d := range stage.Demands {
 		shrink(stage, d)
 	}
-	return rehearsal{plan: plan, stage: stage, siblings: siblings{zones: sets.New[string](), hosts: sets.New[*model.Host]()}}
+	r := rehearsal{plan: plan, stage: stage, siblings: siblings{zones: sets.New[string](), hosts: sets.New[*model.Host]()},
+		onStage: make(map[*model.Host]*model.Host, len(stage.Hosts)), moved: map[*model.Replica]*model.Host{}}
+	for i, h := range stage.Hosts {
+		r.onStage[plan.Hosts[i]] = h
+	}
+	return r
 }
 
 // passesRehearsal guards that a new rehearsal of the plan succeeds.
@@ -111,6 +123,7 @@ func (r rehearsal) succeeds() (ok bool) {
 			}
 			pods = append(pods, slices.Repeat([]evicted{{Demand: l.Demand, from: l.Host, skews: skews[l.Demand]}}, int(l.Pods))...)
 		}
+		r.replicas = r.leavingReplicas()
 		for run := 0; ok && run < min(maxRuns, rehearsalEffort/work); run++ {
 			r.plan.Spend(work)
 			r.stage.Suppose(func() {
@@ -122,6 +135,27 @@ func (r rehearsal) succeeds() (ok bool) {
 		}
 	})
 	return ok
+}
+
+// leavingReplicas returns the replicas that run on the leaving hosts.
+func (r rehearsal) leavingReplicas() (replicas []*model.Replica) {
+	for _, h := range r.plan.Hosts[:len(r.plan.Machines)] {
+		if h.Leaving && !h.Busy {
+			replicas = append(replicas, r.plan.ReplicasFrom(h)...)
+		}
+	}
+	return replicas
+}
+
+// nameReplicas gives each replica the first of the equal pods of its host. The later ones are probably of the same services, and can then go anywhere.
+func (r rehearsal) nameReplicas(pods []evicted) {
+	for _, replica := range r.replicas {
+		from := r.onStage[replica.From]
+		matches := func(e evicted) bool { return e.from == from && e.Demand == replica.Demand && e.replica == nil }
+		if i := slices.IndexFunc(pods, matches); i >= 0 {
+			pods[i].replica = replica
+		}
+	}
 }
 
 // widths returns those of the demands that ask to be apart, and have pods on leaving hosts.
@@ -184,6 +218,7 @@ func (r rehearsal) evict() (loads []model.HostLoad, seats []seat) {
 
 // run places the pods once. The runs take turns in preferring full nodes, empty nodes, and any. The result depends only on the arguments.
 func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*model.Skew, widths map[*model.Demand]podspread.Width) bool {
+	clear(r.moved)
 	random := mathutil.RandomSequence(number)
 	fullness := []float64{10, -10, 0}[number%3]
 	mathutil.Shuffle(&random, pods)
@@ -197,6 +232,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*model.
 		}
 		slices.SortStableFunc(pods, func(a, b evicted) int { return cmp.Compare(turn[a.Demand], turn[b.Demand]) })
 	}
+	r.nameReplicas(pods)
 	// A pod that a spread constraint holds back is tried again after the others.
 	for failed := 0; failed < len(pods); pods = pods[1:] {
 		pod := pods[0]
@@ -211,7 +247,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*model.
 			}
 			if move.Rules.Nodes {
 				place := r.siblings.place(s.Host)
-				options.Add(place, s.Shape.Taints, false)
+				options.Add(place, s.Shape.Taints, move.Rules.Default && s.State() == model.StateStatic)
 				if move.Narrows(place) {
 					continue
 				}
@@ -232,6 +268,7 @@ func (r rehearsal) run(number int, pods []evicted, seats []seat, skews []*model.
 		default:
 			r.stage.Place(best.Host, pod.Demand, 1)
 			model.Follow(skews, model.HostLoad{Host: best.Host, Load: model.Load{Demand: pod.Demand, Pods: 1}})
+			r.moved[pod.replica] = best.Host
 			failed = 0
 		}
 	}
@@ -264,6 +301,9 @@ func (s siblings) place(h *model.Host) podspread.Place {
 
 // moveOf returns the move of the first of the pods, and sets the siblings. As in a drain, the later pods are still on their hosts.
 func (r rehearsal) moveOf(pods []evicted, before podspread.Width) podspread.Move {
+	if replica := pods[0].replica; replica != nil {
+		return r.moveOfReplica(replica)
+	}
 	d := pods[0].Demand
 	if !model.RunsSpread(d) {
 		return podspread.Move{}
@@ -279,6 +319,17 @@ func (r rehearsal) moveOf(pods []evicted, before podspread.Width) podspread.Move
 		}
 	}
 	return podspread.Move{Rules: d.SpreadRules.Unfiltered(), Before: before, Others: podspread.Width{Zones: r.siblings.zones.Len(), Nodes: r.siblings.hosts.Len()}}
+}
+
+// moveOfReplica is moveOf for a service without a rule.
+func (r rehearsal) moveOfReplica(replica *model.Replica) podspread.Move {
+	clear(r.siblings.hosts)
+	for _, other := range replica.Service {
+		if other != replica {
+			r.siblings.hosts.Insert(cmp.Or(r.moved[other], r.onStage[other.From]))
+		}
+	}
+	return podspread.Move{Rules: podspread.DefaultRules(), Before: podspread.Width{Nodes: 2}, Others: podspread.Width{Nodes: r.siblings.hosts.Len()}}
 }
 
 // open reports whether the seat has a free place for the first of the pods, and whether one is reserved for a pod that leaves with it. The

@@ -106,6 +106,8 @@ type Cluster struct {
 	// Standing is how many pods run on each machine, by machine and need, or nil if unknown. Pods that must not move also
 	// count under the need "".
 	Standing map[string]map[string]int32
+	// Replicas has, by machine, the services without a rule that run there and on another machine. A saving leaves each on two nodes.
+	Replicas map[string]podneeds.Replicas
 	// StaticRoom is free room on nodes that the autoscaler does not own. A saving may move running pods there, if Standing is known.
 	StaticRoom []podneeds.StaticNode
 	// EvictionWeights is what the eviction of all pods of a machine counts, by machine. Without an entry, each pod counts 1.

@@ -101,7 +101,8 @@ func runningWidth(p *model.Placement, d *model.Demand) podspread.Width {
 // neededBySpreads returns the retiring hosts that must get no taint, as it outweighs a spread. Without them, new pods of a demand would find
 // room in fewer zones, or on a single node.
 func neededBySpreads(p *model.Placement) map[*model.Host]bool {
-	asksToBeApart := func(d *model.Demand) bool { return d.SpreadRules.Nodes }
+	services := needsOfRetiringServices(p)
+	asksToBeApart := func(d *model.Demand) bool { return d.SpreadRules.Nodes || services[d.ID] }
 	if !slices.ContainsFunc(p.Hosts, retires) || !slices.ContainsFunc(p.Demands, asksToBeApart) {
 		return nil
 	}

@@ -215,11 +215,13 @@ func TestClaimsGetTheirNodes(t *testing.T) {
 			cluster.eachWay(t, func(t *testing.T, g gpuCluster) {
 				r := g.run(t)
 				launches := c.nodes
+				nodes := c.nodes
 				if !g.described {
 					launches += c.surplus
+					nodes = max(nodes, min(launches, 2)) // the service keeps a second node
 				}
-				if r.Pending > 0 || r.Nodes != c.nodes || r.Launches != launches || r.ActionsInLastHalf > 0 {
-					t.Errorf("%d pods are pending on %d nodes after %d launches, want none on %d after %d", r.Pending, r.Nodes, r.Launches, c.nodes, launches)
+				if r.Pending > 0 || r.Nodes != nodes || r.Launches != launches || r.ActionsInLastHalf > 0 {
+					t.Errorf("%d pods are pending on %d nodes after %d launches, want none on %d after %d", r.Pending, r.Nodes, r.Launches, nodes, launches)
 				}
 				if r.Evictions > 0 && launches == c.nodes {
 					t.Errorf("%d pods were evicted, although no node can go", r.Evictions)

@@ -11,6 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // schedulersChoice is a kind of waste: a pod had a place that kept its spread, and the scheduler chose another.
@@ -24,7 +27,7 @@ type move struct {
 	replicas, rollouts int
 }
 
-// width is the number of a workload's zones, if its rules name them, and of its nodes, up to two. It is zero without rules.
+// width is the number of a workload's zones, if its rules name them, and of its nodes, up to two. It is zero for a Job without rules.
 type width struct{ zones, nodes int }
 
 func (w width) below(other width) bool { return w.zones < other.zones || w.nodes < other.nodes }
@@ -32,8 +35,7 @@ func (w width) below(other width) bool { return w.zones < other.zones || w.nodes
 // widthWith returns the width of a pod's workload if the pod is on a node.
 func widthWith(p *pod, on *node) width { return widthAmong(p.workload.pods, p, on) }
 
-func widthAmong(pods []*pod, p *pod, on *node) (w width) {
-	var keys []string
+func keysOfRules(p *pod) (keys []string) {
 	for _, c := range p.Spec.TopologySpreadConstraints {
 		keys = append(keys, c.TopologyKey)
 	}
@@ -45,6 +47,11 @@ func widthAmong(pods []*pod, p *pod, on *node) (w width) {
 			keys = append(keys, term.PodAffinityTerm.TopologyKey)
 		}
 	}
+	return keys
+}
+
+func widthAmong(pods []*pod, p *pod, on *node) (w width) {
+	keys := keysOfRules(p)
 	zones := sets.New(zoneOfNode(on))
 	nodes := sets.New(on)
 	for _, other := range pods {
@@ -56,10 +63,25 @@ func widthAmong(pods []*pod, p *pod, on *node) (w width) {
 	if slices.Contains(keys, corev1.LabelTopologyZone) {
 		w.zones = zones.Len()
 	}
-	if len(keys) > 0 {
+	if len(keys) > 0 || isReplica(p) {
 		w.nodes = min(nodes.Len(), 2)
 	}
 	return w
+}
+
+// isReplica reports whether the pod is a replica that does not ask to run together with other pods.
+func isReplica(p *pod) bool {
+	return p.workload.Kind != kindJob && p.Spec.RestartPolicy == corev1.RestartPolicyAlways && podneeds.ProfileOfPod(p.Pod).Group == nil
+}
+
+// hasRule reports whether the pod has a spread or an anti-affinity. Without one, only a saving has to keep the width of its service.
+func hasRule(p *pod) bool { return len(keysOfRules(p)) > 0 }
+
+// isSaving reports whether the node is drained to save money.
+func (o *observer) isSaving(n *node) bool {
+	return slices.ContainsFunc(o.c.drains.feed.Instructions, func(i *drain.Instruction) bool {
+		return i.ID == drain.ReclaimOf(n.Node) && (i.Cause == capacity.RemovalSurplus || i.Cause == capacity.RemovalConsolidated)
+	})
 }
 
 // placesOf returns the nodes on which the scheduler would accept a pod like p, if p were gone.
@@ -106,6 +128,9 @@ func (o *observer) evicted(p *pod) {
 	first := cmp.Or(o.seen[p.node].widths[p.workload], before)
 	o.seen[p.node].widths[p.workload] = first
 	before = width{min(before.zones, first.zones), min(before.nodes, first.nodes)}
+	if !hasRule(p) && !o.isSaving(p.node) {
+		before = width{}
+	}
 	if len(places) == 0 && !o.expired(p.node) {
 		places = o.placesAfterDrain(p)
 	}
@@ -187,7 +212,7 @@ func (o *observer) bound(p *pod) {
 		return
 	}
 	o.checkLanding(p)
-	if after != (width{}) && o.since(o.firstBoundAt[w]) > noticeWithin {
+	if hasRule(p) && o.since(o.firstBoundAt[w]) > noticeWithin {
 		o.checkTaints(p, after)
 	}
 }

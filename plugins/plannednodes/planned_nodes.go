@@ -27,7 +27,7 @@
 //   - Filter keeps other pods from using the room that a plan reserves. It also keeps an unmovable pod off a large retiring node,
 //     until the autoscaler has had time to launch a cheaper node or to keep the large one.
 //   - Score fills the planned nodes evenly with pods that have several hard spread constraints. It also keeps unmovable pods together,
-//     packs pods with accelerators, and keeps other pods away from free accelerators.
+//     packs pods with accelerators, and keeps other pods away from free accelerators. It leads a replica without a rule to a second node.
 //   - Reserve counts the pod against the node's plan, and Unreserve undoes that.
 //
 // The plugin registers no cluster events, because the scheduler would then check every waiting pod for each new node. Instead the plugin

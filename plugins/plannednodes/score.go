@@ -21,17 +21,21 @@ var (
 const preferredNodesKey = Name + "/preferred"
 
 // PreScore chooses how Score rates the nodes. A pod with several hard spread constraints prefers the domains that have the most planned room
-// left for it. For an unmovable pod, or in a cluster with accelerators, Score rates how well a node suits the pod. All other pods skip
-// Score.
+// left for it. For an unmovable pod, or in a cluster with accelerators, Score rates how well a node suits the pod. A replica whose
+// service runs on a single node prefers the others. All other pods skip Score.
 func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *corev1.Pod, nodes []fwk.NodeInfo) *fwk.Status {
 	if preferred := p.preferredNodesForSpread(pod, nodes); preferred != nil {
 		p.removeNodesToAvoid(pod, preferred)
 		state.Write(preferredNodesKey, nodeNamesState{Set: preferred})
 		return nil
 	}
+	onlyNode := p.onlyNodeOf(pod)
+	if onlyNode != "" {
+		state.Write(onlyNodeKey, onlyNodeState(onlyNode))
+	}
 	unmovable := isUnmovable(pod, p.cluster)
 	accelerators := p.specialNodes.knownAccelerators()
-	if !unmovable && len(accelerators) == 0 {
+	if !unmovable && len(accelerators) == 0 && onlyNode == "" {
 		return fwk.NewStatus(fwk.Skip)
 	}
 	state.Write(suitabilityKey, &suitabilityState{
@@ -101,7 +105,7 @@ func domainCombinations(nodes []fwk.NodeInfo, keys []string) []string {
 // Score gives the highest score to the nodes that PreScore prefers. If PreScore prefers no nodes, Score rates how well the node suits the pod.
 func (p *PlannedNodes) Score(_ context.Context, state fwk.CycleState, _ *corev1.Pod, nodeInfo fwk.NodeInfo) (int64, *fwk.Status) {
 	if suitability, err := state.Read(suitabilityKey); err == nil {
-		return suitability.(*suitabilityState).score(nodeInfo, &p.unmovable, p.cluster), nil
+		return suitability.(*suitabilityState).score(nodeInfo, &p.unmovable, p.cluster) + secondNodeScoreOf(state, nodeInfo), nil
 	}
 	preferred, err := state.Read(preferredNodesKey)
 	if err == nil && preferred.(nodeNamesState).Has(nodeInfo.Node().Name) {

@@ -19,17 +19,17 @@ import (
 	"github.com/drover-sh/drover/internal/removal/retire"
 )
 
-// Of two nodes that are less than half full, one retires. New pods avoid it, a scale-down empties it, and it is removed without an eviction.
+// Of three nodes that are less than half full, one retires. New pods avoid it, a scale-down empties it, and it is removed without an eviction.
 func TestARetiringNodeRunsEmpty(t *testing.T) {
 	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) { c.Policy.EvictionPrice = ptr.To(1e6) }})
 	ns := namespace(t, "retiring")
-	batch := replicas(t, ns, "batch", 2, requests("cpu", "9"))
-	waitRunning(t, ns, "batch", 2)
-	web := costedDeployment(t, ns, "web", 6, nil, requests("cpu", "2"))
-	waitRunning(t, ns, "web", 6)
+	batch := replicas(t, ns, "batch", 3, requests("cpu", "9"))
+	waitRunning(t, ns, "batch", 3)
+	web := costedDeployment(t, ns, "web", 9, nil, requests("cpu", "2"))
+	waitRunning(t, ns, "web", 9)
 	own := map[string]string{corev1.PodDeletionCost: "7"}
-	cache := costedDeployment(t, ns, "cache", 2, own, requests("cpu", "1")) // each node has one core left
-	waitRunning(t, ns, "cache", 2)
+	cache := costedDeployment(t, ns, "cache", 3, own, requests("cpu", "1")) // each node has one core left
+	waitRunning(t, ns, "cache", 3)
 
 	remove(t, batch)
 	var retiring string
@@ -65,24 +65,24 @@ func TestARetiringNodeRunsEmpty(t *testing.T) {
 		}
 		return waitRunning(t, ns, "web", n)
 	}
-	if hosts := hostsOf(scale(7)); hosts[retiring] != 3 {
+	if hosts := hostsOf(scale(10)); hosts[retiring] != 3 {
 		t.Fatalf("after a scale-up, the pods by node are %v, want 3 on %s", hosts, retiring)
 	}
-	left := scale(4) // without a cost, the ReplicaSet would begin with the fuller node
+	left := scale(7) // without a cost, the ReplicaSet would begin with the fuller node
 	if hosts := hostsOf(left); hosts[retiring] != 0 {
 		t.Fatalf("after a scale-down, the pods by node are %v, want none on %s", hosts, retiring)
 	}
-	for _, p := range waitRunning(t, ns, "cache", 2) {
+	for _, p := range waitRunning(t, ns, "cache", 3) {
 		if _, ours := p.Annotations[fleetv1alpha1.AnnotationDeletionCost]; ours || retire.DeletionCost(&p) != 7 {
 			t.Errorf("pod %s with a user's cost has the annotations %v", p.Name, p.Annotations)
 		}
 	}
 
 	remove(t, cache)
-	if stays := waitNodes(t, 1)[0]; stays.Name == retiring {
+	if slices.ContainsFunc(waitNodes(t, 2), func(n corev1.Node) bool { return n.Name == retiring }) {
 		t.Errorf("the retiring node %s stays", retiring)
 	}
-	if after := waitRunning(t, ns, "web", 4); !slices.EqualFunc(left, after, func(a, b corev1.Pod) bool { return a.UID == b.UID }) {
+	if after := waitRunning(t, ns, "web", 7); !slices.EqualFunc(left, after, func(a, b corev1.Pod) bool { return a.UID == b.UID }) {
 		t.Error("a pod of web was replaced")
 	}
 }

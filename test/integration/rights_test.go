@@ -344,15 +344,18 @@ func playEverything(t *testing.T) {
 	meetOwnRequest(t, f, ns)
 	remove(t, trainer)
 
-	// The two pods run on two nodes. One node is enough for them, so one of them is evicted.
-	small := replicas(t, ns, "small", 2, requests("cpu", "3"))
-	if hosts := hostsOf(waitRunning(t, ns, "small", 2)); len(hosts) != 2 {
+	// Two only replicas run on two nodes. One node is enough for them, so one of them is evicted.
+	left := replicas(t, ns, "left", 1, requests("cpu", "3"))
+	right := replicas(t, ns, "right", 1, requests("cpu", "3"))
+	if hosts := hostsOf(slices.Concat(waitRunning(t, ns, "left", 1), waitRunning(t, ns, "right", 1))); len(hosts) != 2 {
 		t.Fatalf("the small pods are on %v, want two nodes", hosts)
 	}
 	remove(t, more)
 	waitNodes(t, 1)
-	waitRunning(t, ns, "small", 2)
-	remove(t, small)
+	waitRunning(t, ns, "left", 1)
+	waitRunning(t, ns, "right", 1)
+	remove(t, left)
+	remove(t, right)
 	waitQuiet(t)
 
 	// When an offering is removed, its AvailableCapacity is deleted.

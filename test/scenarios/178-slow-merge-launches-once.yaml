@@ -1,7 +1,8 @@
 # A budget and pods that start slowly make a merge last longer than a drain may. The pods that are left move to the same new node.
+# One old node stays as the second node of the service.
 # expect: launches == 21
-# expect: evictions == 20
-# expect: nodes == 1
+# expect: evictions == 19
+# expect: nodes == 2
 until: 4h
 offerings:
 - {name: cpu-2, allocatable: {cpu: "2", memory: 8Gi}, cost: 0.1, domains: [{name: a, stock: 99}]}

@@ -1,7 +1,7 @@
 # GPU nodes have no taint, and small web pods that come during a training job are placed on them. When the job has ended, they keep
-# expensive nodes alive. The user wants them moved to a cheap node, and the GPU nodes gone.
+# expensive nodes alive. The user wants them moved to two cheap nodes, and the GPU nodes gone.
 # expect: pending == 0
-# expect: costPerHour <= 0.4
+# expect: costPerHour <= 0.8
 # expect: evictions <= 12
 # expect: actionsInLastHalf == 0
 seed: 1

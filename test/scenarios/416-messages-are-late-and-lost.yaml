@@ -1,7 +1,7 @@
 # Half of the messages are lost, and the others overtake each other, while a service grows and shrinks.
 # expect: pending == 0
 # expect: nodesKilled == 0
-# expect: nodes == 1
+# expect: nodes == 2
 # expect: excessEvictions == 0
 # expect: timeToBound.max >= 65
 until: 1h

@@ -1,7 +1,8 @@
 # A Deployment with one replica and minAvailable 1 leaves an expired node. Its successor starts first, so the budget allows the eviction.
+# The later rollout brings the other service to a second node, which stays.
 # expect: pending == 0
 # expect: oldestNodeSeconds <= 90000
-# expect: costPerHour <= 0.8
+# expect: costPerHour <= 1.6
 # expect: outageSeconds == 0
 # expect: excessEvictions == 0
 # expect: nodesKilled == 0

@@ -1,7 +1,7 @@
 # A new node is reserved only for pods that are pending. No saving relies on more, so no drain is withdrawn.
 # expect: pending == 0
-# expect: launches <= 9
-# expect: nodes <= 5
+# expect: launches <= 11
+# expect: nodes <= 6
 # expect: excessEvictions == 0
 seed: 3743
 until: 50m

@@ -7,7 +7,7 @@
 # expect: clusters.slowest.timeToBound.max <= 300
 # expect: clusters.calm.launches == 13
 # expect: clusters.stock.launches <= 14
-# expect: clusters.drover.launches == 13
+# expect: clusters.drover.launches <= 14
 # expect: clusters.slowest.launches <= 23
 # expect: emptyNodes == 0
 # expect: actionsInLastHalf == 0

@@ -1,6 +1,6 @@
 # From the report aws/karpenter-provider-aws#3575.
 # The two services of scenario 80 must not keep an unrelated pool from being consolidated.
-# expect: costPerHour <= 1
+# expect: costPerHour <= 1.26
 seed: 1
 until: 3h
 offerings:

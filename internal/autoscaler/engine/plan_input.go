@@ -147,6 +147,7 @@ func (c *cluster) describeDemand(now time.Time, in *plan.Cluster) {
 	in.Needs = last.Needs
 	in.Daemons = last.Daemons
 	in.Standing = c.demand.Standing(now, &c.machines.Index)
+	in.Replicas = last.Replicas
 	in.IgnoresPlans = c.demand.IgnoresPlans
 	in.Correct = c.demand.Corrects(now)
 	in.EvictionWeights = last.EvictionWeights

@@ -373,8 +373,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	r.evictions.noteOutage(known, p)
 	known.wish = podspread.SpreadRules{}
 	if known.row != nil {
-		profile := &known.row.profile
-		known.wish = podspread.RulesOf(profile.Spread, profile.AntiAffinity).OfPod(&p.Spec, terms.Workload.Replicated()).Unfiltered()
+		known.wish = SpreadRulesOf(p, &known.row.profile, &terms).Unfiltered()
 	}
 	r.running.add(known, p)
 	r.bookings.join(known, bookingsOf(p))

@@ -26,7 +26,7 @@ type evictions struct {
 	surveyedAt time.Time
 	// short are the workloads that had no pod to spare in the last survey.
 	short sets.Set[eviction.Workload]
-	// version changes when a pod stays or weighs differently.
+	// version changes when a pod stays or weighs differently, or widens a service that has few nodes.
 	version uint64
 }
 
@@ -67,6 +67,9 @@ func (e *evictions) join(p *pod) {
 	p.servingIndex = len(pods) - 1
 	if len(pods) == 2 {
 		e.lastChanged(pods[0])
+	}
+	if addsListedMachine(pods[:len(pods)-1], p) {
+		e.version++
 	}
 }
 

@@ -41,6 +41,9 @@ type Survey struct {
 	Local map[string]int32
 	// EvictionWeights is the sum of the weights of each machine's pods. A machine has no entry if each of its pods weighs 1.
 	EvictionWeights map[string]float64
+	// Replicas has, by machine, the services without a rule that run on several machines and on no static node. A service is listed for at
+	// most four of its machines. It is nil if there are none.
+	Replicas map[string]Replicas
 }
 
 // nodeSurvey is the part of one node in a Survey.
@@ -66,6 +69,7 @@ func (r *Rollup) SurveyAt(now time.Time) Survey {
 		dependent.Insert(p.node)
 	}
 	out := Survey{Pods: map[string]map[string]int32{}, Unprotected: map[string]int32{}, EvictionWeights: map[string]float64{}}
+	out.Replicas = r.replicas()
 	for _, n := range r.nodes {
 		machine := n.labels[fleetv1alpha1.LabelMachine]
 		if machine == "" {

@@ -86,7 +86,7 @@ func newStaticRules(r *Rollup, running []*Need, attachLimit func(node string) in
 		}
 	}
 	for _, pods := range r.evictions.serving {
-		if slices.ContainsFunc(pods, func(p *pod) bool { return p.wish.Nodes && p.node.managed() }) {
+		if slices.ContainsFunc(pods, func(p *pod) bool { return p.wish.Nodes && p.node.managed() }) && mayNarrow(pods) {
 			rules.addWorkload(pods)
 		}
 	}
@@ -121,6 +121,9 @@ func (r *staticRules) addWorkload(pods []*pod) {
 	for w, pods := range byNeed {
 		need := layoutOf(pods)
 		for from := range need.nodes {
+			if from.draining && pods[0].wish.Default {
+				continue // the drain keeps only the width that it has begun with, which may be one node
+			}
 			move := podspread.Move{Rules: pods[0].wish, Before: podspread.Width{Zones: len(workload.zones), Nodes: len(workload.nodes)}}
 			move.Others = workload.widthWithout(from)
 			if move.Narrows(podspread.Place{}) {

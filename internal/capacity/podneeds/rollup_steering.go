@@ -175,7 +175,7 @@ func (r *Rollup) unsteerable() sets.Set[*pod] {
 	atRisk := func(p *pod) bool { return p.wish.Nodes && p.node.managed() && !p.node.draining }
 	out := sets.New[*pod]()
 	for _, pods := range r.evictions.serving {
-		if !slices.ContainsFunc(pods, atRisk) {
+		if !slices.ContainsFunc(pods, atRisk) || !mayNarrow(pods) {
 			continue
 		}
 		l := layoutOf(pods)

@@ -16,12 +16,18 @@ type SpreadRules struct {
 	Nodes bool
 	// Zones: it should not lose a zone. A rule by host name alone does not ask for that, and no scheduler would follow it.
 	Zones bool
+	// Default: the pod has no rule. Only a saving has to keep its second node, and no node is launched for that.
+	Default bool
 	// prefersNodes and prefersZones: a soft rule with a skew of one gives a node or zone without such pods more points than the scheduler's
 	// scores for resources do. A hard rule gives none, and a larger skew fewer.
 	prefersNodes, prefersZones bool
 	// requiresNodes and requiresZones: a hard rule allows no other node or zone while one has no such pods.
 	requiresNodes, requiresZones bool
 }
+
+// DefaultRules returns the rules for a replica of a service that has none. The scheduler's default spread has a skew above one, so it may
+// not keep the replicas apart.
+func DefaultRules() SpreadRules { return SpreadRules{Nodes: true, Default: true} }
 
 func isZone(key string) bool {
 	return strings.HasSuffix(key, "/zone") || strings.HasSuffix(key, "/zone-id")

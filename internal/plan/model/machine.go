@@ -3,6 +3,8 @@ package model
 import (
 	"iter"
 	"slices"
+
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // Machine is what the model knows about a node that exists or is on its way. The fields are those of plan.Machine.
@@ -19,6 +21,8 @@ type Machine struct {
 	Planned map[string]int32
 	// Running are the pods of the survey, and RunningDemands is that without those of Node.Resting.
 	Running, RunningDemands map[string]int32
+	// Replicas are its part of plan.Cluster.Replicas.
+	Replicas podneeds.Replicas
 	// Surveyed: Running is known.
 	Surveyed bool
 }

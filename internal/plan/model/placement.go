@@ -19,6 +19,8 @@ type Placement struct {
 	inDomain map[domainOf]int32
 	// members counts the pods of units that have to share a domain, by Shape.Together.
 	members map[*Unit]map[string]int32
+	// replicas has those that each host runs, and those that were ever moved to it. See services.go.
+	replicas map[*Host][]*Replica
 	// NoNewHeadroom: no nodes are launched for headroom, as pods need the rest of a limit.
 	NoNewHeadroom bool
 	// BeforeDrains: spreads count the machines that are vacated or replaced as they are now, and these get no pods.

@@ -15,10 +15,14 @@ func (b *batch) addCaps() {
 	affordable := (1 + b.PreferenceShare) * b.withoutNodePrice(b.hosts)
 	caps := map[*model.Demand][]nodeset.Cap{}
 	forSpot := b.spotCaps()
+	services := b.ServicesWithin(b.hosts)
 	for i, l := range b.lots {
 		d := l.Demand
 		if _, known := caps[d]; !known {
 			caps[d] = append(b.ruleCaps(d), forSpot[d]...)
+			if services[d] > 0 {
+				caps[d] = append(caps[d], b.serviceCap(d, services[d]))
+			}
 			if f := footprints[d]; f != nil {
 				caps[d] = append(caps[d], b.widthCaps(d, f, affordable)...)
 			}
@@ -79,6 +83,16 @@ func (b *batch) spotCaps() map[*model.Demand][]nodeset.Cap {
 		}
 	}
 	return caps
+}
+
+// serviceCap returns the cap with which a number of services that share a demand can each have two nodes.
+func (b *batch) serviceCap(d *model.Demand, services int32) nodeset.Cap {
+	pods := int32(0)
+	for _, h := range b.hosts {
+		pods += h.PodsOf(d)
+	}
+	own := &model.PodSet{Demands: map[*model.Demand]bool{d: true}}
+	return nodeset.Cap{Counter: b.counterOf(own), OnNode: max(1, pods-services)}
 }
 
 // footprint is where the pods of a demand have places.

@@ -68,7 +68,7 @@ func HasRules(p *model.Placement, machines []*model.Host) bool {
 
 // NeedsRegrouping reports whether the linear program packs the pods of the machines badly, or not at all.
 func NeedsRegrouping(p *model.Placement, machines []*model.Host) bool {
-	return kindsOfPods(machines) > fewDemands || HasRules(p, machines)
+	return kindsOfPods(machines) > fewDemands || HasRules(p, machines) || len(p.ServicesWithin(machines)) > 0
 }
 
 // RegroupMachines returns sets of new nodes for the pods of the machines, which are not part of the plan. The drains decide in which order the

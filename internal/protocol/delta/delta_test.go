@@ -114,6 +114,9 @@ func TestEachFieldOfAMachineIsAChange(t *testing.T) {
 		default:
 			entry.Clear(field)
 		}
+		if field.Name() == "replicas" {
+			next.Standing[0].Replicas = map[uint64]string{1: "a"}
+		}
 		last := received(t, rollUp(1, "a"))
 		got, err := last.Apply(after(rollUp(1, "a")).Encode(next))
 		if err != nil || !proto.Equal(got.Message, next) || got.Repeats(last) {

@@ -17,6 +17,7 @@ func SurveyToProto(s podneeds.Survey) []*pb.MachinePods {
 		m.Jobs = s.Jobs[m.Machine]
 		m.Transient = s.Transient[m.Machine]
 		m.OldestJob = s.OldestJob[m.Machine]
+		m.Replicas = s.Replicas[m.Machine]
 		m.Degraded = s.Degraded[m.Machine]
 		m.Indispensable = s.Indispensable[m.Machine]
 		if weight, weighed := s.EvictionWeights[m.Machine]; weighed {
@@ -64,6 +65,9 @@ func SurveyFromProto(in []*pb.MachinePods) (s podneeds.Survey, err error) {
 		}
 		if m.GetOldestJob() > 0 {
 			put(&s.OldestJob, m.GetMachine(), m.GetOldestJob())
+		}
+		if len(m.GetReplicas()) > 0 {
+			put(&s.Replicas, m.GetMachine(), m.GetReplicas())
 		}
 		if m.GetDegraded() > 0 {
 			put(&s.Degraded, m.GetMachine(), m.GetDegraded())

@@ -37,6 +37,7 @@ func gpuHosts(podsOn map[string][]string) map[string]*Host {
 				claims[claim].Status.Allocation.Devices.Results = []resourcev1.DeviceRequestAllocationResult{{Driver: "gpu", Pool: node + "-0000", Device: "01"[i : i+1]}}
 			}
 			pod := web(name).Obj()
+			pod.OwnerReferences[0].Name = node // a service on both nodes would keep them
 			pod.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "d", ResourceClaimName: &claim}}
 			devices.SetClaims(pod, &fleetv1alpha1.DeviceClaims{Claims: devices.EncodeClaims([]*resourcev1.ResourceClaim{claims[claim]})})
 			pods = append(pods, pod)

@@ -47,15 +47,15 @@ type describeFunc = func(*corev1.Pod, fit.Cluster, time.Time) Resident
 // ResidentOf describes a pod for Choose.
 func ResidentOf(pod *corev1.Pod, fitCluster fit.Cluster, now time.Time) Resident {
 	fitPod := fitCluster.Pod(pod)
-	workload := eviction.WorkloadOf(pod)
+	terms := eviction.Of(pod)
 	return Resident{
 		Pod:         fitPod,
 		Name:        nameOf(pod),
 		ProfileID:   fitPod.ID(),
 		Zonal:       slices.ContainsFunc(pod.Spec.Volumes, usesClaim),
 		Unmovable:   UnmovableReason(pod, now),
-		workload:    workload,
-		spreadRules: podspread.RulesOf(fitPod.Spread, fitPod.AntiAffinity).OfPod(&pod.Spec, workload.Replicated()),
+		workload:    terms.Workload,
+		spreadRules: podneeds.SpreadRulesOf(pod, &fitPod.Profile, &terms),
 	}
 }
 

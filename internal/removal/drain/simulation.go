@@ -23,8 +23,7 @@ type simulation struct {
 	hostByName map[string]*simulatedHost
 	// targets lists the hosts on which the autoscaler plans to put evicted pods.
 	targets []*simulatedHost
-	// spreadPodHosts records where the pods with a topology spread or an anti-affinity are running. It is indexed by workload, and then by
-	// the pod's name.
+	// spreadPodHosts records where the pods with spread rules are running. It is indexed by workload, and then by the pod's name.
 	spreadPodHosts map[eviction.Workload]map[string]*simulatedHost
 }
 
@@ -70,7 +69,7 @@ func (s *simulation) addHost(original *Host, node *fit.Node) {
 	}
 }
 
-// recordHostOf records in spreadPodHosts that the pod is on the host. It ignores pods without a spread or an anti-affinity.
+// recordHostOf records in spreadPodHosts that the pod is on the host. It ignores pods without spread rules, such as those of Jobs.
 func (s *simulation) recordHostOf(pod *Resident, host *simulatedHost) {
 	if !pod.spreadRules.Nodes {
 		return

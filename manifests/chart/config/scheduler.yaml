@@ -23,7 +23,7 @@ profiles:
     multiPoint:
       enabled:
       - name: PlannedNodes # reserves new nodes for the pods that they were launched for
-        weight: 10 # scores pods with several hard spreads, pods that cannot be moved, and all pods if nodes have GPUs
+        weight: 10 # scores pods with several hard spreads, pods that cannot be moved, second replicas, and all pods if nodes have GPUs
       - name: SharedNodes # respects the nominations of other schedulers
     postFilter:
       enabled:
@@ -49,12 +49,9 @@ profiles:
       kind: PlannedNodesArgs
       capacityNamespace: fleet-system
       reservationTime: 1m
-  # Pods prefer nodes with many pods, so that others become empty and can be reclaimed. Only pods with spread constraints are spread.
+  # Pods prefer nodes with many pods, so that others become empty and can be reclaimed. The replicas of a service are still spread.
   - name: NodeResourcesFit
     args:
       scoringStrategy:
         type: MostAllocated
         resources: [{name: cpu, weight: 1}, {name: memory, weight: 1}]
-  - name: PodTopologySpread
-    args:
-      defaultingType: List

@@ -85,7 +85,7 @@ func (r *Replay) machineAt(index int) string {
 func withMachine(entry *fleetpb.MachinePods, machine string) *fleetpb.MachinePods {
 	out := &fleetpb.MachinePods{Machine: machine, Pods: entry.Pods, EvictionWeight: entry.EvictionWeight, Unprotected: entry.Unprotected,
 		Jobs: entry.Jobs, Transient: entry.Transient, Local: entry.Local, Degraded: entry.Degraded, Indispensable: entry.Indispensable,
-		OldestJob: entry.OldestJob}
+		OldestJob: entry.OldestJob, Replicas: entry.Replicas}
 	out.ProtoReflect().SetUnknown(entry.ProtoReflect().GetUnknown())
 	return out
 }

@@ -116,6 +116,7 @@ func distinct(needs []podneeds.Need) bool {
 // addSurvey adds the machines of last to the survey, except the outdated ones.
 func (r *RollUp) addSurvey(last *RollUp, outdated []string) {
 	r.Standing = patched(last.Standing, outdated, r.Standing)
+	r.Replicas = patched(last.Replicas, outdated, r.Replicas)
 	r.EvictionWeights = patched(last.EvictionWeights, outdated, r.EvictionWeights)
 	r.Unprotected = patched(last.Unprotected, outdated, r.Unprotected)
 	r.Jobs = patched(last.Jobs, outdated, r.Jobs)

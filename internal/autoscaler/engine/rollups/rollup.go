@@ -24,7 +24,8 @@ type RollUp struct {
 	Needs    []podneeds.Need
 	Daemons  []podneeds.Daemon
 	Quotas   []podneeds.Quota
-	// Standing and EvictionWeights as in plan.Cluster.
+	// Standing, Replicas and EvictionWeights as in plan.Cluster.
+	Replicas        map[string]podneeds.Replicas
 	Standing        map[string]map[string]int32
 	EvictionWeights map[string]float64
 	// These count pods by machine, as in podneeds.Survey.
@@ -92,6 +93,7 @@ func (r *RollUp) Surveys(machine string) bool {
 // SameSurvey reports whether two roll-ups say the same about the pods on each machine.
 func (r *RollUp) SameSurvey(o *RollUp) bool {
 	return maps.EqualFunc(r.Standing, o.Standing, maputil.Equal) && maps.Equal(r.EvictionWeights, o.EvictionWeights) &&
+		maps.EqualFunc(r.Replicas, o.Replicas, maputil.Equal) &&
 		maps.Equal(r.Unprotected, o.Unprotected) && maps.Equal(r.Jobs, o.Jobs) && maps.Equal(r.Transient, o.Transient) && maps.Equal(r.Local, o.Local) &&
 		maps.Equal(r.Degraded, o.Degraded) && maps.Equal(r.Indispensable, o.Indispensable) && maps.Equal(r.oldestJob, o.oldestJob)
 }
@@ -158,7 +160,7 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	}
 	r := &RollUp{Cluster: in.GetClusterId(), Session: in.GetSession(), Sequence: in.GetSequence(),
 		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, UntriedNodes: snapshot.UntriedNodes,
-		Standing: survey.Pods, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in,
+		Standing: survey.Pods, Replicas: survey.Replicas, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in,
 		Jobs: survey.Jobs, Transient: survey.Transient, Local: survey.Local, Degraded: survey.Degraded, Indispensable: survey.Indispensable,
 		oldestJob: survey.OldestJob, Nodes: nodes, Devices: devices, StaticRoom: staticRoom}
 	if pods := r.Pods(); pods > maxPods {

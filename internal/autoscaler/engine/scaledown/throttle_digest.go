@@ -65,6 +65,9 @@ func (d *digest) addMachine(in *plan.Cluster, m *plan.Machine) {
 	for need, n := range in.Standing[m.ID] {
 		running += maphash.String(seed, need) * uint64(n)
 	}
+	for service := range in.Replicas[m.ID] {
+		running += service
+	}
 	add(d, "pods", amount[uint64]{of: m.ID, n: running})
 	add(d, "state", amount[[4]bool]{of: m.ID, in: string(m.State), n: [4]bool{m.Settled, m.ReclaimRefused, m.Unschedulable, m.NoMerge}})
 	d.addResources("allocatable", m.ID, m.Allocatable)

@@ -1,0 +1,53 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/internal/plan/model"
+)
+
+// moveReplicas gives free room to the replicas of a vacated host whose service would otherwise have a single host. It returns how many
+// pods of each demand it has placed. It launches nothing: a replica without such room may still get a node that other pods need.
+func (m *mover) moveReplicas(from *model.Host, loads []model.Load) (placed map[*model.Demand]int32) {
+	displaced := m.Displaced(from)
+	if len(displaced) == 0 {
+		return nil
+	}
+	placed = map[*model.Demand]int32{}
+	for _, l := range loads {
+		for _, r := range displaced {
+			if r.Demand == l.Demand && placed[l.Demand] < l.Pods && m.moveReplica(from, r) {
+				placed[l.Demand]++
+			}
+		}
+	}
+	return placed
+}
+
+// moveReplica places a replica on the first host that has room, and no other replica of its service.
+func (m *mover) moveReplica(from *model.Host, r *model.Replica) bool {
+	taken := r.ServiceHosts()
+	within := r.Demand.DomainsOf(from)
+	for h := range m.targets(from, r.Demand) {
+		if !slices.Contains(taken, h) && within.Allows(h.Shape) && m.Room(h, r.Demand, model.ForNewPods) > 0 {
+			m.Place(h, r.Demand, 1)
+			m.MoveReplica(r, h)
+			return true
+		}
+	}
+	return false
+}
+
+// needsOfRetiringServices returns the IDs of the needs of the services that run on a retiring machine and on another one.
+func needsOfRetiringServices(p *model.Placement) map[string]bool {
+	needs := map[string]bool{}
+	for _, h := range p.Hosts {
+		if !retires(h) {
+			continue
+		}
+		for _, need := range h.Machine.Replicas {
+			needs[need] = true
+		}
+	}
+	return needs
+}
