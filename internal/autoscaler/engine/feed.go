@@ -72,7 +72,8 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	// Without a provider, no node is promised. No node is closed or drained either, because it could be neither replaced nor terminated.
 	if !c.NoProvider {
 		builder.addMachines(c.machines, c.demand, nodelabels.KeysOf(c.demand.Last.Needs, c.demand.Last.Daemons))
-		out.Closed = c.replacer.closing.closedIDs()
+		out.Closed = append(c.replacer.closing.closedIDs(), c.replacer.closing.closedWhileStarting()...)
+		slices.Sort(out.Closed)
 		out.Reclaims = c.reclaimRows(now)
 		out.Retiring = retiringRows(c.retiring.all)
 	}

@@ -61,7 +61,7 @@ func (c *actor) carryOut(ctx context.Context, a *drain.Action) error {
 		return c.exclude(ctx, a)
 	case drain.Close:
 		c.tolerateBeforeTaint(ctx, a.Node.Name)
-		return c.announce(ctx, a.Node, drain.MarkClosed, "Closed", "The node is to go, and waits for pods to end. New pods get other nodes")
+		return c.announce(ctx, a.Node, drain.MarkClosed, "Closed", "New pods get other nodes, while this one waits for its pods to end, or for its devices")
 	case drain.Steer:
 		return c.patch(ctx, a.Node, drain.MarkSteered)
 	case drain.Unsteer:
