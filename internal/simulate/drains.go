@@ -116,7 +116,10 @@ func (d *drains) carryOut(a *drain.Action) (err error) {
 	case drain.Unsteer:
 		d.c.changeNode(n, drain.MarkUnsteered)
 	case drain.Confirm:
-		d.c.changeNode(n, drain.MarkDrained)
+		// Unlike changeNode, this lets no pending pod be tried again, as a scheduler ignores the annotation.
+		n.Node = n.DeepCopy()
+		drain.MarkDrained(n.Node)
+		d.c.objects.set(n.Node)
 	case drain.Exclude: // there are no load balancers
 	case drain.Uncordon, drain.Reopen:
 		delete(d.tainted, n.Name)
