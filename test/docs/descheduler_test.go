@@ -22,7 +22,7 @@ func TestEveryTaintOfDroverIsToleratedOrExcludedFromTheDescheduler(t *testing.T)
 		t.Fatal(err)
 	}
 	want := []string{corev1.TaintNodeUnschedulable} // Kubernetes adds it for a cordon
-	for _, match := range regexp.MustCompile(`'([^']+)': '(?:NoSchedule|PreferNoSchedule|NoExecute)'`).FindAllSubmatch(policy, -1) {
+	for _, match := range regexp.MustCompile(`'([^']+/[^']+)': '(?:NoSchedule|PreferNoSchedule|NoExecute)'`).FindAllSubmatch(policy, -1) {
 		want = append(want, string(match[1]))
 	}
 	got := excludedTaints(t, filepath.Join(root, "docs/guides/descheduler.md"))
