@@ -12,7 +12,14 @@ func (s *clusterSnapshot) explainDaemon(w *Why, pod *corev1.Pod, d podneeds.Deci
 	w.add("request", "There is none: %s.", d.Message)
 	name := podneeds.NodeWithoutRoom(pod)
 	for _, node := range all[*corev1.Node](s.objects) {
-		if why := podneeds.DoNotDrainReason(node); node.Name == name && why != "" {
+		if node.Name != name {
+			continue
+		}
+		why := podneeds.DoNotDrainReason(node)
+		if claim := s.forEvictions().LocalClaims().On(node); claim != "" {
+			why = "it has the local volume of the claim " + claim
+		}
+		if why != "" {
 			w.add("machine", "Node %s is not replaced: %s.", name, why)
 			return
 		}

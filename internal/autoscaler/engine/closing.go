@@ -113,13 +113,16 @@ func (c closing) endPause(now time.Time, m *machine.Machine) {
 // shouldClose reports whether a machine should be closed now, ignoring budgets. It should if closing helps to replace the machine, and nothing
 // requires it to stay open.
 func (c closing) shouldClose(now time.Time, m *machine.Machine) bool {
+	if c.demand.HasLocalVolume(m) {
+		return false
+	}
 	if needsReplacement := m.Due(); !needsReplacement {
 		return c.shouldCloseOversized(now, m)
 	}
 	if m.DueState.Get().DueFor.Kind == machine.ReplacedNoRoom {
 		return false // a DaemonSet pod is pending on the machine, and should get the room that a Job leaves
 	}
-	if c.mustStayOpenForNow(now, m) || c.hasPermanentlyProtectedPods(m) || c.demand.HasLocalVolume(m) {
+	if c.mustStayOpenForNow(now, m) || c.hasPermanentlyProtectedPods(m) {
 		return false
 	}
 	if c.brakes.keepsPods(m) {

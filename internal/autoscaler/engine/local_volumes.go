@@ -14,8 +14,20 @@ import (
 
 const localVolumeReason = "it has the local volume of a bound claim"
 
-// keepVolumesInPlan edits a plan so that no machine with a local volume is surplus or retires. Such a machine is paid for in any case, so
-// it should get pods.
+// describeLocalVolumes tells the planner to move no pods off a machine with a local volume. While no pod uses such a volume, the planner also
+// moves no pods there, because they would take the room of a pod that can run nowhere else.
+func (c *cluster) describeLocalVolumes(m *machine.Machine, input *plan.Machine) {
+	if !c.demand.HasLocalVolume(m) {
+		return
+	}
+	input.ReclaimRefused = true
+	if _, surveyed := c.demand.PodsOn(m); surveyed && c.demand.Last.Local[m.ID] == 0 {
+		input.Unschedulable = true
+	}
+}
+
+// keepVolumesInPlan edits a plan so that no machine with a local volume is surplus. It may still retire: the taint then keeps its room
+// free for the pod of the volume, which can run nowhere else.
 func (c *cluster) keepVolumesInPlan(p *plan.Plan) {
 	hasVolume := func(id string) bool {
 		m := c.machines.ByID[id]
@@ -29,7 +41,6 @@ func (c *cluster) keepVolumesInPlan(p *plan.Plan) {
 			set.Count = int32(len(set.Surplus))
 		}
 	}
-	p.Retiring = slices.DeleteFunc(p.Retiring, func(r plan.Retiring) bool { return hasVolume(r.Machine) })
 }
 
 // cancelRemovalsOfVolumes cancels the drains and replacements of machines whose claims were bound after the removal began.

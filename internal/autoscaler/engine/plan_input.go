@@ -203,7 +203,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			input.Settled, input.Reused = c.demand.Settling(now, m, untried[m])
 			recentlyRefusedDrain := c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
 			input.ReclaimRefused = recentlyRefusedDrain || c.brakes.keepsPods(m) || c.replacer.isAboutToReplace(now, m) || c.machines.NodeHealth.Dead(now, m)
-			input.ReclaimRefused = input.ReclaimRefused || c.demand.HasLocalVolume(m)
+			c.describeLocalVolumes(m, &input)
 			input.NoStaticRoom = c.distrustsStaticRoom(now, m)
 			c.horizon.describe(now, m, &input)
 		}

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/validation"
 )
 
 // Kubernetes has no field that says that a volume is local. Its node affinity shows that, but each CSI driver may use a label of its own.
@@ -85,6 +86,10 @@ func (c Cluster) LocalClaims() LocalClaims {
 				nodeKeys.Insert(r.Key)
 			}
 			for _, host := range r.Values { // a volume with several hosts has a copy on each, or on an unknown one
+				// The API server accepts values that no Node can have. The autoscaler would refuse a roll-up with them.
+				if host == "" || len(host) > validation.DNS1123SubdomainMaxLength {
+					continue
+				}
 				if first := byHost[host]; first == "" || claim < first {
 					byHost[host] = claim
 				}
@@ -112,7 +117,7 @@ func (c Cluster) hasLastingClaim(v *corev1.PersistentVolume) bool {
 
 // EndsWithItsPod reports whether only pods own a claim, as with a generic ephemeral volume.
 func EndsWithItsPod(claim *corev1.PersistentVolumeClaim) bool {
-	isOtherOwner := func(owner metav1.OwnerReference) bool { return owner.APIVersion != "v1" || owner.Kind != "Pod" }
+	isOtherOwner := func(owner metav1.OwnerReference) bool { return owner.Kind != "Pod" }
 	return len(claim.OwnerReferences) > 0 && !slices.ContainsFunc(claim.OwnerReferences, isOtherOwner)
 }
 

@@ -62,6 +62,7 @@ func TestAVolumeKeepsTheNodesThatItsAffinityNames(t *testing.T) {
 		"as a local disk, by any label":    {term: term(in("example.com/disk", "d1")), local: true, want: true},
 		"not another host":                 {term: term(in(corev1.LabelHostname, "m"))},
 		"not another host of that system":  {term: term(in(corev1.LabelHostname, "m"), in(corev1.LabelOSStable, "linux")), local: true},
+		"not a node without the label":     {term: term(in("example.com/node", "m", ""))},
 		"not a host that it excludes":      {term: term(notHere)},
 		"not a zone":                       {term: term(in(corev1.LabelTopologyZone, "a")), local: true},
 		"not a zone with the node's name":  {term: term(in(corev1.LabelTopologyZone, "n"))},

@@ -86,7 +86,7 @@ func strip(obj any) (any, error) {
 	case *appsv1.StatefulSet:
 		o.Labels = nil
 		o.Status = appsv1.StatefulSetStatus{}
-		o.Spec = appsv1.StatefulSetSpec{Replicas: o.Spec.Replicas, Ordinals: o.Spec.Ordinals, MinReadySeconds: o.Spec.MinReadySeconds,
+		o.Spec = appsv1.StatefulSetSpec{Replicas: o.Spec.Replicas, MinReadySeconds: o.Spec.MinReadySeconds,
 			PodManagementPolicy: o.Spec.PodManagementPolicy, Template: stripTemplate(&o.Spec.Template.Spec)}
 	case *appsv1.ReplicaSet:
 		o.Labels = nil
