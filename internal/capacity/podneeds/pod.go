@@ -131,8 +131,5 @@ func (d Daemon) RunsOn(labels map[string]string, taints []corev1.Taint) bool {
 	}) {
 		return false
 	}
-	lasting := slices.DeleteFunc(slices.Clone(taints), func(t corev1.Taint) bool {
-		return slices.Contains(stateTaints, t.Key)
-	})
-	return Tolerates(d.Tolerations, lasting)
+	return Tolerates(d.Tolerations, withoutStateTaints(taints))
 }

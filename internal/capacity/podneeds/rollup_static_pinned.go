@@ -2,7 +2,6 @@ package podneeds
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/digest"
 	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
@@ -73,12 +73,12 @@ func (x *pinning) isOffered(p *Profile) bool {
 	return slices.ContainsFunc(x.offerings, func(o offering) bool { return p.Resources.Fits(o.room) && o.Admits(*p) })
 }
 
-// candidate is a kind of pods that no offering can run. Exactly one of row, workload and claim says where it comes from.
+// candidate is a kind of pods that no offering can run. Exactly one of row, workload and claims says where it comes from.
 type candidate struct {
 	profile  *Profile
 	row      *row
 	workload eviction.Workload
-	claim    types.NamespacedName
+	claims   []types.NamespacedName
 }
 
 // unofferedPods returns the pods that exist or are to be expected, and that no offering can run. These are the pods in any phase, the
@@ -98,21 +98,38 @@ func (r *Rollup) unofferedPods() (all []candidate) {
 			add(candidate{profile: profile, workload: workload})
 		}
 	}
-	for claim, volumes := range r.running.volumes {
-		if object := r.running.local.claims[claim]; object != nil && eviction.EndsWithItsPod(object) {
-			continue
-		}
-		if profile := profileOfVolumes(volumes); len(profile.Requirements) > 0 {
-			add(candidate{profile: &profile, claim: claim})
-		}
+	for _, c := range r.running.podsOfVolumes() {
+		add(*c)
 	}
 	return all
 }
 
-// profileOfVolumes returns the profile of a pod that needs nothing of a node but these volumes.
-func profileOfVolumes(volumes map[string]Volume) Profile {
+// podsOfVolumes returns a candidate for each node affinity of bound volumes. It needs nothing else of a node.
+func (s *running) podsOfVolumes() map[string]*candidate {
 	tolerant := Profile{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}
-	return tolerant.WithVolumes(slices.Collect(maps.Values(volumes)))
+	byAffinity := map[string]*candidate{}
+	var key digest.Encoder
+	for name, claim := range s.claims {
+		if object := s.local.claims[claim]; object != nil && eviction.EndsWithItsPod(object) {
+			continue
+		}
+		v := s.volumes[claim][name]
+		if len(v.Requirements)+len(v.AnyOf) == 0 {
+			continue
+		}
+		key = key[:0]
+		encodeRequirements(&key, v.Requirements)
+		for _, set := range v.AnyOf {
+			encodeRequirements(&key, set)
+		}
+		c := byAffinity[string(key)]
+		if c == nil {
+			c = &candidate{profile: new(tolerant.WithVolumes([]Volume{v}))}
+			byAffinity[string(key)] = c
+		}
+		c.claims = append(c.claims, claim)
+	}
+	return byAffinity
 }
 
 // describe names the object that a candidate comes from.
@@ -121,7 +138,7 @@ func (r *Rollup) describe(c candidate) string {
 	case c.workload.Kind != "":
 		return c.workload.String()
 	case c.row == nil:
-		return "PersistentVolumeClaim " + c.claim.String()
+		return "PersistentVolumeClaim " + slices.MinFunc(c.claims, compareNames).String()
 	}
 	var names []string
 	for _, p := range r.pods {

@@ -2,7 +2,6 @@ package podneeds
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/capacity/digest"
 )
 
 // This file keeps savings off the reserved nodes: the static nodes that can run a pinned pod. No object says how far a workload will grow,
@@ -32,23 +30,19 @@ type reservations struct {
 
 func (r *Rollup) reservations() *reservations {
 	found := &reservations{nodes: map[*node]candidate{}, rows: sets.New[*row](), claims: sets.New[types.NamespacedName]()}
-	index := newNodeIndex(r.nodes)
-	if !slices.ContainsFunc(index.all, (*node).static) {
+	static := newNodeIndex(r.nodes, (*node).static)
+	if len(static.all) == 0 {
 		return found
 	}
-	isPinned := map[string]bool{}
+	machines := newNodeIndex(r.nodes, (*node).managed)
 	for _, c := range r.unofferedPods() {
-		key := placementKey(c.profile)
-		if _, known := isPinned[key]; !known {
-			nodes := index.staticNodesIfPinned(c.profile)
-			isPinned[key] = len(nodes) > 0
-			for _, n := range nodes {
-				found.nodes[n] = c
-			}
+		if machines.canRun(c.profile) {
+			continue
 		}
-		if isPinned[key] {
-			found.rows.Insert(c.row)
-			found.claims.Insert(c.claim)
+		found.rows.Insert(c.row)
+		found.claims.Insert(c.claims...)
+		for _, n := range static.take(c.profile) {
+			found.nodes[n] = c
 		}
 	}
 	found.addPodsWithDevices(r)
@@ -106,19 +100,6 @@ func (x *reservations) isShared(n *node) bool {
 	}
 	size := capacity.ResourcesOf(n.allocatable)
 	return cpu > sharedFrom*float64(size[corev1.ResourceCPU]) || memory > sharedFrom*float64(size[corev1.ResourceMemory])
-}
-
-// placementKey returns the same text for profiles with the same node affinity, tolerations and requests.
-func placementKey(p *Profile) string {
-	var key digest.Encoder
-	for _, set := range p.Sets() {
-		encodeRequirements(&key, set)
-	}
-	for _, t := range p.Tolerations {
-		key.Texts([]string{t.Key, string(t.Operator), t.Value, string(t.Effect)})
-	}
-	key.Texts([]string{fmt.Sprint(p.Resources)})
-	return string(key)
 }
 
 // podsThatFitOnDedicatedNodes returns the pods on machines whose successors the scheduler might put on a dedicated node.

@@ -22,6 +22,10 @@ var stateTaints = []string{
 	corev1.TaintNodeNetworkUnavailable,
 }
 
+func withoutStateTaints(taints []corev1.Taint) []corev1.Taint {
+	return slices.DeleteFunc(slices.Clone(taints), func(t corev1.Taint) bool { return slices.Contains(stateTaints, t.Key) })
+}
+
 // Tolerates reports whether the tolerations match every NoSchedule and NoExecute taint.
 func Tolerates(tolerations []corev1.Toleration, taints []corev1.Taint) bool {
 	return FirstUntolerated(tolerations, taints) == nil
