@@ -38,11 +38,12 @@ func (m *mover) moveReplica(from *model.Host, r *model.Replica) bool {
 	return false
 }
 
-// needsOfRetiringServices returns the IDs of the needs of the services that run on a retiring machine and on another one.
+// needsOfRetiringServices returns the IDs of the needs of the services that run on a retiring machine and on another one. A saving has
+// already found places for the replicas of a machine that is leaving.
 func needsOfRetiringServices(p *model.Placement) map[string]bool {
 	needs := map[string]bool{}
 	for _, h := range p.Hosts {
-		if !retires(h) {
+		if !retires(h) || h.Leaving {
 			continue
 		}
 		for _, need := range h.Machine.Replicas {

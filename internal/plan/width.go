@@ -160,6 +160,9 @@ func (r spreadRoom) markNeeded(d *model.Demand, needed map[*model.Host]bool) {
 		if r.has[i] != d && model.FitCount(r.free[i], d) == 0 {
 			continue
 		}
+		if !d.SpreadRules.Nodes && retires(h) && r.has[i] != d {
+			continue // a service without a rule keeps its own nodes, and gets no others
+		}
 		widens := hosts < 2 || (d.SpreadRules.Zones && !slices.Contains(zones, h.Zone))
 		if !widens || !h.Shape.AcceptsPods(d) {
 			continue

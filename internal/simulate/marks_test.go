@@ -46,18 +46,18 @@ func TestNewPodsGoToARetiringNodeLast(t *testing.T) {
 	}
 }
 
-func TestAScaleDownEmptiesARetiringNode(t *testing.T) {
+func TestAScaleDownDoesNotEmptyTheSecondNodeOfAService(t *testing.T) {
 	r := newRig(t)
 	r.create("replicas: 0")
 	if got := r.scaleTo(8); !slices.Equal(got, []int{4, 4}) {
 		t.Fatalf("the nodes have %v pods", got)
 	}
 	r.retire(firstNode)
-	if got := r.scaleTo(10); !slices.Equal(got, []int{4, 6}) { // without a cost, the fuller node would lose its pods first
+	if got := r.scaleTo(10); !slices.Equal(got, []int{4, 6}) {
 		t.Fatalf("the nodes have %v pods", got)
 	}
-	if got := r.scaleTo(6); !slices.Equal(got, []int{0, 6}) || r.figures.DeletionCostWrites != 4 {
-		t.Errorf("the nodes have %v pods after %d writes, want none on the first after 4", got, r.figures.DeletionCostWrites)
+	if got := r.scaleTo(6); slices.Contains(got, 0) || r.figures.DeletionCostWrites != 0 {
+		t.Errorf("the nodes have %v pods after %d writes, want some on both and no write", got, r.figures.DeletionCostWrites)
 	}
 }
 
