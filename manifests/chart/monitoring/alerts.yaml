@@ -181,8 +181,8 @@ groups:
     annotations:
       summary: A node is not Ready, and Drover must not repair it.
       description: >-
-        Node {{ $labels.node }} of cluster {{ $labels.cluster }} waits for you. It has
-        {{ if $labels.claim }}the local volume of the claim {{ $labels.claim }}{{ else }}a local volume or a protecting annotation{{ end }}.
+        Node {{ $labels.node }} of cluster {{ $labels.cluster }} waits for you.
+        It has the local volume of the claim "{{ $labels.claim }}", or a protecting annotation if that name is empty.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#drovernodenotrepaired
   - alert: DroverClaimKeepsNode
     expr: max by (cluster, node, claim) (drover_autoscaler_kept_node{state!="NotReady", claim!=""}) == 1
