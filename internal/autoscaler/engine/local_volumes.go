@@ -37,8 +37,9 @@ func (c *cluster) keepVolumesInPlan(p *plan.Plan) {
 		for i := range sets {
 			set := &sets[i]
 			set.Candidates = slices.DeleteFunc(set.Candidates, hasVolume)
+			before := len(set.Surplus)
 			set.Surplus = slices.DeleteFunc(set.Surplus, hasVolume)
-			set.Count = int32(len(set.Surplus))
+			set.Count -= int32(before - len(set.Surplus))
 		}
 	}
 }
