@@ -42,7 +42,7 @@
 //   - consolidation.go: when plans search for savings
 //   - retiring.go: machines that should become empty as their pods end
 //   - surplus.go: removes the machines that plans do not need
-//   - closing_order.go, closing.go: keeps new pods off machines that have to be replaced, or are far too large
+//   - closing_order.go, closing.go, closing_starting.go: keeps new pods off machines that have to be replaced, or are far too large
 //   - renew.go: replaces prepaid machines that have no spare stock
 //   - repair.go: terminates machines whose Nodes are not Ready
 //   - replace.go, replace_due.go, replace_start.go, replace_postpone.go, replace_forced.go, replace_drain.go: the steps of a replacement
