@@ -69,7 +69,11 @@ func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 			c.openUntil[node.Name] = s.now.Add(reopenPeriod)
 		}
 		pods := sortedPods(s.view.PodsOn(node.Name))
-		refusal := cmp.Or(pendingPodReasons[node.Name], permanentProtectionReason(node, pods), missingDaemonReason(node, pods, daemonSets))
+		protection := ""
+		if !s.isStartingNode(node) { // a new node is closed until it has its devices, and not for a drain
+			protection = permanentProtectionReason(node, pods)
+		}
+		refusal := cmp.Or(pendingPodReasons[node.Name], protection, missingDaemonReason(node, pods, daemonSets))
 		_, recentlyNeeded := c.openUntil[node.Name]
 		mustBeOpen := recentlyNeeded || refusal != ""
 		switch {
@@ -79,6 +83,12 @@ func (c *closer) checkListedNodes(s *step, nodes []*corev1.Node) {
 			c.startAction(s, Close, node, "")
 		}
 	}
+}
+
+// isStartingNode reports whether the node's machine is not ready for its pods yet.
+func (s *step) isStartingNode(node *corev1.Node) bool {
+	id := machineOf(node)
+	return slices.ContainsFunc(s.feed.Starting, func(machine Starting) bool { return machine.ID == id })
 }
 
 // permanentProtectionReason returns a reason to leave the node open if an annotation on the node or on one of its pods blocks the drain

@@ -85,6 +85,23 @@ func TestAClosedNodeOpensWhileADaemonSetLacksItsPod(t *testing.T) {
 	}, "0s close a; 15s reopen a; 1m15s close a"}})
 }
 
+func TestAProtectedNodeIsClosedOnlyWhileItStarts(t *testing.T) {
+	protected := func(starting ...drain.Starting) func(*world) {
+		return func(w *world) {
+			w.node("a", 2)
+			w.nodes["a"].Annotations = map[string]string{eviction.AnnotationDoNotDisrupt: "true"}
+			w.feed.Closed = []string{"a"}
+			w.feed.Starting = starting
+			w.step()
+			w.wait(time.Minute)
+		}
+	}
+	check(t, []rule{
+		{"it waits for its devices", protected(drain.Starting{ID: "a", Launched: true}), "0s close a"},
+		{"it is in service", protected(drain.Starting{ID: "other", Launched: true}), ""},
+	})
+}
+
 func TestANodeThatCc418e07HasCordonedIsOpened(t *testing.T) {
 	for name, feed := range map[string]drain.Feed{"without a feed": {Unknown: true}, "by today's feed": {}, "by that release's feed": {Closed: []string{"a"}}} {
 		w := newWorld(t)
