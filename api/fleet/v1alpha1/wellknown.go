@@ -40,7 +40,8 @@ const (
 	// TaintReclaiming is set by the manager on a node that it drains, together with spec.unschedulable.
 	TaintReclaiming = "fleet.lucy.sh/reclaiming"
 
-	// TaintClosed is set by the manager on a node that has to be replaced, while the pods that keep it run to completion. Its effect is NoSchedule.
+	// TaintClosed is set by the manager on a node that has to be replaced, while the pods that keep it run to completion.
+	// A new node may also have it until its devices are published. Its effect is NoSchedule.
 	TaintClosed = "fleet.lucy.sh/closed"
 
 	// AnnotationReleased is set by the manager on a pod that it has taken out of its ReplicaSet during a drain, so that a successor starts

@@ -79,7 +79,7 @@ type KeptNode struct {
 // keptNodes returns the nodes that would be removed without their local volumes, or repaired without their annotations.
 func (c *cluster) keptNodes() (nodes []KeptNode) {
 	for _, m := range c.machines.Sorted() {
-		if m.State != machine.Active || (!c.demand.HasLocalVolume(m) && !c.demand.ProtectsFromRepair(m)) {
+		if m.State != machine.Active || !c.demand.ForbidsRepair(m) {
 			continue
 		}
 		node := KeptNode{Name: m.NodeName, Claim: c.demand.LocalClaim(m)}

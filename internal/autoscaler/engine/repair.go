@@ -40,7 +40,7 @@ func (r *repairs) run(now time.Time) {
 	anyNodeIsReady := r.machines.Count((*machine.Machine).Up) > len(unready)
 	// Ignore the Nodes that the provider excludes from repairs. They stay not Ready, and would make each later failure look like an outage.
 	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.NoRepair != "" })
-	repairable := slices.DeleteFunc(slices.Clone(unready), r.isKept)
+	repairable := slices.DeleteFunc(slices.Clone(unready), r.brakes.demand.ForbidsRepair)
 	maxRepairs, _ := r.brakes.maxReplacements()
 	r.updateOutage(r.countFailed(unready, repairable), maxRepairs)
 	activeRepairs := r.machines.Count(func(m *machine.Machine) bool { return isBeingRepaired(now, r.Scope, m) })
@@ -66,11 +66,6 @@ func (r *repairs) run(now time.Time) {
 	}
 }
 
-// isKept reports whether the LocalVolume or the Protection brake forbids the repair of a machine.
-func (r *repairs) isKept(m *machine.Machine) bool {
-	return r.brakes.demand.HasLocalVolume(m) || r.brakes.demand.ProtectsFromRepair(m)
-}
-
 // countFailed returns how many of the unready Nodes count towards an outage. A kept Node may stay not Ready for weeks, and would make each
 // later failure look like an outage. So it counts only if it has failed at about the same time as a repairable one.
 func (r *repairs) countFailed(unready, repairable []*machine.Machine) (failed int) {
@@ -78,7 +73,7 @@ func (r *repairs) countFailed(unready, repairable []*machine.Machine) (failed in
 		failedTogether := func(other *machine.Machine) bool {
 			return other.Downtime.Get().UnreadySince.Sub(m.Downtime.Get().UnreadySince).Abs() <= r.Policy.UnreadyAfter
 		}
-		if !r.isKept(m) || slices.ContainsFunc(repairable, failedTogether) {
+		if !r.brakes.demand.ForbidsRepair(m) || slices.ContainsFunc(repairable, failedTogether) {
 			failed++
 		}
 	}

@@ -93,7 +93,7 @@ func (s UnhealthyPools) Update(now time.Time, machines []*machine.Machine, e Nod
 	maps.DeleteFunc(s.of, func(_ Area, f failure) bool { return now.Sub(f.until()) >= failingMemory })
 	dead := map[Area]bool{}
 	for _, m := range machines {
-		if e.Dead(now, m) || e.foundDead(now, m) {
+		if (e.Dead(now, m) && !e.isKeptPastItsRepair(now, m)) || e.foundDead(now, m) {
 			dead[AreasOfMachine(m)[0]] = true
 		}
 	}
@@ -105,6 +105,12 @@ func (s UnhealthyPools) Update(now time.Time, machines []*machine.Machine, e Nod
 	for zone := range dead {
 		s.of[zone] = failure{times: max(s.of[zone].times, 1), at: now, dead: true}
 	}
+}
+
+// isKeptPastItsRepair reports whether a dead machine would have been repaired by now, without its local volume or its annotation. It may
+// stay for weeks, and no longer shows whether a new node in its zone would work.
+func (e NodeHealth) isKeptPastItsRepair(now time.Time, m *machine.Machine) bool {
+	return e.demand.ForbidsRepair(m) && now.Sub(m.Downtime.Get().UnreadySince) > e.Policy.UnreadyAfter
 }
 
 // Probes returns the failing areas to which a machine is on its way.

@@ -80,3 +80,8 @@ func (d *Demand) HasLocalVolume(m *machine.Machine) bool {
 
 // ProtectsFromRepair reports whether the machine's Node is not Ready, and an annotation protects it or one of its pods.
 func (d *Demand) ProtectsFromRepair(m *machine.Machine) bool { return d.kept.protected.Has(m.ID) }
+
+// ForbidsRepair reports whether the LocalVolume or the Protection brake forbids the repair of a machine.
+func (d *Demand) ForbidsRepair(m *machine.Machine) bool {
+	return d.HasLocalVolume(m) || d.ProtectsFromRepair(m)
+}
