@@ -99,7 +99,7 @@ func (p *Pod) HeldByKueue(c Cluster) string {
 // NotAdmittedReason says why a pod stays whose successor needs an admission, as a phrase that follows the pod's name. The cause follows it.
 const NotAdmittedReason = "would lose its quota in Kueue, and no successor can start first: "
 
-// WithoutKueuePlacement returns a bound pod of a service without the node that Kueue has chosen for it, as Kueue chooses again for the
+// WithoutKueuePlacement returns a bound pod without the node that Kueue has chosen for it, as Kueue chooses again for the
 // successor. It returns any other pod itself. It keeps the labels of the pod's flavor, and does not change its argument.
 //
 // The template of the pod's workload may select the same host name. Ask SelectsHost for that.
@@ -107,14 +107,13 @@ func WithoutKueuePlacement(pod *corev1.Pod) *corev1.Pod {
 	if pod.Spec.NodeName == "" || !hasHostFromKueue(pod) {
 		return pod
 	}
-	if terms := Of(pod); terms.finite || terms.gang {
-		return pod
-	}
 	free := *pod
 	free.Spec.NodeSelector = maps.Clone(pod.Spec.NodeSelector)
 	delete(free.Spec.NodeSelector, corev1.LabelHostname)
-	free.Annotations = maps.Clone(pod.Annotations)
-	delete(free.Annotations, AnnotationRequiredTopology) // only a pod with its own Workload gets here, and it has no pod to stay close to
+	if NeedsAdmission(pod) { // its Workload has no other pod to stay close to
+		free.Annotations = maps.Clone(pod.Annotations)
+		delete(free.Annotations, AnnotationRequiredTopology)
+	}
 	return &free
 }
 

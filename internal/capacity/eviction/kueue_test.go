@@ -43,7 +43,7 @@ func TestWhichPodsKueueHoldsUntilADeadline(t *testing.T) {
 	}
 }
 
-func TestOnlyTheHostNameThatKueueHasAddedToAServiceIsDropped(t *testing.T) {
+func TestOnlyTheHostNameThatKueueHasAddedIsDropped(t *testing.T) {
 	pinned := &appsv1.StatefulSet{}
 	pinned.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: "a"}
 	cluster := eviction.Cluster{StatefulSet: func(_, _ string) *appsv1.StatefulSet { return pinned }}
@@ -55,7 +55,8 @@ func TestOnlyTheHostNameThatKueueHasAddedToAServiceIsDropped(t *testing.T) {
 		"a pending replica":           {ownedBy("ReplicaSet").AdmittedAlone().PlacedByKueue("a").Node(""), "a"},
 		"a flavor without a Topology": {ownedBy("ReplicaSet").AdmittedAlone().NodeSelector(corev1.LabelHostname, "a").Node("a"), "a"},
 		"a host name in the template": {ownedBy("StatefulSet").AdmittedInGroup().PlacedByKueue("a"), "a"},
-		"a Job":                       {ownedBy("Job").PlacedByKueue("a"), "a"},
+		"a Job":                       {ownedBy("Job").PlacedByKueue("a"), ""},
+		"a gang":                      {ownedBy("RayCluster").PlacedByKueue("a"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := test.pod.NodeSelector("flavor", "spot").Obj()
@@ -67,5 +68,12 @@ func TestOnlyTheHostNameThatKueueHasAddedToAServiceIsDropped(t *testing.T) {
 				t.Errorf("the argument was changed to %v", pod.Spec.NodeSelector)
 			}
 		})
+	}
+}
+
+func TestAGangKeepsTheDomainThatItRequires(t *testing.T) {
+	pod := ownedBy("Job").PlacedByKueue("a").Annotation(eviction.AnnotationRequiredTopology, "rack").Obj()
+	if got := eviction.WithoutKueuePlacement(pod).Annotations[eviction.AnnotationRequiredTopology]; got != "rack" {
+		t.Errorf("the required topology is %q, want rack", got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/removal"
@@ -218,5 +219,31 @@ func TestAStatefulSetKeepsItsQuotaInKueue(t *testing.T) {
 			placed(w, "a")
 			w.send(atDeadline("r", "a"))
 		}, "0s Kept a: pod ns/db-0 shares its node from Kueue with pod db-1..."},
+	})
+}
+
+func TestAJobThatKueueHasPlacedStaysUntilADeadline(t *testing.T) {
+	placed := func(w *world, kind string) {
+		inQueue(w, 0)
+		w.add(member("p", kind, "owner").Annotation(fleetv1alpha1.AnnotationEvictionWeight, "1").PlacedByKueue("a"))
+	}
+	check(t, []rule{
+		{"whatever its weight", func(w *world) {
+			placed(w, "Job")
+			instruction := reclaim("r", replaced, 1, "a")
+			instruction.SparesJobs = true
+			w.send(instruction)
+		}, "0s Kept a: pod ns/p runs to completion, and Kueue may not run its successor"},
+		{"and then leaves", func(w *world) {
+			placed(w, "Job")
+			w.send(atDeadline("r", "a"))
+			w.onlyMoves()
+		}, "0s evict a p"},
+		{"so does a gang", func(w *world) {
+			placed(w, "RayCluster")
+			w.add(member("q", "RayCluster", "owner").PlacedByKueue("x"))
+			w.send(atDeadline("r", "a"))
+			w.onlyMoves()
+		}, "0s evict a p"},
 	})
 }
