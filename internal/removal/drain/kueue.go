@@ -71,6 +71,10 @@ func (b *batchBuilder) waitsForAdmission(pod *corev1.Pod, podInfo *eviction.Pod)
 func (b *batchBuilder) awaitAdmittedSuccessor(pod *corev1.Pod, podInfo *eviction.Pod) (waits bool) {
 	w := b.workloads
 	siblings := w.siblingsOf(pod, podInfo)
+	if reason := b.narrowedWidthReason(pod, siblings); reason != "" {
+		b.batch.refusal = reason
+		return true
+	}
 	if Released(pod) && b.hasSuccessor(pod, siblings) {
 		return false
 	}
