@@ -60,7 +60,7 @@ type batchBuilder struct {
 	batch evictionBatch
 	// selectedPods is the set of pods that the builder has selected for eviction so far.
 	selectedPods map[types.UID]bool
-	// waitingWorkloads is the set of workloads whose last Ready pod waits for a successor, or whose pod has passed the Admission brake.
+	// waitingWorkloads is the set of workloads whose last Ready pod waits for a successor, or whose pod has passed the rules for Kueue.
 	waitingWorkloads map[eviction.Workload]bool
 	// successorHasPodAffinity is true if any of the awaited successors has a required pod affinity.
 	successorHasPodAffinity bool
@@ -113,6 +113,9 @@ func (dr *nodeDrain) inEvictionOrder(pods []*corev1.Pod) []*corev1.Pod {
 func (b *batchBuilder) examine(pod *corev1.Pod) {
 	w := b.workloads
 	podInfo := eviction.Of(pod)
+	if b.examineOnSharedKueueNode(pod, &podInfo) {
+		return
+	}
 	if reason := w.orderedSetPauseReason(pod, &podInfo, b.selectedPods); reason != "" {
 		b.batch.heldBackPod = pod
 		b.batch.pausedPods = append(b.batch.pausedPods, pausedPod{pod: pod, reason: reason})

@@ -22,6 +22,9 @@ func (w *workloads) keepReasonBeforeCordon(instruction *Instruction, pods []*cor
 			return reason
 		}
 		if instruction.Obeys(removal.Rollout) {
+			if reason := w.sharedKueueNodeReason(pod, &podInfo); reason != "" {
+				return reason
+			}
 			if reason := w.unhealthyWorkloadReason(instruction, pod, &podInfo); reason != "" {
 				return reason
 			}

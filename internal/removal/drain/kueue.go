@@ -20,31 +20,14 @@ var ErrMayPreempt = errors.New("its ClusterQueue has no unused quota for a furth
 
 // kueueKeepReason returns why Kueue's rules forbid to evict one of a node's pods, whatever the state of its queue. Otherwise it returns "".
 func (w *workloads) kueueKeepReason(instruction *Instruction, pod *corev1.Pod, podInfo *eviction.Pod) string {
-	if !instruction.Obeys(removal.Admission) {
+	if !instruction.Obeys(removal.Admission) || instruction.AtDeadline {
 		return ""
-	}
-	if instruction.AtDeadline {
-		return w.sharedKueueNodeReason(pod, podInfo)
 	}
 	if reason := podInfo.HeldByKueue(w.cluster); reason != "" {
 		return fmt.Sprintf("pod %s %s", nameOf(pod), reason)
 	}
 	if eviction.NeedsAdmission(pod) && !instruction.Obeys(removal.Successor) {
 		return notAdmittedReason(pod, "its node has to end before the next one is launched")
-	}
-	return ""
-}
-
-// sharedKueueNodeReason returns a reason if Kueue has given the pod's node to several pods of its Workload. They cannot move one at a time,
-// as Kueue sends each successor back to the node until all have left.
-func (w *workloads) sharedKueueNodeReason(pod *corev1.Pod, podInfo *eviction.Pod) string {
-	if !podInfo.HasKueueNode() || !podInfo.Serves() {
-		return ""
-	}
-	for _, other := range w.podsOf(podInfo.Workload) {
-		if other.UID != pod.UID && other.Spec.NodeName == pod.Spec.NodeName {
-			return fmt.Sprintf("pod %s shares its node from Kueue with pod %s, and Kueue would send its successor back there", nameOf(pod), other.Name)
-		}
 	}
 	return ""
 }

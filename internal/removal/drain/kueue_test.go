@@ -6,6 +6,8 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -194,6 +196,7 @@ func TestASuccessorThatWaitsForKueueDoesNotStopOtherDrains(t *testing.T) {
 }
 
 func TestAStatefulSetKeepsItsQuotaInKueue(t *testing.T) {
+	const leavesTogether = "pod ns/db-0 has to leave its node from Kueue together with other pods of its workload, but "
 	database := func(name string) *builders.PodBuilder { return member(name, "StatefulSet", "db").AdmittedInGroup() }
 	placed := func(w *world, secondNode string) {
 		inQueue(w, 0)
@@ -215,10 +218,36 @@ func TestAStatefulSetKeepsItsQuotaInKueue(t *testing.T) {
 			w.send(atDeadline("r", "a"))
 			w.onlyMoves()
 		}, "0s evict a db-0"},
-		{"and longer, if two of its pods share that node", func(w *world) {
+		{"then the pods that share this node leave together", func(w *world) {
 			placed(w, "a")
 			w.send(atDeadline("r", "a"))
-		}, "0s Kept a: pod ns/db-0 shares its node from Kueue with pod db-1..."},
+			w.onlyMoves()
+		}, "0s evict a db-0 db-1"},
+		{"also if they are evicted one by one", func(w *world) {
+			placed(w, "a")
+			for _, pod := range w.pods {
+				pod.Labels["app"] = "web"
+				pod.Spec.TopologySpreadConstraints = zonal("", "").Spec.TopologySpreadConstraints
+			}
+			w.send(atDeadline("r", "a"))
+			w.onlyMoves()
+		}, "0s evict a db-0; 0s evict a db-1"},
+		{"but not against their budget", func(w *world) {
+			placed(w, "a")
+			w.cluster.Budgets = func(string) []*policyv1.PodDisruptionBudget {
+				return []*policyv1.PodDisruptionBudget{{
+					Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
+					Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: 2, DesiredHealthy: 1, DisruptionsAllowed: 1},
+				}}
+			}
+			w.send(atDeadline("r", "a"))
+		}, "0s Kept a: " + leavesTogether + "their PodDisruptionBudget does not allow that"},
+		{"nor while another replica is not available", func(w *world) {
+			placed(w, "a")
+			w.add(database("db-2").PlacedByKueue("x"))
+			w.pods["db-2"].Status.Conditions = nil
+			w.send(atDeadline("r", "a"))
+		}, "0s Kept a: " + leavesTogether + "not all replicas are available"},
 	})
 }
 

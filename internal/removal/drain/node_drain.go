@@ -9,6 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
 // phase is the stage that a node's drain has reached. A node without pods goes directly from phaseCordoned to phaseDrained.
@@ -56,6 +58,8 @@ type nodeDrain struct {
 	podErrs map[types.UID]error
 	// initialWidths records how many zones and nodes each workload had before this drain moved any of its pods.
 	initialWidths workloadWidths
+	// leavingTogether is the set of workloads whose pods share the node that Kueue has given them, and have begun to leave it.
+	leavingTogether sets.Set[eviction.Workload]
 	// noFitReason says why a pod did not fit on any other node in the last check before an eviction.
 	noFitReason string
 	// podsBoundDespiteCordon is the set of pods that were created after the evictions began, and were bound to the node despite its cordon.
@@ -123,6 +127,7 @@ func (dr *nodeDrain) startEvicting(now time.Time) {
 	}
 	dr.phase = phaseEvicting
 	dr.initialWidths = workloadWidths{}
+	dr.leavingTogether = sets.New[eviction.Workload]()
 	dr.podsBoundDespiteCordon = sets.New[types.UID]()
 	dr.startedAt = now
 	dr.lastProgressAt = now

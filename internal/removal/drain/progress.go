@@ -160,6 +160,7 @@ func (s *step) evictPodsThatFit(dr *nodeDrain, batch evictionBatch) {
 	if dr.instruction.Obeys(removal.Failures) {
 		s.workloads.addToEvictionSeries(pods)
 	}
+	s.workloads.recordLeavingTogether(dr, pods)
 	s.startAction(dr, Action{Verb: EvictAll, Pods: pods, Witnesses: batch.witnesses})
 }
 
