@@ -63,7 +63,7 @@ func (b *brakes) maySubstitute(m *machine.Machine) bool {
 // gives the drain up.
 func (b *brakes) updateStoppingSince(now time.Time) {
 	for _, m := range b.machines.Sorted() {
-		if m.State != machine.Reclaiming || b.demand.HasPods(m) || b.demand.Successors.RunsReleasedPods(m.ID) {
+		if m.State != machine.Reclaiming || b.demand.HasPodsToEvict(m) {
 			m.StoppingSince = time.Time{}
 		} else if m.StoppingSince.IsZero() {
 			m.StoppingSince = now
@@ -99,9 +99,9 @@ func (b *brakes) allowedByDefaultBudget(now time.Time) int32 {
 // usesDefaultBudget reports whether the drain of a machine counts against the default budget.
 func (b *brakes) usesDefaultBudget(now time.Time, m *machine.Machine) bool {
 	// The roll-up that showed a machine as empty may have been outdated.
-	hadPods := !m.WasEmpty || b.demand.HasPods(m)
+	hadPods := !m.WasEmpty || b.demand.HasPodsToEvict(m)
 	evictsPods := m.State == machine.Reclaiming && hadPods && !m.Drained
-	willEvictPods := m.AwaitsReplacement() && b.demand.HasPods(m)
+	willEvictPods := m.AwaitsReplacement() && b.demand.HasPodsToEvict(m)
 	if !evictsPods && !willEvictPods {
 		return false
 	}

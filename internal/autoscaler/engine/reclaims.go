@@ -231,7 +231,7 @@ func (r *reclaims) recordProgress(now time.Time, inst *instruction, m *machine.M
 	selected = inst.matches(m) && inst.LeftToSelect > 0
 	if selected {
 		inst.LeftToSelect--
-		m.WasEmpty = !r.demand.HasPods(m)
+		m.WasEmpty = !r.demand.HasPodsToEvict(m)
 		if m.WasEmpty {
 			inst.exemptCandidates = max(inst.exemptCandidates-1, 0)
 		}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
 	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/removal"
 )
@@ -31,10 +32,10 @@ func (s Successors) AccountsFor(machine string) bool {
 	return found
 }
 
-// RunsReleasedPods reports whether pods on the machine wait for their successors. The survey does not show these pods.
-func (s Successors) RunsReleasedPods(machine string) bool {
-	_, found := slices.BinarySearch(s.message.GetWithReleasedPods(), machine)
-	return found
+// HasPodsToEvict is HasPods, but also counts released pods. These run until their successors are available, and the survey does not show them.
+func (d *Demand) HasPodsToEvict(m *machine.Machine) bool {
+	_, hasReleasedPods := slices.BinarySearch(d.Successors.message.GetWithReleasedPods(), m.ID)
+	return hasReleasedPods || d.HasPods(m)
 }
 
 // AwaitsEvictions reports whether a pod is about to leave its node, so that the time for its successor has not begun. A protected pod does
