@@ -40,7 +40,8 @@ type Awaited struct {
 	Missing, Replicas, Unavailable int
 	EvictedAt, FailsAt             time.Time
 	Isolated                       bool
-	// Protected is true if all missing successors are those of pods that run until the grace period of their node ends.
+	// Protected is true if other workloads do not wait for the missing successors, because the old pods may run for days. These pods are
+	// protected until the grace period of their node ends, or have been stopping for hours.
 	Protected bool
 }
 
@@ -49,7 +50,7 @@ func (s *step) describeSuccessors() *Successors {
 	out.WithReleasedPods = s.machinesWithReleasedPods()
 	for _, workload := range s.awaitedWorkloads() {
 		series := s.evictionSeries[workload]
-		isProtected := s.workloads.awaitsOnlyProtectedPods(workload)
+		isProtected := s.workloads.awaitsOnlyProtectedPods(workload) || s.isSlowToStop(series)
 		if len(out.Awaited) < removal.MaxAwaited {
 			out.Awaited = append(out.Awaited, Awaited{
 				Workload:    workload,
@@ -85,6 +86,12 @@ func (s *step) machinesWithReleasedPods() (machines []string) {
 	}
 	slices.Sort(machines)
 	return machines
+}
+
+// isSlowToStop reports whether an evicted pod has kept its successor from starting for maxStartupTime. A tenant chooses how long its pods
+// may take to stop, so the grace periods of other nodes do not wait any longer.
+func (s *step) isSlowToStop(series *evictionSeries) bool {
+	return series.failsAt.IsZero() && s.reachedOrRequeue(series.lastEvictionAt.Add(maxStartupTime))
 }
 
 // awaitsOnlyProtectedPods reports whether successors are missing, and only for pods that the provider cannot evict yet.

@@ -504,7 +504,7 @@ type AwaitedWorkload struct {
 	FailsAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=fails_at,json=failsAt,proto3" json:"fails_at,omitempty"`
 	// The failure is no sign of a cause that other workloads share.
 	Isolated bool `protobuf:"varint,9,opt,name=isolated,proto3" json:"isolated,omitempty"`
-	// All missing successors are those of protected pods that still run. The provider deletes these when their node's grace period ends.
+	// Other workloads do not wait for the missing successors: the old pods are protected and still run, or have been stopping for hours.
 	Protected     bool `protobuf:"varint,10,opt,name=protected,proto3" json:"protected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
