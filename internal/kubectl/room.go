@@ -142,9 +142,12 @@ func (c roomCheck) refused(podsOn map[string][]*corev1.Pod) map[string]noRoom {
 	nodes := all[*corev1.Node](s.objects)
 	in := fit.Cluster{Daemons: fit.DaemonsOf(values[appsv1.DaemonSet](s.objects), len(nodes)), Devices: s.devices.free(s.judge.Devices.Claim)}.
 		WithVolumes(values[corev1.PersistentVolume](s.objects), values[storagev1.CSINode](s.objects))
+	cluster := s.forEvictions()
+	claims := cluster.LocalClaims()
 	var hosts, candidates []*drain.Host
 	for _, node := range nodes {
 		host := drain.HostOf(s.devices.addTo(node), podsOn[node.Name], in, s.now)
+		host.IdleVolume = drain.HasIdleVolume(node, podsOn[node.Name], claims, cluster)
 		hosts = append(hosts, host)
 		if slices.Contains(c.drained, node) {
 			candidates = append(candidates, host)

@@ -132,15 +132,8 @@ func (r *podRules) hasOneReplica(w eviction.Workload) bool {
 }
 
 func (r *podRules) localVolume(pod *corev1.Pod) (why, remedy string) {
-	p := eviction.Of(pod)
-	for _, name := range p.Claims() {
-		claim := r.cluster.Claim(pod.Namespace, name)
-		if claim == nil {
-			continue
-		}
-		if v := r.cluster.Volume(claim.Spec.VolumeName); v != nil && eviction.IsLocal(v, pod.Spec.NodeName) {
-			return "has the local volume " + v.Name, "Move the data of the local volume, and then delete its claim and its pod."
-		}
+	if v := r.cluster.LocalVolumeOf(pod); v != nil {
+		return "has the local volume " + v.Name, "Move the data of the local volume, and then delete its claim and its pod."
 	}
 	return "", ""
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
 	"github.com/drover-sh/drover/internal/plan"
 	"github.com/drover-sh/drover/internal/removal"
@@ -15,15 +16,21 @@ import (
 const localVolumeReason = "it has the local volume of a bound claim"
 
 // describeLocalVolumes tells the planner to move no pods off a machine with a local volume. While no pod uses such a volume, the planner also
-// moves no pods there, because they would take the room of a pod that can run nowhere else.
-func (c *cluster) describeLocalVolumes(m *machine.Machine, input *plan.Machine) {
+// moves no pods there, because they would take the room of a pod that can run nowhere else. offerRoom lifts that rule.
+func (c *cluster) describeLocalVolumes(m *machine.Machine, input *plan.Machine, offerRoom bool) {
 	if !c.demand.HasLocalVolume(m) {
 		return
 	}
 	input.ReclaimRefused = true
-	if _, surveyed := c.demand.PodsOn(m); surveyed && c.demand.Last.Local[m.ID] == 0 {
+	if _, surveyed := c.demand.PodsOn(m); surveyed && c.demand.Last.Local[m.ID] == 0 && !offerRoom {
 		input.Unschedulable = true
 	}
+}
+
+// lacksPlaceAtDeadline reports whether a machine is being replaced at a deadline, after an earlier attempt found no place for its pods.
+func lacksPlaceAtDeadline(m *machine.Machine) bool {
+	wasPostponed := !m.Pauses.Get().PostponedAt.IsZero()
+	return wasPostponed && m.Up() && m.Cause == capacity.RemovalReplaced && m.IsDeadline(m.Replaced.Kind)
 }
 
 // keepVolumesInPlan edits a plan so that no machine with a local volume is surplus. It may still retire: the taint then keeps its room

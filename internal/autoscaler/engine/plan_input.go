@@ -175,6 +175,7 @@ func (c *cluster) timerSlack() time.Duration {
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 	untried := c.demand.Untried(&c.machines.Index)
 	slowestStarts := failures.SlowestStarts(c.machines.Sorted())
+	needsVolumeRoom := slices.ContainsFunc(c.machines.Sorted(), lacksPlaceAtDeadline)
 	in.Machines = slices.Grow(in.Machines, len(c.machines.ByID))
 	for _, m := range c.machines.Sorted() {
 		if m.Up() && m.Cause == capacity.RemovalReplaced {
@@ -203,7 +204,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 			input.Settled, input.Reused = c.demand.Settling(now, m, untried[m])
 			recentlyRefusedDrain := c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
 			input.ReclaimRefused = recentlyRefusedDrain || c.brakes.keepsPods(m) || c.replacer.isAboutToReplace(now, m) || c.machines.NodeHealth.Dead(now, m)
-			c.describeLocalVolumes(m, &input)
+			c.describeLocalVolumes(m, &input, needsVolumeRoom)
 			input.NoStaticRoom = c.distrustsStaticRoom(now, m)
 			c.horizon.describe(now, m, &input)
 		}

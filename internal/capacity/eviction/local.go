@@ -38,6 +38,24 @@ func IsLocal(v *corev1.PersistentVolume, node string) bool {
 	return slices.ContainsFunc(requirementsOf(v), func(r corev1.NodeSelectorRequirement) bool { return NamesNode(r.Key, r.Values, node) })
 }
 
+// LocalVolumeOf returns a volume that ties a bound pod to its node, or nil.
+func (c Cluster) LocalVolumeOf(pod *corev1.Pod) *corev1.PersistentVolume {
+	if c.Claim == nil || c.Volume == nil {
+		return nil
+	}
+	p := Of(pod)
+	for _, name := range p.Claims() {
+		claim := c.Claim(pod.Namespace, name)
+		if claim == nil {
+			continue
+		}
+		if v := c.Volume(claim.Spec.VolumeName); v != nil && IsLocal(v, pod.Spec.NodeName) {
+			return v
+		}
+	}
+	return nil
+}
+
 // MayBeLocal is false for a volume that keeps no node, whatever its claim and the names of the nodes are.
 func MayBeLocal(v *corev1.PersistentVolume) bool {
 	released := v.Status.Phase == corev1.VolumeReleased || v.Status.Phase == corev1.VolumeFailed

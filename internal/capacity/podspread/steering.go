@@ -37,10 +37,15 @@ func (o *Options) Add(p Place, taints []corev1.Taint, static bool) {
 	case !o.move.Narrows(p):
 		o.goodTaints = min(o.goodTaints, o.softTaints(taints))
 	case o.move.Tempts(p):
-		o.tempting++
-		o.static = o.static || static
-		o.temptingTaints = min(o.temptingTaints, o.softTaints(taints))
+		o.AddTempting(taints, static)
 	}
+}
+
+// AddTempting adds a node that the successor has to be kept off.
+func (o *Options) AddTempting(taints []corev1.Taint, static bool) {
+	o.tempting++
+	o.static = o.static || static
+	o.temptingTaints = min(o.temptingTaints, o.softTaints(taints))
 }
 
 // Obstacle returns why the successor cannot be kept off the tempting nodes; empty if it can.

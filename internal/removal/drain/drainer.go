@@ -104,7 +104,7 @@ type step struct {
 	placeCheck *placeCheck
 	// expectedPods maps a node's name to the unbound pods that wait for a volume on that node. It is nil until expectedPodsOn fills it.
 	expectedPods map[string][]*corev1.Pod
-	// localClaims is nil until localVolumeReason reads the volumes.
+	// localClaims is nil until claims reads the volumes.
 	localClaims *eviction.LocalClaims
 }
 

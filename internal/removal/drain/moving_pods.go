@@ -21,11 +21,11 @@ type movingPods struct {
 	totalSlots int64
 	// slotsAtRisk is how many of these slots could be taken by the pods of other groups.
 	slotsAtRisk int64
-	// mayReduceSpread is true if the pods also fit on a host that would reduce their workload to fewer zones or to a single node. Such
-	// hosts are not in slotsByHost.
-	mayReduceSpread bool
+	// hasUnwantedHost is true if the pods also fit on a host that would reduce their workload to fewer zones or to a single node, or that
+	// has an idle local volume. Such hosts are not in slotsByHost.
+	hasUnwantedHost bool
 	// nodesToTaint lists the nodes that need a temporary PreferNoSchedule taint before the eviction. Without the taint, the scheduler might
-	// choose one of them, and leave the workload in fewer zones or on a single node.
+	// choose one of these unwanted hosts.
 	nodesToTaint []string
 	// noSlotReason explains why the pods fit nowhere, if totalSlots is zero.
 	noSlotReason string
@@ -67,7 +67,8 @@ func (c *placeCheck) newMovingPods(sourceHost *simulatedHost, successor Resident
 		return group
 	}
 	if sourceHost.isRemovedToSaveCost() { // a saving is not worth the risk to the workload's spread
-		return &movingPods{Resident: successor, noSlotReason: "the scheduler may choose one that narrows its spread, and " + obstacle}
+		const risk = "the scheduler may choose one that narrows its spread or has an idle local volume, and "
+		return &movingPods{Resident: successor, noSlotReason: risk + obstacle}
 	}
 	// The node has to be replaced. The drain cannot wait for the unwanted nodes to fill up, so it accepts that the workload may end up less
 	// spread out.
@@ -85,6 +86,9 @@ func (c *placeCheck) findSlots(sourceHost *simulatedHost, successor Resident, wa
 	for _, host := range c.sim.hosts {
 		refusal := host.schedulerRefusal(sourceHost, successor, spread)
 		if refusal == "" {
+			refusal = group.avoidIdleVolume(host, sourceHost, &options)
+		}
+		if refusal == "" {
 			refusal = group.addSchedulableHost(host, spread.width, &options)
 		}
 		if refusal != "" && host != sourceHost {
@@ -93,6 +97,18 @@ func (c *placeCheck) findSlots(sourceHost *simulatedHost, successor Resident, wa
 	}
 	group.noSlotReason = summarizeRefusals(refusals)
 	return group, &options
+}
+
+// avoidIdleVolume returns the host's idleVolumeRefusal. If there is one, it adds the host to nodesToTaint. A retiring host needs the taint,
+// too, because the other hosts may retire as well.
+func (m *movingPods) avoidIdleVolume(host, sourceHost *simulatedHost, options *podspread.Options) (refusal string) {
+	refusal = host.idleVolumeRefusal(sourceHost)
+	if refusal != "" {
+		m.hasUnwantedHost = true
+		m.nodesToTaint = append(m.nodesToTaint, host.Name)
+		options.AddTempting(host.Taints, false)
+	}
+	return refusal
 }
 
 // addSchedulableHost examines a host on which the scheduler could put the pods. Normally it adds the host's slots to m and returns "".
@@ -109,7 +125,7 @@ func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, o
 		options.Add(width.placeOf(host), host.Taints, isUnmanaged)
 	}
 	if refusal := width.refusal(host); refusal != "" {
-		m.mayReduceSpread = true
+		m.hasUnwantedHost = true
 		return refusal
 	}
 	if refusal := width.retiringRefusal(host); refusal != "" {

@@ -121,6 +121,7 @@ func (p *pass) buildHost(node *corev1.Node) *Host {
 	}
 	pods := append(sortedPods(s.view.PodsOn(node.Name)), s.expectedPodsOn(node.Name)...)
 	host := newHost(s.view.WithDevices(node), pods, fitCluster, s.now, p.describe)
+	host.IdleVolume = HasIdleVolume(node, pods, s.claims(), s.workloads.cluster)
 	for _, instruction := range s.feed.Instructions {
 		if plannedPods, isTarget := instruction.Targets[host.Machine]; isTarget {
 			host.plannedPods = plannedPods

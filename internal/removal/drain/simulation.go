@@ -246,7 +246,7 @@ func (s *simulation) findPlannedHost(sourceHost *simulatedHost, pod Resident, sp
 	// move one after the other, so the spread must also hold after every single move.
 	mustCheckSpread := sourceHost != nil && sourceHost.hasRolloutBrake()
 	for _, host := range s.targets {
-		if !host.awaitsPlannedPod(pod) || host.fitRefusal(sourceHost, pod) != "" {
+		if !host.awaitsPlannedPod(pod) || host.fitRefusal(sourceHost, pod) != "" || host.idleVolumeRefusal(sourceHost) != "" {
 			continue
 		}
 		if !mustCheckSpread || spread.refusal(host) == "" {
@@ -268,7 +268,8 @@ func (s *simulation) findAnyHost(sourceHost *simulatedHost, pod Resident, spread
 		if host == sourceHost {
 			continue
 		}
-		refusal := cmp.Or(host.fitRefusal(sourceHost, pod), host.unplannedMoveRefusal(sourceHost, pod), spread.refusal(host))
+		refusal := cmp.Or(host.fitRefusal(sourceHost, pod), host.idleVolumeRefusal(sourceHost),
+			host.unplannedMoveRefusal(sourceHost, pod), spread.refusal(host))
 		if refusal != "" {
 			refusals[refusal]++
 			continue
