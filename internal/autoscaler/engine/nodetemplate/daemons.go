@@ -51,6 +51,8 @@ type daemonWait struct {
 	began time.Time
 	since map[string]time.Time
 	trial daemonTrial
+	// hadKeptMachines: one of its pods was pending on a machine whose pods it may not move.
+	hadKeptMachines bool
 	// turnEnds is the end of its current or last turn.
 	turnEnds time.Time
 	// lastRoom is the room of the last pass, for roomInput. It takes long to compute for thousands of offerings.
@@ -85,6 +87,12 @@ func (d Daemon) mayReplace(m *machine.Machine) bool {
 // hasKeptMachines reports whether some of its pods stay pending, because it may not move the pods of their machines.
 func (d Daemon) hasKeptMachines() bool { return len(d.row.Pending.Kept) > 0 }
 
+// countsWithoutReplacement reports whether new nodes get room for its pod, although no machine is replaced for it. That goes on after its
+// pods have found room on the kept machines.
+func (d Daemon) countsWithoutReplacement() bool {
+	return d.hasKeptMachines() || (d.hadKeptMachines && d.usual())
+}
+
 // usual reports whether most pods that run are like the pending ones.
 func (d Daemon) usual() bool {
 	p := d.row.Pending
@@ -117,8 +125,10 @@ func (s *PendingDaemons) Update(now time.Time) {
 		equal[id]++ // DaemonSets may be equal
 		id += "+" + strconv.Itoa(equal[id])
 		d := Daemon{daemonWait: cmp.Or(last[id], &daemonWait{began: now}), index: i, row: &row}
-		// A DaemonSet for which machines were replaced is followed until it is certain. Otherwise a consolidation would undo the replacements.
-		if !pending && !d.trial.begun() {
+		d.hadKeptMachines = d.hadKeptMachines || d.hasKeptMachines()
+		// A DaemonSet for which machines were replaced or kept is followed until it is certain. Otherwise a consolidation would launch
+		// nodes without room for it.
+		if !pending && !d.trial.begun() && !d.hadKeptMachines {
 			continue
 		}
 		d.follow(now, row.Pending.Machines)
@@ -129,7 +139,7 @@ func (s *PendingDaemons) Update(now time.Time) {
 	s.takeTurns(now)
 	for i := range s.current {
 		d := &s.current[i]
-		if d.possible || (d.hasKeptMachines() && fitsAnyOffering(d.row.Pending, s.Offerings())) {
+		if d.possible || (d.countsWithoutReplacement() && fitsAnyOffering(d.row.Pending, s.Offerings())) {
 			if in := roomInputOf(s.demand.Last, rows, d.index, s.corrections); !reflect.DeepEqual(in, d.roomInput) {
 				d.lastRoom = newDaemonRoom(rows, d.index, s.corrections.Expected(s.demand.Last))
 				d.roomInput = in

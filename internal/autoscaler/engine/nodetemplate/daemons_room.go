@@ -177,7 +177,7 @@ func (s *PendingDaemons) Describe(in *plan.Cluster) {
 		// make no need impossible.
 		next := running
 		isRolledOut := d.trial.begun() && (replacing || d.usual())
-		wanted := d.room != nil && (isRolledOut || d.hasKeptMachines())
+		wanted := d.room != nil && (isRolledOut || d.countsWithoutReplacement())
 		next.Expected = (d.row.Expected || !d.usual()) && (!wanted || slices.ContainsFunc(in.Needs, d.room.excludes))
 		in.Daemons[d.index] = onlyOn(next, capacity.Requirement{Key: key, Operator: capacity.OperatorDoesNotExist})
 		in.Daemons = append(in.Daemons,
