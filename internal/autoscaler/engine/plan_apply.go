@@ -44,7 +44,7 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, planIn
 // needsSurvey reports whether the next roll-ups have to include a survey, which says which pods run on each machine. That is the case if the
 // planner or any part of the cluster asks for one.
 func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) bool {
-	_, providerIsDraining := c.unmanagedPods.LastDrain()
+	_, leavesOutPods := c.unmanagedPods.NeedsSurvey(now)
 	isUnschedulable := func(m plan.Machine) bool { return m.Unschedulable }
 	mayHaveStartupTaint := func(m *machine.Machine) bool { return m.Unproven }
 	return p.NeedsStanding ||
@@ -55,7 +55,7 @@ func (c *cluster) needsSurvey(now time.Time, in *plan.Cluster, p *plan.Plan) boo
 		c.demand.Successors.StopReason() != "" ||
 		c.groups.needsSurvey ||
 		c.machines.Handover.NeedsSurvey(now, c.Scope) ||
-		providerIsDraining ||
+		leavesOutPods ||
 		c.machines.NodeHealth.MissesNodes(now, c.machines.Sorted()) ||
 		slices.ContainsFunc(in.Machines, isUnschedulable) ||
 		slices.ContainsFunc(c.machines.Sorted(), mayHaveStartupTaint)

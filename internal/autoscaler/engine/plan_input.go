@@ -17,22 +17,22 @@ import (
 //
 // Planning is delayed in two cases, because a plan could launch machines for pods that already have one. First, while machines are handed over
 // between Drover and another autoscaler, until both the provider's machine list and the roll-up show the handover. Second, while the provider
-// is draining a machine and the roll-up has no survey.
+// is draining a machine, or a machine with a local volume has just ended, and the roll-up has no survey.
 func (c *cluster) delayForHandover(now time.Time) bool {
 	if c.NoProvider { // no machine list will come
 		return false
 	}
 	handover := &c.machines.Handover
 	until := handover.DelaysUntil(now, c.demand, c.machines)
-	drainedAt, providerIsDraining := c.unmanagedPods.LastDrain()
+	wantedSince, leavesOutPods := c.unmanagedPods.NeedsSurvey(now)
 	hasSurvey := c.demand.Last.Standing != nil
-	if providerIsDraining && !hasSurvey {
-		until = timeutil.Latest(until, drainedAt.Add(c.Policy.SettleTime))
+	if leavesOutPods && !hasSurvey {
+		until = timeutil.Latest(until, wantedSince.Add(c.Policy.SettleTime))
 	}
 	if !until.After(now) {
 		return false
 	}
-	needsSurvey := c.demand.Survey || providerIsDraining || handover.NeedsSurvey(now, c.Scope)
+	needsSurvey := c.demand.Survey || leavesOutPods || handover.NeedsSurvey(now, c.Scope)
 	c.demand.SetSurvey(now, needsSurvey)
 	c.PlanQueue.SetTimer(c.Scope, until)
 	return true

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/conditions"
@@ -78,7 +79,7 @@ type Facts struct {
 	PendingClaim string
 	// UnclearClaim describes a request of a ResourceClaim that cannot be compared with offerings. Drover does not set it.
 	UnclearClaim string
-	// Node returns the node with a name. It is called for the pods of DaemonSets.
+	// Node returns the node with a name. It is called for pods that can run on only one node.
 	Node func(name string) (*corev1.Node, error)
 }
 
@@ -156,7 +157,7 @@ func Classify(pod *corev1.Pod, facts Facts) Decision {
 	if d := cmp.Or(
 		notWaiting(pod),
 		classifyDaemon(pod, facts),
-		tiedToNode(pod, profile),
+		tiedToNode(pod, profile, facts),
 		volumesForbid(facts.Volumes),
 		claimsForbid(facts),
 		affinityForbids(pod, facts.Affinity),
@@ -206,7 +207,7 @@ func resizing(pod *corev1.Pod) bool {
 }
 
 // tiedToNode rejects pods whose every set of requirements names existing nodes, by field or by hostname label.
-func tiedToNode(pod *corev1.Pod, profile Profile) *Decision {
+func tiedToNode(pod *corev1.Pod, profile Profile, facts Facts) *Decision {
 	var names capacity.Requirement
 	for _, set := range profile.Sets() {
 		at := slices.IndexFunc(set, namesNodes)
@@ -224,8 +225,35 @@ func tiedToNode(pod *corev1.Pod, profile Profile) *Decision {
 		return no(ReasonTiedToNode, "the pod's node selector or affinity asks for %s, and no new node has that name; "+
 			"correct it", names)
 	}
-	return no(ReasonTiedToNode, "the pod uses a volume or a shared device that exists only on one node (%s), and can run "+
-		"only there; free capacity there, or use another volume or device", names)
+	return no(ReasonTiedToNode, "the pod uses a volume or a shared device that exists only on one node (claim %s on %s), and can run "+
+		"only there; %s", claimThatNamesNodes(facts.Volumes), strings.Join(names.Values, " or "), tiedPodAdvice(names.Values, facts))
+}
+
+// claimThatNamesNodes returns the first claim that ties its pod to nodes by their names.
+func claimThatNamesNodes(volumes []Volume) string {
+	for _, v := range volumes {
+		if slices.ContainsFunc(slices.Concat(v.Requirements, slices.Concat(v.AnyOf...)), namesNodes) {
+			return v.Claim
+		}
+	}
+	return ""
+}
+
+// tiedPodAdvice says what helps a pod whose claim is on one of these nodes. A host name may differ from the name of its Node.
+func tiedPodAdvice(nodes []string, facts Facts) string {
+	const freeCapacity = "free capacity there, or use another volume or device"
+	const ifLost = "If the node does not return, delete the claim and the pod, which gives up the volume's data"
+	if facts.Node == nil || len(nodes) != 1 {
+		return freeCapacity
+	}
+	node, err := facts.Node(nodes[0])
+	switch {
+	case apierrors.IsNotFound(err):
+		return "no Node has that name. " + ifLost
+	case err == nil && !IsReady(node):
+		return "that node is not Ready. " + ifLost
+	}
+	return freeCapacity
 }
 
 func namesNodes(r capacity.Requirement) bool {

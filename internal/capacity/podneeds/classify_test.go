@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"pgregory.net/rapid"
 
 	"github.com/drover-sh/drover/capacity"
@@ -181,7 +182,17 @@ func TestClassify(t *testing.T) {
 				`persistentvolumeclaim "data" is being deleted`), ReasonVolumeClaimTerminating, ""},
 			{"volume on one node", waitingPod(), Facts{Rejections: []Rejection{wrongVolume, insufficientCPU}, Volumes: []Volume{
 				{Claim: "data", State: VolumeBound, Requirements: in(corev1.LabelHostname, "node-1")},
-			}}, ReasonTiedToNode, "a volume or a shared device that exists only on one node"},
+			}}, ReasonTiedToNode, "a volume or a shared device that exists only on one node (claim data on node-1), and can run only there; free capacity"},
+			{"volume on a deleted node", waitingPod(), Facts{
+				Volumes: []Volume{{Claim: "data", State: VolumeBound, Requirements: in(corev1.LabelHostname, "node-1")}},
+				Node: func(name string) (*corev1.Node, error) {
+					return nil, apierrors.NewNotFound(corev1.Resource("nodes"), name)
+				},
+			}, ReasonTiedToNode, "no Node has that name"},
+			{"volume on a node that is not Ready", waitingPod(), Facts{
+				Volumes: []Volume{{Claim: "data", State: VolumeBound, Requirements: in(corev1.LabelHostname, "node-1")}},
+				Node:    func(string) (*corev1.Node, error) { return &corev1.Node{}, nil },
+			}, ReasonTiedToNode, "that node is not Ready"},
 			{"ReadWriteOncePod in use", waitingPod(), said(insufficientCPU, Rejection{Plugin: pluginVolumeRestrictions,
 				Reason: "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use " +
 					"by another pod"}),

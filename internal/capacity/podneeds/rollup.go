@@ -33,7 +33,7 @@ import (
 //
 // Requests are written at a limited rate, so the autoscaler would see a burst of pods in parts. Therefore, once one pod has
 // a request, pods without one count too if they have the same profile, namespace and scheduler, and the scheduler could not
-// place one of them. They do not count if a ResourceQuota limits the number of requests.
+// place one of them. They do not count if a ResourceQuota limits the number of requests, or if they have a local volume.
 //
 // SetCountsOnAllNodes changes these rules for an autoscaler whose nodes cannot be told from others.
 //

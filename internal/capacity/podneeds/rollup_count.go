@@ -27,7 +27,7 @@ func (r *Rollup) SetCountsOnAllNodes(all bool) (changed bool) {
 
 func (r *Rollup) recount(o *owner) {
 	p := o.pod
-	eligible := p != nil && !p.withheld() && !r.bookings.standFor(p)
+	eligible := p != nil && !p.withheld() && !r.bookings.standFor(p) && !r.running.isStranded(p)
 	lives := eligible && p.needsRoom()
 	running := r.running.rowOf(r, o)
 	defer r.running.setRow(r, p, running)
@@ -59,7 +59,7 @@ func (r *Rollup) recount(o *owner) {
 	requested := len(o.requests) > 0
 	switch {
 	case !lives:
-	case p.node == nil && !r.countsOnAllNodes && p.waits && minCount == 0:
+	case p.node == nil && !r.countsOnAllNodes && p.waits && minCount == 0 && !r.running.pinned(p):
 		listed = listing{row: p.row, queue: p.queue(), unschedulable: p.unschedulable, unrequested: !requested}
 	case p.node.managed() && !requested:
 		counted = contribution{row: cmp.Or(running, p.row), namespace: p.key.Namespace, pods: 1, minCount: minCount, volumes: r.ownVolumes(p)}

@@ -117,14 +117,22 @@ func (s *running) volumesOf(p *pod) (out []Volume) {
 }
 
 // isLocal reports whether a volume names the node. The planner knows no host names.
+// n is nil for a pending pod.
 func (n *node) isLocal(v Volume) bool {
+	name := ""
+	if n != nil {
+		name = n.name
+	}
 	return slices.ContainsFunc(slices.Concat(v.Requirements, slices.Concat(v.AnyOf...)), func(r capacity.Requirement) bool {
-		return eviction.NamesNode(r.Key, r.Values, n.name)
+		return eviction.NamesNode(r.Key, r.Values, name)
 	})
 }
 
 // pinned reports whether the pod can run on no other node.
 func (s *running) pinned(p *pod) bool { return slices.ContainsFunc(s.volumesOf(p), p.node.isLocal) }
+
+// isStranded reports whether the pod has a local volume on a node that was deleted. No new node helps its successor.
+func (s *running) isStranded(p *pod) bool { return p.node.lost() && s.pinned(p) }
 
 // shrunk reports whether the pod's successor would be larger than the pod.
 func (s *running) shrunk(p *pod) bool {

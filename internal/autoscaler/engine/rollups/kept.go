@@ -3,6 +3,8 @@ package rollups
 import (
 	"cmp"
 	"fmt"
+	"iter"
+	"maps"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -58,6 +60,9 @@ func (d *Demand) LocalClaim(m *machine.Machine) string {
 	shortName, _, _ := strings.Cut(m.NodeName, ".")
 	return cmp.Or(d.kept.claimByHost[m.NodeName], d.kept.claimByHost[shortName])
 }
+
+// MachinesWithClaims returns the IDs of the machines that have or had the local volume of a bound claim.
+func (d *Demand) MachinesWithClaims() iter.Seq[string] { return maps.Keys(d.kept.claimByMachine) }
 
 // mayHaveHadNode is false for a launch that has never registered. A volume with its name is from an earlier machine.
 func mayHaveHadNode(m *machine.Machine) bool {

@@ -14,8 +14,10 @@ func drainedByProvider(m *machine.Machine) bool {
 	return (m.ProviderDrains && m.Up()) || m.InGracePeriod()
 }
 
-// LastDrain returns when the provider began the latest of its drains that are in progress. Plans need a survey while there is one.
-func (s *Pods) LastDrain() (at time.Time, found bool) {
+// NeedsSurvey reports whether plans need a survey: while the provider drains a machine, and after the end of one with a local volume. It also
+// returns when the latest of these began.
+func (s *Pods) NeedsSurvey(now time.Time) (at time.Time, found bool) {
+	at, found = s.updateLosses(now)
 	for _, m := range s.machines.Sorted() {
 		if drainedByProvider(m) {
 			at = timeutil.Latest(at, m.CausedAt)

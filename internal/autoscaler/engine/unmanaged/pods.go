@@ -19,7 +19,7 @@ import (
 )
 
 // Pods keeps pods out of the plans: those for which another autoscaler launches nodes, and protected pods on a machine that the provider
-// drains, as they may stay there for weeks.
+// drains, as they may stay there for weeks. It also leaves out the pods whose local volumes have ended with their machine.
 type Pods struct {
 	*scope.Scope
 	demand   *rollups.Demand
@@ -28,6 +28,8 @@ type Pods struct {
 	needs   map[string]omission
 	version int
 	daemons []podneeds.Daemon
+	// losses has the ended machines whose local volumes still have claims, by ID.
+	losses map[string]loss
 }
 
 // New returns the state in which no pod is left out.
@@ -40,7 +42,7 @@ type omission struct {
 	// offering is one of another autoscaler that takes its pods; nil if there is none.
 	offering *provider.Offering
 	waiting  waitingPods
-	// left counts the pods that are left to that autoscaler, and protected those that stay on a drained machine.
+	// left counts the pods that are left to that autoscaler, and protected those that stay on a drained or ended machine.
 	left, protected int32
 }
 
@@ -49,6 +51,7 @@ type omission struct {
 func (s *Pods) LeaveOut(now time.Time, in *plan.Cluster) {
 	last := s.needs
 	evictable, protected := s.drainedPods()
+	s.addStrandedPods(protected)
 	s.needs = nil
 	if len(s.Stock.OfOthers)+len(protected) == 0 {
 		return
