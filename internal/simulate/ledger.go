@@ -108,7 +108,22 @@ func (l *ledger) result(clusters map[string]*cluster, timeline []Decision) *Resu
 	}
 	r.Figures = l.all.result()
 	r.pendingOwners = l.all.pendingOwners
+	r.keptNodes = nodesKeptByClaims(clusters)
 	return r
+}
+
+// nodesKeptByClaims returns a claim of each of the autoscaler's nodes with a local volume, by the node's name.
+func nodesKeptByClaims(clusters map[string]*cluster) map[string]string {
+	kept := map[string]string{}
+	for _, c := range clusters {
+		claims := c.rollup.LocalClaims()
+		for name, n := range c.nodes {
+			if claim := claims.On(n.Node); claim != "" && n.machine != "" {
+				kept[name] = claim
+			}
+		}
+	}
+	return kept
 }
 
 // settle adds the time since the last change to the figures that grow with time.

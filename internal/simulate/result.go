@@ -24,6 +24,8 @@ type Result struct {
 	histories map[string]*page.History
 	// pendingOwners counts the pending pods by reason and owner.
 	pendingOwners map[string]map[string]int
+	// keptNodes has a claim of each node that a local volume keeps at the end, by the node's name.
+	keptNodes map[string]string
 }
 
 // Figures of a cluster, or of all.
@@ -122,6 +124,12 @@ func (r *Result) Print(to io.Writer) {
 				out.Printf("       %d of %s\n", counts.parts[name][part], part)
 			}
 		}
+	}
+	for i, node := range slices.Sorted(maps.Keys(r.keptNodes)) {
+		if i == 0 {
+			out.Printf("\nNodes that stay for a local volume:\n")
+		}
+		out.Printf("  %s  claim %s\n", node, r.keptNodes[node])
 	}
 	if len(r.Timeline) == 0 {
 		return
