@@ -63,7 +63,7 @@ type nodeSurvey struct {
 func (r *Rollup) SurveyAt(now time.Time) Survey {
 	budgets := &budgetIndex{all: r.budgets}
 	short := r.evictions.shortages(budgets, now)
-	unsteerable := r.unsteerable().Union(r.podsThatFitOnDedicatedNodes())
+	unsteerable := r.unsteerable().Union(r.podsKeptByDedicatedNodes())
 	dependent := sets.New[*node]() // their survey depends on other nodes
 	for p := range unsteerable.Union(sets.KeySet(short.lasting)) {
 		dependent.Insert(p.node)

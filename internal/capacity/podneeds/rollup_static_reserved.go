@@ -19,6 +19,10 @@ import (
 // gives such a node's room to any new pod. Keeping evicted pods off it would stop nearly all savings, and protect little.
 const sharedFrom = 0.25
 
+// maxUnusedFactor limits what dedicated nodes cost: they keep machines only while the unused room of these is at most so many times their
+// own. Otherwise one small pinned pod, of any namespace, could stop the savings of a large cluster.
+const maxUnusedFactor = 10
+
 // reservations are the reserved nodes, and the pods that they are reserved for.
 type reservations struct {
 	// nodes has one of the kinds of pinned pods for each node.
@@ -102,10 +106,40 @@ func (x *reservations) isShared(n *node) bool {
 	return cpu > sharedFrom*float64(size[corev1.ResourceCPU]) || memory > sharedFrom*float64(size[corev1.ResourceMemory])
 }
 
-// podsThatFitOnDedicatedNodes returns the pods on machines whose successors the scheduler might put on a dedicated node.
-func (r *Rollup) podsThatFitOnDedicatedNodes() sets.Set[*pod] {
+// podsKeptByDedicatedNodes returns the pods that no saving evicts, so that the dedicated nodes keep their room.
+func (r *Rollup) podsKeptByDedicatedNodes() sets.Set[*pod] {
+	dedicated := r.reservations().dedicatedNodes()
+	pods := r.podsThatFitOn(dedicated)
+	machines := sets.New[*node]()
+	for p := range pods {
+		machines.Insert(p.node)
+	}
+	exceedsLimit := func(name corev1.ResourceName) bool {
+		return unusedRoom(machines.UnsortedList(), name) > maxUnusedFactor*unusedRoom(dedicated, name)
+	}
+	if exceedsLimit(corev1.ResourceCPU) && exceedsLimit(corev1.ResourceMemory) {
+		return nil
+	}
+	return pods
+}
+
+// unusedRoom returns how much of a resource is free on the nodes once the pods that are stopping have gone.
+func unusedRoom(nodes []*node, name corev1.ResourceName) (total float64) {
+	for _, n := range nodes {
+		unused := n.free()[name]
+		for _, p := range n.pods {
+			if p.ended && !p.terminal {
+				unused += p.footprint().Resources[name]
+			}
+		}
+		total += float64(max(unused, 0))
+	}
+	return total
+}
+
+// podsThatFitOn returns the pods on machines whose successors the scheduler might put on one of the nodes, which are sorted by free cpu.
+func (r *Rollup) podsThatFitOn(open []*node) sets.Set[*pod] {
 	found := sets.New[*pod]()
-	open := r.reservations().dedicatedNodes()
 	if len(open) == 0 {
 		return found
 	}
@@ -160,7 +194,7 @@ type Reservation struct {
 // It also returns that pod. The reservation is nil if there is no such pod.
 func (r *Rollup) ReservationThatKeeps(name string) (types.NamespacedName, *Reservation) {
 	var pods []*pod
-	for p := range r.podsThatFitOnDedicatedNodes() {
+	for p := range r.podsKeptByDedicatedNodes() {
 		if p.node.name == name && !p.ended {
 			pods = append(pods, p)
 		}
