@@ -30,7 +30,8 @@ func restoreAll(p *placer, plan *Plan) (headroom []model.HostLoad) {
 	}
 	// An empty machine is reason enough, as pods would be evicted to it.
 	// Rules between pods depend on where each pod runs, so with them the plan always follows the survey.
-	if p.Surveyed() && (p.Ruled || dependsOnPlaces(p.Placement) || (plan.NeedsStanding && p.in.Correct) || len(emptyMachines(p.Placement, shouldRunPods)) > 0) {
+	exact := func() bool { return p.Ruled || dependsOnPlaces(p.Placement) || len(lastReplicas(p)) > 0 }
+	if p.Surveyed() && (exact() || (plan.NeedsStanding && p.in.Correct) || len(emptyMachines(p.Placement, shouldRunPods)) > 0) {
 		correct(p.Placement)
 	}
 	for _, u := range p.Units {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/plan/incremental"
 	"github.com/drover-sh/drover/internal/plan/model"
 )
@@ -14,6 +15,8 @@ type Memory struct {
 	last   *incremental.Memory
 	search laps
 	static staticPlaces
+	// spreadServices has the result of the function with that name, by machine.
+	spreadServices map[string]podneeds.Replicas
 }
 
 // Equal returns true, so that go-cmp compares plans without their memories.

@@ -7,6 +7,8 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/plan/alternatives"
 	"github.com/drover-sh/drover/internal/plan/incremental"
@@ -96,6 +98,7 @@ func (p *planner) runPhases() {
 	p.placePods()
 	p.packNewNodes()
 	p.adjustNewNodes()
+	p.keepMovedPods()
 	p.markTrials()
 	p.consolidate()
 	p.addSpareTrials()
@@ -104,7 +107,8 @@ func (p *planner) runPhases() {
 // placePods finds places for the pods that have none, in free room or on new nodes.
 func (p *planner) placePods() {
 	replaceWidths(p.placer)
-	serveSparing(p)
+	p.placeLastReplicas()
+	p.serveDuringSaving()
 	p.serveBeforeDrains()
 }
 
@@ -126,6 +130,15 @@ func (p *planner) adjustNewNodes() {
 	forSpot := alternatives.SpreadSpot(p.Placement)
 	if (forMinValues || forSpot) && p.AllMissing() > 0 {
 		p.serve() // the replaced nodes have left their stock
+	}
+}
+
+// keepMovedPods marks the new nodes that a running saving needs, like its other targets, so that their pods do not move again.
+func (p *planner) keepMovedPods() {
+	for _, h := range p.AddedHosts() {
+		if h.Has(func(d *model.Demand) bool { return slices.Contains(p.launchedForMoves, d) }) {
+			model.Assign(p.Placement, &h.Keeps, 1)
+		}
 	}
 }
 

@@ -32,6 +32,7 @@ func (p *planner) result(selection *incremental.Selection, taints []incremental.
 	plan.NeedsStanding = plan.NeedsStanding || len(awaited) > 0
 	plan.Memory.static = plannedOnStatic(p.Placement)
 	plan.NeedsStanding = plan.NeedsStanding || len(plan.Memory.static) > 0 // the next plan has to know which pods are still to move
+	plan.Memory.spreadServices = spreadServices(p.placer)
 	plan.Retiring = retiring(p.placer, taints)
 	plan.Verdicts = verdicts(p.placer, selection.Resting())
 	plan.Wants = wants(p.in, p.Placement, plan.Verdicts)

@@ -13,6 +13,8 @@ type planner struct {
 	plan Plan
 	// lastHeadroom is where the last plan had headroom.
 	lastHeadroom []model.HostLoad
+	// launchedForMoves has the demands that have got a new node because a saving has lost their room.
+	launchedForMoves []*model.Demand
 	// repacked: Repack was called for the added nodes.
 	repacked bool
 	// corrected: Verify has taken back places. Moving pods to save a node may have caused that, so no more pods are moved.

@@ -29,7 +29,7 @@ func serveSparing(p *planner) {
 	var spared []*model.Host
 	// With Occupied, a launch could take a machine from another cluster.
 	if len(p.in.Occupied) == 0 && slices.ContainsFunc(pending, waits) {
-		spared = tooExpensive(p.placer, pending)
+		spared = tooExpensive(p.placer, pendingLoads(pending))
 	}
 	for _, h := range spared {
 		model.Assign(p.Placement, &h.Spared, true)
@@ -43,8 +43,15 @@ func serveSparing(p *planner) {
 	}
 }
 
-// tooExpensive returns the machines that could go, and that cost far more than new nodes for their pods and all pending pods that fit there.
-func tooExpensive(p *placer, pending []*model.Demand) (hosts []*model.Host) {
+func pendingLoads(demands []*model.Demand) (loads []model.Load) {
+	for _, d := range demands {
+		loads = append(loads, model.Load{Demand: d, Pods: d.Pending})
+	}
+	return loads
+}
+
+// tooExpensive returns the machines that could go, and that cost far more than new nodes for their pods and all waiting pods that fit there.
+func tooExpensive(p *placer, waiting []model.Load) (hosts []*model.Host) {
 	launches := map[*model.Demand]float64{}
 	cheapest := func(d *model.Demand) float64 {
 		if _, known := launches[d]; !known {
@@ -65,9 +72,9 @@ func tooExpensive(p *placer, pending []*model.Demand) (hosts []*model.Host) {
 		most := sparedBelow(p.Problem, h) - h.Worth()
 		all := 0.0
 		one := 0.0
-		for i := 0; i < len(pending) && max(all, one) < most && p.Spend(1); i++ {
-			if d := pending[i]; p.Room(h, d, model.ForNewPods) > 0 {
-				all += float64(d.Pending) * d.PriceOn(h)
+		for i := 0; i < len(waiting) && max(all, one) < most && p.Spend(1); i++ {
+			if d := waiting[i].Demand; p.Room(h, d, model.ForNewPods) > 0 {
+				all += float64(waiting[i].Pods) * d.PriceOn(h)
 				one = max(one, cheapest(d))
 			}
 		}

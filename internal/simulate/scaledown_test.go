@@ -52,6 +52,19 @@ func TestScaleDown(t *testing.T) {
 	}
 }
 
+// In these runs, evicted pods take the room that was planned for the second replica of a service, or are evicted while another pod is
+// steered. The saving ends within the five minutes all the same, and no pod moves twice.
+func TestScaleDownAfterLostRoom(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []int{5, 6, 8, 13} {
+		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
+			if ratio := checkScaleDown(t, manySizes(500, seed)); ratio > farFromBound {
+				t.Errorf("the machines cost %.2f times the bound, want at most %v", ratio, farFromBound)
+			}
+		})
+	}
+}
+
 // checkScaleDown checks one run, and returns the ratio of its price to the bound.
 func checkScaleDown(t *testing.T, file string) float64 {
 	isSuccessor := func(p *pod) bool { return p.created.Sub(epoch) >= scaleDownAt }

@@ -98,7 +98,8 @@ func (p *Placement) limitOf(rule Check, h *Host, d *Demand, skews []*Skew) int32
 	case CheckCordon:
 		return p.limitByCordon(h, d)
 	case CheckSetAside:
-		return noneIf((h.NoHeadroom && d.Headroom > 0) || (h.Spared && d.Pending > 0) || h.returned() || (p.BeforeDrains && h.Reclaiming()))
+		spared := h.StaysEmpty || (h.Spared && d.Pending > 0)
+		return noneIf((h.NoHeadroom && d.Headroom > 0) || spared || h.returned() || (p.BeforeDrains && h.Reclaiming()))
 	case CheckDrain:
 		return p.limitByDrain(h, d)
 	case CheckOnePerNode:

@@ -86,6 +86,8 @@ type Marks struct {
 	Fixed bool
 	// Spared: pending pods are not placed here, as new nodes for them cost far less.
 	Spared bool
+	// StaysEmpty: nor are any others, as a saving removes the machine.
+	StaysEmpty bool
 	// Busy: pods are on their way to the machine or away from it, so a consolidation leaves it alone.
 	Busy bool
 	// Deferred: this step of a search for savings does not try to vacate the machine.
