@@ -32,7 +32,7 @@ func runsWithoutForbiddenKinds(t *testing.T, cp *controlplane.ControlPlane, c cl
 	const user = "manager"
 	all := []string{rbacv1.VerbAll}
 	role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: user}, Rules: []rbacv1.PolicyRule{{Resources: all, Verbs: all,
-		APIGroups: []string{"", "apps", "policy", "storage.k8s.io", "resource.k8s.io", "events.k8s.io", fleetv1alpha1.GroupName}}}}
+		APIGroups: []string{"", "apps", "batch", "policy", "storage.k8s.io", "resource.k8s.io", "events.k8s.io", fleetv1alpha1.GroupName}}}}
 	for _, obj := range []client.Object{role, builders.CapacityRequest("default", "seven").Requests("cpu", "7").Obj(),
 		&rbacv1.ClusterRoleBinding{ObjectMeta: role.ObjectMeta, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: user},
 			Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: user}}}} {
