@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
@@ -38,16 +39,27 @@ func (m *mover) moveReplica(from *model.Host, r *model.Replica) bool {
 	return false
 }
 
-// needsOfRetiringServices returns the IDs of the needs of the services that run on a retiring machine and on another one. A saving has
+// needsOfRetiringServices returns the IDs of the needs of the services that have a second node only with a retiring machine. A saving has
 // already found places for the replicas of a machine that is leaving.
 func needsOfRetiringServices(p *model.Placement) map[string]bool {
+	staying := map[podneeds.ServiceID]int{}
+	for _, h := range p.Hosts {
+		if !h.Active() || h.Leaving || retires(h) {
+			continue
+		}
+		for service := range h.Machine.Replicas {
+			staying[service]++
+		}
+	}
 	needs := map[string]bool{}
 	for _, h := range p.Hosts {
 		if !retires(h) || h.Leaving {
 			continue
 		}
-		for _, need := range h.Machine.Replicas {
-			needs[need] = true
+		for service, need := range h.Machine.Replicas {
+			if staying[service] < 2 {
+				needs[need] = true
+			}
 		}
 	}
 	return needs

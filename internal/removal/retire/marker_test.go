@@ -76,6 +76,10 @@ func (w *world) fill(node string, n int, change ...func(*builders.PodBuilder)) {
 }
 
 // retire lists the machines, each with a saving of 1.
+func ready(p *builders.PodBuilder) {
+	p.Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
+}
+
 func (w *world) retire(machines ...string) {
 	list := map[string]retire.Figures{}
 	for _, id := range machines {
@@ -325,9 +329,6 @@ func TestPodsWithASpreadGetNoCost(t *testing.T) {
 
 // Node a retires with one replica. The nodes b and c stay, unless a case says otherwise.
 func TestPodsThatPreferToBeApartGetACostOnlyIfTwoNodesRemain(t *testing.T) {
-	ready := func(p *builders.PodBuilder) {
-		p.Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
-	}
 	for name, c := range map[string]struct {
 		key      string
 		onB, onC int

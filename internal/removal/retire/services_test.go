@@ -3,17 +3,10 @@ package retire_test
 import (
 	"strings"
 	"testing"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
 // Node a retires. The nodes b and c stay.
 func TestPodsWithoutARuleGetNoCostThatCouldTakeTheirSecondNode(t *testing.T) {
-	ready := func(p *builders.PodBuilder) {
-		p.Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
-	}
 	for name, c := range map[string]struct {
 		onA, onB, onC int
 		getsCost      bool
@@ -33,4 +26,15 @@ func TestPodsWithoutARuleGetNoCostThatCouldTakeTheirSecondNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Nodes a and b retire. The ReplicaSet would delete the pod on a last, so only those on b get a cost.
+func TestOnlyThePodsThatWouldBeDeletedLastGetNoCost(t *testing.T) {
+	w := newWorld(10, "a", "b", "c", "d")
+	w.fill("a", 1, ready)
+	w.fill("b", 2, ready)
+	w.fill("c", 3, ready)
+	w.fill("d", 3, ready)
+	w.retire("a", "b")
+	w.expect(t, "mark a, mark b, set b-0, set b-1")
 }

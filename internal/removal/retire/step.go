@@ -11,7 +11,7 @@ import (
 type step struct {
 	*Marker
 	view  View
-	sets  map[setKey]bool
+	sets  map[setKey]costRule
 	costs map[string]int32 // by node
 }
 
