@@ -107,6 +107,7 @@ func (m *mover) moveAll(from *model.Host, loads []model.Load, launch bool) bool 
 	for _, l := range loads {
 		m.Place(from, l.Demand, -l.Pods)
 	}
+	before := len(m.Hosts)
 	placed := m.moveReplicas(from, loads)
 	for _, l := range loads {
 		l.Pods -= placed[l.Demand]
@@ -118,7 +119,7 @@ func (m *mover) moveAll(from *model.Host, loads []model.Load, launch bool) bool 
 			return false
 		}
 	}
-	return true
+	return !launch || m.launchForReplicas(from, m.Hosts[before:])
 }
 
 // pays returns the test of whether a move saves enough of the host's cost before. It sets the host's Saving.

@@ -39,6 +39,27 @@ func (m *mover) moveReplica(from *model.Host, r *model.Replica) bool {
 	return false
 }
 
+// launchForReplicas gives a new node to each replica of a vacated host that has found room only beside its service. added are the nodes that
+// the move has launched. It reports whether all these replicas have a place.
+func (m *mover) launchForReplicas(from *model.Host, added []*model.Host) bool {
+	for _, r := range m.Displaced(from) {
+		d := r.Demand
+		hasPlace := func(h *model.Host) bool { return m.Open(h, d) > 0 }
+		taken := r.ServiceHosts()
+		i := slices.IndexFunc(taken, hasPlace)
+		if i < 0 || slices.ContainsFunc(added, hasPlace) {
+			continue
+		}
+		m.Place(taken[i], d, -1)
+		within := d.DomainsOf(from)
+		within.Tier = from.Tier
+		if !m.moveReplica(from, r) && m.launch(d, 1, within) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // needsOfRetiringServices returns the IDs of the needs of the services that have a second node only with a retiring machine. A saving has
 // already found places for the replicas of a machine that is leaving.
 func needsOfRetiringServices(p *model.Placement) map[string]bool {

@@ -10,15 +10,17 @@ import (
 
 const (
 	scaleDownSeeds = 2
-	// closeToBound is a ratio of the price to its lower bound. One run in four ends above it, by chance (seeds 0 to 19, 500 and 2,000 pods).
+	// closeToBound is a ratio of the price to its lower bound. Two runs in five end above it, by chance (40 runs with 500 to 5,000 pods).
 	closeToBound = 1.15
 	// mostDear is how many runs may end above it. At least one run of each size has to end below it.
 	mostDear = 2
-	// farFromBound fails in any run. The worst of those 40 runs ends at 1.47.
+	// farFromBound fails in any run. The worst of those 40 runs ends at 1.54.
 	farFromBound = 1.7
 
-	scaleDownAt   = 3 * time.Minute
-	scaledDownAt  = scaleDownAt + 5*time.Minute
+	scaleDownAt  = 3 * time.Minute
+	scaledDownAt = scaleDownAt + 5*time.Minute
+	// settledAt leaves time for a second saving, as the scheduler spreads evicted pods, and can take the room of a later drain.
+	settledAt     = scaledDownAt + time.Minute
 	scaleDownBoot = 5 * time.Second
 )
 
@@ -26,8 +28,8 @@ const (
 var scaleDownSizes = []int{500, 2000, 5000}
 
 // Most pods are deleted at random, so that hardly any machine becomes empty. After five minutes, the price is close to the lower
-// bound in most runs. In all runs, each pod has moved at most once, and was pending at most for the start of a node. In the next hour,
-// nothing is launched, reclaimed or evicted.
+// bound in most runs. In all runs, each pod has moved at most once, and was pending at most for the start of a node. After six minutes,
+// nothing is launched, reclaimed or evicted for an hour.
 func TestScaleDown(t *testing.T) {
 	t.Parallel()
 	allDear := 0
@@ -53,7 +55,7 @@ func TestScaleDown(t *testing.T) {
 }
 
 // In these runs, evicted pods take the room that was planned for the second replica of a service, or are evicted while another pod is
-// steered. The saving ends within the five minutes all the same, and no pod moves twice.
+// steered. The saving ends in time all the same, and no pod moves twice.
 func TestScaleDownAfterLostRoom(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []int{5, 6, 8, 13} {
@@ -78,9 +80,11 @@ func checkScaleDown(t *testing.T, file string) float64 {
 			}
 		},
 	}
-	var after Figures
+	var after, settled Figures
 	deletion := atTime(scaleDownAt, func(c *cluster) { deleteAtRandom(c, 0.7) })
-	end := runHarmless(t, file, deletion, moves, atTime(scaledDownAt, func(c *cluster) { after = figuresNow(c) }))
+	scaledDown := atTime(scaledDownAt, func(c *cluster) { after = figuresNow(c) })
+	settling := atTime(settledAt, func(c *cluster) { settled = figuresNow(c) })
+	end := runHarmless(t, file, deletion, moves, scaledDown, settling)
 	ratio := after.CostPerHour / after.BoundPerHour
 	t.Logf("%d nodes cost %.3f times the bound, after %d evictions", after.Nodes, ratio, after.Evictions)
 	if movedAgain > 0 {
@@ -89,9 +93,9 @@ func checkScaleDown(t *testing.T, file string) float64 {
 	if after.Pending > 0 || longestWait > scaleDownBoot {
 		t.Errorf("%d pods are pending, and the longest wait was %s", after.Pending, longestWait)
 	}
-	if actionsIn(end.Figures) != actionsIn(after) {
-		t.Errorf("with constant demand, %d machines were launched, %d reclaimed, and %d pods evicted", end.Launches-after.Launches,
-			end.Reclaims-after.Reclaims, end.Evictions-after.Evictions)
+	if actionsIn(end.Figures) != actionsIn(settled) {
+		t.Errorf("with constant demand, %d machines were launched, %d reclaimed, and %d pods evicted", end.Launches-settled.Launches,
+			end.Reclaims-settled.Reclaims, end.Evictions-settled.Evictions)
 	}
 	return ratio
 }
@@ -114,7 +118,7 @@ func manySizes(pods, seed int) string {
 	const corePrice, gigabytePrice = 0.025, 0.001
 	var g generator
 	g.line("seed: %d", seed)
-	g.line("until: %s", scaledDownAt+time.Hour)
+	g.line("until: %s", settledAt+time.Hour)
 	g.line("nodes: [{offering: '', register: %s}]", scaleDownBoot)
 	g.line("clusters: [{id: c, scheduler: drover}]")
 	g.line("offerings:")

@@ -28,5 +28,5 @@ events:
 - {at: 20m0s, cluster: c, delete: {name: w3}}
 - {at: 0m, cluster: c, create: {name: w4, kind: Deployment, replicas: 1, template: {metadata: {labels: {app: w4}}, spec: {containers: [{name: c, resources: {requests: {cpu: "6", memory: 6Gi, nvidia.com/gpu: "1"}, limits: {nvidia.com/gpu: "1"}}}]}}}}
 - {at: 20m0s, cluster: c, delete: {name: w4}}
-- {at: 0m, cluster: c, create: {name: w5, kind: Deployment, replicas: 2, template: {metadata: {labels: {app: w5}}, spec: {containers: [{name: c, resources: {requests: {cpu: "4", memory: 20Gi}, limits: {}}}]}}}}
-- {at: 20m0s, cluster: c, scale: {name: w5, replicas: 2}}
+- {at: 0m, cluster: c, create: {name: w5, kind: Deployment, replicas: 1, template: {metadata: {labels: {app: w5}}, spec: {containers: [{name: c, resources: {requests: {cpu: "4", memory: 20Gi}, limits: {}}}]}}}}
+- {at: 0m, cluster: c, create: {name: w6, kind: Deployment, replicas: 1, template: {metadata: {labels: {app: w6}}, spec: {containers: [{name: c, resources: {requests: {cpu: "4", memory: 20Gi}, limits: {}}}]}}}}
