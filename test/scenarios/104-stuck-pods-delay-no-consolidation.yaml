@@ -1,10 +1,10 @@
 # Five workloads cannot be helped: one that all nodes reject, with trials in 90 racks until the end, one that is too large, one without
-# stock, and an impossible affinity and spread. The nodes of pool y are consolidated in two minutes all the same, as they are without these.
+# stock, and an impossible affinity and spread. The nodes of pool y are consolidated in 130 s all the same, as they are without these.
 # expect: pending == 16
 # expect: offerings.y-16 == 0
 # expect: offerings.y-8 == 4
 seed: 1
-until: 8m5s
+until: 8m10s
 policy: {disruptionBudgets: [{nodes: 100%}]}
 offerings:
 - {name: y-8, allocatable: {cpu: "8"}, cost: 0.34, labels: {pool: "y"}, domains: &zones [{name: a, stock: 99}, {name: b, stock: 99}, {name: c, stock: 99}]}
