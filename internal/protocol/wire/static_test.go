@@ -38,7 +38,7 @@ func rollUpOf5000(t testing.TB, needs int) *podneeds.Rollup {
 		r.UpsertNode(node.Obj())
 		add(builders.Pod("ns", name).HostPort(80).Node(name))
 	}
-	r.UpsertNode(builders.Node("m").Machine("m").Obj())
+	r.UpsertNode(builders.Node("m").Machine("m").Allocatable("cpu", "16", "memory", "64Gi").Obj())
 	for i := range needs {
 		pod := builders.Pod("ns", fmt.Sprint("p", i)).Requests("cpu", fmt.Sprint(100+i, "m"), "memory", "1Gi").Node("m")
 		if i%2 == 1 {
