@@ -91,7 +91,8 @@ func forbidQuotas(t *testing.T, c client.Client) (as func(*rest.Config, *ctrl.Op
 	const user = "without-quotas"
 	all := []string{rbacv1.VerbAll}
 	role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: user}, Rules: []rbacv1.PolicyRule{
-		{APIGroups: []string{"", "apps", "policy", "storage.k8s.io", "resource.k8s.io", "events.k8s.io", fleetv1alpha1.GroupName}, Resources: all, Verbs: all},
+		{APIGroups: []string{"", "apps", "batch", "policy", "storage.k8s.io", "resource.k8s.io", "events.k8s.io", fleetv1alpha1.GroupName},
+			Resources: all, Verbs: all},
 		{APIGroups: []string{"autoscaling.x-k8s.io"}, Resources: []string{"capacitybuffers", "capacitybuffers/status"}, Verbs: all},
 	}}
 	binding := &rbacv1.ClusterRoleBinding{ObjectMeta: role.ObjectMeta, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: user},
