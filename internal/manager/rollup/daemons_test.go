@@ -63,6 +63,7 @@ func TestTheLabelOfItsNamespaceDecidesWhetherADaemonSetMovesOtherPods(t *testing
 	if err := c.Create(t.Context(), tenant); client.IgnoreAlreadyExists(err) != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { cleanNamespace(t, c, tenant.Name) })
 	agent := builders.DaemonSet(tenant.Name, "agent").Requests("cpu", "2").Obj()
 	node := managed(0)
 	create(t, c, agent, node, builders.Pod("default", "web").Node(node.Name).Obj())

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
@@ -21,6 +22,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -30,6 +32,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/manager/fleetclient"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
@@ -224,7 +227,13 @@ func TestAPodIsReleasedOnlyIfItsOwnerAllowsASurge(t *testing.T) {
 					return o.State == fleetclient.Kept && strings.Contains(o.Message, drain.ErrNoSurge.Error())
 				}), "the drain is not refused for lack of a surge: %v", autoscaler.reports[len(autoscaler.reports)-1])
 			})
-			wantObject(t, c, pod, "unchanged", func(p *corev1.Pod) bool { return p.ResourceVersion == pod.ResourceVersion })
+			want := pod.DeepCopy()
+			eviction.AddDrainTolerations(want) // all pods of a cordoned node get them
+			wantObject(t, c, pod, "unchanged", func(p *corev1.Pod) bool {
+				sameMetadata := maps.Equal(p.Labels, want.Labels) && maps.Equal(p.Annotations, want.Annotations)
+				sameOwners := reflect.DeepEqual(p.OwnerReferences, want.OwnerReferences)
+				return p.DeletionTimestamp == nil && sameMetadata && sameOwners && equality.Semantic.DeepEqual(p.Spec, want.Spec)
+			})
 		})
 	}
 }

@@ -123,21 +123,24 @@ func testScheme() *runtime.Scheme {
 
 func clean(t *testing.T, c client.Client) {
 	t.Helper()
-	ctx := context.Background()
-	for _, ns := range []string{"default", fleetv1alpha1.SystemNamespace} {
-		for _, obj := range []client.Object{
-			&policyv1.PodDisruptionBudget{}, &corev1.Pod{}, &fleetv1alpha1.CapacityRequest{},
-			&fleetv1alpha1.UpcomingNode{}, &fleetv1alpha1.AvailableCapacity{}, &resourcev1.ResourceClaim{},
-			&corev1.PodTemplate{}, &appsv1.Deployment{}, &appsv1.DaemonSet{},
-		} {
-			if err := c.DeleteAllOf(ctx, obj, client.InNamespace(ns), client.GracePeriodSeconds(0)); err != nil {
-				t.Error(err)
-			}
-		}
-	}
+	cleanNamespace(t, c, "default")
+	cleanNamespace(t, c, fleetv1alpha1.SystemNamespace)
 	for _, obj := range []client.Object{&corev1.Node{}, &corev1.PersistentVolume{}, &storagev1.CSINode{}, &resourcev1.DeviceClass{},
 		&resourcev1.ResourceSlice{}} {
-		if err := c.DeleteAllOf(ctx, obj); err != nil {
+		if err := c.DeleteAllOf(context.Background(), obj); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func cleanNamespace(t *testing.T, c client.Client, name string) {
+	t.Helper()
+	for _, obj := range []client.Object{
+		&policyv1.PodDisruptionBudget{}, &corev1.Pod{}, &fleetv1alpha1.CapacityRequest{},
+		&fleetv1alpha1.UpcomingNode{}, &fleetv1alpha1.AvailableCapacity{}, &resourcev1.ResourceClaim{},
+		&corev1.PodTemplate{}, &appsv1.Deployment{}, &appsv1.DaemonSet{},
+	} {
+		if err := c.DeleteAllOf(context.Background(), obj, client.InNamespace(name), client.GracePeriodSeconds(0)); err != nil {
 			t.Error(err)
 		}
 	}
