@@ -14,6 +14,7 @@ import (
 
 // Kueue 0.19.2 has a fault. If a Workload changes while the second pass admits it, Kueue queues that copy, which is not admitted yet, and
 // retries it for as long as it does not fit. The queue has one entry for each Workload, so Kueue then replaces none of its lost nodes.
+// A second pass can also write its old copy over an eviction. The Job then loses all pods without a new admission.
 
 // retriesOldCopy reports whether an event shows that fault: after the admission, a second pass has failed for a copy from before it.
 // admitted is the first version of the Workload that was admitted. Events are in the same etcd, so their versions are in one order with its.
@@ -54,9 +55,11 @@ func despiteOldCopies(play func(*tenant)) func(*tenant) {
 // awaitReplacement is await for a job that has lost a node, within despiteOldCopies.
 func (n *tenant) awaitReplacement(job string, wanted func(tenantState) bool) {
 	n.t.Helper()
-	s := n.await("all pods of "+job+" run again", func(s tenantState) bool { return wanted(s) || n.blockedByOldCopy(s.workloads[job]) })
+	s := n.await("all pods of "+job+" run again", func(s tenantState) bool {
+		return wanted(s) || n.blockedByOldCopy(s.workloads[job]) || n.hasLostItsEviction(s.workloads[job])
+	})
 	if !wanted(s) {
-		n.t.Skipf("the case is repeated, as Kueue retries an old copy of the workload of %s:%s", job, s)
+		n.t.Skipf("the case is repeated, as Kueue has used an old copy of the workload of %s:%s", job, s)
 	}
 }
 
@@ -65,16 +68,36 @@ func (n *tenant) blockedByOldCopy(wl *kueue.Workload) bool {
 	if !is(wl, kueue.WorkloadAdmitted) || len(wl.Status.UnhealthyNodes) == 0 {
 		return false
 	}
-	var events corev1.EventList
-	if err := n.client.List(n.t.Context(), &events, client.InNamespace(n.ns)); err != nil {
-		n.t.Fatal(err)
-	}
+	events := n.listEvents()
 	admitted := n.cluster.lastAdmissionOf(wl)
 	old := func(e corev1.Event) bool { return retriesOldCopy(e, admitted) }
 	newer := func(e corev1.Event) bool {
 		return isFailedPass(e, admitted) && isOlder(admitted.ResourceVersion, e.InvolvedObject.ResourceVersion)
 	}
-	return slices.ContainsFunc(events.Items, old) && !slices.ContainsFunc(events.Items, newer)
+	return slices.ContainsFunc(events, old) && !slices.ContainsFunc(events, newer)
+}
+
+// hasLostItsEviction reports whether Kueue has evicted a Workload for a lost node, and its status does not count that any more.
+func (n *tenant) hasLostItsEviction(wl *kueue.Workload) bool {
+	n.t.Helper()
+	isEviction := func(e corev1.Event) bool { return e.Reason == "EvictedDueToNodeFailures" && e.InvolvedObject.UID == wl.UID }
+	if !is(wl, kueue.WorkloadAdmitted) || evictionsOf(wl) > 0 || !slices.ContainsFunc(n.listEvents(), isEviction) {
+		return false
+	}
+	var afterEvent kueue.Workload
+	if err := n.client.Get(n.t.Context(), client.ObjectKeyFromObject(wl), &afterEvent); err != nil {
+		n.t.Fatal(err)
+	}
+	return evictionsOf(&afterEvent) == 0
+}
+
+func (n *tenant) listEvents() []corev1.Event {
+	n.t.Helper()
+	var events corev1.EventList
+	if err := n.client.List(n.t.Context(), &events, client.InNamespace(n.ns)); err != nil {
+		n.t.Fatal(err)
+	}
+	return events.Items
 }
 
 func TestOnlyTheRetryOfAnOldCopyIsTheKnownFaultOfKueue(t *testing.T) {
