@@ -1,5 +1,5 @@
 # For each MultiKueue worker: the account with which Kueue on the manager cluster copies workloads to it. These are the rights for batch/v1
-# Jobs. Add the second rule for each other kind of job that the manager's Kueue has among its integrations.
+# Jobs. Add the second rule for each other kind of job that runs on the workers. Kueue has to watch each kind among the manager's integrations.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -20,6 +20,12 @@ rules:
 - apiGroups: [kueue.x-k8s.io]
   resources: [workloads/status]
   verbs: [patch] # to pass on an eviction
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [watch]
+- apiGroups: [apps]
+  resources: [statefulsets]
+  verbs: [watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
