@@ -80,7 +80,9 @@ func (n *tenant) blockedByOldCopy(wl *kueue.Workload) bool {
 // hasLostItsEviction reports whether Kueue has evicted a Workload for a lost node, and its status does not count that any more.
 func (n *tenant) hasLostItsEviction(wl *kueue.Workload) bool {
 	n.t.Helper()
-	isEviction := func(e corev1.Event) bool { return e.Reason == "EvictedDueToNodeFailures" && e.InvolvedObject.UID == wl.UID }
+	isEviction := func(e corev1.Event) bool {
+		return e.Reason == "EvictedDueToNodeFailures" && e.InvolvedObject.UID == wl.UID
+	}
 	if !is(wl, kueue.WorkloadAdmitted) || evictionsOf(wl) > 0 || !slices.ContainsFunc(n.listEvents(), isEviction) {
 		return false
 	}
