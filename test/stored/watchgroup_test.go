@@ -121,6 +121,15 @@ func (c *cluster) coordinatorLabelsTheSameObjects(t *testing.T) {
 			want[o] = slices.Contains(test.labelled, name)
 		}
 	}
+	for _, test := range tests {
+		// Objects are labelled only for a group with a member.
+		member := &coordinationv1.Lease{
+			ObjectMeta: metav1.ObjectMeta{Namespace: test.release, Name: lbv1alpha1.MemberName(test.group, "a"),
+				Labels: map[string]string{lbv1alpha1.LabelWatchGroup: test.group}},
+			Spec: coordinationv1.LeaseSpec{HolderIdentity: new("session"), LeaseDurationSeconds: new(int32(3600))},
+		}
+		must(t, client.IgnoreAlreadyExists(c.Create(t.Context(), member)))
+	}
 	c.startCoordinator(t)
 	// When no object of any group waits for a label, the coordinator has seen all objects.
 	for _, test := range tests {

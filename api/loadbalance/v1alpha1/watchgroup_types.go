@@ -303,10 +303,11 @@ const (
 	ConditionUnowned = "Unowned"
 	// ConditionMoving is True while some Virtual Node moves to another member.
 	ConditionMoving = "Moving"
-	// ConditionUnlabelled is True while objects that take part have no valid label, so that no member reconciles them.
+	// ConditionUnlabelled is True while objects that take part have no valid label, so that no member reconciles them. It is
+	// Unknown while the group has no member, as no object is labelled then.
 	ConditionUnlabelled = "Unlabelled"
-	// ConditionEmpty is True while no object takes part, so that the members have nothing to reconcile. Groups whose objects carry
-	// no label do not have it.
+	// ConditionEmpty is True while no object takes part, so that the members have nothing to reconcile. Groups without a member,
+	// and groups whose objects carry no label, do not have it.
 	ConditionEmpty = "Empty"
 	// ConditionLabelledLate is True while the API server does not call the coordinator's webhook for all resources of the group, or its
 	// calls fail, so that objects are labelled a moment after their creation. Groups whose objects carry no label do not have it.
@@ -329,6 +330,8 @@ const (
 	ReasonConflict = "ResourceConflict"
 	// ReasonDeleting: the group is being deleted and waits for its members to stop.
 	ReasonDeleting = "Deleting"
+	// ReasonWaitingForFirstMember: the group has not had a member yet. That is no fault: the controller may still run without sharding.
+	ReasonWaitingForFirstMember = "WaitingForFirstMember"
 	// ReasonNoMembers: no member runs.
 	ReasonNoMembers = "NoMembers"
 	// ReasonHandoff: a handoff is under way.

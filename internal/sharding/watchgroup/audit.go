@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -26,7 +27,7 @@ const (
 // An audit is the result of the last check of all labelled objects of a resource. It replaces labels by which no
 // member finds the object, as the watch for unlabelled objects does not deliver these.
 type audit struct {
-	buckets  sharding.Buckets
+	scheme   scheme
 	listed   bool // false: the list failed
 	finished time.Time
 	failures int // in a row
@@ -35,15 +36,15 @@ type audit struct {
 
 // due reports whether it is time for another audit. After a failure the next one comes sooner, but with back-off: an audit lists all
 // objects, and a single one may have failed it.
-func (a audit) due(buckets sharding.Buckets, now time.Time, period time.Duration) bool {
+func (a audit) due(s scheme, now time.Time, period time.Duration) bool {
 	if a.failures > 0 {
 		period = backoff.Doubled(backfillPeriod, min(a.failures, 10), period)
 	}
-	return a.buckets != buckets || now.Sub(a.finished) >= period
+	return !reflect.DeepEqual(a.scheme, s) || now.Sub(a.finished) >= period
 }
 
-// runAudits audits each resource when the backfill starts, when its group comes back with another number of Virtual Nodes, and once
-// in AuditPeriod.
+// runAudits audits each resource when the backfill starts, when its scheme changes, as with the first member of a group, and once in
+// AuditPeriod.
 func (b *Backfill) runAudits(ctx context.Context) {
 	ticks := time.NewTicker(backfillPeriod)
 	defer ticks.Stop()
@@ -86,7 +87,7 @@ func (b *Backfill) checkLabelled(ctx context.Context, f *feed) error {
 func (b *Backfill) auditIfDue(ctx context.Context, f *feed) error {
 	all, _ := b.current(f.resource)
 	s, ok := all[f.resource]
-	if !ok || !f.audit.due(s.buckets, time.Now(), b.AuditPeriod) {
+	if !ok || !f.audit.due(s, time.Now(), b.AuditPeriod) {
 		return nil
 	}
 	next, err := b.auditLabels(ctx, f)
@@ -102,16 +103,21 @@ func (b *Backfill) auditIfDue(ctx context.Context, f *feed) error {
 // auditLabels replaces invalid labels. Valid labels stay, even if the object does not take part any more: a member may be working on it.
 func (b *Backfill) auditLabels(ctx context.Context, f *feed) (audit, error) {
 	all, _ := b.current(f.resource)
-	a := audit{buckets: all[f.resource].buckets}
+	a := audit{scheme: all[f.resource]}
+	buckets := a.scheme.buckets
 	var errs []error
 	labelled := metav1.ListOptions{LabelSelector: sharding.LabelVirtualNode}
 	err := b.pages(ctx, f.mapping, metav1.NamespaceAll, labelled, func(o *metav1.PartialObjectMetadata) error {
 		carried := read(o)
-		if _, ok := carried.valid(a.buckets); ok {
+		if _, ok := carried.valid(buckets); ok {
 			return nil
 		}
-		vn, err := sharding.ParseVirtualNode(carried.virtualNode, a.buckets.V)
-		want := labelsOf(a.buckets, vn)
+		// The last member may have stopped since the audit began.
+		if now, _ := b.current(f.resource); now[f.resource].optInFor(o.Namespace) == "" {
+			return nil
+		}
+		vn, err := sharding.ParseVirtualNode(carried.virtualNode, buckets.V)
+		want := labelsOf(buckets, vn)
 		takes := true
 		if err != nil { // otherwise only the bucket is wrong, and the object stays in its Virtual Node
 			want, takes, err = b.want(ctx, all, f, o)

@@ -24,18 +24,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
-	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/sharding"
 )
 
-// Backfill labels objects that take part and have no label: objects that are older than the group, objects that were created
-// while the webhook was down, and objects without an owner whose names the API server generates after admission. It watches only
+// Backfill labels objects that take part and have no label: objects that were created while the group had no member or the
+// webhook was down, and objects without an owner whose names the API server generates after admission. It watches only
 // unlabelled objects, which costs nothing once all objects are labelled.
 //
 // An object is labelled after the objects that it owns: from then on a member reconciles it and must find its children. So the
 // backfill labels nothing before it has listed the unlabelled objects of all resources of the group.
 type Backfill struct {
-	// Groups reads WatchGroups from a cache.
+	// Groups reads WatchGroups and the Leases of their members from a cache.
 	Groups   client.Reader
 	Metadata metadata.Interface
 	Mapper   meta.RESTMapper
@@ -48,6 +47,8 @@ type Backfill struct {
 	// Changed is called when the result of states or of checkPolicy has changed; may be nil.
 	Changed func()
 
+	// woken makes the backfill read the groups before the next tick; may be nil.
+	woken    chan struct{}
 	queue    workqueue.TypedRateLimitingInterface[item]
 	reported map[schema.GroupResource]state // the last result of states, for Changed
 
@@ -169,17 +170,26 @@ func (b *Backfill) Start(ctx context.Context) error {
 			workers.Wait()
 			return nil
 		case <-ticks.C:
+		case <-b.woken:
 		}
 	}
 }
 
-// readGroups starts and stops feeds so that there is one for each resource of the WatchGroups.
-func (b *Backfill) readGroups(ctx context.Context) error {
-	var groups lbv1alpha1.WatchGroupList
-	if err := b.Groups.List(ctx, &groups, client.UnsafeDisableDeepCopy); err != nil {
-		return fmt.Errorf("listing WatchGroups: %w", err)
+// wake makes the backfill read the groups at once.
+func (b *Backfill) wake() {
+	select {
+	case b.woken <- struct{}{}:
+	default:
 	}
-	all, _ := schemes(groups.Items)
+}
+
+// readGroups starts and stops feeds so that there is one for each resource of the WatchGroups. A group without a member has feeds,
+// too, so that its status shows a missing permission before the first member starts.
+func (b *Backfill) readGroups(ctx context.Context) error {
+	all, err := readSchemes(ctx, b.Groups)
+	if err != nil {
+		return err
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := b.feeds

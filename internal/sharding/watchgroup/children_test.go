@@ -24,6 +24,7 @@ func backfilled(t *testing.T) *everything {
 		family(s)
 		s.Resources = append(s.Resources, lbv1alpha1.Resource{Group: "example.com", Resource: "realms", OptIn: lbv1alpha1.OptInAnnotated})
 	})
+	e.addMember()
 	e.process = start(t, apiServer, Options{Backfill: true})
 	return e
 }

@@ -189,9 +189,10 @@ func deploy(t *testing.T, o Options, change func(*lbv1alpha1.WatchGroupSpec)) *e
 	return e
 }
 
-// guarded waits until the API server applies the webhook and the policies to the group's resources.
+// guarded adds a member, and waits until the API server applies the webhook and the policies to the group's resources.
 func (e *everything) guarded() *everything {
 	e.t.Helper()
+	e.addMember()
 	eventually(e.t, "the webhook labels", func() string {
 		o := e.object(parentKind, "probe-", nil)
 		o.SetGenerateName("probe-")

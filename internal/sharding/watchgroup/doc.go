@@ -3,7 +3,7 @@
 //
 // Reconciler writes the members' slices. It has no state that it could not lose: it reads the slices, Leases and Pods of a group, asks
 // sharding.Coordinator for the next writes, and makes them. Labeler is the mutating webhook, which every replica serves; it labels new
-// objects. Backfill labels all others that take part.
+// objects. Backfill labels all others that take part. Both label only for groups that have a member: see labelling.go.
 //
 // Admission policies in manifests/chart/coordinator protect the labels, also while no coordinator runs. The coordinator may not write
 // admission configuration: WebhookConfiguration returns the configuration that an administrator applies.

@@ -22,6 +22,7 @@ import (
 // The API server rejects writes of a member's Pod to objects of another member.
 func TestTheFenceRejectsWritesToObjectsOfOthers(t *testing.T) {
 	e := deploy(t, all, slowLease).guarded()
+	e.stopMember()
 	k := newMembers(t, e.c, e.group)
 	clients, err := kubernetes.NewForConfig(apiServer)
 	if err != nil {

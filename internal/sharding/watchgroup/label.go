@@ -56,7 +56,7 @@ func takesPart(s scheme, o metav1.Object, owner lineage) bool {
 		a := o.GetAnnotations()
 		return sharding.OptedIn(a[sharding.AnnotationLoadBalanced], a[sharding.AnnotationHashKey], owner.takesPart)
 	default:
-		return false // no group covers its namespace
+		return false // no group with a member covers its namespace
 	}
 }
 

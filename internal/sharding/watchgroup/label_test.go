@@ -42,7 +42,7 @@ func TestResourcesAreSharedByGroupsThatAgree(t *testing.T) {
 		group("first", 1, 100, "pods", "configmaps"),
 		group("second", 2, 100, "pods"),
 		group("broken", 0, 100_001, "nodes"),
-	})
+	}, everyGroup)
 	if len(refused) != 2 || refused["ns/third"].reason != lbv1alpha1.ReasonConflict || refused["ns/broken"].reason != lbv1alpha1.ReasonInvalid {
 		t.Fatalf("refused: %v", refused)
 	}
@@ -76,7 +76,7 @@ func TestAnEditTakesNoResourceFromAnAcceptedGroup(t *testing.T) {
 	younger := group("younger", 2, 7)
 	wants := func(what, first, last string) {
 		t.Helper()
-		all, refused := schemes([]lbv1alpha1.WatchGroup{older, younger})
+		all, refused := schemes([]lbv1alpha1.WatchGroup{older, younger}, everyGroup)
 		if got := all[schema.GroupResource{Resource: "pods"}].group; got != first || len(refused) != 1 || refused[last] == nil {
 			t.Errorf("%s: pods are of %s, refused are %v", what, got, refused)
 		}

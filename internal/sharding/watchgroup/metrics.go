@@ -53,10 +53,10 @@ var gauges = []struct {
 		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.Unowned })},
 	{desc: gauge("unowned_objects", "Objects whose Virtual Nodes have no owner."),
 		value: number(func(s *lbv1alpha1.WatchGroupStatus) int32 { return s.UnownedObjects })},
-	{desc: gauge("unowned_seconds", "For how long some Virtual Node has had no owner; 0 if all have one."),
+	{desc: gauge("unowned_seconds", "For how long some Virtual Node has had no owner; 0 if all have one, and before the first member."),
 		value: func(s *lbv1alpha1.WatchGroupStatus, now time.Time) float64 {
 			c := meta.FindStatusCondition(s.Conditions, lbv1alpha1.ConditionUnowned)
-			if c == nil || c.Status != metav1.ConditionTrue {
+			if c == nil || c.Status != metav1.ConditionTrue || c.Reason == lbv1alpha1.ReasonWaitingForFirstMember {
 				return 0
 			}
 			return now.Sub(c.LastTransitionTime.Time).Seconds()

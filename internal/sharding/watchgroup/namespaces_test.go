@@ -31,6 +31,7 @@ func TestAGroupLabelsNothingOutsideOfItsNamespaces(t *testing.T) {
 		setOptIn(s, lbv1alpha1.OptInAll, lbv1alpha1.OptInOwned)
 		s.Namespaces = []string{ns}
 	})
+	e.addMember()
 	e.process = start(t, apiServer, Options{Coordinate: true, Backfill: true})
 	eventually(t, "the backfill has seen all objects", func() string {
 		if c := meta.FindStatusCondition(e.status().Conditions, lbv1alpha1.ConditionUnlabelled); c == nil || c.Status != metav1.ConditionFalse {
@@ -46,7 +47,7 @@ func TestAGroupLabelsNothingOutsideOfItsNamespaces(t *testing.T) {
 func TestEachNamespaceHasTheOptInOfItsGroups(t *testing.T) {
 	all, refused := schemes([]lbv1alpha1.WatchGroup{
 		groupIn("first", lbv1alpha1.OptInAll, "a"), groupIn("second", lbv1alpha1.OptInAnnotated, "a", "b"), groupIn("wrong", lbv1alpha1.OptInAll, "c", "D"),
-	})
+	}, everyGroup)
 	for namespace, want := range map[string]lbv1alpha1.OptInPolicy{"a": lbv1alpha1.OptInAll, "b": lbv1alpha1.OptInAnnotated, "c": "", "": lbv1alpha1.OptInAll} {
 		if got := all[parentsResource].optInFor(namespace); got != want {
 			t.Errorf("namespace %q: %q, want %q", namespace, got, want)

@@ -56,6 +56,7 @@ func TestObjectsAreLabelledWhenTheyAreCreated(t *testing.T) {
 
 func TestWithOptInAllEveryObjectTakesPart(t *testing.T) {
 	e := deploy(t, all, func(s *lbv1alpha1.WatchGroupSpec) { setOptIn(s, lbv1alpha1.OptInAll) })
+	e.addMember()
 	old := e.create(e.object(parentKind, "old", nil))
 	eventually(t, "it is labelled", func() string {
 		if read(e.get(old)) == (labels{}) {
@@ -110,6 +111,7 @@ func TestTheBackfillLabelsChildrenBeforeTheirParents(t *testing.T) {
 	defer events.Stop()
 
 	e.group = newGroup(t, c, ns, family)
+	e.addMember()
 	e.process = start(t, apiServer, Options{Backfill: true})
 	deadline := time.After(patience)
 	for range parents {
@@ -182,6 +184,7 @@ func TestAChildThatIsSeenLateIsLabelledBeforeItsParent(t *testing.T) {
 	c, ns := api(t)
 	e := &everything{t: t, c: c, namespace: ns}
 	e.group = newGroup(t, c, ns, family)
+	e.addMember()
 	e.process = start(t, apiServer, Options{Backfill: true})
 	labelled := func(o *unstructured.Unstructured) {
 		t.Helper()
@@ -230,6 +233,7 @@ func TestObjectsThatTheWebhookMissedAreLabelledLater(t *testing.T) {
 		o.SetLabels(l)
 		e.create(o)
 	}
+	e.addMember()
 	e.process = start(t, apiServer, Options{Backfill: true})
 	eventually(t, "everything is labelled", func() string {
 		for name := range bad {
@@ -259,6 +263,7 @@ func TestObjectsThatStayUnlabelledAreReported(t *testing.T) {
 	for i := range 2 {
 		e.create(e.object(parentKind, fmt.Sprintf("p%d", i+1), optIn))
 	}
+	e.addMember()
 	e.process = startCut(t, apiServer, Options{Coordinate: true, Backfill: true}, func(req *http.Request) error {
 		if strings.Contains(req.URL.Path, "/example.com/") {
 			return errors.New("it does not get through")
@@ -307,6 +312,7 @@ func TestLabelsOfNoVirtualNodeAreReported(t *testing.T) {
 		o.SetLabels(map[string]string{sharding.LabelVirtualNode: l.virtualNode, sharding.LabelBucket: l.bucket})
 		e.create(o)
 	}
+	e.addMember()
 	e.process = startCut(t, apiServer, Options{Coordinate: true, Backfill: true}, func(req *http.Request) error {
 		if strings.Contains(req.URL.Path, "/example.com/") {
 			return errors.New("it does not get through")
@@ -353,6 +359,7 @@ func TestLabelsAreReplacedAfterAGroupIsCreatedAgain(t *testing.T) {
 	c, ns := api(t)
 	e := &everything{t: t, c: c, namespace: ns}
 	e.group = newGroup(t, c, ns, family)
+	e.addMember()
 	e.process = start(t, apiServer, Options{Backfill: true})
 	var parents []*unstructured.Unstructured
 	for i := range 20 {
@@ -380,7 +387,7 @@ func TestANewCoordinatorKeepsTheStatus(t *testing.T) {
 	c, ns := api(t)
 	group := newGroup(t, c, ns, family)
 	r := &reporter{backfill: &Backfill{}}
-	status := lbv1alpha1.WatchGroupStatus{UnlabelledObjects: 3}
+	status := lbv1alpha1.WatchGroupStatus{Members: 1, UnlabelledObjects: 3}
 	set(group, &status, metav1.Condition{Type: lbv1alpha1.ConditionUnlabelled, Status: metav1.ConditionTrue,
 		Reason: lbv1alpha1.ReasonBackfill})
 	r.reportObjects(group, &status)
@@ -457,10 +464,14 @@ func TestObjectsWithoutAnOwnerAreCounted(t *testing.T) {
 	c, ns := api(t)
 	k := newMembers(t, c, newGroup(t, c, ns, family))
 	e := &everything{t: t, c: c, namespace: ns, group: k.group}
+	var parents []*unstructured.Unstructured
 	for i := range 5 {
-		e.create(e.object(parentKind, fmt.Sprintf("p%d", i), optIn))
+		parents = append(parents, e.create(e.object(parentKind, fmt.Sprintf("p%d", i), optIn)))
 	}
+	e.addMember()
 	e.process = start(t, apiServer, Options{Coordinate: true, Backfill: true})
+	e.labelled(parents...)
+	e.stopMember()
 	eventually(t, "all Virtual Nodes and objects are reported", func() string {
 		g := &lbv1alpha1.WatchGroup{}
 		if err := c.Get(t.Context(), client.ObjectKeyFromObject(k.group), g); err != nil {
@@ -509,6 +520,7 @@ func TestAMembershipChangeWritesNoObject(t *testing.T) {
 		e.create(e.object(childKind, fmt.Sprintf("c%02d", i), nil, p))
 	}
 	before := versions()
+	e.stopMember()
 	k.join("a", nil)
 	k.share(map[string]int{"a": 100})
 	b := k.join("b", nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"strings"
 	"time"
 
@@ -61,8 +62,8 @@ func (b *Backfill) states(now time.Time) map[schema.GroupResource]state {
 		for namespace := range f.unlabelled {
 			s.unlabelled = s.unlabelled || b.schemes[gr].optInFor(namespace) != ""
 		}
-		if f.audit.listed && f.informer.HasSynced() {
-			s.buckets = f.audit.buckets
+		if f.audit.listed && f.informer.HasSynced() && reflect.DeepEqual(f.audit.scheme, b.schemes[gr]) {
+			s.buckets = f.audit.scheme.buckets
 		}
 		if err := f.persistentError(); err != nil {
 			s.err = fmt.Sprintf("resource %s: %v", gr, err)
@@ -75,6 +76,16 @@ func (b *Backfill) states(now time.Time) map[schema.GroupResource]state {
 		all[gr] = s
 	}
 	return all
+}
+
+// labelsFor reports whether the backfill knows that the group has a member.
+func (b *Backfill) labelsFor(group *lbv1alpha1.WatchGroup) bool {
+	for _, res := range group.Spec.Resources {
+		if all, _ := b.current(res.GroupResource()); !all[res.GroupResource()].labelledFor[name(group)] {
+			return false
+		}
+	}
+	return true
 }
 
 // reportChanges calls Changed if a state has changed since the last call.
@@ -101,9 +112,9 @@ func (r *reporter) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.Wat
 	if r.backfill == nil || byRange(group) {
 		return
 	}
+	known := r.backfill.labelsFor(group)
 	all := r.backfill.states(time.Now())
 	buckets := wire.Buckets(group.Spec)
-	known := true
 	var sum state
 	for _, res := range resources {
 		one := all[res.GroupResource()]
@@ -112,6 +123,10 @@ func (r *reporter) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.Wat
 		if sum.err == "" {
 			sum.err = one.err
 		}
+	}
+	if sum.err == "" && s.Members == 0 && len(resources) > 0 {
+		reportNoLabelling(group, s)
+		return
 	}
 	if sum.err == "" && !known {
 		return // keep what the previous coordinator has reported
@@ -140,6 +155,15 @@ func (r *reporter) reportObjects(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.Wat
 		}
 		setProblem(group, s, lbv1alpha1.ConditionEmpty, reason, message)
 	}
+}
+
+// reportNoLabelling is reportObjects for a group without a member. The backfill does not examine which of its objects would take part.
+func reportNoLabelling(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus) {
+	s.UnlabelledObjects = 0
+	s.OldestUnlabelled = nil
+	set(group, s, metav1.Condition{Type: lbv1alpha1.ConditionUnlabelled, Status: metav1.ConditionUnknown,
+		Reason: lbv1alpha1.ReasonNoMembers, Message: "no object is labelled while the group has no member"})
+	meta.RemoveStatusCondition(&s.Conditions, lbv1alpha1.ConditionEmpty)
 }
 
 // whyEmpty returns reason and message of ConditionEmpty. Unlabelled objects of an Owned resource do not count: they may all belong to

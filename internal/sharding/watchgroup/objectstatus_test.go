@@ -31,12 +31,14 @@ var (
 func TestTheAgeOfTheOldestUnlabelledObject(t *testing.T) {
 	now := time.Now().Truncate(time.Second)
 	others := schema.GroupResource{Resource: "others"}
-	b := &Backfill{feeds: make(map[schema.GroupResource]*feed)}
+	b := &Backfill{feeds: make(map[schema.GroupResource]*feed), schemes: make(map[schema.GroupResource]scheme)}
 	group := &lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "parents"}}
 	family(&group.Spec)
+	group.Status.Members = 1
 	for _, gr := range []schema.GroupResource{parentsResource, childrenResource, others} {
 		b.feeds[gr] = newFeed(gr)
-		b.feeds[gr].audit = audit{buckets: wire.Buckets(group.Spec), listed: true}
+		b.schemes[gr] = scheme{buckets: wire.Buckets(group.Spec), labelledFor: map[string]bool{name(group): true}}
+		b.feeds[gr].audit = audit{scheme: b.schemes[gr], listed: true}
 	}
 	at := func(gr schema.GroupResource, name string) item { return item{gr, cache.NewObjectName("ns", name)} }
 	settled := func(it item) { b.setPending(b.feeds[it.resource], it.object, time.Time{}) }
@@ -249,8 +251,8 @@ func TestAnAuditReadsAllPages(t *testing.T) {
 func TestAnAuditThatFailsIsNotRepeatedAtOnce(t *testing.T) {
 	now := time.Now()
 	period := time.Hour
-	of := sharding.BucketsFor(100, 10)
-	other := sharding.BucketsFor(7, 10)
+	of := scheme{buckets: sharding.BucketsFor(100, 10)}
+	other := scheme{buckets: sharding.BucketsFor(7, 10)}
 	for _, test := range []struct {
 		failures int
 		ago      time.Duration
@@ -261,7 +263,7 @@ func TestAnAuditThatFailsIsNotRepeatedAtOnce(t *testing.T) {
 		{6, time.Minute, false}, {6, 64 * time.Second, true},
 		{1000, 17 * time.Minute, false}, {1000, 18 * time.Minute, true},
 	} {
-		a := audit{buckets: of, finished: now.Add(-test.ago), failures: test.failures}
+		a := audit{scheme: of, finished: now.Add(-test.ago), failures: test.failures}
 		if got := a.due(of, now, period); got != test.want {
 			t.Errorf("%s after %d failures: %v, want %v", test.ago, test.failures, got, test.want)
 		}

@@ -43,10 +43,8 @@ func TestOwnedObjectsTakePartWithTheirOwners(t *testing.T) {
 		if e.process == nil {
 			e.group = newGroup(e.t, e.c, e.namespace, func(s *lbv1alpha1.WatchGroupSpec) { family(s); policies(s) })
 			// An owner does not count if it takes part in another group only.
-			if err := e.c.Create(t.Context(), &lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: e.namespace, Name: "others"},
-				Spec: lbv1alpha1.WatchGroupSpec{VirtualNodes: 100, Resources: []lbv1alpha1.Resource{{Resource: "configmaps"}}}}); err != nil {
-				t.Fatal(err)
-			}
+			e.otherGroup("others", lbv1alpha1.Resource{Resource: "configmaps"}).addMember()
+			e.addMember()
 			e.process = start(e.t, apiServer, Options{Backfill: true})
 			e.labelled(ownerOutside)
 		}
@@ -70,6 +68,7 @@ func TestAChangeOfTheGroupLabelsExistingObjects(t *testing.T) {
 	c, ns := api(t)
 	e := &everything{t: t, c: c, namespace: ns}
 	e.group = newGroup(t, c, ns, func(s *lbv1alpha1.WatchGroupSpec) { family(s); s.Resources = s.Resources[:1] })
+	e.addMember()
 	e.process = start(t, apiServer, Options{Backfill: true})
 	parent := e.create(e.object(parentKind, "p", nil))
 	child := e.create(e.object(childKind, "c", nil, parent))
@@ -114,6 +113,7 @@ func TestAGroupWithoutObjectsIsReported(t *testing.T) {
 	e.group = newGroup(t, c, ns, func(s *lbv1alpha1.WatchGroupSpec) {
 		s.Resources = []lbv1alpha1.Resource{{Group: "example.com", Resource: "realms", OptIn: lbv1alpha1.OptInAnnotated}}
 	})
+	e.addMember()
 	e.process = start(t, apiServer, Options{Coordinate: true, Backfill: true})
 	reports := func(reason string) {
 		t.Helper()
@@ -182,7 +182,7 @@ func TestTheWidestOptInApplies(t *testing.T) {
 				groups = append(groups, lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: fmt.Sprint(n)},
 					Spec: lbv1alpha1.WatchGroupSpec{Resources: []lbv1alpha1.Resource{{Resource: "pods", OptIn: policy}}}})
 			}
-			all, _ := schemes(groups)
+			all, _ := schemes(groups, everyGroup)
 			if got := all[schema.GroupResource{Resource: "pods"}].optIn; got != policies[min(i, k)] {
 				t.Errorf("%s and %s: %s", a, b, got)
 			}

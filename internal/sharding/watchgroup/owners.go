@@ -72,7 +72,8 @@ func (w *Owners) climb(ctx context.Context, all map[schema.GroupResource]scheme,
 		return lineage{}, fmt.Errorf("owner %s %s/%s: %w", resource, self.Namespace, self.Name, err)
 	}
 	if vn, ok := read(owner).valid(s.buckets); ok {
-		return lineage{takesPart: true, labelled: true, virtualNode: vn}, nil
+		hasMember := all[resource].optInFor(owner.Namespace) != ""
+		return lineage{takesPart: hasMember, labelled: true, virtualNode: vn}, nil
 	}
 	above, err := w.climb(ctx, all, all[resource], owner.Namespace, metav1.GetControllerOfNoCopy(owner), depth-1)
 	if err != nil {

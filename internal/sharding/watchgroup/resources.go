@@ -24,18 +24,21 @@ type refusal struct {
 // A scheme says how the objects of a resource are labelled. It is the same for all groups that have the resource.
 type scheme struct {
 	buckets sharding.Buckets
-	// optIn says which objects take part in all namespaces. It is empty if all groups have spec.namespaces. If groups differ, the policy
-	// that selects the most objects applies.
+	// labelledFor has the names of the groups that have the resource and a member. Only these groups make objects take part.
+	labelledFor map[string]bool
+	// optIn says which objects take part in all namespaces. It is empty if all these groups have spec.namespaces. If groups differ, the
+	// policy that selects the most objects applies.
 	optIn lbv1alpha1.OptInPolicy
 	// optInByNamespace is the same for groups with spec.namespaces. Cluster-scoped objects have the key "".
 	optInByNamespace map[string]lbv1alpha1.OptInPolicy
 	// group is the first group that has the resource.
 	group string
-	// siblings are all resources of the groups that have this one, including itself.
+	// siblings are all resources of the groups that have this one, including itself. Groups without a member count, too: a child has
+	// to get the Virtual Node that its owner will get.
 	siblings map[schema.GroupResource]bool
 }
 
-// optInFor returns which objects of a namespace take part. It is empty if no group covers the namespace.
+// optInFor returns which objects of a namespace take part. It is empty if no group with a member covers the namespace.
 func (s scheme) optInFor(namespace string) lbv1alpha1.OptInPolicy {
 	return widest(s.optIn, s.optInByNamespace[namespace])
 }
@@ -88,7 +91,7 @@ func rank(g *lbv1alpha1.WatchGroup) int {
 
 // schemes returns the scheme of each resource whose objects are labelled, and the groups that are refused. Of two groups that disagree
 // about a resource, the one with the lower rank is accepted, then the older one.
-func schemes(groups []lbv1alpha1.WatchGroup) (map[schema.GroupResource]scheme, map[string]*refusal) {
+func schemes(groups []lbv1alpha1.WatchGroup, hasMember func(*lbv1alpha1.WatchGroup) bool) (map[schema.GroupResource]scheme, map[string]*refusal) {
 	sorted := slices.Clone(groups)
 	slices.SortFunc(sorted, func(a, b lbv1alpha1.WatchGroup) int {
 		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), a.CreationTimestamp.Compare(b.CreationTimestamp.Time),
@@ -109,9 +112,15 @@ func schemes(groups []lbv1alpha1.WatchGroup) (map[schema.GroupResource]scheme, m
 		for _, res := range resources {
 			s, ok := all[res.GroupResource()]
 			if !ok {
-				s = scheme{buckets: wire.Buckets(g.Spec), group: name(g), siblings: make(map[schema.GroupResource]bool)}
+				s = scheme{
+					buckets: wire.Buckets(g.Spec), group: name(g),
+					labelledFor: make(map[string]bool), siblings: make(map[schema.GroupResource]bool),
+				}
 			}
-			s.include(res.OptIn, g.Spec.Namespaces)
+			if hasMember(g) {
+				s.labelledFor[name(g)] = true
+				s.include(res.OptIn, g.Spec.Namespaces)
+			}
 			for _, sibling := range resources {
 				s.siblings[sibling.GroupResource()] = true
 			}
@@ -186,7 +195,7 @@ func name(g *lbv1alpha1.WatchGroup) string { return g.Namespace + "/" + g.Name }
 
 // refusalOf returns why the group cannot be accepted, nil if it can.
 func refusalOf(ctx context.Context, mapper meta.RESTMapper, group *lbv1alpha1.WatchGroup, all []lbv1alpha1.WatchGroup) *refusal {
-	_, refused := schemes(all)
+	_, refused := schemes(all, everyGroup)
 	if why := refused[name(group)]; why != nil {
 		return why
 	}

@@ -77,6 +77,7 @@ func SetupWithManager(mgr manager.Manager, o Options) error {
 		backfill = &Backfill{
 			Groups: mgr.GetClient(), Metadata: objects, Mapper: mgr.GetRESTMapper(), Owners: owners, Metrics: o.Metrics,
 			Limit: rate.NewLimiter(rate.Limit(o.QPS), o.Burst), AuditPeriod: o.AuditPeriod, Changed: changed,
+			woken: make(chan struct{}, 1),
 		}
 		if err := mgr.Add(backfill); err != nil {
 			return fmt.Errorf("adding the backfill: %w", err)
@@ -99,10 +100,11 @@ func SetupWithManager(mgr manager.Manager, o Options) error {
 		}
 	}
 	if o.Webhook {
-		// Replicas that do not lead also need the groups, before the first request.
-		if _, err := mgr.GetCache().GetInformer(context.Background(), &lbv1alpha1.WatchGroup{},
-			cache.BlockUntilSynced(false)); err != nil {
-			return fmt.Errorf("watching WatchGroups: %w", err)
+		// Replicas that do not lead also need the groups and their Leases, before the first request.
+		for _, kind := range []client.Object{&lbv1alpha1.WatchGroup{}, &coordinationv1.Lease{}} {
+			if _, err := mgr.GetCache().GetInformer(context.Background(), kind, cache.BlockUntilSynced(false)); err != nil {
+				return fmt.Errorf("watching %T: %w", kind, err)
+			}
 		}
 		mgr.GetWebhookServer().Register(WebhookPath,
 			NewWebhook(&Labeler{Groups: mgr.GetClient(), Owners: owners, Metrics: o.Metrics}))

@@ -156,7 +156,7 @@ func TestGroupsWithRangesCanShareResources(t *testing.T) {
 	all, refused := schemes([]lbv1alpha1.WatchGroup{
 		group("a", 7, byNamespace), group("b", 100, nil), group("c", 9, byNamespace),
 		group("wrong", 9, func(s *lbv1alpha1.WatchGroupSpec) { byNamespace(s); setOptIn(s, lbv1alpha1.OptInOwned) }),
-	})
+	}, everyGroup)
 	if len(refused) != 1 || refused["ns/wrong"] == nil || !strings.Contains(refused["ns/wrong"].message, `spec.resources[0].optIn: "Owned"`) {
 		t.Errorf("refused: %v", refused)
 	}

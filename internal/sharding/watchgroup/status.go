@@ -77,6 +77,9 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 		return nil
 	}
 	sum := summarize(v, int(group.Spec.WithDefaults().VirtualNodes))
+	if r.backfill != nil && (sum.members == 0) != (group.Status.Members == 0) {
+		r.backfill.wake()
+	}
 	unownedObjects := r.countUnowned(ctx, group, t, v, sum.unowned)
 	var labelledLate metav1.Condition
 	if r.webhook.certFile != "" {
@@ -100,15 +103,7 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 			accepted.Message = fmt.Sprintf("waiting for %d members to stop", sum.members)
 		}
 		set(group, s, accepted)
-		switch {
-		case sum.unowned.Empty():
-			setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonAllOwned, "")
-		case sum.members == 0:
-			setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonNoMembers, "no member holds a Lease")
-		default:
-			setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonHandoff,
-				fmt.Sprintf("%d Virtual Nodes wait for an owner", sum.unowned.Len()))
-		}
+		reportUnowned(group, s, v, sum)
 		if sum.moving.Empty() {
 			setProblem(group, s, lbv1alpha1.ConditionMoving, lbv1alpha1.ReasonSettled, "")
 		} else {
@@ -124,9 +119,38 @@ func (r *reporter) report(ctx context.Context, group *lbv1alpha1.WatchGroup, t *
 	})
 }
 
-// reportRefusal writes why the group is not accepted. The members keep what they have.
+// reportUnowned sets the condition Unowned. Only this condition tells a new group from one whose members have all stopped, as the Leases
+// and slices of stopped members are deleted.
+func reportUnowned(group *lbv1alpha1.WatchGroup, s *lbv1alpha1.WatchGroupStatus, v *view, sum summary) {
+	before := meta.FindStatusCondition(s.Conditions, lbv1alpha1.ConditionUnowned)
+	isNew := before == nil || before.Reason == lbv1alpha1.ReasonWaitingForFirstMember
+	if isNew && len(v.members) == 0 {
+		setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonWaitingForFirstMember, "the group waits for its first member")
+		return
+	}
+	if isNew && before != nil {
+		before.LastTransitionTime = metav1.Now() // the wait does not count as time without an owner
+	}
+	switch {
+	case sum.unowned.Empty():
+		setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonAllOwned, "")
+	case sum.members == 0:
+		setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonNoMembers, "no member holds a Lease")
+	default:
+		setProblem(group, s, lbv1alpha1.ConditionUnowned, lbv1alpha1.ReasonHandoff,
+			fmt.Sprintf("%d Virtual Nodes wait for an owner", sum.unowned.Len()))
+	}
+}
+
+// reportRefusal writes why the group is not accepted. The members keep what they have. They are still counted, as a replica decides by
+// that number whether it may join.
 func (r *reporter) reportRefusal(ctx context.Context, group *lbv1alpha1.WatchGroup, why *refusal) error {
+	held, err := countHeldLeases(ctx, r.client)
+	if err != nil {
+		return err
+	}
 	return r.patchStatus(ctx, group, func(s *lbv1alpha1.WatchGroupStatus) {
+		s.Members = held[client.ObjectKeyFromObject(group)]
 		set(group, s, metav1.Condition{Type: lbv1alpha1.ConditionAccepted, Status: metav1.ConditionFalse,
 			Reason: why.reason, Message: why.message})
 	})

@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
-	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/sharding"
 )
 
@@ -25,7 +24,7 @@ const WebhookPath = "/label"
 // Labeler is the mutating webhook. It labels objects when they are created, and never refuses one. The backfill labels the objects
 // that it cannot label. Admission policies in manifests/chart/coordinator protect the labels in updates.
 type Labeler struct {
-	// Groups reads WatchGroups from a cache.
+	// Groups reads WatchGroups and the Leases of their members from a cache.
 	Groups  client.Reader
 	Owners  *Owners
 	Metrics *Metrics
@@ -51,11 +50,10 @@ func (l *Labeler) Handle(ctx context.Context, req admission.Request) admission.R
 // decide returns the outcome for the metric, and the changes of the object's labels. Labels that the object already has are not its own:
 // it may have been copied.
 func (l *Labeler) decide(ctx context.Context, req admission.Request) (outcome string, patch []jsonpatch.Operation, err error) {
-	var groups lbv1alpha1.WatchGroupList
-	if err := l.Groups.List(ctx, &groups, client.UnsafeDisableDeepCopy); err != nil {
-		return outcomeError, nil, fmt.Errorf("listing WatchGroups: %w", err)
+	all, err := readSchemes(ctx, l.Groups)
+	if err != nil {
+		return outcomeError, nil, err
 	}
-	all, _ := schemes(groups.Items)
 	s, ok := all[schema.GroupResource{Group: req.Resource.Group, Resource: req.Resource.Resource}]
 	if !ok || req.Operation != admissionv1.Create || req.SubResource != "" {
 		return outcomeNone, nil, nil

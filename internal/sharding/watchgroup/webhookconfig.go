@@ -47,7 +47,7 @@ const (
 // The second webhook of the configuration gets only the dry runs by which the coordinator checks that calls succeed.
 func WebhookConfiguration(groups []lbv1alpha1.WatchGroup, to admissionregistrationv1.WebhookClientConfig,
 ) (*admissionregistrationv1.MutatingWebhookConfiguration, error) {
-	all, refused := schemes(groups)
+	all, refused := schemes(groups, everyGroup)
 	labelling := slices.DeleteFunc(slices.Clone(groups), func(g lbv1alpha1.WatchGroup) bool {
 		return refused[name(&g)] != nil || !labelsObjects(&g) || len(g.Spec.Resources) == 0
 	})

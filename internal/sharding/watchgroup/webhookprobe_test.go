@@ -91,6 +91,7 @@ func TestAWebhookThatHangsIsReportedAndStopsNoMember(t *testing.T) {
 		setOptIn(s, lbv1alpha1.OptInAll, lbv1alpha1.OptInOwned)
 		s.Lease = lbv1alpha1.LeaseParameters{}
 	})
+	e.addMember()
 	parent := e.create(e.object(parentKind, "parent", nil))
 	hanging := startFakeWebhook(t, true)
 	var working []admissionregistrationv1.MutatingWebhook
