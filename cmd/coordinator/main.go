@@ -27,6 +27,7 @@ func webhookCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "webhook",
 		Short:   "Prints the webhook's configuration for the WatchGroups on standard input",
+		Long:    "Prints the webhook's configuration for the WatchGroups on standard input. It is needed only if webhook.register is false.",
 		Example: "  kubectl get watchgroups -A -o yaml | drover-coordinator webhook --ca-file ca.crt | kubectl apply -f -",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -8,28 +8,27 @@ import (
 	"path/filepath"
 	"strings"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
 // An admission is the webhook of the coordinators behind one address, like a Service.
 type admission struct {
 	certDir string
 	ca      []byte
+	address string
 	ports   []int
 }
 
-func (a *admission) cert() string { return filepath.Join(a.certDir, "tls.crt") }
-func (a *admission) key() string  { return filepath.Join(a.certDir, "tls.key") }
+func (a *admission) caFile() string { return filepath.Join(a.certDir, "ca.crt") }
+func (a *admission) cert() string   { return filepath.Join(a.certDir, "tls.crt") }
+func (a *admission) key() string    { return filepath.Join(a.certDir, "tls.key") }
 
-// admit installs the webhook and the policies of the manifests, with another address.
+// admit installs the policies of the manifests, and gives the webhook a certificate and an address.
 func (c *cluster) admit(root string, coordinators int) {
 	c.t.Helper()
 	serving := &envtest.WebhookInstallOptions{}
@@ -40,6 +39,9 @@ func (c *cluster) admit(root string, coordinators int) {
 	a := &c.admission
 	a.certDir = serving.LocalServingCertDir
 	a.ca = serving.LocalServingCAData
+	if err := os.WriteFile(a.caFile(), a.ca, 0o600); err != nil {
+		c.t.Fatal(err)
+	}
 	var targets []string
 	for range coordinators {
 		port, err := process.FreePort()
@@ -49,17 +51,8 @@ func (c *cluster) admit(root string, coordinators int) {
 		a.ports = append(a.ports, port)
 		targets = append(targets, fmt.Sprintf("127.0.0.1:%d", port))
 	}
-	url := "https://" + newLink(c.t, targets...).Address() + watchgroup.WebhookPath
-	var groups lbv1alpha1.WatchGroupList
-	if err := c.client.List(c.t.Context(), &groups); err != nil {
-		c.t.Fatal(err)
-	}
-	hooks, err := watchgroup.WebhookConfiguration(groups.Items,
-		admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: a.ca})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	objects := []client.Object{hooks}
+	a.address = newLink(c.t, targets...).Address()
+	var objects []client.Object
 	for _, file := range []string{"mutating_policy.yaml", "policy.yaml"} {
 		for _, u := range c.manifest(filepath.Join(root, "manifests/chart/coordinator", file)) {
 			objects = append(objects, u)

@@ -102,10 +102,10 @@ kind: CoordinatorConfiguration
 namespace: %s
 metricsBindAddress: "0"
 healthProbeBindAddress: "0"
-webhook: {bindAddress: "127.0.0.1:%d", certFile: %q, keyFile: %q}
+webhook: {bindAddress: "127.0.0.1:%d", certFile: %q, keyFile: %q, register: true, caFile: %q, address: %q}
 backfill: {qps: 1000, burst: 1000}
 leaderElection: {leaseDuration: 4s, renewDeadline: 3s, retryPeriod: 500ms}
-`, system, c.admission.ports[i], c.admission.cert(), c.admission.key())
+`, system, c.admission.ports[i], c.admission.cert(), c.admission.key(), c.admission.caFile(), c.admission.address)
 	if err := os.WriteFile(c.path(name+".yaml"), []byte(config), 0o644); err != nil {
 		c.t.Fatal(err)
 	}

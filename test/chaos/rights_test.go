@@ -35,7 +35,7 @@ func (c *cluster) authorize(root string) {
 	for _, file := range []string{
 		"manifests/chart/coordinator/service_account.yaml", "manifests/chart/coordinator/role.yaml", "manifests/chart/coordinator/object_role.yaml",
 		"manifests/chart/coordinator/role_bindings.yaml", "manifests/chart/coordinator/member_role.yaml",
-		"examples/parentchild/rbac/controller/role.yaml",
+		"manifests/chart/coordinator-webhook/rights.yaml", "examples/parentchild/rbac/controller/role.yaml",
 	} {
 		for _, u := range c.manifest(filepath.Join(root, file)) {
 			if u.GetKind() != "" { // a file may begin with a separator

@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +18,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/sharding"
 )
@@ -94,7 +93,7 @@ func renewedCertificates(t *testing.T) {
 	}
 }
 
-// The API server calls the coordinator's webhook through its Service, so an object is labelled when it is created.
+// The coordinator registers its webhook, and the API server calls it through its Service, so an object is labelled when it is created.
 func webhookThroughService(t *testing.T) {
 	ns := namespace(t, "release-webhook")
 	mustApply(t, `
@@ -118,18 +117,13 @@ spec: {virtualNodes: 10, resources: [{resource: configmaps}]}
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
-	ca := filepath.Join(t.TempDir(), "ca.crt")
-	text := must(t, "get", "secret", "-n", system, "drover-coordinator-tls", "-o", `go-template={{index .data "ca.crt" | base64decode}}`)
-	if err := os.WriteFile(ca, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
+	// Objects are labelled only while the group has a member.
+	member := &coordinationv1.Lease{
+		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "configmaps.a", Labels: map[string]string{lbv1alpha1.LabelWatchGroup: "configmaps"}},
+		Spec:       coordinationv1.LeaseSpec{HolderIdentity: ptr.To("session"), LeaseDurationSeconds: ptr.To[int32](3600)},
 	}
-	hook := exec.CommandContext(t.Context(), program(t, "coordinator"), "webhook", "--ca-file", ca)
-	hook.Stdin = strings.NewReader(must(t, "get", "watchgroups", "-A", "-o", "yaml"))
-	out, err := hook.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	mustApply(t, string(out))
+	create(t, member)
+	defer must(t, "patch", "lease", "-n", ns, member.Name, "--type=merge", "-p", `{"spec":{"holderIdentity":""}}`)
 	eventually(t, "an object is created with its label", func(ctx context.Context) (bool, string) {
 		m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns, GenerateName: "m-",
 			Annotations: map[string]string{sharding.AnnotationHashKey: "m"}}}

@@ -33,6 +33,8 @@ var unusedButNeeded = map[string]string{
 	"drover-manager: get rollouts/scale.argoproj.io":        "the same, if the pod has a PodDisruptionBudget",
 	"drover-manager: get clusterqueues.kueue.x-k8s.io":      "reads the queue before it releases a pod of Kueue; TestKueueServicesMove does that",
 	"drover-coordinator: create leases.coordination.k8s.io": "the coordinator creates a Lease again that a user has deleted",
+	"drover-coordinator-webhook: create mutatingwebhookconfigurations.admissionregistration.k8s.io named drover-watchgroup": "needed for the apply " +
+		"that creates it, which is a patch in the audit log",
 	"parentchild-controller: update parents/finalizers.parentchild.drover.sh": "needed with OwnerReferencesPermissionEnforcement " +
 		"to create a Child that blocks the deletion of its Parent; not in the audit log",
 }

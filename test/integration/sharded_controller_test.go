@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -23,7 +22,7 @@ import (
 	examplev1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/chart"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/internal/sharding/watchgroup"
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // TestShardedControllerUsesItsRights runs three replicas of the sample controller, and the coordinator with its webhook, with
@@ -51,13 +50,13 @@ func TestShardedControllerUsesItsRights(t *testing.T) {
 		},
 	}}
 	s.create(group)
-	s.callWebhook(group)
 	s.createParents("late", 10)
 
 	for _, name := range []string{"a", "b", "c"} {
 		s.startMember(name)
 	}
 	s.atWork(group, 3, 20)
+	s.expectWebhook()
 	s.get("early-0", parent)
 	parent.Spec.Value = "changed"
 	if err := s.client.Update(t.Context(), parent); err != nil {
@@ -102,7 +101,8 @@ func TestShardedControllerUsesItsRights(t *testing.T) {
 	}
 	for role, account := range map[string]string{
 		"drover-coordinator": "drover-coordinator", "drover-coordinator-parentchild": "drover-coordinator",
-		"drover-watchgroup-member": "parentchild-controller", "parentchild-controller": "parentchild-controller",
+		"drover-coordinator-webhook": "drover-coordinator",
+		"drover-watchgroup-member":   "parentchild-controller", "parentchild-controller": "parentchild-controller",
 	} {
 		t.Run(role, func(t *testing.T) {
 			expectUsed(t, role, used[account], grantedTo(t, role, clusterRoles, kindOf[rbacv1.Role](t, objects, "Role")))
@@ -117,7 +117,6 @@ type sampleCluster struct {
 	fleet   *fleet
 	client  client.Client
 	program string
-	webhook string // address
 	members map[string]*process.Process
 }
 
@@ -128,6 +127,7 @@ func startSample(t *testing.T, ns string) *sampleCluster {
 	for _, dir := range []string{
 		filepath.Join(chart.Dir, "coordinator"), "examples/parentchild/crd", "examples/parentchild/rbac/controller",
 		"examples/parentchild/rbac/coordinator",
+		filepath.Join(chart.Dir, "coordinator-webhook", "rights.yaml"), // its policy would refuse an address on loopback
 	} {
 		dir = filepath.Join(env.root, dir)
 		s.kubectl("apply", "--server-side", "-f", dir)
@@ -148,6 +148,13 @@ func startSample(t *testing.T, ns string) *sampleCluster {
 		ctx, cancel := cleanupContext()
 		defer cancel()
 		if out, err := kubectl(ctx, "delete", "clusterrolebinding", ns); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
+	t.Cleanup(func() {
+		ctx, cancel := cleanupContext()
+		defer cancel()
+		if out, err := kubectl(ctx, "delete", "--ignore-not-found", "mutatingwebhookconfiguration", "drover-watchgroup"); err != nil {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
@@ -206,39 +213,28 @@ func (s *sampleCluster) configureCoordinator() {
 	f := s.fleet
 	health := f.port()
 	metrics := f.port()
+	webhook := address(f.port())
 	cert := certDirOf("autoscaler") // it is valid for 127.0.0.1
 	c := &configv1alpha1.CoordinatorConfiguration{
 		TypeMeta: metav1.TypeMeta{APIVersion: configv1alpha1.GroupVersion.String(), Kind: "CoordinatorConfiguration"},
 		Webhook: configv1alpha1.LabelWebhookConfig{
-			BindAddress: address(f.port()), CertFile: filepath.Join(cert, "tls.crt"), KeyFile: filepath.Join(cert, "tls.key"),
+			BindAddress: webhook, CertFile: filepath.Join(cert, "tls.crt"), KeyFile: filepath.Join(cert, "tls.key"),
+			Register: true, Address: webhook, CAFile: filepath.Join(certDir(), "ca.crt"),
 		},
 		ComponentConfig: configv1alpha1.ComponentConfig{HealthProbeBindAddress: address(health), MetricsBindAddress: address(metrics)},
 	}
-	s.webhook = c.Webhook.BindAddress
 	f.args["coordinator"] = []string{"--config=" + f.writeYAML("coordinator.yaml", c), "--kubeconfig=" + f.kubeconfig("coordinator")}
 	f.ready["coordinator"] = "http://" + address(health) + "/readyz"
 	f.metrics["coordinator"] = "https://" + address(metrics) + "/metrics"
 }
 
-// callWebhook registers the coordinator's webhook for the resources of the WatchGroup.
-func (s *sampleCluster) callWebhook(group *lbv1alpha1.WatchGroup) {
+// expectWebhook waits until the API server calls the coordinator's webhook.
+func (s *sampleCluster) expectWebhook() {
 	s.t.Helper()
-	ca, err := os.ReadFile(filepath.Join(certDir(), "ca.crt"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	url := "https://" + s.webhook + watchgroup.WebhookPath
-	hooks, err := watchgroup.WebhookConfiguration([]lbv1alpha1.WatchGroup{*group}, admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: ca})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.create(hooks)
-	s.t.Cleanup(func() {
-		ctx, cancel := cleanupContext()
-		defer cancel()
-		if err := s.client.Delete(ctx, hooks); err != nil {
-			s.t.Error(err)
-		}
+	eventually(s.t, "a Parent is created with its label", func(ctx context.Context) (bool, string) {
+		parent := &examplev1alpha1.Parent{ObjectMeta: metav1.ObjectMeta{Namespace: s.ns, Name: "dry-run"}}
+		err := s.client.Create(ctx, parent, client.DryRunAll)
+		return parent.Labels[sharding.LabelVirtualNode] != "", fmt.Sprint(parent.Labels, err)
 	})
 }
 

@@ -46,5 +46,8 @@ func (c *LabelWebhookConfig) validate(path *field.Path) field.ErrorList {
 	if filepath.Dir(c.KeyFile) != filepath.Dir(c.CertFile) {
 		errs = append(errs, field.Invalid(path.Child("keyFile"), c.KeyFile, "must be in the directory of certFile"))
 	}
+	if c.Address != "" {
+		errs = append(errs, hostPort(path.Child("address"), c.Address)...)
+	}
 	return errs
 }

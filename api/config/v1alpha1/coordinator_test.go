@@ -28,6 +28,7 @@ func TestCoordinatorErrorsNameFieldAndValue(t *testing.T) {
 		{"namespace: Fleet_System", `namespace: Invalid value: "Fleet_System"`},
 		{"webhook: {bindAddress: nowhere}", `webhook.bindAddress: Invalid value: "nowhere"`},
 		{`webhook: {bindAddress: "0"}`, `webhook.bindAddress: Invalid value: "0"`},
+		{"webhook: {address: nowhere}", `webhook.address: Invalid value: "nowhere"`},
 		{"webhook: {certFile: tls.crt}", `webhook.certFile: Invalid value: "tls.crt"`},
 		{"webhook: {keyFile: /keys/tls.key}", `webhook.keyFile: Invalid value: "/keys/tls.key"`},
 		{"backfill: {qps: -1}", "backfill.qps: Invalid value: -1"},

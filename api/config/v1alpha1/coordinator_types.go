@@ -25,9 +25,15 @@ type LabelWebhookConfig struct {
 	// /etc/drover-tls/tls.key.
 	CertFile string `json:"certFile,omitempty"`
 	KeyFile  string `json:"keyFile,omitempty"`
-	// CAFile is the authority of the certificate, which stored files may name. The coordinator does not write it into the
-	// MutatingWebhookConfiguration: it logs the command that does, and the condition LabelledLate of a WatchGroup says when that is needed.
+	// Register makes the coordinator write the MutatingWebhookConfiguration drover-watchgroup, and keep it current. The chart sets it, and
+	// grants the right. Without it, an administrator applies the output of `drover-coordinator webhook`.
+	Register bool `json:"register,omitempty"`
+	// CAFile is the authority of the certificate, for Register. If the file is missing, or cert-manager injects an authority, the
+	// registered one stays.
 	CAFile string `json:"caFile,omitempty"`
+	// Address is the host:port at which the API server reaches a coordinator outside of the cluster, for Register. By default, it calls
+	// the Service drover-coordinator.
+	Address string `json:"address,omitempty"`
 }
 
 // BackfillConfig configures the backfill, which labels objects that the webhook has not labelled.

@@ -67,6 +67,14 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 		"the defaults": {
 			has:   byObject{autoscalerConfig: "provider: none: offeringsFile", offerings: "offerings: []", autoscaler: `"replicas":2`},
 			lacks: byObject{nodesRole: exists, autoscaler: "persistentVolumeClaim"}},
+		"the coordinator": {values: "coordinator.enabled=true", has: byObject{"ConfigMap coordinator-config": "register: true",
+			"ClusterRole coordinator-webhook": exists, "ValidatingAdmissionPolicyBinding coordinator-webhook": exists},
+			// Helm would refuse to upgrade an installation in which an administrator has applied it.
+			lacks: byObject{"MutatingWebhookConfiguration watchgroup": exists}},
+		"a webhook that the administrator registers": {values: "coordinator.enabled=true,coordinator.config.webhook.register=false",
+			has: byObject{"ConfigMap coordinator-config": "register: false"}, lacks: byObject{"ClusterRole coordinator-webhook": exists}},
+		"a coordinator without a webhook": {values: "coordinator.enabled=true,coordinator.config.webhook.enabled=false",
+			lacks: byObject{"ClusterRole coordinator-webhook": exists}},
 		"offerings without a provider": {values: oneOffering, has: byObject{autoscalerConfig: "provider: none:", offerings: "name: a"},
 			lacks: byObject{offerings: taint}},
 		"simulated nodes": {values: "kwok.enabled=true",

@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
-// deleteWebhookConfiguration deletes the configuration from `drover-coordinator webhook`, which is no part of the release. It stays if it calls
+// deleteWebhookConfiguration deletes the configuration of the coordinator's webhook, which is no part of the release. It stays if it calls
 // another server than the release's Service.
 func (h *Hook) deleteWebhookConfiguration(ctx context.Context) error {
 	const name = watchgroup.WebhookConfigurationName

@@ -1,5 +1,5 @@
 // Package coordinator implements cmd/coordinator: it runs the controllers of package watchgroup. All replicas serve the webhook; only the leader
-// assigns Virtual Nodes and labels existing objects. Start reading at Run.
+// registers it, assigns Virtual Nodes and labels existing objects. Start reading at Run.
 package coordinator
 
 import (
@@ -11,7 +11,9 @@ import (
 	"strconv"
 
 	"github.com/go-logr/logr"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
@@ -33,7 +35,7 @@ import (
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
-// LeaseName is the name of the Lease for leader election, and the user agent.
+// LeaseName is the name of the Lease for leader election, of the Service and the ServiceAccount, and the user agent.
 const LeaseName = "drover-coordinator"
 
 // Run runs the coordinator until ctx ends, which is not an error. An empty kubeconfig means the pod's service account. config has to be valid.
@@ -56,11 +58,6 @@ func build(restConfig *rest.Config, config *configv1alpha1.CoordinatorConfigurat
 	if *config.Webhook.Enabled {
 		if err := checkFiles(config.Webhook); err != nil {
 			return nil, &component.ConfigError{Err: err}
-		}
-		if file := config.Webhook.CAFile; file != "" {
-			log.Info("The coordinator does not write webhook.caFile into the webhook's configuration: run the command when the authority or the "+
-				"resources of a WatchGroup change", "command",
-				"kubectl get watchgroups -A -o yaml | drover-coordinator webhook --ca-file "+file+" | kubectl apply -f -")
 		}
 	}
 	watches.Retry(restConfig)
@@ -91,7 +88,29 @@ func build(restConfig *rest.Config, config *configv1alpha1.CoordinatorConfigurat
 		Backfill:   *config.Backfill.Enabled, QPS: config.Backfill.QPS, Burst: int(config.Backfill.Burst),
 		AuditPeriod: config.Backfill.AuditPeriod.Duration,
 		Webhook:     *config.Webhook.Enabled, WebhookCertFile: config.Webhook.CertFile,
+		Register: registration(config),
 	})
+}
+
+// registration returns how the coordinator registers its webhook, nil if it does not.
+func registration(config *configv1alpha1.CoordinatorConfiguration) *watchgroup.Registration {
+	if !config.Webhook.Register {
+		return nil
+	}
+	to := service(config.Namespace)
+	if config.Webhook.Address != "" {
+		to = admissionregistrationv1.WebhookClientConfig{URL: new("https://" + config.Webhook.Address + watchgroup.WebhookPath)}
+	}
+	return &watchgroup.Registration{
+		To: to, CAFile: config.Webhook.CAFile, Account: types.NamespacedName{Namespace: config.Namespace, Name: LeaseName},
+	}
+}
+
+// service returns the webhook behind the chart's Service. It has the API server's default port, so that it equals the stored one.
+func service(namespace string) admissionregistrationv1.WebhookClientConfig {
+	return admissionregistrationv1.WebhookClientConfig{Service: &admissionregistrationv1.ServiceReference{
+		Namespace: namespace, Name: LeaseName, Path: new(watchgroup.WebhookPath), Port: new(int32(443)),
+	}}
 }
 
 // checkFiles returns an error that names the field of a missing file. The webhook server would fail later, and without the field.

@@ -7,9 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	"k8s.io/utils/ptr"
-
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/base/inputs"
@@ -22,9 +19,7 @@ import (
 // which calls the coordinator in a namespace. caFile, which may be empty, has the authority of the webhook's certificate. Invalid WatchGroups
 // are left out, and returned as an error.
 func WriteWebhook(in inputs.Reader, out io.Writer, namespace, caFile string) error {
-	to := admissionregistrationv1.WebhookClientConfig{Service: &admissionregistrationv1.ServiceReference{
-		Namespace: namespace, Name: LeaseName, Path: ptr.To(watchgroup.WebhookPath),
-	}}
+	to := service(namespace)
 	if caFile != "" {
 		var err error
 		if to.CABundle, err = limited.ReadFile(caFile, limited.File); err != nil {

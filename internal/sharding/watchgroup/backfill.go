@@ -135,7 +135,7 @@ const (
 	// byOwner and byUID index unlabelled objects by the UID of their controller owner, and by their own UID.
 	byOwner = "owner"
 	byUID   = "uid"
-	// fieldManager names the backfill in managedFields.
+	// fieldManager names the coordinator in managedFields.
 	fieldManager = "drover-watchgroup"
 	// policyName is the name of the policies that protect the labels.
 	policyName = "drover-watchgroup-label"

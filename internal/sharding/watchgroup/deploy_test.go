@@ -151,16 +151,12 @@ func asCoordinator() *rest.Config {
 	return config
 }
 
-// deploy installs the policies and the webhook, and starts the coordinator.
+// deploy installs the policies, and starts the coordinator. It registers the webhook as an administrator would, as it needs a longer timeout.
 func deploy(t *testing.T, o Options, change func(*lbv1alpha1.WatchGroupSpec)) *everything {
 	t.Helper()
 	c, ns := api(t)
 	rights(t, c)
-	serving := &envtest.WebhookInstallOptions{}
-	if err := serving.PrepWithoutInstalling(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = serving.Cleanup() })
+	serving := newServing(t)
 	policies(t, c)
 	e := &everything{t: t, c: c, namespace: ns}
 	e.group = newGroup(t, c, ns, func(s *lbv1alpha1.WatchGroupSpec) {
@@ -169,10 +165,7 @@ func deploy(t *testing.T, o Options, change func(*lbv1alpha1.WatchGroupSpec)) *e
 			change(s)
 		}
 	})
-	config, err := WebhookConfiguration([]lbv1alpha1.WatchGroup{*e.group}, admissionregistrationv1.WebhookClientConfig{
-		URL:      ptr.To(fmt.Sprintf("https://%s:%d%s", serving.LocalServingHost, serving.LocalServingPort, WebhookPath)),
-		CABundle: serving.LocalServingCAData,
-	})
+	config, err := WebhookConfiguration([]lbv1alpha1.WatchGroup{*e.group}, onLoopback(serving))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,12 +174,36 @@ func deploy(t *testing.T, o Options, change func(*lbv1alpha1.WatchGroupSpec)) *e
 		config.Webhooks[i].TimeoutSeconds = ptr.To[int32](30)
 	}
 	install(t, c, config)
+	e.serve(serving, o)
+	return e
+}
+
+// newServing returns a certificate and a port for the webhook.
+func newServing(t *testing.T) *envtest.WebhookInstallOptions {
+	t.Helper()
+	serving := &envtest.WebhookInstallOptions{}
+	if err := serving.PrepWithoutInstalling(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = serving.Cleanup() })
+	return serving
+}
+
+func onLoopback(serving *envtest.WebhookInstallOptions) admissionregistrationv1.WebhookClientConfig {
+	return admissionregistrationv1.WebhookClientConfig{
+		URL:      ptr.To(fmt.Sprintf("https://%s:%d%s", serving.LocalServingHost, serving.LocalServingPort, WebhookPath)),
+		CABundle: serving.LocalServingCAData,
+	}
+}
+
+// serve starts the coordinator with its ServiceAccount's permissions.
+func (e *everything) serve(serving *envtest.WebhookInstallOptions, o Options) {
+	e.t.Helper()
 	o.WebhookCertFile = filepath.Join(serving.LocalServingCertDir, "tls.crt")
-	e.process = start(t, asCoordinator(), o, func(m *ctrl.Options) {
+	e.process = start(e.t, asCoordinator(), o, func(m *ctrl.Options) {
 		m.WebhookServer = webhook.NewServer(webhook.Options{Host: serving.LocalServingHost, Port: serving.LocalServingPort,
 			CertDir: serving.LocalServingCertDir})
 	})
-	return e
 }
 
 // guarded adds a member, and waits until the API server applies the webhook and the policies to the group's resources.

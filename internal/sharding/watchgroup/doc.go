@@ -5,8 +5,8 @@
 // sharding.Coordinator for the next writes, and makes them. Labeler is the mutating webhook, which every replica serves; it labels new
 // objects. Backfill labels all others that take part. Both label only for groups that have a member: see labelling.go.
 //
-// Admission policies in manifests/chart/coordinator protect the labels, also while no coordinator runs. The coordinator may not write
-// admission configuration: WebhookConfiguration returns the configuration that an administrator applies.
+// Admission policies in manifests/chart/coordinator protect the labels, also while no coordinator runs. The leader registers the webhook:
+// see registrar.go. If it is not given that right, an administrator applies what WebhookConfiguration returns.
 //
 // Start reading at Reconciler.Reconcile, then observe.go. For labels, start at label.go.
 package watchgroup

@@ -45,6 +45,8 @@ type Reconciler struct {
 	trackers trackers
 	// probe is nil if nothing checks that calls of the webhook succeed.
 	probe *webhookProbe
+	// registrar is nil if an administrator registers the webhook.
+	registrar *registrar
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -75,7 +77,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	}
 	status := &reporter{
 		client: r.Client, recorder: r.Recorder, metrics: r.Metrics, backfill: r.Backfill, groups: all.Items,
-		webhook: webhookCheck{client: r.Client, certFile: r.WebhookCertFile, probe: r.probe},
+		webhook: webhookCheck{client: r.Client, certFile: r.WebhookCertFile, probe: r.probe, registrar: r.registrar},
 	}
 	if group.DeletionTimestamp == nil {
 		if why := refusalOf(ctx, r.Client.RESTMapper(), group, all.Items); why != nil {

@@ -29,8 +29,7 @@ func compromised(t *testing.T) client.Client {
 	return c
 }
 
-// The coordinator must not write webhooks, which can read and change every request, or policies, which can reject
-// any.
+// Without the role for its registration, the coordinator cannot write webhooks. It can never write policies.
 func TestTheCoordinatorWritesNoAdmissionConfiguration(t *testing.T) {
 	e := deploy(t, all, nil).guarded()
 	attacker := compromised(t)

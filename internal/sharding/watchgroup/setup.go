@@ -40,6 +40,8 @@ type Options struct {
 	// Webhook serves the mutating webhook with the manager's webhook server, whose certificate is in WebhookCertFile.
 	Webhook         bool
 	WebhookCertFile string
+	// Register makes the coordinator register that webhook; nil: an administrator does.
+	Register *Registration
 	// Metrics; nil registers new ones with controller-runtime's registry.
 	Metrics *Metrics
 	// Now is the coordinator's monotonic clock; nil is MonotonicClock.
@@ -93,6 +95,12 @@ func SetupWithManager(mgr manager.Manager, o Options) error {
 			r.probe = newWebhookProbe(mgr.GetClient(), changed)
 			if err := mgr.Add(manager.RunnableFunc(r.probe.run)); err != nil {
 				return fmt.Errorf("adding the probe of the webhook: %w", err)
+			}
+		}
+		if o.Webhook && o.Register != nil {
+			r.registrar = &registrar{Registration: *o.Register, client: mgr.GetClient(), changed: changed}
+			if err := r.registrar.setup(mgr); err != nil {
+				return fmt.Errorf("setting up the registration of the webhook: %w", err)
 			}
 		}
 		if err := r.setup(mgr, changes); err != nil {

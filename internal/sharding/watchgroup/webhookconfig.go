@@ -23,15 +23,14 @@ import (
 	"github.com/drover-sh/drover/internal/sharding/wire"
 )
 
-// The coordinator only reads this configuration. The right to write it would be as much as cluster-admin: RBAC can limit it to the name of
-// the configuration, but not to its rules, so that every request could be sent to any server and changed there.
+// The right to write the configuration is optional, and has a role of its own: see Registration.
 //
 // +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=mutatingwebhookconfigurations,resourceNames=drover-watchgroup,verbs=list;watch
 
 const (
 	// WebhookConfigurationName is the name of the MutatingWebhookConfiguration that WebhookConfiguration returns.
 	WebhookConfigurationName = "drover-watchgroup"
-	// webhookCommand creates that configuration and applies it.
+	// webhookCommand creates that configuration and applies it, for a coordinator that does not register its webhook.
 	webhookCommand = "kubectl get watchgroups -A -o yaml | " +
 		"drover-coordinator webhook --ca-file ca.crt | kubectl apply -f -"
 	// certificatePeriod is how often the webhook's certificate is read again. There is no event when it is renewed.
@@ -75,10 +74,7 @@ func WebhookConfiguration(groups []lbv1alpha1.WatchGroup, to admissionregistrati
 	}
 	for _, group := range slices.Sorted(maps.Keys(byGroup)) {
 		slices.Sort(byGroup[group])
-		hook.Rules = append(hook.Rules, admissionregistrationv1.RuleWithOperations{
-			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
-			Rule:       admissionregistrationv1.Rule{APIGroups: []string{group}, APIVersions: []string{"*"}, Resources: byGroup[group]},
-		})
+		hook.Rules = append(hook.Rules, creationsOf(group, byGroup[group]...))
 	}
 	if len(hook.Rules) > 0 {
 		config.Webhooks = []admissionregistrationv1.MutatingWebhook{hook, probeWebhook(hook)}
@@ -88,6 +84,16 @@ func WebhookConfiguration(groups []lbv1alpha1.WatchGroup, to admissionregistrati
 		errs = append(errs, fmt.Errorf("WatchGroup %s: %s", group, refused[group].message))
 	}
 	return config, errors.Join(errs...)
+}
+
+// creationsOf returns the rule for new objects of these resources. It has the API server's default scope, so that it equals the stored rule.
+func creationsOf(apiGroup string, resources ...string) admissionregistrationv1.RuleWithOperations {
+	return admissionregistrationv1.RuleWithOperations{
+		Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
+		Rule: admissionregistrationv1.Rule{
+			APIGroups: []string{apiGroup}, APIVersions: []string{"*"}, Resources: resources, Scope: ptr.To(admissionregistrationv1.AllScopes),
+		},
+	}
 }
 
 // timeoutSeconds returns the timeout of a call of the webhook. A member's write has to outlast a call that hangs, or the member could
@@ -103,9 +109,10 @@ func timeoutSeconds(groups []lbv1alpha1.WatchGroup) int32 {
 
 // A webhookCheck finds out whether the API server calls the webhook.
 type webhookCheck struct {
-	client   client.Reader
-	certFile string        // "" if no webhook is served
-	probe    *webhookProbe // may be nil
+	client    client.Reader
+	certFile  string        // "" if no webhook is served
+	probe     *webhookProbe // may be nil
+	registrar *registrar    // may be nil
 }
 
 // report sets the condition that says whether the API server calls the webhook for all resources of the group.
@@ -125,7 +132,7 @@ func (w webhookCheck) condition(ctx context.Context, group *lbv1alpha1.WatchGrou
 	}
 	w.probe.sawConfiguration(config.ResourceVersion)
 	if why := w.problem(config, group); why != "" {
-		return labelledLate(why, webhookCommand), nil
+		return labelledLate(why, w.registrar.remedy()), nil
 	}
 	return w.probe.lastResult(), nil
 }

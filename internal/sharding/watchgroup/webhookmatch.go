@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/sharding"
@@ -32,6 +33,15 @@ func matchConditions(groups []lbv1alpha1.WatchGroup) []admissionregistrationv1.M
 	slices.Sort(alternatives)
 	expression := strings.Join(slices.Compact(alternatives), alternativeSeparator)
 	return []admissionregistrationv1.MatchCondition{{Name: matchConditionName, Expression: expression}}
+}
+
+// mayPatch returns the condition that selects the resources that a ServiceAccount may patch. So a WatchGroup alone sends no object to the
+// webhook: an administrator also has to grant the coordinator's ClusterRole. The policy in manifests/chart/coordinator-webhook requires
+// exactly this expression.
+func mayPatch(account types.NamespacedName) admissionregistrationv1.MatchCondition {
+	return admissionregistrationv1.MatchCondition{Name: "coordinator-may-patch", Expression: fmt.Sprintf(
+		`authorizer.serviceAccount(%q, %q).group(request.resource.group).resource(request.resource.resource).check("patch").allowed()`,
+		account.Namespace, account.Name)}
 }
 
 // mayTakePart returns a CEL expression for the objects of a resource that may take part in a group.

@@ -38,12 +38,8 @@ const (
 func probeWebhook(hook admissionregistrationv1.MutatingWebhook) admissionregistrationv1.MutatingWebhook {
 	probe := *hook.DeepCopy()
 	probe.Name = probeWebhookName
-	probe.Rules = []admissionregistrationv1.RuleWithOperations{{
-		Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
-		Rule: admissionregistrationv1.Rule{
-			APIGroups: []string{lbv1alpha1.GroupVersion.Group}, APIVersions: []string{"*"}, Resources: []string{probeResource},
-		},
-	}}
+	probe.Rules = []admissionregistrationv1.RuleWithOperations{creationsOf(lbv1alpha1.GroupVersion.Group, probeResource)}
+	// The policy in manifests/chart/coordinator-webhook has the same expression.
 	probe.MatchConditions = []admissionregistrationv1.MatchCondition{{
 		Name: "is-a-probe", Expression: fmt.Sprintf("request.dryRun && object.spec.member == %q", probeMember),
 	}}

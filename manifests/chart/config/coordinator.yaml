@@ -4,6 +4,8 @@ webhook:
   bindAddress: ":9443"
   certFile: /etc/drover-tls/tls.crt
   keyFile: /etc/drover-tls/tls.key
+  caFile: /etc/drover-tls/ca.crt
+  register: true
 backfill:
   qps: 100
 metricsBindAddress: ":8443"

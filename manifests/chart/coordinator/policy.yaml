@@ -91,6 +91,11 @@ spec:
       apiVersions: ["*"]
       resources: [virtualnodeslices]
       operations: [UPDATE]
+    - apiGroups: [admissionregistration.k8s.io] # the policy drover-coordinator-webhook restricts it
+      apiVersions: ["*"]
+      resources: [mutatingwebhookconfigurations]
+      resourceNames: [drover-watchgroup]
+      operations: [UPDATE]
   matchConditions:
   - name: is-the-coordinator
     expression: >-

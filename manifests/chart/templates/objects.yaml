@@ -3,6 +3,7 @@
 {{- range list "version" "components" "defaultFor" "coscheduling" "fleet" "karpenter" "provider" "offerings" "state" "kueue" "imageTag" }}{{ include (print "drover.check." .) $ }}{{ end }}
 {{- $devices := false }}
 {{- range $values.autoscaler.offerings }}{{ $devices = or $devices .devices }}{{ end }}
+{{- $webhook := (include "drover.config" (list . "coordinator") | fromYaml).webhook | default dict }}
 {{- $parts := dict
   "common" true
   "scheduler" (include "drover.installs" (list . "scheduler"))
@@ -24,6 +25,7 @@
   "autoscaler-replicas" (or (include "drover.standby" .) (and $values.autoscaler.enabled $values.autoscaler.sharded))
   "autoscaler-state" (and $values.autoscaler.enabled (include "drover.stateInAPIServer" .))
   "coordinator" $values.coordinator.enabled
+  "coordinator-webhook" (and $values.coordinator.enabled $webhook.register (dig "enabled" true $webhook))
   "certificates" (eq (include "drover.issuer" .) "SelfSigned")
   "cert-manager" (eq (include "drover.issuer" .) "CertManager")
   "cert-manager/autoscaler" (and $values.autoscaler.enabled (eq $values.certificates.issuer "CertManager"))
