@@ -1,0 +1,68 @@
+// Package leaderlock keeps a replica that is not sharded from becoming the leader while a sharded replica runs. Both kinds of replica exist
+// during the rollout that turns sharding on, and during a rollback. If an old replica won the election, it would reconcile all objects beside
+// the members.
+//
+// A sharded replica writes twice its real duration into the leader's Lease, and marks its identity. Sharded replicas see the mark, and use the
+// real duration. So one of them always takes an abandoned Lease before an old replica may. The package does not elect: client-go does.
+package leaderlock
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
+)
+
+const (
+	mark = "_sharded"
+	// released is the holder of a Lease that is free for sharded replicas only.
+	released = "released" + mark
+	// factor is how much longer an old replica waits.
+	factor = 2
+)
+
+// New returns a lock that gives sharded replicas precedence. leaseDuration is the duration with which the caller runs its election.
+func New(inner resourcelock.Interface, leaseDuration time.Duration) resourcelock.Interface {
+	return lock{Interface: inner, seconds: int(leaseDuration / time.Second)}
+}
+
+type lock struct {
+	resourcelock.Interface
+	seconds int
+}
+
+// Identity implements resourcelock.Interface.
+func (l lock) Identity() string { return l.Interface.Identity() + mark }
+
+// Get implements resourcelock.Interface.
+func (l lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	stored, raw, err := l.Interface.Get(ctx)
+	if err != nil || !strings.HasSuffix(stored.HolderIdentity, mark) {
+		return stored, raw, err
+	}
+	record := *stored
+	record.LeaseDurationSeconds /= factor
+	if record.HolderIdentity == released {
+		record.HolderIdentity = ""
+	}
+	return &record, raw, nil
+}
+
+// Create implements resourcelock.Interface.
+func (l lock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.Interface.Create(ctx, l.forOldReplicas(record))
+}
+
+// Update implements resourcelock.Interface.
+func (l lock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.Interface.Update(ctx, l.forOldReplicas(record))
+}
+
+func (l lock) forOldReplicas(record resourcelock.LeaderElectionRecord) resourcelock.LeaderElectionRecord {
+	record.LeaseDurationSeconds = l.seconds * factor
+	if record.HolderIdentity == "" {
+		record.HolderIdentity = released
+	}
+	return record
+}

@@ -1,0 +1,58 @@
+package leaderlock_test
+
+import (
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
+
+	"github.com/drover-sh/drover/internal/sharding/leaderlock"
+)
+
+func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
+	type view struct {
+		isFree  bool
+		seconds int
+	}
+	for name, test := range map[string]struct {
+		writtenBySharded bool
+		isReleased       bool
+		old, sharded     view
+	}{
+		"held by an old replica":        {old: view{seconds: 15}, sharded: view{seconds: 15}},
+		"released by an old replica":    {isReleased: true, old: view{isFree: true, seconds: 15}, sharded: view{isFree: true, seconds: 15}},
+		"held by a sharded replica":     {writtenBySharded: true, old: view{seconds: 30}, sharded: view{seconds: 15}},
+		"released by a sharded replica": {writtenBySharded: true, isReleased: true, old: view{seconds: 30}, sharded: view{isFree: true, seconds: 15}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var old resourcelock.Interface = &resourcelock.LeaseLock{
+				LeaseMeta:  metav1.ObjectMeta{Namespace: "shop", Name: "operator"},
+				Client:     fake.NewClientset().CoordinationV1(),
+				LockConfig: resourcelock.ResourceLockConfig{Identity: "pod"},
+			}
+			sharded := leaderlock.New(old, 15*time.Second)
+			writer := old
+			if test.writtenBySharded {
+				writer = sharded
+			}
+			record := resourcelock.LeaderElectionRecord{HolderIdentity: writer.Identity(), LeaseDurationSeconds: 15}
+			if test.isReleased {
+				record.HolderIdentity = ""
+			}
+			if err := writer.Create(t.Context(), record); err != nil {
+				t.Fatal(err)
+			}
+			for reader, want := range map[resourcelock.Interface]view{old: test.old, sharded: test.sharded} {
+				read, _, err := reader.Get(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got := (view{isFree: read.HolderIdentity == "", seconds: read.LeaseDurationSeconds}); got != want {
+					t.Errorf("%s sees %+v, want %+v", reader.Identity(), got, want)
+				}
+			}
+		})
+	}
+}
