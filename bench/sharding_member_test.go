@@ -228,7 +228,7 @@ func runMember(ctx context.Context, text string) error {
 		return runPlain(ctx, config, options, c.Workers)
 	}
 	group := sharded.New(sharded.Options{
-		WatchGroup: c.Group, Namespace: namespace, Member: c.Name, Pod: c.Pod, CompleteReads: !c.PartialReads,
+		WatchGroup: c.Group, Namespace: namespace, Member: c.Name, Pod: c.Pod,
 		Record: func(r history.Record) {
 			if r.Kind == history.Settled {
 				b.tell(message{At: recording.Now(), Settled: r.VNs})

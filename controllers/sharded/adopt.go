@@ -21,10 +21,9 @@ var errTransferCancelled = fmt.Errorf("%w: its owner has cancelled the transfer,
 type adoptionResult int
 
 const (
-	// notTransferred means that the object was not moved, so its own label decides the Virtual Node of the write.
+	// notTransferred means that the object was not moved, so the write is sent like any other.
 	notTransferred adoptionResult = iota
-	// transferredEarlier means that the child is already in the Virtual Node of the reconcile. The caller's copy of the child may have an
-	// outdated label.
+	// transferredEarlier means that the child is already in the Virtual Node of the reconcile.
 	transferredEarlier
 	// transferredNow means that the child has just been transferred to the Virtual Node of the reconcile.
 	transferredNow
@@ -32,8 +31,8 @@ const (
 
 // prepareAdoption moves a child to its parent's Virtual Node before the child is written. It does so only if the written copy names the
 // reconciled object as its controller owner. It requests the transfer and waits for it to finish.
-func (t *transfers) prepareAdoption(ctx context.Context, j *job, k *kind, child client.Object) (adoptionResult, error) {
-	if !j.reconcilesParentOf(child) || t.isInVirtualNodeOfJob(j, k, child) {
+func (t *transfers) prepareAdoption(ctx context.Context, j *job, k *kind, child client.Object, w write) (adoptionResult, error) {
+	if !j.reconcilesParentOf(child) || t.caches.isSettledIn(k, storeKeyOf(child), j.Ticket.VN) {
 		return notTransferred, nil
 	}
 	current, err := t.readLive(ctx, k, client.ObjectKeyFromObject(child))
@@ -47,7 +46,7 @@ func (t *transfers) prepareAdoption(ctx context.Context, j *job, k *kind, child 
 	if !errors.Is(err, errNotTransferable) {
 		return transferredNow, err
 	}
-	if !t.mayWriteWithoutTransfer(child) {
+	if !t.mayWriteWithoutTransfer(child, current, w) {
 		return notTransferred, fmt.Errorf("%w: %w", ErrNotOwned, err)
 	}
 	if errors.Is(err, errTransferCancelled) {
@@ -65,20 +64,13 @@ func (j *job) reconcilesParentOf(obj client.Object) bool {
 	return j.isReconcileOf(parentKind, storeKey(parentKey))
 }
 
-// isInVirtualNodeOfJob reports whether obj is in the job's Virtual Node. It uses the label of obj, or the cache if obj has no label.
-func (t *transfers) isInVirtualNodeOfJob(j *job, k *kind, obj client.Object) bool {
-	if vn, err := t.caches.mapping.virtualNodeOf(obj); err == nil {
-		return vn == j.Ticket.VN
-	}
-	return t.caches.isSettledIn(k, storeKeyOf(obj), j.Ticket.VN)
-}
-
-// mayWriteWithoutTransfer reports whether the member may still write a child that could not be moved to its parent's Virtual Node. The
-// write is allowed if the caller's copy has no Virtual Node label, or if this member owns or is draining the child's Virtual Node.
-func (t *transfers) mayWriteWithoutTransfer(child client.Object) bool {
-	vn, err := t.caches.mapping.virtualNodeOf(child)
-	unlabelled := err != nil
-	return unlabelled || t.caches.ownsOrIsDraining(vn)
+// mayWriteWithoutTransfer reports whether the member may write a child that could not be moved to its parent's Virtual Node. The parent's
+// member would miss the events of such a child, so an adoption is refused. That does not apply if the member owns the child, or if the
+// parent has the child already. An apply is always sent: its author does not know whether it adopts.
+func (t *transfers) mayWriteWithoutTransfer(child client.Object, current *liveObject, w write) bool {
+	controller := metav1.GetControllerOfNoCopy(current)
+	isAdopted := controller != nil && controller.UID == metav1.GetControllerOfNoCopy(child).UID
+	return isAdopted || w.isApply || t.caches.ownsOrIsDraining(current.vn)
 }
 
 // requestAndWait requests the transfer of a child to the job's Virtual Node, and waits until the cache has the child there.

@@ -2,7 +2,6 @@ package sharded
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -16,42 +15,36 @@ import (
 
 var _ cache.Cache = (*groupCache)(nil)
 
-// A groupCache is the cache that the manager uses. It handles the kinds of the group itself, and passes all other kinds on to the
+// A groupCache is the cache of a process that has a member. It handles the kinds of the group itself, and passes all other kinds on to the
 // standard cache of controller-runtime, which it embeds.
 type groupCache struct {
 	cache.Cache
 	caches *caches
 	scheme *runtime.Scheme
-	resync Resync
 	reader *reader
 }
 
-// kindOf returns the kind of an object. It returns nil if the kind is not in the group.
-func (c *groupCache) kindOf(obj client.Object) (*kind, error) {
+// kindOf returns the kind of an object. It returns nil if the kind is not in the group, or if the member caches it in another API version.
+func (c *groupCache) kindOf(obj client.Object) *kind {
 	gvk, err := apiutil.GVKForObject(obj, c.scheme)
 	if err != nil {
-		return nil, err
+		return nil // the standard cache returns the error
 	}
 	return c.kindForGVK(gvk)
 }
 
-// kindForGVK returns the kind for gvk, or nil if the kind is not in the group. It returns an error if the kind is cached in a different API
-// version.
-func (c *groupCache) kindForGVK(gvk schema.GroupVersionKind) (*kind, error) {
+// kindForGVK is like kindOf.
+func (c *groupCache) kindForGVK(gvk schema.GroupVersionKind) *kind {
 	k := c.caches.byGroupKind[gvk.GroupKind()]
-	if k != nil && k.gvk.Version != gvk.Version {
-		return nil, fmt.Errorf("%s is in WatchGroup %s and cached in version %s: it cannot be used in version %s too",
-			gvk.GroupKind(), c.caches.Group(), k.gvk.Version, gvk.Version)
+	if k == nil || k.gvk != gvk {
+		return nil
 	}
-	return k, nil
+	return k
 }
 
 // Get implements client.Reader.
 func (c *groupCache) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
-	k, err := c.kindOf(obj)
-	if err != nil {
-		return err
-	}
+	k := c.kindOf(obj)
 	if k == nil {
 		return c.Cache.Get(ctx, key, obj, opts...)
 	}
@@ -65,55 +58,35 @@ func (c *groupCache) List(ctx context.Context, list client.ObjectList, opts ...c
 		return err
 	}
 	gvk.Kind = strings.TrimSuffix(gvk.Kind, "List")
-	k, err := c.kindForGVK(gvk)
-	if err != nil {
-		return err
-	}
+	k := c.kindForGVK(gvk)
 	if k == nil {
 		return c.Cache.List(ctx, list, opts...)
 	}
 	return c.reader.list(ctx, k, list, opts...)
 }
 
-// GetInformer implements cache.Informers. For a kind of the group, handlers are called for all objects if Options.CompleteReads is set,
-// and otherwise only for objects that this member owns.
-func (c *groupCache) GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (
-	cache.Informer, error) {
-	return c.informerFor(ctx, obj, c.caches.completeReads, opts)
-}
-
-// informerFor returns the informer for the kind of obj. If the kind is in the group, complete says whether it has all objects.
-func (c *groupCache) informerFor(ctx context.Context, obj client.Object, complete bool, opts []cache.InformerGetOption) (
-	cache.Informer, error) {
-	k, err := c.kindOf(obj)
-	if err != nil {
-		return nil, err
-	}
+// GetInformer implements cache.Informers.
+func (c *groupCache) GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (cache.Informer, error) {
+	k := c.kindOf(obj)
 	if k == nil {
 		return c.Cache.GetInformer(ctx, obj, opts...)
 	}
-	return k.newInformer(obj, complete), nil
+	return k.newCompleteInformer(obj), nil
 }
 
 // GetInformerForKind implements cache.Informers.
 func (c *groupCache) GetInformerForKind(ctx context.Context, gvk schema.GroupVersionKind, opts ...cache.InformerGetOption) (
 	cache.Informer, error) {
-	k, err := c.kindForGVK(gvk)
-	if err != nil {
-		return nil, err
-	}
+	k := c.kindForGVK(gvk)
 	if k == nil {
 		return c.Cache.GetInformerForKind(ctx, gvk, opts...)
 	}
-	return k.newInformer(nil, c.caches.completeReads), nil
+	return k.newCompleteInformer(nil), nil
 }
 
 // RemoveInformer implements cache.Informers. Informers of the group's kinds cannot be removed.
 func (c *groupCache) RemoveInformer(ctx context.Context, obj client.Object) error {
-	k, err := c.kindOf(obj)
-	if err != nil {
-		return err
-	}
+	k := c.kindOf(obj)
 	if k != nil {
 		return fmt.Errorf("remove informer of %s: it is in WatchGroup %s", k.resource, c.caches.Group())
 	}
@@ -122,10 +95,7 @@ func (c *groupCache) RemoveInformer(ctx context.Context, obj client.Object) erro
 
 // IndexField implements client.FieldIndexer.
 func (c *groupCache) IndexField(ctx context.Context, obj client.Object, field string, extract client.IndexerFunc) error {
-	k, err := c.kindOf(obj)
-	if err != nil {
-		return err
-	}
+	k := c.kindOf(obj)
 	if k == nil {
 		return c.Cache.IndexField(ctx, obj, field, extract)
 	}
@@ -133,26 +103,16 @@ func (c *groupCache) IndexField(ctx context.Context, obj client.Object, field st
 		return err
 	}
 	if formOf(obj) == onlyMetadata {
-		k.metadataIndexes.Store(field, true)
+		k.metadataIndexes.Store(fieldIndexName(field), true)
 	}
 	return nil
 }
 
-// Start implements cache.Informers. It returns when the member has left the group.
-func (c *groupCache) Start(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+// run runs the member and its caches. It returns when the member has left the group.
+func (c *groupCache) run(ctx context.Context) error {
 	defer c.caches.stop()
 	c.caches.logWarnings()
-	standardCacheErr := make(chan error, 1)
-	go func() {
-		err := c.Cache.Start(ctx)
-		if err != nil {
-			cancel() // otherwise, reads of kinds outside the group would block forever
-		}
-		standardCacheErr <- err
-	}()
-	go c.caches.runResync(ctx, c.resync)
+	go c.caches.runResync(ctx)
 	if c.caches.transfers != nil {
 		go c.caches.transfers.run(ctx)
 	}
@@ -160,8 +120,7 @@ func (c *groupCache) Start(ctx context.Context) error {
 	for _, k := range c.caches.kinds {
 		k.notifier.stop()
 	}
-	cancel()
-	return errors.Join(err, <-standardCacheErr)
+	return err
 }
 
 // WaitForCacheSync implements cache.Informers. It does not wait for the objects of the group's kinds, because the member gets its

@@ -34,11 +34,17 @@ import (
 	"github.com/drover-sh/drover/internal/sharding"
 )
 
-// newCompleteWorld returns a world whose members have Options.CompleteReads.
-func newCompleteWorld(t *testing.T) *world {
-	w := newWorld(t)
-	w.completeReads = true
-	return w
+// accepted waits until the coordinator has accepted the group.
+func (w *world) accepted() {
+	w.T.Helper()
+	eventually(w.T, "the group is accepted", func() error {
+		var group lbv1alpha1.WatchGroup
+		err := w.Client.Get(w.T.Context(), client.ObjectKey{Namespace: w.Namespace, Name: members.Name}, &group)
+		if err == nil && len(group.Status.Conditions) == 0 {
+			return errors.New("it has no condition")
+		}
+		return err
+	})
 }
 
 // must fails the test if a request has failed.
@@ -122,65 +128,52 @@ func (b valveBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Two parents share each database. A finalizer drops the database unless a list by an index finds another user. Programs that set nothing
-// get the lists of earlier releases, and one warning for each kind.
+// Two parents share each database. A finalizer drops the database unless a list by an index finds another user.
 func TestAFinalizerFindsTheUsersOfOtherMembers(t *testing.T) {
-	for name, complete := range map[string]bool{"complete": true, "default": false} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.completeReads = complete
-			var dropped journal
-			w.build = func(p *participant) error {
-				return errors.Join(indexWanted(p), reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
-					var parent corev1.ConfigMap
-					if err := p.mgr.GetClient().Get(ctx, req.NamespacedName, &parent); err != nil || parent.DeletionTimestamp == nil {
-						return client.IgnoreNotFound(err)
-					}
-					users, err := p.names(ctx, client.MatchingFields{"wanted": parent.Data[wanted]})
-					if err != nil {
-						return err
-					}
-					if slices.Equal(users, []string{req.Name}) {
-						dropped.add(parent.Data[wanted])
-					}
-					parent.Finalizers = nil
-					return client.IgnoreNotFound(p.mgr.GetClient().Update(ctx, &parent))
-				})(p))
+	w := newWorld(t)
+	var dropped journal
+	w.build = func(p *participant) error {
+		return errors.Join(indexWanted(p), reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
+			var parent corev1.ConfigMap
+			if err := p.mgr.GetClient().Get(ctx, req.NamespacedName, &parent); err != nil || parent.DeletionTimestamp == nil {
+				return client.IgnoreNotFound(err)
 			}
-			a := w.join(name+"-a", nil)
-			b := w.join(name+"-b", nil)
-			w.shared(a, b)
-			for database, otherUser := range map[string]sharding.VirtualNode{"same-member": w.firstOf(a.name), "other-member": w.firstOf(b.name), "unused": -1} {
-				data := map[string]string{wanted: database}
-				if otherUser >= 0 {
-					w.create(&corev1.ConfigMap{Data: data}, "user-of-"+database, otherUser, nil)
-				}
-				leaving := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Finalizers: []string{"example.com/database"}}, Data: data}
-				w.must(w.Client.Delete(t.Context(), w.create(leaving, database, w.firstOf(a.name), nil)))
-				eventually(t, "the finalizer has run", func() error {
-					if err := w.Client.Get(t.Context(), client.ObjectKeyFromObject(leaving), leaving); !apierrors.IsNotFound(err) {
-						return fmt.Errorf("get: %w", err)
-					}
-					return nil
-				})
+			users, err := p.names(ctx, client.MatchingFields{"wanted": parent.Data[wanted]})
+			if err != nil {
+				return err
 			}
-			for database, want := range map[string]bool{"same-member": false, "other-member": !complete, "unused": true} {
-				if got := dropped.count(database) > 0; got != want {
-					t.Errorf("database %s is dropped: %t, want %t", database, got, want)
-				}
+			if slices.Equal(users, []string{req.Name}) {
+				dropped.add(parent.Data[wanted])
 			}
-			for _, resource := range []string{"configmaps", "secrets"} {
-				if n := logged.count(`"`+a.name+`"`, "set sharded.Options.CompleteReads", resource); n > 1 || (n == 0) != complete {
-					t.Errorf("%d warnings for %s", n, resource)
-				}
+			parent.Finalizers = nil
+			return client.IgnoreNotFound(p.mgr.GetClient().Update(ctx, &parent))
+		})(p))
+	}
+	a := w.join("a", nil)
+	b := w.join("b", nil)
+	w.shared(a, b)
+	for database, otherUser := range map[string]sharding.VirtualNode{"same-member": w.firstOf(a.name), "other-member": w.firstOf(b.name), "unused": -1} {
+		data := map[string]string{wanted: database}
+		if otherUser >= 0 {
+			w.create(&corev1.ConfigMap{Data: data}, "user-of-"+database, otherUser, nil)
+		}
+		leaving := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Finalizers: []string{"example.com/database"}}, Data: data}
+		w.must(w.Client.Delete(t.Context(), w.create(leaving, database, w.firstOf(a.name), nil)))
+		eventually(t, "the finalizer has run", func() error {
+			if err := w.Client.Get(t.Context(), client.ObjectKeyFromObject(leaving), leaving); !apierrors.IsNotFound(err) {
+				return fmt.Errorf("get: %w", err)
 			}
+			return nil
 		})
+	}
+	if got := dropped.matching(); !slices.Equal(slices.Compact(got), []string{"unused"}) {
+		t.Errorf("the databases %q are dropped, want only the unused one", got)
 	}
 }
 
 // Each kind of watch reports the changes of a Secret that has no label, or belongs to another member, to the parents on all members.
 func TestParentsFollowASharedSecret(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var seen journal
 	inThisTest := predicate.NewPredicateFuncs(func(o client.Object) bool { return o.GetNamespace() == w.Namespace })
 	asUnstructured := &unstructured.Unstructured{}
@@ -273,7 +266,7 @@ func (w *world) awaitEvents(events *journal, mark string, names ...string) {
 
 // A handler may count events, as controllers with expectations do.
 func TestAHandlerGetsEachChangeOnce(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var events journal
 	w.build = watchingParents(&events, (*sharded.Builder).Watches)
 	w.shared(w.join("a", nil), w.join("b", nil))
@@ -293,7 +286,7 @@ func TestAHandlerGetsEachChangeOnce(t *testing.T) {
 
 // A handler may keep the last state of each object. Here the member's own watch is ahead, and the object is labelled late.
 func TestAHandlerGetsTheChangesOfAnObjectInTheirOrder(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var events journal
 	w.build = watchingParents(&events, (*sharded.Builder).Watches)
 	fullWatch := w.valveFor(false)
@@ -319,7 +312,7 @@ func TestAHandlerGetsTheChangesOfAnObjectInTheirOrder(t *testing.T) {
 
 // The member has dropped the requests from the earlier events.
 func TestAHandlerIsCalledAgainForTheObjectsOfATakeover(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var events journal
 	w.build = watchingParents(&events, (*sharded.Builder).Watches)
 	a := w.join("a", nil)
@@ -340,7 +333,7 @@ func TestAHandlerIsCalledAgainForTheObjectsOfATakeover(t *testing.T) {
 
 // The member's own watch is behind. A list must not combine its old objects with newer ones of other members.
 func TestNoReadIsOlderThanAnEvent(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var events journal
 	w.build = func(p *participant) error {
 		return errors.Join(indexWanted(p), watchingParents(&events, (*sharded.Builder).Watches)(p))
@@ -375,8 +368,8 @@ func TestNoReadIsOlderThanAnEvent(t *testing.T) {
 }
 
 // Operators do this so that they never hold the data of all Secrets.
-func TestAListOfMetadataByAnIndexCachesOnlyMetadata(t *testing.T) {
-	w := newCompleteWorld(t)
+func TestAListOfMetadataByAnIndexCachesNoObjects(t *testing.T) {
+	w := newWorld(t)
 	secret := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}}
 	w.build = func(p *participant) error {
 		return p.mgr.GetFieldIndexer().IndexField(t.Context(), secret, "name", func(o client.Object) []string { return []string{o.GetName()} })
@@ -392,14 +385,14 @@ func TestAListOfMetadataByAnIndexCachesOnlyMetadata(t *testing.T) {
 		}
 		return nil
 	})
-	if got := logged.matching(a.name, "caching all objects"); len(got) != 1 || !strings.Contains(got[0], `"onlyMetadata"=true`) {
+	if got := logged.matching(a.name, "watching all objects"); len(got) != 1 || !strings.Contains(got[0], `"keeping"="index"`) {
 		t.Errorf("logged %q", got)
 	}
 }
 
 // For, Owns, WatchesOwn and lists with OwnObjects make a member cache nothing else.
 func TestOwnObjectsNeedsNoCacheOfTheWholeKind(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var events journal
 	w.build = func(p *participant) error {
 		return errors.Join(buildParents(p), watchingParents(&events, (*sharded.Builder).WatchesOwn)(p))
@@ -412,17 +405,17 @@ func TestOwnObjectsNeedsNoCacheOfTheWholeKind(t *testing.T) {
 	if names, err := a.names(t.Context(), sharded.OwnObjects); err != nil || !slices.Equal(names, []string{"own"}) {
 		t.Errorf("listed %v, %v", names, err)
 	}
-	if events.count("frugal-a: create other") > 0 || logged.count("frugal-a", "caching all objects") > 0 {
+	if events.count("frugal-a: create other") > 0 || logged.count("frugal-a", "watching all objects") > 0 {
 		t.Error("the member has got an object of another member")
 	}
 	if names, err := a.names(t.Context()); err != nil || !slices.Equal(names, []string{"other", "own"}) {
 		t.Errorf("without the option, listed %v, %v", names, err)
 	}
-	logged.await(t, "frugal-a", "caching all objects")
+	logged.await(t, "frugal-a", "watching all objects")
 }
 
 func TestAListHasAllObjectsInEachForm(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	w.build = indexWanted
 	a := w.join("a", nil)
 	w.shared(a, w.join("b", nil))
@@ -438,7 +431,7 @@ func TestAListHasAllObjectsInEachForm(t *testing.T) {
 			{client.MatchingLabels{}, 3},
 			{client.MatchingFields{"wanted": "1"}, 3},
 			{client.MatchingFields{"wanted": "2"}, 0},
-			{client.HasLabels{sharding.LabelVirtualNode}, 2},
+			{client.HasLabels{sharding.LabelVirtualNode}, 0},
 			{client.Limit(1), 1},
 		} {
 			list.GetObjectKind().SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMapList"))
@@ -467,7 +460,7 @@ func TestAListIsAsFreshAsWhatTheMemberHasSeen(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newCompleteWorld(t)
+			w := newWorld(t)
 			w.build = buildNothing
 			fullWatch := w.valveFor(false)
 			a := w.join("a", nil)
@@ -491,7 +484,7 @@ func TestAListIsAsFreshAsWhatTheMemberHasSeen(t *testing.T) {
 }
 
 func TestAListHasAnObjectThatIsOnItsWayIntoTheMembersCache(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var events journal
 	w.build = watchingParents(&events, (*sharded.Builder).Watches)
 	ownWatch := w.valveFor(true)
@@ -511,7 +504,7 @@ func TestAListHasAnObjectThatIsOnItsWayIntoTheMembersCache(t *testing.T) {
 
 // The cache of the whole kind takes no part in handoffs, so it can be behind the previous owner.
 func TestAListLacksAnObjectThatWasDeletedBeforeTheHandoff(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	w.build = buildNothing
 	fullWatch := w.valveFor(false)
 	a := w.join("a", nil)
@@ -547,7 +540,7 @@ func (f *follower) isSettled() error {
 
 // A handler may ask for an object so that the reconciler creates it, or use a fixed key for work that belongs to no object.
 func TestOneMemberReconcilesARequestForAnObjectThatDoesNotExist(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	var calls journal
 	missing := []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: w.Namespace, Name: "missing"}}, {}}
 	w.build = func(p *participant) error {
@@ -581,8 +574,8 @@ func TestOneMemberReconcilesARequestForAnObjectThatDoesNotExist(t *testing.T) {
 	}
 }
 
-func TestDeleteAllOfDeletesWhatOneReplicaWouldOrFails(t *testing.T) {
-	w := newCompleteWorld(t)
+func TestDeleteAllOfDeletesWhatOneReplicaWould(t *testing.T) {
+	w := newWorld(t)
 	inNamespace := client.InNamespace(w.Namespace)
 	rawSelector := &client.DeleteAllOfOptions{ListOptions: client.ListOptions{Raw: &metav1.ListOptions{LabelSelector: "app=none"}}}
 	all := []string{"other-member", "same-member", "same-virtual-node", "unlabelled"}
@@ -593,18 +586,18 @@ func TestDeleteAllOfDeletesWhatOneReplicaWouldOrFails(t *testing.T) {
 		left    []string
 	}{
 		{"raw-selector", []client.DeleteAllOfOption{inNamespace, rawSelector}, "ok true", all},
-		{"no-namespace", []client.DeleteAllOfOption{client.MatchingFields{"metadata.name": "unlabelled"}}, "ok false, not owned false", all},
-		{"all-members", []client.DeleteAllOfOption{inNamespace}, "ok false, not owned true", all},
+		{"no-namespace", []client.DeleteAllOfOption{client.MatchingFields{"metadata.name": "unlabelled"}}, "ok false", all},
 		{"this-member", []client.DeleteAllOfOption{inNamespace, client.MatchingFieldsSelector{
 			Selector: fields.OneTermNotEqualSelector("metadata.name", "other-member"),
 		}}, "ok true", []string{"other-member"}},
+		{"all-members", []client.DeleteAllOfOption{inNamespace}, "ok true", nil},
 	}
 	var results journal
 	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
 		for _, test := range tests {
 			if test.name == req.Name {
 				err := p.mgr.GetClient().DeleteAllOf(ctx, &corev1.Secret{}, test.options...)
-				results.add(fmt.Sprintf("%s: ok %t, not owned %t", req.Name, err == nil, errors.Is(err, sharded.ErrNotOwned)))
+				results.add(fmt.Sprintf("%s: ok %t", req.Name, err == nil))
 			}
 		}
 		return nil
@@ -631,7 +624,7 @@ func TestDeleteAllOfDeletesWhatOneReplicaWouldOrFails(t *testing.T) {
 
 // Such a controller works for all members, so OwnObjects and WatchesOwn do not limit it.
 func TestAControllerThatIsNotShardedGetsAllObjectsOfTheGroup(t *testing.T) {
-	w := newCompleteWorld(t)
+	w := newWorld(t)
 	w.build = buildNothing
 	a := w.join("a", nil)
 	w.shared(a, w.join("b", nil))
@@ -648,10 +641,21 @@ func TestAControllerThatIsNotShardedGetsAllObjectsOfTheGroup(t *testing.T) {
 	}
 }
 
-func TestAControllerForAKindWithOptInOwnedGetsAWarning(t *testing.T) {
-	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) {
-		s.Resources = []lbv1alpha1.Resource{{Resource: "configmaps", OptIn: lbv1alpha1.OptInOwned}, {Resource: "secrets"}}
-	})
-	w.shared(w.join("only-owned", nil))
-	logged.await(t, "only-owned", "set optIn to All", "configmaps")
+// The controller writes the objects of all members there.
+func TestTheBuilderRunsAKindWithOptInOwnedOnTheLeader(t *testing.T) {
+	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) { s.Resources[0].OptIn = lbv1alpha1.OptInOwned })
+	w.options = w.elect
+	w.shared(w.join("a", nil), w.join("b", nil))
+	w.users(9, 1)
+	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("unlabelled"), Data: map[string]string{wanted: "1"}}))
+	w.reconciled(10, 1)
+}
+
+func TestWithoutALeaderTheBuilderRefusesAKindWithOptInOwned(t *testing.T) {
+	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) { s.Resources[0].OptIn = lbv1alpha1.OptInOwned })
+	w.build = buildNothing
+	err := buildParents(w.join("a", nil))
+	if err == nil || !strings.Contains(err.Error(), `controller of configmaps`) || !strings.Contains(err.Error(), `optIn "Owned"`) {
+		t.Errorf("%v, want an error that names the resource and its optIn", err)
+	}
 }

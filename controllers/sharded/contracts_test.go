@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	toolscache "k8s.io/client-go/tools/cache"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlhandler "sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
@@ -37,7 +37,8 @@ func TestObjectsAreResynced(t *testing.T) {
 		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).WithEventFilter(filter).Complete(count)
 	}
 	w.users(11, 1)
-	w.join("a", func(o *sharded.Options) { o.Resync = sharded.Resync{Period: 4 * time.Second, Slice: time.Second} })
+	w.cache.SyncPeriod = ptr.To(4 * time.Second)
+	w.join("a", nil)
 	eventually(t, "every object is reconciled three times", func() error {
 		mu.Lock()
 		defer mu.Unlock()
@@ -51,29 +52,6 @@ func TestObjectsAreResynced(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// Such a controller would run on the leader, and get only the events of the leader's objects.
-func TestAControllerThatIsNotShardedCannotWatchTheGroup(t *testing.T) {
-	w := newWorld(t)
-	w.completeReads = false
-	w.build = func(p *participant) error {
-		pods := func() *sharded.Builder { return sharded.ControllerManagedBy(p.mgr).For(&corev1.Pod{}) }
-		r := reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil })
-		enqueue := &ctrlhandler.EnqueueRequestForObject{}
-		for name, b := range map[string]*sharded.Builder{
-			"Owns":            pods().Owns(&corev1.Secret{}),
-			"WatchesMetadata": pods().WatchesMetadata(&corev1.Secret{}, enqueue),
-			"ByKey":           pods().Owns(&corev1.Secret{}).ByKey(sharded.Keys{}),
-			"without For":     sharded.ControllerManagedBy(p.mgr).Named("other").Watches(&corev1.Secret{}, enqueue),
-		} {
-			if err := b.Complete(r); err == nil || !strings.Contains(err.Error(), "watches secrets") {
-				t.Errorf("%s: %v, want an error that names secrets", name, err)
-			}
-		}
-		return pods().Owns(&corev1.Service{}).Complete(r)
-	}
-	w.shared(w.join("a", nil))
 }
 
 func TestHandlersOfAControllerThatIsNotShardedListAllObjects(t *testing.T) {
@@ -146,33 +124,14 @@ func TestAnObjectWithANewLabelStaysWhenItsOldVirtualNodeMoves(t *testing.T) {
 	f.settled()
 }
 
-// DeleteAllOf is refused if it could delete objects of other members. The API server ignores the labels of its argument.
-func TestDeleteAllOfNeedsAVirtualNode(t *testing.T) {
+// Outside of a reconcile, DeleteAllOf is refused if it could delete objects of other members. The API server ignores the labels of its argument.
+func TestDeleteAllOfNeedsAReconcile(t *testing.T) {
 	w := newWorld(t)
-	deleteAll := func(ctx context.Context, p *participant, labels map[string]string) error {
-		return p.mgr.GetClient().DeleteAllOf(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Labels: labels}}, client.InNamespace(w.Namespace))
-	}
-	byKey := make(chan error, 1)
-	var once sync.Once
-	w.build = func(p *participant) error {
-		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ServiceAccount{}).ByKey(sharded.Keys{
-			Of: reconcile.Request.String,
-			List: func(context.Context) ([]reconcile.Request, error) {
-				return []reconcile.Request{{NamespacedName: client.ObjectKey{Name: "key"}}}, nil
-			},
-		}).Complete(reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
-			once.Do(func() { byKey <- deleteAll(ctx, p, nil) })
-			return reconcile.Result{}, nil
-		}))
-	}
+	w.build = buildNothing
 	a := w.join("a", nil)
 	w.shared(a)
-	for where, err := range map[string]error{
-		"in a reconcile by key":  <-byKey,
-		"outside of a reconcile": deleteAll(t.Context(), a, map[string]string{sharding.LabelVirtualNode: sharding.VirtualNode(1).LabelValue()}),
-	} {
-		if !errors.Is(err, sharded.ErrNotOwned) {
-			t.Errorf("%s: %v, want ErrNotOwned", where, err)
-		}
+	like := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Labels: labelsOf(1)}}
+	if err := a.mgr.GetClient().DeleteAllOf(t.Context(), like, client.InNamespace(w.Namespace)); !errors.Is(err, sharded.ErrNotOwned) {
+		t.Errorf("%v, want ErrNotOwned", err)
 	}
 }

@@ -23,19 +23,14 @@ func (r *webReconciler) Reconcile(ctx context.Context, req reconcile.Request) (r
 	return reconcile.Result{}, client.IgnoreNotFound(r.Get(ctx, req.NamespacedName, &web))
 }
 
-// A controller that runs on every replica. Each replica reconciles a part of the objects. The downward API sets
-// POD_NAME, POD_NAMESPACE and POD_UID in the environment, and the WatchGroup "webs" lists deployments and configmaps
-// as its resources.
+// A controller that runs on every replica. Each replica reconciles a part of the objects. The environment has DROVER_WATCH_GROUP=webs, and the
+// WatchGroup "webs" lists deployments and configmaps as its resources.
 func Example() {
-	shards := sharded.New(sharded.Options{WatchGroup: "webs", CompleteReads: true})
-	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
-		NewCache:  shards.NewCache,
-		NewClient: shards.NewClient,
-	})
+	mgr, err := sharded.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{}) // was ctrl.NewManager
 	if err != nil {
 		os.Exit(1)
 	}
-	err = sharded.ControllerManagedBy(mgr).
+	err = ctrl.NewControllerManagedBy(mgr).
 		For(&appsv1.Deployment{}).
 		Owns(&corev1.ConfigMap{}).
 		Complete(&webReconciler{mgr.GetClient()})
@@ -47,10 +42,9 @@ func Example() {
 	}
 }
 
-// Two more lines add a readiness check, and let a member continue to work until other members have taken over its
-// objects.
-func ExampleGroup_LeaveOn() {
-	shards := sharded.New(sharded.Options{WatchGroup: "webs", CompleteReads: true})
+// A program that makes its manager in another way sets the parts itself. It builds its controllers with ControllerManagedBy.
+func ExampleGroup_NewCache() {
+	shards := sharded.New(sharded.Options{WatchGroup: "webs"})
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
 		NewCache:  shards.NewCache,
 		NewClient: shards.NewClient,

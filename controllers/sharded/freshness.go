@@ -13,11 +13,11 @@ import (
 )
 
 // With one replica, all events and reads of a kind come from one informer. So a reconcile that has seen a change never reads an older state.
-// With Options.CompleteReads, a member has its own cache and full caches, and each can be ahead. Three rules restore that order:
+// A member has its own cache, full caches and the API server, and each can be ahead. Three rules restore that order:
 //
-//   - A list from a full cache waits until that cache has the newest change that the controllers may have seen.
-//   - A list from the member's own cache waits until that cache has the changes that they may have seen in a full cache.
-//   - A Get asks the API server instead of waiting.
+//   - A read from a full cache waits until that cache has the newest change that the controllers may have seen.
+//   - A list from the member's own cache waits until that cache has the changes that they may have seen elsewhere.
+//   - A Get does not use the member's own cache while that lacks such a change.
 
 // catchUpPeriod is how often a list checks whether a cache has reached a resourceVersion.
 const catchUpPeriod = 2 * time.Millisecond
@@ -26,8 +26,17 @@ const catchUpPeriod = 2 * time.Millisecond
 type seenVersions struct {
 	// newest is the newest change, from any source.
 	newest sharding.Version
-	// inFullCache has the newest change in each Virtual Node that came from a full cache.
-	inFullCache map[sharding.VirtualNode]sharding.Version
+	// elsewhere has the changes that came from a full cache or from the API server.
+	elsewhere versionsByVN
+}
+
+// versionsByVN has the resourceVersion of the newest change in each Virtual Node.
+type versionsByVN map[sharding.VirtualNode]sharding.Version
+
+func (v versionsByVN) raise(vn sharding.VirtualNode, version sharding.Version) {
+	if vn != noVirtualNode && isOlder(v[vn], version) {
+		v[vn] = version
+	}
 }
 
 // sawChange records the resourceVersion of a change of an object. The caller holds the member's lock.
@@ -37,17 +46,27 @@ func (lw *listWatch) sawChange(version sharding.Version) {
 	}
 }
 
-// sawInFullCache is like sawChange, for a change that the member's own cache may not have yet.
-func (lw *listWatch) sawInFullCache(obj client.Object, version sharding.Version) {
+// sawElsewhere is like sawChange, for a change of an object in vn that the member's own cache may not have yet.
+func (lw *listWatch) sawElsewhere(obj client.Object, vn sharding.VirtualNode, version sharding.Version) {
+	lw.kind.store.recentlyCreated.Delete(storeKeyOf(obj))
 	lw.sawChange(version)
-	vn, err := lw.kind.caches.mapping.virtualNodeOf(obj)
-	if err != nil || !isOlder(lw.seen.inFullCache[vn], version) {
-		return
+	lw.seen.elsewhere.raise(vn, version)
+}
+
+// seenElsewhere returns the changes that sawElsewhere has recorded.
+func (lw *listWatch) seenElsewhere() (changes versionsByVN) {
+	lw.kind.caches.Look(func(*sharding.Member) { changes = maps.Clone(lw.seen.elsewhere) })
+	return changes
+}
+
+// recordNewerRead records that a read has returned an object that did not come from the member's own cache. Later reads, and the object's
+// next owner, must not see an older state. j is nil outside of a reconcile. The caller holds the member's lock.
+func (k *kind) recordNewerRead(m *sharding.Member, j *job, obj client.Object, vn sharding.VirtualNode) {
+	lw := k.listWatchOf(obj)
+	lw.sawElsewhere(obj, vn, versionOf(obj))
+	if j != nil && vn != noVirtualNode && m.Held().Has(vn) {
+		m.Saw(vn, lw.resource, versionOf(obj))
 	}
-	if lw.seen.inFullCache == nil {
-		lw.seen.inFullCache = make(map[sharding.VirtualNode]sharding.Version)
-	}
-	lw.seen.inFullCache[vn] = version
 }
 
 // isBehind reports whether the member's own cache may lack the change with this version. The caller holds the member's lock.
@@ -55,18 +74,16 @@ func (lw *listWatch) isBehind(m *sharding.Member, version sharding.Version) bool
 	return isOlder(m.Seen(lw.resource), version)
 }
 
-// isBehindFullCacheIn reports whether the controllers may have seen a change in vn that the member's own cache lacks. The caller holds the
+// isBehindIn reports whether the controllers may have seen a change in vn that the member's own cache lacks. The caller holds the
 // member's lock.
-func (lw *listWatch) isBehindFullCacheIn(m *sharding.Member, vn sharding.VirtualNode) bool {
-	version, ok := lw.seen.inFullCache[vn]
+func (lw *listWatch) isBehindIn(m *sharding.Member, vn sharding.VirtualNode) bool {
+	version, ok := lw.seen.elsewhere[vn]
 	return ok && lw.isBehind(m, version)
 }
 
-// awaitOwnCache waits until the member's own cache has every change of its objects that the controllers may have seen in a full cache.
-func (lw *listWatch) awaitOwnCache(ctx context.Context) error {
+// awaitOwnCache waits until the member's own cache has those of the awaited changes that are in its Virtual Nodes. It changes awaited.
+func (lw *listWatch) awaitOwnCache(ctx context.Context, awaited versionsByVN) error {
 	c := lw.kind.caches
-	var awaited map[sharding.VirtualNode]sharding.Version
-	c.Look(func(*sharding.Member) { awaited = maps.Clone(lw.seen.inFullCache) })
 	if len(awaited) == 0 {
 		return nil
 	}
@@ -85,13 +102,12 @@ func (lw *listWatch) awaitOwnCache(ctx context.Context) error {
 func (f *fullCache) catchUp(ctx context.Context) error {
 	var newest sharding.Version
 	f.listWatch.kind.caches.Look(func(*sharding.Member) { newest = f.listWatch.seen.newest })
-	return pollUntil(ctx, func() bool {
-		if !f.HasSynced() {
-			return false
-		}
-		reached := sharding.Version(f.GetStore().LastStoreSyncResourceVersion()) // empty if client-go's feature gate AtomicFIFO is off
-		return newest == "" || reached == "" || !isOlder(reached, newest)
-	})
+	return pollUntil(ctx, func() bool { return f.HasSynced() && (newest == "" || f.hasReached(newest)) })
+}
+
+func (f *fullCache) hasReached(version sharding.Version) bool {
+	reached := sharding.Version(f.GetStore().LastStoreSyncResourceVersion()) // empty if client-go's feature gate AtomicFIFO is off
+	return reached == "" || !isOlder(reached, version)
 }
 
 // pollUntil blocks until the condition is true, and returns ErrBlocked if ctx ends first.

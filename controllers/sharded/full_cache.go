@@ -3,10 +3,14 @@ package sharded
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -15,13 +19,18 @@ import (
 	"github.com/drover-sh/drover/internal/sharding"
 )
 
-// A form says how much of each object a full cache has.
+// A form says how much of each object a full cache keeps.
 type form int
 
 const (
 	wholeObjects form = iota
 	onlyMetadata
+	// onlyIndex keeps what a list selects by: the name, the labels, and the values of the field indexes.
+	onlyIndex
+	formCount
 )
+
+func (f form) String() string { return [formCount]string{"whole objects", "metadata", "index"}[f] }
 
 // formOf returns the form that is enough for an object or a list of this Go type.
 func formOf(like runtime.Object) form {
@@ -33,114 +42,229 @@ func formOf(like runtime.Object) form {
 	}
 }
 
-// formForList returns the form that a list needs. An index may read any field, unless IndexField has got it for metadata.
+// formForList returns the form that has all that a list reads.
 func (k *kind) formForList(dst client.ObjectList, options *client.ListOptions) form {
-	if options.FieldSelector == nil {
-		return formOf(dst)
-	}
-	for _, requirement := range options.FieldSelector.Requirements() {
-		if _, readsOnlyMetadata := k.metadataIndexes.Load(requirement.Field); !readsOnlyMetadata {
-			return wholeObjects
-		}
+	if k.formForIndexes(indexNamesOf(options)) == wholeObjects {
+		return wholeObjects
 	}
 	return formOf(dst)
 }
 
-// A fullCache has all objects of a kind in the namespace of a listWatch: those of every member, and those without a label. It is an ordinary
-// informer, and takes no part in handoffs. It starts when Options.CompleteReads first needs it, and runs until the manager stops.
+// formForIndexes returns the form that some indexes read. An index may read any field, unless IndexField has got it for metadata.
+func (k *kind) formForIndexes(names []string) form {
+	for _, name := range names {
+		if _, readsOnlyMetadata := k.metadataIndexes.Load(name); !readsOnlyMetadata {
+			return wholeObjects
+		}
+	}
+	return onlyMetadata
+}
+
+// indexNamesOf returns the names of the field indexes that a list uses.
+func indexNamesOf(options *client.ListOptions) (names []string) {
+	if options.FieldSelector == nil {
+		return nil
+	}
+	for _, requirement := range options.FieldSelector.Requirements() {
+		names = append(names, fieldIndexName(requirement.Field))
+	}
+	return names
+}
+
+// indexers returns the index functions of the member's own cache.
+func (k *kind) indexers() (indexers toolscache.Indexers) {
+	k.caches.Look(func(*sharding.Member) { indexers = maps.Clone(k.store.indexer.GetIndexers()) })
+	return indexers
+}
+
+// A fullCache has an entry for each object of a listWatch: for those of every member, and for those without a label. It is an ordinary
+// informer, and takes no part in handoffs. It starts when a list or a watch first needs it, and runs until the manager stops.
 //
 // The standard cache of controller-runtime cannot be used instead, because it does not tell which resourceVersion it has reached.
 type fullCache struct {
 	toolscache.SharedIndexInformer
 	listWatch *listWatch
+	form      form
+	// fixedIndexes are the field indexes of a cache with the form onlyIndex. It cannot add others, because it has no objects.
+	fixedIndexes []toolscache.IndexFunc
+
 	// indexMu keeps two lists from adding the same index.
 	indexMu sync.Mutex
+
+	mu sync.Mutex
+	// newest has the newest change that has arrived, for each Virtual Node.
+	newest versionsByVN
 }
 
 // fullCaches has the full caches that have been needed so far.
 type fullCaches struct {
-	mu     sync.Mutex
-	byForm map[form]*fullCache
+	startMu sync.Mutex
+	byForm  [formCount]atomic.Pointer[fullCache]
+}
+
+// anyFilled returns the filled cache that keeps the most, or nil.
+func (c *fullCaches) anyFilled() *fullCache {
+	for f := range formCount {
+		if full := c.byForm[f].Load(); full != nil && full.HasSynced() {
+			return full
+		}
+	}
+	return nil
 }
 
 // fullCache returns the full cache of a form. The first call starts it.
 func (lw *listWatch) fullCache(f form) *fullCache {
-	lw.fullCaches.mu.Lock()
-	defer lw.fullCaches.mu.Unlock()
-	if lw.fullCaches.byForm == nil {
-		lw.fullCaches.byForm = make(map[form]*fullCache)
+	lw.fullCaches.startMu.Lock()
+	defer lw.fullCaches.startMu.Unlock()
+	if lw.fullCaches.byForm[f].Load() == nil {
+		lw.fullCaches.byForm[f].Store(lw.startFullCache(f))
 	}
-	if lw.fullCaches.byForm[f] == nil {
-		lw.fullCaches.byForm[f] = lw.startFullCache(f)
-	}
-	return lw.fullCaches.byForm[f]
+	return lw.fullCaches.byForm[f].Load()
 }
 
 func (lw *listWatch) startFullCache(f form) *fullCache {
 	k := lw.kind
-	newList := k.newList
-	example := k.newObject()
-	if f == onlyMetadata {
-		newList = k.newMetadataList
-		example = k.newMetadata()
+	full := &fullCache{listWatch: lw, form: f, newest: make(versionsByVN)}
+	indexers := toolscache.Indexers{toolscache.NamespaceIndex: func(e any) ([]string, error) { return []string{e.(*entry).key().Namespace}, nil }}
+	watched := f
+	resyncPeriod := max(k.caches.resync.Period, 0)
+	if f == onlyIndex {
+		watched = k.formForIndexes(full.fixIndexes(indexers))
+		resyncPeriod = 0
+	}
+	if f == onlyIndex && k.hasOwnTransform {
+		watched = wholeObjects // the transform may not accept metadata, and may set labels
 	}
 	source := &toolscache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-			list := newList()
-			return list, lw.client.List(ctx, list, query{}.listOptions(options), client.InNamespace(lw.namespace))
+			list := k.newListOf(watched)
+			return list, lw.client.List(ctx, list, lw.narrow(query{}.listOptions(options)))
 		},
 		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
-			return lw.client.Watch(ctx, newList(), query{}.listOptions(options), client.InNamespace(lw.namespace))
+			return lw.client.Watch(ctx, k.newListOf(watched), lw.narrow(query{}.listOptions(options)))
 		},
 	}
-	informer := toolscache.NewSharedIndexInformer(source, example, 0, toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc})
-	_ = informer.SetTransform(func(obj any) (any, error) { // fails only after the start
-		if o, ok := obj.(client.Object); ok {
-			return k.applyTransform(o), nil
-		}
-		return obj, nil
-	})
-	k.caches.Log.Info("caching all objects of a kind, for a list or a watch that is not limited to the member's own", "resource", lw.resource,
-		"onlyMetadata", f == onlyMetadata)
+	full.SharedIndexInformer = toolscache.NewSharedIndexInformer(source, k.newObjectOf(watched), resyncPeriod, indexers)
+	_ = full.SetTransform(full.toEntry) // fails only after the start
+	k.caches.Log.Info("watching all objects of a kind, for a list or a watch that is not limited to the member's own", "resource", lw.resource,
+		"keeping", f.String())
 	go func() {
 		<-k.caches.Started()
-		informer.RunWithContext(k.caches.lifetime)
+		full.RunWithContext(k.caches.lifetime)
 	}()
-	return &fullCache{SharedIndexInformer: informer, listWatch: lw}
+	return full
 }
 
-// addIndexesFor copies the indexes that a field selector needs from the member's cache. selector may be nil.
-func (f *fullCache) addIndexesFor(selector fields.Selector) error {
-	if selector == nil {
-		return nil
-	}
-	k := f.listWatch.kind
-	f.indexMu.Lock()
-	defer f.indexMu.Unlock()
-	for _, requirement := range selector.Requirements() {
-		name := fieldIndexName(requirement.Field)
-		if f.GetIndexer().GetIndexers()[name] != nil {
+// fixIndexes sets fixedIndexes to the field indexes that the kind has now. It adds them to indexers, and returns their names.
+func (f *fullCache) fixIndexes(indexers toolscache.Indexers) (names []string) {
+	for name, index := range f.listWatch.kind.indexers() {
+		if !strings.HasPrefix(name, fieldIndexPrefix) {
 			continue
 		}
-		var index toolscache.IndexFunc
-		k.caches.Look(func(*sharding.Member) { index = k.store.indexer.GetIndexers()[name] })
-		if index == nil {
-			return fmt.Errorf("field selector %s: no index with name %s exists", selector, name)
+		position := len(f.fixedIndexes)
+		indexers[name] = func(e any) ([]string, error) { return e.(*entry).indexValues[position], nil }
+		f.fixedIndexes = append(f.fixedIndexes, index)
+		names = append(names, name)
+	}
+	return names
+}
+
+// toEntry is the transform of the informer.
+func (f *fullCache) toEntry(item any) (any, error) {
+	obj, isObject := item.(client.Object)
+	if !isObject {
+		return item, nil // it is an entry already
+	}
+	vn := f.listWatch.kind.caches.virtualNodeOrNone(obj)
+	f.mu.Lock()
+	f.newest.raise(vn, versionOf(obj))
+	f.mu.Unlock()
+	obj = f.prepare(obj)
+	e := newEntry(obj, vn)
+	if f.form != onlyIndex {
+		e.keep(obj)
+	}
+	for _, index := range f.fixedIndexes {
+		values, err := index(obj)
+		if err != nil {
+			return nil, err
 		}
-		if err := f.AddIndexers(toolscache.Indexers{name: index}); err != nil {
+		e.indexValues = append(e.indexValues, values)
+	}
+	return e, nil
+}
+
+func (f *fullCache) prepare(obj client.Object) client.Object {
+	if f.form == wholeObjects {
+		return f.listWatch.sharedOrPrepared(obj)
+	}
+	return f.listWatch.prepare(obj)
+}
+
+// sharedOrPrepared is like prepare. But if the member's own cache or a full cache has this version already, it returns that copy. So no
+// object is in memory twice.
+func (lw *listWatch) sharedOrPrepared(obj client.Object) client.Object {
+	key := storeKeyOf(obj)
+	if own, ok := lw.kind.store.get(key); ok && versionOf(own) == versionOf(obj) {
+		return own
+	}
+	if full := lw.fullCaches.byForm[wholeObjects].Load(); full != nil {
+		if e := full.entryFor(key); e != nil && e.version == versionOf(obj) {
+			return e.object()
+		}
+	}
+	return lw.prepare(obj)
+}
+
+func (f *fullCache) entryFor(key string) *entry {
+	item, _, _ := f.GetIndexer().GetByKey(key) // an indexer returns no error
+	e, _ := item.(*entry)
+	return e
+}
+
+// newestChanges returns the newest change in each Virtual Node. No entry is newer.
+func (f *fullCache) newestChanges() versionsByVN {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return maps.Clone(f.newest)
+}
+
+// hasIndexes reports whether the cache has all the named indexes.
+func (f *fullCache) hasIndexes(names []string) bool {
+	f.indexMu.Lock()
+	defer f.indexMu.Unlock()
+	return !slices.ContainsFunc(names, f.lacksIndex)
+}
+
+func (f *fullCache) lacksIndex(name string) bool { return f.GetIndexer().GetIndexers()[name] == nil }
+
+// addIndexes copies the named indexes from the member's own cache.
+func (f *fullCache) addIndexes(names []string) error {
+	f.indexMu.Lock()
+	defer f.indexMu.Unlock()
+	for _, name := range names {
+		if !f.lacksIndex(name) {
+			continue
+		}
+		index := f.listWatch.kind.indexers()[name]
+		if index == nil {
+			return fmt.Errorf("no index with name %s exists", name)
+		}
+		ofEntry := func(e any) ([]string, error) { return index(e.(*entry).object()) }
+		if err := f.AddIndexers(toolscache.Indexers{name: ofEntry}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// list returns the objects that match options, after the cache has caught up.
-func (f *fullCache) list(ctx context.Context, options *client.ListOptions) ([]client.Object, error) {
-	if err := f.addIndexesFor(options.FieldSelector); err != nil {
+// list returns the entries that match options, after the cache has caught up.
+func (f *fullCache) list(ctx context.Context, options *client.ListOptions) ([]*entry, error) {
+	if err := f.addIndexes(indexNamesOf(options)); err != nil {
 		return nil, err
 	}
 	if err := f.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	return selectObjects(f.GetIndexer(), options, func(client.Object) bool { return true })
+	return selectItems(f.GetIndexer(), options, func(e *entry) labels.Labels { return &e.labels })
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -20,8 +21,6 @@ type reader struct {
 	apiReader client.Reader
 	// liveReadSlots is a semaphore that limits the concurrent reads from the API server.
 	liveReadSlots chan struct{}
-	// refuseUnowned makes Get fail with ErrNotOwned if another member owns the object.
-	refuseUnowned bool
 }
 
 // waitUntil blocks until the condition is true, and returns ErrBlocked if ctx ends first. The condition is evaluated under the member's
@@ -54,23 +53,27 @@ func (r *reader) get(ctx context.Context, k *kind, key client.ObjectKey, dst cli
 		return fmt.Errorf("get %s %s: %w", k.resource, key, err)
 	}
 	j := jobFrom(ctx)
-	var cached client.Object
+	var obj client.Object
 	var source sharding.Source
+	var isOnItsWay bool
 	err := r.waitUntil(ctx, func(m *sharding.Member) bool {
-		cached, source = k.getCached(m, j, key)
+		obj, source = k.getCached(m, j, key)
+		isOnItsWay = k.isOnItsWayIntoCache(m, key)
 		return source != sharding.AfterWait
 	})
-	if cached != nil {
-		return copyFromCache(k, cached, dst, opts)
-	}
-	if err == nil {
-		assumedOwned := source != sharding.FromServer
-		err = r.getLive(ctx, k, key, assumedOwned, dst, opts...)
+	if err == nil && obj == nil && !isOnItsWay {
+		obj, err = r.getFromServer(ctx, j, k, key, source)
 	}
 	if errors.Is(err, ErrBlocked) || errors.Is(err, ErrNotOwned) {
 		return fmt.Errorf("get %s %s: %w", k.resource, key, err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	if obj == nil {
+		return apierrors.NewNotFound(schema.GroupResource{Group: k.gvk.Group, Resource: k.gvk.Kind}, key.Name)
+	}
+	return copyFromCache(k, obj, dst, opts)
 }
 
 // getCached returns the cached object with this key, or nil if the cache cannot answer the read. The second result says how objects in that
@@ -88,7 +91,7 @@ func (k *kind) getCached(m *sharding.Member, j *job, key client.ObjectKey) (clie
 	if source != sharding.FromCache || obj == nil {
 		return nil, source
 	}
-	if j.isInWrongVirtualNode(k, key, vn) || k.listWatchOf(obj).isBehindFullCacheIn(m, vn) {
+	if j.isInWrongVirtualNode(k, key, vn) || k.listWatchOf(obj).isBehindIn(m, vn) {
 		return nil, source
 	}
 	j.recordRead(k, key, vn, obj, sharding.FromCache)
@@ -105,70 +108,50 @@ func copyFromCache(k *kind, cached, dst client.Object, opts []client.GetOption) 
 	return k.shallowCopyInto(cached, dst)
 }
 
-// getLive reads an object from the API server, because another member owns it or because it is not in the cache. An object can be missing
-// from the cache if it is new, or if it is outside the Virtual Node of the reconcile. assumedOwned is true if the object appears to belong
-// to this member.
-func (r *reader) getLive(ctx context.Context, k *kind, key client.ObjectKey, assumedOwned bool, dst client.Object, opts ...client.GetOption) error {
-	if r.refuseUnowned && !assumedOwned {
-		return ErrNotOwned
+// getFromServer reads an object for which the member's own cache has no answer. It returns nil if the object does not exist. source says
+// what the member has assumed about the object's Virtual Node.
+func (r *reader) getFromServer(ctx context.Context, j *job, k *kind, key client.ObjectKey, source sharding.Source) (client.Object, error) {
+	reason := "miss"
+	if source == sharding.FromServer {
+		reason = "unowned"
 	}
-	reason := "unowned"
-	if assumedOwned {
-		reason = "miss"
+	obj, vn, err := r.fetch(ctx, k, key, reason)
+	if err != nil {
+		return nil, err
 	}
+	if obj != nil && vn != noVirtualNode && j.isInWrongVirtualNode(k, key, vn) {
+		return nil, j.abandon()
+	}
+	r.caches.DoWork(func(m *sharding.Member) {
+		if obj != nil {
+			k.recordNewerRead(m, j, obj, vn)
+		}
+		if j != nil && vn == noVirtualNode {
+			j.recordRead(k, key, j.Ticket.VN, obj, sharding.FromServer)
+		} else {
+			j.recordRead(k, key, vn, obj, sharding.FromServer)
+		}
+	})
+	if obj != nil {
+		j.requeueIfUnlabelled(obj, vn)
+	}
+	return obj, nil
+}
+
+// fetch reads an object from the API server, and prepares it as for the cache. It returns nil if the cache would not have the object.
+func (r *reader) fetch(ctx context.Context, k *kind, key client.ObjectKey, reason string) (client.Object, sharding.VirtualNode, error) {
 	release, err := r.acquireLiveReadSlot(ctx, reason)
 	if err != nil {
-		return err
+		return nil, noVirtualNode, err
 	}
 	defer release()
-	err = r.apiReader.Get(ctx, key, dst, opts...)
-	if apierrors.IsNotFound(err) {
-		r.recordReadWithoutVirtualNode(jobFrom(ctx), k, key, nil)
-		return err
+	lw := k.listWatchIn(key.Namespace)
+	obj, err := lw.getLive(ctx, r.apiReader, key, wholeObjects)
+	if obj == nil {
+		return nil, noVirtualNode, err
 	}
-	if err != nil {
-		return err
-	}
-	if r.caches.completeReads { // a later list must not be older than this object
-		r.caches.DoWork(func(*sharding.Member) { k.listWatchIn(key.Namespace).sawChange(versionOf(dst)) })
-	}
-	return r.checkLiveObject(jobFrom(ctx), k, key, dst)
-}
-
-// checkLiveObject checks an object that Get has read from the API server, and returns ErrNotOwned if the caller must not use it. During a
-// job, it also records the resourceVersion if this member owns the object. The next owner waits until its cache has that version.
-func (r *reader) checkLiveObject(j *job, k *kind, key client.ObjectKey, obj client.Object) error {
-	vn, err := r.caches.mapping.virtualNodeOf(obj)
-	if err != nil {
-		j.requeueIfUnlabelled(obj)
-		r.recordReadWithoutVirtualNode(j, k, key, obj)
-		return nil
-	}
-	if j.isInWrongVirtualNode(k, key, vn) {
-		return j.abandon()
-	}
-	var owned bool
-	r.caches.DoWork(func(m *sharding.Member) {
-		owned = m.Read(k.resourceIn(key.Namespace), vn) != sharding.FromServer
-		if j != nil && owned {
-			m.Saw(vn, k.resourceIn(key.Namespace), versionOf(obj))
-		}
-		j.recordRead(k, key, vn, obj, sharding.FromServer)
-	})
-	if r.refuseUnowned && !owned {
-		return ErrNotOwned
-	}
-	return nil
-}
-
-// recordReadWithoutVirtualNode records a read from the API server whose result has no Virtual Node: the object is unlabelled, or was not
-// found (obj is nil). The read is recorded under the job's Virtual Node. j is nil outside of a reconcile.
-func (r *reader) recordReadWithoutVirtualNode(j *job, k *kind, key client.ObjectKey, obj client.Object) {
-	r.caches.DoWork(func(*sharding.Member) {
-		if j != nil {
-			j.recordRead(k, key, j.Ticket.VN, obj, sharding.FromServer)
-		}
-	})
+	vn := r.caches.virtualNodeOrNone(obj)
+	return lw.prepare(obj), vn, nil
 }
 
 // exists asks the API server whether an object exists.
@@ -181,8 +164,8 @@ func (r *reader) exists(ctx context.Context, k *kind, key client.ObjectKey) (boo
 		return false, err
 	}
 	defer release()
-	err = r.apiReader.Get(ctx, key, k.newMetadata())
-	return err == nil, client.IgnoreNotFound(err)
+	obj, err := k.listWatchIn(key.Namespace).getLive(ctx, r.apiReader, key, onlyMetadata)
+	return obj != nil, err
 }
 
 // acquireLiveReadSlot waits until fewer than MaxLiveReads reads from the API server are running. It counts the read in a metric, labelled

@@ -16,49 +16,100 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
 	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/hide"
 	"github.com/drover-sh/drover/internal/sharding/history"
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
-// A Group makes one manager a member of a WatchGroup. Put its NewCache and NewClient into the manager's options, and build the
-// controllers with ControllerManagedBy. If the Group is nil, or if Options.WatchGroup is empty, the manager is not sharded.
+// A Group makes one manager a member of a WatchGroup. Call its NewManager. Or put its NewCache and NewClient into the manager's options, and
+// build the controllers with ControllerManagedBy. If the Group is nil, or if Options.WatchGroup is empty, the manager is not sharded.
 type Group struct {
 	options Options
+	// isOfNewManager is true if NewManager has made the manager. Then the program may know nothing about sharding.
+	isOfNewManager bool
+	// newClient makes the clients of the program.
+	newClient client.NewClientFunc
 
-	// caches and limiter are nil until NewCache has been called.
-	caches  *caches
+	// cache is nil until NewCache has been called, and client until NewClient has.
+	cache   *managerCache
+	client  *managerClient
 	limiter flowcontrol.RateLimiter
+	// newMember and newGuard make the parts of a member, with the arguments of NewCache and NewClient.
+	newMember func() (*groupCache, error)
+	newGuard  func(*caches) (*guard, error)
+
+	rollout
 }
 
-// New returns the Group for this process. It does not check the options. If they are invalid, or if the WatchGroup does not exist,
-// NewCache returns the error, and therefore ctrl.NewManager does too.
-func New(o Options) *Group { return &Group{options: o.withDefaults()} }
+// New returns the Group for this process. It does not check the options. If they are invalid, NewManager and NewCache return the error.
+func New(o Options) *Group {
+	newClient := func(config *rest.Config, opts client.Options) (client.Client, error) {
+		return client.NewWithWatch(config, opts)
+	}
+	g := &Group{options: o.withDefaults(), newClient: newClient}
+	g.rollout.init()
+	return g
+}
 
 // isDisabled reports whether the manager is not sharded.
 func (g *Group) isDisabled() bool { return g == nil || g.options.WatchGroup == "" }
 
-// NewCache creates the manager's cache. Set it as NewCache in ctrl.Options. It reads the WatchGroup once.
-//
-// For the kinds in the WatchGroup, NewCache uses only the namespaces and the transforms from opts. It returns an error if opts has
-// selectors for these kinds, or if the WatchGroup has spec.namespaces and opts does not limit the cache to them.
+// member returns the cache of the process's member, or nil if there is none yet.
+func (g *Group) member() *groupCache {
+	if g.cache == nil {
+		return nil
+	}
+	return g.cache.member.Load()
+}
+
+// NewCache creates the manager's cache. Set it as NewCache in ctrl.Options. It reads the WatchGroup, and fails if that does not exist, or if
+// it has spec.namespaces and opts does not limit the cache to them.
 func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, error) {
 	if g.isDisabled() {
 		return cache.New(config, opts)
 	}
+	g.options.Resync = g.options.Resync.withDefaults(opts.SyncPeriod)
 	if err := g.options.validate(); err != nil {
 		return nil, fmt.Errorf("sharded.Options: %w", err)
 	}
-	if g.caches != nil {
+	if g.cache != nil {
 		return nil, errors.New("a sharded.Group serves one manager only")
 	}
 	if err := completeCacheOptions(config, &opts); err != nil {
 		return nil, err
 	}
-	member, err := membership.New(g.options.membershipOptions(), config, opts.HTTPClient, opts.Mapper, ctrl.Log.WithName("sharded"), false)
+	g.limiter = rateLimiterFor(config)
+	joinsAtOnce, err := g.startRollout(config, opts)
 	if err != nil {
 		return nil, err
 	}
-	return g.newGroupCache(config, opts, member)
+	c := &managerCache{group: g, scheme: opts.Scheme}
+	g.newMember = func() (*groupCache, error) { return g.newGroupCache(config, opts) }
+	var member *groupCache
+	if joinsAtOnce {
+		if member, err = g.newMember(); err != nil {
+			return nil, err
+		}
+	}
+	standardOptions := opts
+	standardOptions.HTTPClient = hidingClient(opts.HTTPClient, member)
+	if c.Cache, err = cache.New(config, standardOptions); err != nil {
+		return nil, err
+	}
+	g.cache = c
+	if member != nil {
+		c.use(member)
+		close(g.hasMember)
+	}
+	return c, nil
+}
+
+// hidingClient returns an HTTP client that does not see the labels. It returns c if the member has no labelled objects. member may be nil.
+func hidingClient(c *http.Client, member *groupCache) *http.Client {
+	if member != nil && len(member.caches.kinds) == 0 {
+		return c
+	}
+	return hide.HTTPClient(c)
 }
 
 // completeCacheOptions checks that opts has a scheme, and creates the HTTP client and the REST mapper if they are missing.
@@ -80,8 +131,13 @@ func completeCacheOptions(config *rest.Config, opts *cache.Options) error {
 	return nil
 }
 
-// newGroupCache creates the cache of a member. It also sets g.limiter and g.caches.
-func (g *Group) newGroupCache(config *rest.Config, opts cache.Options, member *membership.Member) (cache.Cache, error) {
+// newGroupCache reads the WatchGroup, and creates a member with its caches. The member joins when the rollout allows it.
+func (g *Group) newGroupCache(config *rest.Config, opts cache.Options) (*groupCache, error) {
+	member, err := membership.New(g.options.membershipOptions(), config, opts.HTTPClient, opts.Mapper, ctrl.Log.WithName("sharded"), false)
+	if err != nil {
+		return nil, err
+	}
+	member.JoinAfter(g.mayJoin)
 	vnMapping, err := newMapping(member.Spec)
 	if err != nil {
 		return nil, fmt.Errorf("WatchGroup %s: %w", member.Group(), err)
@@ -90,7 +146,6 @@ func (g *Group) newGroupCache(config *rest.Config, opts cache.Options, member *m
 	if err != nil {
 		return nil, err
 	}
-	g.limiter = rateLimiterFor(config)
 	limitedConfig := rest.CopyConfig(config)
 	limitedConfig.RateLimiter = g.limiter
 	clientOptions := client.Options{HTTPClient: opts.HTTPClient, Scheme: opts.Scheme, Mapper: opts.Mapper}
@@ -98,25 +153,15 @@ func (g *Group) newGroupCache(config *rest.Config, opts cache.Options, member *m
 	if err != nil {
 		return nil, fmt.Errorf("client for live reads: %w", err)
 	}
-	standardCache, err := cache.New(config, opts)
-	if err != nil {
-		return nil, err
-	}
-	g.caches = newCaches(member, vnMapping, kinds)
-	g.caches.completeReads = g.options.CompleteReads
+	c := newCaches(member, vnMapping, kinds, g.options.Resync)
 	if byLabel, ok := vnMapping.(labelMapping); ok {
-		g.caches.transfers, err = newTransfers(g.caches, byLabel.buckets, limitedConfig, clientOptions)
+		c.transfers, err = newTransfers(c, byLabel.buckets, limitedConfig, clientOptions)
 		if err != nil {
 			return nil, fmt.Errorf("client for transfers: %w", err)
 		}
 	}
-	groupReader := &reader{
-		caches:        g.caches,
-		apiReader:     apiReader,
-		liveReadSlots: make(chan struct{}, g.options.MaxLiveReads),
-		refuseUnowned: g.options.UnownedReads == RefuseRead,
-	}
-	return &groupCache{Cache: standardCache, caches: g.caches, scheme: opts.Scheme, resync: g.options.Resync, reader: groupReader}, nil
+	groupReader := &reader{caches: c, apiReader: apiReader, liveReadSlots: make(chan struct{}, g.options.MaxLiveReads)}
+	return &groupCache{caches: c, scheme: opts.Scheme, reader: groupReader}, nil
 }
 
 // rateLimiterFor returns a rate limiter with the settings from config. All rate-limited clients of a Group share this one limiter.
@@ -132,12 +177,12 @@ func rateLimiterFor(config *rest.Config) flowcontrol.RateLimiter {
 }
 
 // NewClient creates the manager's client. Set it as NewClient in ctrl.Options, and set NewCache too. The client's writes fail with
-// ErrFenced or ErrNotOwned once the member may not write.
+// ErrFenced or ErrNotOwned once the member may not write. Its results lack the labels of Virtual Nodes.
 func (g *Group) NewClient(config *rest.Config, opts client.Options) (client.Client, error) {
 	if g.isDisabled() {
 		return client.New(config, opts)
 	}
-	if g.caches == nil {
+	if g.cache == nil {
 		return nil, errors.New("sharded.Group: ctrl.Options.NewCache must be Group.NewCache if ctrl.Options.NewClient is Group.NewClient")
 	}
 	limitedConfig := rest.CopyConfig(config)
@@ -148,44 +193,67 @@ func (g *Group) NewClient(config *rest.Config, opts client.Options) (client.Clie
 			return nil, err
 		}
 	}
-	readClient, err := client.NewWithWatch(limitedConfig, opts)
+	member := g.member()
+	readOptions := opts
+	readOptions.HTTPClient = hidingClient(opts.HTTPClient, member)
+	readClient, err := g.newClient(limitedConfig, readOptions)
 	if err != nil {
 		return nil, err
 	}
-	writer, err := newWriter(config, opts, g.caches.Policy.RequestTimeout)
+	c := &managerClient{Client: readClient}
+	g.newGuard = func(owned *caches) (*guard, error) {
+		writer, err := newWriter(g.newClient, config, opts, owned.Policy.RequestTimeout)
+		return &guard{caches: owned, writer: writer, limiter: g.limiter, refusesUnowned: !g.isOfNewManager}, err
+	}
+	g.client = c
+	if member == nil {
+		return c, nil
+	}
+	writeGuard, err := g.newGuard(member.caches)
 	if err != nil {
 		return nil, err
 	}
-	writeGuard := &guard{caches: g.caches, writer: writer, limiter: g.limiter}
-	return writeGuard.wrap(readClient), nil
+	c.useGuard(writeGuard)
+	return c, nil
 }
 
 // newWriter returns a client for writes, without a rate limiter. The client sends the timeout as a parameter of each request, so that
 // the API server also stops at the timeout. Otherwise, a slow admission webhook could let a write succeed after another member has
 // become the owner.
-func newWriter(config *rest.Config, opts client.Options, timeout time.Duration) (client.Client, error) {
+func newWriter(newClient client.NewClientFunc, config *rest.Config, opts client.Options, timeout time.Duration) (client.Client, error) {
 	unlimitedConfig := rest.CopyConfig(config)
 	unlimitedConfig.RateLimiter = flowcontrol.NewFakeAlwaysRateLimiter()
 	httpClient := *opts.HTTPClient
 	httpClient.Timeout = timeout
 	opts.HTTPClient = &httpClient
-	return client.New(unlimitedConfig, opts)
+	return newClient(unlimitedConfig, opts)
 }
 
-// Ready is a healthz.Checker. It fails until the member holds its Lease and has started working on all Virtual Nodes in its first
-// VirtualNodeSlice. It also fails while the member is without its Lease, or is leaving the group.
+// Ready is a healthz.Checker. It fails until the member has started working on all Virtual Nodes in its first VirtualNodeSlice. From then
+// on, it fails only while the member leaves the group.
 //
-// Do not use it as the readiness check of Pods that serve the conversion webhook of a kind of the group, unless the webhook's Service has
-// publishNotReadyAddresses. After an outage, no member could list its objects before another one is ready.
+// A process is also ready while it waits for the end of an old replica, so that the rollout goes on. And it is ready if the API server
+// cannot carry out its lists: they may need a conversion webhook that this process serves.
 func (g *Group) Ready(*http.Request) error {
-	switch {
-	case g.isDisabled():
+	if g.isDisabled() {
 		return nil
-	case g.caches == nil:
-		return errors.New("the manager has not been built")
-	default:
-		return g.caches.Ready()
 	}
+	if g.cache == nil {
+		return errors.New("the manager has not been built")
+	}
+	member := g.member()
+	if member == nil {
+		g.staysReady.Store(true)
+		return nil
+	}
+	err := member.caches.Ready()
+	if err == nil || member.caches.serverHasFailed.Load() {
+		g.staysReady.Store(true)
+	}
+	if g.staysReady.Load() && !member.caches.IsLeaving() {
+		return nil
+	}
+	return err
 }
 
 // LeaveOn makes the member leave the group when ctx ends. Pass the returned context to Manager.Start. It ends only after the member has
@@ -200,12 +268,13 @@ func (g *Group) LeaveOn(ctx context.Context) context.Context {
 	go func() {
 		defer cancel()
 		<-ctx.Done()
-		if g.caches == nil {
+		member := g.member()
+		if member == nil {
 			return
 		}
 		select {
-		case <-g.caches.Started():
-			<-g.caches.Leave() // takes no longer than Options.LeaveTimeout
+		case <-member.caches.Started():
+			<-member.caches.Leave() // takes no longer than Options.LeaveTimeout
 		default: // the member has not started, so it has nothing to hand off
 		}
 	}()
@@ -218,22 +287,26 @@ func (g *Group) Owns(key string) bool {
 	if g.isDisabled() {
 		return true
 	}
-	return g.caches != nil && g.caches.Owns(key)
+	if member := g.member(); member != nil {
+		return member.caches.Owns(key)
+	}
+	return isClosed(g.leadsAlone)
 }
 
 // RecordSnapshots passes the content of the caches to Options.Record. It is meant for tests: history.Check compares the snapshots with
 // what the member owns.
 func (g *Group) RecordSnapshots() {
-	if g.caches == nil {
+	member := g.member()
+	if member == nil {
 		return
 	}
-	for resource, lw := range g.caches.listWatches {
+	for resource, lw := range member.caches.listWatches {
 		record := history.Record{Kind: history.Snapshot, Resource: resource}
 		for _, item := range lw.kind.store.indexer.List() {
 			if obj := item.(client.Object); lw.covers(obj.GetNamespace()) {
 				record.Objects = append(record.Objects, storeKeyOf(obj)+"@"+obj.GetResourceVersion())
 			}
 		}
-		g.caches.DoWork(func(*sharding.Member) { g.caches.Record(record) })
+		member.caches.DoWork(func(*sharding.Member) { member.caches.Record(record) })
 	}
 }

@@ -8,22 +8,28 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/util/flowcontrol"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/hide"
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
-// A guard rejects writes that the member is not allowed to make. It checks all writes made by a reconcile, and all writes to kinds in the
-// WatchGroup.
+// A guard rejects the writes of a reconcile once the member does not own the reconciled object any more. Until then, a reconcile may write
+// any object, as it may with one replica that has several workers. The guard also tells the member the resourceVersions of all writes,
+// for the next owner.
 type guard struct {
 	caches *caches
 	// writer is not rate-limited. Instead, the guard waits for its own rate limiter before it checks a write.
 	writer  client.Client
 	limiter flowcontrol.RateLimiter
+	// refusesUnowned makes a write of a kind of the group fail outside of a reconcile, unless the member owns the object. It is false with
+	// NewManager, because an unchanged program does not mark the writes of its leader with Unguarded.
+	refusesUnowned bool
 }
 
 type unguardedKey struct{}
@@ -35,6 +41,14 @@ func Unguarded(ctx context.Context) context.Context {
 }
 
 func isUnguarded(ctx context.Context) bool { return ctx.Value(unguardedKey{}) != nil }
+
+// onLeaderKey marks the context of a reconcile that is not sharded. It may write the objects of all members.
+type onLeaderKey struct{}
+
+// mayWriteUnowned reports whether a write without a job may change an object that the member does not own.
+func (g *guard) mayWriteUnowned(ctx context.Context) bool {
+	return !g.refusesUnowned || ctx.Value(onLeaderKey{}) != nil
+}
 
 // A write is one request to the API server that changes an object.
 type write struct {
@@ -49,6 +63,10 @@ type write struct {
 	noVersion bool
 	// isCreate is true if the write creates an object.
 	isCreate bool
+	// isUpdate is true if the write replaces the object, including its labels.
+	isUpdate bool
+	// isApply is true for a server-side apply.
+	isApply bool
 	// isDelete is true if the write deletes a single object. The watch then reports the resourceVersion of the deletion.
 	isDelete bool
 	// isDeleteAllOf is true if the write deletes a collection of objects.
@@ -92,6 +110,12 @@ func (g *guard) send(ctx context.Context, w write) error {
 	if k != nil && !k.covers(w.namespace) {
 		k = nil // no member caches or owns the object
 	}
+	defer hide.FromObject(obj)
+	if k != nil && w.isUpdate {
+		if err := g.restoreLabels(ctx, k, obj); err != nil {
+			return err
+		}
+	}
 	j := jobFrom(ctx)
 	needsCheck := j != nil || k != nil
 	if isUnguarded(ctx) || !needsCheck {
@@ -102,6 +126,35 @@ func (g *guard) send(ctx context.Context, w write) error {
 		return fmt.Errorf("%s %T %s: %w", w.verb, obj, client.ObjectKeyFromObject(obj), err)
 	}
 	return g.explainTimeout(ctx, err)
+}
+
+// restoreLabels gives an object its hidden labels back before an update. Before Kubernetes 1.36, the API server refuses an update that
+// leaves them out.
+func (g *guard) restoreLabels(ctx context.Context, k *kind, obj client.Object) error {
+	t := g.caches.transfers
+	if t == nil {
+		return nil // the group has no labels
+	}
+	vn, known := g.cachedVirtualNodeOf(k, obj)
+	if !known {
+		current, err := t.readLive(ctx, k, client.ObjectKeyFromObject(obj))
+		if current == nil {
+			return err
+		}
+		vn = current.vn
+	}
+	obj.SetLabels(labels.Merge(obj.GetLabels(), t.labelsOf(vn)))
+	return nil
+}
+
+// cachedVirtualNodeOf returns the Virtual Node of an object, if the member's cache has the object.
+func (g *guard) cachedVirtualNodeOf(k *kind, obj client.Object) (vn sharding.VirtualNode, known bool) {
+	g.caches.Look(func(*sharding.Member) {
+		cached, wasCached := k.store.get(storeKeyOf(obj))
+		known = wasCached && (obj.GetUID() == "" || isSameObject(cached, obj))
+		vn = k.store.vnByKey[storeKeyOf(obj)]
+	})
+	return vn, known
 }
 
 // explainTimeout adds the cause and the remedy to the error of a write that has reached the group's time limit. It returns other errors
@@ -123,7 +176,7 @@ func isOwnershipError(err error) bool {
 	return errors.Is(err, ErrFenced) || errors.Is(err, ErrNotOwned) || errors.Is(err, ErrBlocked)
 }
 
-// sendChecked sends a write if the member may write in the Virtual Node of obj. j is nil outside of a reconcile. k is nil if the kind
+// sendChecked sends a write if the member may write. j is nil outside of a reconcile. k is nil if the kind
 // of obj is not in the group.
 func (g *guard) sendChecked(ctx context.Context, j *job, k *kind, obj client.Object, w write) error {
 	t := g.caches.transfers
@@ -132,7 +185,7 @@ func (g *guard) sendChecked(ctx context.Context, j *job, k *kind, obj client.Obj
 	adoption := notTransferred
 	if mayBeTransferred && !w.isDeleteAllOf {
 		var err error
-		adoption, err = t.prepareAdoption(ctx, j, k, obj)
+		adoption, err = t.prepareAdoption(ctx, j, k, obj, w)
 		if err != nil {
 			return err
 		}
@@ -141,7 +194,10 @@ func (g *guard) sendChecked(ctx context.Context, j *job, k *kind, obj client.Obj
 		w.vn = j.Ticket.VN
 		w.hasVN = true
 	}
-	writeJob, done, err := g.jobForWrite(j, k, obj, w)
+	writeJob, done, err := g.jobForWrite(ctx, j, k, obj, w)
+	if isOwnershipError(err) && g.mayWriteUnowned(ctx) {
+		return sendWithoutJob(ctx, k, obj, w)
+	}
 	if err != nil {
 		return err
 	}
@@ -156,38 +212,73 @@ func (g *guard) sendChecked(ctx context.Context, j *job, k *kind, obj client.Obj
 	return err
 }
 
+// sendWithoutJob sends a write outside of a reconcile, for an object that the member does not own.
+func sendWithoutJob(ctx context.Context, k *kind, obj client.Object, w write) error {
+	err := w.send(ctx)
+	if err == nil && w.isCreate {
+		k.expectCreated(obj, k.caches.virtualNodeOrNone(obj))
+	}
+	return err
+}
+
 // jobForWrite returns the job in which a write is sent, and a function to call after the write. Usually it returns j, the job of the
-// current reconcile. If there is no reconcile, or if obj is in a different Virtual Node, it starts a new job in the object's Virtual Node.
-// That fails unless the member owns this Virtual Node.
-func (g *guard) jobForWrite(j *job, k *kind, obj client.Object, w write) (writeJob *job, done func(), err error) {
+// current reconcile. If the member owns obj in a different Virtual Node, it starts a new job there, so that the next owner of obj sees
+// the write. It fails only if there is no reconcile, and the member does not own obj.
+func (g *guard) jobForWrite(ctx context.Context, j *job, k *kind, obj client.Object, w write) (writeJob *job, done func(), err error) {
 	if k == nil {
 		return j, func() {}, nil
 	}
-	vn, vnKnown := g.virtualNodeOfWrite(obj, w)
-	if j != nil {
-		inOtherVN := vnKnown && vn != j.Ticket.VN
-		if !inOtherVN {
-			return j, func() {}, nil
+	vn, known := g.virtualNodeOfWrite(k, obj, w)
+	if j != nil && (!known || vn == j.Ticket.VN) {
+		return j, func() {}, nil
+	}
+	if !known {
+		if vn, err = g.askForVirtualNode(ctx, k, obj, w); err != nil {
+			return nil, nil, err
 		}
 	}
-	if !vnKnown {
-		return nil, nil, fmt.Errorf("a write of a kind of the group needs the context of Reconcile, or an object with its %s: %w",
-			g.caches.mapping.fieldName(), ErrNotOwned)
-	}
 	g.caches.DoWork(func(*sharding.Member) { writeJob, err = g.caches.beginWriteJob(vn) })
-	if err != nil {
+	switch {
+	case err == nil:
+		return writeJob, writeJob.end, nil
+	case j != nil:
+		return j, func() {}, nil
+	default:
 		return nil, nil, err
 	}
-	return writeJob, writeJob.end, nil
 }
 
-// virtualNodeOfWrite returns w.vn if it is set, and otherwise the Virtual Node of the written object.
-func (g *guard) virtualNodeOfWrite(obj client.Object, w write) (vn sharding.VirtualNode, known bool) {
-	if w.hasVN {
-		return w.vn, true
+// virtualNodeOfWrite returns w.vn if it is set, and otherwise the Virtual Node of the written object, as far as the member knows it.
+func (g *guard) virtualNodeOfWrite(k *kind, obj client.Object, w write) (vn sharding.VirtualNode, known bool) {
+	if w.hasVN || w.isDeleteAllOf {
+		return w.vn, w.hasVN
 	}
-	vn, err := g.caches.mapping.virtualNodeOf(obj)
-	return vn, err == nil
+	// The label in a copy of an existing object may be outdated.
+	if usesLabels := g.caches.transfers != nil; usesLabels && !w.isCreate {
+		return g.cachedVirtualNodeOf(k, obj)
+	}
+	if vn, err := g.caches.mapping.virtualNodeOf(obj); err == nil {
+		return vn, true
+	}
+	if parentKind, parentKey := g.caches.parentOf(obj); parentKind != nil {
+		g.caches.Look(func(*sharding.Member) { vn, known = parentKind.store.vnByKey[storeKey(parentKey)] })
+	}
+	return vn, known
+}
+
+// askForVirtualNode reads the Virtual Node of an object that is not cached from the API server, if the write depends on it.
+func (g *guard) askForVirtualNode(ctx context.Context, k *kind, obj client.Object, w write) (sharding.VirtualNode, error) {
+	writesExistingObject := !w.isCreate && !w.isDeleteAllOf
+	if t := g.caches.transfers; t != nil && !g.mayWriteUnowned(ctx) && writesExistingObject {
+		current, err := t.readLive(ctx, k, client.ObjectKeyFromObject(obj))
+		if err != nil {
+			return noVirtualNode, err
+		}
+		if current != nil {
+			return current.vn, nil
+		}
+	}
+	return noVirtualNode, fmt.Errorf("a write of a kind of the group needs the context of Reconcile, or an object of this member: %w", ErrNotOwned)
 }
 
 // kindOf returns the kind of an object. It returns nil if the kind is not in the group.
@@ -229,7 +320,11 @@ func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) err
 		j.reportUnknownVersion(resource) // the deletion's version is not in the response, and this object is not in the cache
 		return nil
 	}
-	j.requeueIfUnlabelled(response)
+	vn := j.caches.virtualNodeOrNone(response)
+	j.requeueIfUnlabelled(response, vn)
+	if w.isCreate {
+		k.expectCreated(response, vn)
+	}
 	j.reportResponse(k, resource, key, response)
 	return nil
 }

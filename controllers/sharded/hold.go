@@ -43,12 +43,6 @@ func (t *transfers) sendWithHold(ctx context.Context, j *job, k *kind, obj clien
 		return err
 	}
 	release := func() { t.caches.DoWork(func(*sharding.Member) { removeHold() }) }
-	if !w.isDeleteAllOf {
-		if err := t.checkNotTransferred(ctx, j, k, obj); err != nil {
-			release()
-			return err
-		}
-	}
 	err = j.send(ctx, k, obj, w)
 	if err == nil || isDefiniteFailure(err) {
 		release()
@@ -81,28 +75,6 @@ func (k *kind) holdVirtualNode(vn sharding.VirtualNode) (removeHold func(), err 
 	}
 	k.holdsByVN.add(vn)
 	return func() { k.holdsByVN.remove(vn) }, nil
-}
-
-// checkNotTransferred returns an error if obj has been transferred since the caller read it, or is being transferred.
-func (t *transfers) checkNotTransferred(ctx context.Context, j *job, k *kind, obj client.Object) error {
-	if _, err := t.caches.mapping.virtualNodeOf(obj); err != nil {
-		return nil // obj has no label that could be outdated
-	}
-	if t.caches.isSettledIn(k, storeKeyOf(obj), j.Ticket.VN) {
-		return nil
-	}
-	current, err := t.readLive(ctx, k, client.ObjectKeyFromObject(obj))
-	switch {
-	case j.sessionEnded():
-		return ErrFenced
-	case err != nil || current == nil:
-		return err
-	case current.vn != j.Ticket.VN:
-		return fmt.Errorf("the object is in Virtual Node %d now: %w", current.vn, ErrNotOwned)
-	case current.inTransit() && !j.isReconcileOf(k, storeKeyOf(obj)):
-		return errInTransit
-	}
-	return nil
 }
 
 // isDefiniteFailure reports whether the error of a write proves that the API server has not carried out the write, and never will.

@@ -32,12 +32,14 @@ type informer struct {
 	synced <-chan struct{}
 }
 
-// newInformer returns an informer whose handlers get objects of the same Go type as like. like may be nil.
-func (k *kind) newInformer(like client.Object, complete bool) informer {
-	i := informer{notifier: k.notifier, convert: k.conversionTo(like), synced: k.caches.Started()}
-	if !complete {
-		return i
-	}
+// newOwnInformer returns an informer for the member's own objects. Its handlers get objects of the same Go type as like, which may be nil.
+func (k *kind) newOwnInformer(like client.Object) informer {
+	return informer{notifier: k.notifier, convert: k.conversionTo(like), synced: k.caches.Started()}
+}
+
+// newCompleteInformer is like newOwnInformer, for the objects of all members.
+func (k *kind) newCompleteInformer(like client.Object) informer {
+	i := k.newOwnInformer(like)
 	var checkers []toolscache.DoneChecker
 	for _, lw := range k.listWatches {
 		full := lw.fullCache(formOf(like))

@@ -17,7 +17,7 @@ import (
 
 // These errors say why a member may not read or write now. Reads and writes return them wrapped, so check for them with errors.Is.
 var (
-	// ErrNotOwned means that another member owns the object.
+	// ErrNotOwned means that another member owns the object, or that the object is on its way to another member.
 	ErrNotOwned = sharding.ErrNotOwned
 	// ErrFenced means that this member does not hold its Lease, so another member may own the object. The context of the reconcile
 	// has ended.
@@ -188,14 +188,11 @@ func (j *job) abandon() error {
 	return fmt.Errorf("the object is in another Virtual Node: %w", ErrNotOwned)
 }
 
-// requeueIfUnlabelled requeues the job's request if the API server returned an object that has no Virtual Node label yet. No member caches
+// requeueIfUnlabelled requeues the job's request if it has read or written an object that has no Virtual Node yet. No member owns
 // such an object, so the controller would get no event if it were deleted. The delay is the object's age, but at least the retry period. j
 // may be nil.
-func (j *job) requeueIfUnlabelled(obj client.Object) {
-	if !j.reconcilesObject() {
-		return
-	}
-	if _, err := j.caches.mapping.virtualNodeOf(obj); err == nil {
+func (j *job) requeueIfUnlabelled(obj client.Object, vn sharding.VirtualNode) {
+	if !j.reconcilesObject() || vn != noVirtualNode {
 		return
 	}
 	age := time.Since(obj.GetCreationTimestamp().Time)

@@ -2,11 +2,11 @@ package sharded
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
-	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/sharding"
@@ -41,40 +41,31 @@ type Epoch = sharding.Epoch
 const takeoverRetryDelay = 50 * time.Millisecond
 
 // ByKey divides the controller's requests by keys. The group's spec.handoff must be Exclusive. The kind passed to For must not be in the
-// group. Without Options.CompleteReads, that also holds for the kinds passed to Owns and Watches.
+// group.
 func (b *Builder) ByKey(keys Keys) *Builder {
-	b.keys = &keys
+	b.choices.keys = &keys
 	return b
 }
 
-// wrapByKey returns a reconciler that calls r only for the requests whose key this member owns.
-func (b *Builder) wrapByKey(c *groupCache, r reconcile.Reconciler) (reconcile.Reconciler, error) {
-	if handoff := c.caches.Spec.Handoff; handoff != lbv1alpha1.HandoffExclusive {
-		return nil, fmt.Errorf("controller by keys: WatchGroup %s: spec.handoff: %q is not %q, so that a key could have two owners",
-			c.caches.Group(), handoff, lbv1alpha1.HandoffExclusive)
+// roleByKeys returns the role of a controller that is called only for the requests whose key this member owns.
+func (c *managedController) roleByKeys(member *groupCache) (role, error) {
+	if c.choices.onLost != nil {
+		return role{}, errors.New("controller by keys: OnLost is for the objects of a kind of the group: use Keys.Lost")
 	}
-	if b.forObject != nil {
-		k, err := c.kindOf(b.forObject)
-		if err != nil {
-			return nil, err
+	if handoff := member.caches.Spec.Handoff; handoff != lbv1alpha1.HandoffExclusive {
+		return role{}, fmt.Errorf("controller by keys: WatchGroup %s: spec.handoff: %q is not %q, so that a key could have two owners",
+			member.caches.Group(), handoff, lbv1alpha1.HandoffExclusive)
+	}
+	if c.choices.hasFor {
+		if k := member.kindOf(c.sources[0].Object); k != nil {
+			return role{}, fmt.Errorf("controller of %s: its kind is in WatchGroup %s, which divides it by labels, not by keys",
+				k.resource, member.caches.Group())
 		}
-		if k != nil {
-			return nil, fmt.Errorf("controller of %s: its kind is in WatchGroup %s, which divides it by labels, not by keys",
-				k.resource, c.caches.Group())
-		}
 	}
-	if err := b.checkNoGroupKindWatched(c); err != nil {
-		return nil, err
-	}
-	keyed := &keyedReconciler{inner: r, caches: c.caches, keys: *b.keys}
-	b.inner.WatchesRawSource(source.Func(func(ctx context.Context, q requestQueue) error {
-		go keyed.watchOwnership(ctx, q)
-		return nil
-	}))
-	return keyed, nil
+	return role{sharded: &keyedReconciler{inner: c.reconciler, caches: member.caches, keys: *c.choices.keys}}, nil
 }
 
-var _ reconcile.Reconciler = (*keyedReconciler)(nil)
+var _ shardedReconciler = (*keyedReconciler)(nil)
 
 // A keyedReconciler calls the inner reconciler for requests whose key this member owns. It drops all other requests.
 type keyedReconciler struct {
@@ -93,6 +84,11 @@ func (k *keyedReconciler) Reconcile(ctx context.Context, req reconcile.Request) 
 	return j.run(ctx, func(ctx context.Context) (reconcile.Result, error) {
 		return k.takeOverAndReconcile(ctx, req, work.Epoch)
 	})
+}
+
+// followQueue implements shardedReconciler.
+func (k *keyedReconciler) followQueue(ctx context.Context, q requestQueue) {
+	go k.watchOwnership(ctx, q)
 }
 
 // takeOverAndReconcile calls Keys.Takeover, and then the inner reconciler. It requeues the request if the takeover is not done.

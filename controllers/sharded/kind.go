@@ -1,14 +1,15 @@
 package sharded
 
 import (
-	"fmt"
 	"iter"
 	"sync"
 
+	"golang.org/x/time/rate"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/sharding"
 	"github.com/drover-sh/drover/internal/sharding/history"
 	"github.com/drover-sh/drover/internal/sharding/membership"
@@ -19,20 +20,22 @@ type kind struct {
 	resource   sharding.Resource
 	gvk        schema.GroupVersionKind
 	namespaced bool
-	// existsWithoutOwner is false if the group selects only those objects of the kind that have an owner.
-	existsWithoutOwner bool
-	newList            func() client.ObjectList
-	newObject          func() client.Object
-	// transform is nil if the cache's options have no transform for the kind.
-	transform toolscache.TransformFunc
+	// hasOwnTransform is true if cache.Options.ByObject has a transform for the kind. Unlike a default one, it may expect a Go type.
+	hasOwnTransform bool
+	// optIn says which objects of the kind take part in the group.
+	optIn     lbv1alpha1.OptInPolicy
+	newList   func() client.ObjectList
+	newObject func() client.Object
 
 	caches *caches
 	// listWatches has one element for each namespace if the cache is limited to namespaces, and otherwise one for all of them.
 	listWatches []*listWatch
 	store       *store
 	notifier    *notifier
-	// metadataIndexes has, as its keys, the fields for which IndexField has got only metadata.
+	// metadataIndexes has, as its keys, the names of the indexes for which IndexField has got only metadata.
 	metadataIndexes sync.Map
+	// fetchLimiter limits the requests that lists send in place of a cache of the whole kind: see list_index.go.
+	fetchLimiter *rate.Limiter
 
 	// The member's lock guards the fields below.
 
@@ -56,7 +59,7 @@ func (k *kind) put(m *sharding.Member, vn sharding.VirtualNode, obj client.Objec
 		k.caches.checkForLoss(k, storeKeyOf(obj))
 	}
 	hasTransferRequest := transferRequestOf(obj) != "" // read before the transform, which may remove annotations
-	obj = k.applyTransform(obj)
+	obj = k.listWatchOf(obj).sharedOrPrepared(obj)
 	k.store.put(obj, vn)
 	k.listWatchOf(obj).sawChange(version)
 	if hasTransferRequest && k.caches.transfers != nil {
@@ -71,20 +74,6 @@ func (k *kind) put(m *sharding.Member, vn sharding.VirtualNode, obj client.Objec
 	}
 }
 
-// applyTransform applies the transform from the cache's options. If the transform fails, it logs the error and returns obj.
-func (k *kind) applyTransform(obj client.Object) client.Object {
-	if k.transform == nil {
-		return obj
-	}
-	result, err := k.transform(obj)
-	transformed, isObject := result.(client.Object)
-	if err != nil || !isObject {
-		k.caches.Log.Error(err, "object not transformed", "resource", k.resource, "object", storeKeyOf(obj), "type", fmt.Sprintf("%T", result))
-		return obj
-	}
-	return transformed
-}
-
 // remove removes a deleted object from the cache, and calls the event handlers if the member serves the object. It takes the last state of
 // the object and the resourceVersion of the deletion. If the watch missed the deletion, finalStateUnknown is true, and the resourceVersion
 // comes from the list in which the object was missing.
@@ -93,10 +82,7 @@ func (k *kind) remove(m *sharding.Member, obj client.Object, version sharding.Ve
 	if !wasCached || !isOlder(versionOf(old), version) {
 		return
 	}
-	vn, err := k.caches.mapping.virtualNodeOf(old)
-	if err != nil {
-		return
-	}
+	vn := k.store.vnByKey[storeKeyOf(old)]
 	m.Deleted(k.listWatchOf(old).resource, storeKeyOf(obj), version)
 	if !finalStateUnknown {
 		k.listWatchOf(old).sawChange(version)
@@ -149,8 +135,7 @@ func (k *kind) removeIfTransferredTo(vn sharding.VirtualNode, obj client.Object)
 	if !isOlder(versionOf(old), versionOf(obj)) {
 		return
 	}
-	oldVN, err := k.caches.mapping.virtualNodeOf(old)
-	if err == nil && oldVN != vn {
+	if oldVN := k.store.vnByKey[storeKeyOf(old)]; oldVN != vn {
 		k.removeTransferred(old, oldVN)
 	}
 }
@@ -195,8 +180,7 @@ func (k *kind) locate(key client.ObjectKey) (cached client.Object, vn sharding.V
 	}
 	name := storeKey(key)
 	if obj, ok := k.store.get(name); ok {
-		vn, err := k.caches.mapping.virtualNodeOf(obj)
-		return obj, vn, err == nil
+		return obj, k.store.vnByKey[name], true
 	}
 	if vn, ok := k.caches.mapping.virtualNodeOfKey(key); ok {
 		return nil, vn, true
@@ -204,10 +188,8 @@ func (k *kind) locate(key client.ObjectKey) (cached client.Object, vn sharding.V
 	if vn, ok := k.store.recentlyDeleted.Get(name); ok {
 		return nil, vn.(sharding.VirtualNode), true
 	}
-	for _, child := range k.cachedChildren(name) {
-		if vn, err := k.caches.mapping.virtualNodeOf(child); err == nil {
-			return nil, vn, true
-		}
+	for childKind, child := range k.cachedChildren(name) {
+		return nil, childKind.store.vnByKey[storeKeyOf(child)], true
 	}
 	return nil, 0, false
 }

@@ -1,7 +1,7 @@
 package sharded
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,10 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
-	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/sharding"
@@ -24,11 +22,6 @@ import (
 
 // newKinds returns a kind for each resource in the spec of the WatchGroup.
 func newKinds(config *rest.Config, m *membership.Member, vnMapping mapping, opts cache.Options) ([]*kind, error) {
-	hasDefaultSelector := opts.DefaultLabelSelector != nil || opts.DefaultFieldSelector != nil
-	if hasDefaultSelector {
-		return nil, errors.New("sharded cache: DefaultLabelSelector and DefaultFieldSelector would hide " +
-			"objects of the WatchGroup from its members: set them by kind, for other kinds")
-	}
 	watchClient, err := newWatchClient(config, opts)
 	if err != nil {
 		return nil, fmt.Errorf("client for lists and watches: %w", err)
@@ -46,12 +39,13 @@ func newKinds(config *rest.Config, m *membership.Member, vnMapping mapping, opts
 			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q is cluster-scoped: its objects have no namespace, as "+
 				"spec.shardKey %q needs", m.Group(), i, resource, byHash.ranges.Key)
 		}
-		namespaces, err := namespacesFor(k, m.Spec.Namespaces, opts)
+		configs, err := cacheConfigsFor(k, m.Spec.Namespaces, opts)
 		if err != nil {
 			return nil, fmt.Errorf("WatchGroup %s: spec.resources[%d]: %q: %w", m.Group(), i, resource, err)
 		}
-		k.listWatches = newListWatches(k, watchClient, namespaces)
-		k.existsWithoutOwner = r.OptIn != lbv1alpha1.OptInOwned
+		k.listWatches = newListWatches(k, watchClient, configs)
+		k.hasOwnTransform = hasOwnTransform(k, opts)
+		k.optIn = cmp.Or(r.OptIn, lbv1alpha1.OptInAll)
 		k.newObject = newObjectFunc(opts.Scheme, k.gvk)
 		k.newList = newListFunc(opts.Scheme, k.gvk)
 		kinds = append(kinds, k)
@@ -82,32 +76,8 @@ func newKind(resource schema.GroupResource, opts cache.Options) (*kind, error) {
 	if err != nil {
 		return nil, err
 	}
-	transform, err := transformFor(gvk.GroupKind(), opts)
-	if err != nil {
-		return nil, err
-	}
 	namespaced := restMapping.Scope.Name() == meta.RESTScopeNameNamespace
-	return &kind{resource: wire.Resource(resource), gvk: gvk, namespaced: namespaced, transform: transform}, nil
-}
-
-// transformFor returns the transform that opts.ByObject sets for a kind, or else the default transform. It returns an error if
-// opts.ByObject restricts the kind by a selector.
-func transformFor(groupKind schema.GroupKind, opts cache.Options) (toolscache.TransformFunc, error) {
-	transform := opts.DefaultTransform
-	for obj, objOpts := range opts.ByObject {
-		gvk, err := apiutil.GVKForObject(obj, opts.Scheme)
-		if err != nil || gvk.GroupKind() != groupKind {
-			continue
-		}
-		if objOpts.Label != nil || objOpts.Field != nil {
-			return nil, fmt.Errorf("cache.Options.ByObject[%T]: selectors would hide objects from the members: leave the kind out of the "+
-				"group, or move them into each List and predicate", obj)
-		}
-		if objOpts.Transform != nil {
-			transform = objOpts.Transform
-		}
-	}
-	return transform, nil
+	return &kind{resource: wire.Resource(resource), gvk: gvk, namespaced: namespaced, fetchLimiter: newFetchLimiter()}, nil
 }
 
 // newObjectFunc is like newListFunc, for a single object.
@@ -124,15 +94,21 @@ func newObjectFunc(scheme *runtime.Scheme, gvk schema.GroupVersionKind) func() c
 	}
 }
 
-// newMetadata returns an empty object for the metadata of the kind.
-func (k *kind) newMetadata() client.Object {
+// newObjectOf returns an empty object of the kind, or one for its metadata.
+func (k *kind) newObjectOf(f form) client.Object {
+	if f == wholeObjects {
+		return k.newObject()
+	}
 	obj := &metav1.PartialObjectMetadata{}
 	obj.SetGroupVersionKind(k.gvk)
 	return obj
 }
 
-// newMetadataList returns an empty list for the metadata of the kind.
-func (k *kind) newMetadataList() client.ObjectList {
+// newListOf is like newObjectOf, for a list.
+func (k *kind) newListOf(f form) client.ObjectList {
+	if f == wholeObjects {
+		return k.newList()
+	}
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(k.gvk.GroupVersion().WithKind(k.gvk.Kind + "List"))
 	return list

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -56,8 +55,7 @@ func (r *reader) list(ctx context.Context, k *kind, dst client.ObjectList, opts 
 	return nil
 }
 
-// listObjects returns the objects that match options. ownOnly is true if the caller has passed OwnObjects. Without Options.CompleteReads,
-// a reconcile or an event handler also gets only objects that the member owns.
+// listObjects returns the objects that match options. ownOnly is true if the caller has passed OwnObjects.
 func (r *reader) listObjects(ctx context.Context, k *kind, dst client.ObjectList, options *client.ListOptions, ownOnly bool) (
 	[]client.Object, error) {
 	if options.Namespace != metav1.NamespaceAll {
@@ -66,16 +64,13 @@ func (r *reader) listObjects(ctx context.Context, k *kind, dst client.ObjectList
 		}
 	}
 	j := jobFrom(ctx)
-	inEventHandler := ctx.Value(listOwnedOnlyKey{}) != nil
 	switch {
+	case !r.caches.hasStarted():
+		return r.listLive(ctx, nil, k, options)
 	case ownOnly && !isOrdinaryReconcile(ctx):
 		return r.listOwned(ctx, j, k, options)
-	case r.caches.completeReads && r.caches.hasStarted():
-		return r.listComplete(ctx, j, k, k.formForList(dst, options), options)
-	case j.reconcilesObject() || inEventHandler:
-		return r.listOwned(ctx, j, k, options)
 	default:
-		return r.listLive(ctx, k, options)
+		return r.listComplete(ctx, j, k, k.formForList(dst, options), options)
 	}
 }
 
@@ -83,16 +78,22 @@ func (r *reader) listObjects(ctx context.Context, k *kind, dst client.ObjectList
 // or is draining. j is nil outside of a reconcile.
 func (r *reader) listOwned(ctx context.Context, j *job, k *kind, options *client.ListOptions) (found []client.Object, err error) {
 	for _, lw := range k.listWatchesFor(options.Namespace) {
-		if err := lw.awaitOwnCache(ctx); err != nil {
+		if err := lw.awaitOwnCache(ctx, lw.seenElsewhere()); err != nil {
 			return nil, err
 		}
 	}
 	err = r.whenComplete(ctx, j, k, func(m *sharding.Member) error {
-		held := m.Held()
-		found, err = selectObjects(k.store.indexer, options, func(obj client.Object) bool { return k.caches.isInAny(obj, held) })
+		found, err = k.selectOwn(m, options)
 		return err
 	})
 	return found, err
+}
+
+// selectOwn returns the matching objects from the member's own cache. The caller holds the member's lock.
+func (k *kind) selectOwn(m *sharding.Member, options *client.ListOptions) ([]client.Object, error) {
+	held := m.Held()
+	selected, err := selectObjects(k.store.indexer, options)
+	return slices.DeleteFunc(selected, func(obj client.Object) bool { return !k.store.isInAny(storeKeyOf(obj), held) }), err
 }
 
 // whenComplete waits until the cache of a kind is complete for all of the member's Virtual Nodes, and calls read under the member's lock.
@@ -112,29 +113,13 @@ func (r *reader) whenComplete(ctx context.Context, j *job, k *kind, read func(*s
 	return errors.Join(waitErr, err)
 }
 
-// listLive returns the matching objects of all members, from the API server.
-func (r *reader) listLive(ctx context.Context, k *kind, options *client.ListOptions) ([]client.Object, error) {
-	release, err := r.acquireLiveReadSlot(ctx, "list")
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	objs, err := k.listLive(ctx, r.apiReader, k.newList, options.Namespace, &client.ListOptions{LabelSelector: options.LabelSelector})
-	if err != nil {
-		return nil, err
-	}
-	// The API server does not know the indexes of IndexField, so apply the field selector with a temporary indexer.
-	var indexers toolscache.Indexers
-	r.caches.Look(func(*sharding.Member) { indexers = maps.Clone(k.store.indexer.GetIndexers()) })
-	indexer := toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers)
-	for _, obj := range objs {
-		_ = indexer.Add(k.applyTransform(obj)) // fails only for objects without metadata
-	}
-	return selectObjects(indexer, options, func(client.Object) bool { return true })
+// selectObjects returns the objects of an indexer that match the list options.
+func selectObjects(indexer toolscache.Indexer, options *client.ListOptions) ([]client.Object, error) {
+	return selectItems(indexer, options, func(obj client.Object) labels.Labels { return labels.Set(obj.GetLabels()) })
 }
 
-// selectObjects returns the indexed objects that match both the list options and the filter function.
-func selectObjects(indexer toolscache.Indexer, options *client.ListOptions, filter func(client.Object) bool) ([]client.Object, error) {
+// selectItems is like selectObjects, for any type of item.
+func selectItems[T any](indexer toolscache.Indexer, options *client.ListOptions, labelsOf func(T) labels.Labels) ([]T, error) {
 	var items []any
 	var err error
 	switch {
@@ -145,12 +130,10 @@ func selectObjects(indexer toolscache.Indexer, options *client.ListOptions, filt
 	default:
 		items = indexer.List()
 	}
-	selected := make([]client.Object, 0, len(items))
+	var selected []T
 	for _, item := range items {
-		obj := item.(client.Object)
-		labelsMatch := options.LabelSelector == nil || options.LabelSelector.Matches(labels.Set(obj.GetLabels()))
-		if labelsMatch && filter(obj) {
-			selected = append(selected, obj)
+		if options.LabelSelector == nil || options.LabelSelector.Matches(labelsOf(item.(T))) {
+			selected = append(selected, item.(T))
 		}
 	}
 	return selected, err
@@ -205,7 +188,9 @@ func fieldIndexFunc(convert conversion, extract client.IndexerFunc) toolscache.I
 }
 
 // fieldIndexName returns the name of the index for a field. The cache of controller-runtime uses the same name, and callers may rely on it.
-func fieldIndexName(field string) string { return "field:" + field }
+func fieldIndexName(field string) string { return fieldIndexPrefix + field }
+
+const fieldIndexPrefix = "field:"
 
 // fieldIndexValue returns the index value for a field's value in a namespace. An empty namespace means all namespaces. The cache of
 // controller-runtime uses the same format, and callers may rely on it.

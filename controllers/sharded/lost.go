@@ -19,7 +19,7 @@ import (
 // follows the call. The function may also be called for a deleted object whose deletion the controller has not reconciled. It is not called
 // after the manager has stopped, or if the controller is not sharded. With ByKey, use Keys.Lost instead.
 func (b *Builder) OnLost(f func(context.Context, reconcile.Request)) *Builder {
-	b.onLost = f
+	b.choices.onLost = f
 	return b
 }
 

@@ -86,7 +86,6 @@ func (ps *pollers) runOnOwners(w *world, names ...string) {
 
 func TestAMemberReportsTheObjectsThatItLoses(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), members.LeasesFor(4*time.Second))
-	w.completeReads = true
 	var ps pollers
 	w.build = ps.build
 	w.users(20, 1)

@@ -22,8 +22,6 @@ type mapping interface {
 	virtualNodeOf(obj client.Object) (sharding.VirtualNode, error)
 	// virtualNodeOfKey returns the Virtual Node of the object with this key. It returns false if the key is not enough to compute that.
 	virtualNodeOfKey(key client.ObjectKey) (sharding.VirtualNode, bool)
-	// fieldName names the field that decides the Virtual Node of an object, for error messages.
-	fieldName() string
 	// usesUID reports whether the UID of an object decides its Virtual Node.
 	usesUID() bool
 	// queryFor returns a query that selects the objects of vns.
@@ -39,6 +37,15 @@ func newMapping(spec lbv1alpha1.WatchGroupSpec) (mapping, error) {
 		return hashMapping{ranges: ranges}, nil
 	}
 	return labelMapping{buckets: wire.Buckets(spec)}, nil
+}
+
+// virtualNodeOrNone returns the Virtual Node of an object as the API server has sent it, or noVirtualNode.
+func (c *caches) virtualNodeOrNone(obj client.Object) sharding.VirtualNode {
+	vn, err := c.mapping.virtualNodeOf(obj)
+	if err != nil {
+		return noVirtualNode
+	}
+	return vn
 }
 
 // A query holds the selectors for a list or watch request.
@@ -67,8 +74,6 @@ func (m labelMapping) virtualNodeOf(obj client.Object) (sharding.VirtualNode, er
 }
 
 func (labelMapping) virtualNodeOfKey(client.ObjectKey) (sharding.VirtualNode, bool) { return 0, false }
-
-func (labelMapping) fieldName() string { return "label " + sharding.LabelVirtualNode }
 
 func (labelMapping) usesUID() bool { return false }
 
@@ -104,8 +109,6 @@ func (m hashMapping) virtualNodeOfKey(key client.ObjectKey) (sharding.VirtualNod
 	}
 	return m.ranges.Of(key.Namespace), true
 }
-
-func (m hashMapping) fieldName() string { return string(m.ranges.Key) }
 
 func (m hashMapping) usesUID() bool { return m.ranges.Key == sharding.ShardByUID }
 

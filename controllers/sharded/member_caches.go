@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -30,8 +31,9 @@ type caches struct {
 	byGroupKind map[schema.GroupKind]*kind
 	// listWatches has those of all kinds, by the name that the sharding.Member has for them.
 	listWatches map[sharding.Resource]*listWatch
-	// completeReads is Options.CompleteReads.
-	completeReads bool
+	resync      Resync
+	// serverHasFailed is true once the API server could not carry out a list.
+	serverHasFailed atomic.Bool
 	// lifetime ends when the manager's cache stops.
 	lifetime context.Context
 	stop     context.CancelFunc
@@ -45,12 +47,13 @@ type caches struct {
 }
 
 // newCaches creates an empty cache for each kind, and registers the caches with the member.
-func newCaches(m *membership.Member, vnMapping mapping, kinds []*kind) *caches {
+func newCaches(m *membership.Member, vnMapping mapping, kinds []*kind, resync Resync) *caches {
 	c := &caches{
 		Member:      m,
 		mapping:     vnMapping,
 		metrics:     newMetrics(m.Group().Name, m.Name()),
 		kinds:       kinds,
+		resync:      resync,
 		byGroupKind: make(map[schema.GroupKind]*kind),
 		listWatches: make(map[sharding.Resource]*listWatch),
 	}
@@ -74,22 +77,11 @@ func newCaches(m *membership.Member, vnMapping mapping, kinds []*kind) *caches {
 // WatchNames implements membership.NamedWatches.
 func (c *caches) WatchNames() []sharding.Resource { return slices.Collect(maps.Keys(c.listWatches)) }
 
-func (c *caches) hasStarted() bool {
-	select {
-	case <-c.Started():
-		return true
-	default:
-		return false
-	}
-}
+func (c *caches) hasStarted() bool { return isClosed(c.Started()) }
 
 // logWarnings logs, once for each kind, the settings with which a controller may not behave as it does with one replica.
 func (c *caches) logWarnings() {
 	for _, k := range c.kinds {
-		if !c.completeReads {
-			c.Log.Info("warning: lists in reconciles and event handlers have only this member's objects, and watches miss all others: "+
-				"set sharded.Options.CompleteReads", "resource", k.resource)
-		}
 		_, usesLabels := c.mapping.(labelMapping)
 		if usesLabels && k.isLimitedToNamespaces() && len(c.Spec.Namespaces) == 0 {
 			c.Log.Info("warning: the cache is limited to namespaces, but the coordinator labels objects in all namespaces: "+
@@ -118,7 +110,7 @@ func (c *caches) parentOf(obj client.Object) (*kind, client.ObjectKey) {
 
 // ownsOrIsDraining reports whether the member owns a Virtual Node, or is still finishing its work there before a handoff.
 func (c *caches) ownsOrIsDraining(vn sharding.VirtualNode) (held bool) {
-	c.Look(func(m *sharding.Member) { held = m.Held().Has(vn) })
+	c.Look(func(m *sharding.Member) { held = vn != noVirtualNode && m.Held().Has(vn) })
 	return held
 }
 
@@ -170,10 +162,4 @@ func (c *caches) Clear() {
 	for _, lw := range c.listWatches {
 		lw.reset()
 	}
-}
-
-// isInAny reports whether obj belongs to one of the Virtual Nodes in vns.
-func (c *caches) isInAny(obj client.Object, vns sharding.Set) bool {
-	vn, err := c.mapping.virtualNodeOf(obj)
-	return err == nil && vns.Has(vn)
 }

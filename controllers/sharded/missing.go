@@ -10,10 +10,10 @@ import (
 
 // claimIfMissing makes this member reconcile a request for an object that does not exist, if it owns the Virtual Node of the object's name.
 // A handler may enqueue such a request so that the reconciler creates the object. No cache has it, so all members would drop it otherwise.
-// That needs Options.CompleteReads, with which all members get the same requests. The error is ErrBlocked if it is too early to decide.
+// The error is ErrBlocked if it is too early to decide.
 func (g *guardedReconciler) claimIfMissing(ctx context.Context, key client.ObjectKey) error {
 	k := g.kind
-	if !k.caches.completeReads || !k.existsWithoutOwner || !k.covers(key.Namespace) {
+	if !k.covers(key.Namespace) {
 		return nil
 	}
 	vn := k.caches.VirtualNodeOf(sharding.ObjectRef{Group: k.gvk.Group, Kind: k.gvk.Kind, Namespace: key.Namespace, Name: key.Name}.Key())

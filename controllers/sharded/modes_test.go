@@ -2,7 +2,6 @@ package sharded_test
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"path"
 	"reflect"
@@ -13,17 +12,8 @@ import (
 	"testing"
 )
 
-var completeReadsFlag = flag.Bool("complete-reads", false, "set Options.CompleteReads in all tests that do not choose it themselves")
-
-func hasCompleteReads(t *testing.T) bool {
-	return *completeReadsFlag || strings.HasPrefix(t.Name(), "TestWithCompleteReads/")
-}
-
-// The tests of handoffs and of adoption run again with Options.CompleteReads. The flag -complete-reads does that for all tests.
-func TestWithCompleteReads(t *testing.T) {
-	if *completeReadsFlag {
-		t.Skip("with -complete-reads, the top-level runs of these tests already set CompleteReads, so this test would only repeat them")
-	}
+// The tests of handoffs, reads and adoption run again with NewManager, and with the builder of controller-runtime where they can.
+func TestWithNewManager(t *testing.T) {
 	for _, test := range []func(*testing.T){
 		TestMembersComeAndGo,
 		TestADisconnectedMemberIsReplaced,
@@ -35,6 +25,11 @@ func TestWithCompleteReads(t *testing.T) {
 		TestTransformsApplyToLiveListsAndDeletions,
 		TestAnAdoptedChildComesToTheMemberOfItsParent,
 		TestAnObjectLeavesAfterItsReconcileAndItsChildren,
+		TestControllersAreBuiltAtAnyTime,
+		TestControllersStopAfterTheMemberHasLeft,
+		TestAFinalizerFindsTheUsersOfOtherMembers,
+		TestAnOperatorThatServesItsConversionWebhookRecovers,
+		TestAMemberReportsTheObjectsThatItLoses,
 		TestOneOfTwoParentsGetsTheChild,
 	} {
 		name := runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name()

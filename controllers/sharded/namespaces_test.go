@@ -46,10 +46,10 @@ func (w *world) limitToTwoNamespaces() {
 
 // The members have rights only in their namespaces. Handoffs keep their guarantees, which finish checks.
 func TestAnOperatorThatIsLimitedToNamespacesRuns(t *testing.T) {
-	for name, complete := range map[string]bool{"complete": true, "default": false} {
+	for name, oneLine := range map[string]bool{"new-manager": true, "builder": false} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			w.completeReads = complete
+			w.oneLine = oneLine
 			w.limitToTwoNamespaces()
 			outside := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: w.Namespace, Labels: labelsOf(0)}}
 			w.must(w.Client.Create(t.Context(), outside))
@@ -98,12 +98,12 @@ func TestTheCacheHasToAgreeWithTheGroup(t *testing.T) {
 		"the cache has all namespaces": {},
 		`DefaultNamespaces has "wiki"`: {DefaultNamespaces: map[string]cache.Config{"shop": {}, "wiki": {}}},
 		`ByObject[*v1.Secret].Namespaces has "wiki"`: {DefaultNamespaces: shop, ByObject: secrets(cache.ByObject{Namespaces: map[string]cache.Config{"wiki": {}}})},
-		`DefaultNamespaces["shop"]`:                  {DefaultNamespaces: map[string]cache.Config{"shop": {LabelSelector: selector}}},
-		"ByObject[*v1.Secret]: selectors":            {DefaultNamespaces: shop, ByObject: secrets(cache.ByObject{Label: selector})},
-		"DefaultLabelSelector":                       {DefaultNamespaces: shop, DefaultLabelSelector: selector},
+		`DefaultNamespaces["shop"]: beside cache.AllNamespaces`: {DefaultNamespaces: map[string]cache.Config{
+			"shop": {LabelSelector: selector}, cache.AllNamespaces: {},
+		}},
 	} {
 		opts.Scheme = members.Scheme()
-		g := sharded.New(sharded.Options{WatchGroup: members.Name, Namespace: w.Namespace, Member: "a", CompleteReads: true})
+		g := sharded.New(sharded.Options{WatchGroup: members.Name, Namespace: w.Namespace, Member: "a"})
 		_, err := g.NewCache(rest.CopyConfig(w.Server.Config), opts)
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%v, want an error with %q", err, want)

@@ -15,11 +15,13 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -88,14 +90,18 @@ func TestADisconnectedMemberIsReplaced(t *testing.T) {
 	b := w.join("b", nil)
 	w.shared(a, b)
 	w.reconciled(n, 1)
+	w.must(b.group.Ready(nil))
 	stop := w.writing(n, 2)
 	b.gate.Close()
 	eventually(t, "b is fenced", func() error {
-		if err := b.group.Ready(nil); !errors.Is(err, sharded.ErrFenced) {
+		if err := b.group.Serves(); !errors.Is(err, sharded.ErrFenced) {
 			return fmt.Errorf("ready: %w", err)
 		}
 		return nil
 	})
+	if err := b.group.Ready(nil); err != nil {
+		t.Errorf("a member that was ready is not ready without its Lease, so its webhooks get no requests: %v", err)
+	}
 	w.shared(a)
 	b.gate.Open()
 	w.shared(a, b)
@@ -308,8 +314,7 @@ func TestAChildWithoutALabelIsFound(t *testing.T) {
 	w.reconciled(1, 2)
 }
 
-// Outside of a reconcile, as in a webhook, reads return all objects. Options.UnownedReads can refuse a Get of an
-// object that another member owns.
+// Outside of a reconcile, as in a webhook, reads return all objects.
 func TestReadsOutsideOfAReconcileAreComplete(t *testing.T) {
 	w := newWorld(t)
 	w.build = func(p *participant) error {
@@ -320,27 +325,26 @@ func TestReadsOutsideOfAReconcileAreComplete(t *testing.T) {
 	}
 	w.users(20, 1)
 	a := w.join("a", nil)
-	b := w.join("b", func(o *sharded.Options) { o.UnownedReads = sharded.RefuseRead })
+	b := w.join("b", nil)
 	w.shared(a, b)
 	for i := range 20 {
 		key := client.ObjectKey{Namespace: w.Namespace, Name: fmt.Sprintf("p%d", i)}
 		for _, p := range []*participant{a, b} {
-			obj := &corev1.ConfigMap{}
-			err := p.mgr.GetClient().Get(t.Context(), key, obj)
-			owns := w.Slice(p.name).Owned.Has(w.vnOf(&corev1.ConfigMap{ObjectMeta: w.metaOf(key.Name)}))
-			if refused := errors.Is(err, sharded.ErrNotOwned); refused != (p == b && !owns) || (!refused && err != nil) {
-				t.Errorf("%s, owner %t, reads %s: %v", p.name, owns, key.Name, err)
+			if err := p.mgr.GetClient().Get(t.Context(), key, &corev1.ConfigMap{}); err != nil {
+				t.Errorf("%s reads %s: %v", p.name, key.Name, err)
 			}
 		}
 	}
+	notHidden, err := labels.Parse("!" + sharding.LabelVirtualNode)
+	w.must(err)
 	for _, p := range []*participant{a, b} {
 		for name, opts := range map[string][]client.ListOption{
-			"all": nil, "by field": {client.MatchingFields{"wanted": "1"}}, "by label": {client.HasLabels{sharding.LabelVirtualNode}},
+			"all": nil, "by field": {client.MatchingFields{"wanted": "1"}}, "by label": {client.MatchingLabelsSelector{Selector: notHidden}},
 		} {
 			var typed corev1.ConfigMapList
 			var meta metav1.PartialObjectMetadataList
 			meta.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMapList"))
-			opts = append(opts, client.InNamespace(w.Namespace), client.HasLabels{sharding.LabelVirtualNode})
+			opts = append(opts, client.InNamespace(w.Namespace))
 			if err := errors.Join(p.mgr.GetClient().List(t.Context(), &typed, opts...), p.mgr.GetClient().List(t.Context(), &meta, opts...)); err != nil {
 				t.Fatal(err)
 			}
@@ -408,14 +412,14 @@ func TestInformersHaveTheRequestedType(t *testing.T) {
 // reconciling adds a controller of parents that calls f.
 func reconciling(f func(context.Context, *participant, reconcile.Request) error) func(*participant) error {
 	return func(p *participant) error {
-		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Complete(reconcile.Func(
+		return p.control(controller.Options{}, reconcile.Func(
 			func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 				return reconcile.Result{}, f(ctx, p, req)
 			}))
 	}
 }
 
-// In a reconcile, a list returns the objects that the member owns, and waits until the caches of new Virtual Nodes
+// In a reconcile, a list waits until the caches of new Virtual Nodes
 // are complete. Reads of other objects do not wait.
 func TestReadsWaitForIncompleteCachesOnly(t *testing.T) {
 	w := newWorld(t)
@@ -445,7 +449,7 @@ func TestReadsWaitForIncompleteCachesOnly(t *testing.T) {
 				}
 				close(held)
 				var list corev1.ConfigMapList
-				if err := c.List(ctx, &list, client.InNamespace(w.Namespace), client.HasLabels{sharding.LabelVirtualNode}); err != nil || len(list.Items) != 40 {
+				if err := c.List(ctx, &list, client.InNamespace(w.Namespace)); err != nil || len(list.Items) != 40 {
 					return fmt.Errorf("list: %d objects of 40, %w", len(list.Items), err)
 				}
 				return nil
@@ -586,64 +590,9 @@ func TestWritesOutsideOfAReconcile(t *testing.T) {
 		before := labelled.DeepCopy()
 		labelled.Data = map[string]string{wanted: p.name}
 		err := p.mgr.GetClient().Patch(t.Context(), labelled, client.MergeFrom(before))
-		if owns := w.Slice(p.name).Owned.Has(w.vnOf(labelled)); owns != (err == nil) || (!owns && !errors.Is(err, sharded.ErrNotOwned)) {
+		if owns := w.Slice(p.name).Owned.Has(w.vnOfName("p0")); owns != (err == nil) || (!owns && !errors.Is(err, sharded.ErrNotOwned)) {
 			t.Errorf("%s, owner %t, patches: %v", p.name, owns, err)
 		}
-	}
-}
-
-// In a reconcile, DeleteAllOf deletes only objects of the same Virtual Node.
-func TestDeleteAllOfIsLimitedToTheVirtualNode(t *testing.T) {
-	w := newWorld(t)
-	w.completeReads = false
-	secret := func(name string, vn sharding.VirtualNode, mine string) *corev1.Secret {
-		o := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name, Labels: map[string]string{sharding.LabelVirtualNode: vn.LabelValue(), "mine": mine}}}
-		if err := w.Client.Create(t.Context(), o); err != nil {
-			t.Fatal(err)
-		}
-		return o
-	}
-	own := w.vnOf(&corev1.ConfigMap{ObjectMeta: w.metaOf("p0")})
-	secret("its-own", own, "yes")
-	secret("not-selected", own, "no")
-	foreign := secret("of-another-reconcile", (own+1)%members.VirtualNodes, "yes")
-	remain := func(what string, want ...string) error {
-		var list corev1.SecretList
-		if err := w.Client.List(context.Background(), &list, client.InNamespace(w.Namespace), client.HasLabels{"mine"}); err != nil {
-			return err
-		}
-		var got []string
-		for _, o := range list.Items {
-			got = append(got, o.Name)
-		}
-		if !slices.Equal(got, want) {
-			return fmt.Errorf("%s: %v remain, want %v", what, got, want)
-		}
-		return nil
-	}
-	result := make(chan error, 1)
-	var once sync.Once
-	w.build = reconciling(func(ctx context.Context, p *participant, req reconcile.Request) error {
-		if req.Name != "p0" {
-			return nil
-		}
-		c := p.mgr.GetClient()
-		space := client.InNamespace(w.Namespace)
-		selector := client.MatchingLabels{"mine": "yes"}
-		var errs []error
-		for _, like := range []*corev1.Secret{{}, foreign} {
-			errs = append(errs, c.DeleteAllOf(ctx, like, space, selector), remain("by a reconcile", "not-selected", "of-another-reconcile"))
-		}
-		errs = append(errs, c.DeleteAllOf(sharded.Unguarded(ctx), &corev1.Secret{}, space, selector), remain("unguarded", "not-selected"))
-		once.Do(func() { result <- errors.Join(errs...) })
-		return nil
-	})
-	w.join("a", nil)
-	if err := w.user("p0", 1); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-result; err != nil {
-		t.Error(err)
 	}
 }
 
@@ -672,9 +621,9 @@ func TestReadsWithoutACopyDoNotChangeTheCache(t *testing.T) {
 }
 
 func TestOptionsAreChecked(t *testing.T) {
-	g := sharded.New(sharded.Options{WatchGroup: "a.b", Namespace: "ns", Member: "m", MaxLiveReads: -2, UnownedReads: "Perhaps", Resync: sharded.Resync{Period: 90 * time.Second}})
+	g := sharded.New(sharded.Options{WatchGroup: "a.b", Namespace: "ns", Member: "m", MaxLiveReads: -2, Resync: sharded.Resync{Period: 90 * time.Second}})
 	_, err := g.NewCache(&rest.Config{}, cache.Options{})
-	for _, want := range []string{`WatchGroup: "a.b"`, "MaxLiveReads: -2", `UnownedReads: "Perhaps"`, "Resync.period: 1m30s"} {
+	for _, want := range []string{`WatchGroup: "a.b"`, "MaxLiveReads: -2", "Resync.period: 1m30s"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: does not have %q", err, want)
 		}

@@ -10,21 +10,10 @@ import (
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
-// UnownedReads says how Get handles an object that another member owns.
-type UnownedReads string
-
-const (
-	// ReadLive makes Get read the object from the API server.
-	ReadLive UnownedReads = "Live"
-	// RefuseRead makes Get fail with ErrNotOwned.
-	RefuseRead UnownedReads = "Refuse"
-)
-
 // A Record is one action of a member, such as the start of a reconcile. Its method String returns it as one line, and it can be encoded as JSON.
 type Record = history.Record
 
-// Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, set only WatchGroup and
-// CompleteReads.
+// Options configure a Group. In a Pod that has POD_NAME, POD_NAMESPACE and POD_UID in its environment, set only WatchGroup.
 type Options struct {
 	// WatchGroup is the name of the WatchGroup. If it is empty, the manager is not sharded.
 	WatchGroup string
@@ -45,18 +34,9 @@ type Options struct {
 	// the member's lock: it has to be quick and safe for concurrent use, and must not call this package.
 	Record func(Record)
 
-	// CompleteReads makes lists and watches of the group's kinds include all objects, as they do with one replica. Set it in every new
-	// program. The first List or Watches of a kind makes the member cache the whole kind, but For, Owns, Builder.WatchesOwn and a
-	// List with OwnObjects do not.
-	//
-	// Without it, a List in a reconcile or in a handler of Watches returns only the member's own objects, and handlers get no events for
-	// other objects. The member logs a warning for each kind.
-	CompleteReads bool
-	// UnownedReads says how Get handles an object that another member owns. It defaults to ReadLive.
-	UnownedReads UnownedReads
 	// MaxLiveReads limits how many reads of the group's kinds go to the API server at the same time. Zero means 16.
 	MaxLiveReads int
-	// Resync replaces cache.Options.SyncPeriod for the group's kinds.
+	// Resync schedules the periodic reconciles of the group's kinds.
 	Resync Resync
 }
 
@@ -66,9 +46,7 @@ type Pod = membership.Pod
 const defaultMaxLiveReads = 16
 
 func (o Options) withDefaults() Options {
-	o.UnownedReads = cmp.Or(o.UnownedReads, ReadLive)
 	o.MaxLiveReads = cmp.Or(o.MaxLiveReads, defaultMaxLiveReads)
-	o.Resync = o.Resync.withDefaults()
 	return o
 }
 
@@ -87,9 +65,6 @@ func (o Options) membershipOptions() membership.Options {
 // validate returns the errors of all invalid options, joined into one error.
 func (o Options) validate() error {
 	var errs []error
-	if o.UnownedReads != ReadLive && o.UnownedReads != RefuseRead {
-		errs = append(errs, fmt.Errorf("UnownedReads: %q is neither %q nor %q", o.UnownedReads, ReadLive, RefuseRead))
-	}
 	if o.MaxLiveReads < 0 {
 		errs = append(errs, fmt.Errorf("MaxLiveReads: %d is negative", o.MaxLiveReads))
 	}

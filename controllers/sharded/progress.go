@@ -120,7 +120,6 @@ func (c *caches) trackProgress(p *queueProgress, k *kind, q requestQueue) {
 		p.kind = k
 		p.queue = q
 		p.lastMarkerDequeued = true
-		p.runningReconciles = make(map[int]int)
 		c.progress = append(c.progress, p)
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/drover-sh/drover/internal/sharding/history"
 )
 
-var _ reconcile.Reconciler = (*guardedReconciler)(nil)
+var _ shardedReconciler = (*guardedReconciler)(nil)
 
 // A guardedReconciler calls the inner reconciler for objects that this member owns. It drops the requests for all other objects, because
 // the members that own these objects have the same requests.
@@ -24,6 +24,22 @@ type guardedReconciler struct {
 	progress queueProgress
 	// losses is nil unless the controller has Builder.OnLost.
 	losses *lossReporter
+}
+
+// newGuardedReconciler returns the reconciler for a controller of kind k. onLost may be nil.
+func newGuardedReconciler(inner reconcile.Reconciler, k *kind, r *reader, onLost func(context.Context, reconcile.Request)) *guardedReconciler {
+	guarded := &guardedReconciler{inner: inner, kind: k, reader: r}
+	guarded.progress.runningReconciles = make(map[int]int)
+	if onLost != nil {
+		guarded.losses = newLossReporter(k, onLost)
+	}
+	return guarded
+}
+
+// followQueue implements shardedReconciler.
+func (g *guardedReconciler) followQueue(ctx context.Context, q requestQueue) {
+	g.kind.caches.trackProgress(&g.progress, g.kind, q)
+	g.losses.start(ctx, q)
 }
 
 // Reconcile implements reconcile.Reconciler.

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	toolscache "k8s.io/client-go/tools/cache"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
 )
@@ -30,24 +29,24 @@ func startRelay(ctx context.Context, full *fullCache, l *listener) (toolscache.D
 
 // OnAdd implements toolscache.ResourceEventHandler.
 func (r relay) OnAdd(obj any, inInitialList bool) {
-	added := obj.(client.Object)
-	r.passOn(notification{newObj: added, version: versionOf(added), inInitialList: inInitialList})
+	added := obj.(*entry)
+	r.passOn(notification{newObj: added.object(), vn: added.vn, version: added.version, inInitialList: inInitialList})
 }
 
 // OnUpdate implements toolscache.ResourceEventHandler.
 func (r relay) OnUpdate(oldObj, newObj any) {
-	updated := newObj.(client.Object)
-	r.passOn(notification{oldObj: oldObj.(client.Object), newObj: updated, version: versionOf(updated)})
+	updated := newObj.(*entry)
+	r.passOn(notification{oldObj: oldObj.(*entry).object(), newObj: updated.object(), vn: updated.vn, version: updated.version})
 }
 
 // OnDelete implements toolscache.ResourceEventHandler.
 func (r relay) OnDelete(obj any) {
 	if tombstone, ok := obj.(toolscache.DeletedFinalStateUnknown); ok {
-		r.passOn(notification{oldObj: tombstone.Obj.(client.Object), finalStateUnknown: true})
+		r.passOn(notification{oldObj: tombstone.Obj.(*entry).object(), finalStateUnknown: true})
 		return
 	}
-	deleted := obj.(client.Object)
-	r.passOn(notification{oldObj: deleted, version: versionOf(deleted)})
+	deleted := obj.(*entry)
+	r.passOn(notification{oldObj: deleted.object(), vn: deleted.vn, version: deleted.version})
 }
 
 // passOn queues the call of the handler. First it records the change, so that the reconcile that follows reads nothing older.
@@ -55,7 +54,7 @@ func (r relay) passOn(n notification) {
 	lw := r.full.listWatch
 	lw.kind.caches.DoWork(func(*sharding.Member) {
 		if !n.finalStateUnknown {
-			lw.sawInFullCache(n.object(), n.version)
+			lw.sawElsewhere(n.object(), n.vn, n.version)
 		}
 		if n.newObj == nil {
 			delete(r.listener.relayed, storeKeyOf(n.oldObj))

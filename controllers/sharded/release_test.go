@@ -90,7 +90,7 @@ func TestAReleaseWaitsForTheRemovalOfAFinalizer(t *testing.T) {
 	if err := a.mgr.GetClient().Patch(t.Context(), parent, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))); err != nil {
 		t.Fatal(err)
 	}
-	if known := a.release(w.vnOf(parent), resume); !newer(known, parent) {
+	if known := a.release(w.vnOfName("p0"), resume); !newer(known, parent) {
 		t.Errorf("released with %v, want a version after %s", known, parent.ResourceVersion)
 	}
 }
@@ -104,11 +104,11 @@ func TestTheNextOwnerListsAfterTwoDeletionsOfOneName(t *testing.T) {
 	w.shared(a)
 	resume := a.pauseWatches()
 	c := a.mgr.GetClient()
-	parent := &corev1.ConfigMap{ObjectMeta: w.metaOf("p0")}
-	if err := errors.Join(c.Delete(t.Context(), parent), c.Create(t.Context(), parent), c.Delete(t.Context(), parent)); err != nil {
+	parent := func() client.Object { return &corev1.ConfigMap{ObjectMeta: w.metaOf("p0")} }
+	if err := errors.Join(c.Delete(t.Context(), parent()), c.Create(t.Context(), parent()), c.Delete(t.Context(), parent())); err != nil {
 		t.Fatal(err)
 	}
-	if known := a.release(w.vnOf(parent), resume); known != nil {
+	if known := a.release(w.vnOfName("p0"), resume); known != nil {
 		t.Errorf("released with %v, want no versions", known)
 	}
 }

@@ -15,8 +15,8 @@ import (
 // Resync configures the periodic reconciles that happen without an event. Each object is due at its own time within the period, so that the
 // objects are not all enqueued at once.
 type Resync struct {
-	// Period is the time between two resyncs of an object. It has to be a multiple of Slice. Zero means 10 hours, as in
-	// controller-runtime. A negative value disables resyncs.
+	// Period is the time between two resyncs of an object. It has to be a multiple of Slice. Zero means cache.Options.SyncPeriod, which is
+	// 10 hours by default. A negative value disables resyncs.
 	Period time.Duration
 	// Tick is the time between two checks for objects that are due. Zero means a minute, or Slice if that is shorter.
 	Tick time.Duration
@@ -33,12 +33,29 @@ const (
 	minDefaultResyncTick = time.Second
 )
 
-func (r Resync) withDefaults() Resync {
+// withDefaults fills in the empty fields. syncPeriod is cache.Options.SyncPeriod, and may be nil.
+func (r Resync) withDefaults(syncPeriod *time.Duration) Resync {
+	if r.Period == 0 && syncPeriod != nil {
+		r = r.withSyncPeriod(*syncPeriod)
+	}
 	r.Period = cmp.Or(r.Period, defaultResyncPeriod)
 	r.Slice = cmp.Or(r.Slice, defaultResyncSlice)
 	if r.Tick == 0 {
 		r.Tick = min(defaultResyncTick, max(r.Slice, minDefaultResyncTick))
 	}
+	return r
+}
+
+// withSyncPeriod sets Period to the valid value that is nearest to syncPeriod. As in controller-runtime, zero disables resyncs.
+func (r Resync) withSyncPeriod(syncPeriod time.Duration) Resync {
+	if syncPeriod <= 0 {
+		return Resync{Period: -1}
+	}
+	if r.Slice == 0 && syncPeriod%defaultResyncSlice != 0 {
+		r.Slice = time.Second
+	}
+	slice := cmp.Or(r.Slice, defaultResyncSlice)
+	r.Period = max(syncPeriod.Round(slice), slice)
 	return r
 }
 
@@ -58,7 +75,8 @@ func (r Resync) schedule() sharding.Resync { return sharding.Resync{Period: r.Pe
 
 // runResync calls the event handlers for the objects whose resync is due, until ctx ends. Every member computes the same times, so an
 // object keeps its resync time when it moves to another member.
-func (c *caches) runResync(ctx context.Context, config Resync) {
+func (c *caches) runResync(ctx context.Context) {
+	config := c.resync
 	if config.isDisabled() {
 		return
 	}
@@ -82,7 +100,7 @@ func (k *kind) resync(keys []string, served sharding.Set) {
 	var notifications []notification
 	for _, key := range keys {
 		obj, ok := k.store.get(key)
-		if ok && k.caches.isInAny(obj, served) {
+		if ok && k.store.isInAny(key, served) {
 			notifications = append(notifications, notification{oldObj: obj, newObj: obj})
 		}
 	}

@@ -19,9 +19,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
@@ -417,13 +419,13 @@ func TestNamespacesAreEnoughForWrites(t *testing.T) {
 }
 
 func TestWrongCombinationsAreRefused(t *testing.T) {
-	open := func(change func(*lbv1alpha1.WatchGroupSpec)) (*world, error) {
+	open := func(change func(*lbv1alpha1.WatchGroupSpec)) error {
 		w := newWorldOn(t, members.Shared(t), change)
 		g := sharded.New(sharded.Options{WatchGroup: members.Name, Namespace: w.Namespace, Member: "a"})
 		_, err := g.NewCache(rest.CopyConfig(w.Server.Config), cache.Options{Scheme: members.Scheme()})
-		return w, err
+		return err
 	}
-	_, err := open(func(s *lbv1alpha1.WatchGroupSpec) {
+	err := open(func(s *lbv1alpha1.WatchGroupSpec) {
 		byNamespace(s)
 		s.Resources = slices.Clone(s.Resources)
 		s.Resources[1].Resource = "nodes"
@@ -431,18 +433,30 @@ func TestWrongCombinationsAreRefused(t *testing.T) {
 	if want := `spec.resources[1]: "nodes" is cluster-scoped`; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("%v: does not have %q", err, want)
 	}
-	w, err := open(byUID)
-	if err != nil {
-		t.Fatal(err)
-	}
+}
+
+// With shardKey UID, a parent and its child can belong to different members. The parent's member needs the child's events.
+func TestOwnsWorksWithShardKeyUID(t *testing.T) {
+	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) {
+		byUID(s)
+		s.Resources = []lbv1alpha1.Resource{{Resource: "configmaps"}}
+	})
+	var calls journal
 	w.build = func(p *participant) error {
-		err := buildParents(p)
-		for _, want := range []string{"Owns(*v1.Secret)", `spec.shardKey "UID"`, w.Namespace + "/" + members.Name} {
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%v: does not have %q", err, want)
-			}
-		}
-		return buildNoter(p)
+		ignoresOwnEvents := builder.WithPredicates(predicate.NewPredicateFuncs(func(client.Object) bool { return false }))
+		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}, ignoresOwnEvents).Owns(&corev1.ConfigMap{}).Complete(reconcile.Func(
+			func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+				calls.add(req.Name + ".")
+				return reconcile.Result{}, nil
+			}))
 	}
-	w.shared(w.join("a", nil))
+	a := w.join("a", nil)
+	b := w.join("b", nil)
+	w.shared(a, b)
+	for i := range 10 {
+		parent := w.create(&corev1.ConfigMap{}, fmt.Sprint("parent-", i), 0, nil)
+		w.shared(a, b)
+		w.create(&corev1.ConfigMap{}, fmt.Sprint("child-", i), 0, parent)
+		calls.await(t, parent.GetName()+".")
+	}
 }

@@ -17,6 +17,8 @@ const (
 	// deletedTTL is how long the store remembers the Virtual Node of a deleted object. Controllers may still have requests for such an
 	// object, so this is longer than the maximum back-off of a work queue.
 	deletedTTL = time.Hour
+	// createdTTL is how long the store expects the watch to report an object that this member has created.
+	createdTTL = time.Minute
 )
 
 // A transferStage is the progress of a cached object's transfer to another Virtual Node.
@@ -33,12 +35,15 @@ const (
 // A store has the objects of one kind, for the Virtual Nodes that this member owns or is about to own. Reads of the indexer need no lock.
 // Every other access needs the member's lock, so that the store stays consistent with the sharding.Member.
 type store struct {
-	mapping mapping
 	indexer toolscache.Indexer
+	// vnByKey has the Virtual Node of each object. The objects themselves do not have it, as the program must not see their labels.
+	vnByKey map[string]sharding.VirtualNode
 	// byVN has the same objects as the indexer, by Virtual Node and key. Handoffs use it, because it is faster than an index.
 	byVN map[sharding.VirtualNode]map[string]client.Object
 	// recentlyDeleted maps the key of a recently deleted object to the Virtual Node that the object was in.
 	recentlyDeleted *expiring.Expiring
+	// recentlyCreated maps the key of a new object to its creation: see created.go.
+	recentlyCreated *expiring.Expiring
 	// transferStages maps the key of each object in transit to the stage of its transfer.
 	transferStages map[string]transferStage
 }
@@ -53,7 +58,8 @@ func newStore(c *caches) *store {
 	}
 	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc, ownerIndex: indexByOwner}
 	return &store{
-		mapping:         c.mapping,
+		vnByKey:         make(map[string]sharding.VirtualNode),
+		recentlyCreated: expiring.NewExpiring(),
 		indexer:         toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers),
 		byVN:            make(map[sharding.VirtualNode]map[string]client.Object),
 		recentlyDeleted: expiring.NewExpiring(),
@@ -82,22 +88,27 @@ func (s *store) get(key string) (client.Object, bool) {
 // hasIn reports whether the store has the object with this key in vn.
 func (s *store) hasIn(vn sharding.VirtualNode, key string) bool { return s.byVN[vn][key] != nil }
 
+// isInAny reports whether the store has the object with this key in one of vns.
+func (s *store) isInAny(key string, vns sharding.Set) bool {
+	vn, ok := s.vnByKey[key]
+	return ok && vns.Has(vn)
+}
+
 // put stores obj in vn. It replaces an earlier version of the object, even if that version is in another Virtual Node. It also resets the
 // object's transfer stage.
 func (s *store) put(obj client.Object, vn sharding.VirtualNode) {
 	key := storeKeyOf(obj)
-	if old, ok := s.get(key); ok {
-		oldVN, err := s.mapping.virtualNodeOf(old)
-		if err == nil && oldVN != vn {
-			s.removeFromVN(oldVN, key)
-		}
+	if oldVN, ok := s.vnByKey[key]; ok && oldVN != vn {
+		s.removeFromVN(oldVN, key)
 	}
+	s.vnByKey[key] = vn
 	if s.byVN[vn] == nil {
 		s.byVN[vn] = make(map[string]client.Object)
 	}
 	s.byVN[vn][key] = obj
 	_ = s.indexer.Update(obj) // fails only for objects without metadata
 	s.recentlyDeleted.Delete(key)
+	s.recentlyCreated.Delete(key)
 	delete(s.transferStages, key)
 }
 
@@ -121,6 +132,7 @@ func (s *store) removeDeleted(obj client.Object, vn sharding.VirtualNode) {
 // remove removes an object from the store. The object may still exist in the API server.
 func (s *store) remove(obj client.Object, vn sharding.VirtualNode) {
 	s.removeFromVN(vn, storeKeyOf(obj))
+	delete(s.vnByKey, storeKeyOf(obj))
 	_ = s.indexer.Delete(obj)
 	delete(s.transferStages, storeKeyOf(obj))
 }
@@ -143,6 +155,8 @@ func (s *store) forget(lw *listWatch, vns sharding.Set) {
 
 func (s *store) clear() {
 	clear(s.byVN)
+	clear(s.vnByKey)
+	s.recentlyCreated = expiring.NewExpiring()
 	clear(s.transferStages)
 	_ = s.indexer.Replace(nil, "")
 }

@@ -15,7 +15,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
+	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -40,6 +42,7 @@ import (
 
 func TestMain(m *testing.M) {
 	log.SetLogger(funcr.New(func(_, line string) { logged.add(line) }, funcr.Options{}))
+	klog.SetLogger(logr.Discard()) // leader election
 	members.Main(m)
 }
 
@@ -60,8 +63,10 @@ type world struct {
 	build  func(*participant) error // adds the controllers of a member
 	cache  cache.Options
 	spaces []string // the namespaces of the parents
-	// completeReads is the option of all members.
-	completeReads bool
+	// oneLine is true if the members use NewManager and the builder of controller-runtime.
+	oneLine bool
+	// options changes the manager's options of all members. It may be nil.
+	options func(*ctrl.Options)
 	// config is the user of all members.
 	config *rest.Config
 }
@@ -71,7 +76,8 @@ func newWorld(t *testing.T) *world { return newWorldOn(t, members.Shared(t), nil
 func newWorldOn(t *testing.T, s *members.Server, change func(*lbv1alpha1.WatchGroupSpec)) *world {
 	logged.reset()
 	g := members.New(t, s, change)
-	w := &world{Group: g, build: buildParents, spaces: []string{g.Namespace}, completeReads: hasCompleteReads(t), config: s.Config}
+	w := &world{Group: g, build: buildParents, spaces: []string{g.Namespace}, oneLine: strings.HasPrefix(t.Name(), "TestWithNewManager/"), config: s.Config}
+	w.accepted()
 	t.Cleanup(func() {
 		for _, space := range w.spaces {
 			for _, obj := range []client.Object{&corev1.ConfigMap{}, &corev1.Secret{}} {
@@ -98,22 +104,33 @@ func (w *world) join(name string, change func(*sharded.Options)) *participant {
 	w.T.Helper()
 	p := &participant{world: w, name: name}
 	o := sharded.Options{WatchGroup: members.Name, Namespace: w.Namespace, Member: name, LeaveTimeout: 4 * time.Second, Record: w.Tape.Add}
-	o.CompleteReads = w.completeReads
 	if change != nil {
 		change(&o)
 	}
 	p.group = sharded.New(o)
 	config := rest.CopyConfig(w.config)
 	config.Wrap(p.gate.Wrap)
-	var err error
-	p.mgr, err = ctrl.NewManager(config, ctrl.Options{
-		Scheme: members.Scheme(), NewCache: p.group.NewCache, NewClient: p.group.NewClient, Metrics: metricsserver.Options{BindAddress: "0"},
+	options := ctrl.Options{
+		Scheme: members.Scheme(), Metrics: metricsserver.Options{BindAddress: "0"},
 		// The priority queue of controller-runtime v0.24 may deadlock when it is shut down.
 		Controller:              ctrlconfig.Controller{SkipNameValidation: ptr.To(true), UsePriorityQueue: ptr.To(false)},
 		Cache:                   w.cache,
 		Logger:                  logr.Discard(),
 		GracefulShutdownTimeout: ptr.To(2 * members.Patience),
-	})
+		// A leader that loses its Lease stops. That must not happen on a slow machine, or while a test cuts the network.
+		LeaseDuration: ptr.To(time.Hour), RenewDeadline: ptr.To(time.Hour / 2), RetryPeriod: ptr.To(200 * time.Millisecond),
+	}
+	if w.options != nil {
+		w.options(&options)
+	}
+	var err error
+	if w.oneLine {
+		p.mgr, err = p.group.NewManager(config, options)
+	} else {
+		options.NewCache = p.group.NewCache
+		options.NewClient = p.group.NewClient
+		p.mgr, err = ctrl.NewManager(config, options)
+	}
 	if err != nil {
 		w.T.Fatal(err)
 	}
@@ -121,9 +138,12 @@ func (w *world) join(name string, change func(*sharded.Options)) *participant {
 		w.T.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
+	if !w.oneLine {
+		ctx = p.group.LeaveOn(ctx)
+	}
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := p.mgr.Start(p.group.LeaveOn(ctx)); err != nil {
+		if err := p.mgr.Start(ctx); err != nil {
 			w.T.Errorf("member %s: %v", name, err)
 		}
 	})
@@ -136,8 +156,21 @@ func buildNothing(*participant) error { return nil }
 
 // buildParents adds the controller of parents and children.
 func buildParents(p *participant) error {
-	return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Owns(&corev1.Secret{}).
-		WithOptions(controller.Options{MaxConcurrentReconciles: 4}).Complete(&parentReconciler{p.mgr.GetClient(), p})
+	return p.control(controller.Options{MaxConcurrentReconciles: 4}, &parentReconciler{p.mgr.GetClient(), p}, &corev1.Secret{})
+}
+
+// control adds a controller of parents, with the builder that the world's members use.
+func (p *participant) control(options controller.Options, r reconcile.Reconciler, owned ...client.Object) error {
+	plain := ctrl.NewControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).WithOptions(options)
+	explicit := sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).WithOptions(options)
+	for _, obj := range owned {
+		plain.Owns(obj)
+		explicit.Owns(obj)
+	}
+	if p.oneLine {
+		return plain.Complete(r)
+	}
+	return explicit.Complete(r)
 }
 
 // A parentReconciler is an ordinary reconciler: it creates and updates a child for every parent, and then writes the
@@ -156,9 +189,9 @@ func (r *parentReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 		return reconcile.Result{}, nil // the API server's own
 	}
 	var child corev1.Secret
-	switch err := r.Get(ctx, req.NamespacedName, &child); {
+	switch err := r.findChild(ctx, req, &child); {
 	case apierrors.IsNotFound(err):
-		child = corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: req.Namespace, Name: req.Name, Labels: parent.Labels},
+		child = corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: req.Namespace, Name: req.Name, Labels: r.labelsOfChild(req.Name)},
 			StringData: map[string]string{wanted: parent.Data[wanted]}}
 		if err := controllerutil.SetControllerReference(&parent, &child, r.Scheme()); err != nil {
 			return reconcile.Result{}, err
@@ -178,6 +211,27 @@ func (r *parentReconciler) Reconcile(ctx context.Context, req reconcile.Request)
 		r.wrote(ctx, children, &child, false)
 	}
 	return reconcile.Result{}, r.note(ctx, &parent)
+}
+
+// labelsOfChild returns the labels of a child, with those that the webhook would add.
+func (w *world) labelsOfChild(parent string) map[string]string {
+	return labels.Merge(w.metaOf(parent).Labels, map[string]string{"parent": parent})
+}
+
+// findChild is a Get. With NewManager it is a List, so that the history has the reads that use the index.
+func (r *parentReconciler) findChild(ctx context.Context, req reconcile.Request, child *corev1.Secret) error {
+	if !r.oneLine {
+		return r.Get(ctx, req.NamespacedName, child)
+	}
+	var found corev1.SecretList
+	if err := r.List(ctx, &found, client.InNamespace(req.Namespace), client.MatchingLabels{"parent": req.Name}); err != nil {
+		return err
+	}
+	if len(found.Items) == 0 {
+		return apierrors.NewNotFound(corev1.Resource("secrets"), req.Name)
+	}
+	*child = found.Items[0]
+	return nil
 }
 
 // note writes the observed generation to a parent.
@@ -211,6 +265,8 @@ func (r *parentReconciler) orphan(ctx context.Context, req reconcile.Request, er
 }
 
 func (r *parentReconciler) wrote(ctx context.Context, res sharding.Resource, obj client.Object, deleted bool) {
+	obj = obj.DeepCopyObject().(client.Object)
+	obj.SetLabels(r.metaOf(obj.GetName()).Labels) // the client has hidden them
 	r.Tape.Add(history.Record{Kind: history.Wrote, Actor: history.Reconciler, Member: r.name, Session: sharded.SessionOf(ctx), VN: r.vnOf(obj), Resource: r.watchOf(res, obj.GetNamespace()),
 		Object: key(obj), Version: sharding.Version(obj.GetResourceVersion()), Deleted: deleted})
 }
@@ -239,6 +295,11 @@ func (w *world) vnOf(obj client.Object) sharding.VirtualNode {
 		return -1
 	}
 	return vn
+}
+
+// vnOfName returns the Virtual Node of a parent with this name.
+func (w *world) vnOfName(name string) sharding.VirtualNode {
+	return w.vnOf(&corev1.ConfigMap{ObjectMeta: w.metaOf(name)})
 }
 
 // labelsFor returns the labels that the webhook sets on an object.
@@ -346,7 +407,7 @@ func (w *world) shared(members ...*participant) {
 	for _, p := range members {
 		names = append(names, p.name)
 		// After a restart of the API server, the slice may belong to an ended session.
-		eventually(w.T, p.name+" is ready", func() error { return p.group.Ready(nil) })
+		eventually(w.T, p.name+" is ready", func() error { return p.group.Serves() })
 	}
 	w.Shared(names...)
 	for _, p := range members {

@@ -77,7 +77,7 @@ func newTransfers(c *caches, buckets sharding.Buckets, config *rest.Config, opts
 	if err != nil {
 		return nil, err
 	}
-	writer, err := newWriter(config, opts, c.Policy.RequestTimeout)
+	writer, err := newWriter(client.New, config, opts, c.Policy.RequestTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -111,19 +111,19 @@ func hasHashKey(obj client.Object) bool {
 	return obj.GetAnnotations()[sharding.AnnotationHashKey] != ""
 }
 
-// readLive reads an object from the API server. It returns nil if the object does not exist, or has no valid Virtual Node label.
+// readLive reads an object from the API server. It returns nil if the object does not exist, has no valid Virtual Node label, or is outside of
+// the cache's selectors.
 func (t *transfers) readLive(ctx context.Context, k *kind, key client.ObjectKey) (*liveObject, error) {
-	obj := &metav1.PartialObjectMetadata{}
-	obj.SetGroupVersionKind(k.gvk)
 	t.caches.metrics.liveReads("transfer").Inc()
-	if err := t.apiReader.Get(ctx, key, obj); err != nil {
-		return nil, client.IgnoreNotFound(err)
+	obj, err := k.listWatchIn(key.Namespace).getLive(ctx, t.apiReader, key, onlyMetadata)
+	if obj == nil {
+		return nil, err
 	}
 	vn, err := t.caches.mapping.virtualNodeOf(obj)
 	if err != nil {
 		return nil, nil
 	}
-	return &liveObject{PartialObjectMetadata: obj, kind: k, vn: vn}, nil
+	return &liveObject{PartialObjectMetadata: obj.(*metav1.PartialObjectMetadata), kind: k, vn: vn}, nil
 }
 
 // requestPrefix returns the prefix of this WatchGroup's transfer annotations: "<namespace>/<name>/". The admission policy that protects the
@@ -191,10 +191,12 @@ func (t *transfers) requestTransfer(ctx context.Context, j *job, obj *liveObject
 // relabel changes the labels of obj, which moves obj to destination.
 func (t *transfers) relabel(ctx context.Context, j *job, obj *liveObject, destination sharding.VirtualNode) error {
 	t.caches.DoWork(func(*sharding.Member) { obj.kind.store.markRelabelStarted(obj) })
-	return t.patchMetadata(ctx, j, obj, labelsField, map[string]any{
-		sharding.LabelVirtualNode: destination.LabelValue(),
-		sharding.LabelBucket:      strconv.Itoa(t.buckets.Of(destination)),
-	})
+	return t.patchMetadata(ctx, j, obj, labelsField, t.labelsOf(destination))
+}
+
+// labelsOf returns the labels of the objects in vn.
+func (t *transfers) labelsOf(vn sharding.VirtualNode) map[string]string {
+	return map[string]string{sharding.LabelVirtualNode: vn.LabelValue(), sharding.LabelBucket: strconv.Itoa(t.buckets.Of(vn))}
 }
 
 // removeRequest removes the annotation that requests the transfer of obj. That completes or cancels the transfer.
@@ -211,7 +213,7 @@ const (
 )
 
 // patchMetadata merges the given entries into the labels or the annotations of obj. It fails if the object has changed since it was read.
-func (t *transfers) patchMetadata(ctx context.Context, j *job, obj *liveObject, field metadataField, values map[string]any) error {
+func (t *transfers) patchMetadata(ctx context.Context, j *job, obj *liveObject, field metadataField, values any) error {
 	metadata := map[string]any{"uid": obj.UID, "resourceVersion": obj.ResourceVersion, string(field): values}
 	data, err := json.Marshal(map[string]any{"metadata": metadata})
 	if err != nil {

@@ -112,7 +112,7 @@ func adoptByApply(ctx context.Context, c client.Client, parent *corev1.ConfigMap
 func adopting(adopt adopter, report func(error)) func(*participant) error {
 	return func(p *participant) error {
 		c := p.mgr.GetClient()
-		return sharded.ControllerManagedBy(p.mgr).For(&corev1.ConfigMap{}).Owns(&corev1.Secret{}).Complete(reconcile.Func(
+		return p.control(controller.Options{}, reconcile.Func(
 			func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 				var parent corev1.ConfigMap
 				if err := c.Get(ctx, req.NamespacedName, &parent); err != nil || parent.Data[wanted] == "" {
@@ -121,7 +121,7 @@ func adopting(adopt adopter, report func(error)) func(*participant) error {
 				err := adopt(ctx, c, &parent)
 				report(err)
 				return reconcile.Result{}, err
-			}))
+			}), &corev1.Secret{})
 	}
 }
 
@@ -493,7 +493,7 @@ func TestACancelledTransferDoesNotBlockALaterAdoption(t *testing.T) {
 	w.adopted(child, parent)
 }
 
-// An apply has no label, so the member assumes that it owns the object, as it does without transfers.
+// The author of an apply does not know whether it adopts, so the apply is sent even if the child stays.
 func TestAnApplyAdoptsAChildWhoseOwnerCancelsTheTransfer(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) { s.Lease.RequestTimeout.Duration = 3 * time.Second })
 	w.permit("secrets")

@@ -8,6 +8,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
@@ -279,13 +280,13 @@ func (t *transfers) completeTransfer(ctx context.Context, j *job, obj *liveObjec
 // readChildren asks the API server for the children of obj in the same Virtual Node. It skips children with a hash key annotation, because
 // they are not transferred with their parent.
 func (t *transfers) readChildren(ctx context.Context, obj *liveObject) ([]*liveObject, error) {
-	inSameVN := client.MatchingLabels{sharding.LabelVirtualNode: obj.vn.LabelValue()}
+	inSameVN := labels.SelectorFromSet(labels.Set{sharding.LabelVirtualNode: obj.vn.LabelValue()})
 	var children []*liveObject
 	for _, k := range t.caches.kinds {
 		if obj.kind.namespaced && !k.namespaced {
 			continue // a namespaced object cannot own a cluster-scoped object
 		}
-		listed, err := k.listLive(ctx, t.apiReader, k.newMetadataList, obj.Namespace, inSameVN)
+		listed, err := k.listLive(ctx, t.apiReader, onlyMetadata, obj.Namespace, inSameVN)
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", k.resource, err)
 		}

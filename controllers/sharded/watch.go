@@ -2,14 +2,16 @@ package sharded
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
+	"net/http"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
@@ -22,9 +24,6 @@ const (
 	pageSize = 5000
 	// noVirtualNode is passed to sharding.Member.Event for a bookmark, and for an object without a Virtual Node.
 	noVirtualNode sharding.VirtualNode = -1
-
-	conversionAdvice = "list failed, because a conversion webhook does not answer. If the members serve it, their readiness must not depend " +
-		"on Group.Ready, which waits for this list: remove that check, or set publishNotReadyAddresses in the webhook's Service"
 )
 
 // A listWatch lists and watches the objects of a kind in one namespace or in all, and puts them into the kind's cache.
@@ -33,9 +32,11 @@ type listWatch struct {
 	client client.WithWatch
 	// namespace is empty for all namespaces.
 	namespace string
+	// config has the selectors and the transform of the cache's options: see cache_options.go.
+	config cache.Config
 	// resource is the name by which the sharding.Member knows this watch: see namespaces.go.
 	resource sharding.Resource
-	// fullCaches has the objects of all members, if Options.CompleteReads has needed them.
+	// fullCaches has the objects of all members, if a list or a watch has needed them.
 	fullCaches fullCaches
 
 	// The member's lock guards the fields below.
@@ -53,7 +54,7 @@ type listWatch struct {
 // reset forgets what belongs to a session. The caller holds the member's lock.
 func (lw *listWatch) reset() {
 	lw.listDelay = 0
-	lw.seen = seenVersions{}
+	lw.seen = seenVersions{elsewhere: make(versionsByVN)}
 }
 
 // listIntoCache lists the objects of the Virtual Nodes in l.VNs, and replaces their cached objects with the result. It discards the result
@@ -113,13 +114,23 @@ func (lw *listWatch) applyList(m *sharding.Member, l sharding.List, objs []clien
 // backOffAfterFailedList logs a failed list, and increases the delay before the next list. The caller holds the member's lock.
 func (lw *listWatch) backOffAfterFailedList(l sharding.List, err error) {
 	k := lw.kind
-	if strings.Contains(err.Error(), "conversion webhook") { // the API server has no reason or cause for this
-		k.caches.Log.Error(err, conversionAdvice, "resource", lw.resource)
+	if isServerFailure(err) {
+		k.caches.serverHasFailed.Store(true)
+		k.caches.Log.Error(err, "list failed", "resource", lw.resource)
 	} else {
 		k.caches.LogRetry(err, "list failed", "resource", lw.resource)
 	}
 	k.caches.Record(history.Record{Kind: history.Lost, Resource: lw.resource, VNs: l.VNs})
 	lw.listDelay = membership.Longer(lw.listDelay)
+}
+
+// isServerFailure reports whether the API server has accepted a request and could not carry it out, as when a conversion webhook is down.
+func isServerFailure(err error) bool {
+	var status apierrors.APIStatus
+	if !errors.As(err, &status) {
+		return false
+	}
+	return status.Status().Code >= http.StatusInternalServerError || apierrors.IsTooManyRequests(err)
 }
 
 // list returns all objects of vns, and the resourceVersion of the list. It asks for a consistent list, because a response from the
@@ -133,7 +144,7 @@ func (lw *listWatch) list(ctx context.Context, vns sharding.Set) (all []client.O
 	for {
 		page := lw.kind.newList()
 		options := q.listOptions(metav1.ListOptions{Limit: pageSize, Continue: continueToken})
-		if err := lw.client.List(ctx, page, options, client.InNamespace(lw.namespace)); err != nil {
+		if err := lw.client.List(ctx, page, lw.narrow(options)); err != nil {
 			return nil, "", err
 		}
 		if err := checkShardSelector(q, page); err != nil {
@@ -233,7 +244,7 @@ func (lw *listWatch) watchOnce(ctx context.Context, w sharding.Watch, q query, s
 	k := lw.kind
 	lastVersion = startVersion
 	options := q.listOptions(metav1.ListOptions{ResourceVersion: string(startVersion), AllowWatchBookmarks: true})
-	stream, err := lw.client.Watch(ctx, k.newList(), options, client.InNamespace(lw.namespace))
+	stream, err := lw.client.Watch(ctx, k.newList(), lw.narrow(options))
 	if err != nil {
 		return lastVersion, err
 	}
@@ -282,7 +293,7 @@ func (lw *listWatch) handleEvent(m *sharding.Member, w sharding.Watch, q query, 
 		k.removeIfTransferredTo(vn, obj)
 	case eventType == watch.Deleted:
 		const finalStateUnknown = false
-		k.remove(m, k.applyTransform(obj), version, finalStateUnknown)
+		k.remove(m, lw.prepare(obj), version, finalStateUnknown)
 	default:
 		k.put(m, vn, obj)
 	}

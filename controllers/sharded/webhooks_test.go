@@ -119,16 +119,15 @@ func (w *world) grantAllInFirstSlice(member string) {
 	w.must(w.Client.Create(w.T.Context(), &lbv1alpha1.VirtualNodeSlice{ObjectMeta: w.named(key.Name), Spec: wire.SliceSpec(members.Name, slice)}))
 }
 
-// After an outage, no member has its objects, and the API server needs a member to convert them. While the webhook's Service waits for
-// Group.Ready, the member logs the remedy. With the readiness that the guide names for such an operator, the work goes on.
+// After an outage, no member has its objects, and the API server needs a member to convert them. The webhook's Service waits for
+// Group.Ready, so that must not wait for the list.
 func TestAnOperatorThatServesItsConversionWebhookRecovers(t *testing.T) {
 	w := newWorldOn(t, members.Shared(t), func(s *lbv1alpha1.WatchGroupSpec) {
 		s.Resources = []lbv1alpha1.Resource{{Group: "shop.example.com", Resource: "apps"}}
 	})
-	w.completeReads = true
 	crd := &unstructured.Unstructured{}
 	w.must(yaml.Unmarshal([]byte(appsCRD), crd))
-	w.must(w.Client.Create(t.Context(), crd))
+	eventually(t, "the CRD is created", func() error { return w.Client.Create(t.Context(), crd) }) // an earlier run may still be deleting it
 	app := &unstructured.Unstructured{}
 	app.SetAPIVersion("shop.example.com/v1")
 	app.SetKind("App")
@@ -139,10 +138,9 @@ func TestAnOperatorThatServesItsConversionWebhookRecovers(t *testing.T) {
 	eventually(t, "the App is created", func() error { return w.Client.Create(t.Context(), app) })
 
 	var member atomic.Pointer[sharded.Group]
-	var waitsForReady atomic.Bool
-	waitsForReady.Store(true)
 	service := serveWebhook(t, func(w http.ResponseWriter, r *http.Request) {
-		if g := member.Load(); g == nil || (waitsForReady.Load() && g.Ready(nil) != nil) {
+		hasEnded := t.Context().Err() != nil // the clean-up needs the webhook, too
+		if g := member.Load(); !hasEnded && (g == nil || g.Ready(nil) != nil) {
 			http.Error(w, "no endpoints", http.StatusServiceUnavailable)
 			return
 		}
@@ -175,11 +173,6 @@ func TestAnOperatorThatServesItsConversionWebhookRecovers(t *testing.T) {
 	a := w.join("converter", nil)
 	member.Store(a.group)
 	w.grantAllInFirstSlice(a.name)
-	logged.await(t, "converter", "conversion webhook", "publishNotReadyAddresses")
-	if a.group.Ready(nil) == nil {
-		t.Error("the member is ready before its cache is filled")
-	}
-	waitsForReady.Store(false)
 	calls.await(t, "shop")
-	eventually(t, "the member is ready", func() error { return a.group.Ready(nil) })
+	eventually(t, "the member is ready", func() error { return a.group.Serves() })
 }

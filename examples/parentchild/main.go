@@ -16,6 +16,7 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/klog/v2/textlogger"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/drover-sh/drover/controllers/sharded"
@@ -118,16 +119,12 @@ func controllerCommand() *cobra.Command {
 	return cmd
 }
 
-// runController runs the sample controller. The lines that a controller needs to be sharded are marked; the rest is plain
-// controller-runtime.
+// runController runs the sample controller. Only its first line differs from a controller that is not sharded. A program that needs no
+// options calls sharded.NewManager.
 func runController(ctx context.Context, config *rest.Config, options ctrl.Options, o sharded.Options,
 	r *controller.Reconciler, workers int,
 ) error {
-	o.CompleteReads = true              // sharded
-	group := sharded.New(o)             // sharded
-	options.NewCache = group.NewCache   // sharded
-	options.NewClient = group.NewClient // sharded
-	mgr, err := ctrl.NewManager(config, options)
+	mgr, err := sharded.New(o).NewManager(config, options)
 	if err != nil {
 		return err
 	}
@@ -135,10 +132,10 @@ func runController(ctx context.Context, config *rest.Config, options ctrl.Option
 	if err := r.SetupWithManager(mgr, workers); err != nil {
 		return err
 	}
-	if err := mgr.AddReadyzCheck("sharded", group.Ready); err != nil {
+	if err := mgr.AddReadyzCheck("ping", healthz.Ping); err != nil {
 		return err
 	}
-	return mgr.Start(group.LeaveOn(ctx)) // sharded
+	return mgr.Start(ctx)
 }
 
 func creationCommand() *cobra.Command {

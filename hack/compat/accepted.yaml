@@ -320,6 +320,12 @@ breaks:
     chart: .Values.autoscaler.volumeClaim: removed
     chart: .Values.crds.keep: removed
     chart: .Values.demand: removed
+  "Drop `CompleteReads` from sharded controllers": |
+    Go: controllers/sharded.Options.CompleteReads: removed
+    Go: controllers/sharded.Options.UnownedReads: removed
+    Go: controllers/sharded.ReadLive: removed
+    Go: controllers/sharded.RefuseRead: removed
+    Go: controllers/sharded.UnownedReads: removed
   "Remove `image.tag` from your values": |
     chart: .Values.image.tag: default changed from "latest" to ""
     chart: .Values.image.tag: pattern changed from "^[A-Za-z0-9_][-.A-Za-z0-9_]{0,127}$" to "^([A-Za-z0-9_][-.A-Za-z0-9_]{0,127})?$"

@@ -129,6 +129,9 @@ func (m *Member) Removed() { m.removed = m.slice.Session != "" }
 // continues to work until that is done.
 func (m *Member) Leave() { m.leaving = true }
 
+// IsLeaving reports whether Leave has been called.
+func (m *Member) IsLeaving() bool { return m.leaving }
+
 // Relieved reports whether a leaving member may stop: it has nothing left, and neither has its slice; or it cannot
 // hand off anything, because it has no slice or no Lease.
 func (m *Member) Relieved(now Instant) bool {

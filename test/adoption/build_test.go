@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -16,8 +15,6 @@ import (
 	_ "github.com/drover-sh/drover/controllers/sharded" // the edited programs import it
 	"github.com/drover-sh/drover/internal/harness/controlplane"
 )
-
-var completeReads = flag.Bool("complete-reads", true, "the value of sharded.Options.CompleteReads in the sharded programs")
 
 // An edit replaces a text that must be in the file exactly once.
 type edit struct{ file, old, new string }
@@ -47,8 +44,7 @@ func sharded(group, main string, controllers ...string) []edit {
 	const added = imported + "\n\t" + `"github.com/drover-sh/drover/controllers/sharded"`
 	edits := []edit{
 		{main, imported, added},
-		{main, "mgr, err := ctrl.NewManager(", "shards := sharded.New(sharded.Options{WatchGroup: \"" + group + "\", " +
-			fmt.Sprintf("CompleteReads: %t})\n", *completeReads) +
+		{main, "mgr, err := ctrl.NewManager(", "shards := sharded.New(sharded.Options{WatchGroup: \"" + group + "\"})\n" +
 			"\toptions.NewCache, options.NewClient = shards.NewCache, shards.NewClient\n\tmgr, err := ctrl.NewManager("},
 	}
 	for _, file := range controllers {

@@ -14,9 +14,11 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/klog/v2/textlogger"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/drover-sh/drover/controllers/sharded"
+	v1alpha1 "github.com/drover-sh/drover/examples/parentchild/api/v1alpha1"
 	"github.com/drover-sh/drover/examples/parentchild/controller"
 	"github.com/drover-sh/drover/internal/sharding/history"
 	"github.com/drover-sh/drover/test/chaos/recording"
@@ -70,20 +72,38 @@ func runMember(ctx context.Context, f memberFlags, recorder *recording.Recorder)
 	config.UserAgent = memberAgent
 	recorder.Configure(config, recording.Identity{Actor: history.Reconciler, Member: f.name, Session: sharded.SessionOf})
 	group := sharded.New(sharded.Options{
-		WatchGroup: groupName, Namespace: namespace, Member: f.name, CompleteReads: true, LeaveTimeout: 10 * time.Second, Record: recorder.Record,
+		WatchGroup: groupName, Namespace: namespace, Member: f.name, LeaveTimeout: 10 * time.Second, Record: recorder.Record,
 	})
-	mgr, err := ctrl.NewManager(config, ctrl.Options{
-		Scheme: testScheme(), Metrics: server.Options{BindAddress: "0"}, NewCache: group.NewCache, NewClient: group.NewClient,
-	})
+	mgr, err := group.NewManager(config, ctrl.Options{Scheme: testScheme(), Metrics: server.Options{BindAddress: "0"}})
 	if err != nil {
 		return err
 	}
-	reconciler := &controller.Reconciler{Client: mgr.GetClient(), Work: f.work}
+	byName := func(child client.Object) []string { return []string{child.GetName()} }
+	if err := mgr.GetFieldIndexer().IndexField(ctx, &v1alpha1.Child{}, nameIndex, byName); err != nil {
+		return err
+	}
+	reconciler := &controller.Reconciler{Client: listingClient{mgr.GetClient()}, Work: f.work}
 	if err := reconciler.SetupWithManager(mgr, f.workers); err != nil {
 		return err
 	}
 	recordSnapshotsOnSignal(group)
-	return mgr.Start(group.LeaveOn(ctx))
+	return mgr.Start(ctx)
+}
+
+const nameIndex = "name"
+
+// A listingClient lists a Child before each Get of it, so that the history also has the reads that use the index of all objects.
+type listingClient struct {
+	client.Client
+}
+
+func (c listingClient) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+	if _, isChild := obj.(*v1alpha1.Child); isChild {
+		if err := c.List(ctx, &v1alpha1.ChildList{}, client.InNamespace(key.Namespace), client.MatchingFields{nameIndex: key.Name}); err != nil {
+			return err
+		}
+	}
+	return c.Client.Get(ctx, key, obj, opts...)
 }
 
 // recordSnapshotsOnSignal records the content of the caches after each SIGUSR1, until the process ends.

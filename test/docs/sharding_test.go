@@ -5,11 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/drover-sh/drover/internal/sharding"
 )
 
-// Drover cannot keep an operator from copying the labels of a group to its pods, or from waiting for its own conversion webhook.
+// The library cannot see what a program keeps in memory, or the clients that it builds by itself.
 func TestTheShardingGuideWarnsBeforeTheInstall(t *testing.T) {
 	root, _ := pagesOf(t)
 	text, err := os.ReadFile(filepath.Join(root, "docs/guides/sharded-controller.md"))
@@ -20,10 +18,7 @@ func TestTheShardingGuideWarnsBeforeTheInstall(t *testing.T) {
 	if !found {
 		t.Fatal("the guide has no section Install")
 	}
-	for _, want := range []string{
-		"CompleteReads: true", "`" + sharding.LabelVirtualNode + "`", "`" + sharding.LabelBucket + "`", "pods restart",
-		"publishNotReadyAddresses", "OnLost", "spec.namespaces",
-	} {
+	for _, want := range []string{"sharded.NewManager", "DROVER_WATCH_GROUP", "mutex", "OnLost", "mgr.GetConfig()", "spec.namespaces"} {
 		if !strings.Contains(beforeInstall, want) {
 			t.Errorf("the guide does not have %q before the install", want)
 		}

@@ -1,7 +1,7 @@
 // Package controller is a simple controller that can run sharded: for each Parent it creates or adopts one Child, while the Gate is open.
 //
-// Only two things make it a sharded controller: sharded.ControllerManagedBy in SetupWithManager, and the manager's cache and
-// client, which main.go sets. The option sharded.OwnObjects in allParents only saves memory. Start reading at Reconciler.
+// Only the manager makes it a sharded controller: see main.go. The option sharded.OwnObjects in allParents only saves memory.
+// Start reading at Reconciler.
 package controller
 
 import (
@@ -38,7 +38,7 @@ var _ reconcile.Reconciler = (*Reconciler)(nil)
 
 // SetupWithManager adds the controller to a manager. workers is the number of concurrent reconciles.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, workers int) error {
-	return sharded.ControllerManagedBy(mgr).
+	return ctrl.NewControllerManagedBy(mgr).
 		For(&v1alpha1.Parent{}).
 		Owns(&v1alpha1.Child{}).
 		Watches(&v1alpha1.Gate{}, handler.EnqueueRequestsFromMapFunc(r.allParents)).

@@ -3,6 +3,7 @@ package members
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,6 +20,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
@@ -141,6 +143,8 @@ type Group struct {
 	Tape      *Tape
 	Stop      func() // stops the coordinator
 
+	counted *int32 // the number of members in the status
+
 	watch sharding.LeaseWatch
 	mu    sync.Mutex
 	holds map[string]string
@@ -184,19 +188,25 @@ func New(t testing.TB, s *Server, change func(*lbv1alpha1.WatchGroupSpec)) *Grou
 	}
 	g := &Group{T: t, Server: s, Client: c, Namespace: ns.Name, Spec: group.Spec, Policy: wire.LeasePolicy(group.Spec), Tape: &Tape{start: time.Now()},
 		holds: make(map[string]string), over: make(map[string]bool), dead: make(map[string]bool)}
+	g.coordinate()
+	return g
+}
+
+// coordinate starts the coordinator.
+func (g *Group) coordinate() {
+	g.counted = nil
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for membership.Sleep(ctx, pollInterval) {
 			if err := g.step(ctx); err != nil && ctx.Err() == nil && !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
-				t.Logf("coordinator: %v", err)
+				g.T.Logf("coordinator: %v", err)
 			}
 		}
 	}()
 	g.Stop = func() { cancel(); <-done }
-	t.Cleanup(g.Stop)
-	return g
+	g.T.Cleanup(g.Stop)
 }
 
 // Write changes the slice of a member, after the coordinator was stopped.
@@ -228,9 +238,10 @@ func (g *Group) step(ctx context.Context) error {
 		}
 	}
 	var leases coordinationv1.LeaseList
-	if err := g.Client.List(ctx, &leases, client.InNamespace(g.Namespace)); err != nil {
+	if err := g.Client.List(ctx, &leases, client.InNamespace(g.Namespace), client.HasLabels{lbv1alpha1.LabelWatchGroup}); err != nil {
 		return err
 	}
+	var count int32
 	for i := range leases.Items {
 		l := &leases.Items[i]
 		member := strings.TrimPrefix(l.Name, Name+".")
@@ -248,6 +259,9 @@ func (g *Group) step(ctx context.Context) error {
 			holder = ""
 		}
 		g.holds[member] = holder
+		if holder != "" {
+			count++
+		}
 		facts := sharding.MemberFacts{Session: holder, LeaveAsked: slices.ContainsFunc(obs.Slices, func(s sharding.Slice) bool {
 			return s.Member == member && s.Status.Leaving && s.Status.Session == holder
 		})}
@@ -259,7 +273,43 @@ func (g *Group) step(ctx context.Context) error {
 			return err
 		}
 	}
+	return g.writeStatus(ctx, count)
+}
+
+// writeStatus accepts the group, and counts its members. It writes only after a change.
+func (g *Group) writeStatus(ctx context.Context, count int32) error {
+	if g.counted != nil && *g.counted == count {
+		return nil
+	}
+	accepted := metav1.Condition{Type: lbv1alpha1.ConditionAccepted, Status: metav1.ConditionTrue, Reason: lbv1alpha1.ReasonAccepted,
+		LastTransitionTime: metav1.Now()}
+	patch, err := json.Marshal(map[string]any{"status": map[string]any{"members": count, "conditions": []metav1.Condition{accepted}}})
+	if err != nil {
+		return err
+	}
+	group := &lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: g.Namespace, Name: Name}}
+	if err := g.Client.Status().Patch(ctx, group, client.RawPatch(types.MergePatchType, patch)); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+	g.counted = &count
 	return nil
+}
+
+// Delete deletes the WatchGroup, and returns a function that creates it again.
+func (g *Group) Delete() (create func()) {
+	g.T.Helper()
+	g.Stop()
+	group := &lbv1alpha1.WatchGroup{ObjectMeta: metav1.ObjectMeta{Namespace: g.Namespace, Name: Name}, Spec: g.Spec}
+	if err := g.Client.Delete(g.T.Context(), group); err != nil {
+		g.T.Fatal(err)
+	}
+	return func() {
+		g.T.Helper()
+		if err := g.Client.Create(g.T.Context(), group); err != nil {
+			g.T.Fatal(err)
+		}
+		g.coordinate()
+	}
 }
 
 func (g *Group) write(ctx context.Context, w sharding.Write, observed []sharding.Slice) error {

@@ -61,6 +61,8 @@ type Member struct {
 
 	started, leave, left chan struct{} // closed when the member has started, is asked to leave, and has left
 	leaveOnce            sync.Once
+	// mayJoin is closed when the member may acquire its Lease. If it is nil, the member may do so at once.
+	mayJoin <-chan struct{}
 
 	mu      sync.RWMutex
 	m       *sharding.Member
@@ -165,6 +167,10 @@ func (e *Member) Use(c Caches) {
 		e.m = sharding.NewMember(e.options.Member, e.options.Address, named.WatchNames(), Compare, e.Policy)
 	}
 }
+
+// JoinAfter makes Run wait for signal before it acquires the Lease. Until then, the coordinator does not know the member. It is called
+// before Run.
+func (e *Member) JoinAfter(signal <-chan struct{}) { e.mayJoin = signal }
 
 // Name returns the process's name in the group.
 func (e *Member) Name() string { return e.options.Member }
@@ -293,7 +299,10 @@ func (e *Member) Run(ctx context.Context) error {
 		}
 	})
 	background.Go(func() { e.writeStatus(work) })
-	background.Go(func() { k.run(work) })
+	background.Go(func() {
+		e.waitUntilMayJoin(work)
+		k.run(work)
+	})
 	select {
 	case <-ctx.Done():
 	case <-e.leave:
@@ -312,6 +321,22 @@ func (e *Member) Run(ctx context.Context) error {
 		k.release()
 	}
 	return nil
+}
+
+func (e *Member) waitUntilMayJoin(ctx context.Context) {
+	if e.mayJoin == nil {
+		return
+	}
+	select {
+	case <-e.mayJoin:
+	case <-ctx.Done():
+	}
+}
+
+// IsLeaving reports whether the member has begun to leave.
+func (e *Member) IsLeaving() (leaving bool) {
+	e.Look(func(m *sharding.Member) { leaving = m.IsLeaving() })
+	return leaving
 }
 
 // Started returns a channel that is closed once Run has started the first session. The member owns nothing before.

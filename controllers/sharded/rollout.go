@@ -1,0 +1,275 @@
+package sharded
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+)
+
+// Replicas must never reconcile as a plain leader and as members at the same time. Three rules give that order:
+//
+//   - A replica works as a plain leader only while it leads, and there is no group.
+//   - The first member is the leader. It ends its plain reconciles before it joins. An old replica that leads keeps all others out.
+//   - Any other replica joins when the group has a member.
+//
+// The coordinator labels nothing before the first member has joined. Package leaderlock keeps old replicas from leading after that.
+
+const (
+	// groupPollPeriod is how often a process reads the WatchGroup until it has joined. A member has no right to watch it.
+	groupPollPeriod = time.Second
+	// groupReadTimeout limits each of these reads.
+	groupReadTimeout = 30 * time.Second
+)
+
+// A groupState is what a process that has not joined needs to know about its WatchGroup.
+type groupState int
+
+const (
+	// groupAbsent means that the group does not exist, or that no coordinator has accepted it.
+	groupAbsent groupState = iota
+	// groupDeleted means that the group stays only until its last member has stopped.
+	groupDeleted
+	groupEmpty
+	groupHasMembers
+)
+
+func stateOf(group *lbv1alpha1.WatchGroup) groupState {
+	switch {
+	case group.DeletionTimestamp != nil:
+		return groupDeleted
+	case group.Status.Members > 0:
+		return groupHasMembers
+	case meta.IsStatusConditionTrue(group.Status.Conditions, lbv1alpha1.ConditionAccepted):
+		return groupEmpty
+	default:
+		return groupAbsent
+	}
+}
+
+// rollout is the state of a process on its way into the group.
+type rollout struct {
+	// readGroup returns nil if the WatchGroup does not exist.
+	readGroup func(context.Context) (*lbv1alpha1.WatchGroup, error)
+	// leadsAlone is closed when the process works as a plain leader. It stays closed after the process has got a member.
+	leadsAlone chan struct{}
+	// hasMember is closed when the cache, the client and the controllers use a member.
+	hasMember chan struct{}
+	// mayJoin is closed when that member may join the group.
+	mayJoin chan struct{}
+	// elected is the manager's channel. It is nil if the Group knows neither the manager nor a controller.
+	elected atomic.Pointer[<-chan struct{}]
+	// staysReady is true once the process has been ready.
+	staysReady atomic.Bool
+
+	// mu keeps a controller from starting while the process gets its member.
+	mu sync.Mutex
+	// plainControllers have started without a member.
+	plainControllers []*managedController
+}
+
+func (r *rollout) init() {
+	r.leadsAlone = make(chan struct{})
+	r.hasMember = make(chan struct{})
+	r.mayJoin = make(chan struct{})
+}
+
+func (r *rollout) useElection(elected <-chan struct{}) { r.elected.Store(&elected) }
+
+// election returns a channel that is closed when the process leads. It is nil if no election is known.
+func (r *rollout) election() <-chan struct{} {
+	if elected := r.elected.Load(); elected != nil {
+		return *elected
+	}
+	return nil
+}
+
+func isClosed(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
+	}
+}
+
+func (g *Group) log() logr.Logger {
+	return ctrl.Log.WithName("sharded").WithValues("watchGroup", g.options.WatchGroup)
+}
+
+// startRollout sets readGroup, and reports whether the process starts with a member.
+func (g *Group) startRollout(config *rest.Config, opts cache.Options) (hasMember bool, err error) {
+	scheme := runtime.NewScheme()
+	if err := lbv1alpha1.AddToScheme(scheme); err != nil {
+		return false, err
+	}
+	groups, err := client.New(config, client.Options{HTTPClient: opts.HTTPClient, Scheme: scheme, Mapper: opts.Mapper})
+	if err != nil {
+		return false, err
+	}
+	key := client.ObjectKey{Namespace: g.options.membershipOptions().WithDefaults().Namespace, Name: g.options.WatchGroup}
+	g.readGroup = func(ctx context.Context) (*lbv1alpha1.WatchGroup, error) { return readGroup(ctx, groups, key) }
+	if !g.isOfNewManager {
+		return true, nil
+	}
+	group, err := g.readGroup(context.Background())
+	if group == nil {
+		return false, err
+	}
+	state := stateOf(group)
+	return state == groupEmpty || state == groupHasMembers, nil
+}
+
+func readGroup(ctx context.Context, from client.Reader, key client.ObjectKey) (*lbv1alpha1.WatchGroup, error) {
+	ctx, cancel := context.WithTimeout(ctx, groupReadTimeout)
+	defer cancel()
+	var group lbv1alpha1.WatchGroup
+	err := from.Get(ctx, key, &group)
+	switch {
+	case err == nil:
+		return &group, nil
+	case apierrors.IsNotFound(err) || meta.IsNoMatchError(err):
+		return nil, nil
+	case apierrors.IsForbidden(err):
+		return nil, fmt.Errorf("read WatchGroup %s: bind the ClusterRole drover-watchgroup-member in its namespace: %w", key, err)
+	default:
+		return nil, fmt.Errorf("read WatchGroup %s: %w", key, err)
+	}
+}
+
+// pollGroup calls step with the WatchGroup, which may be nil, until step is done or ctx ends. leads says whether the process was the leader
+// before the read.
+func (g *Group) pollGroup(ctx context.Context, step func(group *lbv1alpha1.WatchGroup, leads bool) (done bool, err error)) {
+	ticker := time.NewTicker(groupPollPeriod)
+	defer ticker.Stop()
+	var lastError string
+	for {
+		elected := g.election()
+		leads := elected == nil || isClosed(elected)
+		group, err := g.readGroup(ctx)
+		done := false
+		if err == nil {
+			done, err = step(group, leads)
+		}
+		if done || ctx.Err() != nil {
+			return
+		}
+		if err != nil && err.Error() != lastError {
+			lastError = err.Error()
+			g.log().Error(err, "not joining the WatchGroup")
+		}
+		if leads {
+			elected = nil
+		}
+		select {
+		case <-ticker.C:
+		case <-elected:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// awaitMember runs the process as a plain replica until its group exists. It returns the member, or nil if ctx ends first.
+func (g *Group) awaitMember(ctx context.Context) *groupCache {
+	if member := g.member(); member != nil {
+		return member
+	}
+	g.log().Info("the WatchGroup does not exist, is being deleted, or is not accepted yet: all controllers run on the leader")
+	g.pollGroup(ctx, func(group *lbv1alpha1.WatchGroup, leads bool) (bool, error) {
+		state := groupAbsent
+		if group != nil {
+			state = stateOf(group)
+		}
+		if state == groupEmpty || state == groupHasMembers {
+			err := g.switchToMember(ctx)
+			return g.member() != nil, err
+		}
+		if state == groupAbsent && leads && !isClosed(g.leadsAlone) {
+			close(g.leadsAlone)
+		}
+		return false, nil
+	})
+	return g.member()
+}
+
+// switchToMember gives a running process its member. If that fails, nothing has changed.
+func (g *Group) switchToMember(ctx context.Context) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	member, err := g.newMember()
+	if err != nil {
+		return err
+	}
+	writeGuard, err := g.newGuard(member.caches)
+	if err != nil {
+		return err
+	}
+	roles := make(map[*managedController]role)
+	for _, c := range g.plainControllers {
+		if roles[c], err = c.roleIn(member); err != nil {
+			return err
+		}
+	}
+	for c, r := range roles {
+		c.assume(r)
+	}
+	g.client.useGuard(writeGuard)
+	g.cache.moveTo(ctx, member)
+	g.staysReady.Store(true)
+	close(g.hasMember)
+	return nil
+}
+
+// register gives a starting controller its role, now or when the process gets its member.
+func (g *Group) register(c *managedController) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	member := g.member()
+	if member == nil {
+		g.plainControllers = append(g.plainControllers, c)
+		return nil
+	}
+	r, err := c.roleIn(member)
+	if err != nil {
+		return err
+	}
+	c.assume(r)
+	return nil
+}
+
+// awaitTurn lets the member join when no old replica can be working. It fails if the group is deleted before that: the process then has to
+// start again, as a plain replica.
+func (g *Group) awaitTurn(ctx context.Context) (err error) {
+	looks := 0
+	g.pollGroup(ctx, func(group *lbv1alpha1.WatchGroup, leads bool) (bool, error) {
+		if group == nil {
+			err = fmt.Errorf("WatchGroup %s was deleted before this process could join it", g.options.WatchGroup)
+			return true, nil
+		}
+		if leads || group.Status.Members > 0 {
+			close(g.mayJoin)
+			return true, nil
+		}
+		// At the first look, the election has not begun. A process that is about to win it is ready when it has its objects.
+		looks++
+		if looks == 2 {
+			g.staysReady.Store(true)
+			g.log().Info("waiting until the leader has joined the WatchGroup, or until this process leads")
+		}
+		return false, nil
+	})
+	return err
+}
