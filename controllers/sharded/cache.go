@@ -99,7 +99,7 @@ func (c *groupCache) IndexField(ctx context.Context, obj client.Object, field st
 	if k == nil {
 		return c.Cache.IndexField(ctx, obj, field, extract)
 	}
-	if err := k.addIndexers(toolscache.Indexers{fieldIndexName(field): fieldIndexFunc(k.conversionTo(obj), extract)}); err != nil {
+	if err := k.store.addIndexes(toolscache.Indexers{fieldIndexName(field): fieldIndexFunc(k.conversionTo(obj), extract)}); err != nil {
 		return err
 	}
 	if formOf(obj) == onlyMetadata {

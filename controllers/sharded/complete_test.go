@@ -86,10 +86,15 @@ type valve struct {
 
 // valveFor puts a valve into the watches of parents of all members that join later: into those for their own objects, or for all objects.
 func (w *world) valveFor(ownObjects bool) *valve {
-	v := &valve{selects: func(r *http.Request) bool {
+	return w.valveOn(func(r *http.Request) bool {
 		q := r.URL.Query()
 		return q.Has("watch") && strings.HasSuffix(r.URL.Path, "/configmaps") && q.Has("labelSelector") == ownObjects
-	}}
+	})
+}
+
+// valveOn puts a valve into the responses to some requests.
+func (w *world) valveOn(selects func(*http.Request) bool) *valve {
+	v := &valve{selects: selects}
 	w.config = rest.CopyConfig(w.config)
 	w.config.Wrap(func(next http.RoundTripper) http.RoundTripper { return valveTransport{next, v} })
 	return v
@@ -522,10 +527,16 @@ func TestAListLacksAnObjectThatWasDeletedBeforeTheHandoff(t *testing.T) {
 	if names, err := a.names(t.Context()); err != nil || len(names) != 1 {
 		t.Fatalf("listed %v, %v", names, err)
 	}
-	fullWatch.close(t)
+	open := fullWatch.close(t)
 	w.must(w.Client.Delete(t.Context(), parent))
 	f.grant(all, nil)
 	settled()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if names, err := a.names(ended); !errors.Is(err, sharded.ErrBlocked) {
+		t.Errorf("listed %v, %v; want ErrBlocked", names, err)
+	}
+	open()
 	if names, err := a.names(t.Context()); err != nil || len(names) != 0 {
 		t.Errorf("listed %v, %v", names, err)
 	}

@@ -17,13 +17,17 @@ import (
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
-const runsOnLeader = "controller runs on the leader"
+const (
+	runsOnLeader   = "controller runs on the leader"
+	runsEverywhere = "controller runs on all replicas, with all objects"
+)
 
 // A managedController runs a controller of controller-runtime in its role: on all members, or on the leader. It puts itself between the
 // controller and its reconciler, and between its sources and the cache.
 type managedController struct {
 	group *Group
 	inner *introspect.Controller
+	name  string
 	log   logr.Logger
 	// reconciler is the program's.
 	reconciler reconcile.Reconciler
@@ -31,6 +35,11 @@ type managedController struct {
 	choices *builderChoices
 	// sources are those that the controller has at its start. Later ones get the events of all objects.
 	sources []introspect.Source
+
+	// plainPeriod ends when the controller becomes a sharded one.
+	plainPeriod    context.Context
+	endPlainPeriod context.CancelFunc
+	lifetimes      lifetimes
 
 	// mu guards role. Each reconcile holds it for reading, so that a change of the role waits for the running reconciles.
 	mu   sync.RWMutex
@@ -43,7 +52,9 @@ func newManagedController(g *Group, c controller.Controller, choices *builderCho
 	if err != nil {
 		return nil, fmt.Errorf("controller %s: %w", name, err)
 	}
-	managed := &managedController{group: g, inner: inner, log: g.log().WithValues("controller", name), reconciler: *inner.Reconciler, choices: choices}
+	managed := &managedController{group: g, inner: inner, name: name, reconciler: *inner.Reconciler, choices: choices}
+	managed.log = g.log().WithValues("controller", name)
+	managed.plainPeriod, managed.endPlainPeriod = context.WithCancel(context.Background())
 	*inner.Reconciler = managed
 	return managed, nil
 }
@@ -62,19 +73,23 @@ func (c *managedController) Start(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	if err := c.group.register(c); err != nil {
+	for i, s := range c.sources {
+		if c.usesManagerCache(s) {
+			*s.Cache = sourceCache{managerCache: c.group.cache, controller: c, position: i}
+		}
+	}
+	member, err := c.group.register(c)
+	if err != nil {
 		return err
+	}
+	if member != nil && !c.awaitAgreement(ctx, member) {
+		return nil
 	}
 	if c.currentRole().sharded == nil && c.inner.NeedLeaderElection() {
 		select {
 		case <-c.group.election():
 		case <-ctx.Done():
 			return nil
-		}
-	}
-	for i, s := range c.sources {
-		if c.usesManagerCache(s) {
-			*s.Cache = sourceCache{managerCache: c.group.cache, controller: c, position: i}
 		}
 	}
 	// This source produces no events. It exists only to get access to the controller's queue.
@@ -137,13 +152,45 @@ func (c *managedController) shareQueue(ctx context.Context, q requestQueue) erro
 	return nil
 }
 
+// announcedAs returns what the member tells the others about a role. It returns false if the role cannot differ between members.
+func (c *managedController) announcedAs(r role) (membership.Role, bool) {
+	switch {
+	case c.choices != nil && c.choices.keys != nil:
+		return "", false
+	case r.sharded != nil:
+		return membership.Sharded, true
+	default:
+		return membership.OnLeader, c.inner.NeedLeaderElection()
+	}
+}
+
+// announce tells the log and the other members about a role. If the controller is to be sharded, it ends the context of its plain reconciles.
+func (c *managedController) announce(member *groupCache, r role) {
+	switch {
+	case r.sharded != nil:
+		c.log.Info("controller is sharded")
+		c.endPlainPeriod()
+	case c.inner.NeedLeaderElection():
+		c.log.Info(runsOnLeader, "reason", r.whyOnLeader)
+	default:
+		c.log.Info(runsEverywhere, "reason", r.whyOnLeader)
+	}
+	if announced, canDiffer := c.announcedAs(r); canDiffer {
+		member.caches.Announce(c.name, announced)
+	}
+}
+
+// awaitAgreement waits until no other member runs the controller in another role. It returns false if ctx ends first.
+func (c *managedController) awaitAgreement(ctx context.Context, member *groupCache) bool {
+	announced, canDiffer := c.announcedAs(c.currentRole())
+	return !canDiffer || member.caches.AwaitAgreement(ctx, c.name, announced)
+}
+
 // assume makes the controller work in a role. It returns when no reconcile runs in the previous role any more.
 func (c *managedController) assume(r role) {
 	if r.sharded == nil {
-		c.log.Info(runsOnLeader, "reason", r.whyOnLeader)
 		return
 	}
-	c.log.Info("controller is sharded")
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.role = r
@@ -162,6 +209,8 @@ func (c *managedController) Reconcile(ctx context.Context, req reconcile.Request
 	if c.role.sharded != nil {
 		return c.role.sharded.Reconcile(ctx, req)
 	}
+	ctx, done := c.lifetimes.during(ctx, c.plainPeriod)
+	defer done()
 	return c.reconciler.Reconcile(context.WithValue(ctx, onLeaderKey{}, true), req)
 }
 

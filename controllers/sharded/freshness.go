@@ -102,7 +102,10 @@ func (lw *listWatch) awaitOwnCache(ctx context.Context, awaited versionsByVN) er
 func (f *fullCache) catchUp(ctx context.Context) error {
 	var newest sharding.Version
 	f.listWatch.kind.caches.Look(func(*sharding.Member) { newest = f.listWatch.seen.newest })
-	return pollUntil(ctx, func() bool { return f.HasSynced() && (newest == "" || f.hasReached(newest)) })
+	return pollUntil(ctx, func() bool {
+		hasCaughtUp := f.HasSynced() && (newest == "" || f.hasReached(newest))
+		return hasCaughtUp || f.isReplaced()
+	})
 }
 
 func (f *fullCache) hasReached(version sharding.Version) bool {

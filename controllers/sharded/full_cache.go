@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -15,8 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // A form says how much of each object a full cache keeps.
@@ -71,20 +68,18 @@ func indexNamesOf(options *client.ListOptions) (names []string) {
 	return names
 }
 
-// indexers returns the index functions of the member's own cache.
-func (k *kind) indexers() (indexers toolscache.Indexers) {
-	k.caches.Look(func(*sharding.Member) { indexers = maps.Clone(k.store.indexer.GetIndexers()) })
-	return indexers
-}
-
 // A fullCache has an entry for each object of a listWatch: for those of every member, and for those without a label. It is an ordinary
-// informer, and takes no part in handoffs. It starts when a list or a watch first needs it, and runs until the manager stops.
+// informer, and takes no part in handoffs. It starts when a list or a watch first needs it, and an index stops when it is replaced.
 //
 // The standard cache of controller-runtime cannot be used instead, because it does not tell which resourceVersion it has reached.
 type fullCache struct {
 	toolscache.SharedIndexInformer
+	entries   *selectable[*entry]
 	listWatch *listWatch
-	form      form
+	// running ends when the cache stops.
+	running context.Context
+	stop    context.CancelFunc
+	form    form
 	// fixedIndexes are the field indexes of a cache with the form onlyIndex. It cannot add others, because it has no objects.
 	fixedIndexes []toolscache.IndexFunc
 
@@ -112,15 +107,26 @@ func (c *fullCaches) anyFilled() *fullCache {
 	return nil
 }
 
-// fullCache returns the full cache of a form. The first call starts it.
+// fullCache returns the full cache of a form. The first call starts it. A cache of whole objects replaces the index.
 func (lw *listWatch) fullCache(f form) *fullCache {
-	lw.fullCaches.startMu.Lock()
-	defer lw.fullCaches.startMu.Unlock()
-	if lw.fullCaches.byForm[f].Load() == nil {
-		lw.fullCaches.byForm[f].Store(lw.startFullCache(f))
+	all := &lw.fullCaches
+	all.startMu.Lock()
+	defer all.startMu.Unlock()
+	if whole := all.byForm[wholeObjects].Load(); whole != nil && f == onlyIndex {
+		return whole
 	}
-	return lw.fullCaches.byForm[f].Load()
+	if all.byForm[f].Load() == nil {
+		all.byForm[f].Store(lw.startFullCache(f))
+	}
+	if index := all.byForm[onlyIndex].Load(); index != nil && f == wholeObjects {
+		all.byForm[onlyIndex].Store(nil)
+		index.stop()
+	}
+	return all.byForm[f].Load()
 }
+
+// isReplaced reports whether this is an index that a cache of whole objects has replaced.
+func (f *fullCache) isReplaced() bool { return f.form == onlyIndex && f.running.Err() != nil }
 
 func (lw *listWatch) startFullCache(f form) *fullCache {
 	k := lw.kind
@@ -145,22 +151,25 @@ func (lw *listWatch) startFullCache(f form) *fullCache {
 		},
 	}
 	full.SharedIndexInformer = toolscache.NewSharedIndexInformer(source, k.newObjectOf(watched), resyncPeriod, indexers)
+	full.entries = &selectable[*entry]{
+		indexer:     full.GetIndexer(),
+		labelsOf:    func(e *entry) labels.Labels { return &e.labels },
+		namespaceOf: func(e *entry) string { return e.key().Namespace },
+	}
+	full.running, full.stop = context.WithCancel(k.caches.lifetime)
 	_ = full.SetTransform(full.toEntry) // fails only after the start
 	k.caches.Log.Info("watching all objects of a kind, for a list or a watch that is not limited to the member's own", "resource", lw.resource,
 		"keeping", f.String())
 	go func() {
 		<-k.caches.Started()
-		full.RunWithContext(k.caches.lifetime)
+		full.RunWithContext(full.running)
 	}()
 	return full
 }
 
 // fixIndexes sets fixedIndexes to the field indexes that the kind has now. It adds them to indexers, and returns their names.
 func (f *fullCache) fixIndexes(indexers toolscache.Indexers) (names []string) {
-	for name, index := range f.listWatch.kind.indexers() {
-		if !strings.HasPrefix(name, fieldIndexPrefix) {
-			continue
-		}
+	for name, index := range f.listWatch.kind.store.fieldIndexes() {
 		position := len(f.fixedIndexes)
 		indexers[name] = func(e any) ([]string, error) { return e.(*entry).indexValues[position], nil }
 		f.fixedIndexes = append(f.fixedIndexes, index)
@@ -231,12 +240,10 @@ func (f *fullCache) newestChanges() versionsByVN {
 
 // hasIndexes reports whether the cache has all the named indexes.
 func (f *fullCache) hasIndexes(names []string) bool {
-	f.indexMu.Lock()
-	defer f.indexMu.Unlock()
 	return !slices.ContainsFunc(names, f.lacksIndex)
 }
 
-func (f *fullCache) lacksIndex(name string) bool { return f.GetIndexer().GetIndexers()[name] == nil }
+func (f *fullCache) lacksIndex(name string) bool { return !f.entries.hasIndex(name) }
 
 // addIndexes copies the named indexes from the member's own cache.
 func (f *fullCache) addIndexes(names []string) error {
@@ -246,12 +253,12 @@ func (f *fullCache) addIndexes(names []string) error {
 		if !f.lacksIndex(name) {
 			continue
 		}
-		index := f.listWatch.kind.indexers()[name]
+		index := f.listWatch.kind.store.fieldIndexes()[name]
 		if index == nil {
 			return fmt.Errorf("no index with name %s exists", name)
 		}
 		ofEntry := func(e any) ([]string, error) { return index(e.(*entry).object()) }
-		if err := f.AddIndexers(toolscache.Indexers{name: ofEntry}); err != nil {
+		if err := f.entries.addIndexes(toolscache.Indexers{name: ofEntry}); err != nil {
 			return err
 		}
 	}
@@ -266,5 +273,8 @@ func (f *fullCache) list(ctx context.Context, options *client.ListOptions) ([]*e
 	if err := f.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	return selectItems(f.GetIndexer(), options, func(e *entry) labels.Labels { return &e.labels })
+	if f.isReplaced() {
+		return f.listWatch.fullCache(wholeObjects).list(ctx, options)
+	}
+	return f.entries.list(options)
 }

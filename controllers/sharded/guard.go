@@ -137,11 +137,15 @@ func (g *guard) restoreLabels(ctx context.Context, k *kind, obj client.Object) e
 	}
 	vn, known := g.cachedVirtualNodeOf(k, obj)
 	if !known {
-		current, err := t.readLive(ctx, k, client.ObjectKeyFromObject(obj))
-		if current == nil {
-			return err
+		// The object may be outside of the cache's selectors.
+		current := k.newObjectOf(onlyMetadata)
+		if err := t.apiReader.Get(ctx, client.ObjectKeyFromObject(obj), current); err != nil {
+			return client.IgnoreNotFound(err)
 		}
-		vn = current.vn
+		vn = g.caches.virtualNodeOrNone(current)
+	}
+	if vn == noVirtualNode {
+		return nil
 	}
 	obj.SetLabels(labels.Merge(obj.GetLabels(), t.labelsOf(vn)))
 	return nil

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -63,16 +66,29 @@ func TestAListIsOneStateWhileTheIndexLags(t *testing.T) {
 	w.build = indexWanted
 	indexWatch := w.valveFor(false)
 	ownWatch := w.valveFor(true)
+	fetched := make(chan struct{})
+	signalFetch := sync.OnceFunc(func() { close(fetched) })
+	w.valveOn(func(r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, "/configmaps/other") {
+			signalFetch()
+		}
+		return false
+	})
 	a := w.join("a", nil)
 	b := w.join("b", nil)
 	w.shared(a, b)
 	other := w.parentWanting("other", "database", w.firstOf("b"))
 	w.parentWanting("mark", "mark", w.firstOf("a"))
 	a.listed([]string{"mark"}, client.MatchingFields{"wanted": "mark"}) // the index has "other", but has not fetched it
-	indexWatch.close(t)
-	ownWatch.close(t)
+	openIndex := indexWatch.close(t)
+	openOwn := ownWatch.close(t)
 	own := w.parentWanting("own", "database", w.firstOf("a"))
 	w.must(w.Client.Delete(t.Context(), other))
+	go func() {
+		<-fetched // the list has read the old index
+		openIndex()
+		openOwn()
+	}()
 	if names, err := a.names(t.Context(), client.MatchingFields{"wanted": "database"}); err != nil || !slices.Equal(names, []string{"own"}) {
 		t.Errorf("listed %q, %v", names, err)
 	}
@@ -179,5 +195,43 @@ func TestTheSelectorsOfTheCacheApply(t *testing.T) {
 				t.Errorf("reconciled %q", got)
 			}
 		})
+	}
+}
+
+// The cache learns indexes for these selectors, more of them than it keeps.
+func TestListsByLabelsMatchTheirSelectors(t *testing.T) {
+	w := newOperatorWorld(t, nil)
+	w.build = buildNothing
+	a := w.join("a", nil)
+	w.shared(a)
+	var all []*corev1.ConfigMap
+	for i := range 128 {
+		parent := &corev1.ConfigMap{ObjectMeta: w.named(fmt.Sprintf("p%03d", i))}
+		parent.Labels = labelsOf(0)
+		for bit := range 7 {
+			parent.Labels[fmt.Sprint("bit", bit)] = fmt.Sprint(i >> bit & 1)
+		}
+		parent.Labels["all"] = ""
+		all = append(all, parent)
+		w.must(w.Client.Create(t.Context(), parent))
+	}
+	selectors := []string{"all=", "all=,bit0=1", "bit0=1,bit1!=1", "bit0 in (0,1)", "bit0=0,bit0=1", "none=1", "!none,bit2 in (1)"}
+	for bit := range 7 {
+		selectors = append(selectors, fmt.Sprintf("bit%d=0", bit), fmt.Sprintf("bit%d=1,bit%d=0", bit, (bit+1)%7))
+	}
+	for range 2 {
+		for _, text := range selectors {
+			selector, err := labels.Parse(text)
+			w.must(err)
+			var want []string
+			for _, parent := range all {
+				if selector.Matches(labels.Set(parent.Labels)) {
+					want = append(want, parent.Name)
+				}
+			}
+			a.listed(want, client.MatchingLabelsSelector{Selector: selector})
+		}
+		all[0].Labels["bit0"] = "1"
+		w.must(w.Client.Update(t.Context(), all[0]))
 	}
 }

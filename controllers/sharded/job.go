@@ -116,11 +116,9 @@ func (j *job) checkStillOwner(m *sharding.Member) error {
 
 // run calls the given reconcile function, and then ends the job. The function's context carries the job, and is cancelled when the member's
 // session ends.
-func (j *job) run(ctx context.Context, reconciler func(context.Context) (reconcile.Result, error)) (reconcile.Result, error) {
-	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, jobKey{}, j))
-	defer cancel(nil)
-	stopWatchingSession := context.AfterFunc(j.Session, func() { cancel(context.Cause(j.Session)) })
-	defer stopWatchingSession()
+func (j *job) run(ctx context.Context, of *lifetimes, reconciler func(context.Context) (reconcile.Result, error)) (reconcile.Result, error) {
+	ctx, done := of.during(context.WithValue(ctx, jobKey{}, j), j.Session)
+	defer done()
 	defer j.end() // deferred, so that the job also ends if the reconciler panics
 	result, err := reconciler(ctx)
 	return j.adjustResult(ctx, result, err)

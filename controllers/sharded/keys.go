@@ -69,9 +69,10 @@ var _ shardedReconciler = (*keyedReconciler)(nil)
 
 // A keyedReconciler calls the inner reconciler for requests whose key this member owns. It drops all other requests.
 type keyedReconciler struct {
-	inner  reconcile.Reconciler
-	caches *caches
-	keys   Keys
+	inner     reconcile.Reconciler
+	caches    *caches
+	keys      Keys
+	lifetimes lifetimes
 }
 
 // Reconcile implements reconcile.Reconciler.
@@ -81,7 +82,7 @@ func (k *keyedReconciler) Reconcile(ctx context.Context, req reconcile.Request) 
 		return requeueOrDrop(ctx, err, k.caches.Policy.RetryPeriod)
 	}
 	j := &job{Work: work, caches: k.caches}
-	return j.run(ctx, func(ctx context.Context) (reconcile.Result, error) {
+	return j.run(ctx, &k.lifetimes, func(ctx context.Context) (reconcile.Result, error) {
 		return k.takeOverAndReconcile(ctx, req, work.Epoch)
 	})
 }

@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/time/rate"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
@@ -221,12 +220,6 @@ func (k *kind) cachedChildren(parentKey string) iter.Seq2[*kind, client.Object] 
 
 // ownerIndexValue returns the value to look up in ownerIndex to find the children of the object with this key.
 func (k *kind) ownerIndexValue(key string) string { return string(k.resource) + "/" + key }
-
-// addIndexers adds indexes to the store. It takes the member's lock, because a List may be copying the indexers at the same time.
-func (k *kind) addIndexers(indexers toolscache.Indexers) (err error) {
-	k.caches.DoWork(func(*sharding.Member) { err = k.store.indexer.AddIndexers(indexers) })
-	return err
-}
 
 func versionOf(obj client.Object) sharding.Version { return sharding.Version(obj.GetResourceVersion()) }
 

@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/selection"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -66,7 +65,7 @@ func (r *reader) listObjects(ctx context.Context, k *kind, dst client.ObjectList
 	j := jobFrom(ctx)
 	switch {
 	case !r.caches.hasStarted():
-		return r.listLive(ctx, nil, k, options)
+		return r.listLive(ctx, k, options)
 	case ownOnly && !isOrdinaryReconcile(ctx):
 		return r.listOwned(ctx, j, k, options)
 	default:
@@ -92,7 +91,7 @@ func (r *reader) listOwned(ctx context.Context, j *job, k *kind, options *client
 // selectOwn returns the matching objects from the member's own cache. The caller holds the member's lock.
 func (k *kind) selectOwn(m *sharding.Member, options *client.ListOptions) ([]client.Object, error) {
 	held := m.Held()
-	selected, err := selectObjects(k.store.indexer, options)
+	selected, err := k.store.list(options)
 	return slices.DeleteFunc(selected, func(obj client.Object) bool { return !k.store.isInAny(storeKeyOf(obj), held) }), err
 }
 
@@ -113,30 +112,25 @@ func (r *reader) whenComplete(ctx context.Context, j *job, k *kind, read func(*s
 	return errors.Join(waitErr, err)
 }
 
-// selectObjects returns the objects of an indexer that match the list options.
-func selectObjects(indexer toolscache.Indexer, options *client.ListOptions) ([]client.Object, error) {
-	return selectItems(indexer, options, func(obj client.Object) labels.Labels { return labels.Set(obj.GetLabels()) })
-}
-
-// selectItems is like selectObjects, for any type of item.
-func selectItems[T any](indexer toolscache.Indexer, options *client.ListOptions, labelsOf func(T) labels.Labels) ([]T, error) {
-	var items []any
-	var err error
-	switch {
-	case options.FieldSelector != nil && !options.FieldSelector.Empty():
-		items, err = selectByFields(indexer, options.FieldSelector.Requirements(), options.Namespace)
-	case options.Namespace != "":
-		items, err = indexer.ByIndex(toolscache.NamespaceIndex, options.Namespace)
-	default:
-		items = indexer.List()
+// listLive returns the matching objects from the API server. It is for reads before the manager has started.
+func (r *reader) listLive(ctx context.Context, k *kind, options *client.ListOptions) ([]client.Object, error) {
+	release, err := r.acquireLiveReadSlot(ctx, "list")
+	if err != nil {
+		return nil, err
 	}
-	var selected []T
-	for _, item := range items {
-		if options.LabelSelector == nil || options.LabelSelector.Matches(labelsOf(item.(T))) {
-			selected = append(selected, item.(T))
-		}
+	defer release()
+	objs, err := k.listLive(ctx, r.apiReader, wholeObjects, options.Namespace, options.LabelSelector)
+	if err != nil {
+		return nil, err
 	}
-	return selected, err
+	// The API server does not know the indexes of IndexField, so apply the field selector with a temporary indexer.
+	indexers := k.store.fieldIndexes()
+	indexers[toolscache.NamespaceIndex] = toolscache.MetaNamespaceIndexFunc
+	indexer := toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers)
+	for _, obj := range objs {
+		_ = indexer.Add(k.listWatchOf(obj).prepare(obj)) // fails only for objects without metadata
+	}
+	return selectableObjects(indexer).list(options)
 }
 
 // selectByFields returns the objects that match all requirements of a field selector. It uses the indexes that IndexField has added.

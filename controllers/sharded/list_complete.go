@@ -48,6 +48,16 @@ func (k *kind) listEntries(ctx context.Context, f form, options *client.ListOpti
 	return all, nil
 }
 
+// awaitOwnCaches waits until the member's own cache has the changes of own objects that the full caches of a form have.
+func (k *kind) awaitOwnCaches(ctx context.Context, f form, namespace string) error {
+	for _, lw := range k.listWatchesFor(namespace) {
+		if err := lw.awaitOwnCache(ctx, lw.fullCache(f).newestChanges()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // listFromFullCache takes all objects from the full caches, also the member's own.
 func (r *reader) listFromFullCache(ctx context.Context, j *job, k *kind, f form, options *client.ListOptions) ([]client.Object, error) {
 	var entries []*entry
@@ -60,9 +70,12 @@ func (r *reader) listFromFullCache(ctx context.Context, j *job, k *kind, f form,
 		if compared, err = r.compareWithOwnCache(ctx, j, k, entries, options); err != nil {
 			return nil, err
 		}
-		// Otherwise the own cache has got an object while the list waited, and a Get right after the list would find it.
+		// Otherwise a Get right after the list would find an object that the list lacks. Either of the caches may be behind.
 		if !compared.ownCacheHasMore {
 			break
+		}
+		if err := k.awaitOwnCaches(ctx, f, options.Namespace); err != nil {
+			return nil, err
 		}
 	}
 	r.caches.DoWork(func(m *sharding.Member) {
@@ -140,12 +153,13 @@ func (k *kind) compare(m *sharding.Member, entries []*entry, own []client.Object
 			c.foreign = append(c.foreign, e)
 			continue
 		}
-		ownVersion, isListed := unmatched[e.key()]
+		ownVersion := unmatched[e.key()]
+		_, isCached := k.store.get(storeKey(e.key()))
 		delete(unmatched, e.key())
 		c.isEqual = c.isEqual && ownVersion == e.version
 		if k.listWatchIn(e.key().Namespace).isBehind(m, e.version) {
 			c.newer = append(c.newer, e)
-		} else if !isListed {
+		} else if !isCached {
 			c.missing[e] = true
 		}
 	}

@@ -2,11 +2,11 @@ package sharded
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
-	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
@@ -19,6 +19,8 @@ import (
 // it in neither. So the result counts only if each object has exactly the version that the index has.
 
 const (
+	// maxIndexAttempts is how often a list asks the index. If its objects keep changing meanwhile, the member caches the whole kind.
+	maxIndexAttempts = 32
 	// maxFetchesOfAList is the most objects that one list fetches. If a list needs more, the member caches the whole kind.
 	maxFetchesOfAList = 16
 	// The member also caches the whole kind if its lists keep sending more than fetchRate requests a second.
@@ -35,7 +37,7 @@ func (r *reader) listByIndex(ctx context.Context, j *job, k *kind, options *clie
 	if slices.ContainsFunc(listWatches, lacksIndex) {
 		return nil, false, nil
 	}
-	for range maxListAttempts {
+	for range maxIndexAttempts {
 		entries, err := k.listEntries(ctx, onlyIndex, options)
 		if err != nil {
 			return nil, false, err
@@ -54,18 +56,23 @@ func (r *reader) listByIndex(ctx context.Context, j *job, k *kind, options *clie
 		if err := r.fetchEntries(ctx, k, unfetched); err != nil {
 			return nil, false, err
 		}
-		for _, lw := range listWatches {
-			if err := lw.awaitOwnCache(ctx, lw.fullCache(onlyIndex).newestChanges()); err != nil {
-				return nil, false, err
-			}
+		outdated := slices.DeleteFunc(unfetched, func(e *entry) bool { return e.object() != nil })
+		if err := k.awaitReplacement(ctx, slices.AppendSeq(outdated, maps.Keys(compared.missing))); err != nil {
+			return nil, false, err
+		}
+		if err := k.awaitOwnCaches(ctx, onlyIndex, options.Namespace); err != nil {
+			return nil, false, err
 		}
 	}
-	// The objects keep changing, or the index lags behind a deletion. One request gives one state.
-	if !k.fetchLimiter.AllowN(time.Now(), maxFetchesOfAList) {
-		return nil, false, nil
+	return nil, false, nil
+}
+
+// awaitReplacement waits until the index has replaced or removed entries whose objects are known to have changed.
+func (k *kind) awaitReplacement(ctx context.Context, outdated []*entry) error {
+	isStillIndexed := func(e *entry) bool {
+		return k.listWatchIn(e.key().Namespace).fullCache(onlyIndex).entryFor(storeKey(e.key())) == e
 	}
-	found, err = r.listLive(ctx, j, k, options)
-	return found, true, err
+	return pollUntil(ctx, func() bool { return !slices.ContainsFunc(outdated, isStillIndexed) })
 }
 
 // joinResults returns the own and the foreign objects of a list.
@@ -76,15 +83,14 @@ func (k *kind) joinResults(c comparison) []client.Object {
 	found := c.own
 	k.caches.DoWork(func(*sharding.Member) {
 		for _, e := range c.foreign {
-			k.listWatchIn(e.key().Namespace).sawChange(e.version)
+			k.listWatchIn(e.key().Namespace).sawElsewhere(e.object(), e.vn, e.version)
 			found = append(found, e.object())
 		}
 	})
 	return found
 }
 
-// fetchEntries reads objects from the API server into their entries. If an object has changed, its entry stays empty, and the next attempt
-// waits until the index has that change.
+// fetchEntries reads objects from the API server into their entries. If an object has changed, its entry stays empty.
 func (r *reader) fetchEntries(ctx context.Context, k *kind, entries []*entry) error {
 	for _, e := range entries {
 		obj, _, err := r.fetch(ctx, k, e.key(), "unowned")
@@ -93,48 +99,7 @@ func (r *reader) fetchEntries(ctx context.Context, k *kind, entries []*entry) er
 		}
 		if obj != nil {
 			e.keep(obj)
-			r.caches.DoWork(func(*sharding.Member) { k.listWatchOf(obj).sawChange(versionOf(obj)) })
 		}
 	}
 	return nil
-}
-
-// listLive returns the matching objects of all members, from the API server. No later read is older. j is nil outside of a reconcile.
-func (r *reader) listLive(ctx context.Context, j *job, k *kind, options *client.ListOptions) ([]client.Object, error) {
-	var ownBefore []client.Object
-	var err error
-	r.caches.Look(func(m *sharding.Member) { ownBefore, err = k.selectOwn(m, options) })
-	if err != nil {
-		return nil, err
-	}
-	release, err := r.acquireLiveReadSlot(ctx, "list")
-	if err != nil {
-		return nil, err
-	}
-	selector := options.LabelSelector
-	if k.hasOwnTransform {
-		selector = nil // the transform may set labels
-	}
-	objs, err := k.listLive(ctx, r.apiReader, wholeObjects, options.Namespace, selector)
-	release()
-	if err != nil {
-		return nil, err
-	}
-	// The API server does not know the indexes of IndexField, so apply the field selector with a temporary indexer.
-	indexer := toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, k.indexers())
-	for _, obj := range objs {
-		vn := r.caches.virtualNodeOrNone(obj)
-		r.caches.DoWork(func(m *sharding.Member) { k.recordNewerRead(m, j, obj, vn) })
-		_ = indexer.Add(k.listWatchOf(obj).prepare(obj)) // fails only for objects without metadata
-	}
-	// If the own cache still had an object that the API server has not listed, a later Get would bring it back.
-	isStale := func(own client.Object) bool {
-		_, isListed, _ := indexer.Get(own)
-		cached, _ := k.store.get(storeKeyOf(own))
-		return !isListed && cached == own
-	}
-	if err := pollUntil(ctx, func() bool { return !slices.ContainsFunc(ownBefore, isStale) }); err != nil {
-		return nil, err
-	}
-	return selectObjects(indexer, options)
 }

@@ -107,7 +107,7 @@ func (g *Group) electLeader(config *rest.Config, options *manager.Options) error
 			return err
 		}
 	}
-	options.LeaderElectionResourceLockInterface = leaderlock.New(lock, ptr.Deref(options.LeaseDuration, defaultLeaderLeaseDuration))
+	options.LeaderElectionResourceLockInterface = leaderlock.New(lock, ptr.Deref(options.LeaseDuration, defaultLeaderLeaseDuration), g.sawLeader)
 	return nil
 }
 
@@ -150,7 +150,7 @@ func (m *shardedManager) Add(r manager.Runnable) error {
 	}
 	log := m.group.log().WithValues("controller", name)
 	if !r.(manager.LeaderElectionRunnable).NeedLeaderElection() {
-		log.Info("controller runs on all replicas, with all objects", "reason", "its NeedLeaderElection is false")
+		log.Info(runsEverywhere, "reason", "its NeedLeaderElection is false")
 		return m.Manager.Add(r)
 	}
 	plain, hasPlainRequests := r.(controller.Controller)

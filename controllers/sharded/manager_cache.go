@@ -57,7 +57,7 @@ func (c *managerCache) use(member *groupCache) {
 	c.member.Store(member)
 }
 
-// moveTo is like use, for a cache that is in use. The handlers of the group's kinds then get all objects again, as after a restart.
+// moveTo is like use, for a cache that is in use. See continuousHandler for the events that this causes.
 func (c *managerCache) moveTo(ctx context.Context, member *groupCache) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -176,7 +176,7 @@ func (c *managerCache) Start(ctx context.Context) error {
 	})
 	if member := c.group.awaitMember(ctx); member != nil {
 		running.Go(func() {
-			turnErr = c.group.awaitTurn(ctx)
+			turnErr = c.group.keepApartFromOldReplicas(ctx)
 			if turnErr != nil {
 				cancel()
 			}

@@ -267,3 +267,31 @@ func TestTheOperatorsOwnNewClientIsUsed(t *testing.T) {
 		t.Errorf("the operator's client has seen %q", got)
 	}
 }
+
+// An operator may start a goroutine with the context of a reconcile.
+func TestTheContextOfAReconcileLastsAsLongAsTheSession(t *testing.T) {
+	w := newOperatorWorld(t, nil)
+	contexts := make(chan context.Context, 100)
+	w.build = reconciling(func(ctx context.Context, _ *participant, req reconcile.Request) error {
+		if req.Namespace == w.Namespace {
+			contexts <- ctx
+		}
+		return nil
+	})
+	w.users(2, 1)
+	w.join("a", nil)
+	first := <-contexts
+	second := <-contexts // the controller has one worker, so the first reconcile has ended
+	if err := first.Err(); err != nil {
+		t.Errorf("the context has ended with its reconcile: %v", err)
+	}
+	if controller.ReconcileIDFromContext(first) == controller.ReconcileIDFromContext(second) {
+		t.Error("two reconciles have the same values")
+	}
+	w.Stop()
+	w.must(w.Client.Delete(t.Context(), &lbv1alpha1.VirtualNodeSlice{ObjectMeta: w.named(lbv1alpha1.MemberName(members.Name, "a"))}))
+	<-first.Done()
+	if cause := context.Cause(first); !errors.Is(cause, sharded.ErrFenced) {
+		t.Errorf("the context has ended with %v, want ErrFenced", cause)
+	}
+}

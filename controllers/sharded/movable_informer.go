@@ -43,7 +43,7 @@ func (i *movableInformer) IsStopped() bool {
 func (i *movableInformer) AddIndexers(indexers toolscache.Indexers) error {
 	i.cache.mu.Lock()
 	defer i.cache.mu.Unlock()
-	moveTo := func(member *groupCache) error { return member.kindForGVK(i.gvk).addIndexers(indexers) }
+	moveTo := func(member *groupCache) error { return member.kindForGVK(i.gvk).store.addIndexes(indexers) }
 	member := i.cache.member.Load()
 	if member != nil && member.kindForGVK(i.gvk) != nil {
 		return moveTo(member)
@@ -68,7 +68,7 @@ func (i *movableInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventH
 	toolscache.ResourceEventHandlerRegistration, error) {
 	i.cache.mu.Lock()
 	defer i.cache.mu.Unlock()
-	r := &movableRegistration{handler: h, options: options, synced: make(chan struct{})}
+	r := &movableRegistration{handler: newContinuousHandler(h), options: options, synced: make(chan struct{})}
 	moveTo := func(*groupCache) error {
 		if r.isRemoved {
 			return nil
@@ -102,7 +102,7 @@ func (i *movableInformer) RemoveEventHandler(handle toolscache.ResourceEventHand
 
 // A movableRegistration is an event handler of a movableInformer.
 type movableRegistration struct {
-	handler toolscache.ResourceEventHandler
+	handler *continuousHandler
 	options toolscache.HandlerOptions
 	// synced is closed when the handler has got all objects of one informer.
 	synced     chan struct{}
@@ -122,7 +122,12 @@ func (r *movableRegistration) attach(to cache.Informer) error {
 			return err
 		}
 	}
-	registration, err := to.AddEventHandlerWithOptions(r.handler, r.options)
+	events := r.handler.nextSource()
+	ofMember, isOfMember := to.(informer)
+	if isOfMember && !ofMember.isComplete() {
+		events.forget() // as after any handoff, the handler gets a Create for each own object
+	}
+	registration, err := to.AddEventHandlerWithOptions(events, r.options)
 	if err != nil {
 		return err
 	}
@@ -134,6 +139,9 @@ func (r *movableRegistration) attach(to cache.Informer) error {
 	go func() {
 		if toolscache.WaitFor(attached, "", registration.HasSyncedChecker()) {
 			r.syncedOnce.Do(func() { close(r.synced) })
+			if isOfMember {
+				events.finishMove()
+			}
 		}
 	}()
 	return nil

@@ -18,10 +18,11 @@ var _ shardedReconciler = (*guardedReconciler)(nil)
 // A guardedReconciler calls the inner reconciler for objects that this member owns. It drops the requests for all other objects, because
 // the members that own these objects have the same requests.
 type guardedReconciler struct {
-	inner    reconcile.Reconciler
-	kind     *kind
-	reader   *reader
-	progress queueProgress
+	inner     reconcile.Reconciler
+	kind      *kind
+	reader    *reader
+	progress  queueProgress
+	lifetimes lifetimes
 	// losses is nil unless the controller has Builder.OnLost.
 	losses *lossReporter
 }
@@ -70,7 +71,7 @@ func (g *guardedReconciler) Reconcile(ctx context.Context, req reconcile.Request
 		if err != nil {
 			return requeueOrDrop(ctx, err, g.kind.caches.Policy.RetryPeriod)
 		}
-		result, err := j.run(ctx, reconcileRequest)
+		result, err := j.run(ctx, &g.lifetimes, reconcileRequest)
 		if !exists && err == nil && result.IsZero() && !j.wasInterrupted() {
 			g.losses.forget(key) // the reconciler has handled the deletion
 		} else if !exists {

@@ -2,6 +2,7 @@ package sharded
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -17,13 +18,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
+	"github.com/drover-sh/drover/internal/sharding/leaderlock"
 )
 
 // Replicas must never reconcile as a plain leader and as members at the same time. Three rules give that order:
 //
 //   - A replica works as a plain leader only while it leads, and there is no group.
 //   - The first member is the leader. It ends its plain reconciles before it joins. An old replica that leads keeps all others out.
-//   - Any other replica joins when the group has a member.
+//   - Any other replica joins when the group has a member, and a sharded replica leads. It stops if it sees an old replica lead later.
 //
 // The coordinator labels nothing before the first member has joined. Package leaderlock keeps old replicas from leading after that.
 
@@ -71,6 +73,10 @@ type rollout struct {
 	mayJoin chan struct{}
 	// elected is the manager's channel. It is nil if the Group knows neither the manager nor a controller.
 	elected atomic.Pointer[<-chan struct{}]
+	// leader is the leaderlock.Holder that the election has seen last. Only NewManager sets it.
+	leader atomic.Value
+	// oldReplicaLeads gets a signal if the election sees an old replica after the member has joined.
+	oldReplicaLeads chan struct{}
 	// staysReady is true once the process has been ready.
 	staysReady atomic.Bool
 
@@ -84,6 +90,18 @@ func (r *rollout) init() {
 	r.leadsAlone = make(chan struct{})
 	r.hasMember = make(chan struct{})
 	r.mayJoin = make(chan struct{})
+	r.oldReplicaLeads = make(chan struct{}, 1)
+}
+
+func (r *rollout) sawLeader(holder leaderlock.Holder) {
+	r.leader.Store(holder)
+	if holder != leaderlock.OldReplica || !isClosed(r.mayJoin) {
+		return
+	}
+	select {
+	case r.oldReplicaLeads <- struct{}{}:
+	default:
+	}
 }
 
 func (r *rollout) useElection(elected <-chan struct{}) { r.elected.Store(&elected) }
@@ -224,6 +242,9 @@ func (g *Group) switchToMember(ctx context.Context) error {
 		}
 	}
 	for c, r := range roles {
+		c.announce(member, r)
+	}
+	for c, r := range roles {
 		c.assume(r)
 	}
 	g.client.useGuard(writeGuard)
@@ -233,21 +254,35 @@ func (g *Group) switchToMember(ctx context.Context) error {
 	return nil
 }
 
-// register gives a starting controller its role, now or when the process gets its member.
-func (g *Group) register(c *managedController) error {
+// register gives a starting controller its role, now or when the process gets its member. It returns the member, or nil.
+func (g *Group) register(c *managedController) (*groupCache, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	member := g.member()
 	if member == nil {
 		g.plainControllers = append(g.plainControllers, c)
-		return nil
+		return nil, nil
 	}
 	r, err := c.roleIn(member)
 	if err != nil {
+		return nil, err
+	}
+	c.announce(member, r)
+	c.assume(r)
+	return member, nil
+}
+
+// keepApartFromOldReplicas lets the member join in its turn. It returns an error as soon as the process has to stop.
+func (g *Group) keepApartFromOldReplicas(ctx context.Context) error {
+	if err := g.awaitTurn(ctx); err != nil {
 		return err
 	}
-	c.assume(r)
-	return nil
+	select {
+	case <-g.oldReplicaLeads:
+		return errors.New("a replica that is not sharded has become the leader: stopping, so that no object is reconciled twice")
+	case <-ctx.Done():
+		return nil
+	}
 }
 
 // awaitTurn lets the member join when no old replica can be working. It fails if the group is deleted before that: the process then has to
@@ -259,13 +294,18 @@ func (g *Group) awaitTurn(ctx context.Context) (err error) {
 			err = fmt.Errorf("WatchGroup %s was deleted before this process could join it", g.options.WatchGroup)
 			return true, nil
 		}
-		if leads || group.Status.Members > 0 {
+		leader := g.leader.Load()
+		followsAMember := group.Status.Members > 0 && (!g.isOfNewManager || leader == leaderlock.ShardedReplica)
+		if leads || followsAMember {
 			close(g.mayJoin)
 			return true, nil
 		}
-		// At the first look, the election has not begun. A process that is about to win it is ready when it has its objects.
-		looks++
+		// A process that is about to join is ready when it has its objects. At the first look, the election has not begun.
+		if group.Status.Members == 0 || leader == leaderlock.OldReplica {
+			looks++
+		}
 		if looks == 2 {
+			looks++
 			g.staysReady.Store(true)
 			g.log().Info("waiting until the leader has joined the WatchGroup, or until this process leads")
 		}

@@ -4,20 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"testing"
 	"time"
 
 	"github.com/go-logr/logr"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	ctrlhandler "sigs.k8s.io/controller-runtime/pkg/handler"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/members"
@@ -110,6 +116,7 @@ func TestAPlainLeaderJoinsWhenItsGroupAppears(t *testing.T) {
 	createGroup := w.Delete()
 	var calls, events journal
 	running := make(chan struct{})
+	cancelled := make(chan struct{})
 	finish := make(chan struct{})
 	w.build = func(p *participant) error {
 		informer, err := p.mgr.GetCache().GetInformer(t.Context(), &corev1.ConfigMap{})
@@ -122,6 +129,8 @@ func TestAPlainLeaderJoinsWhenItsGroupAppears(t *testing.T) {
 		slow := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 			if req.Name == "slow" && calls.count("slow") == 0 {
 				close(running)
+				<-ctx.Done()
+				close(cancelled)
 				<-finish
 			}
 			return p.noting(&calls, "parents").Reconcile(ctx, req)
@@ -141,6 +150,7 @@ func TestAPlainLeaderJoinsWhenItsGroupAppears(t *testing.T) {
 	}
 
 	createGroup()
+	<-cancelled
 	logged.await(t, "waiting until the leader has joined")
 	if w.hasMember() {
 		t.Error("a member has joined during a reconcile of the plain leader")
@@ -186,4 +196,85 @@ func TestNoReplicaLeadsAloneWhileADeletedGroupStays(t *testing.T) {
 	}
 	setFinalizers()
 	calls.await(t, "on a: p0")
+}
+
+// After a long outage of the API server, an old replica can win the election.
+func TestAMemberStopsIfAnOldReplicaLeads(t *testing.T) {
+	w := newOperatorWorld(t, nil)
+	w.options = w.elect
+	w.failures = &journal{}
+	a := w.join("a", nil)
+	w.shared(a)
+	b := w.join("b", nil)
+	w.shared(a, b)
+	a.gate.Close()
+	oldHolder := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"holderIdentity":"old"}}`))
+	w.must(w.Client.Patch(t.Context(), &coordinationv1.Lease{ObjectMeta: w.named("operator")}, oldHolder))
+	w.failures.await(t, "a replica that is not sharded has become the leader")
+	if holder := w.Holder("b"); holder != "" {
+		t.Errorf("the member has not left: its Lease is held by %q", holder)
+	}
+}
+
+// The next release of the operator has no channel any more, so its controller is sharded. The old leader still reconciles all objects.
+func TestAControllerWaitsForMembersThatRunItInAnotherRole(t *testing.T) {
+	w := newOperatorWorld(t, nil)
+	var calls journal
+	w.build = func(p *participant) error {
+		b := ctrl.NewControllerManagedBy(p.mgr).For(&corev1.ConfigMap{})
+		if p.name == "earlier" {
+			b.WatchesRawSource(source.Channel(make(chan event.GenericEvent), &ctrlhandler.EnqueueRequestForObject{}))
+		}
+		return b.Complete(p.noting(&calls, "parents"))
+	}
+	earlier := w.join("earlier", nil)
+	w.users(1, 1)
+	calls.await(t, "on earlier: p0")
+	w.shared(earlier, w.join("later", nil))
+	logged.await(t, "later", "runs it in another role")
+	w.create(&corev1.ConfigMap{}, "of-later", w.firstOf("later"), nil)
+	calls.await(t, "on earlier: of-later")
+	if got := calls.matching("on later"); len(got) > 0 {
+		t.Errorf("both roles are active: %q", got)
+	}
+	earlier.stop()
+	calls.await(t, "on later: of-later")
+}
+
+// A handler may count objects. It must neither count one twice, nor miss a deletion.
+func TestAHandlerMissesNothingWhenTheGroupAppears(t *testing.T) {
+	w := newOperatorWorld(t, nil)
+	createGroup := w.Delete()
+	w.cache.DefaultNamespaces = map[string]cache.Config{w.Namespace: {}}
+	watches := w.valveFor(false)
+	var events journal
+	w.build = func(p *participant) error {
+		informer, err := p.mgr.GetCache().GetInformer(t.Context(), &corev1.ConfigMap{})
+		if err != nil {
+			return err
+		}
+		note := func(verb string) func(any) {
+			return func(obj any) {
+				key, _ := toolscache.DeletionHandlingMetaNamespaceKeyFunc(obj)
+				events.add(verb + " " + path.Base(key))
+			}
+		}
+		_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: note("add"), DeleteFunc: note("delete")})
+		return err
+	}
+	w.must(w.Client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: w.named("stays")}))
+	goes := &corev1.ConfigMap{ObjectMeta: w.named("goes")}
+	w.must(w.Client.Create(t.Context(), goes))
+	a := w.join("a", nil)
+	events.await(t, "add stays")
+	events.await(t, "add goes")
+	open := watches.close(t)
+	w.must(w.Client.Delete(t.Context(), goes))
+	createGroup()
+	w.shared(a)
+	open()
+	events.await(t, "delete goes")
+	if got := events.matching(); len(got) != 3 {
+		t.Errorf("events %q, want three", got)
+	}
 }

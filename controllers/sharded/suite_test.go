@@ -67,6 +67,8 @@ type world struct {
 	oneLine bool
 	// options changes the manager's options of all members. It may be nil.
 	options func(*ctrl.Options)
+	// failures has the errors with which managers stop. If it is nil, they fail the test.
+	failures *journal
 	// config is the user of all members.
 	config *rest.Config
 }
@@ -143,7 +145,10 @@ func (w *world) join(name string, change func(*sharded.Options)) *participant {
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := p.mgr.Start(ctx); err != nil {
+		err := p.mgr.Start(ctx)
+		if err != nil && w.failures != nil {
+			w.failures.add(err.Error())
+		} else if err != nil {
 			w.T.Errorf("member %s: %v", name, err)
 		}
 	})

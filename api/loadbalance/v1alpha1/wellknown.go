@@ -18,6 +18,9 @@ const (
 	// or not valid, the weight is 1.
 	AnnotationWeight = "loadbalance.k8s.io/weight"
 
+	// AnnotationRoles on a member's Lease says where the member runs its controllers, as in {"web":["Sharded"],"backup":["Leader"]}.
+	AnnotationRoles = "loadbalance.k8s.io/roles"
+
 	// AnnotationHandled has the versions by resource up to which the member has handled all events, on its Lease, as
 	// a JSON object. After a crash, the next owner first reconciles the objects with newer versions.
 	AnnotationHandled = "loadbalance.k8s.io/handled"

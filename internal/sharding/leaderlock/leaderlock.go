@@ -3,7 +3,7 @@
 // the members.
 //
 // A sharded replica writes twice its real duration into the leader's Lease, and marks its identity. Sharded replicas see the mark, and use the
-// real duration. So one of them always takes an abandoned Lease before an old replica may. The package does not elect: client-go does.
+// real duration. So one of them takes an abandoned Lease before an old replica may. The package does not elect: client-go does.
 package leaderlock
 
 import (
@@ -22,44 +22,67 @@ const (
 	factor = 2
 )
 
+// A Holder says which kind of replica holds the Lease.
+type Holder int
+
+// The kinds of holders.
+const (
+	Nobody Holder = iota
+	ShardedReplica
+	OldReplica
+)
+
 // New returns a lock that gives sharded replicas precedence. leaseDuration is the duration with which the caller runs its election.
-func New(inner resourcelock.Interface, leaseDuration time.Duration) resourcelock.Interface {
-	return lock{Interface: inner, seconds: int(leaseDuration / time.Second)}
+//
+// After a long outage of the API server, both durations have passed, and an old replica can win. So the lock passes the result of each read
+// to observe.
+func New(inner resourcelock.Interface, leaseDuration time.Duration, observe func(Holder)) resourcelock.Interface {
+	return &lock{Interface: inner, seconds: int(leaseDuration / time.Second), observe: observe}
 }
 
 type lock struct {
 	resourcelock.Interface
 	seconds int
+	observe func(Holder)
 }
 
 // Identity implements resourcelock.Interface.
-func (l lock) Identity() string { return l.Interface.Identity() + mark }
+func (l *lock) Identity() string { return l.Interface.Identity() + mark }
 
 // Get implements resourcelock.Interface.
-func (l lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+func (l *lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	stored, raw, err := l.Interface.Get(ctx)
-	if err != nil || !strings.HasSuffix(stored.HolderIdentity, mark) {
+	if err != nil {
 		return stored, raw, err
 	}
 	record := *stored
-	record.LeaseDurationSeconds /= factor
-	if record.HolderIdentity == released {
+	isMarked := strings.HasSuffix(record.HolderIdentity, mark)
+	if isMarked {
+		record.LeaseDurationSeconds /= factor
+	}
+	switch {
+	case record.HolderIdentity == "" || record.HolderIdentity == released:
 		record.HolderIdentity = ""
+		l.observe(Nobody)
+	case isMarked:
+		l.observe(ShardedReplica)
+	default:
+		l.observe(OldReplica)
 	}
 	return &record, raw, nil
 }
 
 // Create implements resourcelock.Interface.
-func (l lock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+func (l *lock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
 	return l.Interface.Create(ctx, l.forOldReplicas(record))
 }
 
 // Update implements resourcelock.Interface.
-func (l lock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+func (l *lock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
 	return l.Interface.Update(ctx, l.forOldReplicas(record))
 }
 
-func (l lock) forOldReplicas(record resourcelock.LeaderElectionRecord) resourcelock.LeaderElectionRecord {
+func (l *lock) forOldReplicas(record resourcelock.LeaderElectionRecord) resourcelock.LeaderElectionRecord {
 	record.LeaseDurationSeconds = l.seconds * factor
 	if record.HolderIdentity == "" {
 		record.HolderIdentity = released

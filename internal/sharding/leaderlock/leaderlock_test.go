@@ -32,7 +32,8 @@ func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
 				Client:     fake.NewClientset().CoordinationV1(),
 				LockConfig: resourcelock.ResourceLockConfig{Identity: "pod"},
 			}
-			sharded := leaderlock.New(old, 15*time.Second)
+			var observed leaderlock.Holder
+			sharded := leaderlock.New(old, 15*time.Second, func(h leaderlock.Holder) { observed = h })
 			writer := old
 			if test.writtenBySharded {
 				writer = sharded
@@ -52,6 +53,9 @@ func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
 				if got := (view{isFree: read.HolderIdentity == "", seconds: read.LeaseDurationSeconds}); got != want {
 					t.Errorf("%s sees %+v, want %+v", reader.Identity(), got, want)
 				}
+			}
+			if isOld := observed == leaderlock.OldReplica; isOld != (!test.writtenBySharded && !test.isReleased) {
+				t.Errorf("the holder counts as an old replica: %t", isOld)
 			}
 		})
 	}

@@ -20,11 +20,11 @@ import (
 // HandledByAll returns the version of a resource up to which every member of the group has handled all events, members that have crashed included.
 // It is "" if no Lease has one. An error means that a member may have ended before it wrote one.
 func (e *Member) HandledByAll(ctx context.Context, r sharding.Resource) (handled sharding.Version, err error) {
-	var leases coordinationv1.LeaseList
-	if err := e.api.List(ctx, &leases, client.InNamespace(e.group.Namespace), client.MatchingLabels{lbv1alpha1.LabelWatchGroup: e.group.Name}); err != nil {
-		return "", fmt.Errorf("list the Leases of WatchGroup %s: %w", e.group, err)
+	leases, err := e.listLeases(ctx)
+	if err != nil {
+		return "", err
 	}
-	for _, l := range leases.Items {
+	for _, l := range leases {
 		var versions sharding.Versions
 		text, annotated := l.Annotations[lbv1alpha1.AnnotationHandled]
 		if annotated {
@@ -41,6 +41,15 @@ func (e *Member) HandledByAll(ctx context.Context, r sharding.Resource) (handled
 		}
 	}
 	return handled, nil
+}
+
+// listLeases reads the Leases of all members from the API server.
+func (e *Member) listLeases(ctx context.Context) ([]coordinationv1.Lease, error) {
+	var leases coordinationv1.LeaseList
+	if err := e.api.List(ctx, &leases, client.InNamespace(e.group.Namespace), client.MatchingLabels{lbv1alpha1.LabelWatchGroup: e.group.Name}); err != nil {
+		return nil, fmt.Errorf("list the Leases of WatchGroup %s: %w", e.group, err)
+	}
+	return leases.Items, nil
 }
 
 // annotateHandled writes the versions to the member's Lease. The annotation stays for two Lease durations after the

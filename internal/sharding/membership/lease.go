@@ -46,8 +46,18 @@ func (k *leaseKeeper) run(ctx context.Context) {
 		}
 		cancel()
 		if !retry {
-			Sleep(ctx, k.untilRenewal())
+			k.waitForRenewal(ctx)
 		}
+	}
+}
+
+func (k *leaseKeeper) waitForRenewal(ctx context.Context) {
+	timer := time.NewTimer(k.untilRenewal())
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-k.renewNow:
+	case <-ctx.Done():
 	}
 }
 
@@ -133,6 +143,7 @@ func (k *leaseKeeper) touch(lease *coordinationv1.Lease) {
 	lease.Spec.RenewTime = ptr.To(metav1.NowMicro())
 	metav1.SetMetaDataLabel(&lease.ObjectMeta, lbv1alpha1.LabelWatchGroup, k.group.Name)
 	k.annotateHandled(lease)
+	k.annotateRoles(lease)
 }
 
 // renew renews the Lease, and reports whether to try again at once.

@@ -51,13 +51,14 @@ type Member struct {
 	// Log names the group and the member.
 	Log logr.Logger
 
-	options Options
-	group   client.ObjectKey
-	api     client.Client // of Leases and slices, without a rate limiter
-	slices  cache.Cache   // of the member's slice, or of all
-	caches  Caches
-	metrics *metrics
-	publish chan struct{} // wakes the writer of the slice's status
+	options  Options
+	group    client.ObjectKey
+	api      client.Client // of Leases and slices, without a rate limiter
+	slices   cache.Cache   // of the member's slice, or of all
+	caches   Caches
+	metrics  *metrics
+	publish  chan struct{} // wakes the writer of the slice's status
+	renewNow chan struct{} // wakes the writer of the Lease
 
 	started, leave, left chan struct{} // closed when the member has started, is asked to leave, and has left
 	leaveOnce            sync.Once
@@ -70,6 +71,7 @@ type Member struct {
 	end     context.CancelCauseFunc
 	again   *time.Timer               // calls proceed at Ready.Again
 	changed chan struct{}             // closed, and replaced, after every Ready, and when a peer's slice changes
+	roles   map[string][]Role         // by the name of a controller, which need not be unique
 	peers   map[string]sharding.Slice // by member; nil unless followed
 }
 
@@ -109,6 +111,7 @@ func New(o Options, config *rest.Config, httpClient *http.Client, mapper meta.RE
 	e := &Member{
 		Log: log.WithValues("watchGroup", o.WatchGroup, "member", o.Member), options: o,
 		group: client.ObjectKey{Namespace: o.Namespace, Name: o.WatchGroup}, metrics: newMetrics(o.WatchGroup, o.Member),
+		renewNow: make(chan struct{}, 1), roles: make(map[string][]Role),
 		publish: make(chan struct{}, 1), started: make(chan struct{}), leave: make(chan struct{}), left: make(chan struct{}), changed: make(chan struct{}),
 	}
 	field := fields.OneTermEqualSelector("metadata.name", e.key().Name)
