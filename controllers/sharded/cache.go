@@ -11,6 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
+
+	"github.com/drover-sh/drover/internal/sharding/listing"
 )
 
 var _ cache.Cache = (*groupCache)(nil)
@@ -99,11 +101,11 @@ func (c *groupCache) IndexField(ctx context.Context, obj client.Object, field st
 	if k == nil {
 		return c.Cache.IndexField(ctx, obj, field, extract)
 	}
-	if err := k.store.addIndexes(toolscache.Indexers{fieldIndexName(field): fieldIndexFunc(k.conversionTo(obj), extract)}); err != nil {
+	if err := k.store.AddIndexes(toolscache.Indexers{listing.FieldIndexName(field): listing.FieldIndexFunc(k.conversionTo(obj), extract)}); err != nil {
 		return err
 	}
 	if formOf(obj) == onlyMetadata {
-		k.metadataIndexes.Store(fieldIndexName(field), true)
+		k.metadataIndexes.Store(listing.FieldIndexName(field), true)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/drover-sh/drover/internal/sharding/introspect"
+	"github.com/drover-sh/drover/internal/sharding/lifetime"
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
@@ -39,7 +40,7 @@ type managedController struct {
 	// plainPeriod ends when the controller becomes a sharded one.
 	plainPeriod    context.Context
 	endPlainPeriod context.CancelFunc
-	lifetimes      lifetimes
+	lifetimes      lifetime.Contexts
 
 	// mu guards role. Each reconcile holds it for reading, so that a change of the role waits for the running reconciles.
 	mu   sync.RWMutex
@@ -209,7 +210,7 @@ func (c *managedController) Reconcile(ctx context.Context, req reconcile.Request
 	if c.role.sharded != nil {
 		return c.role.sharded.Reconcile(ctx, req)
 	}
-	ctx, done := c.lifetimes.during(ctx, c.plainPeriod)
+	ctx, done := c.lifetimes.During(ctx, c.plainPeriod)
 	defer done()
 	return c.reconciler.Reconcile(context.WithValue(ctx, onLeaderKey{}, true), req)
 }

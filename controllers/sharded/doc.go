@@ -31,7 +31,7 @@
 //   - member_caches.go and watch.go fill the cache of each kind, which is in kind.go. cache_options.go and namespaces.go limit it.
 //   - informer.go calls the event handlers. progress.go tracks which events were handled, which sets the priority of objects after a handoff.
 //   - reconcile.go drops the requests for objects of other members. lost.go reports the objects that have left.
-//   - get.go and list.go handle reads, and guard.go checks writes.
+//   - get.go and list.go handle reads, and guard.go checks writes. write_result.go reports them to the next owner.
 //   - full_cache.go knows the objects of all members: for list_index.go, list_complete.go, and the events in relay.go. freshness.go keeps
 //     reads in order.
 //   - transfer.go explains how a child is moved to the Virtual Node of its parent.

@@ -40,6 +40,10 @@ func (e *entry) key() client.ObjectKey {
 	return client.ObjectKey{Namespace: e.namespace.Value(), Name: e.name}
 }
 
+func (e *entry) namespaceName() string { return e.namespace.Value() }
+
+func (e *entry) labelSet() labels.Labels { return &e.labels }
+
 // object returns the object or its metadata, or nil.
 func (e *entry) object() client.Object {
 	if obj := e.content.Load(); obj != nil {

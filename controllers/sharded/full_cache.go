@@ -9,11 +9,12 @@ import (
 	"sync/atomic"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/internal/sharding/listing"
 )
 
 // A form says how much of each object a full cache keeps.
@@ -63,7 +64,7 @@ func indexNamesOf(options *client.ListOptions) (names []string) {
 		return nil
 	}
 	for _, requirement := range options.FieldSelector.Requirements() {
-		names = append(names, fieldIndexName(requirement.Field))
+		names = append(names, listing.FieldIndexName(requirement.Field))
 	}
 	return names
 }
@@ -74,7 +75,7 @@ func indexNamesOf(options *client.ListOptions) (names []string) {
 // The standard cache of controller-runtime cannot be used instead, because it does not tell which resourceVersion it has reached.
 type fullCache struct {
 	toolscache.SharedIndexInformer
-	entries   *selectable[*entry]
+	entries   *listing.Cache[*entry]
 	listWatch *listWatch
 	// running ends when the cache stops.
 	running context.Context
@@ -131,7 +132,7 @@ func (f *fullCache) isReplaced() bool { return f.form == onlyIndex && f.running.
 func (lw *listWatch) startFullCache(f form) *fullCache {
 	k := lw.kind
 	full := &fullCache{listWatch: lw, form: f, newest: make(versionsByVN)}
-	indexers := toolscache.Indexers{toolscache.NamespaceIndex: func(e any) ([]string, error) { return []string{e.(*entry).key().Namespace}, nil }}
+	indexers := toolscache.Indexers{toolscache.NamespaceIndex: func(e any) ([]string, error) { return []string{e.(*entry).namespaceName()}, nil }}
 	watched := f
 	resyncPeriod := max(k.caches.resync.Period, 0)
 	if f == onlyIndex {
@@ -151,11 +152,7 @@ func (lw *listWatch) startFullCache(f form) *fullCache {
 		},
 	}
 	full.SharedIndexInformer = toolscache.NewSharedIndexInformer(source, k.newObjectOf(watched), resyncPeriod, indexers)
-	full.entries = &selectable[*entry]{
-		indexer:     full.GetIndexer(),
-		labelsOf:    func(e *entry) labels.Labels { return &e.labels },
-		namespaceOf: func(e *entry) string { return e.key().Namespace },
-	}
+	full.entries = listing.New(full.GetIndexer(), (*entry).labelSet, (*entry).namespaceName)
 	full.running, full.stop = context.WithCancel(k.caches.lifetime)
 	_ = full.SetTransform(full.toEntry) // fails only after the start
 	k.caches.Log.Info("watching all objects of a kind, for a list or a watch that is not limited to the member's own", "resource", lw.resource,
@@ -169,7 +166,7 @@ func (lw *listWatch) startFullCache(f form) *fullCache {
 
 // fixIndexes sets fixedIndexes to the field indexes that the kind has now. It adds them to indexers, and returns their names.
 func (f *fullCache) fixIndexes(indexers toolscache.Indexers) (names []string) {
-	for name, index := range f.listWatch.kind.store.fieldIndexes() {
+	for name, index := range f.listWatch.kind.store.FieldIndexes() {
 		position := len(f.fixedIndexes)
 		indexers[name] = func(e any) ([]string, error) { return e.(*entry).indexValues[position], nil }
 		f.fixedIndexes = append(f.fixedIndexes, index)
@@ -243,7 +240,7 @@ func (f *fullCache) hasIndexes(names []string) bool {
 	return !slices.ContainsFunc(names, f.lacksIndex)
 }
 
-func (f *fullCache) lacksIndex(name string) bool { return !f.entries.hasIndex(name) }
+func (f *fullCache) lacksIndex(name string) bool { return !f.entries.HasIndex(name) }
 
 // addIndexes copies the named indexes from the member's own cache.
 func (f *fullCache) addIndexes(names []string) error {
@@ -253,12 +250,12 @@ func (f *fullCache) addIndexes(names []string) error {
 		if !f.lacksIndex(name) {
 			continue
 		}
-		index := f.listWatch.kind.store.fieldIndexes()[name]
+		index := f.listWatch.kind.store.FieldIndexes()[name]
 		if index == nil {
 			return fmt.Errorf("no index with name %s exists", name)
 		}
 		ofEntry := func(e any) ([]string, error) { return index(e.(*entry).object()) }
-		if err := f.entries.addIndexes(toolscache.Indexers{name: ofEntry}); err != nil {
+		if err := f.entries.AddIndexes(toolscache.Indexers{name: ofEntry}); err != nil {
 			return err
 		}
 	}
@@ -276,5 +273,5 @@ func (f *fullCache) list(ctx context.Context, options *client.ListOptions) ([]*e
 	if f.isReplaced() {
 		return f.listWatch.fullCache(wholeObjects).list(ctx, options)
 	}
-	return f.entries.list(options)
+	return f.entries.List(options)
 }

@@ -38,7 +38,7 @@ type Group struct {
 	newMember func() (*groupCache, error)
 	newGuard  func(*caches) (*guard, error)
 
-	rollout
+	*rollout
 }
 
 // New returns the Group for this process. It does not check the options. If they are invalid, NewManager and NewCache return the error.
@@ -46,9 +46,7 @@ func New(o Options) *Group {
 	newClient := func(config *rest.Config, opts client.Options) (client.Client, error) {
 		return client.NewWithWatch(config, opts)
 	}
-	g := &Group{options: o.withDefaults(), newClient: newClient}
-	g.rollout.init()
-	return g
+	return &Group{options: o.withDefaults(), newClient: newClient, rollout: newRollout()}
 }
 
 // isDisabled reports whether the manager is not sharded.

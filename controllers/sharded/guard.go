@@ -11,12 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/util/flowcontrol"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
 	"github.com/drover-sh/drover/internal/sharding/hide"
-	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
 // A guard rejects the writes of a reconcile once the member does not own the reconciled object any more. Until then, a reconcile may write
@@ -225,66 +223,6 @@ func sendWithoutJob(ctx context.Context, k *kind, obj client.Object, w write) er
 	return err
 }
 
-// jobForWrite returns the job in which a write is sent, and a function to call after the write. Usually it returns j, the job of the
-// current reconcile. If the member owns obj in a different Virtual Node, it starts a new job there, so that the next owner of obj sees
-// the write. It fails only if there is no reconcile, and the member does not own obj.
-func (g *guard) jobForWrite(ctx context.Context, j *job, k *kind, obj client.Object, w write) (writeJob *job, done func(), err error) {
-	if k == nil {
-		return j, func() {}, nil
-	}
-	vn, known := g.virtualNodeOfWrite(k, obj, w)
-	if j != nil && (!known || vn == j.Ticket.VN) {
-		return j, func() {}, nil
-	}
-	if !known {
-		if vn, err = g.askForVirtualNode(ctx, k, obj, w); err != nil {
-			return nil, nil, err
-		}
-	}
-	g.caches.DoWork(func(*sharding.Member) { writeJob, err = g.caches.beginWriteJob(vn) })
-	switch {
-	case err == nil:
-		return writeJob, writeJob.end, nil
-	case j != nil:
-		return j, func() {}, nil
-	default:
-		return nil, nil, err
-	}
-}
-
-// virtualNodeOfWrite returns w.vn if it is set, and otherwise the Virtual Node of the written object, as far as the member knows it.
-func (g *guard) virtualNodeOfWrite(k *kind, obj client.Object, w write) (vn sharding.VirtualNode, known bool) {
-	if w.hasVN || w.isDeleteAllOf {
-		return w.vn, w.hasVN
-	}
-	// The label in a copy of an existing object may be outdated.
-	if usesLabels := g.caches.transfers != nil; usesLabels && !w.isCreate {
-		return g.cachedVirtualNodeOf(k, obj)
-	}
-	if vn, err := g.caches.mapping.virtualNodeOf(obj); err == nil {
-		return vn, true
-	}
-	if parentKind, parentKey := g.caches.parentOf(obj); parentKind != nil {
-		g.caches.Look(func(*sharding.Member) { vn, known = parentKind.store.vnByKey[storeKey(parentKey)] })
-	}
-	return vn, known
-}
-
-// askForVirtualNode reads the Virtual Node of an object that is not cached from the API server, if the write depends on it.
-func (g *guard) askForVirtualNode(ctx context.Context, k *kind, obj client.Object, w write) (sharding.VirtualNode, error) {
-	writesExistingObject := !w.isCreate && !w.isDeleteAllOf
-	if t := g.caches.transfers; t != nil && !g.mayWriteUnowned(ctx) && writesExistingObject {
-		current, err := t.readLive(ctx, k, client.ObjectKeyFromObject(obj))
-		if err != nil {
-			return noVirtualNode, err
-		}
-		if current != nil {
-			return current.vn, nil
-		}
-	}
-	return noVirtualNode, fmt.Errorf("a write of a kind of the group needs the context of Reconcile, or an object of this member: %w", ErrNotOwned)
-}
-
 // kindOf returns the kind of an object. It returns nil if the kind is not in the group.
 func (g *guard) kindOf(obj client.Object) *kind {
 	gvk, err := g.writer.GroupVersionKindFor(obj)
@@ -292,85 +230,4 @@ func (g *guard) kindOf(obj client.Object) *kind {
 		return nil
 	}
 	return g.caches.byGroupKind[gvk.GroupKind()]
-}
-
-// send sends a write in the job's Virtual Node, and reports the result to the member. k is nil if the kind of obj is not in the group.
-func (j *job) send(ctx context.Context, k *kind, obj client.Object, w write) error {
-	ctx = context.WithValue(ctx, jobKey{}, j)
-	// Delay any handoff of the Virtual Node until the write has ended. The reconciler may return earlier, if it writes from a goroutine.
-	j.caches.DoWork(func(m *sharding.Member) { m.Retain(j.Ticket) })
-	defer j.End()
-	if k == nil {
-		return j.Send(ctx, w.send)
-	}
-	resource := k.resourceIn(w.namespace)
-	key := storeKeyOf(obj)
-	cached, wasCached := k.store.get(key)
-	if w.isDelete {
-		watchWillReportDeletion := wasCached && cached.GetDeletionTimestamp() == nil
-		if watchWillReportDeletion {
-			return j.sendDeletion(ctx, resource, key, w)
-		}
-	}
-	if err := j.Send(ctx, w.send); err != nil {
-		return err
-	}
-	response, err := w.object()
-	if err != nil || w.noVersion {
-		j.reportUnknownVersion(resource)
-		return nil
-	}
-	if removedLastFinalizer(response) && !isSameObject(cached, response) {
-		j.reportUnknownVersion(resource) // the deletion's version is not in the response, and this object is not in the cache
-		return nil
-	}
-	vn := j.caches.virtualNodeOrNone(response)
-	j.requeueIfUnlabelled(response, vn)
-	if w.isCreate {
-		k.expectCreated(response, vn)
-	}
-	j.reportResponse(k, resource, key, response)
-	return nil
-}
-
-// sendDeletion deletes a cached object, and delays any handoff of its Virtual Node until the watch reports the deletion.
-func (j *job) sendDeletion(ctx context.Context, resource sharding.Resource, key string, w write) error {
-	j.caches.DoWork(func(m *sharding.Member) { m.Deleting(j.Ticket, resource, key) })
-	err := j.Send(ctx, w.send)
-	succeeded := err == nil
-	j.caches.DoWork(func(m *sharding.Member) { m.DeletionAnswered(j.Ticket, resource, key, succeeded, membership.Now()) })
-	return err
-}
-
-// reportUnknownVersion tells the member that a write has succeeded, but that its resourceVersion is not known.
-func (j *job) reportUnknownVersion(resource sharding.Resource) {
-	j.caches.DoWork(func(m *sharding.Member) { m.Wrote(j.Ticket, resource, "") })
-}
-
-// reportResponse tells the member the resourceVersion of a successful write. If the write deleted an object that is still cached, any
-// handoff of the Virtual Node is delayed until the watch reports the deletion.
-func (j *job) reportResponse(k *kind, resource sharding.Resource, key string, response client.Object) {
-	j.caches.DoWork(func(m *sharding.Member) {
-		m.Wrote(j.Ticket, resource, versionOf(response))
-		cached, _ := k.store.get(key)
-		if removedLastFinalizer(response) && isSameObject(cached, response) {
-			m.Deleting(j.Ticket, resource, key)
-			m.DeletionAnswered(j.Ticket, resource, key, true, membership.Now())
-		}
-	})
-}
-
-// isSameObject reports whether both objects have the same UID. cachedObj may be nil.
-func isSameObject(cachedObj, obj client.Object) bool {
-	return cachedObj != nil && cachedObj.GetUID() == obj.GetUID()
-}
-
-// removedLastFinalizer reports whether a write deleted an object by removing its last finalizer. The response to such a write still has the
-// old resourceVersion.
-func removedLastFinalizer(response client.Object) bool {
-	if response.GetDeletionTimestamp() == nil {
-		return false
-	}
-	gracePeriodSeconds := ptr.Deref(response.GetDeletionGracePeriodSeconds(), 0)
-	return len(response.GetFinalizers()) == 0 && gracePeriodSeconds == 0
 }

@@ -195,7 +195,7 @@ func (i informer) RemoveEventHandler(handle toolscache.ResourceEventHandlerRegis
 
 // AddIndexers implements cache.Informer.
 func (i informer) AddIndexers(indexers toolscache.Indexers) error {
-	return i.kind.store.addIndexes(indexers)
+	return i.kind.store.AddIndexes(indexers)
 }
 
 // HasSynced implements cache.Informer. It does not wait for the member's own objects: the

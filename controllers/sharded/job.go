@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/sharding"
 	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/lifetime"
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
@@ -116,8 +117,8 @@ func (j *job) checkStillOwner(m *sharding.Member) error {
 
 // run calls the given reconcile function, and then ends the job. The function's context carries the job, and is cancelled when the member's
 // session ends.
-func (j *job) run(ctx context.Context, of *lifetimes, reconciler func(context.Context) (reconcile.Result, error)) (reconcile.Result, error) {
-	ctx, done := of.during(context.WithValue(ctx, jobKey{}, j), j.Session)
+func (j *job) run(ctx context.Context, of *lifetime.Contexts, reconciler func(context.Context) (reconcile.Result, error)) (reconcile.Result, error) {
+	ctx, done := of.During(context.WithValue(ctx, jobKey{}, j), j.Session)
 	defer done()
 	defer j.end() // deferred, so that the job also ends if the reconciler panics
 	result, err := reconciler(ctx)

@@ -10,6 +10,7 @@ import (
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/lifetime"
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
@@ -72,7 +73,7 @@ type keyedReconciler struct {
 	inner     reconcile.Reconciler
 	caches    *caches
 	keys      Keys
-	lifetimes lifetimes
+	lifetimes lifetime.Contexts
 }
 
 // Reconcile implements reconcile.Reconciler.

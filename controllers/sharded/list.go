@@ -8,14 +8,13 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/selection"
 	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/listing"
 )
 
 // list implements client.Reader.List for a kind of the group.
@@ -91,7 +90,7 @@ func (r *reader) listOwned(ctx context.Context, j *job, k *kind, options *client
 // selectOwn returns the matching objects from the member's own cache. The caller holds the member's lock.
 func (k *kind) selectOwn(m *sharding.Member, options *client.ListOptions) ([]client.Object, error) {
 	held := m.Held()
-	selected, err := k.store.list(options)
+	selected, err := k.store.List(options)
 	return slices.DeleteFunc(selected, func(obj client.Object) bool { return !k.store.isInAny(storeKeyOf(obj), held) }), err
 }
 
@@ -124,73 +123,11 @@ func (r *reader) listLive(ctx context.Context, k *kind, options *client.ListOpti
 		return nil, err
 	}
 	// The API server does not know the indexes of IndexField, so apply the field selector with a temporary indexer.
-	indexers := k.store.fieldIndexes()
+	indexers := k.store.FieldIndexes()
 	indexers[toolscache.NamespaceIndex] = toolscache.MetaNamespaceIndexFunc
 	indexer := toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers)
 	for _, obj := range objs {
 		_ = indexer.Add(k.listWatchOf(obj).prepare(obj)) // fails only for objects without metadata
 	}
-	return selectableObjects(indexer).list(options)
-}
-
-// selectByFields returns the objects that match all requirements of a field selector. It uses the indexes that IndexField has added.
-func selectByFields(indexer toolscache.Indexer, requirements fields.Requirements, namespace string) ([]any, error) {
-	var selected []any
-	for i, req := range requirements {
-		if req.Operator != selection.Equals && req.Operator != selection.DoubleEquals {
-			return nil, fmt.Errorf("field selector %s%s%s: the cache supports = only", req.Field, req.Operator, req.Value)
-		}
-		matches, err := indexer.ByIndex(fieldIndexName(req.Field), fieldIndexValue(namespace, req.Value))
-		if err != nil {
-			return nil, err
-		}
-		if i == 0 {
-			selected = matches
-		} else {
-			selected = intersect(selected, matches)
-		}
-	}
-	return selected, nil
-}
-
-// intersect returns the items of a that are also in b.
-func intersect(a, b []any) []any {
-	inB := make(map[any]bool, len(b))
-	for _, item := range b {
-		inB[item] = true
-	}
-	return slices.DeleteFunc(slices.Clone(a), func(item any) bool { return !inB[item] })
-}
-
-// fieldIndexFunc returns the index function for IndexField. It indexes each value of a namespaced object twice: once for lists in the
-// object's namespace, and once for lists in all namespaces.
-func fieldIndexFunc(convert conversion, extract client.IndexerFunc) toolscache.IndexFunc {
-	return func(cached any) ([]string, error) {
-		obj, err := convert(cached.(client.Object))
-		if err != nil {
-			return nil, err
-		}
-		var values []string
-		for _, value := range extract(obj) {
-			values = append(values, fieldIndexValue(metav1.NamespaceAll, value))
-			if namespace := obj.GetNamespace(); namespace != "" {
-				values = append(values, fieldIndexValue(namespace, value))
-			}
-		}
-		return values, nil
-	}
-}
-
-// fieldIndexName returns the name of the index for a field. The cache of controller-runtime uses the same name, and callers may rely on it.
-func fieldIndexName(field string) string { return fieldIndexPrefix + field }
-
-const fieldIndexPrefix = "field:"
-
-// fieldIndexValue returns the index value for a field's value in a namespace. An empty namespace means all namespaces. The cache of
-// controller-runtime uses the same format, and callers may rely on it.
-func fieldIndexValue(namespace, value string) string {
-	if namespace == metav1.NamespaceAll {
-		namespace = "__all_namespaces"
-	}
-	return namespace + "/" + value
+	return listing.OfObjects(indexer).List(options)
 }

@@ -57,7 +57,7 @@ func (c *managerCache) use(member *groupCache) {
 	c.member.Store(member)
 }
 
-// moveTo is like use, for a cache that is in use. See continuousHandler for the events that this causes.
+// moveTo is like use, for a cache that is in use. See package continuous for the events that this causes.
 func (c *managerCache) moveTo(ctx context.Context, member *groupCache) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
+
+	"github.com/drover-sh/drover/internal/sharding/continuous"
 )
 
 // An informerChoice returns one of the member's informers for a kind of the group.
@@ -43,7 +45,7 @@ func (i *movableInformer) IsStopped() bool {
 func (i *movableInformer) AddIndexers(indexers toolscache.Indexers) error {
 	i.cache.mu.Lock()
 	defer i.cache.mu.Unlock()
-	moveTo := func(member *groupCache) error { return member.kindForGVK(i.gvk).store.addIndexes(indexers) }
+	moveTo := func(member *groupCache) error { return member.kindForGVK(i.gvk).store.AddIndexes(indexers) }
 	member := i.cache.member.Load()
 	if member != nil && member.kindForGVK(i.gvk) != nil {
 		return moveTo(member)
@@ -68,7 +70,7 @@ func (i *movableInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventH
 	toolscache.ResourceEventHandlerRegistration, error) {
 	i.cache.mu.Lock()
 	defer i.cache.mu.Unlock()
-	r := &movableRegistration{handler: newContinuousHandler(h), options: options, synced: make(chan struct{})}
+	r := &movableRegistration{handler: continuous.New(h), options: options, synced: make(chan struct{})}
 	moveTo := func(*groupCache) error {
 		if r.isRemoved {
 			return nil
@@ -102,7 +104,7 @@ func (i *movableInformer) RemoveEventHandler(handle toolscache.ResourceEventHand
 
 // A movableRegistration is an event handler of a movableInformer.
 type movableRegistration struct {
-	handler *continuousHandler
+	handler *continuous.Handler
 	options toolscache.HandlerOptions
 	// synced is closed when the handler has got all objects of one informer.
 	synced     chan struct{}
@@ -122,10 +124,10 @@ func (r *movableRegistration) attach(to cache.Informer) error {
 			return err
 		}
 	}
-	events := r.handler.nextSource()
+	events := r.handler.NextSource()
 	ofMember, isOfMember := to.(informer)
 	if isOfMember && !ofMember.isComplete() {
-		events.forget() // as after any handoff, the handler gets a Create for each own object
+		events.Forget() // as after any handoff, the handler gets a Create for each own object
 	}
 	registration, err := to.AddEventHandlerWithOptions(events, r.options)
 	if err != nil {
@@ -140,7 +142,7 @@ func (r *movableRegistration) attach(to cache.Informer) error {
 		if toolscache.WaitFor(attached, "", registration.HasSyncedChecker()) {
 			r.syncedOnce.Do(func() { close(r.synced) })
 			if isOfMember {
-				events.finishMove()
+				events.FinishMove()
 			}
 		}
 	}()

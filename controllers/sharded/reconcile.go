@@ -11,6 +11,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/sharding"
 	"github.com/drover-sh/drover/internal/sharding/history"
+	"github.com/drover-sh/drover/internal/sharding/lifetime"
 )
 
 var _ shardedReconciler = (*guardedReconciler)(nil)
@@ -22,7 +23,7 @@ type guardedReconciler struct {
 	kind      *kind
 	reader    *reader
 	progress  queueProgress
-	lifetimes lifetimes
+	lifetimes lifetime.Contexts
 	// losses is nil unless the controller has Builder.OnLost.
 	losses *lossReporter
 }

@@ -2,8 +2,6 @@ package sharded
 
 import (
 	"iter"
-	"maps"
-	"strings"
 	"time"
 
 	expiring "k8s.io/apimachinery/pkg/util/cache"
@@ -11,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/listing"
 )
 
 const (
@@ -37,7 +36,9 @@ const (
 // A store has the objects of one kind, for the Virtual Nodes that this member owns or is about to own. Reads of the indexer need no lock.
 // Every other access needs the member's lock, so that the store stays consistent with the sharding.Member.
 type store struct {
-	*selectable[client.Object]
+	indexer toolscache.Indexer
+	// Cache answers lists from the indexer.
+	*listing.Cache[client.Object]
 	// vnByKey has the Virtual Node of each object. The objects themselves do not have it, as the program must not see their labels.
 	vnByKey map[string]sharding.VirtualNode
 	// byVN has the same objects as the indexer, by Virtual Node and key. Handoffs use it, because it is faster than an index.
@@ -59,10 +60,12 @@ func newStore(c *caches) *store {
 		return []string{parentKind.ownerIndexValue(storeKey(parentKey))}, nil
 	}
 	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc, ownerIndex: indexByOwner}
+	indexer := toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers)
 	return &store{
+		indexer:         indexer,
 		vnByKey:         make(map[string]sharding.VirtualNode),
 		recentlyCreated: expiring.NewExpiring(),
-		selectable:      selectableObjects(toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers)),
+		Cache:           listing.OfObjects(indexer),
 		byVN:            make(map[sharding.VirtualNode]map[string]client.Object),
 		recentlyDeleted: expiring.NewExpiring(),
 		transferStages:  make(map[string]transferStage),
@@ -85,13 +88,6 @@ func (s *store) get(key string) (client.Object, bool) {
 		return nil, false
 	}
 	return obj.(client.Object), true
-}
-
-// fieldIndexes returns the index functions of IndexField.
-func (s *store) fieldIndexes() toolscache.Indexers {
-	indexes := s.indexes()
-	maps.DeleteFunc(indexes, func(name string, _ toolscache.IndexFunc) bool { return !strings.HasPrefix(name, fieldIndexPrefix) })
-	return indexes
 }
 
 // hasIn reports whether the store has the object with this key in vn.

@@ -1,23 +1,23 @@
-package sharded
+// Package lifetime makes the contexts of reconciles. In controller-runtime, such a context outlives its reconcile, so a program may start a
+// goroutine with it. A sharded controller keeps that, and also ends the context with the period in which the process may work: a session, or
+// its time as a plain leader.
+package lifetime
 
 import (
 	"context"
 	"sync"
 )
 
-// In controller-runtime, the context of a reconcile outlives the reconcile, so a program may start a goroutine with it. A sharded controller
-// keeps that, and also ends the context with the period in which the process may work: a session, or its time as a plain leader.
-
-// lifetimes makes such contexts for one controller. They share one parent for each period, so that nothing is kept for a past reconcile.
-type lifetimes struct {
+// Contexts makes the contexts of one controller. They share one parent for each period, so that nothing is kept for a past reconcile.
+type Contexts struct {
 	mu     sync.Mutex
 	period context.Context
 	// shared ends with the controller or with the period.
 	shared context.Context
 }
 
-// during returns a context like ctx that also ends with period. The caller calls done after the reconcile.
-func (l *lifetimes) during(ctx, period context.Context) (_ context.Context, done func()) {
+// During returns a context like ctx that also ends with period. The caller calls done after the reconcile.
+func (l *Contexts) During(ctx, period context.Context) (_ context.Context, done func()) {
 	if _, hasTimeout := ctx.Deadline(); hasTimeout {
 		return endingWith(ctx, period) // controller-runtime ends such a context after the reconcile, too
 	}

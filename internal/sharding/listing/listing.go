@@ -1,4 +1,8 @@
-package sharded
+// Package listing answers a List from an indexer, as the cache of controller-runtime does. It never reads from the API server.
+//
+// A list by labels would scan a whole namespace. That time does not shrink with more members, as each has an entry for every object.
+// So a Cache learns an index for the labels that lists select by.
+package listing
 
 import (
 	"maps"
@@ -11,9 +15,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// A list by labels would scan a whole namespace. That time does not shrink with more members, as each has an entry for every object.
-// So a cache learns an index for the labels that lists select by.
-
 const (
 	// maxLabelIndexes limits the memory of a program whose selectors come from its users.
 	maxLabelIndexes = 8
@@ -23,8 +24,8 @@ const (
 	namespaceKey = "/namespace"
 )
 
-// A selectable is a cache whose items a list can select. It is safe for concurrent use.
-type selectable[T any] struct {
+// A Cache has items that a list can select. It is safe for concurrent use.
+type Cache[T any] struct {
 	indexer     toolscache.Indexer
 	labelsOf    func(T) labels.Labels
 	namespaceOf func(T) string
@@ -35,18 +36,23 @@ type selectable[T any] struct {
 	labelIndexes [][]string
 }
 
-func selectableObjects(indexer toolscache.Indexer) *selectable[client.Object] {
-	labelsOf := func(obj client.Object) labels.Labels { return labels.Set(obj.GetLabels()) }
-	return &selectable[client.Object]{indexer: indexer, labelsOf: labelsOf, namespaceOf: client.Object.GetNamespace}
+// New returns a Cache for an indexer that has toolscache.NamespaceIndex. Add further indexes only through the Cache.
+func New[T any](indexer toolscache.Indexer, labelsOf func(T) labels.Labels, namespaceOf func(T) string) *Cache[T] {
+	return &Cache[T]{indexer: indexer, labelsOf: labelsOf, namespaceOf: namespaceOf}
 }
 
-// list returns the items that match the list options.
-func (s *selectable[T]) list(options *client.ListOptions) (selected []T, err error) {
-	candidates, err := s.candidates(options)
+// OfObjects is like New, for an indexer of objects.
+func OfObjects(indexer toolscache.Indexer) *Cache[client.Object] {
+	return New(indexer, func(obj client.Object) labels.Labels { return labels.Set(obj.GetLabels()) }, client.Object.GetNamespace)
+}
+
+// List returns the items that match the list options.
+func (c *Cache[T]) List(options *client.ListOptions) (selected []T, err error) {
+	candidates, err := c.candidates(options)
 	for _, candidate := range candidates {
 		item := candidate.(T)
-		inNamespace := options.Namespace == "" || s.namespaceOf(item) == options.Namespace
-		if inNamespace && (options.LabelSelector == nil || options.LabelSelector.Matches(s.labelsOf(item))) {
+		inNamespace := options.Namespace == "" || c.namespaceOf(item) == options.Namespace
+		if inNamespace && (options.LabelSelector == nil || options.LabelSelector.Matches(c.labelsOf(item))) {
 			selected = append(selected, item)
 		}
 	}
@@ -54,17 +60,17 @@ func (s *selectable[T]) list(options *client.ListOptions) (selected []T, err err
 }
 
 // candidates returns items that match the field selector, and include all that match the other options.
-func (s *selectable[T]) candidates(options *client.ListOptions) ([]any, error) {
+func (c *Cache[T]) candidates(options *client.ListOptions) ([]any, error) {
 	if options.FieldSelector != nil && !options.FieldSelector.Empty() {
-		return selectByFields(s.indexer, options.FieldSelector.Requirements(), options.Namespace)
+		return selectByFields(c.indexer, options.FieldSelector.Requirements(), options.Namespace)
 	}
-	if items, isIndexed, err := s.byLabels(requiredValuesOf(options)); isIndexed {
+	if items, isIndexed, err := c.byLabels(requiredValuesOf(options)); isIndexed {
 		return items, err
 	}
 	if options.Namespace != "" {
-		return s.indexer.ByIndex(toolscache.NamespaceIndex, options.Namespace)
+		return c.indexer.ByIndex(toolscache.NamespaceIndex, options.Namespace)
 	}
-	return s.indexer.List(), nil
+	return c.indexer.List(), nil
 }
 
 // requiredValuesOf returns the labels that each result of a list has. If there are any, it adds the list's namespace.
@@ -86,41 +92,41 @@ func requiredValuesOf(options *client.ListOptions) labels.Set {
 }
 
 // byLabels returns items that include all with the required labels. It adds an index if none returns few enough.
-func (s *selectable[T]) byLabels(required labels.Set) (items []any, isIndexed bool, err error) {
+func (c *Cache[T]) byLabels(required labels.Set) (items []any, isIndexed bool, err error) {
 	if len(required) == 0 {
 		return nil, false, nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, keys := range slices.Backward(s.labelIndexes) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, keys := range slices.Backward(c.labelIndexes) {
 		value, applies := labelIndexValue(keys, required.Lookup)
 		if !applies {
 			continue
 		}
-		items, err = s.indexer.ByIndex(labelIndexName(keys), value)
+		items, err = c.indexer.ByIndex(labelIndexName(keys), value)
 		if err != nil || len(items) <= maxCandidates || len(keys) == len(required) {
 			return items, true, err
 		}
 	}
-	if len(s.labelIndexes) == maxLabelIndexes {
+	if len(c.labelIndexes) == maxLabelIndexes {
 		return nil, false, nil
 	}
 	keys := slices.Sorted(maps.Keys(required))
-	if err := s.indexer.AddIndexers(toolscache.Indexers{labelIndexName(keys): s.labelIndexFunc(keys)}); err != nil {
+	if err := c.indexer.AddIndexers(toolscache.Indexers{labelIndexName(keys): c.labelIndexFunc(keys)}); err != nil {
 		return nil, true, err
 	}
-	s.labelIndexes = append(s.labelIndexes, keys)
+	c.labelIndexes = append(c.labelIndexes, keys)
 	value, _ := labelIndexValue(keys, required.Lookup)
-	items, err = s.indexer.ByIndex(labelIndexName(keys), value)
+	items, err = c.indexer.ByIndex(labelIndexName(keys), value)
 	return items, true, err
 }
 
-func (s *selectable[T]) labelIndexFunc(keys []string) toolscache.IndexFunc {
+func (c *Cache[T]) labelIndexFunc(keys []string) toolscache.IndexFunc {
 	return func(item any) ([]string, error) {
-		itemLabels := s.labelsOf(item.(T))
+		itemLabels := c.labelsOf(item.(T))
 		value, hasAll := labelIndexValue(keys, func(key string) (string, bool) {
 			if key == namespaceKey {
-				return s.namespaceOf(item.(T)), true
+				return c.namespaceOf(item.(T)), true
 			}
 			return itemLabels.Lookup(key)
 		})
@@ -146,23 +152,16 @@ func labelIndexValue(keys []string, lookup func(string) (string, bool)) (string,
 	return strings.Join(values, ","), true
 }
 
-// indexes returns the index functions.
-func (s *selectable[T]) indexes() toolscache.Indexers {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.indexer.GetIndexers())
+// AddIndexes adds index functions. It fails if one exists already.
+func (c *Cache[T]) AddIndexes(indexers toolscache.Indexers) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.indexer.AddIndexers(indexers)
 }
 
-// addIndexes adds index functions. It fails if one exists already.
-func (s *selectable[T]) addIndexes(indexers toolscache.Indexers) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.indexer.AddIndexers(indexers)
-}
-
-// hasIndex reports whether an index with this name exists.
-func (s *selectable[T]) hasIndex(name string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.indexer.GetIndexers()[name] != nil
+// HasIndex reports whether an index with this name exists.
+func (c *Cache[T]) HasIndex(name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.indexer.GetIndexers()[name] != nil
 }
