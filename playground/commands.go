@@ -35,10 +35,10 @@ export KUBECONFIG=%s
 export PLAYGROUND=%s
 
 Try:
-  %s
+  `+example+`
   bin/control-plane/kubectl get capacityrequests,availablecapacity,upcomingnodes,nodes -A
 
-Ctrl-C ends it. Configuration and logs: %s`, p.Kubeconfig, p.Dir, example, p.Dir)
+Ctrl-C ends it. Configuration and logs: %s`, p.Kubeconfig, p.Dir, p.Dir)
 		<-ctx.Done()
 		return nil
 	})
