@@ -155,6 +155,6 @@ func (b *Builder) Build(r reconcile.Reconciler) (controller.Controller, error) {
 			return nil, err
 		}
 	}
-	g.useElection(b.mgr.Elected())
+	g.rollout.useElection(b.mgr.Elected())
 	return built, b.mgr.Add(c)
 }

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
@@ -18,7 +16,9 @@ import (
 	"github.com/drover-sh/drover/internal/sharding/membership"
 )
 
+// These messages say where a controller runs.
 const (
+	isSharded      = "controller is sharded"
 	runsOnLeader   = "controller runs on the leader"
 	runsEverywhere = "controller runs on all replicas, with all objects"
 )
@@ -34,6 +34,8 @@ type managedController struct {
 	reconciler reconcile.Reconciler
 	// choices is nil unless a Builder has made the controller.
 	choices *builderChoices
+	// wasAddedByLeader is true if the process led when it added the controller. The program may add it only there.
+	wasAddedByLeader bool
 	// sources are those that the controller has at its start. Later ones get the events of all objects.
 	sources []introspect.Source
 
@@ -41,6 +43,9 @@ type managedController struct {
 	plainPeriod    context.Context
 	endPlainPeriod context.CancelFunc
 	lifetimes      lifetime.Contexts
+
+	// isSharded is closed when the role has become a sharded one.
+	isSharded chan struct{}
 
 	// mu guards role. Each reconcile holds it for reading, so that a change of the role waits for the running reconciles.
 	mu   sync.RWMutex
@@ -56,6 +61,8 @@ func newManagedController(g *Group, c controller.Controller, choices *builderCho
 	managed := &managedController{group: g, inner: inner, name: name, reconciler: *inner.Reconciler, choices: choices}
 	managed.log = g.log().WithValues("controller", name)
 	managed.plainPeriod, managed.endPlainPeriod = context.WithCancel(context.Background())
+	managed.wasAddedByLeader = isClosed(g.rollout.election())
+	managed.isSharded = make(chan struct{})
 	*inner.Reconciler = managed
 	return managed, nil
 }
@@ -69,8 +76,8 @@ func (c *managedController) Start(ctx context.Context) error {
 		return nil
 	}
 	select {
-	case <-c.group.hasMember:
-	case <-c.group.leadsAlone:
+	case <-c.group.rollout.hasMember:
+	case <-c.group.rollout.leadsAlone:
 	case <-ctx.Done():
 		return nil
 	}
@@ -79,16 +86,16 @@ func (c *managedController) Start(ctx context.Context) error {
 			*s.Cache = sourceCache{managerCache: c.group.cache, controller: c, position: i}
 		}
 	}
-	member, err := c.group.register(c)
+	member, r, err := c.group.register(c)
 	if err != nil {
 		return err
 	}
-	if member != nil && !c.awaitAgreement(ctx, member) {
+	if member != nil && !c.awaitAgreement(ctx, member, r) {
 		return nil
 	}
 	if c.currentRole().sharded == nil && c.inner.NeedLeaderElection() {
 		select {
-		case <-c.group.election():
+		case <-c.group.rollout.election():
 		case <-ctx.Done():
 			return nil
 		}
@@ -134,57 +141,18 @@ func (c *managedController) usesManagerCache(s introspect.Source) bool {
 
 // shareQueue gives the controller's queue to its reconciler, as soon as that is a sharded one.
 func (c *managedController) shareQueue(ctx context.Context, q requestQueue) error {
-	share := func() {
-		if sharded := c.currentRole().sharded; sharded != nil {
-			sharded.followQueue(ctx, q)
-		}
-	}
-	if isClosed(c.group.hasMember) {
-		share()
+	if isClosed(c.isSharded) {
+		c.currentRole().sharded.followQueue(ctx, q)
 		return nil
 	}
 	go func() {
 		select {
-		case <-c.group.hasMember:
-			share()
+		case <-c.isSharded:
+			c.currentRole().sharded.followQueue(ctx, q)
 		case <-ctx.Done():
 		}
 	}()
 	return nil
-}
-
-// announcedAs returns what the member tells the others about a role. It returns false if the role cannot differ between members.
-func (c *managedController) announcedAs(r role) (membership.Role, bool) {
-	switch {
-	case c.choices != nil && c.choices.keys != nil:
-		return "", false
-	case r.sharded != nil:
-		return membership.Sharded, true
-	default:
-		return membership.OnLeader, c.inner.NeedLeaderElection()
-	}
-}
-
-// announce tells the log and the other members about a role. If the controller is to be sharded, it ends the context of its plain reconciles.
-func (c *managedController) announce(member *groupCache, r role) {
-	switch {
-	case r.sharded != nil:
-		c.log.Info("controller is sharded")
-		c.endPlainPeriod()
-	case c.inner.NeedLeaderElection():
-		c.log.Info(runsOnLeader, "reason", r.whyOnLeader)
-	default:
-		c.log.Info(runsEverywhere, "reason", r.whyOnLeader)
-	}
-	if announced, canDiffer := c.announcedAs(r); canDiffer {
-		member.caches.Announce(c.name, announced)
-	}
-}
-
-// awaitAgreement waits until no other member runs the controller in another role. It returns false if ctx ends first.
-func (c *managedController) awaitAgreement(ctx context.Context, member *groupCache) bool {
-	announced, canDiffer := c.announcedAs(c.currentRole())
-	return !canDiffer || member.caches.AwaitAgreement(ctx, c.name, announced)
 }
 
 // assume makes the controller work in a role. It returns when no reconcile runs in the previous role any more.
@@ -195,6 +163,7 @@ func (c *managedController) assume(r role) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.role = r
+	close(c.isSharded)
 }
 
 func (c *managedController) currentRole() role {
@@ -213,23 +182,4 @@ func (c *managedController) Reconcile(ctx context.Context, req reconcile.Request
 	ctx, done := c.lifetimes.During(ctx, c.plainPeriod)
 	defer done()
 	return c.reconciler.Reconcile(context.WithValue(ctx, onLeaderKey{}, true), req)
-}
-
-// A sourceCache is the cache for one source of a controller. It gives the source only the member's own objects, if they are enough.
-type sourceCache struct {
-	*managerCache
-	controller *managedController
-	// position is the index of the source in controller.sources.
-	position int
-}
-
-// GetInformer implements cache.Informers.
-func (s sourceCache) GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (cache.Informer, error) {
-	ofMember := func(member *groupCache) (cache.Informer, error) {
-		if k := member.kindOf(obj); k != nil && s.controller.currentRole().needsOnlyOwnObjects[s.position] {
-			return k.newOwnInformer(obj), nil
-		}
-		return member.GetInformer(ctx, obj, opts...)
-	}
-	return s.informerFor(ctx, obj, opts, ofMember)
 }

@@ -38,7 +38,7 @@ type Group struct {
 	newMember func() (*groupCache, error)
 	newGuard  func(*caches) (*guard, error)
 
-	*rollout
+	rollout *rollout
 }
 
 // New returns the Group for this process. It does not check the options. If they are invalid, NewManager and NewCache return the error.
@@ -97,7 +97,7 @@ func (g *Group) NewCache(config *rest.Config, opts cache.Options) (cache.Cache, 
 	g.cache = c
 	if member != nil {
 		c.use(member)
-		close(g.hasMember)
+		close(g.rollout.hasMember)
 	}
 	return c, nil
 }
@@ -135,7 +135,7 @@ func (g *Group) newGroupCache(config *rest.Config, opts cache.Options) (*groupCa
 	if err != nil {
 		return nil, err
 	}
-	member.JoinAfter(g.mayJoin)
+	member.JoinAfter(g.rollout.mayJoin)
 	vnMapping, err := newMapping(member.Spec)
 	if err != nil {
 		return nil, fmt.Errorf("WatchGroup %s: %w", member.Group(), err)
@@ -241,14 +241,14 @@ func (g *Group) Ready(*http.Request) error {
 	}
 	member := g.member()
 	if member == nil {
-		g.staysReady.Store(true)
+		g.rollout.staysReady.Store(true)
 		return nil
 	}
 	err := member.caches.Ready()
 	if err == nil || member.caches.serverHasFailed.Load() {
-		g.staysReady.Store(true)
+		g.rollout.staysReady.Store(true)
 	}
-	if g.staysReady.Load() && !member.caches.IsLeaving() {
+	if g.rollout.staysReady.Load() && !member.caches.IsLeaving() {
 		return nil
 	}
 	return err
@@ -288,7 +288,7 @@ func (g *Group) Owns(key string) bool {
 	if member := g.member(); member != nil {
 		return member.caches.Owns(key)
 	}
-	return isClosed(g.leadsAlone)
+	return isClosed(g.rollout.leadsAlone)
 }
 
 // RecordSnapshots passes the content of the caches to Options.Record. It is meant for tests: history.Check compares the snapshots with

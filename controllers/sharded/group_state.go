@@ -68,9 +68,9 @@ func (g *Group) pollGroup(ctx context.Context, step func(group *lbv1alpha1.Watch
 	defer ticker.Stop()
 	var lastError string
 	for {
-		elected := g.election()
+		elected := g.rollout.election()
 		leads := elected == nil || isClosed(elected)
-		group, err := g.readGroup(ctx)
+		group, err := g.rollout.readGroup(ctx)
 		done := false
 		if err == nil {
 			done, err = step(group, leads)

@@ -68,7 +68,7 @@ func (g *Group) NewManager(config *rest.Config, options manager.Options) (manage
 	if err != nil {
 		return nil, err
 	}
-	g.useElection(inner.Elected())
+	g.rollout.useElection(inner.Elected())
 	m := &shardedManager{Manager: inner, group: g, config: hide.Config(inner.GetConfig()), httpClient: hide.HTTPClient(inner.GetHTTPClient())}
 	m.apiReader, err = client.New(m.config, client.Options{HTTPClient: m.httpClient, Scheme: m.GetScheme(), Mapper: m.GetRESTMapper()})
 	if err != nil {
@@ -107,7 +107,7 @@ func (g *Group) electLeader(config *rest.Config, options *manager.Options) error
 			return err
 		}
 	}
-	options.LeaderElectionResourceLockInterface = leaderlock.New(lock, ptr.Deref(options.LeaseDuration, defaultLeaderLeaseDuration), g.sawLeader)
+	options.LeaderElectionResourceLockInterface = leaderlock.New(lock, ptr.Deref(options.LeaseDuration, defaultLeaderLeaseDuration), g.rollout)
 	return nil
 }
 

@@ -110,9 +110,10 @@ func TestForAndOwnsWatchOnlyOwnObjects(t *testing.T) {
 		return c.Watch(source.Kind(p.mgr.GetCache(), &corev1.ConfigMap{}, &ctrlhandler.TypedEnqueueRequestForObject[*corev1.ConfigMap]{}))
 	}
 	a := w.join("lean-a", nil)
+	w.shared(a)
 	b := w.join("lean-b", nil)
 	w.shared(a, b)
-	for _, p := range []*participant{a, b} {
+	for _, p := range []*participant{b, a} { // the leader is last
 		w.must(p.control(controller.Options{}, p.noting(&calls, "late"), &corev1.Secret{}))
 		w.create(&corev1.ConfigMap{}, "of-"+p.name, w.firstOf(p.name), nil)
 		calls.await(t, "by-hand on "+p.name+": of-"+p.name)
@@ -293,5 +294,29 @@ func TestTheContextOfAReconcileLastsAsLongAsTheSession(t *testing.T) {
 	<-first.Done()
 	if cause := context.Cause(first); !errors.Is(cause, sharded.ErrFenced) {
 		t.Errorf("the context has ended with %v, want ErrFenced", cause)
+	}
+}
+
+// A program may add a controller only on the leader, or on each replica whenever that is ready. The leader cannot tell which.
+func TestAControllerThatOnlyTheLeaderHasGetsAllObjects(t *testing.T) {
+	w := newOperatorWorld(t, nil)
+	w.build = buildNothing
+	a := w.join("a", nil)
+	w.shared(a)
+	b := w.join("b", nil)
+	w.shared(a, b)
+	var calls journal
+	w.must(a.control(controller.Options{}, a.noting(&calls, "late")))
+	w.create(&corev1.ConfigMap{}, "first-of-b", w.firstOf("b"), nil)
+	calls.await(t, "on a: first-of-b")
+
+	w.must(b.control(controller.Options{}, b.noting(&calls, "late")))
+	calls.await(t, "on b: first-of-b")
+	for _, member := range []string{"b", "a"} {
+		w.create(&corev1.ConfigMap{}, "second-of-"+member, w.firstOf(member), nil)
+		calls.await(t, "on "+member+": second-of-"+member)
+	}
+	if got := calls.matching("on a: second-of-b"); len(got) > 0 {
+		t.Errorf("the leader still reconciles all objects: %q", got)
 	}
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/internal/harness/members"
 	"github.com/drover-sh/drover/internal/sharding"
+	"github.com/drover-sh/drover/internal/sharding/history"
 )
 
 func TestMembersComeAndGo(t *testing.T) {
@@ -157,13 +158,17 @@ func TestControllersAreBuiltAtAnyTime(t *testing.T) {
 	w.build = buildNothing
 	w.users(20, 1)
 	a := w.join("a", nil)
+	w.shared(a)
 	b := w.join("b", nil)
 	w.shared(a, b)
-	for _, p := range []*participant{a, b} {
-		if err := buildParents(p); err != nil {
-			t.Fatal(err)
+	w.must(buildParents(b))
+	eventually(t, "b reconciles", func() error {
+		if !slices.ContainsFunc(w.Tape.All(), func(r history.Record) bool { return r.Kind == history.Finished }) {
+			return errors.New("no record")
 		}
-	}
+		return nil
+	})
+	w.must(buildParents(a))
 	w.reconciled(20, 1)
 	w.check()
 }

@@ -16,6 +16,8 @@ type role struct {
 	sharded shardedReconciler
 	// whyOnLeader is the reason for that.
 	whyOnLeader string
+	// ifOthersHaveIt replaces this role when another member has the controller, too. It is nil if the role is final.
+	ifOthersHaveIt *role
 	// needsOnlyOwnObjects has the positions of the sources whose events of other members' objects could enqueue no own object.
 	needsOnlyOwnObjects map[int]bool
 }
@@ -56,7 +58,13 @@ func (c *managedController) roleIn(member *groupCache) (role, error) {
 			return onLeader("its source %T may send events only on the leader: if it does not, use sharded.ControllerManagedBy", s.Source), nil
 		}
 	}
-	return c.roleByObject(newGuardedReconciler(c.reconciler, k, member.reader, nil)), nil
+	sharded := c.roleByObject(newGuardedReconciler(c.reconciler, k, member.reader, nil))
+	if c.wasAddedByLeader {
+		r := onLeader("the program has added it after the election, and no other member has it yet")
+		r.ifOthersHaveIt = &sharded
+		return r, nil
+	}
+	return sharded, nil
 }
 
 func onLeaderBecauseOfOptIn(k *kind) role {

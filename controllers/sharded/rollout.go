@@ -60,7 +60,11 @@ func newRollout() *rollout {
 	}
 }
 
-func (r *rollout) sawLeader(holder leaderlock.Holder) {
+// HasGroup implements leaderlock.Replica.
+func (r *rollout) HasGroup() bool { return isClosed(r.hasMember) }
+
+// SawLeader implements leaderlock.Replica.
+func (r *rollout) SawLeader(holder leaderlock.Holder) {
 	r.leader.Store(holder)
 	if holder != leaderlock.OldReplica || !isClosed(r.mayJoin) {
 		return
@@ -91,7 +95,11 @@ func isClosed(signal <-chan struct{}) bool {
 }
 
 func (g *Group) log() logr.Logger {
-	return ctrl.Log.WithName("sharded").WithValues("watchGroup", g.options.WatchGroup)
+	return ctrl.Log.WithName("sharded").WithValues("namespace", g.namespace(), "watchGroup", g.options.WatchGroup)
+}
+
+func (g *Group) namespace() string {
+	return g.options.membershipOptions().WithDefaults().Namespace
 }
 
 // startRollout sets readGroup, and reports whether the process starts with a member.
@@ -104,12 +112,12 @@ func (g *Group) startRollout(config *rest.Config, opts cache.Options) (hasMember
 	if err != nil {
 		return false, err
 	}
-	key := client.ObjectKey{Namespace: g.options.membershipOptions().WithDefaults().Namespace, Name: g.options.WatchGroup}
-	g.readGroup = func(ctx context.Context) (*lbv1alpha1.WatchGroup, error) { return readGroup(ctx, groups, key) }
+	key := client.ObjectKey{Namespace: g.namespace(), Name: g.options.WatchGroup}
+	g.rollout.readGroup = func(ctx context.Context) (*lbv1alpha1.WatchGroup, error) { return readGroup(ctx, groups, key) }
 	if !g.isOfNewManager {
 		return true, nil
 	}
-	group, err := g.readGroup(context.Background())
+	group, err := g.rollout.readGroup(context.Background())
 	if group == nil {
 		return false, err
 	}
@@ -132,8 +140,8 @@ func (g *Group) awaitMember(ctx context.Context) *groupCache {
 			err := g.switchToMember(ctx)
 			return g.member() != nil, err
 		}
-		if state == groupAbsent && leads && !isClosed(g.leadsAlone) {
-			close(g.leadsAlone)
+		if state == groupAbsent && leads && !isClosed(g.rollout.leadsAlone) {
+			close(g.rollout.leadsAlone)
 		}
 		return false, nil
 	})
@@ -142,8 +150,8 @@ func (g *Group) awaitMember(ctx context.Context) *groupCache {
 
 // switchToMember gives a running process its member. If that fails, nothing has changed.
 func (g *Group) switchToMember(ctx context.Context) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.rollout.mu.Lock()
+	defer g.rollout.mu.Unlock()
 	member, err := g.newMember()
 	if err != nil {
 		return err
@@ -153,7 +161,7 @@ func (g *Group) switchToMember(ctx context.Context) error {
 		return err
 	}
 	roles := make(map[*managedController]role)
-	for _, c := range g.plainControllers {
+	for _, c := range g.rollout.plainControllers {
 		if roles[c], err = c.roleIn(member); err != nil {
 			return err
 		}
@@ -163,30 +171,33 @@ func (g *Group) switchToMember(ctx context.Context) error {
 	}
 	for c, r := range roles {
 		c.assume(r)
+		if r.ifOthersHaveIt != nil {
+			go c.shardIfOthersHaveIt(ctx, member, *r.ifOthersHaveIt)
+		}
 	}
 	g.client.useGuard(writeGuard)
 	g.cache.moveTo(ctx, member)
-	g.staysReady.Store(true)
-	close(g.hasMember)
+	g.rollout.staysReady.Store(true)
+	close(g.rollout.hasMember)
 	return nil
 }
 
-// register gives a starting controller its role, now or when the process gets its member. It returns the member, or nil.
-func (g *Group) register(c *managedController) (*groupCache, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+// register gives a starting controller its role. If the process has no member yet, it returns none, and switchToMember does that later.
+func (g *Group) register(c *managedController) (*groupCache, role, error) {
+	g.rollout.mu.Lock()
+	defer g.rollout.mu.Unlock()
 	member := g.member()
 	if member == nil {
-		g.plainControllers = append(g.plainControllers, c)
-		return nil, nil
+		g.rollout.plainControllers = append(g.rollout.plainControllers, c)
+		return nil, role{}, nil
 	}
 	r, err := c.roleIn(member)
 	if err != nil {
-		return nil, err
+		return nil, role{}, err
 	}
 	c.announce(member, r)
 	c.assume(r)
-	return member, nil
+	return member, r, nil
 }
 
 // keepApartFromOldReplicas lets the member join in its turn. It returns an error as soon as the process has to stop.
@@ -195,7 +206,7 @@ func (g *Group) keepApartFromOldReplicas(ctx context.Context) error {
 		return err
 	}
 	select {
-	case <-g.oldReplicaLeads:
+	case <-g.rollout.oldReplicaLeads:
 		return errors.New("a replica that is not sharded has become the leader: stopping, so that no object is reconciled twice")
 	case <-ctx.Done():
 		return nil
@@ -211,10 +222,10 @@ func (g *Group) awaitTurn(ctx context.Context) (err error) {
 			err = fmt.Errorf("WatchGroup %s was deleted before this process could join it", g.options.WatchGroup)
 			return true, nil
 		}
-		leader := g.leader.Load()
+		leader := g.rollout.leader.Load()
 		followsAMember := group.Status.Members > 0 && (!g.isOfNewManager || leader == leaderlock.ShardedReplica)
 		if leads || followsAMember {
-			close(g.mayJoin)
+			close(g.rollout.mayJoin)
 			return true, nil
 		}
 		// A process that is about to join is ready when it has its objects. At the first look, the election has not begun.
@@ -223,7 +234,7 @@ func (g *Group) awaitTurn(ctx context.Context) (err error) {
 		}
 		if looks == 2 {
 			looks++
-			g.staysReady.Store(true)
+			g.rollout.staysReady.Store(true)
 			g.log().Info("waiting until the leader has joined the WatchGroup, or until this process leads")
 		}
 		return false, nil

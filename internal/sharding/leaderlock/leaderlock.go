@@ -32,18 +32,23 @@ const (
 	OldReplica
 )
 
+// A Replica is the process that uses a lock.
+type Replica interface {
+	// SawLeader gets the result of each read. After a long outage of the API server, both durations have passed, and an old replica can win.
+	SawLeader(Holder)
+	// HasGroup reports whether members may be working. If not, a released Lease is free for old replicas, too.
+	HasGroup() bool
+}
+
 // New returns a lock that gives sharded replicas precedence. leaseDuration is the duration with which the caller runs its election.
-//
-// After a long outage of the API server, both durations have passed, and an old replica can win. So the lock passes the result of each read
-// to observe.
-func New(inner resourcelock.Interface, leaseDuration time.Duration, observe func(Holder)) resourcelock.Interface {
-	return &lock{Interface: inner, seconds: int(leaseDuration / time.Second), observe: observe}
+func New(inner resourcelock.Interface, leaseDuration time.Duration, replica Replica) resourcelock.Interface {
+	return &lock{Interface: inner, seconds: int(leaseDuration / time.Second), replica: replica}
 }
 
 type lock struct {
 	resourcelock.Interface
 	seconds int
-	observe func(Holder)
+	replica Replica
 }
 
 // Identity implements resourcelock.Interface.
@@ -63,11 +68,11 @@ func (l *lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []b
 	switch {
 	case record.HolderIdentity == "" || record.HolderIdentity == released:
 		record.HolderIdentity = ""
-		l.observe(Nobody)
+		l.replica.SawLeader(Nobody)
 	case isMarked:
-		l.observe(ShardedReplica)
+		l.replica.SawLeader(ShardedReplica)
 	default:
-		l.observe(OldReplica)
+		l.replica.SawLeader(OldReplica)
 	}
 	return &record, raw, nil
 }
@@ -83,8 +88,12 @@ func (l *lock) Update(ctx context.Context, record resourcelock.LeaderElectionRec
 }
 
 func (l *lock) forOldReplicas(record resourcelock.LeaderElectionRecord) resourcelock.LeaderElectionRecord {
+	isRelease := record.HolderIdentity == ""
+	if isRelease && !l.replica.HasGroup() {
+		return record
+	}
 	record.LeaseDurationSeconds = l.seconds * factor
-	if record.HolderIdentity == "" {
+	if isRelease {
 		record.HolderIdentity = released
 	}
 	return record

@@ -11,6 +11,15 @@ import (
 	"github.com/drover-sh/drover/internal/sharding/leaderlock"
 )
 
+type replica struct {
+	hasGroup bool
+	saw      leaderlock.Holder
+}
+
+func (r *replica) SawLeader(h leaderlock.Holder) { r.saw = h }
+
+func (r *replica) HasGroup() bool { return r.hasGroup }
+
 func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
 	type view struct {
 		isFree  bool
@@ -19,12 +28,16 @@ func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
 	for name, test := range map[string]struct {
 		writtenBySharded bool
 		isReleased       bool
+		hasNoGroup       bool
 		old, sharded     view
 	}{
 		"held by an old replica":        {old: view{seconds: 15}, sharded: view{seconds: 15}},
 		"released by an old replica":    {isReleased: true, old: view{isFree: true, seconds: 15}, sharded: view{isFree: true, seconds: 15}},
 		"held by a sharded replica":     {writtenBySharded: true, old: view{seconds: 30}, sharded: view{seconds: 15}},
 		"released by a sharded replica": {writtenBySharded: true, isReleased: true, old: view{seconds: 30}, sharded: view{isFree: true, seconds: 15}},
+		"released by a plain leader": {
+			writtenBySharded: true, isReleased: true, hasNoGroup: true, old: view{isFree: true, seconds: 15}, sharded: view{isFree: true, seconds: 15},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var old resourcelock.Interface = &resourcelock.LeaseLock{
@@ -32,8 +45,8 @@ func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
 				Client:     fake.NewClientset().CoordinationV1(),
 				LockConfig: resourcelock.ResourceLockConfig{Identity: "pod"},
 			}
-			var observed leaderlock.Holder
-			sharded := leaderlock.New(old, 15*time.Second, func(h leaderlock.Holder) { observed = h })
+			process := &replica{hasGroup: !test.hasNoGroup}
+			sharded := leaderlock.New(old, 15*time.Second, process)
 			writer := old
 			if test.writtenBySharded {
 				writer = sharded
@@ -54,7 +67,7 @@ func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
 					t.Errorf("%s sees %+v, want %+v", reader.Identity(), got, want)
 				}
 			}
-			if isOld := observed == leaderlock.OldReplica; isOld != (!test.writtenBySharded && !test.isReleased) {
+			if isOld := process.saw == leaderlock.OldReplica; isOld != (!test.writtenBySharded && !test.isReleased) {
 				t.Errorf("the holder counts as an old replica: %t", isOld)
 			}
 		})

@@ -27,9 +27,6 @@ const (
 	OnLeader Role = "Leader"
 )
 
-// rolePollPeriod is how often a controller that waits reads the Leases.
-const rolePollPeriod = 500 * time.Millisecond
-
 // Announce puts the role of a controller into the member's Lease.
 func (e *Member) Announce(controller string, role Role) {
 	e.mu.Lock()
@@ -38,23 +35,55 @@ func (e *Member) Announce(controller string, role Role) {
 	wake(e.renewNow)
 }
 
+// Replace changes a role that Announce has got.
+func (e *Member) Replace(controller string, old, role Role) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	roles := slices.Clone(e.roles[controller])
+	roles[slices.Index(roles, old)] = role
+	e.roles[controller] = roles
+	wake(e.renewNow)
+}
+
 // AwaitAgreement blocks until the controller may start in the role that Announce has got. It returns false if ctx ends first.
 func (e *Member) AwaitAgreement(ctx context.Context, controller string, role Role) bool {
-	e.waitUntilMayJoin(ctx)
 	var reported string
-	for delay := time.Duration(0); Sleep(ctx, delay); delay = min(Longer(delay), rolePollPeriod) {
+	return e.pollRoles(ctx, controller, role, func(opponent string) bool {
+		if opponent != "" && opponent != reported {
+			reported = opponent
+			e.Log.Info("controller waits for the end of a member that runs it in another role", "controller", controller, "lease", opponent)
+		}
+		return opponent == ""
+	})
+}
+
+// IsOpposed waits until the role that Announce has got is stored, and reports whether another member has another one. It returns true if ctx
+// ends first.
+func (e *Member) IsOpposed(ctx context.Context, controller string, role Role) bool {
+	isOpposed := true
+	e.pollRoles(ctx, controller, role, func(opponent string) bool {
+		isOpposed = opponent != ""
+		return true
+	})
+	return isOpposed
+}
+
+// AwaitOpposition blocks until another member announces another role. It returns false if ctx ends first.
+func (e *Member) AwaitOpposition(ctx context.Context, controller string, role Role) bool {
+	return e.pollRoles(ctx, controller, role, func(opponent string) bool { return opponent != "" })
+}
+
+// pollRoles reads the Leases until the member's own has the role, and isDone accepts the opponent. It returns false if ctx ends first.
+func (e *Member) pollRoles(ctx context.Context, controller string, role Role, isDone func(opponent string) bool) bool {
+	e.waitUntilMayJoin(ctx)
+	for delay := time.Duration(0); Sleep(ctx, delay); delay = min(Longer(delay), e.Policy.RetryPeriod) {
 		leases, err := e.listLeases(ctx)
 		if err != nil {
 			e.LogRetry(err, "roles of the other members not read")
 			continue
 		}
-		isStored, opponent := e.compareRoles(leases, controller, role)
-		if isStored && opponent == "" {
+		if isStored, opponent := e.compareRoles(leases, controller, role); isStored && isDone(opponent) {
 			return true
-		}
-		if opponent != "" && opponent != reported {
-			reported = opponent
-			e.Log.Info("controller waits for the end of a member that runs it in another role", "controller", controller, "lease", opponent)
 		}
 	}
 	return false
