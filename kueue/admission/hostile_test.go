@@ -113,7 +113,7 @@ func TestAtMostEightTolerations(t *testing.T) {
 	for _, r := range []string{"a", "b", "c", "d", "e", "f", "g", "h", "i"} {
 		h := theHint(1)
 		h.Name = "gpu-" + r
-		h.Spec.NodeTemplate.Taints = []corev1.Taint{{Key: "reserved-for-" + r, Effect: corev1.TaintEffectNoSchedule}}
+		h.Spec.NodeTemplate.Taints = []corev1.Taint{{Key: "nvidia.com/gpu", Value: r, Effect: corev1.TaintEffectNoSchedule}}
 		objs = append(objs, h)
 	}
 	d := newMemoryPass(t, append(objs, h100("n1"), reservedFor("w", 1, time.Minute))...)

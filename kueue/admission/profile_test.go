@@ -14,8 +14,6 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/harness/builders"
-	"github.com/drover-sh/drover/internal/kueue/assess"
 )
 
 // offering returns a hint of the flavor with one more label.
@@ -53,53 +51,54 @@ func TestAJobIsNotTiedToAnOffering(t *testing.T) {
 	}
 }
 
-func TestAJobToleratesOnlyNodesThatItNeeds(t *testing.T) {
-	cpus := func(count int32) client.Object {
-		h := offering("cpu", count, "kind", "cpu")
-		h.Spec.Cost = 100
-		delete(h.Spec.Resources, "nvidia.com/gpu")
-		return h
+func TestTheCheckAddsOnlyTolerationsForTheDevicesOfThePods(t *testing.T) {
+	const gpu = "nvidia.com/gpu"
+	gpus := func(count int32, taints ...string) *fleetv1alpha1.AvailableCapacity {
+		return offering(fmt.Sprint("gpu", len(taints)), count, "kind", "gpu", taints...)
 	}
-	gpus := func(taints ...string) client.Object {
-		return offering(fmt.Sprint("gpu", len(taints)), 4, "kind", "gpu", taints...)
+	small := offering("small", 4, "kind", "small")
+	small.Spec.Resources[gpu] = resource.MustParse("4")
+	tainted := func(key string) client.Object {
+		n := h100("tainted")
+		n.Spec.Taints = []corev1.Taint{{Key: key, Effect: corev1.TaintEffectNoSchedule}}
+		return n
 	}
-	tainted := h100("tainted")
-	tainted.Spec.Taints = []corev1.Taint{{Key: "research", Effect: corev1.TaintEffectNoSchedule}}
-	full := builders.Pod("jobs", "full").Requests("cpu", "96").Node("own").Obj()
-	full.Spec.RestartPolicy = corev1.RestartPolicyNever
+	const advice = ": to allow that, add it to the tolerations of flavor gpu"
 	for name, c := range map[string]struct {
-		resource        corev1.ResourceName
-		fleet           []client.Object
-		noLabels, waits bool
-		want            []string
+		resource corev1.ResourceName
+		fleet    []client.Object
+		ofFlavor []corev1.Toleration
+		// says is a part of the message if the workload waits, and want are the keys of its tolerations otherwise.
+		says string
+		want []string
 	}{
-		"cores beside a free tainted node":         {resource: "cpu", fleet: []client.Object{cpus(4), gpus("research"), tainted}},
-		"cores that are sold out":                  {resource: "cpu", fleet: []client.Object{cpus(0), gpus("research")}, waits: true},
-		"cores of a busy node of its own":          {resource: "cpu", fleet: []client.Object{h100("own"), full, gpus("research")}, waits: true},
-		"GPUs":                                     {resource: "nvidia.com/gpu", fleet: []client.Object{cpus(4), gpus("research")}, want: []string{"research"}},
-		"GPUs of a Ready node":                     {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research"), tainted}, want: []string{"research"}},
-		"GPUs with fewer taints":                   {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("a", "b"), gpus("a")}, want: []string{"a"}},
-		"a device's taint that only the stock has": {resource: "nvidia.com/gpu", fleet: []client.Object{h100("own"), gpus("nvidia.com/gpu")}, want: []string{"nvidia.com/gpu"}},
-		"a flavor without labels":                  {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("research")}, noLabels: true, waits: true},
-		"the same, and the device's taint":         {resource: "nvidia.com/gpu", fleet: []client.Object{gpus("nvidia.com/gpu")}, noLabels: true, want: []string{"nvidia.com/gpu"}},
+		"the taint of its device":          {resource: gpu, fleet: []client.Object{gpus(4, gpu)}, want: []string{gpu}},
+		"that taint only in the stock":     {resource: gpu, fleet: []client.Object{h100("own"), gpus(4, gpu)}, want: []string{gpu}},
+		"the taint of another device":      {resource: "cpu", fleet: []client.Object{gpus(4, gpu)}, says: "taint nvidia.com/gpu:NoSchedule of gpu1" + advice},
+		"the only offering is reserved":    {resource: gpu, fleet: []client.Object{gpus(4, gpu, "team")}, says: "taint team:NoSchedule of gpu2" + advice},
+		"the other offering is sold out":   {resource: gpu, fleet: []client.Object{gpus(0), gpus(4, "team")}, says: "taint team:NoSchedule of gpu1" + advice},
+		"the other offering is too small":  {resource: gpu, fleet: []client.Object{small, gpus(4, "team")}, says: "taint team:NoSchedule of gpu1" + advice},
+		"a free node is reserved":          {resource: gpu, fleet: []client.Object{gpus(0), tainted("team")}, says: "taint team:NoSchedule of node tainted" + advice},
+		"a free node is being reclaimed":   {resource: gpu, fleet: []client.Object{gpus(0), tainted(fleetv1alpha1.TaintReclaiming)}, says: "left to launch; its start"},
+		"the flavor tolerates the reserve": {resource: gpu, fleet: []client.Object{gpus(4, "team")}, ofFlavor: []corev1.Toleration{{Key: "team"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects := theCheck(defaultSpec, 0)[:3]
-			if c.noLabels {
-				objects[2].(*kueue.ResourceFlavor).Spec.NodeLabels = nil
-			}
+			objects[2].(*kueue.ResourceFlavor).Spec.Tolerations = c.ofFlavor
 			d := newMemoryPass(t, slices.Concat(objects, c.fleet)...)
 			d.create(changed(reservedFor("w", 1, 0), requesting(c.resource, "8")))
 			d.pass()
-			state := d.workload("w").Status.AdmissionChecks[0]
-			var got []string
-			for _, u := range state.PodSetUpdates {
-				for _, toleration := range u.Tolerations {
-					got = append(got, toleration.Key)
-				}
+			if c.says != "" {
+				d.expect("w", kueue.CheckStatePending, c.says)
+				return
 			}
-			if !slices.Equal(got, c.want) || (state.State == kueue.CheckStatePending) != c.waits {
-				t.Errorf("%s with tolerations %v, want %v and waiting: %t\n%s", state.State, got, c.want, c.waits, state.Message)
+			d.expect("w", kueue.CheckStateReady, "")
+			var got []string
+			for _, toleration := range d.workload("w").Status.AdmissionChecks[0].PodSetUpdates[0].Tolerations {
+				got = append(got, toleration.Key)
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("the pods get tolerations for %v, want %v", got, c.want)
 			}
 		})
 	}
@@ -165,12 +164,4 @@ func TestAPodSetHasWhatItsPodsWillRequire(t *testing.T) {
 			l.expect("w", c.state, c.says)
 		})
 	}
-}
-
-func TestAGangToleratesAnOfferingIfTheClustersNodesAreInTheWrongRacks(t *testing.T) {
-	d := &fleetOverTime{memoryPass: newMemoryPass(t, append(theCheck(defaultSpec, 0)[:3], offering("c", 8, "rack", "c", "research"))...)}
-	d.ready(1, "rack", "a")
-	d.ready(1, "rack", "b")
-	d.submit(inOneRack("w", 2))
-	d.is("w", assess.ReasonProvisioning, 2, keepsQuota)
 }

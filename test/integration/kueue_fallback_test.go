@@ -123,7 +123,7 @@ var fallbackOfferings = func() string {
 	for name, rest := range map[string]string{
 		"cloud": "stockUnknown: true, domains: [{name: zone-a, hiddenStock: 0}]", "owned": "domains: [{name: zone-a, stock: 2}]",
 		"small-rack": "domains: [{name: zone-a/rack-1, stock: 1}]", "large-rack": "domains: [{name: zone-a/rack-2, stock: 2}]",
-		"short": "domains: [{name: zone-a, stock: 1}]", "better": "taints: [{key: gpu, effect: NoSchedule}], domains: [{name: zone-a, stock: 2}]", "worse": "domains: [{name: zone-a, stock: 2}]",
+		"short": "domains: [{name: zone-a, stock: 1}]", "better": "taints: [{key: nvidia.com/gpu, effect: NoSchedule}], domains: [{name: zone-a, stock: 2}]", "worse": "domains: [{name: zone-a, stock: 2}]",
 		"few": "domains: [{name: zone-a, stock: 1}]", "many": "domains: [{name: zone-a, stock: 3}]",
 		"scarce": "domains: [{name: zone-a, stock: 1}]", "busy": "domains: [{name: zone-a, stock: 3}]",
 	} {

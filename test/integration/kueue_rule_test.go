@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/kueuemanager"
@@ -16,7 +17,7 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 	startSharedCluster(t).runTenants(map[string]func(*tenant){
 		"pinned": lostPodMovesToAnotherOffering,
 		"volume": jobRunsInTheZoneOfItsVolume,
-		"taints": jobStaysOffTaintedNodesThatItDoesNotNeed,
+		"taints": jobStaysOffNodesThatAreTaintedForOthers,
 
 		"priority-check": func(n *tenant) { urgentPodsPreempt(n, n.newDefaultCheck()) },
 		"priority-class": func(n *tenant) { urgentPodsPreempt(n, n.newClass()) },
@@ -69,15 +70,22 @@ func jobRunsInTheZoneOfItsVolume(n *tenant) {
 	n.expectPodsBy(n.awaitRunning("train"), "train", corev1.LabelTopologyZone, map[string]int{"b": 2})
 }
 
-func jobStaysOffTaintedNodesThatItDoesNotNeed(n *tenant) {
+func jobStaysOffNodesThatAreTaintedForOthers(n *tenant) {
 	gpu := gpuOffering("gpu", 30, stocks{"a": 4})
 	gpu.Taints = []corev1.Taint{{Key: "dedicated", Value: "research", Effect: corev1.TaintEffectNoSchedule}}
 	cpu := gpuOffering("cpu", 1, stocks{"a": 50})
 	delete(cpu.Allocatable, "nvidia.com/gpu")
 	n.offer(gpu, cpu)
-	n.addQueue("queue", n.newDefaultCheck())
-	n.addJob("research", 1)
+	check := n.newDefaultCheck()
+	n.addQueue("queue", check)
+	n.addQueue("research", check, func(_ *kueue.ClusterQueueSpec, flavor *kueue.ResourceFlavorSpec) {
+		flavor.Tolerations = []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpExists}}
+	})
+	n.addJob("research", 1, inQueue("research"))
 	n.awaitRunning("research")
+
+	n.addJob("other-team", 1)
+	n.awaitWaiting("other-team")
 
 	n.addJob("etl", 2, podsNeed(8, corev1.ResourceCPU))
 	n.expectPodsBy(n.awaitRunning("etl"), "etl", corev1.LabelInstanceTypeStable, map[string]int{n.ns + "-cpu": 2})

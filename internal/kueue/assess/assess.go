@@ -51,6 +51,8 @@ type Result struct {
 	Outlook Outlook
 	// Reason is that of a decision, and Text its message.
 	Reason, Text string
+	// Notes are the parts of Text that name a cause other than too few nodes.
+	Notes string
 
 	// Nodes are the new nodes by hint, and Room is the room on existing and upcoming nodes, for as many pods as have found any.
 	Nodes map[string]int32
@@ -124,6 +126,7 @@ func ofStage(w *Workload, world World, launched bool) Result {
 		}
 		a = attempt(s, free())
 	}
+	a.AddNote(taintNote(w, &a, world))
 	a.Wanted = p.Wanted
 	a.Ready = p.Placed
 	a.Behind = slices.ContainsFunc(a.Hints, func(h *Hint) bool { return world.Taken.Contested(h.Name, w.StrictQueue) })
@@ -143,6 +146,12 @@ func Trivial(w *Workload) (Result, bool) {
 		return Result{Outlook: RoomOnNodes, Reason: ReasonNotConcerned, Text: "the job's pods run, and it adds none that need nodes"}, true
 	}
 	return Result{Outlook: RoomOnNodes, Reason: ReasonNotConcerned, Text: "this check has no pod to decide about: they use other flavors, or another check decides"}, true
+}
+
+// AddNote adds a cause to the message. The note begins with a semicolon, or is empty.
+func (a *Result) AddNote(note string) {
+	a.Text += note
+	a.Notes += note
 }
 
 // Lacks reports whether the workload has no capacity now.

@@ -8,7 +8,6 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/capacity/fit"
-	"github.com/drover-sh/drover/internal/kueue/dra"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 	"github.com/drover-sh/drover/internal/kueue/promisemark"
@@ -39,9 +38,9 @@ func updates(w *Workload, world World, used map[string][]*Hint, placed []nodefit
 	}
 	var out []kueue.PodSetUpdate
 	for _, set := range w.Concerned() {
-		u := kueue.PodSetUpdate{Name: kueue.PodSetReference(set.Name), Tolerations: podsets.Missing(set.Profile.Tolerations, taints[set.Name])}
+		u := kueue.PodSetUpdate{Name: kueue.PodSetReference(set.Name), Tolerations: podsets.DeviceTolerations(&set.Profile, taints[set.Name])}
 		for _, t := range set.Extra {
-			if podsets.NamesDevice(&set.Profile, t.Key) && !slices.Contains(u.Tolerations, t) {
+			if !slices.Contains(u.Tolerations, t) {
 				u.Tolerations = append(u.Tolerations, t)
 			}
 		}
@@ -89,21 +88,13 @@ func WritePromise(us []kueue.PodSetUpdate, check string, w *Workload, nodes map[
 	return us
 }
 
-// ExtraTolerations returns the tolerations that the pods of a set may get for the nodes of hints.
-func ExtraTolerations(set *PodSet, hints []Hint, selected bool) []corev1.Toleration {
-	var matching, large [][]corev1.Taint
+// ExtraTolerations returns the tolerations that the pods of a set get for the nodes of hints.
+func ExtraTolerations(set *PodSet, hints []Hint) []corev1.Toleration {
+	var taints []corev1.Taint
 	for i := range hints {
-		h := &hints[i]
-		if !meets(&h.Template, &set.Profile) {
-			continue
-		}
-		matching = append(matching, h.Template.Taints)
-		if dra.LargeEnough(h.Node(), &set.Profile) {
-			large = append(large, h.Template.Taints)
+		if meets(&hints[i].Template, &set.Profile) {
+			taints = append(taints, hints[i].Template.Taints...)
 		}
 	}
-	if len(large) == 0 {
-		large = matching // so that the rejection can name the largest node
-	}
-	return podsets.NeededTolerations(&set.Profile, large, selected)
+	return podsets.DeviceTolerations(&set.Profile, taints)
 }

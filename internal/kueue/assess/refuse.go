@@ -26,7 +26,7 @@ func (p *placer) refuse(set *PodSet) (a Result, refused bool) {
 		return Result{Reason: ReasonHintsStale, Text: Needs(set) + "the autoscaler has not confirmed its stock" + s.newest(matching)}, true
 	case len(fresh) == 0:
 		demanded := describe.Requirements(set.Profile.Requirements)
-		return Result{Reason: ReasonNoOffering, Text: Needs(set) + p.roomText(set, "no offering matches"+demanded+s.taintText(set))}, true
+		return Result{Reason: ReasonNoOffering, Text: Needs(set) + p.roomText(set, "no offering matches"+demanded)}, true
 	}
 	if proof := tooLarge(set, matching, fresh, s.world); proof != "" {
 		return Result{Reason: ReasonPodTooLarge, Text: proof, Outlook: Never}, true
@@ -42,17 +42,6 @@ func (p *placer) refuse(set *PodSet) (a Result, refused bool) {
 		a.Outlook = Never
 	}
 	return a, true
-}
-
-// taintText names a taint that keeps the pods off a hint with their labels; empty if there is no such hint.
-func (s *stock) taintText(set *PodSet) string {
-	for _, h := range s.hints {
-		taint := podneeds.FirstUntolerated(slices.Concat(set.Profile.Tolerations, set.Extra), h.Template.Taints)
-		if taint != nil && meets(&h.Template, &set.Profile) {
-			return fmt.Sprintf(" (the pods do not tolerate the taint %s of %s)", taint.ToString(), h.Name)
-		}
-	}
-	return ""
 }
 
 const notAtomicText = "no matching offering supports atomic provisioning"

@@ -25,11 +25,9 @@ type PodSet struct {
 	Profile podneeds.Profile
 	// Flavor is the flavor for messages: that of the dominant resource.
 	Flavor string
-	// Selected: a flavor has node labels. The pods then get tolerations for the taints of these nodes, if they need them.
-	Selected bool
 	// Own are the requests of the template itself, without resources that only the quota has. A rejection depends only on these.
 	Own capacity.Resources
-	// Extra are the tolerations that the check may add.
+	// Extra are the tolerations that the check adds for the devices of the pods.
 	Extra []corev1.Toleration
 	// Pinned are the node labels that the pod, its flavors and other checks already select.
 	Pinned map[string]string

@@ -12,7 +12,6 @@ import (
 
 	"github.com/drover-sh/drover/internal/capacity/fit"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
-	"github.com/drover-sh/drover/internal/kueue/dra"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
@@ -112,18 +111,18 @@ func (w *worker) options(j *Job) (out []*option) {
 	return out
 }
 
-// podSets returns the pods of a workload, with the tolerations that the worker's admission check may give them.
+// podSets returns the pods of a workload, with the tolerations that the worker's admission check gives them.
 func (w *worker) podSets(wl *kueue.Workload, c flavors.Choice, q *queue) []nodefit.PodSet {
 	sets := podsets.Read(wl, c.Assignments, q.Flavors, w.devices.claims)
 	for i := range sets {
 		set := &sets[i]
-		var kinds [][]corev1.Taint
+		var taints []corev1.Taint
 		for _, from := range launchedFor([]nodefit.PodSet{{Profile: set.Profile}}, w.pools) {
-			if set.Profile.MatchesLabels(from.node.Labels) && dra.LargeEnough(&from.node, &set.Profile) {
-				kinds = append(kinds, from.node.Taints)
+			if set.Profile.MatchesLabels(from.node.Labels) {
+				taints = append(taints, from.node.Taints...)
 			}
 		}
-		set.Profile.Tolerations = slices.Concat(set.Profile.Tolerations, podsets.NeededTolerations(&set.Profile, kinds, len(set.NodeLabels) > 0))
+		set.Profile.Tolerations = slices.Concat(set.Profile.Tolerations, podsets.DeviceTolerations(&set.Profile, taints))
 	}
 	return podsets.ForRoom(sets)
 }

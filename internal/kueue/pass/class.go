@@ -176,6 +176,8 @@ func (t *turn) answerInPhase(answer booking.Turn) booking.Turn {
 	}
 	if t.phase == phase.Unfit || a.Reason == assess.ReasonNoOffering || a.Reason == assess.ReasonNoDevices {
 		answer.Note = "; " + a.Text + answer.Note
+	} else {
+		answer.Note = a.Notes + answer.Note
 	}
 	return answer
 }

@@ -27,7 +27,7 @@ import (
 func decideIn(w *assess.Workload, hints []assess.Hint, nodes []podneeds.Template, room []fit.Node, promises *ledger.Ledger) Decision {
 	for i := range w.PodSets {
 		set := &w.PodSets[i]
-		set.Extra = assess.ExtraTolerations(set, hints, set.Selected)
+		set.Extra = assess.ExtraTolerations(set, hints)
 	}
 	world := assess.World{
 		Hints: hints, Nodes: nodes, Now: now, Random: func() float64 { return 0.5 },
@@ -144,8 +144,8 @@ func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
 			w: workload(pods("main", 2, 8)), hints: []assess.Hint{gpuHint("a", 9, ofType("a100"))},
 			state: kueue.CheckStatePending, reason: assess.ReasonNoOffering, message: []string{"no offering matches", "type In [h100]"},
 		},
-		"a taint excludes pods whose flavor selects no nodes": {
-			w: workload(pods("main", 1, 8, func(s *assess.PodSet) { s.Selected = false })),
+		"a taint excludes pods that do not tolerate it": {
+			w: workload(pods("main", 1, 8)),
 			hints: []assess.Hint{gpuHint("a", 9, func(h *assess.Hint) {
 				h.Template.Taints = []corev1.Taint{{Key: "team", Value: "x", Effect: corev1.TaintEffectNoSchedule}}
 			})},
@@ -269,11 +269,11 @@ func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
 	}
 }
 
-// Ready adds tolerations for the taints of the node template. It sets no existing key, as Kueue rejects that.
+// Ready adds tolerations for the taints of the devices. It sets no existing key, as Kueue rejects that.
 func TestUpdatesAreAdditive(t *testing.T) {
 	h := gpuHint("a", 9, func(h *assess.Hint) {
 		h.Template.Taints = []corev1.Taint{
-			{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}, {Key: "known", Value: "v", Effect: corev1.TaintEffectNoSchedule},
+			{Key: "nvidia.com/gpu", Effect: corev1.TaintEffectNoSchedule}, {Key: "known", Value: "v", Effect: corev1.TaintEffectNoSchedule},
 		}
 	})
 	w := workload(pods("main", 1, 8, func(s *assess.PodSet) {
@@ -282,7 +282,7 @@ func TestUpdatesAreAdditive(t *testing.T) {
 	d := decideIn(w, []assess.Hint{h}, nil, nil, ledger.New())
 	want := []kueue.PodSetUpdate{{
 		Name:        "main",
-		Tolerations: []corev1.Toleration{{Key: "gpu", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}},
+		Tolerations: []corev1.Toleration{{Key: "nvidia.com/gpu", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}},
 	}}
 	if diff := cmp.Diff(want, d.Updates); diff != "" {
 		t.Errorf("updates differ (-expected +made):\n%s", diff)

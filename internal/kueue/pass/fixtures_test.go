@@ -51,7 +51,7 @@ func summaryOf(types ...string) func(*assess.Hint) {
 
 func pods(name string, count int32, gpus int64, change ...func(*assess.PodSet)) assess.PodSet {
 	s := assess.PodSet{
-		Name: name, Count: count, Flavor: "gpu-h100", Selected: true, Concerned: true, Pinned: map[string]string{"type": "h100"},
+		Name: name, Count: count, Flavor: "gpu-h100", Concerned: true, Pinned: map[string]string{"type": "h100"},
 		Profile: podneeds.Profile{
 			Requirements: []capacity.Requirement{{Key: "type", Operator: capacity.OperatorIn, Values: []string{"h100"}}},
 			Resources:    capacity.Resources{"nvidia.com/gpu": gpus},

@@ -1,11 +1,9 @@
 package pass
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -16,7 +14,6 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/describe"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
-	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 	"github.com/drover-sh/drover/internal/kueue/promisemark"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
@@ -57,7 +54,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 			out.Concerned = false
 		}
 		if !passed {
-			out.Extra = c.tolerationsOf(&out)
+			out.Extra = assess.ExtraTolerations(&out, c.hints)
 		}
 		_, annotated := set.Template.Annotations[promisemark.Annotation(k.Object.Name)]
 		w.HasOldPromise = w.HasOldPromise || annotated
@@ -132,7 +129,7 @@ func appliesTo(onFlavors []kueue.ResourceFlavorReference, a *kueue.PodSetAssignm
 func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue.ResourceFlavorReference) assess.PodSet {
 	out := assess.PodSet{
 		Name: set.Name, Count: set.Count, Profile: set.Profile, Slices: set.Slices, Own: set.Own,
-		Concerned: appliesTo(onFlavors, set.Assignment), Selected: len(set.NodeLabels) > 0, PlacedByKueue: c.hasTopology(set.Assignment),
+		Concerned: appliesTo(onFlavors, set.Assignment), PlacedByKueue: c.hasTopology(set.Assignment),
 		Pinned: map[string]string{}, Annotated: map[string]string{},
 	}
 	if c.Fence.Applies(wl.Namespace, &set.Template.Spec, set.NodeLabels) {
@@ -151,25 +148,4 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 		out.Flavor = string(flavors[slices.Sorted(maps.Keys(flavors))[0]])
 	}
 	return out
-}
-
-// tolerationsOf is ExtraTolerations for a cluster, whose own nodes may make tainted offerings unnecessary.
-func (c *cluster) tolerationsOf(set *assess.PodSet) []corev1.Toleration {
-	extra := assess.ExtraTolerations(set, c.hints, set.Selected)
-	if len(extra) > 0 && c.carries(set) {
-		return assess.ExtraTolerations(set, c.hints, false)
-	}
-	return extra
-}
-
-// carries reports whether the Ready nodes have room for a set without further tolerations, when the pods that can end have ended.
-func (c *cluster) carries(set *assess.PodSet) bool {
-	sets := []nodefit.PodSet{{Profile: set.Profile, Count: set.Count, Slices: set.Slices}}
-	shape := fmt.Sprintln(nodefit.KindOf(sets), set.Count, assess.TopologyKey([]*assess.PodSet{set}), set.Slices)
-	if _, known := c.carried[shape]; !known {
-		p := nodefit.Of(c.emptied()).Place(sets)
-		p.GiveBack()
-		c.carried[shape] = p.Complete()
-	}
-	return c.carried[shape]
 }

@@ -57,7 +57,7 @@ func TestPodSetsAreReadWithTheirFlavors(t *testing.T) {
 	w := c.workload(wl, &checks.Check{Object: &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "capacity"}}}, &kueue.AdmissionCheckState{})
 	workers := w.PodSets[0]
 	driver := w.PodSets[1]
-	if workers.Count != 4 || !workers.Concerned || workers.Flavor != "gpu" || !workers.Selected {
+	if workers.Count != 4 || !workers.Concerned || workers.Flavor != "gpu" {
 		t.Errorf("workers are read as %+v", workers)
 	}
 	want := podneeds.Profile{

@@ -69,15 +69,14 @@ type cluster struct {
 	podsByNode     func() map[string][]*corev1.Pod
 	// bare returns the world without any workload of Kueue.
 	bare func() assess.World
-	// emptied returns the Ready nodes with only the pods of services. carried has the results of carries.
+	// emptied returns the Ready nodes with only the pods of services.
 	emptied func() []*fit.Node
-	carried map[string]bool
 	unused  unusedHolds
 }
 
 func newCluster(s *Snapshot, m *Memory) *cluster {
 	c := &cluster{
-		Snapshot: s, priorities: podsets.PrioritiesOf(s.PriorityClasses), carried: map[string]bool{},
+		Snapshot: s, priorities: podsets.PrioritiesOf(s.PriorityClasses),
 		flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{},
 		unused: unusedHolds{onNodes: map[string]int{}},
 	}
