@@ -332,6 +332,12 @@ breaks:
   "Expect an uninstall to be refused, and to keep the CRDs": |
     flag: cmd/autoscaler give-back --uninstall: removed
     flag: cmd/coordinator uninstall: subcommand removed
+  "Remove `onStale` from your CapacityCheckConfigs": |
+    Go: api/fleet/v1alpha1.CapacityCheckConfigSpec.OnStale: removed
+    Go: api/fleet/v1alpha1.StaleFailClosed: removed
+    Go: api/fleet/v1alpha1.StaleFailOpen: removed
+    Go: api/fleet/v1alpha1.StalePolicy: removed
+    CRD: capacitycheckconfigs.fleet.lucy.sh/v1alpha1 .spec.onStale: removed
 
 # Changes of a rule or default that no user can notice, each with the fields change and why.
 harmless:

@@ -8,7 +8,6 @@ import (
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
@@ -51,22 +50,19 @@ func TestOnlyReservedWorkloadsAreWrittenTo(t *testing.T) {
 func TestActive(t *testing.T) {
 	fresh := now.Add(-time.Second)
 	old := now.Add(-time.Hour)
-	open := fleetv1alpha1.CapacityCheckConfigSpec{OnStale: fleetv1alpha1.StaleFailOpen}
 	for name, c := range map[string]struct {
-		config   fleetv1alpha1.CapacityCheckConfigSpec
 		problem  string
 		observed []time.Time
 		status   metav1.ConditionStatus
 		reason   string
 	}{
-		"all is fresh":           {observed: []time.Time{fresh}, status: metav1.ConditionTrue, reason: checks.ReasonActive},
-		"one of two is stale":    {observed: []time.Time{fresh, old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
-		"all is stale":           {observed: []time.Time{old}, status: metav1.ConditionFalse, reason: checks.ReasonUnreachable},
-		"no hint at all":         {status: metav1.ConditionFalse, reason: checks.ReasonUnreachable},
-		"all is stale, FailOpen": {config: open, observed: []time.Time{old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
-		"bad parameters":         {problem: "no such config", observed: []time.Time{fresh}, status: metav1.ConditionFalse, reason: checks.ReasonBadParameters},
+		"all is fresh":        {observed: []time.Time{fresh}, status: metav1.ConditionTrue, reason: checks.ReasonActive},
+		"one of two is stale": {observed: []time.Time{fresh, old}, status: metav1.ConditionTrue, reason: checks.ReasonStale},
+		"all is stale":        {observed: []time.Time{old}, status: metav1.ConditionTrue, reason: checks.ReasonUnreachable},
+		"no hint at all":      {status: metav1.ConditionTrue, reason: checks.ReasonUnreachable},
+		"bad parameters":      {problem: "no such config", observed: []time.Time{fresh}, status: metav1.ConditionFalse, reason: checks.ReasonBadParameters},
 	} {
-		k := &checks.Check{Object: &kueue.AdmissionCheck{}, Config: c.config.WithDefaults(), Problem: c.problem}
+		k := &checks.Check{Object: &kueue.AdmissionCheck{}, Config: defaultSpec.WithDefaults(), Problem: c.problem}
 		cond, until := k.Active(c.observed, now)
 		if cond.Status != c.status || cond.Reason != c.reason || cond.Message == "" {
 			t.Errorf("%s: Active is %s (%s: %s), expected %s (%s)", name, cond.Status, cond.Reason, cond.Message, c.status, c.reason)

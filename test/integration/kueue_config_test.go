@@ -20,7 +20,7 @@ func TestCapacityCheckConfig(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, want := range []string{
-		"mode: Hint", "minAvailability: Medium", "atomicProvisioning: Wait", "onStale: FailClosed", "staleAfter: 3m",
+		"mode: Hint", "minAvailability: Medium", "atomicProvisioning: Wait", "staleAfter: 3m",
 		"timeout: 10m", "checkPeriod: 40s", "promiseTimeout: 15m", "backoffBase: 1m", "backoffMax: 30m",
 		"launchTimeout: 10m", "collectAfter: 5m",
 	} {
@@ -32,7 +32,6 @@ func TestCapacityCheckConfig(t *testing.T) {
 		"{mode: Guess}":                          "spec.mode",
 		"{minAvailability: None}":                "must be High, Medium or Low",
 		"{atomicProvisioning: Maybe}":            "spec.atomicProvisioning",
-		"{onStale: Panic}":                       "spec.onStale",
 		"{staleAfter: 0s}":                       "spec.staleAfter",
 		"{timeout: -1s}":                         "must not be negative",
 		"{timeout: soon}":                        "spec.timeout",

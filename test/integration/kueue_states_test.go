@@ -146,26 +146,14 @@ func TestKueueStates(t *testing.T) {
 		k.promises("gpu", 0)
 	})
 
-	t.Run("with stale hints, a workload waits or is admitted, by configuration", func(t *testing.T) {
+	t.Run("with stale hints, the queue goes on with what fits on Ready nodes", func(t *testing.T) {
 		k := all.in(t, "kueue-open")
 		k.hint("gpu", 1)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{StaleAfter: of(3 * time.Second), CheckPeriod: of(time.Second)}, "64", "gpu")
-		// The hints are fresh until the workload has quota: with stale hints, the queue would not give it any.
 		k.job("train", 2, "8")
-		hinted := time.Now()
-		eventually(t, "train has quota", func(ctx context.Context) (bool, string) {
-			if time.Since(hinted) > time.Second {
-				k.hint("gpu", 1)
-				hinted = time.Now()
-			}
-			wls, err := k.workloads(ctx)
-			return err == nil && is(wls["train"], kueue.WorkloadQuotaReserved), summary(wls)
-		})
 		k.untilMessage("train", "needs 2 × 8 nvidia.com/gpu in flavor gpu; the autoscaler has not confirmed its stock since ")
-		k.configure(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.OnStale = fleetv1alpha1.StaleFailOpen })
-		k.untilAdmitted("train")
-		k.untilEvent("HintsStaleFailOpen", "admitted without checking capacity")
-		k.job("next", 9, "1") // the queue stays open
+		k.node("stale-1", "gpu")
+		k.job("next", 1, "8")
 		k.untilAdmitted("next")
 		k.remove("train")
 		k.remove("next")

@@ -33,18 +33,6 @@ const (
 	AtomicWaive AtomicProvisioningPolicy = "Waive"
 )
 
-// StalePolicy selects what happens while AvailableCapacity is older than StaleAfter.
-//
-// +kubebuilder:validation:Enum=FailClosed;FailOpen
-type StalePolicy string
-
-const (
-	// StaleFailClosed does not admit workloads because of stale hints.
-	StaleFailClosed StalePolicy = "FailClosed"
-	// StaleFailOpen admits all workloads that have quota while all hints are stale.
-	StaleFailOpen StalePolicy = "FailOpen"
-)
-
 // Defaults of CapacityCheckConfigSpec.
 const (
 	DefaultCheckStaleAfter     = 3 * time.Minute
@@ -77,17 +65,11 @@ type CapacityCheckConfigSpec struct {
 	// +kubebuilder:default=Wait
 	AtomicProvisioning AtomicProvisioningPolicy `json:"atomicProvisioning,omitempty"`
 
-	// StaleAfter is the age at which an AvailableCapacity is stale. The manager updates its observedTime every 30 seconds.
+	// StaleAfter is the age at which an AvailableCapacity is stale, and its stock does not count. The manager updates its observedTime every 30 seconds.
 	// +optional
 	// +kubebuilder:default="3m"
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="must be at least 1s"
 	StaleAfter *metav1.Duration `json:"staleAfter,omitempty"`
-
-	// OnStale is FailClosed or FailOpen. While the autoscaler is unreachable it launches no nodes, either, and with FailOpen admitted workloads
-	// may hold quota without running.
-	// +optional
-	// +kubebuilder:default=FailClosed
-	OnStale StalePolicy `json:"onStale,omitempty"`
 
 	// CheckPeriod is how often a waiting workload is checked without a change.
 	// +optional
@@ -150,9 +132,6 @@ func (s CapacityCheckConfigSpec) WithDefaults() CapacityCheckConfigSpec {
 	if s.AtomicProvisioning == "" {
 		s.AtomicProvisioning = AtomicWait
 	}
-	if s.OnStale == "" {
-		s.OnStale = StaleFailClosed
-	}
 	fill(&s.StaleAfter, DefaultCheckStaleAfter)
 	fill(&s.CheckPeriod, DefaultCheckPeriod)
 	fill(&s.Timeout, DefaultCheckTimeout)
@@ -171,7 +150,6 @@ func (s CapacityCheckConfigSpec) WithDefaults() CapacityCheckConfigSpec {
 // +kubebuilder:resource:scope=Cluster,shortName=ccc,categories=fleet
 // +kubebuilder:printcolumn:name="Mode",type=string,JSONPath=`.spec.mode`
 // +kubebuilder:printcolumn:name="Min Availability",type=string,JSONPath=`.spec.minAvailability`
-// +kubebuilder:printcolumn:name="On Stale",type=string,JSONPath=`.spec.onStale`
 // +kubebuilder:printcolumn:name="Timeout",type=string,JSONPath=`.spec.timeout`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type CapacityCheckConfig struct {

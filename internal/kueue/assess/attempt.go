@@ -21,8 +21,6 @@ type placer struct {
 	used    map[string][]*Hint
 	// doubt is the first reason why the nodes are not certain.
 	doubt string
-	// open: a pod set was not checked, as hints are stale and the check fails open.
-	open bool
 }
 
 // attempt places the workload of the stock, and leaves the room as it was. The outlook is at best LaunchFirst if the stock is hopeful.
@@ -86,10 +84,7 @@ func (p *placer) result() Result {
 		a.Outlook = CertainStock
 		a.Reason = ReasonCapacityPromised
 		a.Text = s.promiseMessage(ready, a.Found-ready)
-		if p.open {
-			a.Reason = ReasonHintsStaleOpen
-			a.Text = "admitted without checking capacity: the stock is unconfirmed, and the check is configured to fail open"
-		} else if len(a.Nodes) == 0 && ready == a.Found {
+		if len(a.Nodes) == 0 && ready == a.Found {
 			a.Outlook = RoomOnNodes
 			a.Reason = ReasonNodesReady
 		}
@@ -111,10 +106,6 @@ func (p *placer) placeUnit(unit []*PodSet) bool {
 		p.a.Lacking = append(p.a.Lacking, set)
 		p.a.Hints = append(p.a.Hints, fresh...)
 		if refusal, refused := p.refuse(set); refused {
-			if refusal.Reason == ReasonHintsStale && s.w.Config.OnStale == fleetv1alpha1.StaleFailOpen && !s.hopeful {
-				p.open = true
-				continue
-			}
 			p.fail(set, refusal.Reason, refusal.Text)
 			p.a.Outlook = refusal.Outlook
 			return false

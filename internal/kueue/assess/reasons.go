@@ -12,7 +12,6 @@ const (
 	ReasonNodesReady       = "NodesReady"
 	ReasonAlreadyRunning   = "AlreadyRunning"
 	ReasonNotConcerned     = "NotConcerned"
-	ReasonHintsStaleOpen   = "HintsStaleFailOpen"
 	ReasonHintsStale       = "HintsStale"
 	ReasonNoOffering       = "NoOffering"
 	ReasonCapacityShort    = "CapacityShort"

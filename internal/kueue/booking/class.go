@@ -104,6 +104,8 @@ type Turn struct {
 	Queue string
 	// Preempts: the pods need no free room, as they can preempt enough others.
 	Preempts bool
+	// AutoscalerIsAway: it acknowledges no requests, and reclaims no nodes.
+	AutoscalerIsAway bool
 	// Together: pods that prefer one topology domain request their nodes in one.
 	Together bool
 	// Unserved is why Drover must launch no nodes for the pods. The request is then Provisioned without a booking.

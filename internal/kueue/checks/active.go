@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/kueue/expectations"
 )
 
@@ -25,7 +24,7 @@ const (
 )
 
 // Active returns the condition Active of a check, and when it may change without an event. observed has the time at which each hint was
-// last confirmed. A check that is not active stops its queues, so stale hints alone do not make it inactive if it can still admit workloads.
+// last confirmed. A check that is not active stops its queues, so stale hints do not make it inactive: Ready nodes may have room.
 func (k *Check) Active(observed []time.Time, now time.Time) (cond metav1.Condition, until time.Time) {
 	cond = metav1.Condition{
 		Type: kueue.AdmissionCheckActive, Status: metav1.ConditionTrue, Reason: ReasonActive,
@@ -66,12 +65,7 @@ func (k *Check) Active(observed []time.Time, now time.Time) (cond metav1.Conditi
 	default:
 		cond.Message = fmt.Sprintf("The autoscaler has confirmed no AvailableCapacity since %s", last.UTC().Format(time.RFC3339))
 	}
-	if k.Config.OnStale == fleetv1alpha1.StaleFailOpen {
-		cond.Reason = ReasonStale
-		cond.Message += "; workloads are admitted without checking capacity"
-		return cond, until
-	}
-	cond.Status = metav1.ConditionFalse
+	cond.Message += "; only workloads that fit on Ready nodes are admitted"
 	cond.Reason = ReasonUnreachable
 	return cond, until
 }
@@ -91,14 +85,19 @@ func (k *Check) UpdateActive(ctx context.Context, c client.Client, recorder even
 		}
 		return until, fmt.Errorf("writing condition Active of AdmissionCheck %s: %w", k.Object.Name, err)
 	}
-	if !apimeta.IsStatusConditionPresentAndEqual(k.Object.Status.Conditions, kueue.AdmissionCheckActive, cond.Status) {
-		kind := corev1.EventTypeNormal
-		if cond.Status == metav1.ConditionFalse {
-			kind = corev1.EventTypeWarning
-		}
-		recorder.Eventf(k.Object, nil, kind, cond.Reason, "AdmissionCheckActive", "%s", cond.Message)
+	before := apimeta.FindStatusCondition(k.Object.Status.Conditions, kueue.AdmissionCheckActive)
+	if before == nil || eventType(before) != eventType(&cond) || before.Status != cond.Status {
+		recorder.Eventf(k.Object, nil, eventType(&cond), cond.Reason, "AdmissionCheckActive", "%s", cond.Message)
 	}
 	return until, nil
+}
+
+// eventType returns Warning for a condition Active with which workloads get no new nodes.
+func eventType(active *metav1.Condition) string {
+	if active.Status == metav1.ConditionFalse || active.Reason == ReasonUnreachable {
+		return corev1.EventTypeWarning
+	}
+	return corev1.EventTypeNormal
 }
 
 // Fresh reports whether a hint that was last confirmed at observed is still valid.

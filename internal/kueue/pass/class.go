@@ -82,6 +82,7 @@ func (t *turn) answer(answer booking.Turn) (booked bool) {
 	}
 	answer.Since = t.history.behind
 	answer.Queue = t.w.StrictQueue
+	answer.AutoscalerIsAway = t.world.AutoscalerIsAway(&t.w)
 	booked = t.round.cluster.Class.Serve(*t.request, answer, t.world.Taken)
 	t.round.do(t.writeAnswer()...)
 	return booked

@@ -191,14 +191,9 @@ func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
 			w: workload(pods("main", 1, 16)), hints: []assess.Hint{gpuHint("a", 9), gpuHint("b", 9, stale)},
 			state: kueue.CheckStatePending,
 		},
-		"stale hints fail closed": {
+		"a stale stock does not count": {
 			w: workload(pods("main", 1, 8)), hints: []assess.Hint{gpuHint("a", 9, stale)},
 			state: kueue.CheckStatePending, reason: assess.ReasonHintsStale, message: []string{"not confirmed its stock since 2026-03-01T11:00:00Z"},
-		},
-		"stale hints fail open": {
-			w: config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.OnStale = fleetv1alpha1.StaleFailOpen },
-				pods("main", 1, 8)), hints: []assess.Hint{gpuHint("a", 9, stale)},
-			state: kueue.CheckStateReady, reason: assess.ReasonHintsStaleOpen,
 		},
 		"without hints like with stale hints": {
 			w: workload(pods("main", 1, 8)), state: kueue.CheckStatePending, reason: assess.ReasonHintsStale,

@@ -115,7 +115,7 @@ func (f *fallback) consider(it *waiter, a *assess.Result) *verdict {
 	case a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPodsTerminating && flavors.Preempts(f.cluster.queues[v.course.Queue]):
 		v.but = "pods are leaving the nodes of flavor " + v.assigned
 		return v
-	case a.Reason == assess.ReasonHintsStale:
+	case a.Reason == assess.ReasonHintsStale && !f.world.AutoscalerIsAway(&it.w):
 		// Hints are confirmed one by one, so the next may show capacity in the assigned flavors.
 		v.but = "it is unknown whether flavor " + v.assigned + " has"
 		return v

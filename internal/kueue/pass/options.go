@@ -150,8 +150,6 @@ func (s *scale) option(it *item, c *flavorfallback.Course, choice flavors.Choice
 		} else {
 			o.chance = placeOf(c, choice.Name(), &o.Result).Chance()
 		}
-	case o.Reason == assess.ReasonHintsStaleOpen:
-		o.lost = "the autoscaler has not confirmed its stock"
 	case o.Outlook == assess.LaunchFirst && until.After(s.world.Now):
 		o.lost = "a launch has failed there, and is not tried again before " + until.Format(time.RFC3339)
 	default:

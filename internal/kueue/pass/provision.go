@@ -76,11 +76,11 @@ func (t *turn) awaitNodes(requests int32) Decision {
 }
 
 // awaitAcknowledgement returns the decision for a workload with requests whose pods have room. Until the autoscaler has acknowledged the
-// demand, it may reclaim these nodes as surplus.
+// demand, it may reclaim these nodes as surplus, unless it is away.
 func (t *turn) awaitAcknowledgement(requests int32) Decision {
 	names := nodefit.NodesOf(t.got.Room)
 	managed := func(name string) bool { return podneeds.IsManaged(t.round.cluster.nodeByName()[name].Labels) }
-	if requests < t.got.Wanted && slices.ContainsFunc(names, managed) {
+	if requests < t.got.Wanted && slices.ContainsFunc(names, managed) && !t.world.AutoscalerIsAway(&t.w) {
 		why := t.w.Needs() + "Ready nodes have room, and " + t.acknowledgedText(requests)
 		if !t.standing(&t.got) && !t.world.Now.Before(t.launchEnds()) {
 			t.enter(phase.LaunchTooLong)

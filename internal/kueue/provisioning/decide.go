@@ -95,6 +95,8 @@ type Observation struct {
 	awaitsAdmission bool
 	// retries is the result of retriesText.
 	retries string
+	// onStaticNodes: all pods have room on nodes that the autoscaler has not launched.
+	onStaticNodes bool
 	// outdated: some CapacityRequests have to be replaced or deleted.
 	outdated bool
 	// unconsumable: the request is of an admitted variant of a concurrent admission. Kueue does not tell its pods about the request.
@@ -165,7 +167,7 @@ func (o Observation) waiting() Decision {
 		return Decision{Release: o.Held > 0, Active: true, Conditions: conditions}
 	}
 	missing := o.Total - o.Held - o.HandedOver
-	if missing == 0 && !o.outdated && o.Acknowledged == o.Held && (o.Placement.Complete() || o.turn.Preempts) {
+	if missing == 0 && !o.outdated && o.nodesStay() && (o.Placement.Complete() || o.turn.Preempts) {
 		message := fmt.Sprintf("room for %s is held on %s for %s", describe.Count(o.Total, "pod"),
 			describe.Count(len(o.Placement.Nodes), "Ready node"), o.Terms.BookingTTL)
 		if !o.Placement.Complete() {
@@ -200,6 +202,11 @@ func (o Observation) waiting() Decision {
 			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()+o.turn.Note+o.retries),
 		},
 	}
+}
+
+// nodesStay reports whether the autoscaler will not reclaim the nodes of the placement as surplus.
+func (o Observation) nodesStay() bool {
+	return o.Acknowledged == o.Held || o.onStaticNodes || o.turn.AutoscalerIsAway
 }
 
 // progress describes the available capacity. It contains no times, so that it changes only after an event.

@@ -162,7 +162,10 @@ func (p *pass) place(e *entry, taken func() *ledger.Snapshot) (err error) {
 	ready := taken().For(o.turn.Queue, e.PodSets).Ready().Members()
 	free := nodefit.Of(slices.DeleteFunc(ready, func(n *fit.Node) bool { return !e.mayUse(n.Labels) }))
 	o.Placement = free.Place(e.Outstanding(true))
-	nodefit.Return([]nodefit.Placement{o.Placement})
+	placed := []nodefit.Placement{o.Placement}
+	nodefit.Return(placed)
+	isOnMachine := func(s nodefit.Share) bool { return podneeds.IsManaged(s.Node.Labels) }
+	o.onStaticNodes = o.Placement.Complete() && !slices.ContainsFunc(nodefit.Shares(placed), isOnMachine)
 	if !o.Placement.Complete() {
 		o.Upcoming = p.upcoming(e.PodSets)
 		o.turn.Note += p.ClaimFailure(e.PodSets)

@@ -25,9 +25,6 @@ spec:
     - jsonPath: .spec.minAvailability
       name: Min Availability
       type: string
-    - jsonPath: .spec.onStale
-      name: On Stale
-      type: string
     - jsonPath: .spec.timeout
       name: Timeout
       type: string
@@ -134,15 +131,6 @@ spec:
                 - Hint
                 - Provision
                 type: string
-              onStale:
-                default: FailClosed
-                description: |-
-                  OnStale is FailClosed or FailOpen. While the autoscaler is unreachable it launches no nodes, either, and with FailOpen admitted workloads
-                  may hold quota without running.
-                enum:
-                - FailClosed
-                - FailOpen
-                type: string
               promiseTimeout:
                 default: 15m
                 description: PromiseTimeout is how long capacity is reserved for an
@@ -154,7 +142,8 @@ spec:
               staleAfter:
                 default: 3m
                 description: StaleAfter is the age at which an AvailableCapacity is
-                  stale. The manager updates its observedTime every 30 seconds.
+                  stale, and its stock does not count. The manager updates its observedTime
+                  every 30 seconds.
                 type: string
                 x-kubernetes-validations:
                 - message: must be at least 1s
