@@ -426,6 +426,25 @@ func TestABookingThatLosesItsNodeGetsNoneThatTheCheckHasPromised(t *testing.T) {
 	}
 }
 
+func TestAWorkloadKeepsItsBookingWhileItsNodeIsReplaced(t *testing.T) {
+	r, pr, _ := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 1})
+	r.add(t, h100("outdated"))
+	r.pass(t)
+	r.acknowledge(t)
+	r.expectProvisioned(t, pr, metav1.ConditionTrue)
+	if err := r.Client.Delete(t.Context(), h100("outdated")); err != nil {
+		t.Fatal(err)
+	}
+	r.pass(t)
+	r.pass(t)
+	if revoked := r.condition(t, pr, autoscalingv1.CapacityRevoked); revoked.Status == metav1.ConditionTrue {
+		t.Errorf("the booking is revoked, so Kueue deactivates the workload: %s", revoked.Message)
+	}
+	if requests := len(r.acknowledge(t)); requests != 1 {
+		t.Errorf("%d CapacityRequests ask for the next node, want 1", requests)
+	}
+}
+
 func TestEventsAreSelectedForTheClassOnlyWhileARequestIsOpen(t *testing.T) {
 	other := provisioningRequest("other", 1)
 	other.Spec.ProvisioningClassName = "another"

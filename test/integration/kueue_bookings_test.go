@@ -58,8 +58,8 @@ func TestKueueBookings(t *testing.T) {
 		k.untilRequests("ProvisioningRequest", 0)
 	})
 
-	t.Run("a booking whose node is lost is revoked, and Kueue deactivates the workload", func(t *testing.T) {
-		k := all.in(t, "kueue-revoked")
+	t.Run("a booking whose node is replaced goes on, and Kueue admits the workload", func(t *testing.T) {
+		k := all.in(t, "kueue-replaced")
 		k.bookingQueue(1, "unanswered")
 		k.machine("gpu-1")
 		k.job("train", 1, "8")
@@ -68,9 +68,15 @@ func TestKueueBookings(t *testing.T) {
 		if err := k.client.Delete(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "gpu-1"}}); err != nil {
 			t.Fatal(err)
 		}
-		k.untilRequest(1, autoscalingv1.CapacityRevoked, provisioning.ReasonNodesVanished)
-		k.untilRejected("train", "1 node deleted (gpu-1) before the pods were created")
-		k.untilRequests("ProvisioningRequest", 0)
+		// The answer for a later job shows that the class has seen the loss.
+		k.job("later", 1, "8")
+		k.untilMessage("later", "Ready nodes have room for 0 of 1 pod")
+		k.remove("later")
+		k.machine("gpu-2")
+		k.kubectl("patch", "clusterqueue", k.ns, "--type=json", "-p", `[{"op":"remove","path":"/spec/admissionChecksStrategy/admissionChecks/1"}]`)
+		k.untilAdmitted("train")
+		k.untilRequests("Pod", 1)
+		k.remove("train")
 	})
 
 	t.Run("a workload without quota has no requests", func(t *testing.T) {

@@ -187,7 +187,7 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 func (c *Class) observe(ctx context.Context, p *pass, e *entry) (o *Observation, err error) {
 	o = &Observation{
 		Now: c.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
-		hasPods: e.hasPods, variant: e.workload != nil && flavors.Parent(e.workload) != nil, unconsumable: isAdmittedVariant(e.workload),
+		ofKueue: ofKueue(e.pr), hasPods: e.hasPods, variant: e.workload != nil && flavors.Parent(e.workload) != nil, unconsumable: isAdmittedVariant(e.workload),
 		retries: retriesText(e.retries), awaitsAdmission: e.awaitsAdmission(), lastAttempt: e.awaitsAdmission() && e.retries.EndsInBackoff(),
 	}
 	if o.Terms, err = termsOf(e.pr, c.Defaults); err != nil {

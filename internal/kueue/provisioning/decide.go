@@ -35,7 +35,7 @@ const (
 	ReasonExpired = "BookingTimedOut"
 	// ReasonConsumed: all pods were created, and the booking holds nothing any more.
 	ReasonConsumed = "BookingConsumed"
-	// ReasonNodesVanished: nodes of the booking were deleted, and the others have too little room.
+	// ReasonNodesVanished: nodes of the booking were deleted, the others have too little room, and none is on its way.
 	ReasonNodesVanished = "NodesVanished"
 )
 
@@ -83,6 +83,8 @@ type Observation struct {
 	// Upcoming is how many nodes on their way fit the pods.
 	Upcoming int
 
+	// ofKueue: a Workload owns the request.
+	ofKueue bool
 	// hasPods: the request is for the pods that an elastic job adds, and its workload is not admitted yet.
 	hasPods bool
 	// variant: the workload is a variant of a concurrent admission. Its request fails only if it is invalid, as those of the other variants are
@@ -250,13 +252,21 @@ func (o Observation) provisioned(since time.Time) Decision {
 	if left <= 0 {
 		return o.end(autoscalingv1.BookingExpired, ReasonExpired, messages.BookingExpired(o.Held, o.Total, o.Terms.BookingTTL)+o.retries)
 	}
-	// Once pods exist, their own demand replaces a lost node. A revocation would end all the others.
-	if o.Held == o.Total && len(o.Vanished) > 0 && !o.Placement.Complete() {
+	if o.isRevoked() {
 		return o.end(autoscalingv1.CapacityRevoked, ReasonNodesVanished,
 			fmt.Sprintf("%s deleted (%s) before the pods were created; room for %d of %d pods is left",
 				describe.Count(len(o.Vanished), "node"), some(o.Vanished), o.Placement.Placed, o.Placement.Wanted))
 	}
 	return Decision{Active: true, Again: left}
+}
+
+// isRevoked reports whether a booking ends because it has lost nodes. Otherwise its CapacityRequests get it others, as for a running job.
+// That always holds for a workload, which Kueue would deactivate for good, and once pods exist, which a revocation would end.
+func (o Observation) isRevoked() bool {
+	if o.ofKueue || o.Held < o.Total {
+		return false
+	}
+	return len(o.Vanished) > 0 && !o.Placement.Complete() && o.Upcoming == 0
 }
 
 // end sets a final condition. The CapacityRequests are deleted only after it is written, as missing ones would look consumed.

@@ -217,6 +217,15 @@ func TestDecide(t *testing.T) {
 			active: true,
 		},
 		{
+			name: "a deleted node, but another is on its way",
+			in: provisioned(func(o *Observation) {
+				o.Vanished = []string{"b"}
+				o.Placement = nodefit.Placement{Wanted: 4, Placed: 2}
+				o.Upcoming = 1
+			}),
+			active: true, again: 9 * time.Minute,
+		},
+		{
 			name:   "a deleted node, but the others have enough room",
 			in:     provisioned(func(o *Observation) { o.Vanished = []string{"b"} }),
 			active: true, again: 9 * time.Minute,

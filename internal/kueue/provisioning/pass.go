@@ -105,7 +105,7 @@ func (p *pass) Finish(ctx context.Context, taken func() *ledger.Snapshot, promis
 		if e.observed == nil {
 			e.observed, e.err = p.class.observe(ctx, p, e)
 		}
-		if e.err == nil && len(e.observed.Vanished) > 0 {
+		if e.err == nil && len(e.observed.Vanished) > 0 && !e.observed.ofKueue {
 			e.err = p.placeAgain(e, promised)
 		}
 		if e.decided == nil {
@@ -208,6 +208,7 @@ func (p *pass) placeAgain(e *entry, promised func() ([]nodefit.Holding, error)) 
 		free.Hold(h)
 	}
 	e.observed.Placement = free.Place(e.Outstanding(false))
+	e.observed.Upcoming = p.upcoming(e.PodSets)
 	return nil
 }
 
