@@ -7,8 +7,6 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -16,9 +14,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/fence"
-	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -62,7 +58,7 @@ func isChecked(ctx context.Context, cache client.Reader, pod *corev1.Pod) (bool,
 	if fence.HasApplied(&pod.Spec) {
 		return false, nil
 	}
-	for _, key := range keysOfPod(pod) {
+	for key := range workloads.KeysOfPod(pod) {
 		var list kueue.WorkloadList
 		err := cache.List(ctx, &list, client.InNamespace(pod.Namespace), client.MatchingFields{podIndex: key}, client.UnsafeDisableDeepCopy)
 		if err != nil {
@@ -87,17 +83,7 @@ func keysOfWorkload(object client.Object) []string {
 	if (!workloads.Reserved(wl) && !podsets.Replaced(wl)) || !slices.ContainsFunc(wl.Status.AdmissionChecks, isReady) {
 		return nil
 	}
-	keys := []string{string(wl.UID), wl.Name, podsets.JobOf(wl).Name}
-	for _, owner := range wl.OwnerReferences {
-		keys = append(keys, string(owner.UID))
-	}
-	if _, request := workloads.ConsumedBy(wl); request != "" {
-		keys = append(keys, request)
-	}
-	if parent := flavors.Parent(wl); parent != nil {
-		keys = append(keys, parent.Name)
-	}
-	return keys
+	return workloads.KeysOf(wl)
 }
 
 func isReady(state kueue.AdmissionCheckState) bool { return state.State == kueue.CheckStateReady }
@@ -127,19 +113,4 @@ func isOfDrover(ctx context.Context, cache client.Reader, name string) (bool, er
 	}
 	config, err := booking.ConfigOf(ctx, cache, name)
 	return config.ProvisioningClassName == booking.ClassName, err
-}
-
-// keysOfPod returns the keys under which podIndex may have the pod's workload.
-func keysOfPod(pod *corev1.Pod) []string {
-	keys := []string{
-		string(pod.UID), pod.Annotations[kueue.WorkloadAnnotation], pod.Annotations[kueue.WorkloadSliceNameAnnotation],
-		pod.Annotations[autoscalingv1.ProvisioningRequestPodAnnotationKey],
-	}
-	if controller := metav1.GetControllerOfNoCopy(pod); controller != nil {
-		keys = append(keys, string(controller.UID))
-	}
-	for _, mark := range promisemark.OfPod(pod) {
-		keys = append(keys, string(mark.Workload))
-	}
-	return slices.DeleteFunc(keys, func(key string) bool { return key == "" })
 }

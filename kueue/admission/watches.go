@@ -43,7 +43,7 @@ func (c *Controller) addWatches(b *sharded.Builder) {
 	upcomingChanged := predicate.Or[client.Object](classIsBusy, predicate.GenerationChangedPredicate{})
 	podMoved := predicate.Or(
 		predicate.And[client.Object](predicate.NewPredicateFuncs(t.busy), booking.PodMoved(isPodOfCheckOrClass)),
-		predicate.And[client.Object](classIsBusy, booking.PodMoved(provisioning.Consumes)),
+		predicate.And[client.Object](classIsBusy, booking.PodMoved(provisioning.MayConsume)),
 	)
 	enqueuePass := booking.OneRequest
 	specChanged := builder.WithPredicates(predicate.GenerationChangedPredicate{})

@@ -153,9 +153,9 @@ type request struct {
 	owner    *owner // nil if no Pod owns it
 	row      *row   // nil if the request is invalid
 	minCount int32
-	// booked: a booking has written it. heldBy is that booking, until a pod takes the request over.
+	// booked: a booking has written it. heldBy names that booking, until a pod takes the request over.
 	booked  bool
-	heldBy  bookingID
+	heldBy  []bookingID
 	counted contribution
 	listed  listing
 }
@@ -295,7 +295,7 @@ func (r *Rollup) DeleteRequest(key types.NamespacedName) {
 		return
 	}
 	delete(r.requests, key)
-	for _, p := range r.bookings.hold(req, bookingID{}) {
+	for _, p := range r.bookings.hold(req, nil) {
 		r.recount(p.owner)
 	}
 	r.count(&req.counted, contribution{})

@@ -21,22 +21,35 @@ const (
 	annotationConsumes = "autoscaling.x-k8s.io/consume-provisioning-request"
 )
 
-// bookingID names the owner of a booking: a Workload by its UID, or a ProvisioningRequest by its name. It is zero if there is none.
+// AnnotationMergedSets is on the requests of a booking that is also for pods which do not name it. It has the PodSetKey of each of their
+// pod sets, separated by commas.
+const AnnotationMergedSets = "fleet.lucy.sh/merged-pod-sets"
+
+// PodSetKey identifies a pod set of a Workload within its namespace.
+func PodSetKey(workload, set string) string { return workload + "/" + set }
+
+// bookingID is a name by which pods know their booking: the UID of a Workload, the name of a ProvisioningRequest, or a PodSetKey.
 type bookingID struct {
-	namespace, request string
-	workload           types.UID
+	namespace, request, podSet string
+	workload                   types.UID
 }
 
-// bookingHolding returns the booking of a request that no pod has taken over.
-func bookingHolding(cr *fleetv1alpha1.CapacityRequest) bookingID {
-	switch owner := metav1.GetControllerOfNoCopy(cr); {
-	case owner == nil || cr.Labels[labelBooking] == "" || podOwner(cr) != "":
-		return bookingID{}
-	case owner.Kind == "ProvisioningRequest":
-		return bookingID{namespace: cr.Namespace, request: owner.Name}
-	default:
-		return bookingID{namespace: cr.Namespace, workload: owner.UID}
+// bookingHolding returns the names of the booking of a request that no pod has taken over.
+func bookingHolding(cr *fleetv1alpha1.CapacityRequest) []bookingID {
+	owner := metav1.GetControllerOfNoCopy(cr)
+	if owner == nil || cr.Labels[labelBooking] == "" || podOwner(cr) != "" {
+		return nil
 	}
+	if owner.Kind != "ProvisioningRequest" {
+		return []bookingID{{namespace: cr.Namespace, workload: owner.UID}}
+	}
+	ids := []bookingID{{namespace: cr.Namespace, request: owner.Name}}
+	for set := range strings.SplitSeq(cr.Annotations[AnnotationMergedSets], ",") {
+		if set != "" {
+			ids = append(ids, bookingID{namespace: cr.Namespace, podSet: set})
+		}
+	}
+	return ids
 }
 
 // bookingsOf returns the bookings from which a pod may get a request.
@@ -62,6 +75,8 @@ func bookingsOf(p *corev1.Pod) (out []bookingID) {
 	}
 	if request := p.Annotations[annotationConsumes]; request != "" {
 		out = append(out, bookingID{namespace: p.Namespace, request: request})
+	} else if workload := p.Annotations[annotationKueueWorkload]; workload != "" {
+		out = append(out, bookingID{namespace: p.Namespace, podSet: PodSetKey(workload, p.Labels[labelKueuePodSet])})
 	}
 	return out
 }
@@ -74,19 +89,19 @@ type bookings struct {
 }
 
 // hold sets the booking that holds a request, and returns the pods that have to be counted again.
-func (b bookings) hold(req *request, id bookingID) (changed []*pod) {
+func (b bookings) hold(req *request, ids []bookingID) (changed []*pod) {
 	before := req.heldBy
-	req.heldBy = id
-	if before == id {
+	req.heldBy = ids
+	if slices.Equal(before, ids) {
 		return nil
 	}
-	if before != (bookingID{}) {
-		b.held.add(before, -1)
-		if b.held[before] == 0 {
-			changed = b.pods[before].UnsortedList()
+	for _, id := range before {
+		b.held.add(id, -1)
+		if b.held[id] == 0 {
+			changed = append(changed, b.pods[id].UnsortedList()...)
 		}
 	}
-	if id != (bookingID{}) {
+	for _, id := range ids {
 		b.held.add(id, 1)
 		if b.held[id] == 1 {
 			changed = append(changed, b.pods[id].UnsortedList()...)

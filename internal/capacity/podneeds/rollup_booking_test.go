@@ -1,6 +1,7 @@
 package podneeds
 
 import (
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,15 +37,18 @@ func TestTheGangOfABookingCountsWhenItIsComplete(t *testing.T) {
 
 func TestAPodOfABookingCountsOnceBeforeItTakesOverItsRequest(t *testing.T) {
 	for kind, annotations := range map[string]map[string]string{
-		"Workload":            {annotationPromise + "check": `{"workload":"job-uid","podSet":"main"}`},
-		"ProvisioningRequest": {annotationConsumes: "job"},
+		"Workload":                    {annotationPromise + "check": `{"workload":"job-uid","podSet":"main"}`},
+		"ProvisioningRequest":         {annotationConsumes: "job"},
+		"ProvisioningRequest, merged": {annotationKueueWorkload: "train"},
 	} {
 		t.Run(kind, func(t *testing.T) {
+			kind, _, _ := strings.Cut(kind, ",")
 			r := NewRollup()
 			r.UpsertNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: map[string]string{fleetv1alpha1.LabelProvisioned: "true"}}})
 			request := func(name string, owner metav1.OwnerReference) {
 				cr := builders.CapacityRequest("ns", name).Requests("cpu", "2").Obj()
 				cr.Labels = map[string]string{labelBooking: "job-uid"}
+				cr.Annotations = map[string]string{AnnotationMergedSets: PodSetKey("train", "workers")}
 				cr.OwnerReferences = []metav1.OwnerReference{owner}
 				if err := r.UpsertRequest(cr); err != nil {
 					t.Fatal(err)
@@ -53,6 +57,7 @@ func TestAPodOfABookingCountsOnceBeforeItTakesOverItsRequest(t *testing.T) {
 			pod := func(name string, annotations map[string]string) metav1.OwnerReference {
 				p := builders.Pod("ns", name).Requests("cpu", "1").Obj()
 				p.Annotations = annotations
+				p.Labels = map[string]string{labelKueuePodSet: "workers"}
 				p.Spec.NodeName = "n"
 				if err := r.UpsertPod(p); err != nil {
 					t.Fatal(err)

@@ -58,6 +58,8 @@ type Booking struct {
 	// owner is the ProvisioningRequest or Workload. The requests that no pod has taken over are deleted with it.
 	owner metav1.OwnerReference
 	check string // empty for a ProvisioningRequest
+	// merged is the result of mergedText.
+	merged string
 	// names has the pod set of every request of the booking by name. It is empty if there are too many pods.
 	names    map[string]int
 	requests map[string]*fleetv1alpha1.CapacityRequest
@@ -184,6 +186,9 @@ func (b *Booking) request(name string) *fleetv1alpha1.CapacityRequest {
 	if len(set.Slices) > 0 {
 		text, _ := json.Marshal(sliced{Spec: specOf(set.Profile), Slices: set.Slices, Domains: p.domains}) // never fails
 		cr.Annotations = map[string]string{annotationSlices: string(text)}
+	}
+	if b.merged != "" {
+		metav1.SetMetaDataAnnotation(&cr.ObjectMeta, podneeds.AnnotationMergedSets, b.merged)
 	}
 	if b.check != "" {
 		cr.Labels[LabelCheck] = b.check

@@ -41,6 +41,7 @@ func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*core
 		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name))
 	}
 	b := New(c, pr.Namespace, owner, "", "", sets, pods)
+	b.merged = mergedText(pr, wl)
 	for name, cr := range b.requests {
 		i, known := b.names[name]
 		if !known || sets[i].Profile.Resources != nil {

@@ -10,7 +10,6 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/base/timeutil"
@@ -99,10 +98,9 @@ func (r *round) admittedByClass() (items []*item) {
 			holds[b.Workload.UID] = true
 		}
 	}
-	byRequest := map[types.NamespacedName]*item{}
 	for i := range r.cluster.Workloads {
 		wl := &r.cluster.Workloads[i]
-		state, request := workloads.ConsumedBy(wl)
+		state, _ := workloads.ConsumedBy(wl)
 		if state == nil || !workloads.Reserved(wl) || holds[wl.UID] {
 			continue
 		}
@@ -111,14 +109,8 @@ func (r *round) admittedByClass() (items []*item) {
 		if parentOf(wl) != "" {
 			r.awaitPodsOfVariant(it)
 		}
+		it.pods = r.cluster.podsByWorkload()[wl.UID]
 		items = append(items, it)
-		byRequest[types.NamespacedName{Namespace: wl.Namespace, Name: request}] = it
-	}
-	for _, pod := range r.cluster.Pods {
-		request := types.NamespacedName{Namespace: pod.Namespace, Name: pod.Annotations[autoscalingv1.ProvisioningRequestPodAnnotationKey]}
-		if it := byRequest[request]; it != nil && pod.DeletionTimestamp == nil && !workloads.IsOfOtherJob(pod, it.object) {
-			it.pods = append(it.pods, pod)
-		}
 	}
 	return items
 }

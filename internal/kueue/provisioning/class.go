@@ -126,12 +126,7 @@ func (c *Class) read(ctx context.Context, cluster *booking.Cluster) (*pass, erro
 		c.written = expectations.Written[*autoscalingv1.ProvisioningRequest]{}
 	}
 	p := &pass{Cluster: cluster, class: c, byRequest: map[*autoscalingv1.ProvisioningRequest]*entry{}}
-	consumers := map[string][]*corev1.Pod{}
-	for _, pod := range cluster.Pods {
-		if name := consumedRequest(pod); name != "" && pod.DeletionTimestamp == nil {
-			consumers[pod.Namespace+"/"+name] = append(consumers[pod.Namespace+"/"+name], pod)
-		}
-	}
+	pods := consumersOf(cluster.Pods)
 	seen := map[types.UID]bool{}
 	jobs := booking.ElasticJobs(ctx, c.Client, cluster)
 	for i := range list.Items {
@@ -141,12 +136,11 @@ func (c *Class) read(ctx context.Context, cluster *booking.Cluster) (*pass, erro
 		if !IsOfClass(pr) || pr.DeletionTimestamp != nil || (done && !timedOut(pr)) {
 			continue
 		}
-		pods := slices.DeleteFunc(consumers[pr.Namespace+"/"+pr.Name], func(pod *corev1.Pod) bool { return earlier(pod, pr) })
 		wl, err := c.workloadOf(ctx, pr)
 		if err != nil {
 			return nil, err
 		}
-		p.add(newEntry(cluster, jobs, pr, wl, pods))
+		p.add(newEntry(cluster, jobs, pr, wl, pods.of(pr, wl)))
 	}
 	c.written.Keep(seen)
 	slices.SortStableFunc(p.entries, func(a, b *entry) int { return a.pr.CreationTimestamp.Compare(b.pr.CreationTimestamp.Time) })

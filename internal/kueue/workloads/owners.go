@@ -1,7 +1,7 @@
 package workloads
 
 import (
-	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -9,7 +9,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/kueue/flavors"
@@ -17,30 +17,35 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/promisemark"
 )
 
-// Owners finds the admitted workloads of pods.
+// Owners finds the workloads of pods.
 type Owners struct {
-	// byUID has the workloads by their UIDs, and by those of the jobs or pods that have only this one.
-	byUID  map[types.UID]*kueue.Workload
-	byName map[types.NamespacedName]*kueue.Workload
+	// byKey has the workloads by their namespace and each result of KeysOf.
+	byKey map[types.NamespacedName]*kueue.Workload
 	// limited: one of the workloads has a time limit.
 	limited bool
 }
 
-// OwnersOf indexes the workloads.
+// OwnersOf indexes the admitted workloads.
 func OwnersOf(all []kueue.Workload) *Owners {
-	o := &Owners{byUID: map[types.UID]*kueue.Workload{}, byName: map[types.NamespacedName]*kueue.Workload{}}
+	var admitted []*kueue.Workload
 	for i := range all {
-		wl := &all[i]
-		if !apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) || apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) {
-			continue
+		conditions := all[i].Status.Conditions
+		if apimeta.IsStatusConditionTrue(conditions, kueue.WorkloadAdmitted) && !apimeta.IsStatusConditionTrue(conditions, kueue.WorkloadFinished) {
+			admitted = append(admitted, &all[i])
 		}
+	}
+	return NewOwners(admitted)
+}
+
+// NewOwners indexes some workloads, whatever their state is.
+func NewOwners(some []*kueue.Workload) *Owners {
+	o := &Owners{byKey: map[types.NamespacedName]*kueue.Workload{}}
+	for _, wl := range some {
 		o.limited = o.limited || wl.Spec.MaximumExecutionTimeSeconds != nil
-		o.byUID[wl.UID] = wl
-		o.byName[client.ObjectKeyFromObject(wl)] = wl
-		o.byName[podsets.JobOf(wl)] = wl
-		for _, owner := range wl.OwnerReferences {
-			if owner.Kind == "Job" || owner.Kind == "Pod" {
-				o.byUID[owner.UID] = wl
+		for _, key := range KeysOf(wl) {
+			at := types.NamespacedName{Namespace: wl.Namespace, Name: key}
+			if o.byKey[at] == nil || key == wl.Name || key == string(wl.UID) { // a variant also has the keys of its parent
+				o.byKey[at] = wl
 			}
 		}
 	}
@@ -49,20 +54,51 @@ func OwnersOf(all []kueue.Workload) *Owners {
 
 // Of returns the workload of a pod; nil if it has none.
 func (o *Owners) Of(pod *corev1.Pod) *kueue.Workload {
-	name := cmp.Or(pod.Annotations[kueue.WorkloadSliceNameAnnotation], pod.Annotations[kueue.WorkloadAnnotation])
-	wl := cmp.Or(o.byName[types.NamespacedName{Namespace: pod.Namespace, Name: name}], o.byUID[pod.UID])
-	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
-		wl = cmp.Or(wl, o.byUID[owner.UID])
-	}
-	if wl != nil {
-		return wl
-	}
-	for _, m := range promisemark.OfPod(pod) {
-		if promised := o.byUID[m.Workload]; promised != nil && !IsOfOtherJob(pod, promised) {
-			return promised
+	for key := range KeysOfPod(pod) {
+		if wl := o.byKey[types.NamespacedName{Namespace: pod.Namespace, Name: key}]; wl != nil && !IsOfOtherJob(pod, wl) {
+			return wl
 		}
 	}
 	return nil
+}
+
+// KeysOf returns the names and UIDs by which pods refer to a workload.
+func KeysOf(wl *kueue.Workload) []string {
+	keys := []string{string(wl.UID), wl.Name, podsets.JobOf(wl).Name}
+	for _, owner := range wl.OwnerReferences {
+		keys = append(keys, string(owner.UID))
+	}
+	if _, request := ConsumedBy(wl); request != "" {
+		keys = append(keys, request)
+	}
+	if parent := flavors.Parent(wl); parent != nil {
+		keys = append(keys, parent.Name)
+	}
+	return keys
+}
+
+// KeysOfPod returns the keys that the pod's workload may have in KeysOf, the most exact first. A workload with such a key is the pod's,
+// unless IsOfOtherJob is true.
+func KeysOfPod(pod *corev1.Pod) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		var controller types.UID
+		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
+			controller = owner.UID
+		}
+		for _, key := range []string{
+			pod.Annotations[kueue.WorkloadSliceNameAnnotation], pod.Annotations[kueue.WorkloadAnnotation], string(pod.UID), string(controller),
+			pod.Annotations[autoscalingv1.ProvisioningRequestPodAnnotationKey],
+		} {
+			if key != "" && !yield(key) {
+				return
+			}
+		}
+		for _, mark := range promisemark.OfPod(pod) { // last, as decoding is costly
+			if mark.Workload != "" && !yield(string(mark.Workload)) {
+				return
+			}
+		}
+	}
 }
 
 // IsOfOtherJob reports whether a pod shows that it does not belong to a workload. The pods of a copied job have the annotations of the
