@@ -20,9 +20,14 @@ func Unfinished(wl *kueue.Workload, set string, admitted, succeeded int32) int32
 	}
 	for _, done := range wl.Status.ReclaimablePods {
 		i := slices.IndexFunc(wl.Spec.PodSets, func(s kueue.PodSet) bool { return s.Name == done.Name })
-		if string(done.Name) == set && i >= 0 {
-			return min(admitted-succeeded, wl.Spec.PodSets[i].Count-done.Count)
+		if string(done.Name) != set || i < 0 {
+			continue
 		}
+		parallel := wl.Spec.PodSets[i].Count
+		if wl.Spec.PodSets[i].MinCount != nil {
+			parallel = admitted // Kueue has set the job's parallelism to this number
+		}
+		return min(admitted-succeeded, parallel-done.Count)
 	}
 	return admitted - succeeded
 }
