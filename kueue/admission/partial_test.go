@@ -2,8 +2,13 @@ package admission
 
 import (
 	"testing"
+	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/shares"
 )
 
 func acceptsFewer(minimum int32) func(*kueue.Workload) {
@@ -20,4 +25,53 @@ func TestAPartlyAdmittedJobKeepsNoRoomForItsFinishedPods(t *testing.T) {
 	l.changeStatus("gang", func(s *kueue.WorkloadStatus) { s.ReclaimablePods = []kueue.ReclaimablePod{{Name: "main", Count: 2}} })
 	l.submit(reservedFor("next", 2, 0))
 	l.expect("next", kueue.CheckStateReady, "Ready nodes have room for 2 pods")
+}
+
+func TestAJobThatAcceptsFewerPodsWaitsOnlyForItsMinimum(t *testing.T) {
+	for name, c := range map[string]struct {
+		w     *kueue.Workload
+		stock int32
+		state kueue.CheckState
+		says  string
+	}{
+		"the stock has the minimum": {reservedFor("w", 5, 0), 2, kueue.CheckStateReady, "2 × gpu-h100"},
+		"the stock has less":        {reservedFor("w", 5, 0), 1, kueue.CheckStatePending, "needs 2 × 8 nvidia.com/gpu"},
+		"a gang needs all":          {podGroup("w", 5), 2, kueue.CheckStatePending, "needs 5 × 8 nvidia.com/gpu"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newTimeline(t, defaultSpec, exact, c.stock)
+			l.submit(changed(c.w, acceptsFewer(2)))
+			l.expect("w", c.state, c.says)
+		})
+	}
+}
+
+func TestAQuotaThatFollowsTheStockGetsAMinuteToShrinkTheJob(t *testing.T) {
+	queue := &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: "q", Annotations: map[string]string{shares.AnnotationFollows: "true"}}}
+	l := newTimeline(t, defaultSpec, exact, 3, queue)
+	l.submit(changed(reservedFor("w", 5, 0), acceptsFewer(2)))
+	l.expect("w", kueue.CheckStatePending, "needs 5 × 8 nvidia.com/gpu")
+	l.after(time.Minute)
+	l.expect("w", kueue.CheckStateReady, "2 × gpu-h100")
+}
+
+func TestOnAnUnknownStockOnlyTheMinimumIsLaunchedFirst(t *testing.T) {
+	l := newTimeline(t, defaultSpec, unknown, 1e6)
+	l.submit(changed(reservedFor("w", 5, 0), acceptsFewer(2)))
+	l.is("w", assess.ReasonProvisioning, 2, keepsQuota)
+	l.acknowledge()
+	l.ready(2)
+	l.pass()
+	l.expect("w", kueue.CheckStateReady, "2 nodes are Ready")
+}
+
+func TestThePodsBeyondTheMinimumKeepTheirMachinesFromLaterJobs(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 6)
+	l.create(changed(reservedFor("a-sweep", 5, 0), acceptsFewer(2)), reservedFor("b-pair", 2, 0), reservedFor("c-single", 1, 0))
+	for range 2 {
+		l.pass()
+		l.expect("a-sweep", kueue.CheckStateReady, "")
+		l.expect("b-pair", kueue.CheckStatePending, "other workloads have reserved")
+		l.expect("c-single", kueue.CheckStateReady, "")
+	}
 }

@@ -88,17 +88,17 @@ func TestKueueStates(t *testing.T) {
 		k.untilAdmitted("train")
 	})
 
-	t.Run("partial admission reserves only what was admitted", func(t *testing.T) {
+	t.Run("with partial admission, the check waits for the minimum", func(t *testing.T) {
 		k := all.in(t, "kueue-partial")
-		k.hint("gpu", 3)
+		k.hint("gpu", 1)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{CheckPeriod: of(time.Second)}, "32", "gpu")
 		k.job("train", 8, "8", func(j *batchv1.Job) {
 			j.Annotations = map[string]string{"kueue.x-k8s.io/job-min-parallelism": "2"}
 		})
-		k.untilMessage("train", "needs 4 × 8 nvidia.com/gpu in flavor gpu; no node has room for a pod, and machines can be launched for only 3 pods")
-		k.hint("gpu", 4)
+		k.untilMessage("train", "needs 2 × 8 nvidia.com/gpu in flavor gpu; no node has room for a pod, and machines can be launched for only 1 pod")
+		k.hint("gpu", 3)
 		k.untilAdmitted("train")
-		k.promises("gpu", 4)
+		k.promises("gpu", 2)
 		k.remove("train")
 		k.promises("gpu", 0)
 	})

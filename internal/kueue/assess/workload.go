@@ -47,6 +47,8 @@ type PodSet struct {
 	PlacedByKueue bool
 	// Started is how many pods an elastic job had before it grew. They are not part of Count.
 	Started int32
+	// Optional is how many pods Kueue admits beyond the minimum that the job states. They are not part of Count until the workload has passed.
+	Optional int32
 	// UnusableVolume says why no pod of the set can start.
 	UnusableVolume string
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
 // This file has the pod sets that Kueue merges into others of a ProvisioningRequest, with podSetMergePolicy. It does not tell their pods
@@ -31,7 +32,7 @@ func MergedSets(pr *autoscalingv1.ProvisioningRequest, wl *kueue.Workload) map[s
 		}
 		// Kueue also leaves out the sets without managedResources. These have other resources than any set of the request.
 		into := slices.IndexFunc(requested, func(r nodefit.PodSet) bool {
-			first := podSetOf(wl, r.Name)
+			first := podsets.Named(wl, r.Name)
 			return first != nil && sameResources(&first.Template.Spec, &set.Template.Spec)
 		})
 		if into >= 0 {

@@ -19,7 +19,7 @@ const preferredGroup = "/Preferred-"
 func (b OfRequest) PreferTogether() {
 	for i := range b.PodSets {
 		set := &b.PodSets[i]
-		request := ptr.Deref(podSetOf(b.workload, set.Name), kueue.PodSet{}).TopologyRequest
+		request := ptr.Deref(podsets.Named(b.workload, set.Name), kueue.PodSet{}).TopologyRequest
 		if request == nil || request.Preferred == nil || set.Profile.Group.TopologyKey != "" {
 			continue
 		}

@@ -1,7 +1,6 @@
 package booking
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -68,21 +67,9 @@ func announced(pr *autoscalingv1.ProvisioningRequest) []nodefit.PodSet {
 	return sets
 }
 
-// podSetOf returns a pod set of the workload; nil if there is none.
-func podSetOf(wl *kueue.Workload, name string) *kueue.PodSet {
-	if wl == nil {
-		return nil
-	}
-	i := slices.IndexFunc(wl.Spec.PodSets, func(s kueue.PodSet) bool { return string(s.Name) == name })
-	if i < 0 {
-		return nil
-	}
-	return &wl.Spec.PodSets[i]
-}
-
 // unwanted returns by how many pods a pod set has shrunk since the workload got its quota.
 func unwanted(wl *kueue.Workload, name string) int32 {
-	set := podSetOf(wl, name)
+	set := podsets.Named(wl, name)
 	if set == nil || wl.Status.Admission == nil {
 		return 0
 	}
@@ -125,7 +112,7 @@ func describe(sets []nodefit.PodSet, pr *autoscalingv1.ProvisioningRequest, pods
 	for i, pod := range pods {
 		set := &sets[i]
 		set.Profile = podneeds.ProfileOfPod(pod)
-		t := podsets.TopologyOf(ptr.Deref(podSetOf(wl, set.Name), kueue.PodSet{}).TopologyRequest, pod.Annotations)
+		t := podsets.TopologyOf(ptr.Deref(podsets.Named(wl, set.Name), kueue.PodSet{}).TopologyRequest, pod.Annotations)
 		if own := set.Profile.Group; own != nil && !t.Required() {
 			t.Key = own.TopologyKey
 		}

@@ -62,6 +62,9 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 	}
 	c.readPriority(&w, sets, string(admission.ClusterQueue))
 	c.countAdded(&w, wl, state)
+	if ofCheck && !passed {
+		c.countMinimum(&w, wl, string(admission.ClusterQueue))
+	}
 	if ofCheck { // a ProvisioningRequest has all pod sets
 		w.SetStages(c.Stages[wl.UID].Sets)
 	}

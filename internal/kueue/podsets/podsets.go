@@ -63,6 +63,18 @@ func Read(wl *kueue.Workload, assignments []kueue.PodSetAssignment, flavors map[
 	return sets
 }
 
+// Named returns a pod set of the workload; nil if there is none, or if wl is nil.
+func Named(wl *kueue.Workload, name string) *kueue.PodSet {
+	if wl == nil {
+		return nil
+	}
+	i := slices.IndexFunc(wl.Spec.PodSets, func(s kueue.PodSet) bool { return string(s.Name) == name })
+	if i < 0 {
+		return nil
+	}
+	return &wl.Spec.PodSets[i]
+}
+
 // LacksClass reports whether pods have claims, and none of their DeviceClasses exists.
 func LacksClass(p *podneeds.Profile) bool { return p.Devices != nil && len(p.Devices.Counts) == 0 }
 
