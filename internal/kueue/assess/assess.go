@@ -93,6 +93,9 @@ func ofStage(w *Workload, world World, launched bool) Result {
 	if a, is := Trivial(w); is {
 		return a
 	}
+	if w.PodsMissing != "" {
+		return Result{Reason: reasonPodsMissing, Text: w.PodsMissing}
+	}
 	for _, set := range w.Concerned() {
 		if set.UnusableVolume != "" {
 			return Result{Reason: reasonVolumeUnusable, Text: Needs(set) + set.UnusableVolume}
@@ -164,12 +167,12 @@ func (a *Result) LacksRoom() bool {
 
 // LaunchMayHelp reports whether requests are of any use to a workload without capacity.
 func (a *Result) LaunchMayHelp() bool {
-	return a.Outlook != Never && !a.WaitsForClaim() && a.Reason != ReasonNotAtomic && a.Reason != ReasonLaunchTimeout
+	return a.Outlook != Never && !a.NoNodeHelps() && a.Reason != ReasonNotAtomic && a.Reason != ReasonLaunchTimeout
 }
 
-// WaitsForClaim reports whether no node can help, because of a volume or a missing DeviceClass.
-func (a *Result) WaitsForClaim() bool {
-	return a.Reason == reasonVolumeUnusable || a.Reason == reasonClassMissing
+// NoNodeHelps reports whether no node can help, because of a volume, a missing DeviceClass or missing pods.
+func (a *Result) NoNodeHelps() bool {
+	return a.Reason == reasonVolumeUnusable || a.Reason == reasonClassMissing || a.Reason == reasonPodsMissing
 }
 
 // OnUnknownStock reports whether the stock of a hint that the workload needs is unknown.

@@ -31,7 +31,7 @@ func NewForecast(world func() World) *Forecast {
 
 // Of returns the prospect of a workload of a check.
 func (f *Forecast) Of(check string, w *Workload) *Prospect {
-	shape := fmt.Sprint(check, w.Dispatched)
+	shape := fmt.Sprint(check, w.Dispatched, w.PodsMissing)
 	units := UnitsOf(w.Concerned())
 	for _, stage := range w.Stages {
 		shape += fmt.Sprint("/", len(stage))

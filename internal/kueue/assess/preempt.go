@@ -14,7 +14,7 @@ import (
 // It waits for terminating pods, such as those that Kueue has preempted for it. If these are not enough and its pods can preempt the rest, it
 // has to be admitted, as nothing is preempted for it before.
 func AfterOthers(w *Workload, a *Result, world World) *Result {
-	if a.Outlook != NoCapacity || a.WaitsForClaim() || w.Dispatched {
+	if a.Outlook != NoCapacity || a.NoNodeHelps() || w.Dispatched {
 		return nil
 	}
 	world.wary = true

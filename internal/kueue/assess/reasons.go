@@ -24,6 +24,7 @@ const (
 	ReasonPreempting      = "Preempting"
 	ReasonPodsTerminating = workloads.ReasonPodsTerminating
 	reasonVolumeUnusable  = "VolumeUnusable"
+	reasonPodsMissing     = "PodsMissing"
 	reasonClassMissing    = "DeviceClassMissing"
 	ReasonNoDevices       = podneeds.ReasonNoOfferingHasDevices
 )

@@ -121,6 +121,9 @@ type Workload struct {
 	HasOldPromise bool
 	// HasPods: pods of that job run. PodSets then count only the added pods.
 	HasPods bool
+	// PodsMissing says why a group of plain pods needs no nodes for now; empty otherwise. PodsComplete is when no more pods are expected.
+	PodsMissing  string
+	PodsComplete time.Time
 	// Dispatched: the dispatcher has reserved stock for the workload.
 	Dispatched bool
 	// StrictQueue is its ClusterQueue if that is StrictFIFO, and otherwise empty.

@@ -48,6 +48,8 @@ type Cluster struct {
 	classes       *allocation.Classes
 	// failures has the results of ClaimFailure by kind of pod.
 	failures map[string]string
+	// podsByUID is nil before the first call of PodByUID.
+	podsByUID map[types.UID]*corev1.Pod
 }
 
 // ClusterReader reads a Cluster for each pass. It is not safe for concurrent use.
@@ -154,6 +156,17 @@ func (r *ClusterReader) Read(ctx context.Context, reader client.Reader) (*Cluste
 
 // CachedNodes returns the nodes without their devices, which costs nothing.
 func (c *Cluster) CachedNodes() []*corev1.Node { return c.cachedNodes }
+
+// PodByUID returns one of the pods; nil if there is none.
+func (c *Cluster) PodByUID(uid types.UID) *corev1.Pod {
+	if c.podsByUID == nil {
+		c.podsByUID = make(map[types.UID]*corev1.Pod, len(c.Pods))
+		for _, pod := range c.Pods {
+			c.podsByUID[pod.UID] = pod
+		}
+	}
+	return c.podsByUID[uid]
+}
 
 // ElasticJobs returns the elastic jobs of the cluster. Their Workloads are read from the cache when they are needed.
 func ElasticJobs(ctx context.Context, reader client.Reader, c *Cluster) *podsets.Elastic {

@@ -1,6 +1,7 @@
 package booking
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -30,14 +31,15 @@ func ForRequest(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*corev
 }
 
 // ForWorkload is ForRequest for a request that Kueue has made for a workload, which may be nil. Kueue announces all pods of an elastic job
-// that has grown. The booking leaves out those that were started before, and those that the job does not want any more.
+// that has grown. The booking leaves out those that were started before, and those that the job does not want or have any more.
 func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*corev1.Pod, wl *kueue.Workload, started map[string]int32) OfRequest {
 	owner := metav1.OwnerReference{
 		APIVersion: autoscalingv1.SchemeGroupVersion.String(), Kind: "ProvisioningRequest", Name: pr.Name, UID: pr.UID,
 	}
 	sets := announced(pr)
+	deleted := deletedPods(c, pr, wl)
 	for i := range sets {
-		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name))
+		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name)-deleted[sets[i].Name])
 	}
 	b := New(c, pr.Namespace, owner, "", "", sets, pods)
 	b.merged = mergedText(pr, wl)
@@ -79,6 +81,21 @@ func unwanted(wl *kueue.Workload, name string) int32 {
 		}
 	}
 	return 0
+}
+
+// deletedPods returns how many pods a group of plain pods lacks, by the pod set of its request.
+func deletedPods(c *Cluster, pr *autoscalingv1.ProvisioningRequest, wl *kueue.Workload) map[string]int32 {
+	left := podsets.RemainingOf(wl, c.PodByUID)
+	if left == nil || wl.Status.Admission == nil {
+		return nil
+	}
+	merged := MergedSets(pr, wl)
+	deleted := map[string]int32{}
+	for _, a := range wl.Status.Admission.PodSetAssignments {
+		name := string(a.Name)
+		deleted[cmp.Or(merged[name], name)] += left.Absent(wl, &a)
+	}
+	return deleted
 }
 
 // Names returns the names of all CapacityRequests, written or not, each with the index of its pod set. There are none if the booking has

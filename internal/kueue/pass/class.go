@@ -136,7 +136,7 @@ func (t *turn) decideRequest() Decision {
 func (t *turn) pursueRequest(together bool) Decision {
 	a := &t.got
 	var answer booking.Turn
-	if a.WaitsForClaim() || t.waitsBehind(a, t.world) {
+	if a.NoNodeHelps() || t.waitsBehind(a, t.world) {
 		answer = booking.Turn{Withheld: a.Text, Behind: true}
 	}
 	t.pursue()

@@ -57,7 +57,10 @@ func (it *waiter) wouldFit(a *assess.Result, world assess.World) bool {
 
 // canCollect reports whether the workload lacks capacity, and may collect it in its assigned flavors.
 func (it *waiter) canCollect(a *assess.Result, world assess.World) bool {
-	return a.Outlook == assess.NoCapacity && a.Reason != assess.ReasonLaunchTimeout && hasTurn(&it.w, &it.course, world.Now) && it.wouldFit(a, world)
+	if a.Outlook != assess.NoCapacity || a.Reason == assess.ReasonLaunchTimeout || it.w.PodsMissing != "" {
+		return false
+	}
+	return hasTurn(&it.w, &it.course, world.Now) && it.wouldFit(a, world)
 }
 
 // chanceOf returns the chance of a workload in its assigned flavors.

@@ -119,6 +119,7 @@ func (q *queue) findPods(c *cluster, now time.Time) {
 		}
 	}
 	for _, it := range q.passed {
+		it.forgetDeleted(c)
 		ready := apimeta.IsStatusConditionTrue(it.object.Status.Conditions, kueue.WorkloadPodsReady)
 		for _, missing := range it.missing {
 			it.waits = it.waits || (missing > 0 && !ready && it.until().After(now))

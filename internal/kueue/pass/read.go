@@ -62,6 +62,9 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 	}
 	c.readPriority(&w, sets, string(admission.ClusterQueue))
 	c.countAdded(&w, wl, state)
+	if !passed && !w.Running {
+		c.countRemaining(&w, wl, sets)
+	}
 	if ofCheck && !passed {
 		c.countMinimum(&w, wl, string(admission.ClusterQueue))
 	}

@@ -125,7 +125,7 @@ func (t *turn) next() (next time.Time) {
 	w := &t.w
 	world := t.world
 	moments := []time.Time{world.Now.Add(w.Config.CheckPeriod.Duration), w.Reserved.Add(w.Config.Timeout.Duration), world.RejectsFrom(),
-		collector(w).From(), t.history.start.By, t.history.irrevocableUntil}
+		collector(w).From(), t.history.start.By, t.history.irrevocableUntil, w.PodsComplete}
 	if t.launch.exists() || t.phase == phase.Launching {
 		moments = append(moments, t.launchEnds(), t.history.moved.Add(settleAfterFailure), t.history.moved.Add(settle))
 	}

@@ -23,7 +23,7 @@ const (
 	// left over. Reason OtherCheck.
 	Awaiting
 	// Waiting has no capacity, and keeps none, except from later workloads of its StrictFIFO queue. Reason CapacityShort, NoOffering,
-	// HintsStale, VolumeUnusable, DeviceClassMissing or NoOfferingHasDevices.
+	// HintsStale, PodsMissing, VolumeUnusable, DeviceClassMissing or NoOfferingHasDevices.
 	Waiting
 	// Deferred would have capacity if a count is up to date, and keeps it. Reason CapacityShort, "another launch may just have used".
 	// That ends with the next count, or after 5 s if the count has no position.
