@@ -71,6 +71,9 @@ func (p *placer) result() Result {
 	if guessesDevices(a.Room) {
 		p.doubt = cmp.Or(p.doubt, "the devices of its new nodes are unknown")
 	}
+	if slices.ContainsFunc(s.w.Concerned(), func(set *PodSet) bool { return set.Spread != nil }) {
+		p.doubt = cmp.Or(p.doubt, "the counts do not show whether its pods can be spread")
+	}
 	switch {
 	case s.hopeful:
 		a.Outlook = LaunchFirst

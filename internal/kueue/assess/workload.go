@@ -41,6 +41,8 @@ type PodSet struct {
 
 	// Slices are the layers of slices whose pods have to share a domain, the largest first. A set with slices is a gang.
 	Slices []nodefit.Slice
+	// Spread is as in nodefit.PodSet.
+	Spread *fit.Pod
 	// Chosen are the labels of the nodes that the dispatcher has chosen. They are part of Profile, and the pods get them as a node selector.
 	Chosen map[string]string
 	// PlacedByKueue: a flavor has a topology, so Kueue chooses the nodes.
@@ -65,7 +67,7 @@ func (p *PodSet) OnNodes(policy fleetv1alpha1.AtomicProvisioningPolicy) nodefit.
 	if profile.Group != nil && policy != fleetv1alpha1.AtomicWaive {
 		profile = profile.WithMinCount(p.Count)
 	}
-	return nodefit.PodSet{Name: p.Name, Profile: profile.Canonical(), Count: p.Count, Slices: p.Slices}
+	return nodefit.PodSet{Name: p.Name, Profile: profile.Canonical(), Count: p.Count, Slices: p.Slices, Spread: p.Spread}
 }
 
 // OnHint returns a pod of the set for placement on nodes of a matching hint.

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -21,7 +22,7 @@ import (
 type OfRequest struct {
 	*Booking
 	pr       *autoscalingv1.ProvisioningRequest
-	workload *kueue.Workload // nil if unknown
+	workload *kueue.Workload // with the labels of its pods; nil if unknown
 }
 
 // ForRequest returns the booking of a ProvisioningRequest. pods are its existing pods. The profiles of the pod sets are those of the existing
@@ -38,7 +39,13 @@ func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*core
 	}
 	sets := announced(pr)
 	deleted := deletedPods(c, pr, wl)
+	if wl != nil {
+		wl = podsets.WithPodLabels(wl, c.PodByUID)
+	}
 	for i := range sets {
+		if spec := podsets.Named(wl, sets[i].Name); spec != nil {
+			sets[i].Spread = podsets.SpreadOf(wl.Namespace, &spec.Template)
+		}
 		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name)-deleted[sets[i].Name])
 	}
 	b := New(c, pr.Namespace, owner, "", "", sets, pods)
@@ -128,6 +135,9 @@ func describe(sets []nodefit.PodSet, pr *autoscalingv1.ProvisioningRequest, pods
 	prefix := pr.Namespace + "/provisioning/" + stemOf(pr.Name, string(pr.UID)) + "/"
 	for i, pod := range pods {
 		set := &sets[i]
+		if spec := podsets.Named(wl, set.Name); spec != nil {
+			pod.Labels = labels.Merge(spec.Template.Labels, pod.Labels)
+		}
 		set.Profile = podneeds.ProfileOfPod(pod)
 		t := podsets.TopologyOf(ptr.Deref(podsets.Named(wl, set.Name), kueue.PodSet{}).TopologyRequest, pod.Annotations)
 		if own := set.Profile.Group; own != nil && !t.Required() {

@@ -113,7 +113,7 @@ func (w *worker) options(j *Job) (out []*option) {
 
 // podSets returns the pods of a workload, with the tolerations that the worker's admission check gives them.
 func (w *worker) podSets(wl *kueue.Workload, c flavors.Choice, q *queue) []nodefit.PodSet {
-	sets := podsets.Read(wl, c.Assignments, q.Flavors, w.devices.claims)
+	sets := podsets.Read(podsets.WithPodLabels(wl, nil), c.Assignments, q.Flavors, w.devices.claims)
 	for i := range sets {
 		set := &sets[i]
 		var taints []corev1.Taint

@@ -21,6 +21,8 @@ type PodSet struct {
 	Name string
 	// Slices are the layers of slices, the largest first. They apply within the domain of the group, which the set must have.
 	Slices []Slice
+	// Spread is one of the pods if they have hard spread constraints, for its labels and selectors. Without it, constraints are ignored.
+	Spread *fit.Pod
 }
 
 // Holding is room on existing nodes that was promised to pods without a node.
@@ -30,7 +32,7 @@ type Holding struct {
 	Nodes []string
 }
 
-// Room is the free room on a set of nodes. Placed pods and promises are subtracted. Volumes and topology spread are ignored.
+// Room is the free room on a set of nodes. Placed pods and promises are subtracted. Volumes are ignored.
 type Room struct {
 	nodes []*fit.Node
 }
@@ -153,6 +155,12 @@ func giveBack(shares []Share) {
 // fill places as many pods as possible on the nodes, in the order of the sets, and returns the taken room.
 func fill(nodes []*fit.Node, sets []PodSet) (shares []Share, placed int32) {
 	for i := range sets {
+		if sets[i].Spread != nil {
+			more, pods := fillSpread(nodes, sets[i])
+			shares = append(shares, more...)
+			placed += pods
+			continue
+		}
 		pod := &fit.Pod{Profile: sets[i].Profile}
 		left := sets[i].Count
 		type place struct {

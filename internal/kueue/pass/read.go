@@ -42,7 +42,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 	ofCheck := slices.Contains(c.Checks, k)
 	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.Object.Name)
 	passed := state.State == kueue.CheckStateReady && w.Awaits == ""
-	sets := podsets.Read(wl, admission.PodSetAssignments, c.flavors, c.Devices)
+	sets := podsets.Read(podsets.WithPodLabels(wl, c.PodByUID), admission.PodSetAssignments, c.flavors, c.Devices)
 	for _, set := range sets {
 		out := c.podSet(wl, &set, onFlavors)
 		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && ofCheck { // the class gives pods no selector
@@ -138,6 +138,7 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 		Concerned: appliesTo(onFlavors, set.Assignment), PlacedByKueue: c.hasTopology(set.Assignment),
 		Pinned: map[string]string{}, Annotated: map[string]string{},
 	}
+	out.Spread = podsets.SpreadOf(wl.Namespace, set.Template)
 	if c.Fence.Applies(wl.Namespace, &set.Template.Spec, set.NodeLabels) {
 		out.Fenced = true
 		out.Concerned = false
