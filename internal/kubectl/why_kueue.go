@@ -100,10 +100,16 @@ func (w *Why) addWorkload(workload *kueue.Workload, now time.Time) (waits bool) 
 	if !holds(workload, kueue.WorkloadQuotaReserved) {
 		w.add("start", "its start is unknown, as it has no quota")
 		w.queue = client.ObjectKey{Namespace: workload.Namespace, Name: string(workload.Spec.QueueName)}
-	} else if shown {
+	} else if shown && !hasPassedChecks(workload) {
 		w.add("start", "%s", start)
 	}
 	return true
+}
+
+// hasPassedChecks reports whether a workload has checks, and all are Ready. Only Kueue knows then when it starts.
+func hasPassedChecks(workload *kueue.Workload) bool {
+	isOpen := func(check kueue.AdmissionCheckState) bool { return check.State != kueue.CheckStateReady }
+	return len(workload.Status.AdmissionChecks) > 0 && !slices.ContainsFunc(workload.Status.AdmissionChecks, isOpen)
 }
 
 // addUnserved adds the message of a check that has passed a workload because the fence keeps its pods off Drover's nodes.

@@ -150,7 +150,7 @@ func setupKueue(
 	kueueKind := kueuev1beta2.SchemeGroupVersion.WithKind
 	waiter := apiwait.Waiter{
 		Kinds: []schema.GroupVersionKind{
-			kueueKind("Workload"), kueueKind("AdmissionCheck"), kueueKind("ResourceFlavor"),
+			kueueKind("Workload"), kueueKind("AdmissionCheck"), kueueKind("ResourceFlavor"), kueueKind("Topology"),
 			kueueKind("ClusterQueue"), kueueKind("Cohort"), kueueKind("LocalQueue"),
 		},
 		OptionalKinds: []schema.GroupVersionKind{autoscalingv1.SchemeGroupVersion.WithKind("ProvisioningRequest")},

@@ -67,7 +67,9 @@ func runsWithoutForbiddenKinds(t *testing.T, cp *controlplane.ControlPlane, c cl
 	eventually(t, "the request is sent", func() bool { return autoscaler.has("7") })
 
 	role.Rules[0].APIGroups = append(role.Rules[0].APIGroups, "kueue.x-k8s.io", "scheduling.k8s.io", "node.k8s.io")
-	clusterKinds := []schema.GroupVersionKind{kueueKind("AdmissionCheck"), kueueKind("ResourceFlavor"), kueueKind("ClusterQueue"), kueueKind("Cohort")}
+	clusterKinds := []schema.GroupVersionKind{
+		kueueKind("AdmissionCheck"), kueueKind("ResourceFlavor"), kueueKind("Topology"), kueueKind("ClusterQueue"), kueueKind("Cohort"),
+	}
 	check := &kueue.AdmissionCheck{
 		ObjectMeta: metav1.ObjectMeta{Name: "capacity"},
 		Spec:       kueue.AdmissionCheckSpec{ControllerName: admission.ControllerName},

@@ -34,10 +34,11 @@ func (c *Controller) readCheckSnapshot(ctx context.Context, cluster *booking.Clu
 	var (
 		admissionChecks kueue.AdmissionCheckList
 		flavors         kueue.ResourceFlavorList
+		topologies      kueue.TopologyList
 		queues          kueue.ClusterQueueList
 		priorityClasses schedulingv1.PriorityClassList
 	)
-	if err := booking.List(ctx, c.client, []client.ObjectList{&admissionChecks, &flavors, &priorityClasses}); err != nil {
+	if err := booking.List(ctx, c.client, []client.ObjectList{&admissionChecks, &flavors, &topologies, &priorityClasses}); err != nil {
 		return nil, err
 	}
 	snapshot := &pass.Snapshot{
@@ -45,6 +46,7 @@ func (c *Controller) readCheckSnapshot(ctx context.Context, cluster *booking.Clu
 		Now:             c.clock.Now(),
 		Random:          c.random,
 		Flavors:         flavors.Items,
+		Topologies:      topologies.Items,
 		PriorityClasses: priorityClasses.Items,
 		References:      booking.ReferencesOf(c.client),
 	}

@@ -50,6 +50,7 @@ func (c *Controller) addWatches(b *sharded.Builder) {
 	b.Watches(&kueue.Workload{}, enqueuePass, builder.WithPredicates(booking.BeforeOrAfter(t.workload))).
 		Watches(&kueue.AdmissionCheck{}, enqueuePass).
 		Watches(&kueue.ResourceFlavor{}, enqueuePass, specChanged).
+		Watches(&kueue.Topology{}, enqueuePass, specChanged).
 		Watches(&kueue.ClusterQueue{}, enqueuePass, builder.WithPredicates(queueChanged)).
 		Watches(&fleetv1alpha1.CapacityCheckConfig{}, enqueuePass, specChanged).
 		Watches(&fleetv1alpha1.AvailableCapacity{}, enqueuePass).

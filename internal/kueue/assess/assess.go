@@ -53,6 +53,8 @@ type Result struct {
 	Reason, Text string
 	// Notes are the parts of Text that name a cause other than too few nodes.
 	Notes string
+	// MissingLabel is a label that the new nodes need, and that no offering has; empty if there is none. Explain sets it.
+	MissingLabel string
 
 	// Nodes are the new nodes by hint, and Room is the room on existing and upcoming nodes, for as many pods as have found any.
 	Nodes map[string]int32
@@ -129,7 +131,6 @@ func ofStage(w *Workload, world World, launched bool) Result {
 		}
 		a = attempt(s, free())
 	}
-	a.AddNote(taintNote(w, &a, world))
 	a.Wanted = p.Wanted
 	a.Ready = p.Placed
 	a.Behind = slices.ContainsFunc(a.Hints, func(h *Hint) bool { return world.Taken.Contested(h.Name, w.StrictQueue) })
@@ -149,6 +150,18 @@ func Trivial(w *Workload) (Result, bool) {
 		return Result{Outlook: RoomOnNodes, Reason: ReasonNotConcerned, Text: "the job's pods run, and it adds none that need nodes"}, true
 	}
 	return Result{Outlook: RoomOnNodes, Reason: ReasonNotConcerned, Text: "this check has no pod to decide about: they use other flavors, or another check decides"}, true
+}
+
+// Explain adds the causes to the message that the numbers of nodes do not show.
+func (a *Result) Explain(w *Workload, world World) {
+	if a.NoNodeHelps() {
+		return
+	}
+	a.AddNote(taintNote(w, a, world))
+	a.MissingLabel = missingLabel(w, a, world)
+	if a.MissingLabel != "" {
+		a.AddNote("; its topology needs the node label " + a.MissingLabel + ", which no offering has")
+	}
 }
 
 // AddNote adds a cause to the message. The note begins with a semicolon, or is empty.

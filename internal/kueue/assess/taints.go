@@ -17,7 +17,7 @@ import (
 
 // taintNote returns the note for a workload without capacity; empty if no taint is in its way.
 func taintNote(w *Workload, a *Result, world World) string {
-	if !a.LacksRoom() && a.Reason != ReasonPodTooLarge {
+	if len(a.Lacking) == 0 || (!a.LacksRoom() && a.Reason != ReasonPodTooLarge) {
 		return ""
 	}
 	set := a.Lacking[0]

@@ -47,6 +47,8 @@ type PodSet struct {
 	Chosen map[string]string
 	// PlacedByKueue: a flavor has a topology, so Kueue chooses the nodes.
 	PlacedByKueue bool
+	// Levels are the node labels of that topology. Kueue uses only nodes that have all of them.
+	Levels []string
 	// Started is how many pods an elastic job had before it grew. They are not part of Count.
 	Started int32
 	// Optional is how many pods Kueue admits beyond the minimum that the job states. They are not part of Count until the workload has passed.

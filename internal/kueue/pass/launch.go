@@ -100,6 +100,7 @@ func (h *history) advance(p progress, underWay bool, now time.Time) time.Duratio
 // assessIn returns what the workload can get in its assigned flavors, with its launch. It changes only the workload's history.
 func (it *waiter) assessIn(world assess.World) assess.Result {
 	a := it.assessLaunch(world)
+	a.Explain(&it.w, world)
 	a.Afterwards = assess.AfterOthers(&it.w, &a, world)
 	return a
 }

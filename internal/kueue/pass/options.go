@@ -134,6 +134,7 @@ func (s *scale) option(it *item, c *flavorfallback.Course, choice flavors.Choice
 			o.Result = *then
 		}
 	}
+	o.Explain(&w, s.world)
 	s.cluster.explainUnused(&w, &o.Result)
 	switch until := c.Failed[choice.Name()]; {
 	case o.Lacks():

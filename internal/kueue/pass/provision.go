@@ -71,6 +71,8 @@ func (t *turn) awaitNodes(requests int32) Decision {
 	}
 	if a.Lacks() || !t.standing(a) {
 		why += "; " + strings.TrimPrefix(a.Text, need)
+	} else {
+		why += a.Notes
 	}
 	return t.wait(a.Reason, why)
 }

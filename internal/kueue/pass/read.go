@@ -7,6 +7,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+	"sigs.k8s.io/kueue/pkg/util/tas"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/kueue/assess"
@@ -138,6 +139,7 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 		Concerned: appliesTo(onFlavors, set.Assignment), PlacedByKueue: c.hasTopology(set.Assignment),
 		Pinned: map[string]string{}, Annotated: map[string]string{},
 	}
+	out.Levels = c.levelsOf(set.Assignment)
 	out.Spread = podsets.SpreadOf(wl.Namespace, set.Template)
 	if c.Fence.Applies(wl.Namespace, &set.Template.Spec, set.NodeLabels) {
 		out.Fenced = true
@@ -155,4 +157,18 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 		out.Flavor = string(flavors[slices.Sorted(maps.Keys(flavors))[0]])
 	}
 	return out
+}
+
+// levelsOf returns the node labels of the Topology of an assignment's flavors; none if they have no Topology.
+func (c *cluster) levelsOf(a *kueue.PodSetAssignment) []string {
+	for _, name := range a.Flavors {
+		flavor := c.flavors[string(name)]
+		if flavor == nil || flavor.Spec.TopologyName == nil {
+			continue
+		}
+		if i := slices.IndexFunc(c.Topologies, func(t kueue.Topology) bool { return t.Name == string(*flavor.Spec.TopologyName) }); i >= 0 {
+			return tas.Levels(&c.Topologies[i])
+		}
+	}
+	return nil
 }

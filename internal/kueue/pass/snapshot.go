@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/capacity/fit"
@@ -33,6 +34,7 @@ type Snapshot struct {
 	Checks          []*checks.Check
 	ClassChecks     []string
 	Flavors         []kueue.ResourceFlavor
+	Topologies      []kueue.Topology
 	Queues          []kueue.ClusterQueue
 	PriorityClasses []schedulingv1.PriorityClass
 	// References looks up the volumes and RuntimeClasses that pods name.
@@ -78,7 +80,7 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	c := &cluster{
 		Snapshot: s, priorities: podsets.PrioritiesOf(s.PriorityClasses),
 		flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{},
-		unused: unusedHolds{onNodes: map[string]int{}},
+		unused: unusedHolds{suitable: map[string]sets.Set[string]{}},
 	}
 	c.nodeByName = sync.OnceValue(c.indexNodes)
 	c.nodeTemplates = sync.OnceValue(c.describeNodes)

@@ -93,6 +93,8 @@ func (it *waiter) otherCheck() string {
 
 const tooManyText = "too many workloads come before it"
 
+func noLabelText(a *assess.Result) string { return "no offering has the label " + a.MissingLabel }
+
 // findSlot books the workload, and returns its slot, or why that is unknown.
 func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
 	a := &t.got
@@ -100,7 +102,11 @@ func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
 	s := t.fallback.schedule
 	sets := t.podSets()
 	if a.Outlook == assess.LaunchFirst {
-		return t.launchSlot()
+		slot, unknown = t.launchSlot()
+		if a.MissingLabel != "" {
+			return timeline.Slot{}, noLabelText(a)
+		}
+		return slot, unknown
 	}
 	t.history.launched = time.Time{}
 	switch {
@@ -108,6 +114,8 @@ func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
 		return slot, "it needs another launch"
 	case !a.LacksRoom() && a.Reason != reasonCollecting && a.Reason != assess.ReasonPodsTerminating:
 		return slot, "that has to change first"
+	case a.MissingLabel != "" && !t.wouldFit(a, world):
+		return slot, noLabelText(a)
 	case a.LacksRoom() && !t.wouldFit(a, world):
 		return slot, "there are too few nodes and too little stock, even after all running jobs have ended"
 	}
@@ -134,6 +142,9 @@ func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
 		return slot, tooManyText
 	}
 	s.Block(sets)
+	if s.cluster.holdOn(s.cluster.unused.ofLaunches, sets) != nil {
+		return slot, "the launch of another workload holds nodes"
+	}
 	if t.history.firmSince.IsZero() && !s.HasEnds(sets) {
 		return slot, "it waits for jobs without a time limit"
 	}

@@ -98,6 +98,7 @@ func (t *turn) keep() {
 		t.got.Hold(t.world, ledger.Waiting)
 	case phase.Launching, phase.Stuck:
 		t.got.Hold(t.world, ledger.Launching)
+		t.noteLaunch()
 		blockQueue(t.check, &t.w, &t.history.fit, &t.got, t.world)
 	default:
 		blockQueue(t.check, &t.w, &t.history.fit, &t.got, t.world)

@@ -20,7 +20,8 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/timeline"
 )
 
-// This file tells waiting workloads that an admitted one holds capacity and does not use it, as when it cannot create its pods.
+// This file tells waiting workloads that another one holds capacity and does not use it. An admitted one may be unable to create its pods,
+// and a launch may lack its last nodes.
 
 // unusedAfter is how long pods usually need at most to take the room on Ready nodes.
 const unusedAfter = 15 * time.Second
@@ -37,9 +38,10 @@ type unusedHold struct {
 
 // unusedHolds has the holds of one pass.
 type unusedHolds struct {
-	all []unusedHold
-	// onNodes has the index of the first hold on a node that suits a kind of pod; -1 if there is none.
-	onNodes map[string]int
+	// all are those of admitted workloads, and ofLaunches those of the waiting ones that have had their turn.
+	all, ofLaunches []unusedHold
+	// suitable has the names of the Ready nodes that could run a kind of pod.
+	suitable map[string]sets.Set[string]
 }
 
 // followUnused returns what the workload holds without using it, given the results of assess.Holder.HoldAll. The time starts again with
@@ -79,41 +81,75 @@ func (r *round) noteUnused(wl *kueue.Workload, h unusedHold) {
 	r.cluster.unused.all = append(r.cluster.unused.all, h)
 }
 
-// explainUnused adds to the assessment of a workload without capacity that an admitted one holds some that it could use. The text has only
+// noteLaunch records the Ready nodes that the workload's launch holds.
+func (t *turn) noteLaunch() {
+	if t.world.Taken.OnReady(t.got.Room) == 0 || t.got.Outlook == assess.RoomOnNodes {
+		return
+	}
+	h := unusedHold{nodes: nodefit.NodesOf(t.got.Room)}
+	if t.launch.exists() && !t.standing(&t.got) {
+		h.until = t.launchEnds()
+	}
+	unused := &t.round.cluster.unused
+	unused.ofLaunches = append(unused.ofLaunches, h)
+}
+
+// explainUnused adds to the assessment of a workload without capacity that another one holds some that it could use. The text has only
 // the holder's UID, as its readers may have no right to see that workload. kubectl drover why looks it up with the rights of its user.
 func (c *cluster) explainUnused(w *assess.Workload, a *assess.Result) {
-	if len(c.unused.all) == 0 || !a.Lacks() || !a.LacksRoom() {
+	if len(c.unused.all)+len(c.unused.ofLaunches) == 0 || !a.Lacks() || !a.LacksRoom() {
 		return
 	}
-	i := c.unusedOnNodes(w.ForRoom(w.Concerned()))
-	if i < 0 {
-		i = slices.IndexFunc(c.unused.all, func(h unusedHold) bool {
-			return slices.ContainsFunc(a.Hints, func(hint *assess.Hint) bool { return h.stock[hint.Name] > 0 })
-		})
+	pods := w.ForRoom(w.Concerned())
+	if h := cmp.Or(c.holdOn(c.unused.all, pods), c.holdOnStock(a.Hints)); h != nil {
+		a.AddNote(messages.HolderNote(string(h.workload)) + h.untilText())
 	}
-	if i < 0 {
-		return
-	}
-	h := c.unused.all[i]
-	a.Text += messages.HolderNote(string(h.workload))
-	if !h.until.IsZero() {
-		a.Text += ", until " + timeline.Format(h.until)
+	if h := c.holdOn(c.unused.ofLaunches, pods); h != nil {
+		a.AddNote("; the launch of another workload holds idle nodes" + h.untilText())
 	}
 }
 
-// unusedOnNodes returns the index of the first hold on a node that could run one of the pods; -1 if there is none.
-func (c *cluster) unusedOnNodes(pods []nodefit.PodSet) int {
-	kind := nodefit.KindOf(pods)
-	if i, known := c.unused.onNodes[kind]; known {
-		return i
+func (h *unusedHold) untilText() string {
+	if h.until.IsZero() {
+		return ""
 	}
-	suitable := sets.New[string]()
-	for _, n := range c.emptied() {
-		if nodefit.Suits(n, pods) {
-			suitable.Insert(n.Name)
+	return ", until " + timeline.Format(h.until)
+}
+
+// holdOnStock returns the first hold of an admitted workload on the stock of one of the hints; nil if there is none.
+func (c *cluster) holdOnStock(hints []*assess.Hint) *unusedHold {
+	for i := range c.unused.all {
+		h := &c.unused.all[i]
+		if slices.ContainsFunc(hints, func(hint *assess.Hint) bool { return h.stock[hint.Name] > 0 }) {
+			return h
 		}
 	}
-	i := slices.IndexFunc(c.unused.all, func(h unusedHold) bool { return suitable.HasAny(h.nodes...) })
-	c.unused.onNodes[kind] = i
-	return i
+	return nil
+}
+
+// holdOn returns the first of the holds on a node that could run one of the pods; nil if there is none.
+func (c *cluster) holdOn(holds []unusedHold, pods []nodefit.PodSet) *unusedHold {
+	if len(holds) == 0 {
+		return nil
+	}
+	suitable := c.suitableFor(pods)
+	for i := range holds {
+		if suitable.HasAny(holds[i].nodes...) {
+			return &holds[i]
+		}
+	}
+	return nil
+}
+
+func (c *cluster) suitableFor(pods []nodefit.PodSet) sets.Set[string] {
+	kind := nodefit.KindOf(pods)
+	if c.unused.suitable[kind] == nil {
+		c.unused.suitable[kind] = sets.New[string]()
+		for _, n := range c.emptied() {
+			if nodefit.Suits(n, pods) {
+				c.unused.suitable[kind].Insert(n.Name)
+			}
+		}
+	}
+	return c.unused.suitable[kind]
 }

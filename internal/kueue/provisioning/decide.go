@@ -177,7 +177,7 @@ func (o Observation) waiting() Decision {
 		}
 		return Decision{
 			Book: true, Active: true, Again: o.Terms.BookingTTL,
-			Conditions: []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, true, ReasonProvisioned, message)},
+			Conditions: []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, true, ReasonProvisioned, message+o.turn.Note)},
 		}
 	}
 	since := slices.MaxFunc([]time.Time{o.Created, o.Quota, o.turn.Since}, time.Time.Compare)

@@ -87,6 +87,7 @@ rules:
   - multikueueconfigs
   - provisioningrequestconfigs
   - resourceflavors
+  - topologies
   verbs:
   - list
   - watch
