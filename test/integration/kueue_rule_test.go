@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -18,6 +20,10 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 		"pinned": lostPodMovesToAnotherOffering,
 		"volume": jobRunsInTheZoneOfItsVolume,
 		"taints": jobStaysOffNodesThatAreTaintedForOthers,
+
+		"minimum":      jobStartsWithItsMinimum,
+		"spread-check": func(n *tenant) { jobIsSpreadByItsName(n, n.newDefaultCheck()) },
+		"spread-class": func(n *tenant) { jobIsSpreadByItsName(n, n.newClass()) },
 
 		"priority-check": func(n *tenant) { urgentPodsPreempt(n, n.newDefaultCheck()) },
 		"priority-class": func(n *tenant) { urgentPodsPreempt(n, n.newClass()) },
@@ -89,6 +95,25 @@ func jobStaysOffNodesThatAreTaintedForOthers(n *tenant) {
 
 	n.addJob("etl", 2, podsNeed(8, corev1.ResourceCPU))
 	n.expectPodsBy(n.awaitRunning("etl"), "etl", corev1.LabelInstanceTypeStable, map[string]int{n.ns + "-cpu": 2})
+}
+
+func jobStartsWithItsMinimum(n *tenant) {
+	n.offer(gpuOffering("gpu", 30, stocks{"a": 3}))
+	n.addQueue("queue", n.newDefaultCheck())
+	n.addJob("sweep", 4, func(j *batchv1.Job) { j.Annotations = map[string]string{"kueue.x-k8s.io/job-min-parallelism": "2"} })
+	n.await("three pods of sweep run", func(s tenantState) bool { return len(s.running("sweep")) == 3 })
+}
+
+func jobIsSpreadByItsName(n *tenant, check queueOption) {
+	n.offer(gpuOffering("gpu", 30, stocks{"a": 2, "b": 2}))
+	n.addQueue("queue", check)
+	n.addJob("train", 4, podsNeed(1, "nvidia.com/gpu"), func(j *batchv1.Job) {
+		j.Spec.Template.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
+			TopologyKey: corev1.LabelTopologyZone, MaxSkew: 1, MinDomains: new(int32(2)), WhenUnsatisfiable: corev1.DoNotSchedule,
+			LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"job-name": "train"}},
+		}}
+	})
+	n.expectPodsBy(n.awaitRunning("train"), "train", corev1.LabelTopologyZone, map[string]int{"a": 2, "b": 2})
 }
 
 // There is quota for all jobs, so only the scheduler preempts.

@@ -54,9 +54,15 @@ type AvailableCapacitySpec struct {
 	// Resources are the allocatable resources of one node, including those that DaemonSets will use.
 	Resources ResourceList `json:"resources"`
 
-	// AvailableCount is the number of nodes.
+	// AvailableCount is the number of nodes that the stock and the limits of the cluster leave.
 	// +kubebuilder:validation:Minimum=0
 	AvailableCount int32 `json:"availableCount"`
+
+	// Limits are the limits of the cluster that count every one of these nodes, the tightest first.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Limits []OfferingLimit `json:"limits,omitempty"`
 
 	// Stock says what AvailableCount means. Default: Exact.
 	// +optional
@@ -90,6 +96,24 @@ type AvailableCapacitySpec struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	NamesHash string `json:"namesHash,omitempty"`
+}
+
+// MaxOfferingLimits is the most Limits that an AvailableCapacity has.
+const MaxOfferingLimits = 16
+
+// OfferingLimit is a limit of the autoscaler's policy, of a NodePool or of a CapacityQuota.
+type OfferingLimit struct {
+	// Name describes the limit. All AvailableCapacity with this name share what is left.
+	Name string `json:"name"`
+	// Resource is the resource that the limit counts, with CPUs in thousandths. It is empty if the limit counts machines or cost.
+	// +optional
+	Resource corev1.ResourceName `json:"resource,omitempty"`
+	// Left is how much more may be launched.
+	// +kubebuilder:validation:Minimum=0
+	Left float64 `json:"left"`
+	// PerNode is how much of it one node uses at least.
+	// +kubebuilder:validation:Minimum=0
+	PerNode float64 `json:"perNode"`
 }
 
 // NodeTemplate has the fields of a node that the scheduler evaluates.

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -28,10 +27,10 @@ import (
 func poolsForDispatcher(now time.Time, c *cluster, arbiter *stockArbiter) (rows []*fleetpb.Pool) {
 	pausedDomains := c.machines.Backoffs.Closed(now)
 	remaining := c.Stock.Remaining()
-	limitsLeft := sizeLimits(now, c.machines, c.demand.Last.Quotas)
+	limitsLeft := sizeLimits(c.machines, c.demand.Last.Quotas)
 	limitsLeft = append(limitsLeft, unreadableQuotaLimits(c.demand.Last.Quotas)...)
 	noMachines := &lifecycle.Machines{Scope: c.Scope}
-	limitsIfEmpty := sizeLimits(now, noMachines, c.demand.Last.Quotas)
+	limitsIfEmpty := sizeLimits(noMachines, c.demand.Last.Quotas)
 	setAside := arbiter.owedToOthers(c.ID)
 	var offeringOfRow []*provider.Offering
 	for i := range c.Stock.Offerings {
@@ -87,12 +86,6 @@ func (c *cluster) poolRows(offeringIndex int) (rows []*fleetpb.Pool) {
 	return rows
 }
 
-// sizeLimits returns how much is left under each limit on a cluster's size. It omits limits on the launch rate, because they only delay
-// launches.
-func sizeLimits(now time.Time, machines *lifecycle.Machines, quotas []podneeds.Quota) []plan.Limit {
-	return slices.DeleteFunc(remainingLimits(now, machines, quotas), func(l plan.Limit) bool { return l.Unit == plan.UnitLaunches })
-}
-
 // subtractFromLimits counts new machines of an offering against the limits.
 func subtractFromLimits(limits []plan.Limit, machines int32, o *provider.Offering, labels map[string]string) {
 	for i := range limits {
@@ -102,12 +95,10 @@ func subtractFromLimits(limits []plan.Limit, machines int32, o *provider.Offerin
 
 // allowedByLimits returns how many new machines of an offering the limits allow, up to the wanted number.
 func allowedByLimits(limits []plan.Limit, wanted int32, o *provider.Offering, labels map[string]string) int32 {
-	const roundingError = 1e-9
 	allowed := wanted
 	for i := range limits {
 		if usage := limitUsageOf(&limits[i], o, labels); usage > 0 {
-			fitting := max(math.Floor(limits[i].Left/usage+roundingError), 0)
-			allowed = int32(min(float64(allowed), fitting))
+			allowed = min(allowed, podneeds.NodesWithin(limits[i].Left, usage))
 		}
 	}
 	return allowed
@@ -119,16 +110,7 @@ func limitUsageOf(l *plan.Limit, o *provider.Offering, labels map[string]string)
 	if isForOtherOffering || !capacity.MatchesAll(l.Requirements, labels) {
 		return 0
 	}
-	switch l.Unit {
-	case plan.UnitResource:
-		return float64(o.Allocatable[l.Resource])
-	case plan.UnitCapacity:
-		return float64(inventory.CapacityOf(o, l.Resource))
-	case plan.UnitCost:
-		return o.Cost
-	default:
-		return 1
-	}
+	return amountOf(l, o, o.Cost)
 }
 
 // freeAfterDaemons returns the resources that are left on a new node after its DaemonSet pods have started.

@@ -73,7 +73,7 @@
 //   - offerings.go: the provider's offerings
 //   - pass.go: plans the clusters that are due
 //   - problems.go: tells clusters about a failing or missing provider, and about ignored files
-//   - feed.go: builds a cluster's feed
+//   - feed_limits.go, feed.go: build a cluster's feed
 //   - ownership.go: loads and forgets clusters
 //   - summary.go: stands in for a large cluster until its state is loaded
 //   - status.go: the figures for metrics

@@ -178,6 +178,11 @@ func (e *Engine) Policy() scope.Policy { return e.shared.Policy }
 func (e *Engine) SetPolicy(now time.Time, policy scope.Policy) {
 	policy.DryRun = policy.DryRun || e.shared.NoProvider
 	if !reflect.DeepEqual(policy, e.shared.Policy) {
+		if !reflect.DeepEqual(policy.Limits, e.shared.Policy.Limits) {
+			for _, c := range e.clusters {
+				c.SchedulePublish()
+			}
+		}
 		e.shared.Policy = policy
 		e.wakeAll(now)
 	}

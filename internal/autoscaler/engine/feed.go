@@ -24,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/scope"
 	"github.com/drover-sh/drover/internal/capacity/nodelabels"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/capacity/podspread"
 	"github.com/drover-sh/drover/internal/plan"
 	"github.com/drover-sh/drover/internal/protocol/wire"
@@ -36,7 +37,7 @@ const maxFailedShown = 100
 // Feed returns the feed of a cluster. The caller has to set the feed's session, sequence and time.
 //
 // A feed should reveal as little as possible about other clusters. So if other clusters share the stock, the remaining stock is rounded with
-// plan.Coarse. The cluster's own reserved machines are added after rounding.
+// plan.Coarse. The cluster's own reserved machines are added after rounding. Its limits may lower the result.
 func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 	c := e.clusters[clusterID]
 	if c == nil { // an unknown cluster still gets the offerings, but is not added to the engine
@@ -53,6 +54,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		out:           out,
 		reserved:      c.reservations.usableByOffering(),
 		pausedDomains: c.machines.Backoffs.Closed(now),
+		limits:        append(sizeLimits(c.machines, c.demand.Last.Quotas), unreadableQuotaLimits(c.demand.Last.Quotas)...),
 		roundsStock:   e.sharesStock(clusterID),
 		quotesErrors:  e.mayQuoteErrors(clusterID),
 		shapes:        map[string][]listedShape{},
@@ -206,6 +208,8 @@ type feedBuilder struct {
 	reserved map[string]map[string]int32
 	// pausedDomains maps an offering to the domains in which launches are paused.
 	pausedDomains map[string][]string
+	// limits are what is left under the limits on the size of the cluster.
+	limits []plan.Limit
 	// roundsStock is true if the feed must show only a rounded stock, because other clusters share the stock.
 	roundsStock bool
 	// quotesErrors is the result of Engine.mayQuoteErrors.
@@ -244,30 +248,51 @@ func (f feedBuilder) shapeFor(offering string, node catalogue.NodeShape) int32 {
 	return index
 }
 
-// stockLeft returns the stock of the offering at this index in Stock.Offerings. The first result is the number of free machines, rounded if
-// f.roundsStock is true. The second is the number of machines that are reserved for this cluster. Both count only the domains in which the
-// cluster can launch now.
-func (f feedBuilder) stockLeft(index int) (available, reserved int64) {
-	o := &f.Stock.Remaining()[index]
-	canLaunch := !f.NoProvider && !f.Unreachable
-	for _, d := range o.Domains {
-		if canLaunch && !slices.Contains(f.pausedDomains[o.Name], d.Name) {
-			available += int64(d.Available)
+// stockLeft returns how many machines the cluster can launch now of the offering at this index in Stock.Offerings, and what that number means.
+func (f feedBuilder) stockLeft(index int, limits *rowLimits) (int64, fleetv1alpha1.Stock) {
+	o := &f.Stock.Offerings[index]
+	domains := f.Stock.Remaining()[index].Domains
+	canLaunch := func(d *capacity.Domain) bool {
+		return !f.NoProvider && !f.Unreachable && !slices.Contains(f.pausedDomains[o.Name], d.Name)
+	}
+	var free, reserved int64
+	for i := range domains {
+		if d := &domains[i]; canLaunch(d) {
+			free += int64(d.Available)
 			reserved += int64(f.reserved[o.Name][d.Name])
 		}
 	}
 	if f.roundsStock {
-		available = plan.Coarse(available)
+		free = plan.Coarse(free)
 	}
-	return available, reserved
+	accuracy := stockAccuracy(o, free, f.roundsStock)
+	if len(f.limits) == 0 {
+		return free + reserved, accuracy
+	}
+	allowed := limits.allowed(o, domains, func(d *capacity.Domain) int32 {
+		if !canLaunch(d) {
+			return 0
+		}
+		return int32(min(int64(d.Available)+int64(f.reserved[o.Name][d.Name]), math.MaxInt32))
+	})
+	switch {
+	case allowed >= free+reserved:
+		return free + reserved, accuracy
+	case f.roundsStock && !limits.leaveExactly(allowed):
+		// With a limit for only some domains, the number would reveal the exact stock of the others.
+		allowed = plan.Coarse(allowed)
+		return allowed, stockAccuracy(o, allowed, true)
+	}
+	return allowed, stockAccuracy(o, allowed, false)
 }
 
 // addOffering adds the row for the offering at this index in Stock.Offerings. The outline describes the offering's new nodes.
 func (f feedBuilder) addOffering(index int, outline catalogue.Outline) {
-	o := &f.Stock.Offerings[index]
-	available, reserved := f.stockLeft(index)
-	row := f.addRow(o, outline, available+reserved)
-	row.Stock = string(stockAccuracy(o, available, f.roundsStock))
+	limits := newRowLimits(f.limits)
+	count, accuracy := f.stockLeft(index, limits)
+	row := f.addRow(&f.Stock.Offerings[index], outline, count)
+	row.Stock = string(accuracy)
+	row.Limits = limits.rows()
 	row.DeviceTemplate = f.devices.Largest(index)
 }
 
@@ -277,17 +302,23 @@ func (f feedBuilder) addSummary(summary *catalogue.Summary) {
 	combined := provider.Offering{StockUnknown: true}
 	combined.Name = summary.Name
 	combined.Cost = math.Inf(1)
+	limits := newRowLimits(f.limits)
 	var count int64
 	for _, i := range summary.Members {
 		o := &f.Stock.Offerings[i]
 		combined.Cost = min(combined.Cost, o.Cost)
 		combined.Atomic = combined.Atomic || o.Atomic
-		available, reserved := f.stockLeft(i)
-		if availability(o, available+reserved) != fleetv1alpha1.AvailabilityNone {
-			count += available + reserved
+		available, _ := f.stockLeft(i, limits)
+		if availability(o, available) != fleetv1alpha1.AvailabilityNone {
+			count += available
 		}
 	}
+	shared := limits.rows()
+	for _, l := range shared {
+		count = min(count, int64(podneeds.NodesWithin(l.Left, l.PerNode)))
+	}
 	row := f.addRow(&combined, summary.Nodes, count)
+	row.Limits = shared
 	row.Stock = string(fleetv1alpha1.StockUnknown)
 	row.Summarizes = int32(len(summary.Members))
 	row.DeviceTemplate = f.devices.Largest(summary.Members...)

@@ -32,12 +32,30 @@ func remainingLimits(now time.Time, machines *lifecycle.Machines, quotas []podne
 	if machines.Unreachable { // add an exhausted limit, which stops all launches and shows its text in the verdicts
 		limits = append(limits, plan.Limit{Text: unreachableReason, Unit: plan.UnitLaunches})
 	}
-	for _, entry := range machines.Policy.Limits {
-		if entry.Cluster == "" || entry.Cluster == machines.ID {
-			limits = append(limits, policyLimits(now, machines, entry)...)
-		}
+	for _, entry := range policyEntries(machines) {
+		limits = append(limits, policyLimits(machines, entry)...)
+		limits = append(limits, rateLimit(now, machines, entry)...)
 	}
-	limits = append(limits, unreadableQuotaLimits(quotas)...)
+	return slices.Concat(limits, unreadableQuotaLimits(quotas), quotaAndGroupLimits(machines, quotas))
+}
+
+// sizeLimits returns how much is left under each limit on a cluster's size. It omits limits on the launch rate, because they only delay
+// launches.
+func sizeLimits(machines *lifecycle.Machines, quotas []podneeds.Quota) (limits []plan.Limit) {
+	for _, entry := range policyEntries(machines) {
+		limits = append(limits, policyLimits(machines, entry)...)
+	}
+	return append(limits, quotaAndGroupLimits(machines, quotas)...)
+}
+
+// policyEntries returns the entries of Policy.Limits that apply to a cluster.
+func policyEntries(machines *lifecycle.Machines) []configv1alpha1.Limit {
+	isForOther := func(entry configv1alpha1.Limit) bool { return entry.Cluster != "" && entry.Cluster != machines.ID }
+	return slices.DeleteFunc(slices.Clone(machines.Policy.Limits), isForOther)
+}
+
+// quotaAndGroupLimits returns how much is left under a cluster's readable CapacityQuotas, and under the limits of node groups.
+func quotaAndGroupLimits(machines *lifecycle.Machines, quotas []podneeds.Quota) (limits []plan.Limit) {
 	for _, quota := range quotas {
 		if quota.Problem != "" {
 			continue
@@ -63,43 +81,56 @@ func unreadableQuotaLimits(quotas []podneeds.Quota) (limits []plan.Limit) {
 	return limits
 }
 
-// policyLimits returns how much is left under one entry of Policy.Limits. The result has one plan.Limit for each field that the entry sets,
-// such as Machines or Cores. If the entry limits the launch rate, policyLimits also schedules a plan for when the oldest launch leaves
-// launchWindow.
-func policyLimits(now time.Time, machines *lifecycle.Machines, entry configv1alpha1.Limit) (limits []plan.Limit) {
-	var usedMachines, usedMillicores, usedCost, recentLaunches float64
+// policyLimits returns how much is left under one entry of Policy.Limits. The result has one plan.Limit for each size that the entry sets,
+// such as Machines or Cores.
+func policyLimits(machines *lifecycle.Machines, entry configv1alpha1.Limit) (limits []plan.Limit) {
+	var usedMachines, usedMillicores, usedCost float64
 	for _, m := range machines.Sorted() {
-		count, millicores, cost := policyUsageOf(machines, m, entry.Offering)
-		countsAsLaunch := count > 0 && entry.LaunchesPerMinute > 0
-		isRecentLaunch := countsAsLaunch && machines.RequeueIfBefore(now, m.RequestedAt.Add(launchWindow))
-		if isRecentLaunch {
-			recentLaunches++
-		}
 		if m.UsesStock() {
+			count, millicores, cost := policyUsageOf(machines, m, entry.Offering)
 			usedMachines += count
 			usedMillicores += millicores
 			usedCost += cost
 		}
 	}
 	addIfSet := func(field string, value float64, limit plan.Limit) {
-		if value == 0 {
-			return
+		if value != 0 {
+			limits = append(limits, ofEntry(entry, field, value, limit))
 		}
-		limit.Text = fmt.Sprintf("%s %v", field, value)
-		limit.Offering = entry.Offering
-		if entry.Offering != "" {
-			limit.Text += " of offering " + entry.Offering
-		}
-		limits = append(limits, limit)
 	}
 	maxMachines := float64(entry.Machines)
 	maxCores := float64(entry.Cores)
-	maxLaunches := float64(entry.LaunchesPerMinute)
 	addIfSet("machines", maxMachines, plan.Limit{Unit: plan.UnitMachines, Left: maxMachines - usedMachines})
 	addIfSet("cores", maxCores, plan.Limit{Unit: plan.UnitResource, Resource: corev1.ResourceCPU, Left: maxCores*millicoresPerCore - usedMillicores})
 	addIfSet("costPerHour", entry.CostPerHour, plan.Limit{Unit: plan.UnitCost, Left: entry.CostPerHour - usedCost})
-	addIfSet("launchesPerMinute", maxLaunches, plan.Limit{Unit: plan.UnitLaunches, Left: maxLaunches - recentLaunches})
 	return limits
+}
+
+// rateLimit returns how many launches one entry of Policy.Limits leaves; nothing if it does not limit the launch rate. It also schedules a
+// plan for when the oldest launch leaves launchWindow.
+func rateLimit(now time.Time, machines *lifecycle.Machines, entry configv1alpha1.Limit) []plan.Limit {
+	if entry.LaunchesPerMinute == 0 {
+		return nil
+	}
+	maxLaunches := float64(entry.LaunchesPerMinute)
+	left := maxLaunches
+	for _, m := range machines.Sorted() {
+		count, _, _ := policyUsageOf(machines, m, entry.Offering)
+		if count > 0 && machines.RequeueIfBefore(now, m.RequestedAt.Add(launchWindow)) {
+			left--
+		}
+	}
+	return []plan.Limit{ofEntry(entry, "launchesPerMinute", maxLaunches, plan.Limit{Unit: plan.UnitLaunches, Left: left})}
+}
+
+// ofEntry returns the limit with the text and the offering of a field in Policy.Limits.
+func ofEntry(entry configv1alpha1.Limit, field string, value float64, limit plan.Limit) plan.Limit {
+	limit.Text = fmt.Sprintf("%s %v", field, value)
+	limit.Offering = entry.Offering
+	if entry.Offering != "" {
+		limit.Text += " of offering " + entry.Offering
+	}
+	return limit
 }
 
 // alternativesOf returns the offerings that the provider may launch instead of a machine's planned offering. It returns nil once the machine

@@ -184,8 +184,7 @@ func (p *placer) takeNodes(set *PodSet, able []*Hint) (short string) {
 	s := p.stock
 	usable := slices.DeleteFunc(slices.Clone(able), func(h *Hint) bool { return !s.usable(h) })
 	wanted := int64(set.Count - p.onNodes[set.Name])
-	have := s.room(set, usable...)
-	sources := usable
+	sources, have := s.bestOrder(set, usable, wanted)
 	if set.Gang() && !s.launched {
 		// All members use one offering, as provisioning is atomic only within an offering.
 		sources = slices.DeleteFunc(slices.Clone(usable), func(h *Hint) bool { return s.room(set, h) < wanted })

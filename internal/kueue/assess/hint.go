@@ -15,6 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/dra"
+	"github.com/drover-sh/drover/internal/kueue/inflight"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
 )
 
@@ -37,6 +38,8 @@ type Hint struct {
 
 	// Stock says what Count means; empty: it is exact.
 	Stock fleetv1alpha1.Stock
+	// Limits bound the nodes of all hints that have one of the same name.
+	Limits []fleetv1alpha1.OfferingLimit
 	// atMost is the result of most after Subtract; nil before.
 	atMost *int32
 	empty  *fit.Node
@@ -50,7 +53,7 @@ func HintOf(ac *fleetv1alpha1.AvailableCapacity, daemons []fit.Daemon) Hint {
 	return Hint{
 		Name: ac.Name, Template: podneeds.TemplateOf(ac), Count: ac.Spec.AvailableCount,
 		Availability: ac.Spec.Availability, Cost: ac.Spec.Cost, Atomic: ac.Spec.SupportsAtomicProvisioning,
-		Created: ac.CreationTimestamp.Time, Daemons: daemons, Stock: ac.Spec.Stock,
+		Created: ac.CreationTimestamp.Time, Daemons: daemons, Stock: ac.Spec.Stock, Limits: ac.Spec.Limits,
 		Ready:    ptr.Deref(ac.Spec.EstimatedProvisioningTime, metav1.Duration{}).Duration,
 		Observed: ptr.Deref(ac.Status.ObservedTime, metav1.Time{}).Time,
 	}
@@ -60,6 +63,7 @@ func HintOf(ac *fleetv1alpha1.AvailableCapacity, daemons []fit.Daemon) Hint {
 func (h *Hint) Subtract(launches int32) {
 	h.atMost = new(max(h.most()-launches, 0))
 	h.Count = max(h.Count-launches, 0)
+	h.Limits = inflight.LimitsAfter(h.Limits, launches)
 	if h.most() == 0 {
 		h.Availability = fleetv1alpha1.AvailabilityNone
 	}

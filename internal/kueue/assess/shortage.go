@@ -28,11 +28,11 @@ func (s *stock) stockText(set *PodSet, pods int64, hints []*Hint) string {
 		}
 		return "no offering has the devices for a pod"
 	case pods == 0:
-		return "no machine is left to launch" + s.othersText(hints)
+		return "no machine is left to launch" + s.limitText(hints) + s.othersText(hints)
 	case slices.ContainsFunc(hints, func(h *Hint) bool { return h.most() > h.Count }):
-		return "machines can be launched for at most " + describe.Count(pods, "pod") + s.othersText(hints)
+		return "machines can be launched for at most " + describe.Count(pods, "pod") + s.limitText(hints) + s.othersText(hints)
 	}
-	return "machines can be launched for only " + describe.Count(pods, "pod") + s.othersText(hints)
+	return "machines can be launched for only " + describe.Count(pods, "pod") + s.limitText(hints) + s.othersText(hints)
 }
 
 // othersText says which other workloads have the machines of the hints; empty if none has.

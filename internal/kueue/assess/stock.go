@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -28,6 +29,9 @@ type stock struct {
 	left map[string][]alike
 	// nodes is how many nodes this workload takes, by hint.
 	nodes map[string]int32
+	// unused returns the result of limitsLeft, and spent is what this workload takes of that.
+	unused func() map[string]float64
+	spent  map[string]float64
 	// own are the nodes that were promised to the workload, whatever the counts are now.
 	own ledger.Stock
 	// hopeful: nodes count that only a launch can show to exist.
@@ -44,7 +48,8 @@ type alike struct {
 }
 
 func newStock(w *Workload, world World) *stock {
-	s := &stock{world: world, w: w, left: map[string][]alike{}, nodes: map[string]int32{}}
+	s := &stock{world: world, w: w, left: map[string][]alike{}, nodes: map[string]int32{}, spent: map[string]float64{}}
+	s.unused = sync.OnceValue(s.limitsLeft)
 	for i := range world.Hints {
 		s.hints = append(s.hints, &world.Hints[i])
 	}
@@ -63,6 +68,7 @@ func (s *stock) untouched() *stock {
 	out := *s
 	out.left = map[string][]alike{}
 	out.nodes = map[string]int32{}
+	out.spent = map[string]float64{}
 	return &out
 }
 
@@ -148,13 +154,17 @@ func (s *stock) newest(hints []*Hint) string {
 	return " since " + last.UTC().Format(time.RFC3339)
 }
 
-// room returns how many pods of the set fit on the nodes of the hints.
+// room returns how many pods of the set fit on the nodes of the hints. Hints that share a limit each count all of it.
 func (s *stock) room(set *PodSet, hints ...*Hint) (total int64) {
 	pod := set.OnHint()
 	for _, h := range hints {
 		var n int64
 		for _, a := range s.nodesOf(h) {
 			each, _ := a.node.Fits(pod)
+			if a.untouched {
+				allowed, _ := s.allowed(h)
+				a.count = min(a.count, allowed)
+			}
 			n += int64(a.count) * int64(each)
 		}
 		for _, a := range pod.AntiAffinity {
@@ -182,7 +192,7 @@ func (s *stock) take(set *PodSet, h *Hint, pods int32) {
 			pods -= full * onEach
 			a.count -= full
 			if a.untouched {
-				s.nodes[h.Name] += full
+				s.open(h, full)
 			}
 		}
 		left = append(left, a)

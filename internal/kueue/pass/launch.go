@@ -159,11 +159,12 @@ func (it *waiter) timeOut(a *assess.Result) {
 	a.Text = fmt.Sprintf("%sits launch has timed out with Ready nodes for %d of %s", it.w.Needs(), a.Ready, describe.Count(a.Wanted, "pod"))
 }
 
-// patience returns how long the hints have to lack nodes for the launch before that cannot be its own doing. No launch uses up an unknown stock.
+// patience returns how long the hints have to lack nodes for the launch before that cannot be its own doing. No launch uses up an unknown stock,
+// but it may reach a limit.
 func (l *launch) patience(hints []*assess.Hint) time.Duration {
 	switch {
 	case !slices.ContainsFunc(hints, func(h *assess.Hint) bool {
-		return h.Stock != fleetv1alpha1.StockUnknown || (h.Count > 0 && h.Availability != fleetv1alpha1.AvailabilityNone)
+		return h.Stock != fleetv1alpha1.StockUnknown || h.AtLimit() || (h.Count > 0 && h.Availability != fleetv1alpha1.AvailabilityNone)
 	}):
 		return 0
 	case slices.ContainsFunc(l.failed, func(u *fleetv1alpha1.UpcomingNode) bool {

@@ -63,8 +63,8 @@ func Measure(f Fleet, cells []Cell, flavors map[string]*kueue.ResourceFlavor, no
 		}
 		s := Supply{OnNodes: f.freeOn(nodes, flavor, cell, own), Accounted: inflight.Accounted(own[0].object)}
 		s.Total = s.OnNodes + f.freeOn(launches, flavor, cell, own)
+		s.Total = min(s.Total+stockOf(own, cell), most)
 		for _, o := range own {
-			s.Total = min(s.Total+min(cell.in(o.each), most/max(o.machines, 1))*o.machines, most)
 			until = timeutil.Earliest(until, o.object.Status.ObservedTime.Add(f.StaleAfter))
 			if at := inflight.Accounted(o.object); at.Before(s.Accounted) {
 				s.Accounted = at
@@ -107,6 +107,7 @@ type offering struct {
 	object   *fleetv1alpha1.AvailableCapacity
 	template podneeds.Template
 	machines int64
+	limits   []fleetv1alpha1.OfferingLimit
 	// each is the room on one machine. devices is nil if they are unknown, or if the flavor maps no DeviceClass.
 	each, devices capacity.Resources
 }
@@ -121,6 +122,7 @@ func (f Fleet) offeringsOf(flavor *kueue.ResourceFlavor) (out []offering) {
 		}
 		newer := ptr.Deref(f.Lags[ac.Name], inflight.Lag{}).Newer
 		o := offering{object: ac, template: t, machines: max(machinesOf(&ac.Spec)-int64(newer), 0)}
+		o.limits = inflight.LimitsAfter(ac.Spec.Limits, newer)
 		if len(classes) > 0 {
 			o.devices = f.devicesOf(&t)
 		}

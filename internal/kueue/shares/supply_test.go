@@ -63,12 +63,24 @@ func TestMeasureCountsTheStock(t *testing.T) {
 	rounded := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = fleetv1alpha1.StockRounded }
 	cloud := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = fleetv1alpha1.StockUnknown }
 	soldOut := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Availability = fleetv1alpha1.AvailabilityNone }
+	under := func(name string, resource corev1.ResourceName, left, perNode float64) hintOption {
+		return func(ac *fleetv1alpha1.AvailableCapacity) {
+			ac.Spec.Limits = append(ac.Spec.Limits, fleetv1alpha1.OfferingLimit{Name: name, Resource: resource, Left: left, PerNode: perNode})
+		}
+	}
+	twoMachines := under("machines", "", 2, 1)
+	pool := under("pool", gpus.Resource, 12, 8)
 	noGPUs := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Resources = nil }
 	for name, test := range map[string]struct {
 		hints hints
 		want  int64
 	}{
 		"the flavor's offerings":      {hints{hint("h100", 2), hint("h100", 1), hint("a100", 4)}, 24},
+		"a shared limit of machines":  {hints{hint("h100", 2, twoMachines), hint("h100", 2, twoMachines), hint("h100", 1)}, 24},
+		"a shared limit of GPUs":      {hints{hint("h100", 1, pool), hint("h100", 1, pool)}, 8},
+		"two separate limits":         {hints{hint("h100", 2, twoMachines), hint("h100", 2, twoMachines), hint("h100", 1, pool), hint("h100", 1, pool)}, 24},
+		"a limit above the others":    {hints{hint("h100", 1, pool, twoMachines), hint("h100", 2, twoMachines)}, 16},
+		"a summary under a limit":     {hints{hint("h100", 1e6, cloud, under("pool", gpus.Resource, 4, 0))}, 4},
 		"a rounded count":             {hints{hint("h100", 16, rounded)}, 19 * 8},
 		"a cloud without a limit":     {hints{hint("h100", math.MaxInt32, cloud)}, math.MaxInt32 * 8},
 		"a sold-out cloud":            {hints{hint("h100", 5, cloud, soldOut)}, 0},

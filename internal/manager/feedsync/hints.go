@@ -60,14 +60,12 @@ func (r *hintReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	return ctrl.Result{RequeueAfter: cmp.Or(wait, refreshHint)}, nil
 }
 
-// ampleCount is more nodes than a cluster can have.
-const ampleCount = 100_000
-
-// differsOnlyInFigures reports whether only the price has changed, or a count on which no admission depends. In a large catalogue, these wait
-// for the next refresh.
+// differsOnlyInFigures reports whether only the price has changed, or what is left of an unknown stock that has not run out. A launch tests
+// such a stock anyway. In a large catalogue, these wait for the next refresh, as each launch changes all offerings under its limit.
 func differsOnlyInFigures(written fleetv1alpha1.AvailableCapacitySpec, spec *fleetv1alpha1.AvailableCapacitySpec) bool {
 	written.Cost = spec.Cost
-	if spec.Stock == fleetv1alpha1.StockUnknown && min(written.AvailableCount, spec.AvailableCount) >= ampleCount {
+	if spec.Stock == fleetv1alpha1.StockUnknown && min(written.AvailableCount, spec.AvailableCount) > 0 {
+		written.Limits = spec.Limits
 		written.AvailableCount = spec.AvailableCount
 	}
 	if written.Position == nil { // an earlier CRD drops both fields

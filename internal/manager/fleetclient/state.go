@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -221,6 +222,20 @@ func timeOf(t *timestamppb.Timestamp) *metav1.Time {
 	return &metav1.Time{Time: t.AsTime().Truncate(time.Second)}
 }
 
+// limitsFromProto converts the first limits of an offering, which are the tightest.
+func limitsFromProto(rows []*fleetpb.OfferingLimit) (limits []fleetv1alpha1.OfferingLimit, err error) {
+	isAmount := func(v float64) bool { return v >= 0 && !math.IsInf(v, 0) }
+	for _, row := range rows[:min(len(rows), fleetv1alpha1.MaxOfferingLimits)] {
+		if !isAmount(row.GetLeft()) || !isAmount(row.GetPerNode()) {
+			return nil, fmt.Errorf("limits: %q: left and per_node must be numbers that are not negative", row.GetName())
+		}
+		limits = append(limits, fleetv1alpha1.OfferingLimit{
+			Name: operator.Truncate(row.GetName()), Resource: corev1.ResourceName(row.GetResource()), Left: row.GetLeft(), PerNode: row.GetPerNode(),
+		})
+	}
+	return limits, nil
+}
+
 func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape, pools []byte) (*fleetv1alpha1.AvailableCapacitySpec, error) {
 	if errs := validation.IsDNS1123Subdomain(o.GetName()); len(errs) > 0 {
 		return nil, fmt.Errorf("name: %w", joined(errs))
@@ -249,7 +264,12 @@ func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape, pools [
 	if err := profile.Check(); err != nil {
 		return nil, err
 	}
+	limits, err := limitsFromProto(o.GetLimits())
+	if err != nil {
+		return nil, err
+	}
 	spec := &fleetv1alpha1.AvailableCapacitySpec{
+		Limits:                     limits,
 		Requirements:               profile.RequestSpec().Requirements,
 		OptionalLabels:             o.GetOptionalLabels(),
 		Summarizes:                 max(o.GetSummarizes(), 0),

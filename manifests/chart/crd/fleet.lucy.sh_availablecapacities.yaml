@@ -78,7 +78,8 @@ spec:
                 - None
                 type: string
               availableCount:
-                description: AvailableCount is the number of nodes.
+                description: AvailableCount is the number of nodes that the stock
+                  and the limits of the cluster leave.
                 format: int32
                 minimum: 0
                 type: integer
@@ -90,6 +91,38 @@ spec:
                 description: EstimatedProvisioningTime is the time from the launch
                   of a node until it is Ready.
                 type: string
+              limits:
+                description: Limits are the limits of the cluster that count every
+                  one of these nodes, the tightest first.
+                items:
+                  description: OfferingLimit is a limit of the autoscaler's policy,
+                    of a NodePool or of a CapacityQuota.
+                  properties:
+                    left:
+                      description: Left is how much more may be launched.
+                      minimum: 0
+                      type: number
+                    name:
+                      description: Name describes the limit. All AvailableCapacity
+                        with this name share what is left.
+                      type: string
+                    perNode:
+                      description: PerNode is how much of it one node uses at least.
+                      minimum: 0
+                      type: number
+                    resource:
+                      description: Resource is the resource that the limit counts,
+                        with CPUs in thousandths. It is empty if the limit counts
+                        machines or cost.
+                      type: string
+                  required:
+                  - left
+                  - name
+                  - perNode
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               namesHash:
                 description: |-
                   NamesHash identifies the list of offerings at Position, so that a reader can see whether it has all of their objects. It has the first

@@ -82,6 +82,9 @@ func (d *Demand) Update(now time.Time, r *RollUp, busy bool) {
 	last := d.Last
 	sameSetting := d.Known && reflect.DeepEqual(last.Daemons, r.Daemons) && reflect.DeepEqual(last.Quotas, r.Quotas) &&
 		proto.Equal(last.Message.GetDevices(), r.Message.GetDevices())
+	if !reflect.DeepEqual(last.Quotas, r.Quotas) {
+		d.SchedulePublish() // the counts in the feed are within the quotas
+	}
 	same := sameSetting && r.SameNeeds(last)
 	// A new sequence without new content need not be stored, as a late message with the same content does no harm.
 	hasNodes := func(r *RollUp) bool { return r.Message.GetNodes().GetManaged() > 0 }

@@ -1,0 +1,62 @@
+package admission
+
+import (
+	"testing"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+)
+
+// limited returns an offering whose count is what a limit of machines leaves, which it shares with all such offerings.
+func limited(name string, gpus string, cost float64, left int32) *fleetv1alpha1.AvailableCapacity {
+	h := offering(name, left, "kind", name)
+	h.Spec.Resources["nvidia.com/gpu"] = resource.MustParse(gpus)
+	h.Spec.Cost = cost
+	h.Spec.Limits = []fleetv1alpha1.OfferingLimit{{Name: "machines 2", Left: float64(left), PerNode: 1}}
+	return h
+}
+
+func TestOfferingsThatShareALimitAreNotAddedUp(t *testing.T) {
+	for name, c := range map[string]struct {
+		second *fleetv1alpha1.AvailableCapacity
+		pods   int32
+		state  kueue.CheckState
+		says   string
+	}{
+		"within the limit":            {limited("b", "8", 2, 2), 2, kueue.CheckStateReady, "2 × a"},
+		"beyond the limit":            {limited("b", "8", 2, 2), 3, kueue.CheckStatePending, "launched for only 2 pods (limit: machines 2)"},
+		"only larger nodes suffice":   {limited("b", "16", 2, 2), 4, kueue.CheckStateReady, "2 × b"},
+		"one count is newer and less": {limited("b", "8", 2, 1), 2, kueue.CheckStatePending, "launched for only 1 pod"},
+		"the other has no limit":      {offering("b", 2, "kind", "b"), 4, kueue.CheckStateReady, "2 × a, 2 × b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newMemoryPass(t, append(theCheck(defaultSpec, 0)[:3], limited("a", "8", 1, 2), c.second, reservedFor("w", c.pods, 0))...)
+			d.pass()
+			d.expect("w", c.state, c.says)
+		})
+	}
+}
+
+func TestAPromiseOfOneOfferingUsesTheLimitOfAnother(t *testing.T) {
+	on := func(kind string) func(*kueue.Workload) {
+		return func(wl *kueue.Workload) { podSpec(wl).NodeSelector = map[string]string{"kind": kind} }
+	}
+	d := newMemoryPass(t, append(theCheck(defaultSpec, 0)[:3], limited("a", "8", 1, 2), limited("b", "8", 1, 2))...)
+	d.create(changed(reservedFor("first", 1, 0), on("a")), changed(reservedFor("second", 2, 0), on("b")), changed(reservedFor("third", 1, 0), on("b")))
+	for range 2 {
+		d.pass()
+		d.expect("first", kueue.CheckStateReady, "1 × a")
+		d.expect("second", kueue.CheckStatePending, "(limit: machines 2)")
+		d.expect("third", kueue.CheckStateReady, "1 × b")
+	}
+}
+
+// A reservation is for stock, so it does not lift a limit.
+func TestADispatchedWorkloadLaunchesNothingBeyondASharedLimit(t *testing.T) {
+	l := &fleetOverTime{memoryPass: newMemoryPass(t, append(theCheck(defaultSpec, 0)[:3], limited("a", "8", 1, 2), limited("b", "8", 1, 2))...)}
+	l.submit(changed(reservedFor("w", 3, 0), annotated(fleetv1alpha1.AnnotationDispatchedFlavors, "gpu")))
+	l.is("w", assess.ReasonCapacityShort, 0, keepsQuota)
+}
