@@ -19,6 +19,9 @@
 // Each takes one or two minutes on an idle machine. Their comments explain the results. sharding_rig_test.go has the shared code,
 // and sharding_member_test.go the member.
 //
+// BenchmarkThroughput compares one, three and nine members of an unchanged operator with a plain replica, each with the same cap on its
+// CPU time: `make bench-throughput`. BenchmarkKubeRay, in test/adoption, measures a public operator: `make bench-kuberay`.
+//
 // BenchmarkMemory measures the memory of Drover's programs by the number of pods. It needs `make binaries`.
 //
 // BenchmarkManager measures the manager with 250,000 pods, and BenchmarkDeletion the deletion of 10,000. They need `make binaries`.
@@ -48,6 +51,6 @@
 //
 // BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/reference/benchmarks.md explains the results.
 //
-// The environment variables DROVER_BENCH_OBJECTS, _ROUNDS, _SECONDS and _BUDGET change the size of the sharding benchmarks.
+// The environment variables DROVER_BENCH_OBJECTS, _ROUNDS, _SECONDS, _BUDGET and _CAP change the size of the sharding benchmarks.
 // DROVER_BENCH_PROFILES names a directory for CPU profiles.
 package bench

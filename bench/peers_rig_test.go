@@ -8,8 +8,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -367,23 +365,13 @@ func (r *peerRound) cpu() map[string]float64 {
 }
 
 // processCPU returns the CPU time of a process, in seconds.
-func processCPU(b *testing.B, pid int) (used float64) {
+func processCPU(b *testing.B, pid int) float64 {
 	b.Helper()
-	const ticks = 100 // per second, on all Linux systems
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	used, err := process.CPUTime(pid)
 	if err != nil {
 		b.Fatal(err)
 	}
-	// The second field, the name, may contain spaces. utime and stime are fields 14 and 15.
-	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-	for _, field := range fields[11:13] {
-		n, err := strconv.ParseFloat(field, 64)
-		if err != nil {
-			b.Fatalf("/proc/%d/stat: %v", pid, err)
-		}
-		used += n / ticks
-	}
-	return used
+	return used.Seconds()
 }
 
 // priceLog writes the figures of a round, one line for each second with a change.

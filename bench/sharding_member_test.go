@@ -24,6 +24,7 @@ import (
 
 	"github.com/go-logr/logr"
 	kruntime "k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -98,11 +99,11 @@ type memberConfig struct {
 	// Beat is the interval in which each Parent is reconciled without a write, and each reconcile is reported to the benchmark.
 	// With 0, the member is the unchanged sample controller.
 	Beat time.Duration
-	// Plain runs the sample's reconciler with controller-runtime alone.
+	// Plain runs the reconciler with controller-runtime alone.
 	Plain bool
-	// PartialReads leaves out sharded.Options.CompleteReads.
-	PartialReads bool
-	// CachesAll makes the member cache all Parents and Children, as lists without sharded.OwnObjects do.
+	// Load runs a busyReconciler instead of the sample's.
+	Load busyWork
+	// CachesAll makes the member cache all Parents and Children, as Watches does.
 	CachesAll bool
 }
 
@@ -218,26 +219,21 @@ func runMember(ctx context.Context, text string) error {
 	}
 	config.QPS = c.QPS
 	config.Burst = max(int(c.QPS), 1)
-	config.Wrap(func(inner http.RoundTripper) http.RoundTripper { return &watchCounter{inner: inner, reporter: b} })
 	scheme := kruntime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		return err
 	}
-	options := ctrl.Options{Scheme: scheme, Metrics: server.Options{BindAddress: "0"}, Cache: cache.Options{DefaultTransform: b.countCreated}}
-	if c.Plain {
-		return runPlain(ctx, config, options, c.Workers)
+	options := ctrl.Options{Scheme: scheme, Metrics: server.Options{BindAddress: "0"}}
+	if c.Load != "" {
+		return runBusy(ctx, config, options, c)
 	}
-	group := sharded.New(sharded.Options{
-		WatchGroup: c.Group, Namespace: namespace, Member: c.Name, Pod: c.Pod,
-		Record: func(r history.Record) {
-			if r.Kind == history.Settled {
-				b.tell(message{At: recording.Now(), Settled: r.VNs})
-			}
-		},
+	config.Wrap(func(inner http.RoundTripper) http.RoundTripper { return &watchCounter{inner: inner, reporter: b} })
+	options.Cache = cache.Options{DefaultTransform: b.countCreated}
+	mgr, err := c.newManager(config, options, func(r history.Record) {
+		if r.Kind == history.Settled {
+			b.tell(message{At: recording.Now(), Settled: r.VNs})
+		}
 	})
-	options.NewCache = group.NewCache
-	options.NewClient = group.NewClient
-	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return err
 	}
@@ -251,7 +247,16 @@ func runMember(ctx context.Context, text string) error {
 	if err := setUpController(mgr, c, b); err != nil {
 		return err
 	}
-	return mgr.Start(group.LeaveOn(ctx))
+	return mgr.Start(ctx)
+}
+
+// newManager makes the only difference between a member and a plain replica. record may be nil.
+func (c memberConfig) newManager(config *rest.Config, options ctrl.Options, record func(history.Record)) (ctrl.Manager, error) {
+	if c.Plain {
+		return ctrl.NewManager(config, options)
+	}
+	group := sharded.New(sharded.Options{WatchGroup: c.Group, Namespace: namespace, Member: c.Name, Pod: c.Pod, Record: record})
+	return group.NewManager(config, options)
 }
 
 func setUpController(mgr ctrl.Manager, c memberConfig, b *reporter) error {
@@ -259,7 +264,7 @@ func setUpController(mgr ctrl.Manager, c memberConfig, b *reporter) error {
 	if c.Beat == 0 {
 		return sample.SetupWithManager(mgr, c.Workers)
 	}
-	return sharded.ControllerManagedBy(mgr).
+	return ctrl.NewControllerManagedBy(mgr).
 		For(&v1alpha1.Parent{}).
 		Owns(&v1alpha1.Child{}).
 		WithOptions(crcontroller.Options{MaxConcurrentReconciles: c.Workers}).

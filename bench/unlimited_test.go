@@ -25,8 +25,8 @@ import (
 // heap-MB and resident-MB are the mean of the members at the end, after a garbage collection. The second includes the large test binary.
 //
 // create-cpu/plain and patch-cpu/plain divide the CPU time of the mean member by that of the plain replica. cached/all divides its cached
-// objects by all objects, which the plain replica caches. Members have Options.CompleteReads, and list only their own objects. In two more
-// sides, three members lack that option, or cache all objects.
+// objects by all objects, which the plain replica caches. Members list only their own objects. In one more side, three
+// members cache all objects.
 func BenchmarkUnlimited(b *testing.B) {
 	var plain replicaCPU
 	b.Run("plain", func(b *testing.B) { plain = runUnlimited(b, 1, memberConfig{Plain: true}) })
@@ -37,7 +37,6 @@ func BenchmarkUnlimited(b *testing.B) {
 	}{
 		{"members=1", 1, memberConfig{}},
 		{"members=3", 3, memberConfig{}},
-		{"members=3,partial-reads", 3, memberConfig{PartialReads: true}},
 		{"members=3,caches-all", 3, memberConfig{CachesAll: true}},
 		{"members=9", 9, memberConfig{}},
 	} {
