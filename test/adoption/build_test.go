@@ -19,54 +19,33 @@ import (
 // An edit replaces a text that must be in the file exactly once.
 type edit struct{ file, old, new string }
 
-// An upstream is another project's controller manager.
-type upstream struct {
-	name   string // of its WatchGroup, and the prefix of its objects' names in the cluster
-	module string
-	main   string // the folder of its main package
-	// fixes are needed to build the program with Drover's version of controller-runtime, or to run several replicas on
-	// one machine. They are made in the unsharded program, too.
-	fixes []edit
-	// sharding are the lines that docs/guides/sharded-controller.md adds or changes.
-	sharding []edit
-	steps    []step
-}
-
-// A step applies a file of testdata. Its outcomes are arguments of kubectl wait.
-type step struct {
-	file     string
-	outcomes [][]string
-}
-
-// sharded returns the five lines of docs/guides/sharded-controller.md: in main.go, and in the files that build controllers.
-func sharded(group, main string, controllers ...string) []edit {
+// oneLine returns the change that docs/guides/sharded-controller.md asks for, with its import.
+func oneLine(file string) []edit {
 	const imported = `ctrl "sigs.k8s.io/controller-runtime"`
-	const added = imported + "\n\t" + `"github.com/drover-sh/drover/controllers/sharded"`
-	edits := []edit{
-		{main, imported, added},
-		{main, "mgr, err := ctrl.NewManager(", "shards := sharded.New(sharded.Options{WatchGroup: \"" + group + "\"})\n" +
-			"\toptions.NewCache, options.NewClient = shards.NewCache, shards.NewClient\n\tmgr, err := ctrl.NewManager("},
+	return []edit{
+		{file, imported, imported + "\n\t" + `"github.com/drover-sh/drover/controllers/sharded"`},
+		{file, "ctrl.NewManager(", "sharded.NewManager("},
 	}
-	for _, file := range controllers {
-		edits = append(edits, edit{file, imported, added}, edit{file, "ctrl.NewControllerManagedBy(", "sharded.ControllerManagedBy("})
-	}
-	return edits
 }
 
-// upgradeWebhook returns the edits for the webhook builder of controller-runtime, whose API changed in v0.23.
-func upgradeWebhook(file string) []edit {
+// upgradeValidator returns the edits for the webhook builder of controller-runtime, whose API changed in v0.23.
+func upgradeValidator(file string) []edit {
 	return []edit{
 		{file, "NewWebhookManagedBy(mgr).\n\t\tFor(", "NewWebhookManagedBy(mgr, "},
-		{file, "WithDefaulter(", "WithCustomDefaulter("},
 		{file, "WithValidator(", "WithCustomValidator("},
 	}
+}
+
+// upgradeWebhook is upgradeValidator for a webhook that also sets defaults.
+func upgradeWebhook(file string) []edit {
+	return append(upgradeValidator(file), edit{file, "WithDefaulter(", "WithCustomDefaulter("})
 }
 
 // A build is an upstream's source and its two programs.
 type build struct{ source, unsharded, sharded string }
 
 // build copies the upstream's source from the module cache, and builds it without and with sharding.
-func (u upstream) build(t *testing.T) build {
+func (u upstream) build(t testing.TB) build {
 	t.Helper()
 	root, err := controlplane.RepositoryRoot()
 	if err != nil {
@@ -99,7 +78,7 @@ func (u upstream) build(t *testing.T) build {
 	for _, program := range []struct {
 		path  string
 		edits []edit
-	}{{b.unsharded, u.fixes}, {b.sharded, u.sharding}} {
+	}{{b.unsharded, u.fixes}, {b.sharded, oneLine(filepath.Join(u.main, "main.go"))}} {
 		for _, e := range program.edits {
 			e.apply(t, b.source)
 		}
@@ -108,7 +87,7 @@ func (u upstream) build(t *testing.T) build {
 	return b
 }
 
-func (e edit) apply(t *testing.T, dir string) {
+func (e edit) apply(t testing.TB, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, e.file)
 	text, err := os.ReadFile(path)
@@ -123,7 +102,7 @@ func (e edit) apply(t *testing.T, dir string) {
 	}
 }
 
-func goCommand(t *testing.T, args ...string) []byte {
+func goCommand(t testing.TB, args ...string) []byte {
 	t.Helper()
 	out, err := output(t.Context(), nil, "go", args...)
 	if err != nil {

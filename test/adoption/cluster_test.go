@@ -1,55 +1,48 @@
 package adoption
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
-	"sigs.k8s.io/yaml"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
-	"github.com/drover-sh/drover/internal/harness/link"
 	"github.com/drover-sh/drover/internal/harness/polling"
 	"github.com/drover-sh/drover/internal/harness/process"
-	"github.com/drover-sh/drover/internal/sharding/watchgroup"
 )
 
 // patience is the limit of each wait. It only detects hangs.
 const patience = 3 * time.Minute
 
-// replicas are the names that replicas may have.
-var replicas = []string{"a", "b", "c", "d"}
-
 // A cluster is a control plane with an upstream's default installation. The test runs processes instead of its
 // Deployment.
 type cluster struct {
-	t        *testing.T
+	t        testing.TB
 	upstream upstream
 	root     string
 	dir      string
 	plane    *controlplane.ControlPlane
 	group    *process.Group
-	client   client.Client
+	client   client.WithWatch
 	ports    map[string]int // of the replicas' webhooks
 	running  map[string]*process.Process
 	served   []*metav1.APIResourceList
+	proxy    *httptest.Server // between the replicas and the API server, if the upstream has a podWatchDelay
 }
 
-func start(t *testing.T, u upstream, source string) *cluster {
+func start(t testing.TB, u upstream, source string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, upstream: u, dir: t.TempDir(), ports: map[string]int{}, running: map[string]*process.Process{}}
 	var err error
@@ -83,10 +76,15 @@ func start(t *testing.T, u upstream, source string) *cluster {
 	if err := errors.Join(clientgoscheme.AddToScheme(scheme), lbv1alpha1.AddToScheme(scheme)); err != nil {
 		t.Fatal(err)
 	}
-	if c.client, err = client.New(c.plane.Config(), client.Options{Scheme: scheme}); err != nil {
+	config := c.plane.Config()
+	config.QPS = -1
+	if c.client, err = client.NewWithWatch(config, client.Options{Scheme: scheme}); err != nil {
 		t.Fatal(err)
 	}
 	c.install(source)
+	if u.podWatchDelay > 0 {
+		c.proxy = startLateProxy(t, c.plane.Config(), u.podWatchDelay)
+	}
 	return c
 }
 
@@ -134,63 +132,19 @@ func (c *cluster) port() int {
 	return port
 }
 
-// forward forwards calls of webhooks to the first program that responds, as a Service would.
-func (c *cluster) forward(ports ...int) string {
-	c.t.Helper()
-	var targets []string
-	for _, port := range ports {
-		targets = append(targets, address(port))
-	}
-	l, err := link.New(targets...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(l.Close)
-	return l.Address()
-}
-
 func address(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
-
-// installation returns the default installation without the Deployment, and with a Service that points to this
-// machine.
-const installation = `
-resources: [../config/default]
-patches:
-- target: {kind: Deployment}
-  patch: |
-    {$patch: delete, apiVersion: apps/v1, kind: Deployment, metadata: {name: any}}
-- target: {kind: Service, name: %[1]s-webhook-service}
-  patch: |
-    - {op: replace, path: /spec, value: {type: ExternalName, externalName: 127.0.0.1, ports: [{port: %[2]s}]}}
-replacements:
-- source: {kind: Service, name: %[1]s-webhook-service, fieldPath: spec.ports.0.port}
-  targets:
-  - select: {kind: MutatingWebhookConfiguration}
-    fieldPaths: [webhooks.*.clientConfig.service.port]
-    options: {create: true}
-  - select: {kind: ValidatingWebhookConfiguration}
-    fieldPaths: [webhooks.*.clientConfig.service.port]
-    options: {create: true}
-`
 
 // install installs the upstream, and a node that runs all pods with its name in spec.nodeName.
 func (c *cluster) install(source string) {
 	c.t.Helper()
-	var ports []int
-	for _, name := range replicas {
-		c.ports[name] = c.port()
-		ports = append(ports, c.ports[name])
-	}
-	_, port, _ := strings.Cut(c.forward(ports...), ":")
 	dir := filepath.Join(source, "adoption")
-	err := os.MkdirAll(dir, 0o755)
-	if err == nil {
-		text := fmt.Sprintf(installation, c.upstream.name, port)
-		err = os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text), 0o644)
-	}
-	if err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		c.t.Fatal(err)
 	}
+	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(c.upstream.setup.kustomization(c)), 0o644); err != nil {
+		c.t.Fatal(err)
+	}
+	c.kubectl("create", "namespace", c.namespace())
 	c.kubectl("apply", "--server-side", "-k", dir)
 	c.kubectl("wait", "--for=condition=Established", "crd", "--all")
 	c.kubectl("apply", "--server-side", "-f", "testdata/node.yaml")
@@ -198,120 +152,29 @@ func (c *cluster) install(source string) {
 
 func (c *cluster) namespace() string { return c.upstream.name + "-system" }
 
-// startReplica starts a program of the upstream with its default configuration, except for addresses and paths.
-func (c *cluster) startReplica(name, program string) {
-	c.t.Helper()
-	var installed corev1.ConfigMap
-	key := client.ObjectKey{Namespace: c.namespace(), Name: c.upstream.name + "-manager-config"}
-	if err := c.client.Get(c.t.Context(), key, &installed); err != nil {
-		c.t.Fatal(err)
-	}
-	config := map[string]any{}
-	if err := yaml.Unmarshal([]byte(installed.Data["controller_manager_config.yaml"]), &config); err != nil {
-		c.t.Fatal(err)
-	}
-	health := address(c.port())
-	config["health"] = map[string]any{"healthProbeBindAddress": health}
-	config["metrics"] = map[string]any{"bindAddress": "0"}
-	config["webhook"] = map[string]any{"host": "127.0.0.1", "port": c.ports[name], "certDir": c.certificates()}
-	config["leaderElection"].(map[string]any)["resourceNamespace"] = c.namespace()
-	text, err := yaml.Marshal(config)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	file := filepath.Join(c.dir, name+".yaml")
-	if err := os.WriteFile(file, text, 0o644); err != nil {
-		c.t.Fatal(err)
-	}
-	kubeconfig, err := c.plane.KubeconfigForServiceAccount(c.t.Context(), c.namespace(), c.upstream.name+"-controller-manager")
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	p, err := c.group.Start(process.Spec{
-		Name: name, Path: program, Args: []string{"--config=" + file, "--kubeconfig=" + kubeconfig, "--zap-log-level=2"},
-		Env: []string{"POD_NAME=" + name, "POD_NAMESPACE=" + c.namespace(), "POD_UID=" + name, "CONTAINER_NAME=manager"},
-	})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.running[name] = p
-	c.mount()
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
-	defer cancel()
-	if err := p.WaitReady(ctx, "http://"+health+"/readyz"); err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-// stop stops a replica gracefully; kill does not.
-func (c *cluster) stop(name string) { c.end(name, c.running[name].Stop(30*time.Second)) }
-func (c *cluster) kill(name string) { c.end(name, c.running[name].Kill()) }
-
-func (c *cluster) end(name string, err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	delete(c.running, name)
-}
-
-func (c *cluster) certificates() string { return filepath.Join(c.dir, "certificates") }
-
-// mount writes the Secret with the replicas' certificate to the directory where they read it, as kubelet does.
-func (c *cluster) mount() {
-	c.t.Helper()
-	var secret corev1.Secret
-	c.eventually("the certificate is made", func(ctx context.Context) error {
-		key := client.ObjectKey{Namespace: c.namespace(), Name: c.upstream.name + "-webhook-server-cert"}
-		if err := c.client.Get(ctx, key, &secret); err != nil {
-			return err
-		}
-		if len(secret.Data) == 0 {
-			return errors.New("the Secret is empty")
-		}
-		return nil
-	})
-	if err := os.MkdirAll(c.certificates(), 0o700); err != nil {
-		c.t.Fatal(err)
-	}
-	for name, data := range secret.Data {
-		path := filepath.Join(c.certificates(), name)
-		if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, data) {
-			continue
-		}
-		if err := os.WriteFile(path, data, 0o600); err != nil {
-			c.t.Fatal(err)
-		}
-	}
-}
-
 // coordinate installs the coordinator and the upstream's WatchGroup.
 func (c *cluster) coordinate() {
 	c.t.Helper()
 	c.kubectl("create", "namespace", "fleet-system")
-	c.kubectl("apply", "--server-side", "-f", filepath.Join(c.root, "manifests/chart/coordinator"), "-f",
-		filepath.Join("testdata", c.upstream.name, "group.yaml"))
+	// The policy beside these rights would refuse a webhook at an address of this machine.
+	chart := filepath.Join(c.root, "manifests/chart")
+	c.kubectl("apply", "--server-side", "-f", filepath.Join(chart, "coordinator"), "-f", filepath.Join(chart, "coordinator-webhook/rights.yaml"),
+		"-f", filepath.Join("testdata", c.upstream.name, "group.yaml"))
 	serving := &envtest.WebhookInstallOptions{}
 	if err := serving.PrepWithoutInstalling(); err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { _ = serving.Cleanup() })
-	port := c.port()
-	url := "https://" + address(port) + watchgroup.WebhookPath
-	hooks, err := watchgroup.WebhookConfiguration([]lbv1alpha1.WatchGroup{c.watchGroup(c.t.Context())},
-		admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: serving.LocalServingCAData})
-	if err == nil {
-		err = c.client.Create(c.t.Context(), hooks)
-	}
-	if err != nil {
+	authority := filepath.Join(c.dir, "ca.crt")
+	if err := os.WriteFile(authority, serving.LocalServingCAData, 0o644); err != nil {
 		c.t.Fatal(err)
 	}
 	config := fmt.Sprintf(`apiVersion: config.drover.sh/v1alpha1
 kind: CoordinatorConfiguration
 metricsBindAddress: "0"
 healthProbeBindAddress: "0"
-webhook: {bindAddress: %q, certFile: %q, keyFile: %q}
-`, address(port), filepath.Join(serving.LocalServingCertDir, "tls.crt"), filepath.Join(serving.LocalServingCertDir, "tls.key"))
+webhook: {register: true, address: %[1]q, bindAddress: %[1]q, caFile: %q, certFile: %q, keyFile: %q}
+`, address(c.port()), authority, filepath.Join(serving.LocalServingCertDir, "tls.crt"), filepath.Join(serving.LocalServingCertDir, "tls.key"))
 	file := filepath.Join(c.dir, "coordinator.yaml")
 	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
 		c.t.Fatal(err)

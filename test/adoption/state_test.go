@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/discovery"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/internal/sharding"
 )
 
 // objects returns all objects of a namespace, except events, and EndpointSlices, which depend on the Pods.
@@ -85,6 +87,7 @@ func (c *cluster) state(namespace string) state {
 		if o.GetGenerateName() != "" {
 			o.SetName(o.GetGenerateName())
 		}
+		removeDroverLabels(&o)
 		o.Object = normal(o.Object, namespace).(map[string]any)
 		if o.GetKind() == "LeaderWorkerSet" {
 			keepTrueConditions(o.Object)
@@ -101,6 +104,14 @@ func (c *cluster) state(namespace string) state {
 		}
 	}
 	return state
+}
+
+// removeDroverLabels removes the two labels of an object itself. If the operator has copied them, as into a template, they stay there.
+func removeDroverLabels(o *unstructured.Unstructured) {
+	labels := o.GetLabels()
+	delete(labels, sharding.LabelVirtualNode)
+	delete(labels, sharding.LabelBucket)
+	o.SetLabels(labels)
 }
 
 // keepTrueConditions removes the history from the conditions of a LeaderWorkerSet. Its controller appends a condition when it first
@@ -120,22 +131,22 @@ func keepTrueConditions(object map[string]any) {
 	}
 }
 
-// random matches UIDs, times, IP addresses, names of volumes with tokens, hashes of names with their namespace, and the hashes of
-// revisions, which depend on these.
+// random matches UIDs, times, IP addresses, names of volumes with tokens, names of KubeRay's head pods, hashes of names with their
+// namespace, and the hashes of revisions, which depend on these.
 var random = regexp.MustCompile(strings.Join([]string{
 	`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`, `\d{4}-\d\d-\d\dT[\d:.]+Z`, `\d+\.\d+\.\d+\.\d+`, `kube-api-access-[a-z0-9]{5}`,
-	`[0-9a-f]{40,}`, `\b[2456789bcdfghjklmnpqrstvwxz]{6,10}(-\d+)?\b`,
+	`-head-[a-z0-9]{5}$`, `[0-9a-f]{40,}`, `\b[2456789bcdfghjklmnpqrstvwxz]{6,10}(-\d+)?\b`,
 }, "|"))
 
-// normal returns a JSON value without values that differ between runs, and without the labels of the coordinator.
+// normal returns a JSON value without values that differ between runs.
 func normal(value any, namespace string) any {
 	switch v := value.(type) {
 	case map[string]any:
 		out := map[string]any{}
 		for key, value := range v {
-			switch {
-			case key == "managedFields", key == "resourceVersion", key == "generation", key == "observedGeneration", key == "revision",
-				strings.HasPrefix(key, "loadbalance.k8s.io/"):
+			switch key {
+			case "managedFields", "resourceVersion", "generation", "observedGeneration", "revision":
+			case "ray.io/worker-group-replica-index": // a scale-down deletes any of the workers
 			default:
 				out[key] = normal(value, namespace)
 			}
