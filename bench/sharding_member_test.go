@@ -103,8 +103,6 @@ type memberConfig struct {
 	Plain bool
 	// Load runs a busyReconciler instead of the sample's.
 	Load busyWork
-	// CachesAll makes the member cache all Parents and Children, as Watches does.
-	CachesAll bool
 }
 
 // A message is a report of a member to the benchmark. At is from recording.Now.
@@ -236,13 +234,6 @@ func runMember(ctx context.Context, text string) error {
 	})
 	if err != nil {
 		return err
-	}
-	if c.CachesAll {
-		for _, obj := range []client.Object{&v1alpha1.Parent{}, &v1alpha1.Child{}} {
-			if _, err := mgr.GetCache().GetInformer(ctx, obj); err != nil {
-				return err
-			}
-		}
 	}
 	if err := setUpController(mgr, c, b); err != nil {
 		return err

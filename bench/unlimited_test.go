@@ -25,23 +25,13 @@ import (
 // heap-MB and resident-MB are the mean of the members at the end, after a garbage collection. The second includes the large test binary.
 //
 // create-cpu/plain and patch-cpu/plain divide the CPU time of the mean member by that of the plain replica. cached/all divides its cached
-// objects by all objects, which the plain replica caches. Members list only their own objects. In one more side, three
-// members cache all objects.
+// objects by all objects, which the plain replica caches. Members list only their own objects.
 func BenchmarkUnlimited(b *testing.B) {
 	var plain replicaCPU
 	b.Run("plain", func(b *testing.B) { plain = runUnlimited(b, 1, memberConfig{Plain: true}) })
-	for _, side := range []struct {
-		name    string
-		members int
-		config  memberConfig
-	}{
-		{"members=1", 1, memberConfig{}},
-		{"members=3", 3, memberConfig{}},
-		{"members=3,caches-all", 3, memberConfig{CachesAll: true}},
-		{"members=9", 9, memberConfig{}},
-	} {
-		b.Run(side.name, func(b *testing.B) {
-			member := runUnlimited(b, side.members, side.config)
+	for _, members := range []int{1, 3, 9} {
+		b.Run(fmt.Sprintf("members=%d", members), func(b *testing.B) {
+			member := runUnlimited(b, members, memberConfig{})
 			if plain.create > 0 { // -bench may have left that side out
 				b.ReportMetric(member.create/plain.create, "create-cpu/plain")
 				b.ReportMetric(member.patch/plain.patch, "patch-cpu/plain")
