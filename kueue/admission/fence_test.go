@@ -39,6 +39,11 @@ func scheduledBy(name string) func(*kueue.Workload) {
 	return func(wl *kueue.Workload) { podSpec(wl).SchedulerName = name }
 }
 
+func optingOut(wl *kueue.Workload) {
+	podSpec(wl).SchedulerName = ""
+	wl.Spec.PodSets[0].Template.Labels = map[string]string{"drover.sh/scheduler": "false"}
+}
+
 func onProvisioned(operator corev1.NodeSelectorOperator) *corev1.Affinity {
 	return &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{
 		NodeSelectorTerms: []corev1.NodeSelectorTerm{{
@@ -65,6 +70,8 @@ func TestPodsBehindTheFencePassWithoutAPromise(t *testing.T) {
 
 		"Drover's scheduler is the default":  {change: scheduledBy(""), server: fenceServer{allNamespaces: "true"}},
 		"but not in this namespace":          {change: scheduledBy(""), server: fenceServer{allNamespaces: "true", label: "false"}, fenced: true},
+		"nor with False for false":           {change: scheduledBy(""), server: fenceServer{allNamespaces: "true", label: "False"}, fenced: true},
+		"but the pods opt out":               {change: optingOut, server: fenceServer{allNamespaces: "true"}, fenced: true},
 		"but the pods name another":          {change: scheduledBy("volcano"), server: fenceServer{allNamespaces: "true"}, fenced: true},
 		"it is the default in the namespace": {change: scheduledBy("default-scheduler"), server: fenceServer{allNamespaces: "false", label: "true"}},
 		"it is the default in others":        {change: scheduledBy(""), server: fenceServer{allNamespaces: "false"}, fenced: true},

@@ -60,6 +60,9 @@ func TestNewPodsGetTheSchedulerOfTheirNamespace(t *testing.T) {
 		{"another value of the label", podIn("misspelt"), kubeScheduler, droverScheduler},
 		{"a namespace that opts out", podIn("out"), kubeScheduler, kubeScheduler},
 		{"False for false", podIn("capital"), kubeScheduler, kubeScheduler},
+		{"a pod that opts out", podIn("in", withSchedulerLabel("false")), kubeScheduler, kubeScheduler},
+		{"a pod with False for false", podIn("in", withSchedulerLabel("False")), kubeScheduler, kubeScheduler},
+		{"a pod cannot opt in", podIn("out", withSchedulerLabel("true")), kubeScheduler, kubeScheduler},
 		{"kube-system", podIn("kube-system"), kubeScheduler, kubeScheduler},
 		{"Drover's namespace", podIn(system), kubeScheduler, kubeScheduler},
 		{"a DaemonSet", podIn("in", ofDaemonSet), droverScheduler, droverScheduler},
@@ -103,8 +106,9 @@ func TestTheFenceFollowsTheNewSchedulerInEitherOrder(t *testing.T) {
 		onDroversNodes    = droverScheduler + ": karpenter.sh/nodepool DoesNotExist, karpenter.sh/nodepool In"
 		onKarpentersNodes = kubeScheduler + ": fleet.lucy.sh/provisioned DoesNotExist"
 	)
-	pods := []*corev1.Pod{podIn("in"), podIn("default"), podIn("in", withPriority("system-cluster-critical")), podIn("in", ofDaemonSet)}
-	want := []string{onDroversNodes, onKarpentersNodes, onKarpentersNodes, droverScheduler + ": "}
+	pods := []*corev1.Pod{podIn("in"), podIn("default"), podIn("in", withPriority("system-cluster-critical")), podIn("in", ofDaemonSet),
+		podIn("in", withSchedulerLabel("false"))}
+	want := []string{onDroversNodes, onKarpentersNodes, onKarpentersNodes, droverScheduler + ": ", onKarpentersNodes}
 
 	for _, order := range [][][]string{
 		{{defaultSchedulerPolicy}, {fencePolicy}},
@@ -126,6 +130,10 @@ func TestTheFenceFollowsTheNewSchedulerInEitherOrder(t *testing.T) {
 			t.Errorf("order %v (-want +got):\n%s", order, diff)
 		}
 	}
+}
+
+func withSchedulerLabel(value string) func(*corev1.Pod) {
+	return func(p *corev1.Pod) { metav1.SetMetaDataLabel(&p.ObjectMeta, "drover.sh/scheduler", value) }
 }
 
 // bindOnly binds these of the two policies, and waits until the API server applies no other.

@@ -25,9 +25,10 @@ type Fence struct {
 	SetsScheduler func(namespace string) bool
 }
 
-// Applies reports whether the fence keeps pods with this spec off Drover's nodes. nodeLabels are those that Kueue adds to the node selector.
+// Applies reports whether the fence keeps the pods of a template off Drover's nodes. nodeLabels are those that Kueue adds to the node selector.
 // The fence does not change a pod that asks for Drover's nodes by their label.
-func (f Fence) Applies(namespace string, spec *corev1.PodSpec, nodeLabels map[string]string) bool {
+func (f Fence) Applies(namespace string, template *corev1.PodTemplateSpec, nodeLabels map[string]string) bool {
+	spec := &template.Spec
 	if !f.Installed || spec.SchedulerName == Scheduler {
 		return false
 	}
@@ -39,7 +40,7 @@ func (f Fence) Applies(namespace string, spec *corev1.PodSpec, nodeLabels map[st
 	if selectedByPod || selectedByFlavor || len(operatorsOf(spec)) > 0 {
 		return false
 	}
-	return !f.getsScheduler(namespace, spec)
+	return optsOut(template.Labels) || !f.getsScheduler(namespace, spec)
 }
 
 // getsScheduler follows manifests/chart/scheduler/default_scheduler.yaml.
@@ -47,6 +48,11 @@ func (f Fence) getsScheduler(namespace string, spec *corev1.PodSpec) bool {
 	namesNone := spec.SchedulerName == "" || spec.SchedulerName == corev1.DefaultSchedulerName
 	isSystemPod := namespace == metav1.NamespaceSystem || strings.HasPrefix(spec.PriorityClassName, "system-")
 	return f.SetsScheduler != nil && namesNone && !isSystemPod && f.SetsScheduler(namespace)
+}
+
+// optsOut reports whether the labels of a pod or a namespace keep it from scheduler.defaultFor.
+func optsOut(labels map[string]string) bool {
+	return strings.EqualFold(labels[labelScheduler], "false")
 }
 
 // HasApplied reports whether a pod has the node affinity of the fence.

@@ -3,6 +3,7 @@ package fence
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -19,7 +20,7 @@ const (
 	policyName = "drover-karpenter-fence"
 	// allNamespaces is a variable that the policy has only with scheduler.defaultFor. Its expression is "true" or "false".
 	allNamespaces = "allNamespaces"
-	// labelScheduler selects the namespaces for scheduler.defaultFor.
+	// labelScheduler selects the namespaces for scheduler.defaultFor, and lets a pod opt out.
 	labelScheduler = "drover.sh/scheduler"
 
 	// period is how long an answer of the API server is used.
@@ -89,7 +90,7 @@ func (r *Reader) selects(ctx context.Context, name string, all bool) bool {
 		ctrl.LoggerFrom(ctx).Error(err, "Cannot read the labels of a namespace", "namespace", name)
 	}
 	if all {
-		return namespace.Labels[labelScheduler] != "false"
+		return !optsOut(namespace.Labels)
 	}
-	return namespace.Labels[labelScheduler] == "true"
+	return strings.EqualFold(namespace.Labels[labelScheduler], "true")
 }

@@ -141,7 +141,7 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 	}
 	out.Levels = c.levelsOf(set.Assignment)
 	out.Spread = podsets.SpreadOf(wl.Namespace, set.Template)
-	if c.Fence.Applies(wl.Namespace, &set.Template.Spec, set.NodeLabels) {
+	if c.Fence.Applies(wl.Namespace, set.Template, set.NodeLabels) {
 		out.Fenced = true
 		out.Concerned = false
 	}

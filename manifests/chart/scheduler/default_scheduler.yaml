@@ -30,11 +30,14 @@ spec:
   # The API server has already set default-scheduler in a pod that names none. Mirror pods have a nodeName.
   - name: needsDefaultScheduler
     expression: "object.spec.schedulerName == 'default-scheduler' && object.spec.?nodeName.orValue('') == ''"
+  # Policies run before webhooks. A pod opts out if a webhook has to give it another scheduler.
+  - name: optsOut
+    expression: "object.metadata.?labels[?'drover.sh/scheduler'].orValue('').lowerAscii() == 'false'"
   mutations:
   - patchType: JSONPatch
     jsonPatch:
       expression: >-
-        variables.inSelectedNamespace && !variables.isSystemPod && variables.needsDefaultScheduler ?
+        variables.inSelectedNamespace && !variables.isSystemPod && variables.needsDefaultScheduler && !variables.optsOut ?
         [JSONPatch{op: "replace", path: "/spec/schedulerName", value: "drover-scheduler"}] : []
 ---
 apiVersion: admissionregistration.k8s.io/v1
