@@ -221,7 +221,7 @@ func (s *StoryRun) newGroup(name string) (group *process.Group) {
 	return group
 }
 
-// awaitMembers waits until n members own all Virtual Nodes and the number of Children is right.
+// awaitMembers waits until n members own all Virtual Nodes in equal shares, and the number of Children is right.
 func (s *StoryRun) awaitMembers(n int32, children int) {
 	s.Await(fmt.Sprintf("%d members own all Virtual Nodes, and there are %d Children", n, children), func(*Snapshot) bool {
 		var group lbv1alpha1.WatchGroup
@@ -230,6 +230,14 @@ func (s *StoryRun) awaitMembers(n int32, children int) {
 		err := errors.Join(s.p.client.Get(s.ctx, client.ObjectKey{Namespace: s.namespace, Name: "parents"}, &group),
 			s.p.client.List(s.ctx, &existing, client.InNamespace(s.namespace)))
 		existing.Items = slices.DeleteFunc(existing.Items, func(o metav1.PartialObjectMetadata) bool { return o.DeletionTimestamp != nil })
-		return err == nil && group.Status.Members == n && group.Status.Owned == group.Spec.VirtualNodes && len(existing.Items) == children
+		return err == nil && group.Status.Members == n && group.Status.Owned == group.Spec.VirtualNodes && len(existing.Items) == children &&
+			s.eachMemberOwns(group.Spec.VirtualNodes/n)
 	})
+}
+
+// eachMemberOwns reports whether no member owns fewer Virtual Nodes than share. The first member owns all until the others get theirs.
+func (s *StoryRun) eachMemberOwns(share int32) bool {
+	var list lbv1alpha1.VirtualNodeSliceList
+	err := s.p.client.List(s.ctx, &list, client.InNamespace(s.namespace))
+	return err == nil && !slices.ContainsFunc(list.Items, func(slice lbv1alpha1.VirtualNodeSlice) bool { return slice.Spec.Counts.Owned < share })
 }
