@@ -194,7 +194,7 @@ func (c *cluster) admit(pod *corev1.Pod) *corev1.Pod {
 	var admitted *corev1.Pod
 	c.until("the API server accepts a pod in "+pod.Namespace, func(ctx context.Context) string {
 		admitted = &corev1.Pod{Spec: *pod.Spec.DeepCopy(),
-			ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, OwnerReferences: pod.OwnerReferences}}
+			ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, Labels: pod.Labels, OwnerReferences: pod.OwnerReferences}}
 		return message(c.client.Create(ctx, admitted, client.DryRunAll))
 	})
 	return admitted
