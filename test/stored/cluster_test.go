@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -168,7 +167,11 @@ func (c *cluster) objectsKeepEveryValue(t *testing.T) {
 		if stored.Object["status"] != nil {
 			must(t, c.Status().Update(t.Context(), o))
 		}
-		content := maps.Clone(stored.Object)
+		content := stored.DeepCopy().Object
+		if stored.GetKind() == "CapacityCheckConfig" {
+			// The check now goes on without the autoscaler, so this field is gone. Its objects have to load, with all other values.
+			unstructured.RemoveNestedField(content, "spec", "onStale")
+		}
 		for _, field := range []string{"apiVersion", "kind", "metadata"} {
 			delete(content, field)
 		}
