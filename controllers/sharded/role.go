@@ -71,8 +71,8 @@ func onLeaderBecauseOfOptIn(k *kind) role {
 	return onLeader("%s has optIn %s, so some objects of its For have no member", k.resource, k.optIn)
 }
 
-// roleOfBuilder returns the role of a controller whose author has asked for sharding by kind k. With optIn Annotated, the users choose which
-// objects are reconciled. With Owned, nobody would notice the objects that are left out.
+// roleOfBuilder returns the role of a controller whose author has asked for sharding by kind k. With optIn Annotated, it is sharded: users
+// annotate the objects that need a reconcile. With optIn Owned, it runs on the leader, because no member owns an object without an owner.
 func (c *managedController) roleOfBuilder(member *groupCache, k *kind) (role, error) {
 	switch {
 	case k.optIn != lbv1alpha1.OptInOwned:

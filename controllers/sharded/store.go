@@ -18,8 +18,9 @@ const (
 	// deletedTTL is how long the store remembers the Virtual Node of a deleted object. Controllers may still have requests for such an
 	// object, so this is longer than the maximum back-off of a work queue.
 	deletedTTL = time.Hour
-	// createdTTL is how long the store expects the watch to report an object that this member has created.
-	createdTTL = time.Minute
+	// createdTTL only frees memory. The resourceVersions of the caches decide when Get finds a new object, so this is longer than any delay
+	// of a watch.
+	createdTTL = time.Hour
 )
 
 // A transferStage is the progress of a cached object's transfer to another Virtual Node.
