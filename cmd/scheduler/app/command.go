@@ -10,12 +10,15 @@ import (
 	"github.com/spf13/cobra"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	cliflag "k8s.io/component-base/cli/flag"
+	"k8s.io/component-base/cli/globalflag"
+	"k8s.io/component-base/logs"
 	"k8s.io/component-base/metrics/legacyregistry"
 	_ "k8s.io/component-base/metrics/prometheus/clientgo" // metrics of the API client
 	_ "k8s.io/component-base/metrics/prometheus/version"  // metric with the build's version
+	"k8s.io/component-base/term"
 	"k8s.io/component-base/version/verflag"
-	kubescheduler "k8s.io/kubernetes/cmd/kube-scheduler/app"
-	"k8s.io/kubernetes/pkg/scheduler/framework/runtime"
+	kubeoptions "k8s.io/kubernetes/cmd/kube-scheduler/app/options"
 
 	"github.com/drover-sh/drover/internal/base/component"
 	"github.com/drover-sh/drover/internal/base/decoding"
@@ -32,37 +35,52 @@ var prepareGates = sync.OnceFunc(func() { utilruntime.Must(featuregates.Prepare(
 // NewCommand returns the command drover-scheduler, with kube-scheduler's flags. Pass it to Run of k8s.io/component-base/cli.
 func NewCommand(options ...Option) *cobra.Command {
 	prepareGates()
-	var command *cobra.Command
-	configFile := func() string { return command.Flag("config").Value.String() }
-	command = kubescheduler.NewSchedulerCommand(func(registry runtime.Registry) error {
-		return registerPlugins(registry, configFile, options)
-	})
-	command.Use = "drover-scheduler"
-	run := command.RunE
-	command.RunE = func(c *cobra.Command, args []string) error {
-		// The flag is kube-scheduler's, which handles its other values, such as raw.
-		if c.Flag("version").Value.String() == string(verflag.VersionTrue) {
-			_, err := fmt.Fprintln(c.OutOrStdout(), c.Name(), "version", version.Get())
+	flags := kubeoptions.NewOptions()
+	command := &cobra.Command{
+		Use: "drover-scheduler",
+		Long: "drover-scheduler is kube-scheduler with Drover's plugins. It schedules the pods that name one of its profiles,\n" +
+			"and writes a CapacityRequest for each pod that fits on no node.",
+		Args: cobra.NoArgs,
+		// This applies --feature-gates and --emulated-version.
+		PersistentPreRunE: func(*cobra.Command, []string) error { return flags.ComponentGlobalsRegistry.Set() },
+		RunE: func(c *cobra.Command, _ []string) error {
+			// The flag is kube-scheduler's, which handles its other values, such as raw.
+			if c.Flag("version").Value.String() == string(verflag.VersionTrue) {
+				_, err := fmt.Fprintln(c.OutOrStdout(), c.Name(), "version", version.Get())
+				return err
+			}
+			applyLogFormat(c)
+			if err := component.LimitMemory(c.Context()); err != nil {
+				return err
+			}
+			if err := checkOneDocument(flags.ConfigFile); err != nil {
+				return err
+			}
+			err := setGates(c)
+			if err == nil {
+				err = run(c, flags, options)
+			}
+			// Errors of kube-scheduler about its configuration do not name the file.
+			if file := flags.ConfigFile; err != nil && file != "" && !strings.Contains(err.Error(), file) {
+				return fmt.Errorf("running with configuration file %s: %w", file, err)
+			}
 			return err
-		}
-		applyLogFormat(c)
-		if err := component.LimitMemory(c.Context()); err != nil {
-			return err
-		}
-		if err := checkOneDocument(configFile()); err != nil {
-			return err
-		}
-		err := setGates(c)
-		if err == nil {
-			err = run(c, args)
-		}
-		// Errors of kube-scheduler about its configuration do not name the file.
-		if file := configFile(); err != nil && file != "" && !strings.Contains(err.Error(), file) {
-			return fmt.Errorf("running with configuration file %s: %w", file, err)
-		}
-		return err
+		},
 	}
+	addFlags(command, flags.Flags)
 	return command
+}
+
+// addFlags adds the global flags to the sections, and all sections to the command and its help.
+func addFlags(command *cobra.Command, sections *cliflag.NamedFlagSets) {
+	global := sections.FlagSet("global")
+	verflag.AddFlags(global)
+	globalflag.AddGlobalFlags(global, command.Name(), logs.SkipLoggingConfigurationFlags())
+	for _, name := range sections.Order {
+		command.Flags().AddFlagSet(sections.FlagSet(name))
+	}
+	width, _, _ := term.TerminalSize(command.OutOrStdout()) // without a terminal it is 0, and lines are not wrapped
+	cliflag.SetUsageAndHelpFunc(command, *sections, width)
 }
 
 // checkOneDocument refuses a configuration file with a second document, which kube-scheduler would drop.

@@ -1,0 +1,14 @@
+//go:build kubernetes1.37
+
+package app
+
+import (
+	"k8s.io/client-go/tools/cache"
+	kubeoptions "k8s.io/kubernetes/cmd/kube-scheduler/app/options"
+)
+
+// nameInformers gives the informers the name that they have in kube-scheduler's metrics.
+func nameInformers(flags *kubeoptions.Options) (err error) {
+	flags.InformerName, err = cache.NewInformerName("kube-scheduler")
+	return err
+}
