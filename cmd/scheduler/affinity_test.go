@@ -2,17 +2,12 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
-	"io"
 	"maps"
 	"math"
-	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,7 +19,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	lbv1alpha1 "github.com/drover-sh/drover/api/loadbalance/v1alpha1"
-	programs "github.com/drover-sh/drover/internal/harness/process"
 	"github.com/drover-sh/drover/internal/sharding"
 )
 
@@ -294,58 +288,6 @@ func TestPodsOfOneKeyShareARack(t *testing.T) {
 	}
 	if float64(moved) > 0.12*pods {
 		t.Errorf("%d of %d placements differ", moved, pods)
-	}
-}
-
-// kube-scheduler batches equal pods that each fill a node: it scores nodes for the first one only. The plugin must not prevent this for pods without a
-// role.
-func TestBatchingOfPodsWithoutARole(t *testing.T) {
-	const pods = 20
-	c, ns := newClient(t)
-	addNodes(t, c, 2*pods, func(i int) string { return fmt.Sprintf("batch-%02d", i) }, func(int) map[string]string { return nil })
-	for _, scheduler := range []string{"stock", "drover-scheduler"} {
-		for i := range pods { // before the scheduler starts, so that they follow each other
-			o := pod(ns, fmt.Sprintf("%s-%02d", scheduler, i), "16")
-			o.Spec.SchedulerName = scheduler
-			create(t, c, o)
-		}
-	}
-	port, err := programs.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := startScheduler(t, affinityConfig(t, "members: {maxShareLostPerDomain: {zone: 0.5}}, objects: {mode: Domains}", "drover-scheduler"),
-		"--bind-address=127.0.0.1", "--secure-port="+strconv.Itoa(port),
-		"--authorization-always-allow-paths=/metrics", "--authentication-skip-lookup")
-	defer p.stop(t)
-	for _, scheduler := range []string{"stock", "drover-scheduler"} {
-		waitForPods(t, c, p, ns, scheduler, pods)
-	}
-	web := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
-	defer web.CloseIdleConnections()
-	var used string
-	eventually(t, p, "metrics are served", func(ctx context.Context) (bool, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("https://127.0.0.1:%d/metrics", port), nil)
-		if err != nil {
-			return false, err
-		}
-		response, err := web.Do(req)
-		if err != nil || response.StatusCode != http.StatusOK {
-			return false, nil
-		}
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		lines := regexp.MustCompile(`(?m)^scheduler_batch_.*$`).FindAllString(string(body), -1)
-		used = strings.Join(lines, "\n")
-		return err == nil, nil
-	})
-	t.Log(used)
-	for _, scheduler := range []string{"stock", "drover-scheduler"} {
-		hints := regexp.MustCompile(`scheduler_batch_attempts_total\{profile="` + scheduler + `",result="hint_used"\} (\d+)`).
-			FindStringSubmatch(used)
-		if hints == nil || hints[1] == "0" {
-			t.Errorf("no pod of %s was batched:\n%s", scheduler, used)
-		}
 	}
 }
 

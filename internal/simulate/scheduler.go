@@ -33,6 +33,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/scheduling"
 	"github.com/drover-sh/drover/manifests"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
@@ -244,7 +245,7 @@ func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev
 	requests := podneeds.RequestsOf(&pod.Spec)
 	cpu := requests[corev1.ResourceCPU]
 	memory := requests[corev1.ResourceMemory]
-	enough := max(100, len(nodes)*cmp.Or(s.percentage, max(5, 50-len(nodes)/125))/100)
+	enough := scheduling.FeasibleNodesToFind(len(nodes), s.percentage)
 	for seen := 0; seen < len(nodes) && len(feasible) < enough; seen++ {
 		info := nodes[s.next%len(nodes)]
 		s.next = (s.next + 1) % len(nodes)

@@ -29,7 +29,7 @@ func (p *PlannedNodes) PreScore(_ context.Context, state fwk.CycleState, pod *co
 		state.Write(preferredNodesKey, nodeNamesState{Set: preferred})
 		return nil
 	}
-	onlyNode := p.onlyNodeOf(pod)
+	onlyNode := p.onlyNodeOf(state, pod)
 	if onlyNode != "" {
 		state.Write(onlyNodeKey, onlyNodeState(onlyNode))
 	}

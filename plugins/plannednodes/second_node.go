@@ -7,6 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	fwk "k8s.io/kube-scheduler/framework"
+
+	"github.com/drover-sh/drover/internal/scheduling/podindex"
 )
 
 // secondNodeScore is added for each node that would be the second one of a service without a rule. At the plugin's weight of 10 in the
@@ -24,12 +26,13 @@ type onlyNodeState string
 func (s onlyNodeState) Clone() fwk.StateData { return s }
 
 // onlyNodeOf returns the node that runs all other replicas of a pod with the default spread. It is empty if they run on no node, or on several.
-func (p *PlannedNodes) onlyNodeOf(pod *corev1.Pod) (name string) {
+func (p *PlannedNodes) onlyNodeOf(state fwk.CycleState, pod *corev1.Pod) (name string) {
 	owner := defaultSpreadOwner(pod)
 	if owner == "" {
 		return ""
 	}
-	nodes, err := p.handle.SnapshotSharedLister().NodeInfos().List()
+	const enough = 2
+	nodes, err := podindex.NodesWithPodsOf(state, p.handle.SnapshotSharedLister().NodeInfos(), pod.Namespace, owner, enough)
 	if err != nil {
 		return ""
 	}

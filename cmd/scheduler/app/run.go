@@ -26,7 +26,7 @@ func run(c *cobra.Command, flags *kubeoptions.Options, options []Option) error {
 
 	ctx := server.SetupSignalContext()
 	configFile := func() string { return flags.ConfigFile }
-	config, scheduler, err := kubescheduler.Setup(ctx, flags, func(registry runtime.Registry) error {
+	config, scheduler, err := setUp(ctx, flags, func(registry runtime.Registry) error {
 		return registerPlugins(registry, configFile, options)
 	})
 	if err != nil {
