@@ -5,7 +5,8 @@
 // BenchmarkPlugin measures by how much the plugins CapacityRequest and PlannedNodes slow down the scheduler. Start reading there.
 // BenchmarkAffinity does the same for the plugin VNAffinity and pods that it does not affect.
 //
-// BenchmarkSchedulerCPU compares the CPU time per pod of drover-scheduler with kube-scheduler's, for ten loads: `make bench-scheduler`.
+// BenchmarkSchedulerCPU, in internal/schedulers, compares the CPU time and the speed of drover-scheduler with kube-scheduler's:
+// `make bench-scheduler`.
 //
 // These benchmarks measure sharded controllers, with the real coordinator and the sample controller of examples/parentchild:
 //

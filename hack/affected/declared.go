@@ -17,6 +17,7 @@ var declared = map[string]inputs{
 	"test/adoption":               {packages: []string{"cmd/coordinator"}},
 	"test/chaos":                  {packages: []string{"cmd/coordinator", "examples/parentchild"}},
 	"internal/harness/multikueue": {packages: programs},
+	"bench/internal/schedulers":   {packages: []string{"cmd/scheduler"}},
 
 	// Tests also apply manifests that only a command in the docs names.
 	"internal/harness/controlplane":       {paths: []string{"hack/controlplane", "manifests"}},
