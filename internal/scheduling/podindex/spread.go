@@ -16,7 +16,6 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/pkg/scheduler/apis/config"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/helper"
-	"k8s.io/utils/ptr"
 )
 
 // spreadRule is the rule of PodTopologySpread. The plugin counts the pods that the constraints select.
@@ -62,19 +61,19 @@ func defaultSelectorOf(handle fwk.Handle) func(*corev1.Pod) labels.Selector {
 }
 
 func (r *spreadRule) showForFilter(v *View, pod *corev1.Pod) {
-	if constraints := r.showCounted(v, pod, corev1.DoNotSchedule); len(constraints) > 0 {
-		showEmptyDomains(v, pod, constraints)
+	if r.showCounted(v, pod, corev1.DoNotSchedule) {
+		showEmptyDomains(v, pod)
 	}
 }
 
 func (r *spreadRule) showForScore(v *View, pod *corev1.Pod) {
-	if constraints := r.showCounted(v, pod, corev1.ScheduleAnyway); len(constraints) > 0 {
+	if r.showCounted(v, pod, corev1.ScheduleAnyway) {
 		v.addNode(v.cluster.nodes[0]) // without any node, PreScore skips Score
 	}
 }
 
-// showCounted adds the pods that the pod's constraints with this action can count, and returns these constraints.
-func (r *spreadRule) showCounted(v *View, pod *corev1.Pod, action corev1.UnsatisfiableConstraintAction) []*corev1.TopologySpreadConstraint {
+// showCounted adds the pods that the pod's constraints with this action can count, and reports whether there is such a constraint.
+func (r *spreadRule) showCounted(v *View, pod *corev1.Pod, action corev1.UnsatisfiableConstraintAction) bool {
 	constraints := withAction(pod.Spec.TopologySpreadConstraints, action)
 	for _, c := range constraints {
 		v.addSelected(selectionOf(c.LabelSelector, pod.Namespace))
@@ -85,7 +84,7 @@ func (r *spreadRule) showCounted(v *View, pod *corev1.Pod, action corev1.Unsatis
 	for _, c := range constraints {
 		v.addTopologyKey(c.TopologyKey)
 	}
-	return constraints
+	return len(constraints) > 0
 }
 
 func (r *spreadRule) showCountedByDefault(v *View, pod *corev1.Pod, action corev1.UnsatisfiableConstraintAction) []*corev1.TopologySpreadConstraint {
@@ -110,16 +109,13 @@ func withAction(all []corev1.TopologySpreadConstraint, action corev1.Unsatisfiab
 	return some
 }
 
-// showEmptyDomains adds nodes without counted pods. The plugin then finds the same least count as in the whole cluster, and as many
-// domains as minDomains asks for.
-func showEmptyDomains(v *View, pod *corev1.Pod, constraints []*corev1.TopologySpreadConstraint) {
+// showEmptyDomains adds nodes without counted pods. The plugin then finds the same least count as in the whole cluster. If the view
+// lacks a domain, that count is 0, so minDomains makes no difference.
+func showEmptyDomains(v *View, pod *corev1.Pod) {
 	grouping := v.cluster.grouping(v.topologyKeys, byInclusionPolicies(pod))
 	perGroup := 1
 	if grouping.mergesHosts {
 		perGroup = 2 // one stays empty when a nominated pod is added to the other
-		for _, c := range constraints {
-			perGroup = max(perGroup, int(ptr.Deref(c.MinDomains, 0)))
-		}
 	}
 	for _, members := range grouping.members {
 		enough := len(v.nodes) + perGroup

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/go-logr/logr"
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 	fwk "k8s.io/kube-scheduler/framework"
+	"k8s.io/kubernetes/pkg/scheduler/framework"
 
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
@@ -26,6 +28,22 @@ func (s *side) addNodes(count int) {
 
 func smallPod(name string) *builders.PodBuilder {
 	return builders.Pod("ns", name).UID(name).Label("app", "web").Requests("cpu", "1")
+}
+
+func spreadPod(topologyKey string) *corev1.Pod {
+	return smallPod("spread").SpreadConstraint(corev1.TopologySpreadConstraint{
+		MaxSkew: 1, TopologyKey: topologyKey, WhenUnsatisfiable: corev1.DoNotSchedule, NodeTaintsPolicy: new(corev1.NodeInclusionPolicyHonor),
+		LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
+	}).Obj()
+}
+
+// expectFeasible fails unless both schedulers find so many feasible nodes.
+func (w twins) expectFeasible(t *testing.T, pod *corev1.Pod, want int) {
+	t.Helper()
+	kube := w.kube.try(pod).Feasible
+	if got := w.drover.try(pod).Feasible; got != want || kube != want {
+		t.Errorf("%d nodes are feasible, and %d for kube-scheduler; want %d", got, kube, want)
+	}
 }
 
 // countingFilter counts the calls that the search makes without the framework.
@@ -88,13 +106,43 @@ func TestASpreadIsCheckedForFewNodesOfEachZone(t *testing.T) {
 			spread = count(&f.plugin)
 		}
 	}
-	got := s.try(smallPod("second").SpreadConstraint(corev1.TopologySpreadConstraint{
-		MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.DoNotSchedule,
-		LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
-	}).Obj())
+	got := s.try(spreadPod(corev1.LabelTopologyZone))
 	// The view has the node of the first pod, and an empty node of each zone. Each zone has one more call for all its other nodes.
 	if got.Feasible != 60 || spread.calls != 7 {
 		t.Errorf("%d nodes are feasible after %d calls, want 60 after 7", got.Feasible, spread.calls)
+	}
+}
+
+func TestASpreadByHostCountsANominatedPodOnAnyEmptyHost(t *testing.T) {
+	for nominated := range 4 {
+		w := newTwins(t, "")
+		info, _ := framework.NewPodInfo(smallPod("nominated").Obj())
+		w.each(func(s *side) {
+			s.addNodes(4)
+			s.nominated.byNode[nodeName(nominated)] = []fwk.PodInfo{info}
+		})
+		w.expectFeasible(t, spreadPod(corev1.LabelHostname), 3)
+	}
+}
+
+func TestAnEmptyZoneCountsWhileOneOfItsNodesHasNoTaint(t *testing.T) {
+	w := newTwins(t, "")
+	w.each(func(s *side) {
+		s.addNodes(6)
+		s.addPod(smallPod("a").Node(nodeName(1)).Obj())
+		s.addPod(smallPod("b").Node(nodeName(2)).Obj())
+	})
+	pod := spreadPod(corev1.LabelTopologyZone)
+	w.expectFeasible(t, pod, 2)
+	for _, step := range []struct{ node, feasible int }{{0, 1}, {3, 4}} {
+		w.each(func(s *side) {
+			info, err := s.nodeInfos().Get(nodeName(step.node))
+			s.must(err)
+			tainted := info.Node().DeepCopy()
+			tainted.Spec.Taints = []corev1.Taint{{Key: "team", Effect: corev1.TaintEffectNoSchedule}}
+			s.sched.Cache.UpdateNode(logr.Discard(), info.Node(), tainted)
+		})
+		w.expectFeasible(t, pod, step.feasible)
 	}
 }
 
