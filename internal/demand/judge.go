@@ -79,6 +79,15 @@ var volumeInUseRejection = podneeds.Rejection{
 // Decide returns whether a new node could help the pod. The rejections argument lists the scheduler's reasons for rejecting the existing
 // nodes. Pass nil if the reasons are unknown.
 func (j *Judge) Decide(pod *corev1.Pod, rejections []podneeds.Rejection) podneeds.Decision {
+	return j.decide(pod, rejections, j.Offerings())
+}
+
+// CanUse reports whether a new node of one of these offerings could help the pod.
+func (j *Judge) CanUse(pod *corev1.Pod, offerings []podneeds.Template) bool {
+	return len(offerings) > 0 && j.decide(pod, nil, offerings).Request
+}
+
+func (j *Judge) decide(pod *corev1.Pod, rejections []podneeds.Rejection, offerings []podneeds.Template) podneeds.Decision {
 	if j.hasExclusiveVolumeInUse(pod) {
 		rejections = append(slices.Clone(rejections), volumeInUseRejection)
 	}
@@ -89,7 +98,7 @@ func (j *Judge) Decide(pod *corev1.Pod, rejections []podneeds.Rejection) podneed
 	claims := withoutSharing.resolveClaims(pod)
 	return j.Devices.classify(claims.addTo(pod), podneeds.Facts{
 		Rejections:    rejections,
-		Templates:     j.Offerings(),
+		Templates:     offerings,
 		Volumes:       slices.Concat(j.Volumes.Of(pod), claims.claimsAsVolumes),
 		Affinity:      j.describeAffinity(pod),
 		MissingClaims: claims.missingObjects,

@@ -33,6 +33,10 @@ type Options struct {
 	// Answer reports which new nodes the scheduler's filters reject for a pod. A nil result means "unknown", so an existing request keeps
 	// its exclusions. The default always returns nil.
 	Answer func(*corev1.Pod) *Answer
+	// Amend may change a pod's request before it is written. Optional.
+	Amend func(*corev1.Pod, *fleetv1alpha1.CapacityRequest)
+	// Hindered is an optional callback for a pod that cannot expect a node: it gets no request, or the filters reject all new nodes.
+	Hindered func(*corev1.Pod)
 	// Pending reports whether the pod is still pending. The default always returns true.
 	Pending func(*corev1.Pod) bool
 
@@ -82,6 +86,12 @@ func (o *Options) setDefaults() error {
 	}
 	if o.Written == nil {
 		o.Written = func(*fleetv1alpha1.CapacityRequest) {}
+	}
+	if o.Amend == nil {
+		o.Amend = func(*corev1.Pod, *fleetv1alpha1.CapacityRequest) {}
+	}
+	if o.Hindered == nil {
+		o.Hindered = func(*corev1.Pod) {}
 	}
 	if o.Pending == nil {
 		o.Pending = func(*corev1.Pod) bool { return true }

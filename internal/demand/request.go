@@ -55,6 +55,8 @@ func mergeSpec(spec *fleetv1alpha1.CapacityRequestSpec, desired fleetv1alpha1.Ca
 	spec.AntiAffinity = desired.AntiAffinity
 	spec.Joins = desired.Joins
 	spec.Avoids = desired.Avoids
+	// A pod waits for a new node only once.
+	spec.PreemptAfter = cmp.Or(spec.PreemptAfter, desired.PreemptAfter)
 	if shouldReplaceRequirements(existingProfile, desiredProfile) {
 		spec.Requirements = desired.Requirements
 		spec.Alternatives = desired.Alternatives

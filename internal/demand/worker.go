@@ -101,6 +101,7 @@ func (w *Writer) requestOrWarn(ctx context.Context, snapshot *podState) (result 
 	case !decision.Request:
 		return ResultRefused, w.warnOnce(ctx, pod, decision.Reason, "no new node can help the pod: "+decision.Message)
 	case w.isWaitingForQuota(pod):
+		w.opts.Hindered(pod)
 		return "", errOverQuota
 	}
 	if err := w.waitForRateLimit(ctx, snapshot.isFirstOfController); err != nil {

@@ -47,6 +47,7 @@ func (w *Writer) writeRequest(
 		profile.Exclusions = answer.Exclusions
 	}
 	request := RequestFor(pod, profile)
+	w.opts.Amend(pod, request)
 	tracing.Annotate(ctx, &request.ObjectMeta)
 	return w.createOrUpdate(ctx, pod, request, knowsExclusions)
 }
@@ -159,8 +160,9 @@ func (w *Writer) warnOrLog(ctx context.Context, pod *corev1.Pod, reason, note st
 }
 
 // warnOnce writes a warning event about the pod, unless the pod already has an event with this reason. If it returns an error, the caller
-// can retry.
+// can retry. Each warning says why the pod cannot expect a node.
 func (w *Writer) warnOnce(ctx context.Context, pod *corev1.Pod, reason, note string) error {
+	w.opts.Hindered(pod)
 	w.mu.Lock()
 	state := w.pods[pod.UID]
 	needsWarning := state != nil && state.needsWarning(reason)

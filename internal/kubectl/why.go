@@ -241,6 +241,7 @@ func (s *clusterSnapshot) explainPod(w *Why, pod *corev1.Pod) {
 	name := demand.Name(pod.Name, pod.UID)
 	for _, request := range all[*fleetv1alpha1.CapacityRequest](s.objects) {
 		if request.Namespace == pod.Namespace && request.Name == name {
+			s.explainNewNodeWait(w, request)
 			s.explainRequest(w, request)
 			return
 		}

@@ -28,6 +28,7 @@ func TestArgs(t *testing.T) {
 		{name: "negative burst", args: raw(head + `,"burst":-2}`), want: []string{"burst", "-2"}},
 		{name: "a bad namespace", args: raw(head + `,"namespaces":["ok","Not OK"]}`), want: []string{"namespaces[1]", "Not OK"}},
 		{name: "a short period", args: raw(head + `,"rewritePeriod":"1ms"}`), want: []string{"rewritePeriod", "1ms"}},
+		{name: "a negative wait", args: raw(head + `,"preferNewNodeFor":"-2m"}`), want: []string{"preferNewNodeFor", "-2m"}},
 		{name: "a negative period", args: raw(head + `,"shutdownGracePeriod":"-1s"}`), want: []string{"shutdownGracePeriod", "-1s"}},
 		{
 			name: "an error names all invalid fields", args: raw(head + `,"qps":-1,"burst":-2}`),

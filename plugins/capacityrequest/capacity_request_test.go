@@ -90,6 +90,16 @@ func (m *memory) Warn(_ context.Context, pod *corev1.Pod, reason, _ string, _ ti
 	return nil
 }
 
+func (m *memory) waitForSync() bool { return true }
+
+func (m *memory) upcomingNodes() []*fleetv1alpha1.UpcomingNode { return nil }
+
+func (m *memory) waitingRequestOf(pod *corev1.Pod) *fleetv1alpha1.CapacityRequest {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.requests[demand.Name(pod.Name, pod.UID)].DeepCopy()
+}
+
 func (m *memory) podNames() []string {
 	names := []string{}
 	for _, r := range m.requests {
@@ -160,7 +170,7 @@ func newRig(t *testing.T, o rigOptions) *rig {
 			var err error
 			r.plugin, err = newPlugin(&o.args, handle, dependencies{
 				requests: o.api, events: o.api, groups: o.groups, clock: clock.RealClock{}, logger: klog.FromContext(ctx),
-				templates: func() []*fleetv1alpha1.AvailableCapacity { return o.templates },
+				templates: func() []*fleetv1alpha1.AvailableCapacity { return o.templates }, launches: o.api,
 			})
 			return r.plugin, err
 		}))
@@ -522,8 +532,8 @@ func TestBoundPodIsForgotten(t *testing.T) {
 	bound := pod.DeepCopy()
 	bound.Spec.NodeName = "a"
 	for _, forget := range []func(){
-		func() { newPodEventHandler(r.plugin.writer).OnUpdate(pod, bound) },
-		func() { newPodEventHandler(r.plugin.writer).OnDelete(pod) },
+		func() { newPodEventHandler(r.plugin.writer, r.plugin.waits).OnUpdate(pod, bound) },
+		func() { newPodEventHandler(r.plugin.writer, r.plugin.waits).OnDelete(pod) },
 	} {
 		r.fail(t, pod, on(nodes, noCPU()))
 		forget()

@@ -11,7 +11,7 @@ import (
 )
 
 // watchPods adds the plugin's indexes and event handler to the scheduler's pod informer.
-func watchPods(informer cache.SharedIndexInformer, writer *demand.Writer) error {
+func watchPods(informer cache.SharedIndexInformer, writer *demand.Writer, waits *newNodeWaits) error {
 	indexers := cache.Indexers{
 		gangIndex:            gangIndexFunc,
 		cache.NamespaceIndex: cache.MetaNamespaceIndexFunc,
@@ -19,7 +19,7 @@ func watchPods(informer cache.SharedIndexInformer, writer *demand.Writer) error 
 	if err := addMissingIndexers(informer, indexers); err != nil {
 		return err
 	}
-	if _, err := informer.AddEventHandler(newPodEventHandler(writer)); err != nil {
+	if _, err := informer.AddEventHandler(newPodEventHandler(writer, waits)); err != nil {
 		return fmt.Errorf("watching pods: %w", err)
 	}
 	return nil
@@ -39,12 +39,13 @@ func addMissingIndexers(informer cache.SharedIndexInformer, indexers cache.Index
 	return nil
 }
 
-// newPodEventHandler returns a handler that removes bound and deleted pods from the writer.
-func newPodEventHandler(writer *demand.Writer) cache.ResourceEventHandler {
+// newPodEventHandler returns a handler that removes bound and deleted pods from the writer, and drops their waits.
+func newPodEventHandler(writer *demand.Writer, waits *newNodeWaits) cache.ResourceEventHandler {
 	return cache.ResourceEventHandlerFuncs{
 		UpdateFunc: func(_, newObj any) {
 			if pod, ok := newObj.(*corev1.Pod); ok && pod.Spec.NodeName != "" {
 				writer.Bound(pod)
+				waits.forget(pod.UID)
 			}
 		},
 		DeleteFunc: func(obj any) {
@@ -53,6 +54,7 @@ func newPodEventHandler(writer *demand.Writer) cache.ResourceEventHandler {
 			}
 			if pod, ok := obj.(*corev1.Pod); ok {
 				writer.Forget(pod.UID)
+				waits.forget(pod.UID)
 			}
 		},
 	}

@@ -39,7 +39,8 @@ var decodeArgs = configv1alpha1.DecodeArgs[configv1alpha1.CapacityRequestArgs]
 // Factory returns the plugin's factory.
 //
 // Both arguments may be nil. configFile returns the path of the scheduler's configuration file, which is added to error messages. onWritten
-// is called for each request that was written or is already up to date: see demand.Options.Written.
+// is called for each request that was written or is already up to date: see demand.Options.Written. It is called again when the
+// request's pod stops waiting for a new node, and may preempt.
 func Factory(
 	configFile func() string, onWritten func(*fleetv1alpha1.CapacityRequest),
 ) func(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) {
@@ -89,7 +90,11 @@ func newFromArgs(
 		p.exclusions.filterRunner.OfferingsChanged()
 		p.writer.Recheck()
 	})
+	launches := newLaunchInformers(client, args.CapacityNamespace, templates, func(request *fleetv1alpha1.CapacityRequest) {
+		p.waits.requestChanged(request)
+	})
 	deps := dependencies{
+		launches:  launches,
 		requests:  demand.NewRequests(client),
 		written:   onWritten,
 		events:    events,
@@ -114,7 +119,11 @@ func newFromArgs(
 		<-ctx.Done()
 		traces.Close()
 	}
-	p.start(ctx, groups.Run, templates.run, closeTracesOnShutdown)
+	loops := []func(context.Context){groups.Run, templates.run, closeTracesOnShutdown}
+	if args.PreferNewNodeFor.Duration > 0 {
+		loops = append(loops, launches.run)
+	}
+	p.start(ctx, loops...)
 	return p, nil
 }
 
@@ -125,6 +134,7 @@ type dependencies struct {
 	events    demand.Events
 	groups    demand.Groups
 	templates func() []*fleetv1alpha1.AvailableCapacity
+	launches  launchCache
 	tracer    trace.Tracer // optional
 	clock     clock.WithTicker
 	logger    klog.Logger
@@ -146,24 +156,29 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, deps
 	filterRunner := exclusions.NewFilterRunner(framework, deps.templates, judge.Profile, deps.clock)
 	isStillPending := stillPendingFunc(pods.Lister())
 
+	waits := newWaits(args.PreferNewNodeFor.Duration, handle, judge, deps)
+
 	options := writerOptions(args, deps)
 	options.Decide = judge.Decide
 	options.Describe = judge.Profile
 	options.Answer = filterRunner.Answer
 	options.Pending = isStillPending
+	options.Amend = waits.amendRequest
+	options.Hindered = waits.refuse
 	writer, err := demand.NewWriter(options)
 	if err != nil {
 		return nil, err
 	}
-	if err := watchPods(pods.Informer(), writer); err != nil {
+	if err := watchPods(pods.Informer(), writer, waits); err != nil {
 		return nil, err
 	}
-	return &CapacityRequest{
+	p := &CapacityRequest{
 		handle:           handle,
 		namespaces:       sets.New(args.Namespaces...),
 		podGroupFeatures: featuregates.PodGroupsOf(utilfeature.DefaultMutableFeatureGate),
 		writer:           writer,
 		gangs:            newGangRequester(pods.Informer().GetIndexer(), deps.groups, writer, judge.Decide),
+		waits:            waits,
 		exclusions: &exclusionUpdater{
 			filterRunner:   filterRunner,
 			writer:         writer,
@@ -172,7 +187,9 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, deps
 			clock:          deps.clock,
 			logger:         deps.logger,
 		},
-	}, nil
+	}
+	p.guard = newPreemptionGuard(p)
+	return p, nil
 }
 
 // writerOptions returns the writer's clients and limits. The caller adds the functions that inspect pods.
@@ -199,7 +216,7 @@ func writerOptions(args *configv1alpha1.CapacityRequestArgs, deps dependencies) 
 // start runs the plugin's background loops and the extra functions, each in its own goroutine. They run until ctx ends or Close is called.
 func (p *CapacityRequest) start(ctx context.Context, extra ...func(context.Context)) {
 	ctx, p.cancel = context.WithCancel(ctx)
-	for _, run := range append(extra, p.writer.Run, p.gangs.run, p.exclusions.run) {
+	for _, run := range append(extra, p.writer.Run, p.gangs.run, p.exclusions.run, p.waits.run) {
 		p.goroutines.Go(func() { run(ctx) })
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/capacity/preemption"
+	"github.com/drover-sh/drover/internal/demand/newnode"
 )
 
 // equivalenceKey is equal for pods that filters and preemption cannot tell apart. If the scheduler finds no node for one of them, it would
@@ -23,6 +24,15 @@ import (
 // A need is not enough for that. It only says what a pod requires of an empty node, but filters also compare a pod with the pods that
 // already run.
 type equivalenceKey [sha256.Size]byte
+
+// inPhase returns the key for a pod in this phase of a wait for a new node. The phase decides whether the pod may preempt. And a pod only
+// begins its wait when it is tried, so it must not be held for a pod that waits already.
+func (k equivalenceKey) inPhase(phase newnode.Phase) equivalenceKey {
+	if phase == newnode.NotBegun {
+		return k
+	}
+	return sha256.Sum256(append(k[:], byte(phase)))
+}
 
 // equivalence computes equivalenceKeys. The zero value is for a scheduler that has only the filters of Kubernetes and of Drover.
 type equivalence struct {

@@ -6,9 +6,12 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/capacity/preemption"
+	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
@@ -179,4 +182,42 @@ func TestAPodThatPreemptsStandsForNoOther(t *testing.T) {
 	if w.pods["s2"].failures == before {
 		t.Error("s2 was not tried")
 	}
+}
+
+// waitForNewNode reports the request of a pod that waits for a new node until this time.
+func (w *world) waitForNewNode(name string, until time.Time) {
+	pod := w.pods[name].pod
+	request := demand.RequestFor(pod, podneeds.ProfileOfPod(pod))
+	request.Spec.PreemptAfter = &metav1.Time{Time: until}
+	w.plugin.Requested(request)
+}
+
+// A pod only begins its own wait when it is tried.
+func TestAPodThatWaitsForANewNodeStandsForNoPodThatDoesNot(t *testing.T) {
+	w := newWorld()
+	w.create(cpuPod("s1", "1"), cpuPod("s2", "1"))
+	w.wait(3 * probePeriod)
+	w.enqueue(w.pods["s2"])
+	expect(t, w, "s2", "held")
+	before := w.pods["s2"].failures
+	w.waitForNewNode("s1", w.clock.Now().Add(time.Minute))
+	w.run()
+	if w.pods["s2"].failures == before {
+		t.Error("s2 was not tried")
+	}
+}
+
+func TestAPodIsNotHeldForItsMachineWhenItMayPreempt(t *testing.T) {
+	w := newWorld()
+	small := cpuPod("small", "1")
+	w.create(small)
+	until := w.clock.Now().Add(10 * time.Second)
+	w.waitForNewNode("small", until)
+	w.announce("slow", small, 1)
+	w.wait(10 * time.Second)
+	w.requeue()
+	expect(t, w, "small", "held")
+	w.waitForNewNode("small", until)
+	w.enqueue(w.pods["small"])
+	expect(t, w, "small", "pending")
 }

@@ -11,6 +11,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/demand/newnode"
 )
 
 // newEventHandler returns an informer's handler for objects of type T. It calls onSet for a new or changed object, and onDelete for a
@@ -107,12 +108,16 @@ func (p *PlannedNodes) deletePod(pod *corev1.Pod) {
 	}
 }
 
-// Requested records that a CapacityRequest was written.
+// Requested records that a CapacityRequest was written, or that its pod no longer waits for a new node.
 func (p *PlannedNodes) Requested(request *fleetv1alpha1.CapacityRequest) {
 	// Plans refer to the profile that the manager computes from the request, so compute it in the same way.
 	profile, err := podneeds.ProfileOf(request)
 	if err != nil {
 		return
 	}
-	p.plans.recordCapacityRequest(types.UID(request.Labels[fleetv1alpha1.LabelPodUID]), profile)
+	uid := types.UID(request.Labels[fleetv1alpha1.LabelPodUID])
+	p.plans.recordCapacityRequest(uid, profile)
+	if wait, found := newnode.WaitOf(request); found {
+		p.plans.recordNewNodeWait(uid, wait, p.clock.Now())
+	}
 }

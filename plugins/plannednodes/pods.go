@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/capacity/preemption"
+	"github.com/drover-sh/drover/internal/demand/newnode"
 )
 
 // needID identifies a need.
@@ -71,7 +72,9 @@ type trackedPod struct {
 	key  equivalenceKey
 	// hasCapacityRequest is true if the pod has a CapacityRequest.
 	hasCapacityRequest bool
-	waitReason         waitReason
+	// newNodeWait says whether the pod waits for a new node instead of preempting other pods. It is a part of the key.
+	newNodeWait newnode.Phase
+	waitReason  waitReason
 	// heldSince is since when the plugin has been responsible for retrying the pod. It is reset to zero when the scheduler tries the pod.
 	heldSince time.Time
 	// releasedAt is when the plugin activated the pod. It is reset to zero when the scheduler tries the pod.
@@ -198,7 +201,7 @@ func keyInputsDiffer(a, b *corev1.Pod) bool {
 // updateKey computes the pod's equivalenceKey again. If the key changes, the pod may have been held for others, or others for this pod. So
 // one pod with the old key and one with the new key are retried.
 func (t *planTracker) updateKey(p *trackedPod) {
-	key := t.equivalence.keyOf(p.pod)
+	key := t.equivalence.keyOf(p.pod).inPhase(p.newNodeWait)
 	if key == p.key {
 		return
 	}
@@ -356,4 +359,21 @@ func (t *planTracker) recordCapacityRequest(uid types.UID, profile podneeds.Prof
 	}
 	t.setNeed(p, id, profile.Group != nil)
 	p.hasCapacityRequest = true
+}
+
+// recordNewNodeWait records how far the pod is in its wait for a new node. At the end of that wait, the plugin CapacityRequest activates the
+// pod. It has to be tried then, even if its planned node is still being launched.
+func (t *planTracker) recordNewNodeWait(uid types.UID, wait newnode.Wait, now time.Time) {
+	phase := wait.PhaseAt(now)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.pods[uid]
+	if p == nil || phase <= p.newNodeWait {
+		return
+	}
+	p.newNodeWait = phase
+	t.updateKey(p)
+	if phase == newnode.Over && !p.assumed {
+		p.releasedAt = now
+	}
 }

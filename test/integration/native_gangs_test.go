@@ -81,6 +81,7 @@ func TestNativeGangs(t *testing.T) {
 		"beyond the stock":                 gangBeyondTheStock,
 		"without its PodGroup or a member": incompleteGang,
 		"preemption":                       gangThatPreempts,
+		"new nodes instead of lost work":   gangThatSparesAJob,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := startFleet(t, fleetOptions{nativeGangs: true, offerings: twoRackOfferings, autoscaler: oneAfterAnother})
@@ -167,7 +168,7 @@ func gangThatPreempts(t *testing.T) {
 	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "urgent-gang"}, Value: 1000}
 	create(t, class)
 	defer remove(t, class)
-	job(t, ns, "victim", 2, requests("cpu", "6"))
+	replicas(t, ns, "victim", 2, requests("cpu", "6"))
 	victim := waitRunning(t, ns, "victim", 2)[0]
 	job(t, ns, "train", 2, requests("cpu", "6"), priorityClass(class.Name), nativeGang(t, ns, "train", 2, "priorityClassName: "+class.Name))
 	waitRunning(t, ns, "train", 2)
@@ -177,6 +178,28 @@ func gangThatPreempts(t *testing.T) {
 	})
 	waitRunning(t, ns, "victim", 2)
 	waitNodes(t, 2)
+}
+
+func gangThatSparesAJob(t *testing.T) {
+	ns := namespace(t, "gang-spares")
+	twoOldRacks(t)
+	class := newUrgentClass(t, ns)
+	job(t, ns, "batch", 2, requests("cpu", "6"))
+	batch := waitRunning(t, ns, "batch", 2)
+	job(t, ns, "train", 2, requests("cpu", "6"), priorityClass(class), nativeGang(t, ns, "train", 2, "priorityClassName: "+class))
+	waitRunning(t, ns, "train", 2)
+	expectSpared(t, batch)
+	waitNodes(t, 2)
+}
+
+// From Kubernetes 1.37 on, each PodGroup preempts as a whole.
+func TestNativeGangsThatPreemptAsAWholeSpareAJob(t *testing.T) {
+	if !strings.HasSuffix(env.apis.PodGroups, "v1alpha2") {
+		t.Skip("TestNativeGangs has this case")
+	}
+	const gates = "scheduler.featureGates.GangScheduling=true,scheduler.featureGates.WorkloadAwarePreemption=true"
+	startFleet(t, fleetOptions{nativeGangs: true, offerings: twoRackOfferings, values: gates})
+	gangThatSparesAJob(t)
 }
 
 func TestNativeGangsThatAreIgnoredGetAWarning(t *testing.T) {

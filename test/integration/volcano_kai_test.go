@@ -16,7 +16,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/demand/gangs"
 	"github.com/drover-sh/drover/internal/demand/pending"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
@@ -26,7 +25,7 @@ type batchScheduler struct{ name, annotation, api string }
 
 var (
 	volcano = batchScheduler{"volcano", pending.AnnotationVolcano, "scheduling.volcano.sh/v1beta1"}
-	kai     = batchScheduler{"kai-scheduler", gangs.AnnotationKAI, "scheduling.run.ai/v2alpha2"}
+	kai     = batchScheduler{"kai-scheduler", pending.AnnotationKAI, "scheduling.run.ai/v2alpha2"}
 )
 
 // TestGangsOfVolcanoAndKAI writes what these schedulers would write.

@@ -21,6 +21,7 @@ func (a *CapacityRequestArgs) Default() {
 	setDefault(&a.Burst, 400)
 	setDefault(&a.CapacityNamespace, fleetv1alpha1.SystemNamespace)
 	setDuration(&a.TemplateFreshness, DefaultTemplateFreshness)
+	setDuration(&a.PreferNewNodeFor, 2*time.Minute)
 	setDuration(&a.RewritePeriod, 10*time.Minute)
 	setPointer(&a.Events, true)
 	setDuration(&a.ShutdownGracePeriod, 5*time.Second)
@@ -33,6 +34,7 @@ func (a *CapacityRequestArgs) Validate() field.ErrorList {
 		writeLimits(nil, a.QPS, a.Burst),
 		check(field.NewPath("capacityNamespace"), a.CapacityNamespace, validation.IsDNS1123Label),
 		atLeast(field.NewPath("templateFreshness"), a.TemplateFreshness, time.Second),
+		atLeast(field.NewPath("preferNewNodeFor"), a.PreferNewNodeFor, 0),
 		atLeast(field.NewPath("rewritePeriod"), a.RewritePeriod, time.Second),
 		atLeast(field.NewPath("shutdownGracePeriod"), a.ShutdownGracePeriod, 0),
 		a.Tracing.validate())

@@ -23,6 +23,9 @@ type CapacityRequestArgs struct {
 	// TemplateFreshness is the age of status.observedTime at which an AvailableCapacity is stale. While one of them is stale, a request is
 	// written even if none of them fits the pod. Without an observedTime it is never stale. Default 10m.
 	TemplateFreshness *metav1.Duration `json:"templateFreshness,omitempty"`
+	// PreferNewNodeFor is how long a pod waits for a new node instead of preempting a running Job or a member of a gang. It waits only if an
+	// offering in stock starts within this time. With 0, no pod waits. Default 2m.
+	PreferNewNodeFor *metav1.Duration `json:"preferNewNodeFor,omitempty"`
 	// RewritePeriod is how often the plugin checks that the request of a pending pod exists, and writes it again if it was deleted. Default 10m.
 	RewritePeriod *metav1.Duration `json:"rewritePeriod,omitempty"`
 	// Events turns on the events of pods that no new node can help. Default true.

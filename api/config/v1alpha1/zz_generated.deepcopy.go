@@ -204,6 +204,11 @@ func (in *CapacityRequestArgs) DeepCopyInto(out *CapacityRequestArgs) {
 		*out = new(v1.Duration)
 		**out = **in
 	}
+	if in.PreferNewNodeFor != nil {
+		in, out := &in.PreferNewNodeFor, &out.PreferNewNodeFor
+		*out = new(v1.Duration)
+		**out = **in
+	}
 	if in.RewritePeriod != nil {
 		in, out := &in.RewritePeriod, &out.RewritePeriod
 		*out = new(v1.Duration)

@@ -80,6 +80,10 @@ type AvailableCapacitySpec struct {
 	// +optional
 	SupportsAtomicProvisioning bool `json:"supportsAtomicProvisioning,omitempty"`
 
+	// DryRun is true if the autoscaler launches no nodes, whatever the stock: it has policy.dryRun, or no provider.
+	// +optional
+	DryRun bool `json:"dryRun,omitempty"`
+
 	// EstimatedProvisioningTime is the time from the launch of a node until it is Ready.
 	// +optional
 	EstimatedProvisioningTime *metav1.Duration `json:"estimatedProvisioningTime,omitempty"`

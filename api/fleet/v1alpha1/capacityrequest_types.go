@@ -94,6 +94,11 @@ type CapacityRequestSpec struct {
 	// Devices are the pod's ResourceClaims.
 	// +optional
 	Devices *DeviceClaims `json:"devices,omitempty"`
+
+	// PreemptAfter is set by drover-scheduler if the pod waits for a new node instead of preempting pods that would lose work. The pod
+	// preempts them after this time, or as soon as the request has the condition LaunchRefused.
+	// +optional
+	PreemptAfter *metav1.Time `json:"preemptAfter,omitempty"`
 }
 
 // DeviceClaims describes the ResourceClaims of a pod.
@@ -257,6 +262,7 @@ type CapacityRequestStatus struct {
 	// The pointer keeps the status comparable in Go.
 
 	// Conditions has the condition Accepted, with the status False, while the autoscaler does not accept the cluster's demand.
+	// A request with spec.preemptAfter gets the condition LaunchRefused if the autoscaler launches no node for it.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -264,8 +270,11 @@ type CapacityRequestStatus struct {
 	Conditions *[]metav1.Condition `json:"conditions,omitempty"`
 }
 
-// ConditionAccepted is the type of a CapacityRequest's condition.
-const ConditionAccepted = "Accepted"
+// Types of a CapacityRequest's conditions.
+const (
+	ConditionAccepted      = "Accepted"
+	ConditionLaunchRefused = "LaunchRefused"
+)
 
 // CapacityRequest requests resources for one pod, which owns it: the request is deleted with the pod. A request without a pod keeps its capacity
 // until it is deleted.
@@ -273,6 +282,7 @@ const ConditionAccepted = "Accepted"
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:shortName=cr,categories=fleet
+// +kubebuilder:selectablefield:JSONPath=`.spec.preemptAfter`
 // +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`
 // +kubebuilder:printcolumn:name="GPU",type=string,JSONPath=`.spec.resources.requests.nvidia\.com/gpu`
 // +kubebuilder:printcolumn:name="Priority",type=integer,JSONPath=`.spec.priority`

@@ -335,6 +335,7 @@ func (f feedBuilder) addRow(o *provider.Offering, outline catalogue.Outline, ava
 		Availability:               string(availability(o, availableMachines)),
 		Cost:                       o.Cost,
 		SupportsAtomicProvisioning: o.Atomic,
+		DryRun:                     f.Policy.DryRun,
 	}
 	if o.ProvisioningTime > 0 {
 		row.EstimatedProvisioningTime = durationpb.New(o.ProvisioningTime)

@@ -104,6 +104,14 @@ func (p *Pod) losesWork(c Cluster) string {
 	if p.finite && p.DependsOnKueue() {
 		return "runs to completion, and Kueue may not run its successor"
 	}
+	return p.lacksWeight(c)
+}
+
+// HasWorkToLose reports whether the pod runs to completion or is a member of a gang, and no eviction weight allows its eviction.
+func (p *Pod) HasWorkToLose(c Cluster) bool { return p.lacksWeight(c) != "" }
+
+// lacksWeight is losesWork without regard to Kueue.
+func (p *Pod) lacksWeight(c Cluster) string {
 	gang := p.gang || p.gangByGroup
 	if (p.finite || gang) && !p.weighed {
 		what := "runs to completion"

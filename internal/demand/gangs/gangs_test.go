@@ -68,7 +68,9 @@ func (c *cluster) kai(fields string)         { c.set("podgroups.scheduling.run.a
 
 type option func(*builders.PodBuilder)
 
-func ofKAI(b *builders.PodBuilder)     { b.Scheduler("kai-scheduler").Annotation(gangs.AnnotationKAI, "g") }
+func ofKAI(b *builders.PodBuilder) {
+	b.Scheduler("kai-scheduler").Annotation(pending.AnnotationKAI, "g")
+}
 func tolerant(b *builders.PodBuilder)  { b.Tolerates("static", corev1.TaintEffectNoSchedule) }
 func withPort(b *builders.PodBuilder)  { b.HostPort(80) }
 func overZones(b *builders.PodBuilder) { b.Spread(corev1.LabelTopologyZone, 1, corev1.DoNotSchedule) }

@@ -44,26 +44,15 @@ func (k Key) String() string {
 	return fmt.Sprintf("%s %s of %s", k.Kind.Name, k.Name, k.Kind.Resource.Group)
 }
 
-// AnnotationKAI is the annotation of a pod with the name of its PodGroup in KAI.
-const AnnotationKAI = "pod-group-name"
-
-// groupOf returns the pod's PodGroup. Volcano and KAI can run under any name, so it only excludes the names of other schedulers.
+// groupOf returns the pod's PodGroup.
 func groupOf(pod *corev1.Pod) (key Key, found bool) {
-	volcano := Key{Kind: volcanoGroup, Namespace: pod.Namespace, Name: pending.VolcanoGroupName(pod)}
-	kai := Key{Kind: kaiGroup, Namespace: pod.Namespace, Name: pod.Annotations[AnnotationKAI]}
-	switch pod.Spec.SchedulerName {
-	case "", corev1.DefaultSchedulerName, "drover-scheduler":
-	case "volcano":
-		key = volcano
-	case "kai-scheduler", "runai-scheduler":
-		key = kai
+	volcano, kai := pending.BatchGroupNames(pod)
+	switch {
+	case volcano != "":
+		key = Key{Kind: volcanoGroup, Namespace: pod.Namespace, Name: volcano}
+	case kai != "":
+		key = Key{Kind: kaiGroup, Namespace: pod.Namespace, Name: kai}
 	default:
-		key = volcano
-		if key.Name == "" {
-			key = kai
-		}
-	}
-	if key.Name == "" {
 		key = Key{Kind: nativeGroup, Namespace: pod.Namespace, Name: nativeGroupName(pod)}
 	}
 	return key, key.Name != "" && !podneeds.IsDaemonPod(pod)

@@ -45,6 +45,8 @@ type State struct {
 	Drains   drain.Feed
 	// Summarized is set if the catalogue is so large that some of the Offerings are summaries.
 	Summarized bool
+	// DryRun is set if the autoscaler launches no nodes.
+	DryRun bool
 	// Retiring has the machines that should run empty, by ID.
 	Retiring map[string]retire.Figures
 	// Stays has the value of keepreason.Annotation for each machine that has one.
@@ -139,6 +141,7 @@ func NewState(msg *fleetpb.FeedState, before *State, now time.Time) (s *State, p
 		if spec != nil {
 			s.Offerings[o.GetName()] = spec
 			s.Summarized = s.Summarized || spec.Summarizes > 0
+			s.DryRun = s.DryRun || spec.DryRun
 		}
 	}
 	for _, v := range msg.GetVerdicts() {
@@ -279,6 +282,7 @@ func offeringFromProto(o *fleetpb.Offering, shapes []*fleetpb.NodeShape, pools [
 		Stock:                      stock,
 		Cost:                       o.GetCost(),
 		SupportsAtomicProvisioning: o.GetSupportsAtomicProvisioning(),
+		DryRun:                     o.GetDryRun(),
 		NodeTemplate:               fleetv1alpha1.NodeTemplate{Labels: shape.Labels, Taints: shape.Taints, Devices: pools},
 	}
 	if d := o.GetEstimatedProvisioningTime(); d.IsValid() && d.AsDuration() > 0 {

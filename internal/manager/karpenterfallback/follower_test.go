@@ -23,6 +23,7 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/demand/gangs"
+	"github.com/drover-sh/drover/internal/demand/pending"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/manager/fleetclient"
 	"github.com/drover-sh/drover/internal/manager/operator"
@@ -134,7 +135,7 @@ func TestStandInsOfAGangCountOnlyTogether(t *testing.T) {
 	c := newCluster(t)
 	tracker := gangs.NewTracker()
 	addMember := func(name string) {
-		tracker.SetPod(c.add(web("shop", name).Scheduler("kai-scheduler").Annotation(gangs.AnnotationKAI, "pair")))
+		tracker.SetPod(c.add(web("shop", name).Scheduler("kai-scheduler").Annotation(pending.AnnotationKAI, "pair")))
 		for _, key := range tracker.Apply(c.rollup).Unseen {
 			tracker.Answer(key, &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"minMember": 2}}}, nil)
 		}

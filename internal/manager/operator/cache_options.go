@@ -19,7 +19,6 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
-	"github.com/drover-sh/drover/internal/demand/gangs"
 	"github.com/drover-sh/drover/internal/demand/pending"
 )
 
@@ -36,7 +35,7 @@ var annotationPrefixes = []string{
 	volume.AnnSelectedNode,            // of claims
 	corev1.PodDeletionCost,
 	pending.AnnotationVolcanoAlias,
-	gangs.AnnotationKAI,
+	pending.AnnotationKAI,
 	eviction.AnnotationSafeToEvict,
 	eviction.AnnotationDoNotDisrupt,
 	podneeds.AnnotationNoScaleDown,

@@ -30,6 +30,7 @@ import (
 	"github.com/drover-sh/drover/internal/manager/nominations"
 	"github.com/drover-sh/drover/internal/manager/operator"
 	"github.com/drover-sh/drover/internal/manager/publisher"
+	"github.com/drover-sh/drover/internal/manager/refusals"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -111,6 +112,7 @@ func Setup(ctx context.Context, mgr manager.Manager, opts Options) (err error) {
 		drains.Setup(ctx, env, feed, reports, demand, cmp.Or(opts.HoldDrained, drain.DefaultHold)),
 		nodelifecycle.SetupRetiring(ctx, env, feed),
 		nominations.Setup(ctx, env, feed, reports, demand),
+		refusals.Setup(ctx, env, feed, demand),
 		nodelifecycle.SetupKeepReasons(env, feed),
 		nodelifecycle.SetupDeletion(env, feed),
 		buffers.Setup(env, feed, demand),

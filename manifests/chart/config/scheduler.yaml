@@ -28,7 +28,7 @@ profiles:
     postFilter:
       enabled:
       - name: SharedNodes # before DefaultPreemption: ends preemption for a pod whose room another scheduler's pods have taken
-      - name: CapacityRequest # after DefaultPreemption: runs only if preemption does not help
+      - name: CapacityRequest # after DefaultPreemption: runs if preemption does not help, or if the pod waits for a new node instead
   pluginConfig:
   - name: CapacityRequest
     args:
@@ -40,6 +40,7 @@ profiles:
       burst: 400
       capacityNamespace: fleet-system
       templateFreshness: 10m
+      preferNewNodeFor: 2m # how long a pod waits for a new node instead of preempting a Job or a gang
       rewritePeriod: 10m
       events: true
       shutdownGracePeriod: 5s

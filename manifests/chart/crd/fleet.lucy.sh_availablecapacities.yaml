@@ -87,6 +87,10 @@ spec:
                 description: Cost of one node for one hour, in the fleet's currency.
                 minimum: 0
                 type: number
+              dryRun:
+                description: 'DryRun is true if the autoscaler launches no nodes,
+                  whatever the stock: it has policy.dryRun, or no provider.'
+                type: boolean
               estimatedProvisioningTime:
                 description: EstimatedProvisioningTime is the time from the launch
                   of a node until it is Ready.

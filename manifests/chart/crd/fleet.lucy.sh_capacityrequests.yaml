@@ -336,6 +336,12 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              preemptAfter:
+                description: |-
+                  PreemptAfter is set by drover-scheduler if the pod waits for a new node instead of preempting pods that would lose work. The pod
+                  preempts them after this time, or as soon as the request has the condition LaunchRefused.
+                format: date-time
+                type: string
               preferences:
                 description: |-
                   Preferences are sets of ANDed requirements: the terms of the pod's preferred node affinity with the highest weight. A node that meets one
@@ -595,8 +601,9 @@ spec:
             description: CapacityRequestStatus is set by the manager.
             properties:
               conditions:
-                description: Conditions has the condition Accepted, with the status
-                  False, while the autoscaler does not accept the cluster's demand.
+                description: |-
+                  Conditions has the condition Accepted, with the status False, while the autoscaler does not accept the cluster's demand.
+                  A request with spec.preemptAfter gets the condition LaunchRefused if the autoscaler launches no node for it.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -672,6 +679,8 @@ spec:
         required:
         - spec
         type: object
+    selectableFields:
+    - jsonPath: .spec.preemptAfter
     served: true
     storage: true
     subresources:

@@ -17,7 +17,9 @@ rules:
   verbs:
   - create
   - get
+  - list
   - update
+  - watch
 - apiGroups:
   - scheduling.k8s.io
   - scheduling.x-k8s.io

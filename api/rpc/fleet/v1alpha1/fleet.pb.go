@@ -3525,7 +3525,9 @@ type Offering struct {
 	// The id of one of FeedState.device_templates; empty if the devices are unknown. A summary has the largest template of its offerings.
 	DeviceTemplate string `protobuf:"bytes,12,opt,name=device_template,json=deviceTemplate,proto3" json:"device_template,omitempty"`
 	// The limits of the cluster that count every node of the row, the tightest first, and at most 16. available_count is within them.
-	Limits        []*OfferingLimit `protobuf:"bytes,13,rep,name=limits,proto3" json:"limits,omitempty"`
+	Limits []*OfferingLimit `protobuf:"bytes,13,rep,name=limits,proto3" json:"limits,omitempty"`
+	// The autoscaler only plans, and launches no nodes.
+	DryRun        bool `protobuf:"varint,14,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3649,6 +3651,13 @@ func (x *Offering) GetLimits() []*OfferingLimit {
 		return x.Limits
 	}
 	return nil
+}
+
+func (x *Offering) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
 }
 
 // OfferingLimit is a limit on the size of a cluster, as in AvailableCapacity. Rows with the same name share what is left.
@@ -4567,7 +4576,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
 	"\tPlanEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xce\x04\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xe7\x04\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\x05R\x05shape\x12S\n" +
@@ -4584,7 +4593,8 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"summarizes\x12'\n" +
 	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\x12'\n" +
 	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\x12=\n" +
-	"\x06limits\x18\r \x03(\v2%.fleet.lucy.sh.v1alpha1.OfferingLimitR\x06limits\"n\n" +
+	"\x06limits\x18\r \x03(\v2%.fleet.lucy.sh.v1alpha1.OfferingLimitR\x06limits\x12\x17\n" +
+	"\adry_run\x18\x0e \x01(\bR\x06dryRun\"n\n" +
 	"\rOfferingLimit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +

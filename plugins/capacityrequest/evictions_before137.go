@@ -1,0 +1,23 @@
+//go:build !kubernetes1.37
+
+package capacityrequest
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/kubernetes/pkg/scheduler/framework/preemption"
+)
+
+// skipEvictions makes the executor leave a victim alone if skips returns true. PreemptPod has another result from Kubernetes 1.37 on.
+func skipEvictions(executor *preemption.Executor, skips func(preemption.Candidate, preemption.ExecutorPreemptor) bool) {
+	evict := executor.PreemptPod
+	executor.PreemptPod = func(
+		ctx context.Context, candidate preemption.Candidate, preemptor preemption.ExecutorPreemptor, victim *corev1.Pod, plugin string,
+	) error {
+		if skips(candidate, preemptor) {
+			return nil
+		}
+		return evict(ctx, candidate, preemptor, victim, plugin)
+	}
+}

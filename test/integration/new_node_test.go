@@ -1,0 +1,199 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+)
+
+// Each subtest of TestANewNodeInsteadOfLostWork selects its own offerings by the label "case".
+const lostWorkOfferings = `
+apiVersion: config.drover.sh/v1alpha1
+kind: OfferingList
+offerings:
+- {name: stocked, labels: {case: stocked}, allocatable: {cpu: "64", nvidia.com/gpu: "8"}, cost: 30, provisioningTime: 1s, domains: [{name: a, stock: 100}]}
+- {name: slow, labels: {case: speed}, allocatable: {cpu: "8"}, cost: 1, provisioningTime: 7m, domains: [{name: a, stock: 10}]}
+- {name: fast, labels: {case: speed}, allocatable: {cpu: "8"}, cost: 2, provisioningTime: 1s, domains: [{name: a, stock: 10}]}
+- {name: zoned, labels: {case: zoned}, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 1}, {name: b, stock: 10}]}
+- {name: scarce, labels: {case: scarce}, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 3}]}
+- {name: alone, labels: {case: alone}, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 10}]}
+`
+
+func newUrgentClass(t *testing.T, ns string) string {
+	t.Helper()
+	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "urgent-" + ns}, Value: 1000}
+	create(t, class)
+	return class.Name
+}
+
+func onNodesWith(key, value string) podOption {
+	return func(s *corev1.PodSpec) {
+		if s.NodeSelector == nil {
+			s.NodeSelector = map[string]string{}
+		}
+		s.NodeSelector[key] = value
+	}
+}
+
+// countSpared returns how many of these pods still run.
+func countSpared(t *testing.T, pods []corev1.Pod) (count int) {
+	t.Helper()
+	now, failure := running(t.Context(), pods[0].Namespace, pods[0].Labels["app"])
+	if failure != "" {
+		t.Fatal(failure)
+	}
+	for _, before := range pods {
+		if slices.ContainsFunc(now, func(p corev1.Pod) bool { return p.UID == before.UID }) {
+			count++
+		}
+	}
+	return count
+}
+
+func expectSpared(t *testing.T, pods []corev1.Pod) {
+	t.Helper()
+	if got := countSpared(t, pods); got != len(pods) {
+		t.Errorf("%d of the Job's %d pods still run", got, len(pods))
+	}
+}
+
+// refusalsIn counts the requests of a namespace with a wait, by the reason of their condition LaunchRefused. It is empty without one.
+func refusalsIn(t *testing.T, ns string) map[string]int {
+	t.Helper()
+	var all fleetv1alpha1.CapacityRequestList
+	if failure := list(t.Context(), &all, client.InNamespace(ns)); failure != "" {
+		t.Fatal(failure)
+	}
+	reasons := map[string]int{}
+	for _, request := range all.Items {
+		refusal := meta.FindStatusCondition(ptr.Deref(request.Status.Conditions, nil), fleetv1alpha1.ConditionLaunchRefused)
+		if request.Spec.PreemptAfter != nil {
+			reasons[ptr.Deref(refusal, metav1.Condition{}).Reason]++
+		}
+	}
+	return reasons
+}
+
+func expectOneRefusal(t *testing.T, ns, reason string) {
+	t.Helper()
+	if got := refusalsIn(t, ns); got[reason] != 1 {
+		t.Errorf("the waits have ended with %v, want one with %s", got, reason)
+	}
+}
+
+func TestANewNodeInsteadOfLostWork(t *testing.T) {
+	f := startFleet(t, fleetOptions{offerings: lostWorkOfferings})
+	t.Run("one replica does not end a training run", func(t *testing.T) {
+		ns := namespace(t, "spared")
+		urgent := priorityClass(newUrgentClass(t, ns))
+		job(t, ns, "train", 4, requests("nvidia.com/gpu", "8"))
+		train := waitRunning(t, ns, "train", 4)
+		replicas(t, ns, "serve", 1, requests("nvidia.com/gpu", "1"), urgent)
+		serve := waitRunning(t, ns, "serve", 1)[0]
+		expectSpared(t, train)
+		eventually(t, "an event says what the pod has waited for", func(ctx context.Context) (bool, string) {
+			var events corev1.EventList
+			failure := list(ctx, &events, client.InNamespace(ns), client.MatchingFields{"involvedObject.name": serve.Name, "reason": "WaitingForNewNode"})
+			return len(events.Items) == 1, fmt.Sprint(events.Items, failure)
+		})
+	})
+	t.Run("the node comes from the offering that starts in time", func(t *testing.T) {
+		ns := namespace(t, "speed")
+		urgent := priorityClass(newUrgentClass(t, ns))
+		job(t, ns, "train", 1, requests("cpu", "8"), onNodesWith(corev1.LabelInstanceTypeStable, "fast"))
+		train := waitRunning(t, ns, "train", 1)
+		replicas(t, ns, "serve", 1, requests("cpu", "8"), onNodesWith("case", "speed"), urgent)
+		var node corev1.Node
+		if err := env.client.Get(t.Context(), client.ObjectKey{Name: waitRunning(t, ns, "serve", 1)[0].Spec.NodeName}, &node); err != nil {
+			t.Fatal(err)
+		}
+		if got := node.Labels[corev1.LabelInstanceTypeStable]; got != "fast" {
+			t.Errorf("the pod runs on a node of the offering %s", got)
+		}
+		expectSpared(t, train)
+	})
+	t.Run("stock in another zone is of no use", func(t *testing.T) {
+		ns := namespace(t, "zoned")
+		urgent := priorityClass(newUrgentClass(t, ns))
+		inZone := []podOption{requests("cpu", "8"), onNodesWith("case", "zoned"), onNodesWith(corev1.LabelTopologyZone, "a")}
+		job(t, ns, "train", 1, inZone...)
+		waitRunning(t, ns, "train", 1)
+		replicas(t, ns, "serve", 1, append(inZone, urgent)...)
+		waitRunning(t, ns, "serve", 1)
+		expectOneRefusal(t, ns, "CapacityShort")
+	})
+	t.Run("only the pods beyond the stock preempt", func(t *testing.T) {
+		ns := namespace(t, "scarce")
+		urgent := priorityClass(newUrgentClass(t, ns))
+		job(t, ns, "train", 2, requests("cpu", "8"), onNodesWith("case", "scarce"))
+		train := waitRunning(t, ns, "train", 2)
+		replicas(t, ns, "serve", 2, requests("cpu", "8"), onNodesWith("case", "scarce"), urgent)
+		waitRunning(t, ns, "serve", 2)
+		if got := countSpared(t, train); got != 1 {
+			t.Errorf("%d of the Job's pods still run, want 1", got)
+		}
+	})
+	t.Run("without an autoscaler the pod preempts", func(t *testing.T) {
+		ns := namespace(t, "alone")
+		urgent := priorityClass(newUrgentClass(t, ns))
+		job(t, ns, "train", 1, requests("cpu", "8"), onNodesWith("case", "alone"))
+		waitRunning(t, ns, "train", 1)
+		if err := f.running["autoscaler"].Kill(); err != nil {
+			t.Fatal(err)
+		}
+		replicas(t, ns, "serve", 1, requests("cpu", "8"), onNodesWith("case", "alone"), urgent)
+		waitRunning(t, ns, "serve", 1)
+		expectOneRefusal(t, ns, "AutoscalerStalled")
+	})
+}
+
+// onlyNodeRunsAJob fills a static node with a Job, and adds an urgent pod that an offering would fit.
+func onlyNodeRunsAJob(t *testing.T, ns string) {
+	t.Helper()
+	urgent := priorityClass(newUrgentClass(t, ns))
+	staticNode(t, "full", "cpu", "8")
+	waitAvailable(t, "cpu-16", 60)
+	job(t, ns, "train", 1, requests("cpu", "8"))
+	waitRunning(t, ns, "train", 1)
+	replicas(t, ns, "serve", 1, requests("cpu", "8"), urgent)
+}
+
+func TestNoPodWaitsForANewNodeInADryRun(t *testing.T) {
+	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) { c.Policy.DryRun = true }})
+	ns := namespace(t, "dry-run")
+	onlyNodeRunsAJob(t, ns)
+	waitRunning(t, ns, "serve", 1)
+	if got := refusalsIn(t, ns); len(got) > 0 {
+		t.Errorf("the pod has waited: %v", got)
+	}
+}
+
+func TestAFailedLaunchEndsTheWaitForANewNode(t *testing.T) {
+	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) { c.Provider.KWOK.Faults.FailLaunch = 1 }})
+	ns := namespace(t, "failed-launch")
+	onlyNodeRunsAJob(t, ns)
+	waitRunning(t, ns, "serve", 1)
+	expectOneRefusal(t, ns, "CapacityShort")
+}
+
+func TestAPodThatWaitsForANewNodeIsDemand(t *testing.T) {
+	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+		c.Provider.KWOK.RegisterLatency = &metav1.Duration{Duration: time.Hour}
+	}})
+	ns := namespace(t, "waits")
+	onlyNodeRunsAJob(t, ns)
+	expectParts(t, []string{"why", "-n", ns, "replicaset/serve"},
+		"waits for a new node instead of preempting pods that would lose work. It preempts in", "1 node is on the way")
+}
