@@ -107,6 +107,7 @@ func (p *Playground) writeCertificates() error {
 	}
 	for _, r := range []certificates.Request{
 		certificates.ForAutoscaler(fleetv1alpha1.SystemNamespace, "127.0.0.1"), manager,
+		certificates.ForServer("drover-scheduler", fleetv1alpha1.SystemNamespace, "127.0.0.1"),
 	} {
 		secret, err := p.service.authority.Issue(r, fleetv1alpha1.SystemNamespace, now, certificates.Validity)
 		if err != nil {

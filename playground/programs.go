@@ -66,7 +66,7 @@ func (p *Playground) manager() (*localconfig.Program, error) {
 
 // scheduler returns the chart's scheduler. Without a kube-scheduler it has a second profile, so that a user's manifests run unchanged.
 func (p *Playground) scheduler() (*localconfig.Program, error) {
-	scheduler, err := localconfig.Scheduler(p.Kubeconfig)
+	scheduler, err := localconfig.SchedulerWithWebhook(p.Kubeconfig, p.certificate("drover-scheduler-tls", ""))
 	if err != nil || p.KubeScheduler {
 		return scheduler, err
 	}

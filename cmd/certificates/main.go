@@ -32,7 +32,9 @@ func command() *cobra.Command {
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			requests := []certificates.Request{
-				certificates.ForAutoscaler(namespace), certificates.ForServer("drover-coordinator", namespace),
+				certificates.ForAutoscaler(namespace),
+				certificates.ForServer("drover-coordinator", namespace),
+				certificates.ForServer("drover-scheduler", namespace),
 			}
 			if cluster != "" {
 				manager, err := certificates.ForManager(cluster)

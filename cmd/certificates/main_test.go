@@ -62,7 +62,8 @@ func TestReadyWhenAllSecretsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"drover-ca", "drover-autoscaler-tls", "drover-coordinator-tls", "drover-manager-tls", "drover-dispatcher-tls"} {
+	for _, name := range []string{"drover-ca", "drover-autoscaler-tls", "drover-coordinator-tls", "drover-manager-tls", "drover-dispatcher-tls",
+		"drover-scheduler-tls"} {
 		if s, err := clients.CoreV1().Secrets("default").Get(t.Context(), name, metav1.GetOptions{}); err != nil || len(s.Data[corev1.TLSCertKey]) == 0 {
 			t.Errorf("Secret %s: %v", name, err)
 		}

@@ -1,5 +1,5 @@
 // Package certificates issues the certificates of Drover's programs in clusters without cert-manager: server certificates for the autoscaler and
-// the coordinator's webhook, and client certificates for managers and dispatchers. Issuer writes them to the cluster, and WriteFiles to files for
+// the webhooks, and client certificates for managers and dispatchers. Issuer writes them to the cluster, and WriteFiles to files for
 // kubectl apply. Start reading at Request.
 package certificates
 

@@ -26,8 +26,9 @@ func WriteFiles(f Files, now time.Time) ([]string, error) {
 	requests := map[string]Request{
 		"autoscaler.yaml":  ForAutoscaler(f.Namespace, f.Hosts...),
 		"coordinator.yaml": ForServer("drover-coordinator", f.Namespace),
+		"scheduler.yaml":   ForServer("drover-scheduler", f.Namespace),
 	}
-	order := []string{"autoscaler.yaml", "coordinator.yaml"}
+	order := []string{"autoscaler.yaml", "coordinator.yaml", "scheduler.yaml"}
 	for _, id := range f.Clusters {
 		r, err := ForManager(id)
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // +kubebuilder:rbac:groups="",namespace=fleet-system,resources=secrets,verbs=create
-// +kubebuilder:rbac:groups="",namespace=fleet-system,resources=secrets,resourceNames=drover-ca;drover-autoscaler-tls;drover-coordinator-tls;drover-dispatcher-tls;drover-manager-tls,verbs=get;update
+// +kubebuilder:rbac:groups="",namespace=fleet-system,resources=secrets,resourceNames=drover-ca;drover-autoscaler-tls;drover-coordinator-tls;drover-dispatcher-tls;drover-manager-tls;drover-scheduler-tls,verbs=get;update
 
 // authoritySecret holds the authority.
 const authoritySecret = "drover-ca"

@@ -9,7 +9,8 @@
 //   - PostFilter notices when pods of another scheduler have taken the room that was made for a pod. It then clears the nomination, and
 //     Filter rejects every node that preemption tries for this pod. So the pod gets a CapacityRequest instead.
 //
-// The plugin cannot keep both schedulers from binding a pod into the same free room at the same moment. It only reads caches.
+// The plugin only reads caches, so it cannot keep both schedulers from binding a pod into the same free room at the same moment. The
+// webhook of drover-scheduler does that, and keeps a preemptor's room for a minute. PostFilter is for the cases in which that is not enough.
 //
 // Enable it in multiPoint. List it in postFilter too, which puts it before DefaultPreemption.
 //

@@ -63,7 +63,8 @@ func (k *kubelet) overrides(pod *corev1.Pod, kubeconfig string) (flags []string,
 	const leaderElect = "leaderElection.leaderElect" // the only replica would lose its Lease on a busy machine
 	switch program {
 	case "drover-scheduler":
-		return []string{"--secure-port=0"}, map[string]any{"clientConnection.kubeconfig": kubeconfig, leaderElect: false}
+		flags = []string{"--secure-port=0", "--binding-webhook-cert-dir=", "--binding-webhook-service="} // Services lead nowhere
+		return flags, map[string]any{"clientConnection.kubeconfig": kubeconfig, leaderElect: false}
 	case "drover-certificates":
 		flags = append(flags, "--health-probe-bind-address="+probes)
 	case "drover-manager":

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,11 +13,13 @@ import (
 	"testing"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/client-go/discovery"
 	"k8s.io/utils/ptr"
@@ -59,10 +62,13 @@ type fleet struct {
 	grpcPort      int
 	// scheduler is the program that the chart chooses for the cluster's version.
 	scheduler string
+	// afterStop undoes changes to the installed chart.
+	afterStop func()
 	// The keys are names of processes: the name of the program, with a suffix if there are several processes.
 	args    map[string][]string
 	ready   map[string]string // health URLs
 	metrics map[string]string // metrics URLs
+	pods    map[string]string // pods of the chart for which processes stand
 	running map[string]*process.Process
 }
 
@@ -131,9 +137,9 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 		t.Fatal(err)
 	}
 	f := &fleet{
-		t: t, dir: dir, group: group, scheduler: "scheduler",
+		t: t, dir: dir, group: group, scheduler: "scheduler", afterStop: func() {},
 		args: map[string][]string{}, ready: map[string]string{}, metrics: map[string]string{},
-		running: map[string]*process.Process{},
+		pods: map[string]string{}, running: map[string]*process.Process{},
 	}
 	began := time.Now()
 	t.Cleanup(func() {
@@ -144,6 +150,7 @@ func newFleet(t *testing.T, o fleetOptions) *fleet {
 		if err := group.Stop(20 * time.Second); err != nil {
 			t.Errorf("stopping the programs: %v", err)
 		}
+		f.afterStop()
 	})
 	if o.offerings == "" {
 		o.offerings = defaultOfferings
@@ -315,8 +322,49 @@ func (f *fleet) configureScheduler() {
 			}
 		}
 	}
+	if slices.ContainsFunc(f.args["scheduler"], func(arg string) bool { return strings.HasPrefix(arg, "--binding-webhook") }) {
+		f.configureBindingWebhook()
+	}
 	f.ready["scheduler"] = "https://" + address(port) + "/readyz"
 	f.metrics["scheduler"] = "https://" + address(port) + "/metrics"
+}
+
+// configureBindingWebhook leads the scheduler's Service to this machine until the test ends. The API server of -kubeconfig is on another one,
+// so there the scheduler gets no certificate.
+func (f *fleet) configureBindingWebhook() {
+	f.t.Helper()
+	f.args["scheduler"] = append(f.args["scheduler"], "--binding-webhook-bind-address=127.0.0.1:0")
+	if pods := schedulerPods(f.t); len(pods) > 0 {
+		f.pods["scheduler"] = pods[0].Name
+	}
+	if env.given {
+		return
+	}
+	f.args["scheduler"] = append(f.args["scheduler"], "--binding-webhook-cert-dir="+certDirOf("scheduler"))
+	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: system, Name: "drover-scheduler"}}
+	webhook := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: "drover-scheduler"}}
+	patch := func(o client.Object, change string) {
+		ctx, cancel := cleanupContext()
+		defer cancel()
+		if err := env.client.Patch(ctx, o, client.RawPatch(types.MergePatchType, []byte(change))); client.IgnoreNotFound(err) != nil {
+			f.t.Error(err)
+		}
+	}
+	patch(service, `{"spec": {"type": "ExternalName", "externalName": "127.0.0.1"}}`)
+	f.afterStop = func() {
+		patch(webhook, `{"webhooks": null}`)
+		patch(service, `{"spec": {"type": "ClusterIP", "externalName": null}}`)
+	}
+}
+
+// schedulerPods returns the pods of the installed scheduler, which never start.
+func schedulerPods(t *testing.T) []corev1.Pod {
+	t.Helper()
+	var pods corev1.PodList
+	if failure := list(t.Context(), &pods, client.InNamespace(system), client.MatchingLabels{"app.kubernetes.io/name": "drover-scheduler"}); failure != "" {
+		t.Fatal(failure)
+	}
+	return pods.Items
 }
 
 // configureKubeScheduler configures the process kubeScheduler with kube-scheduler's defaults, and with these fields.
@@ -346,8 +394,8 @@ func (f *fleet) start(name string) {
 // launch starts a program and does not wait.
 func (f *fleet) launch(name string) {
 	f.t.Helper()
-	// The name of a member is that of its pod.
-	p, err := f.group.Start(process.Spec{Name: name, Path: f.path(name), Args: f.args[name], Env: []string{"POD_NAME=" + name}})
+	pod := cmp.Or(f.pods[name], name) // the name of a member is that of its pod
+	p, err := f.group.Start(process.Spec{Name: name, Path: f.path(name), Args: f.args[name], Env: []string{"POD_NAME=" + pod}})
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -162,7 +162,7 @@ func TestManifestsMountAllFiles(t *testing.T) {
 				configMaps[c.Name] = c
 			}
 			// drover-certificates creates them, see its test.
-			secrets := []string{"drover-autoscaler-tls", "drover-manager-tls", "drover-coordinator-tls", "drover-dispatcher-tls"}
+			secrets := []string{"drover-autoscaler-tls", "drover-manager-tls", "drover-coordinator-tls", "drover-dispatcher-tls", "drover-scheduler-tls"}
 			for workload, template := range podTemplates(t, objects) {
 				files := map[string]bool{}
 				text := strings.Join(template.Spec.Containers[0].Args, "\n")
@@ -188,7 +188,7 @@ func TestManifestsMountAllFiles(t *testing.T) {
 						if !slices.Contains(secrets, v.Secret.SecretName) {
 							t.Errorf("%s mounts Secret %s, which nothing creates", workload, v.Secret.SecretName)
 						}
-						for _, key := range []string{"ca.crt", "tls.crt", "tls.key"} {
+						for _, key := range []string{".", "ca.crt", "tls.crt", "tls.key"} {
 							files[filepath.Join(m.MountPath, key)] = true
 						}
 					}

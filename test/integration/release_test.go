@@ -77,7 +77,8 @@ func renewedCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	must(t, "delete", "secret", "-n", system, "drover-ca", "drover-autoscaler-tls", "drover-manager-tls", "drover-coordinator-tls")
+	must(t, "delete", "secret", "-n", system, "drover-ca", "drover-autoscaler-tls", "drover-manager-tls", "drover-coordinator-tls",
+		"drover-scheduler-tls")
 	must(t, "rollout", "restart", "-n", system, "deployment/drover-certificates") // otherwise it checks once a minute
 	must(t, "rollout", "status", "-n", system, "deployment/drover-certificates", "--timeout=2m")
 	before := droverPods(t)
@@ -91,6 +92,20 @@ func renewedCertificates(t *testing.T) {
 			t.Errorf("pod %s is new or was restarted", name)
 		}
 	}
+}
+
+// The API server reaches the scheduler's leader through its Service, after the change of the leader and of the certificates.
+func bindingWebhookThroughService(t *testing.T) {
+	ns := namespace(t, "release-bindings")
+	var all corev1.NodeList
+	if failure := list(t.Context(), &all, client.HasLabels{"node-role.kubernetes.io/control-plane"}); len(all.Items) == 0 {
+		t.Fatal("found no node of the control plane", failure)
+	}
+	p := pod(t, ns, "oversized", requests("cpu", "100000"), func(s *corev1.PodSpec) { s.SchedulerName = "another" })
+	eventually(t, "the binding is refused", func(ctx context.Context) (bool, string) {
+		err := env.client.SubResource("binding").Create(ctx, p, &corev1.Binding{Target: corev1.ObjectReference{Name: all.Items[0].Name}}, client.DryRunAll)
+		return apierrors.IsForbidden(err), fmt.Sprint(err)
+	})
 }
 
 // The coordinator registers its webhook, and the API server calls it through its Service, so an object is labelled when it is created.

@@ -204,7 +204,7 @@ func deploy(ctx context.Context) error {
 			return fmt.Errorf("applying %s: %w\n%s", secret, err, out)
 		}
 	}
-	for _, secret := range []string{"autoscaler", "manager-" + ownCluster, "manager-" + otherCluster, "dispatcher-" + ownCluster} {
+	for _, secret := range []string{"autoscaler", "scheduler", "manager-" + ownCluster, "manager-" + otherCluster, "dispatcher-" + ownCluster} {
 		if err := unpackSecret(secret); err != nil {
 			return err
 		}

@@ -120,9 +120,27 @@ func (n *fullNode) expectUrgentOnIt() {
 	}
 }
 
-// kube-scheduler does not read the nominations of drover-scheduler, and binds the victims' replacements into the room.
+// kube-scheduler does not read the nominations of drover-scheduler, and tries to bind the victims' replacements into the room.
+func TestTwoSchedulersTheWebhookKeepsTheRoom(t *testing.T) {
+	f := startFleet(t, onlySchedulers)
+	f.awaitWebhook("scheduler", true)
+	ns := namespace(t, "room-held")
+	node := fillNode(t, ns, 8, ofDefaultScheduler)
+	pod(t, ns, "urgent", requests("cpu", "6"), node.urgent)
+	node.expectPreempted(6)
+	node.endVictims(3)
+	node.waitForRejection("low", "is kept for a pod that has preempted")
+	node.endVictims(3)
+	node.expectUrgentOnIt()
+	awaitUnschedulable(t, ns, 6)
+	node.expectPreempted(6)
+}
+
+// Without the webhook, these bindings succeed.
 func TestTwoSchedulersKubeSchedulerTakesTheRoom(t *testing.T) {
-	f := startFleet(t, fleetOptions{kubeScheduler: true, offerings: strings.ReplaceAll(defaultOfferings, "stock: 20", "stock: 0")})
+	f := startFleet(t, fleetOptions{
+		values: "scheduler.bindingWebhook=false", kubeScheduler: true, offerings: strings.ReplaceAll(defaultOfferings, "stock: 20", "stock: 0"),
+	})
 	ns := namespace(t, "room-taken")
 	node := fillNode(t, ns, 8, ofDefaultScheduler)
 	pod(t, ns, "urgent", requests("cpu", "6"), node.urgent)

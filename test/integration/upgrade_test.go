@@ -44,6 +44,7 @@ func TestRelease(t *testing.T) {
 		{"leader change", leaderChange},
 		{"renewed certificates", renewedCertificates},
 		{"webhook through its Service", webhookThroughService},
+		{"webhook for bindings", bindingWebhookThroughService},
 		{"node shutdown", nodeShutdown},
 		{"old manager and new autoscaler", r.oldManager},
 		{"new manager and old autoscaler", r.oldAutoscaler},

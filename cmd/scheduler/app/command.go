@@ -24,6 +24,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/base/limited"
 	"github.com/drover-sh/drover/internal/base/version"
+	"github.com/drover-sh/drover/internal/bindings"
 	"github.com/drover-sh/drover/internal/demand/featuregates"
 )
 
@@ -36,6 +37,8 @@ var prepareGates = sync.OnceFunc(func() { utilruntime.Must(featuregates.Prepare(
 func NewCommand(options ...Option) *cobra.Command {
 	prepareGates()
 	flags := kubeoptions.NewOptions()
+	var webhook bindings.Options
+	webhook.AddFlags(flags.Flags.FlagSet("binding webhook"))
 	command := &cobra.Command{
 		Use: "drover-scheduler",
 		Long: "drover-scheduler is kube-scheduler with Drover's plugins. It schedules the pods that name one of its profiles,\n" +
@@ -49,6 +52,9 @@ func NewCommand(options ...Option) *cobra.Command {
 				_, err := fmt.Fprintln(c.OutOrStdout(), c.Name(), "version", version.Get())
 				return err
 			}
+			if err := webhook.Validate(); err != nil {
+				return err
+			}
 			applyLogFormat(c)
 			if err := component.LimitMemory(c.Context()); err != nil {
 				return err
@@ -58,7 +64,7 @@ func NewCommand(options ...Option) *cobra.Command {
 			}
 			err := setGates(c)
 			if err == nil {
-				err = run(c, flags, options)
+				err = run(c, flags, webhook, options)
 			}
 			// Errors of kube-scheduler about its configuration do not name the file.
 			if file := flags.ConfigFile; err != nil && file != "" && !strings.Contains(err.Error(), file) {

@@ -10,11 +10,13 @@ import (
 	kubescheduler "k8s.io/kubernetes/cmd/kube-scheduler/app"
 	kubeoptions "k8s.io/kubernetes/cmd/kube-scheduler/app/options"
 	"k8s.io/kubernetes/pkg/scheduler/framework/runtime"
+
+	"github.com/drover-sh/drover/internal/bindings"
 )
 
 // run builds the scheduler, adds the parts of Drover that cannot be plugins, and runs it until the process gets a signal.
 // kube-scheduler's own command has no access to the scheduler between these steps.
-func run(c *cobra.Command, flags *kubeoptions.Options, options []Option) error {
+func run(c *cobra.Command, flags *kubeoptions.Options, webhook bindings.Options, options []Option) error {
 	verflag.PrintAndExitIfRequested()
 	if err := logsapi.ValidateAndApply(flags.Logs, utilfeature.DefaultFeatureGate); err != nil {
 		return err
@@ -30,6 +32,9 @@ func run(c *cobra.Command, flags *kubeoptions.Options, options []Option) error {
 		return registerPlugins(registry, configFile, options)
 	})
 	if err != nil {
+		return err
+	}
+	if err := bindings.Install(ctx, webhook, config, scheduler); err != nil {
 		return err
 	}
 	utilfeature.DefaultMutableFeatureGate.AddMetrics()

@@ -50,6 +50,7 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 		offerings        = "ConfigMap autoscaler-offerings"
 		autoscaler       = "Deployment autoscaler"
 		scheduler        = "Deployment scheduler"
+		bindingWebhook   = "ValidatingWebhookConfiguration scheduler"
 		fence            = "MutatingAdmissionPolicy karpenter-fence"
 		identity         = "NetworkPolicy autoscaler-identity"
 		offNodePools     = `{"key":"karpenter.sh/nodepool","operator":"DoesNotExist"}`
@@ -67,6 +68,16 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 		"the defaults": {
 			has:   byObject{autoscalerConfig: "provider: none: offeringsFile", offerings: "offerings: []", autoscaler: `"replicas":2`},
 			lacks: byObject{nodesRole: exists, autoscaler: "persistentVolumeClaim"}},
+		"the webhook for bindings": {values: "manager.enabled=false,autoscaler.enabled=false",
+			has: byObject{scheduler: `"optional":true,"secretName":"drover-scheduler-tls"`, "Deployment certificates": exists,
+				"Service scheduler": "drover.sh/leader", "NetworkPolicy scheduler": `"port":"webhook"`, bindingWebhook: exists},
+			// Only the scheduler registers it, and never again after Helm has deleted the object.
+			lacks: byObject{bindingWebhook: "webhooks", "ClusterRole scheduler-webhook": "create"}},
+		"the webhook for bindings with cert-manager": {values: "certificates.issuer=CertManager,namespace=n",
+			has: byObject{"Certificate scheduler": "drover-scheduler.n.svc", scheduler: "--binding-webhook-service=n/drover-scheduler"}},
+		"no webhook for bindings": {values: "manager.enabled=false,autoscaler.enabled=false,scheduler.bindingWebhook=false",
+			has: byObject{scheduler: exists}, lacks: byObject{scheduler: "webhook", bindingWebhook: exists, "Deployment certificates": exists}},
+		"no webhook without the scheduler": {flags: oldest, lacks: byObject{bindingWebhook: exists, "Role scheduler-webhook": exists}},
 		"the coordinator": {values: "coordinator.enabled=true", has: byObject{"ConfigMap coordinator-config": "register: true",
 			"ClusterRole coordinator-webhook": exists, "ValidatingAdmissionPolicyBinding coordinator-webhook": exists},
 			// Helm would refuse to upgrade an installation in which an administrator has applied it.

@@ -35,28 +35,33 @@ type Connection struct {
 	TLS       configv1alpha1.ClientTLS
 }
 
-// Scheduler returns drover-scheduler with the chart's configuration.
-func Scheduler(kubeconfig string) (*Program, error) {
+// Scheduler returns drover-scheduler with the chart's configuration, for a cluster without another scheduler: it has no webhook.
+func Scheduler(kubeconfig string) (*Program, error) { return SchedulerWithWebhook(kubeconfig, "") }
+
+// SchedulerWithWebhook returns drover-scheduler as the chart installs it. certDir has the files of a certificate for 127.0.0.1.
+func SchedulerWithWebhook(kubeconfig, certDir string) (*Program, error) {
 	config, err := readChartFile("manifests/chart/config/scheduler.yaml")
 	if err != nil {
 		return nil, err
 	}
-	return newScheduler(config, kubeconfig)
+	return newScheduler(config, local{kubeconfig: kubeconfig, webhookCertDir: certDir})
 }
 
 // KubeScheduler returns kube-scheduler with its default configuration.
 func KubeScheduler(kubeconfig string) (*Program, error) {
-	return newScheduler(map[string]any{"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}, kubeconfig)
+	config := map[string]any{"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
+	return newScheduler(config, local{kubeconfig: kubeconfig})
 }
 
-func newScheduler(config map[string]any, kubeconfig string) (*Program, error) {
+func newScheduler(config map[string]any, l local) (*Program, error) {
 	port, err := process.FreePort()
 	if err != nil {
 		return nil, err
 	}
 	server := "https://" + address(port)
 	p := &Program{Config: config, Ready: server + "/readyz", Metrics: server + "/metrics"}
-	return p, p.apply(scheduler, local{kubeconfig: kubeconfig, metricsPort: port})
+	l.metricsPort = port
+	return p, p.apply(scheduler, l)
 }
 
 // Manager returns drover-manager with the chart's configuration.
@@ -95,7 +100,7 @@ func (p *Program) Set(field string, value any) error {
 // apply sets the flags and fields that the table has for a kind of program.
 func (p *Program) apply(kind programKind, l local) error {
 	for _, o := range overrides(l) {
-		if o.program != kind {
+		if o.program != kind || (o.webhook && l.webhookCertDir == "") {
 			continue
 		}
 		if strings.HasPrefix(o.setting, "--") {

@@ -15,6 +15,8 @@ type local struct {
 	kubeconfig              string
 	metricsPort, probesPort int
 	autoscaler              Connection
+	// webhookCertDir is empty for a scheduler without the webhook for bindings.
+	webhookCertDir string
 }
 
 // override is a setting that a local process cannot take from the chart.
@@ -23,6 +25,8 @@ type override struct {
 	setting string // a flag, or the path of a field in the configuration
 	value   any
 	reason  string
+	// webhook is true for a flag that only drover-scheduler has, for its webhook.
+	webhook bool
 }
 
 // overrides is the table of all that local processes need instead of the chart's defaults. It has only addresses, credentials and times.
@@ -43,11 +47,14 @@ func overrides(l local) []override {
 		{program: manager, setting: "metricsBindAddress", value: address(l.metricsPort), reason: sharedPorts},
 		{program: manager, setting: "healthProbeBindAddress", value: address(l.probesPort), reason: sharedPorts},
 		{program: manager, setting: "autoscaler.address", value: l.autoscaler.Address, reason: "the cluster has no DNS, and its Services lead nowhere"},
+		{program: scheduler, webhook: true, setting: "--binding-webhook-bind-address", value: address(0), reason: sharedPorts},
+		{program: scheduler, webhook: true, setting: "--binding-webhook-service", value: "", reason: "the cluster's Services lead nowhere"},
 
 		// Credentials.
 		{program: scheduler, setting: "clientConnection.kubeconfig", value: l.kubeconfig, reason: noToken},
 		{program: scheduler, setting: "--authentication-kubeconfig", value: l.kubeconfig, reason: noToken},
 		{program: scheduler, setting: "--authorization-kubeconfig", value: l.kubeconfig, reason: noToken},
+		{program: scheduler, webhook: true, setting: "--binding-webhook-cert-dir", value: l.webhookCertDir, reason: noSecret},
 		{program: manager, setting: "--kubeconfig", value: l.kubeconfig, reason: noToken},
 		{program: manager, setting: "autoscaler.tls.caFile", value: tls.CAFile, reason: noSecret},
 		{program: manager, setting: "autoscaler.tls.certFile", value: tls.CertFile, reason: noSecret},

@@ -19,6 +19,7 @@ rules:
   - drover-coordinator-tls
   - drover-dispatcher-tls
   - drover-manager-tls
+  - drover-scheduler-tls
   resources:
   - secrets
   verbs:

@@ -10,6 +10,14 @@ groups:
       summary: CapacityRequests are written too slowly.
       description: '{{ $value }} pods have waited in the queue of the {{ $labels.source }} for their CapacityRequests for 15 minutes.'
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverrequestsqueued
+  - alert: DroverBindingWebhookUnreachable
+    expr: max(drover_bindings_webhook_reachable) == 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: The API server cannot reach the scheduler's webhook for bindings.
+      description: Pods are still bound. But two schedulers can bind pods into the same room, and the kubelet then fails one of them.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverbindingwebhookunreachable
 - name: drover-manager
   rules:
   - alert: DroverDemandNotSent

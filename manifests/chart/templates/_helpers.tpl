@@ -5,10 +5,10 @@
 {{- $root.Files.Get (index . 1) | replace "fleet-system" "\x00" | replace "cluster-1" $root.Values.clusterID | replace "\x00" $root.Values.namespace | trimPrefix "---\n" -}}
 {{- end -}}
 
-{{/* drover.issuer returns the issuer of certificates for the coordinator, the autoscaler and the manager in the autoscaler's cluster. Managers in other
+{{/* drover.issuer returns the issuer of certificates for the webhooks, the autoscaler and the manager in the autoscaler's cluster. Managers in other
 clusters get theirs from the autoscaler's cluster. */}}
 {{- define "drover.issuer" -}}
-{{- if or .Values.autoscaler.enabled .Values.coordinator.enabled }}{{ .Values.certificates.issuer }}{{ else }}None{{ end -}}
+{{- if or .Values.autoscaler.enabled .Values.coordinator.enabled (include "drover.bindingWebhook" .) }}{{ .Values.certificates.issuer }}{{ else }}None{{ end -}}
 {{- end -}}
 
 {{/* drover.config returns a component's configuration: the file of the chart, overridden by other values, and these by the component's `config`. */}}

@@ -9,6 +9,20 @@
 {{- if $found }}true{{ end -}}
 {{- end -}}
 
+{{/* drover.bindingWebhook returns whether the scheduler checks the bindings of other schedulers. */}}
+{{- define "drover.bindingWebhook" -}}
+{{- if and (include "drover.installs" (list . "scheduler")) (dig "bindingWebhook" true .Values.scheduler) }}true{{ end -}}
+{{- end -}}
+
+{{/* drover.addBindingWebhook adds workloads/scheduler_webhook.yaml to the spec of the scheduler's pod. It prints nothing. */}}
+{{- define "drover.addBindingWebhook" -}}
+{{- $added := include "drover.file" (list (index . 0) "workloads/scheduler_webhook.yaml") | fromYaml -}}
+{{- $pod := index . 1 -}}
+{{- $container := index $pod.containers 0 -}}
+{{- range $field, $items := $added.container }}{{ $_ := set $container $field (concat (default list (get $container $field)) $items) }}{{ end -}}
+{{- $_ := set $pod "volumes" (concat $pod.volumes $added.volumes) -}}
+{{- end -}}
+
 {{/* drover.addCoscheduling adds config/coscheduling.yaml to one of the chart's profiles. It prints nothing. */}}
 {{- define "drover.addCoscheduling" -}}
 {{- $added := (index . 0).Files.Get "config/coscheduling.yaml" | fromYaml -}}

@@ -7,6 +7,7 @@
 {{- $parts := dict
   "common" true
   "scheduler" (include "drover.installs" (list . "scheduler"))
+  "scheduler-webhook" (include "drover.bindingWebhook" .)
   "vnaffinity" (and $values.scheduler.enabled $values.vnaffinity.enabled)
   "manager" $values.manager.enabled
   "uninstall" (include "drover.needsUninstall" .)
@@ -30,6 +31,7 @@
   "cert-manager" (eq (include "drover.issuer" .) "CertManager")
   "cert-manager/autoscaler" (and $values.autoscaler.enabled (eq $values.certificates.issuer "CertManager"))
   "cert-manager/dispatcher" (and $values.autoscaler.enabled $values.kueue.dispatcher (eq $values.certificates.issuer "CertManager"))
+  "cert-manager/scheduler" (and (include "drover.bindingWebhook" .) (eq $values.certificates.issuer "CertManager"))
   "cert-manager/coordinator" (and $values.coordinator.enabled (eq $values.certificates.issuer "CertManager"))
 }}
 {{- $omitted := dict

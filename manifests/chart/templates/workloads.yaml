@@ -46,6 +46,7 @@
 {{- end }}
 {{- end }}
 {{- if eq $name "scheduler" }}
+{{- if include "drover.bindingWebhook" $ }}{{ include "drover.addBindingWebhook" (list $ $template.spec) }}{{ end }}
 {{- $version := include "drover.schedulerVersion" $ }}
 {{- if ne $version "1.36" }}{{/* That one is the image's entry point. */}}
 {{- $_ := set $container "command" (list (print "/drover-scheduler-" $version)) }}

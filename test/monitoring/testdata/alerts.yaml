@@ -6,6 +6,7 @@ tests:
   interval: 1m
   input_series:
   - {series: 'drover_demand_queue_depth{source="scheduler"}', values: 0x30 5000x10 90x80}
+  - {series: drover_bindings_webhook_reachable, values: 1x30 0x5 1x90}
   - {series: 'drover_rollup_demand_timestamp_seconds{instance="a"}', values: 0+60x30 1800x2 2040+60x90}
   - {series: 'drover_rollup_demand_timestamp_seconds{instance="b"}', values: 0x120}
   - {series: 'drover_rollup_feed_connected{instance="a"}', values: 1x30 0x3 1x90}
@@ -73,6 +74,7 @@ tests:
   - {series: 'drover_autoscaler_kept_node{cluster="east",node="a",claim="shop/db",state="NotReady"}', values: 1x120}
   - {series: 'drover_autoscaler_kept_node{cluster="east",node="b",claim="shop/old",state="Empty"}', values: 1x120}
   - {series: 'drover_autoscaler_cluster_drains_stopped{cluster="east"}', values: 1x120}
+  - {series: drover_bindings_webhook_reachable, values: 0x120}
   - {series: drover_autoscaler_store_errors_total, values: 0+1x120}
   - {series: 'drover_autoscaler_rollups_total{result="refused"}', values: 0+1x120}
   - {series: 'drover_autoscaler_provider_surveys_total{result="error"}', values: 0+1x120}
@@ -84,6 +86,7 @@ tests:
     eval_time: 2h
     exp_samples:
     - {value: 1, labels: 'ALERTS{alertname="DroverRequestsQueued",alertstate="firing",severity="warning",source="scheduler"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverBindingWebhookUnreachable",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverDemandNotSent",alertstate="firing",severity="critical"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverFellBack",alertstate="firing",severity="warning",nodepool="general"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverPodsWithoutRequest",alertstate="firing",severity="warning",treatment="over_quota"}'}

@@ -1,0 +1,223 @@
+// Package ledger records which pods take room on each node, including those whose binding is still on its way to the API server's storage.
+// It decides whether a further binding fits. It does no I/O, reads no clock, and is not safe for concurrent use.
+//
+// Start reading at Ledger.Check.
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/scheduler/framework"
+
+	"github.com/drover-sh/drover/internal/capacity/preemption"
+)
+
+const (
+	// CommitTime is how long the API server may take to store an admitted binding. No event says that a binding has failed, so a pod that
+	// is not on its node after this time no longer counts.
+	CommitTime = 5 * time.Second
+	// maxCacheLag is how long a claim is kept for the event of its binding.
+	maxCacheLag = 5 * time.Minute
+)
+
+// Ledger is the state of all nodes.
+type Ledger struct {
+	// nodes has the sums of the entries, for each node that has one.
+	nodes   map[string]*framework.NodeInfo
+	entries map[types.UID]entry
+	// claims are the entries whose binding was admitted, but that the cache does not show as bound yet.
+	claims sets.Set[types.UID]
+	holds  map[types.UID]hold
+}
+
+// An entry is a pod that takes room.
+type entry struct {
+	pod  *corev1.Pod
+	node string
+	// storedBy is when the API server has the binding at the latest. If a later reading lacks the pod, it takes no room.
+	storedBy time.Time
+}
+
+// A hold keeps room for a pod that has preempted others.
+type hold struct {
+	pod   *corev1.Pod
+	node  string
+	until time.Time
+}
+
+// A Binding asks for room.
+type Binding struct {
+	Pod  *corev1.Pod
+	Node *corev1.Node
+	// Own is true for the bindings of this scheduler, which has already considered its preemptors.
+	Own bool
+}
+
+// A Reading has the unfinished pods of a node, from the API server.
+type Reading struct {
+	// Start is a time before the request was sent.
+	Start time.Time
+	Pods  []corev1.Pod
+}
+
+// New returns an empty ledger.
+func New() *Ledger {
+	return &Ledger{
+		nodes:   map[string]*framework.NodeInfo{},
+		entries: map[types.UID]entry{},
+		claims:  sets.New[types.UID](),
+		holds:   map[types.UID]hold{},
+	}
+}
+
+// Check returns nil if the binding fits. The ledger may still have pods that are gone, so only Confirm can refuse a binding.
+func (l *Ledger) Check(b Binding, now time.Time) *Refusal {
+	node := l.nodes[b.Node.Name]
+	if node == nil {
+		node = framework.NewNodeInfo()
+	}
+	return l.judge(b, node, now)
+}
+
+// Confirm is Check with the pods of a reading, and with those entries that the reading may have missed.
+func (l *Ledger) Confirm(b Binding, reading Reading) *Refusal {
+	node := framework.NewNodeInfo()
+	counted := sets.New(b.Pod.UID)
+	for i := range reading.Pods {
+		if pod := &reading.Pods[i]; !counted.Has(pod.UID) {
+			counted.Insert(pod.UID)
+			addPod(node, asAllocated(pod))
+		}
+	}
+	for _, pod := range podsOf(l.nodes[b.Node.Name]) {
+		if !counted.Has(pod.UID) && l.entries[pod.UID].storedBy.After(reading.Start) {
+			addPod(node, pod)
+		}
+	}
+	return l.judge(b, node, reading.Start)
+}
+
+func (l *Ledger) judge(b Binding, node *framework.NodeInfo, now time.Time) *Refusal {
+	if reasons := kubeletRejections(b, node); len(reasons) > 0 {
+		return &Refusal{Node: b.Node.Name, Reasons: reasons}
+	}
+	preemptors := l.preemptorsAgainst(b, now)
+	if len(preemptors) == 0 {
+		return nil
+	}
+	withoutVictims := framework.NewNodeInfo()
+	for _, pod := range slices.Concat(podsOf(node), preemptors) {
+		if pod.DeletionTimestamp == nil {
+			addPod(withoutVictims, pod)
+		}
+	}
+	if reasons := kubeletRejections(b, withoutVictims); len(reasons) > 0 {
+		return &Refusal{Node: b.Node.Name, Reasons: reasons, Held: true}
+	}
+	return nil
+}
+
+// preemptorsAgainst returns the pods whose room the binding must not take.
+func (l *Ledger) preemptorsAgainst(b Binding, now time.Time) []*corev1.Pod {
+	if b.Own {
+		return nil
+	}
+	var pods []*corev1.Pod
+	for uid, h := range l.holds {
+		applies := h.node == b.Node.Name && now.Before(h.until) && uid != b.Pod.UID
+		if applies && corev1helpers.PodPriority(h.pod) >= corev1helpers.PodPriority(b.Pod) {
+			pods = append(pods, h.pod)
+		}
+	}
+	return pods
+}
+
+// Claim records an admitted binding. It replaces an earlier claim of the pod.
+func (l *Ledger) Claim(pod *corev1.Pod, node string, now time.Time) {
+	if l.isBound(pod.UID) {
+		return
+	}
+	l.set(entry{pod: pod, node: node, storedBy: now.Add(CommitTime)})
+	l.claims.Insert(pod.UID)
+}
+
+// SetBound records a new or changed pod that has a node.
+func (l *Ledger) SetBound(pod *corev1.Pod, now time.Time) {
+	storedBy := now
+	if l.isBound(pod.UID) {
+		storedBy = l.entries[pod.UID].storedBy
+	}
+	l.set(entry{pod: pod, node: pod.Spec.NodeName, storedBy: storedBy})
+}
+
+func (l *Ledger) isBound(uid types.UID) bool {
+	_, known := l.entries[uid]
+	return known && !l.claims.Has(uid)
+}
+
+func (l *Ledger) set(e entry) {
+	l.Delete(e.pod.UID)
+	if l.nodes[e.node] == nil {
+		l.nodes[e.node] = framework.NewNodeInfo()
+	}
+	addPod(l.nodes[e.node], e.pod)
+	l.entries[e.pod.UID] = e
+}
+
+// Delete removes all that the ledger has about a pod.
+func (l *Ledger) Delete(uid types.UID) {
+	l.Release(uid)
+	e, known := l.entries[uid]
+	if !known {
+		return
+	}
+	delete(l.entries, uid)
+	l.claims.Delete(uid)
+	node := l.nodes[e.node]
+	_ = node.RemovePod(klog.Logger{}, e.pod) // it fails only if the node lacks the pod
+	if len(node.Pods) == 0 {
+		delete(l.nodes, e.node)
+	}
+}
+
+// DropOldClaims frees the memory of claims for which no event will come, such as those of pods that the cache has never seen.
+func (l *Ledger) DropOldClaims(now time.Time) {
+	for uid := range l.claims {
+		if now.Sub(l.entries[uid].storedBy) > maxCacheLag {
+			l.Delete(uid)
+		}
+	}
+}
+
+// Hold keeps room on a node for a pending pod that has preempted there. A repeated call does not extend the time, which has to be short:
+// the other scheduler does not see the hold, so it neither preempts nor asks for a node for the pods that are refused.
+func (l *Ledger) Hold(pod *corev1.Pod, node string, now time.Time) {
+	if l.holds[pod.UID].node == node {
+		return
+	}
+	l.Delete(pod.UID)
+	l.holds[pod.UID] = hold{pod: pod, node: node, until: now.Add(preemption.MaxWait)}
+}
+
+// Release ends the hold of a pod, if it has one.
+func (l *Ledger) Release(uid types.UID) { delete(l.holds, uid) }
+
+// addPod leaves the pod's affinity terms unparsed, as no check reads them.
+func addPod(node *framework.NodeInfo, pod *corev1.Pod) { node.AddPodInfo(&framework.PodInfo{Pod: pod}) }
+
+func podsOf(node *framework.NodeInfo) []*corev1.Pod {
+	if node == nil {
+		return nil
+	}
+	var pods []*corev1.Pod
+	for _, info := range node.GetPods() {
+		pods = append(pods, info.GetPod())
+	}
+	return pods
+}
