@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/cache"
+	watchtools "k8s.io/client-go/tools/watch"
 	"sigs.k8s.io/yaml"
 
 	"github.com/drover-sh/drover/internal/bindings"
@@ -36,8 +38,8 @@ func BenchmarkBindingWebhook(b *testing.B) {
 		pods, pairs int
 	}{
 		{name: "default-limit", qps: 50, burst: 100, pods: 250, pairs: 2},
-		{name: "qps-200", qps: 200, burst: 400, pods: 700, pairs: 2},
-		{name: "no-limit", qps: -1, burst: 1, pods: 500, pairs: 5},
+		{name: "qps-200", qps: 200, burst: 400, pods: 1200, pairs: 2},
+		{name: "no-limit", qps: -1, burst: 1, pods: 800, pairs: 3},
 	} {
 		b.Run(load.name, func(b *testing.B) {
 			rates := map[bool][]float64{}
@@ -93,7 +95,7 @@ func startBindingsRig(b *testing.B) *bindingsRig {
 
 	authority, err := certificates.NewAuthority(time.Now())
 	failOn(b, err)
-	secret, err := authority.Issue(certificates.ForServer("drover-scheduler", "default", "127.0.0.1"), "default", time.Now(), certificates.Validity)
+	secret, err := authority.Issue(certificates.ForServer("drover-scheduler", "default"), "default", time.Now(), certificates.Validity)
 	failOn(b, err)
 	certDir := b.TempDir()
 	for name, data := range secret.Data {
@@ -101,10 +103,17 @@ func startBindingsRig(b *testing.B) *bindingsRig {
 	}
 	drover, err := localconfig.SchedulerWithWebhook(r.plane.Kubeconfig(), certDir)
 	failOn(b, err)
-	r.start(b, "drover-scheduler", filepath.Join(root, "bin/drover-scheduler"), drover)
-
+	// The API server calls a Service with HTTP/1.1, as in a cluster, and a loopback address with HTTP/2.
+	drover.Flags = append(drover.Flags, "--binding-webhook-service=default/drover-scheduler")
+	_, err = r.client.CoreV1().Services("default").Create(b.Context(), &corev1.Service{
+		ObjectMeta: metav1.ObjectMeta{Name: "drover-scheduler"},
+		Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: "127.0.0.1"},
+	}, metav1.CreateOptions{})
+	failOn(b, err)
 	_, err = r.client.CoreV1().Pods("default").Create(b.Context(), refusedPod(), metav1.CreateOptions{})
 	failOn(b, err)
+	b.Setenv("POD_NAME", refusedPod().Name)
+	r.start(b, "drover-scheduler", filepath.Join(root, "bin/drover-scheduler"), drover)
 	r.awaitCalled(b, true)
 	return r
 }
@@ -158,7 +167,14 @@ func (r *bindingsRig) round(b *testing.B, count, qps, burst int) float64 {
 	})
 	ctx, cancel := context.WithTimeout(b.Context(), 2*time.Minute)
 	defer cancel()
-	events, err := pods.Watch(ctx, metav1.ListOptions{LabelSelector: "round=" + name, FieldSelector: "spec.nodeName!="})
+	// The API server ends a watch that falls behind.
+	bound := cache.NewFilteredListWatchFromClient(r.client.CoreV1().RESTClient(), "pods", "default", func(o *metav1.ListOptions) {
+		o.LabelSelector = "round=" + name
+		o.FieldSelector = "spec.nodeName!="
+	})
+	before, err := pods.List(ctx, metav1.ListOptions{Limit: 1})
+	failOn(b, err)
+	events, err := watchtools.NewRetryWatcherWithContext(ctx, before.ResourceVersion, bound)
 	failOn(b, err)
 	defer events.Stop()
 

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
@@ -113,6 +114,18 @@ func (a *arbiter) read(ctx context.Context, name string) (*corev1.Node, ledger.R
 		return nil, ledger.Reading{}, fmt.Errorf("reading node %s and its pods: %w", name, err)
 	}
 	return node, ledger.Reading{Start: start, Pods: pods.Items}, nil
+}
+
+// sending keeps the claim of an own binding until the caller calls the result.
+func (a *arbiter) sending(uid types.UID) (answered func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ledger.Sending(uid, a.clock.Now())
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.ledger.Answered(uid, a.clock.Now())
+	}
 }
 
 // setNomination keeps room for one of the scheduler's pods after a failed attempt. node is empty if the pod has no nomination.

@@ -3,6 +3,7 @@ package bindings
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,7 +20,7 @@ import (
 const checkedBy = "drover-binding-ledger"
 
 // ownBindings is the transport of the scheduler's client. There it sees the bindings of all profiles and Bind plugins, and only those
-// that are really sent: a member of a gang claims no room while it waits for the others.
+// that are really sent: a pod claims no room while it waits for its gang, or for the client's rate limit.
 type ownBindings struct {
 	arbiter *arbiter
 	next    http.RoundTripper
@@ -30,11 +31,15 @@ func (t *ownBindings) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Method != http.MethodPost || !strings.HasSuffix(req.URL.Path, "/binding") || req.GetBody == nil {
 		return t.next.RoundTrip(req)
 	}
-	refused, err := t.check(req)
-	if refused != nil || err != nil {
-		_ = req.Body.Close()
-		return refused, err
+	binding, err := bindingOf(req)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("decoding the binding: %w", err), req.Body.Close())
 	}
+	if refused, err := t.check(req, binding); refused != nil || err != nil {
+		return refused, errors.Join(err, req.Body.Close())
+	}
+	answered := t.arbiter.sending(binding.UID)
+	defer answered()
 	query := req.URL.Query()
 	query.Set("fieldManager", checkedBy)
 	req = req.Clone(req.Context())
@@ -43,11 +48,7 @@ func (t *ownBindings) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // check returns the response for a refused binding, and otherwise nil.
-func (t *ownBindings) check(req *http.Request) (*http.Response, error) {
-	binding, err := bindingOf(req)
-	if err != nil {
-		return nil, fmt.Errorf("decoding the binding: %w", err)
-	}
+func (t *ownBindings) check(req *http.Request, binding *corev1.Binding) (*http.Response, error) {
 	refusal, err := t.arbiter.admit(req.Context(), request{Binding: binding, own: true, dryRun: req.URL.Query().Has("dryRun")})
 	count(sourceOwn, refusal, err)
 	if refusal == nil {

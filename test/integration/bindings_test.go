@@ -15,6 +15,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -289,6 +290,10 @@ func TestTheBindingWebhookFollowsTheCertificateAndTheLeader(t *testing.T) {
 	f.awaitWebhook(standby, true)
 	expectLeaderLabel(t, replicas[1].Name)
 	expectNoRoom(t, bindByHand(t, ns, "refused-again", node, requests("cpu", "1")))
+
+	const role = "drover-scheduler-webhook"
+	granted := grantedTo(t, role, kindOf[rbacv1.ClusterRole](t, f.chart, "ClusterRole"), kindOf[rbacv1.Role](t, f.chart, "Role"))
+	expectUsed(t, role, usedRights(t)["drover-scheduler"], granted)
 }
 
 func TestSecuritySchedulerRegistersOnlyItsWebhook(t *testing.T) {

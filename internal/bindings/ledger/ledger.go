@@ -22,6 +22,8 @@ const (
 	// CommitTime is how long the API server may take to store an admitted binding. No event says that a binding has failed, so a pod that
 	// is not on its node after this time no longer counts.
 	CommitTime = 5 * time.Second
+	// requestTimeout is how long the API server works on a request at most, with the time in its queues.
+	requestTimeout = time.Minute
 	// maxCacheLag is how long a claim is kept for the event of its binding.
 	maxCacheLag = 5 * time.Minute
 )
@@ -145,6 +147,20 @@ func (l *Ledger) Claim(pod *corev1.Pod, node string, now time.Time) {
 	}
 	l.set(entry{pod: pod, node: node, storedBy: now.Add(CommitTime)})
 	l.claims.Insert(pod.UID)
+}
+
+// Sending makes a claim count until Answered. A binding of this scheduler has yet to pass the API server's queues, which may be long.
+func (l *Ledger) Sending(uid types.UID, now time.Time) { l.setStoredBy(uid, now.Add(requestTimeout)) }
+
+// Answered records that the request for a claim has ended. Even after an error, the API server may still store the binding.
+func (l *Ledger) Answered(uid types.UID, now time.Time) { l.setStoredBy(uid, now.Add(CommitTime)) }
+
+func (l *Ledger) setStoredBy(uid types.UID, at time.Time) {
+	if l.claims.Has(uid) {
+		e := l.entries[uid]
+		e.storedBy = at
+		l.entries[uid] = e
+	}
 }
 
 // SetBound records a new or changed pod that has a node.

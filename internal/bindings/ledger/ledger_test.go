@@ -107,8 +107,14 @@ func TestAnEntryThatAReadingLacksCountsOnlyIfItMayBeNewer(t *testing.T) {
 		play   func(*ledger.Ledger)
 		counts bool
 	}{
-		"a binding on its way":       {func(l *ledger.Ledger) { l.Claim(pending, "a", before) }, true},
-		"a binding that has failed":  {func(l *ledger.Ledger) { l.Claim(pending, "a", before.Add(-ledger.CommitTime)) }, false},
+		"a binding on its way":      {func(l *ledger.Ledger) { l.Claim(pending, "a", before) }, true},
+		"a binding that has failed": {func(l *ledger.Ledger) { l.Claim(pending, "a", before.Add(-ledger.CommitTime)) }, false},
+		"an own binding that waits": {func(l *ledger.Ledger) { l.Claim(pending, "a", start); l.Sending("x", before.Add(-ledger.CommitTime)) }, true},
+		"an own binding that has failed": {func(l *ledger.Ledger) {
+			l.Claim(pending, "a", start)
+			l.Sending("x", before.Add(-ledger.CommitTime))
+			l.Answered("x", before.Add(-ledger.CommitTime))
+		}, false},
 		"a pod that is gone":         {func(l *ledger.Ledger) { l.SetBound(bound, before) }, false},
 		"bound during the reading":   {func(l *ledger.Ledger) { l.Claim(pending, "a", before); l.SetBound(bound, after) }, true},
 		"a late update of a pod":     {func(l *ledger.Ledger) { l.SetBound(bound, before); l.SetBound(bound, after) }, false},

@@ -11,7 +11,7 @@ groups:
       description: '{{ $value }} pods have waited in the queue of the {{ $labels.source }} for their CapacityRequests for 15 minutes.'
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverrequestsqueued
   - alert: DroverBindingWebhookUnreachable
-    expr: max(drover_bindings_webhook_reachable) == 0
+    expr: max(drover_bindings_webhook_reachable) == 0 or absent(drover_bindings_webhook_reachable)
     for: 10m
     labels: {severity: warning}
     annotations:

@@ -13,7 +13,11 @@ spec:
   groups:
   {{- range (.Files.Get "monitoring/alerts.yaml" | fromYaml).groups }}
   {{- if include "drover.installs" (list $ (trimPrefix "drover-" .name)) }}
-  {{- toYaml (list .) | nindent 2 }}
+  {{- $rules := list }}
+  {{- range .rules }}
+  {{- if or (ne .alert "DroverBindingWebhookUnreachable") (include "drover.bindingWebhook" $) }}{{ $rules = append $rules . }}{{ end }}
+  {{- end }}
+  {{- toYaml (list (set . "rules" $rules)) | nindent 2 }}
   {{- end }}
   {{- end }}
 {{- end }}

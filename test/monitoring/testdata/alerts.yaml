@@ -116,10 +116,11 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverStateCorrupt",alertstate="firing",severity="critical",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverObjectsUnowned",alertstate="firing",severity="critical",namespace="n",group="g"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverObjectsUnlabelled",alertstate="firing",severity="critical",namespace="n",group="g"}'}
-- name: a cluster without a manager sends no demand
+- name: a cluster without a manager sends no demand, and one without a scheduler has no webhook
   interval: 1m
   promql_expr_test:
   - expr: ALERTS{alertstate="firing"}
     eval_time: 10m
     exp_samples:
+    - {value: 1, labels: 'ALERTS{alertname="DroverBindingWebhookUnreachable",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverDemandNotSent",alertstate="firing",severity="critical"}'}
