@@ -11,6 +11,7 @@ import (
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -188,12 +189,48 @@ func TestAFailedLaunchEndsTheWaitForANewNode(t *testing.T) {
 	expectOneRefusal(t, ns, "CapacityShort")
 }
 
-func TestAPodThatWaitsForANewNodeIsDemand(t *testing.T) {
-	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+// The only machine in stock never arrives.
+func TestPodsWaitForTheLastMachineUntilTheirTimeHasPassed(t *testing.T) {
+	const oneMachine = `
+apiVersion: config.drover.sh/v1alpha1
+kind: OfferingList
+offerings: [{name: last, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, stock: 1}]}]
+`
+	f := startFleet(t, fleetOptions{offerings: oneMachine, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
 		c.Provider.KWOK.RegisterLatency = &metav1.Duration{Duration: time.Hour}
 	}})
-	ns := namespace(t, "waits")
-	onlyNodeRunsAJob(t, ns)
-	expectParts(t, []string{"why", "-n", ns, "replicaset/serve"},
-		"waits for a new node instead of preempting pods that would lose work. It preempts in", "1 node is on the way")
+	ns := namespace(t, "last-machine")
+	urgent := priorityClass(newUrgentClass(t, ns))
+	staticNode(t, "full", "cpu", "8")
+	waitAvailable(t, "last", 1)
+	train := job(t, ns, "train", 1, requests("cpu", "8"))
+	waitRunning(t, ns, "train", 1)
+	for _, name := range []string{"first", "second"} {
+		replicas(t, ns, name, 1, requests("cpu", "4"), urgent)
+		expectParts(t, []string{"why", "-n", ns, "replicaset/" + name},
+			"waits for a new node instead of preempting pods that would lose work. It preempts in", "1 node is on the way")
+		waitAvailable(t, "last", 0)
+	}
+
+	// The time passes while the scheduler restarts.
+	patch := fmt.Sprintf(`{"spec":{"preemptAfter":%q}}`, time.Now().UTC().Format(time.RFC3339))
+	var waiting fleetv1alpha1.CapacityRequestList
+	if failure := list(t.Context(), &waiting, client.InNamespace(ns)); failure != "" {
+		t.Fatal(failure)
+	}
+	for i := range waiting.Items {
+		if err := env.client.Patch(t.Context(), &waiting.Items[i], client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.kill("scheduler")
+	waitRunning(t, ns, "first", 1)
+	waitRunning(t, ns, "second", 1)
+	remove(t, train) // its next pod would get the machine
+	eventually(t, "the machine is planned for no pod", func(ctx context.Context) (bool, string) {
+		var upcoming fleetv1alpha1.UpcomingNodeList
+		failure := list(ctx, &upcoming)
+		hasPlan := func(node fleetv1alpha1.UpcomingNode) bool { return len(node.Spec.Plan) > 0 }
+		return failure == "" && !slices.ContainsFunc(upcoming.Items, hasPlan), fmt.Sprint(upcoming.Items, failure)
+	})
 }
