@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -111,6 +112,9 @@ func (k *kubelet) files(ctx context.Context, v corev1.Volume) (files map[string]
 	case v.Secret != nil:
 		var secret corev1.Secret
 		err = k.bench.client.Get(ctx, client.ObjectKey{Namespace: droverNamespace, Name: v.Secret.SecretName}, &secret)
+		if ptr.Deref(v.Secret.Optional, false) {
+			err = client.IgnoreNotFound(err)
+		}
 		files = secret.Data
 	case v.ConfigMap != nil:
 		var config corev1.ConfigMap
