@@ -1,37 +1,60 @@
 package main
 
 import (
-	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/drover-sh/drover/internal/capacity/conditions"
+	programs "github.com/drover-sh/drover/internal/harness/process"
 )
 
-// The message of preemption shows which search has run. Only kube-scheduler's own makes a dry run on a node without a lower pod.
 func TestOnlyAProfileWithAPluginOfDroverUsesItsSearch(t *testing.T) {
 	c, ns := newClient(t)
-	addNode(t, c, "full", "2")
-	running := pod(ns, "running", "2")
-	running.Spec.NodeName = "full"
-	create(t, c, running)
-	plainProfile := "- schedulerName: plain\n  plugins: {queueSort: {disabled: [{name: PrioritySort}], enabled: [{name: UntriedFirst}]}}\n"
-	p := startScheduler(t, configFile(t, "manifests/chart/config/scheduler.yaml", "profiles:\n", "profiles:\n"+plainProfile))
-	defer p.stop(t)
-	for profile, want := range map[string]string{"drover-scheduler": "1 Preemption is not helpful", "plain": "1 No preemption victims found"} {
-		pending := pod(ns, profile, "1")
-		pending.Spec.SchedulerName = profile
-		create(t, c, pending)
-		eventually(t, p, "the pod of "+profile+" has the message "+want, func(ctx context.Context) (bool, error) {
-			err := c.Get(ctx, client.ObjectKeyFromObject(pending), pending)
-			message := conditions.SchedulerMessage(pending)
-			return strings.Contains(message, "1 Insufficient cpu") && strings.Contains(message, want), err
-		})
+	for _, name := range []string{"search-a", "search-b", "search-c"} {
+		addNode(t, c, name, "2")
 	}
+	port, err := programs.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	plainProfile := "- schedulerName: plain\n  plugins: {queueSort: {disabled: [{name: PrioritySort}], enabled: [{name: UntriedFirst}]}}\n"
+	p := startScheduler(t, configFile(t, "manifests/chart/config/scheduler.yaml", "profiles:\n", "profiles:\n"+plainProfile),
+		"--bind-address=127.0.0.1", fmt.Sprint("--secure-port=", port), "--authorization-always-allow-paths=/metrics,/configz", "--authentication-skip-lookup")
+	defer p.stop(t)
+	// The metric counts the calls through the framework. Drover's search makes only one, for the chosen node.
+	for profile, calls := range map[string]int{"drover-scheduler": 1, "plain": 3} {
+		created := pod(ns, profile, "100m")
+		created.Spec.SchedulerName = profile
+		create(t, c, created)
+		waitForPods(t, c, p, ns, profile, 1)
+		want := fmt.Sprintf("scheduler_plugin_evaluation_total{extension_point=\"Filter\",plugin=\"NodeResourcesFit\",profile=%q} %d\n", profile, calls)
+		if metrics := readPage(t, port, "/metrics"); !strings.Contains(metrics, want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+	if config := readPage(t, port, "/configz"); !strings.Contains(config, "PodTopologySpread") || strings.Contains(config, "Indexed") {
+		t.Errorf("/configz should show the configuration without the plugins of the index:\n%s", config)
+	}
+}
+
+func readPage(t *testing.T, port int, path string) string {
+	t.Helper()
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
+	response, err := web.Get(fmt.Sprint("https://127.0.0.1:", port, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(page)
 }
 
 func TestTheWrittenConfigurationLacksThePluginsOfTheIndex(t *testing.T) {

@@ -7,6 +7,21 @@
 // docs/design/fast-scheduling.md has the reasons. Start reading at search.Install.
 package scheduling
 
+import (
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/kubernetes/pkg/scheduler/apis/config"
+)
+
+// ArgsOf returns the args of a plugin in a profile. It returns nil if there are none.
+func ArgsOf(profile *config.KubeSchedulerProfile, plugin string) runtime.Object {
+	for _, c := range profile.PluginConfig {
+		if c.Name == plugin {
+			return c.Args
+		}
+	}
+	return nil
+}
+
 // FeasibleNodesToFind returns after how many feasible nodes kube-scheduler ends its search. percentage is the setting
 // percentageOfNodesToScore. With 0, it falls from 50 in small clusters to 5 in large ones.
 func FeasibleNodesToFind(nodes, percentage int) int {

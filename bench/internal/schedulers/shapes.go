@@ -6,8 +6,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	storagehelpers "k8s.io/component-helpers/storage/volume"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
@@ -30,6 +32,7 @@ var Shapes = []Shape{
 	{Name: "spread", build: concurrentWorkloads(workload{rule: hardSpread}, smallSizes, bound)},
 	{Name: "soft", build: concurrentWorkloads(workload{rule: softSpread}, smallSizes, bound)},
 	{Name: "anti", build: concurrentWorkloads(workload{rule: requiredAntiAffinity}, smallSizes, bound)},
+	{Name: "volume", build: sharedVolume},
 	{Name: "whole", build: onePerNode(indexedJob)},
 	{Name: "equal", build: onePerNode(plainJob)},
 	{Name: "unique", build: uniquePods},
@@ -107,6 +110,27 @@ func gangs(b *scriptBuilder) {
 		b.existing = append(b.existing, customResource(podGroupKind, namespace, job.name, map[string]any{"minMember": int64(replicas)}))
 	}
 	b.measure(b.podsOf(jobs, 1), bound)
+}
+
+// sharedVolume has Jobs that all mount one claim, which is bound to a volume that each node can reach.
+func sharedVolume(b *scriptBuilder) {
+	const name = "dataset"
+	modes := []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}
+	volume := &corev1.PersistentVolume{
+		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Spec: corev1.PersistentVolumeSpec{
+			AccessModes:            modes,
+			PersistentVolumeSource: corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{Driver: "files.example.com", VolumeHandle: name}},
+		},
+	}
+	claim := &corev1.PersistentVolumeClaim{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, Annotations: map[string]string{storagehelpers.AnnBindCompleted: "yes"}},
+		Spec:       corev1.PersistentVolumeClaimSpec{AccessModes: modes, VolumeName: name},
+		Status:     corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound},
+	}
+	b.existing = append(b.existing, volume, claim)
+	mount := func(pod *builders.PodBuilder, _ string) { pod.Claim(name) }
+	concurrentWorkloads(workload{controller: indexedJob, rule: mount}, smallSizes, bound)(b)
 }
 
 // preemption fills each node with a pod of the lowest priority. Each new pod has a higher priority than all running ones.

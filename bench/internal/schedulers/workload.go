@@ -139,7 +139,7 @@ func admit(pod *corev1.Pod, tokenVolume string) {
 			{Path: "namespace", FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}},
 		}}},
 	}}
-	pod.Spec.Volumes = []corev1.Volume{{Name: tokenVolume, VolumeSource: corev1.VolumeSource{Projected: token}}}
+	pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: tokenVolume, VolumeSource: corev1.VolumeSource{Projected: token}})
 	pod.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{
 		{Name: tokenVolume, ReadOnly: true, MountPath: "/var/run/secrets/kubernetes.io/serviceaccount"},
 	}

@@ -42,15 +42,17 @@ func setUp(ctx context.Context, flags *kubeoptions.Options, register Option) (*s
 		return nil, nil, err
 	}
 	indexGangs(registry, fast)
+	instances := search.RecordInstances(registry)
 
 	sched, built, err := newScheduler(ctx, completed, profiles, registry)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := kubeoptions.LogOrWriteConfig(klog.FromContext(ctx), flags.WriteConfigTo, settings, built); err != nil {
+	if err := kubeoptions.LogOrWriteConfig(klog.FromContext(ctx), flags.WriteConfigTo, settings.DeepCopy(), built); err != nil {
 		return nil, nil, err
 	}
-	return completed, sched, search.Install(ctx, sched, search.Options{Profiles: fast, PercentageOfNodesToScore: settings.PercentageOfNodesToScore})
+	options := search.Options{Profiles: fast, PercentageOfNodesToScore: settings.PercentageOfNodesToScore, Instances: instances}
+	return completed, sched, search.Install(ctx, sched, options)
 }
 
 func configOf(ctx context.Context, flags *kubeoptions.Options) (_ *serverconfig.CompletedConfig, err error) {

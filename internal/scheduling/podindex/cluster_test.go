@@ -41,7 +41,7 @@ func running() []*corev1.Pod {
 		builders.Pod("other", "web-elsewhere").Label("app", "web").Node("n1").Obj(),
 		podOf("db", "db").PodAntiAffinity(corev1.LabelTopologyZone, "app", "db").Node("n0").Obj(),
 		podOf("cache", "near-web").PodAffinity("rack", "app", "web").Node("n2").Obj(),
-		podOf("batch", "batch").Node("n3").Obj(),
+		podOf("batch", "batch").Label("job", "other").Node("n3").Obj(),
 	}
 }
 
@@ -63,6 +63,9 @@ func TestAViewHasOnlyThePodsThatCanCount(t *testing.T) {
 	everywhere := corev1.PodAffinityTerm{
 		TopologyKey: "rack", NamespaceSelector: &metav1.LabelSelector{}, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
 	}
+	exclusive := corev1.PodAffinityTerm{TopologyKey: "rack", LabelSelector: &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
+		{Key: "job", Operator: metav1.LabelSelectorOpExists}, {Key: "job", Operator: metav1.LabelSelectorOpNotIn, Values: []string{"own"}},
+	}}}
 	for name, test := range map[string]struct {
 		rule  rule
 		pod   *builders.PodBuilder
@@ -73,6 +76,7 @@ func TestAViewHasOnlyThePodsThatCanCount(t *testing.T) {
 		"selected by another pod": {affinityRule{}, podOf("web", "p"), []string{"near-web"}, 1},
 		"its own namespace":       {affinityRule{}, podOf("batch", "p").PodAffinity("rack", "app", "web"), []string{"web"}, 1},
 		"all namespaces":          {affinityRule{}, podOf("batch", "p").PodAffinityTerm(everywhere), []string{"web", "web-elsewhere"}, 2},
+		"any other job":           {affinityRule{}, podOf("batch", "p").PodAntiAffinityTerm(exclusive), []string{"batch"}, 1},
 		"no spread":               {&spreadRule{}, podOf("web", "p"), nil, 0},
 		"an empty node a zone":    {&spreadRule{}, spread(corev1.LabelTopologyZone), []string{"web"}, 4},
 		"two empty hosts":         {&spreadRule{}, spread(corev1.LabelHostname), []string{"web"}, 3},

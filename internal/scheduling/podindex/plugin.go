@@ -55,24 +55,29 @@ func (p *plugin) EventsToRegister(context.Context) ([]fwk.ClusterEventWithHint, 
 
 // PreFilter runs the in-tree plugin's PreFilter on the pods that can count for this pod.
 func (p *plugin) PreFilter(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, all []fwk.NodeInfo) (*fwk.PreFilterResult, *fwk.Status) {
-	cluster := Of(state)
-	if cluster == nil {
+	if !p.setView(state, pod, p.rule.showForFilter) {
 		return p.inTreePlugin.PreFilter(ctx, state, pod, all)
 	}
-	p.handle.view = cluster.newView(p.Name())
-	p.rule.showForFilter(p.handle.view, pod)
 	return p.onView.PreFilter(ctx, state, pod, p.handle.view.nodes)
 }
 
 // PreScore runs the in-tree plugin's PreScore on the pods that can count for this pod.
 func (p *plugin) PreScore(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, feasible []fwk.NodeInfo) *fwk.Status {
-	cluster := Of(state)
-	if cluster == nil {
+	if !p.setView(state, pod, p.rule.showForScore) {
 		return p.inTreePlugin.PreScore(ctx, state, pod, feasible)
 	}
-	p.handle.view = cluster.newView(p.Name())
-	p.rule.showForScore(p.handle.view, pod)
 	return p.onView.PreScore(ctx, state, pod, feasible)
+}
+
+// setView reports whether there is a view for the pod. Otherwise the plugin has to read the snapshot.
+func (p *plugin) setView(state fwk.CycleState, pod *corev1.Pod, show func(*View, *corev1.Pod)) bool {
+	cluster := Of(state)
+	if cluster == nil {
+		return false
+	}
+	p.handle.view = cluster.newView(p.Name())
+	show(p.handle.view, pod)
+	return !p.handle.view.isTooLarge
 }
 
 // viewHandle has a view in place of the snapshot.

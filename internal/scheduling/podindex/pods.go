@@ -10,11 +10,16 @@ import (
 )
 
 // A bucket stands for the pods of a namespace that have a label. The namespace may be metav1.NamespaceAll.
-type bucket struct{ namespace, key, value string }
+type bucket struct {
+	namespace, key string
+	// value is empty if anyValue.
+	value    string
+	anyValue bool
+}
 
 // These keys of a bucket are not valid as keys of a label.
 const (
-	// everyPodKey stands for all pods. Its value is empty.
+	// everyPodKey stands for all pods, with anyValue.
 	everyPodKey = "/everyPod"
 	// controllerKey has the UID of the pod's controller as its value.
 	controllerKey = "/controller"
@@ -22,30 +27,31 @@ const (
 
 // A dimension stands for the buckets of one key, either for each namespace or for all namespaces together.
 type dimension struct {
-	key           string
-	allNamespaces bool
+	key                     string
+	allNamespaces, anyValue bool
 }
 
 func (b bucket) dimension() dimension {
-	return dimension{key: b.key, allNamespaces: b.namespace == metav1.NamespaceAll}
+	return dimension{key: b.key, allNamespaces: b.namespace == metav1.NamespaceAll, anyValue: b.anyValue}
 }
 
 // bucketsOf returns all buckets that the pod belongs to.
 func bucketsOf(pod *corev1.Pod) iter.Seq[bucket] {
 	return func(yield func(bucket) bool) {
-		both := func(key, value string) bool {
-			return yield(bucket{namespace: pod.Namespace, key: key, value: value}) &&
-				yield(bucket{namespace: metav1.NamespaceAll, key: key, value: value})
+		inBoth := func(b bucket) bool {
+			own := b
+			own.namespace = pod.Namespace
+			return yield(b) && yield(own)
 		}
 		for key, value := range pod.Labels {
-			if !both(key, value) {
+			if !inBoth(bucket{key: key, value: value}) || !inBoth(bucket{key: key, anyValue: true}) {
 				return
 			}
 		}
-		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !both(controllerKey, string(owner.UID)) {
+		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !inBoth(bucket{key: controllerKey, value: string(owner.UID)}) {
 			return
 		}
-		both(everyPodKey, "")
+		inBoth(bucket{key: everyPodKey, anyValue: true})
 	}
 }
 
@@ -95,6 +101,8 @@ type podIndex struct {
 	byTerm podsByBucket
 	// aloneOnHost has the pods with a required anti-affinity by host name.
 	aloneOnHost sets.Set[*boundPod]
+	// count is the number of all pods.
+	count int
 	// stamp is the highest boundPod.shownIn.
 	stamp uint64
 }
@@ -106,6 +114,7 @@ func newPodIndex() podIndex {
 func (x *podIndex) add(n *Node, info fwk.PodInfo) *boundPod {
 	pod := info.GetPod()
 	p := &boundPod{info: info, node: n, priority: lowestPriorityOf(pod)}
+	x.count++
 	for b := range bucketsOf(pod) {
 		if x.dimensions.Has(b.dimension()) {
 			x.byLabel.insert(b, p)
@@ -128,13 +137,15 @@ func (x *podIndex) addTerm(p *boundPod, term *corev1.PodAffinityTerm) {
 	}
 	p.terms.topologyKeys = append(p.terms.topologyKeys, term.TopologyKey)
 	termsIn := func(b bucket) int { return x.byTerm[b].Len() }
-	for _, b := range selectionOfTerm(p.info.GetPod(), term).smallestCover(termsIn) {
+	buckets, _ := selectionOfTerm(p.info.GetPod(), term).smallestCover(termsIn)
+	for _, b := range buckets {
 		p.terms.buckets = append(p.terms.buckets, b)
 		x.byTerm.insert(b, p)
 	}
 }
 
 func (x *podIndex) remove(p *boundPod) {
+	x.count--
 	for b := range bucketsOf(p.info.GetPod()) {
 		if x.dimensions.Has(b.dimension()) {
 			x.byLabel.remove(b, p)

@@ -10,6 +10,8 @@ import (
 	intree "k8s.io/kubernetes/pkg/scheduler/framework/plugins"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/names"
 	frameworkruntime "k8s.io/kubernetes/pkg/scheduler/framework/runtime"
+
+	"github.com/drover-sh/drover/internal/scheduling"
 )
 
 // rules are by the name of their in-tree plugin.
@@ -42,12 +44,12 @@ func Registry() frameworkruntime.Registry {
 // their place among the other plugins, and the extension points at which they are disabled.
 func Enable(profile *config.KubeSchedulerProfile) {
 	for name := range rules {
-		i := slices.IndexFunc(profile.PluginConfig, func(c config.PluginConfig) bool { return c.Name == name })
-		if i < 0 {
-			continue // only an enabled plugin gets default args
+		args := scheduling.ArgsOf(profile, name)
+		if args == nil {
+			continue // each enabled plugin has got its default args
 		}
 		substitute := config.Plugin{Name: registeredName(name)}
-		profile.PluginConfig = append(profile.PluginConfig, config.PluginConfig{Name: substitute.Name, Args: profile.PluginConfig[i].Args})
+		profile.PluginConfig = append(profile.PluginConfig, config.PluginConfig{Name: substitute.Name, Args: args})
 		multiPoint := &profile.Plugins.MultiPoint
 		if i := indexOf(multiPoint.Enabled, name); i >= 0 {
 			multiPoint.Enabled = slices.Insert(multiPoint.Enabled, i+1, substitute)

@@ -15,11 +15,18 @@ type selection struct {
 	requirements []requirement
 }
 
-// A requirement says that a label has one of the values.
-type requirement struct {
-	key    string
-	values []string
+// A requirement says that a pod is in one of the buckets, which have no namespace yet.
+type requirement []bucket
+
+func oneOf(key string, values ...string) requirement {
+	r := make(requirement, len(values))
+	for i, value := range values {
+		r[i] = bucket{key: key, value: value}
+	}
+	return r
 }
+
+func exists(key string) requirement { return requirement{{key: key, anyValue: true}} }
 
 func selectionOf(selector *metav1.LabelSelector, namespaces ...string) selection {
 	if selector == nil {
@@ -27,11 +34,14 @@ func selectionOf(selector *metav1.LabelSelector, namespaces ...string) selection
 	}
 	s := selection{namespaces: namespaces}
 	for key, value := range selector.MatchLabels {
-		s.requirements = append(s.requirements, requirement{key: key, values: []string{value}})
+		s.requirements = append(s.requirements, oneOf(key, value))
 	}
 	for _, e := range selector.MatchExpressions {
-		if e.Operator == metav1.LabelSelectorOpIn {
-			s.requirements = append(s.requirements, requirement{key: e.Key, values: e.Values})
+		switch e.Operator {
+		case metav1.LabelSelectorOpIn:
+			s.requirements = append(s.requirements, oneOf(e.Key, e.Values...))
+		case metav1.LabelSelectorOpExists:
+			s.requirements = append(s.requirements, exists(e.Key))
 		}
 	}
 	return s
@@ -42,7 +52,7 @@ func selectionOfParsed(selector labels.Selector, namespace string) selection {
 	parsed, _ := selector.Requirements()
 	for _, r := range parsed {
 		if r.Operator() == operator.In || r.Operator() == operator.Equals {
-			s.requirements = append(s.requirements, requirement{key: r.Key(), values: r.ValuesUnsorted()})
+			s.requirements = append(s.requirements, oneOf(r.Key(), r.ValuesUnsorted()...))
 		}
 	}
 	return s
@@ -60,32 +70,32 @@ func selectionOfTerm(pod *corev1.Pod, term *corev1.PodAffinityTerm) selection {
 	}
 }
 
-// smallestCover returns buckets that together have all selected pods. It uses the requirement whose buckets have the smallest size.
-func (s selection) smallestCover(size func(bucket) int) []bucket {
-	if len(s.requirements) == 0 {
-		return s.bucketsFor(requirement{key: everyPodKey, values: []string{""}})
+// smallestCover returns buckets that together have all selected pods, and the sum of their sizes. It uses the requirement with the smallest sum.
+func (s selection) smallestCover(sizeOf func(bucket) int) (smallest []bucket, smallestSize int) {
+	requirements := s.requirements
+	if len(requirements) == 0 {
+		requirements = []requirement{exists(everyPodKey)}
 	}
-	var smallest []bucket
-	smallestSize := 0
-	for i, r := range s.requirements {
+	for i, r := range requirements {
 		buckets := s.bucketsFor(r)
-		total := 0
+		size := 0
 		for _, b := range buckets {
-			total += size(b)
+			size += sizeOf(b)
 		}
-		if i == 0 || total < smallestSize {
+		if i == 0 || size < smallestSize {
 			smallest = buckets
-			smallestSize = total
+			smallestSize = size
 		}
 	}
-	return smallest
+	return smallest, smallestSize
 }
 
 func (s selection) bucketsFor(r requirement) []bucket {
 	var buckets []bucket
 	for _, namespace := range s.namespaces {
-		for _, value := range r.values {
-			buckets = append(buckets, bucket{namespace: namespace, key: r.key, value: value})
+		for _, b := range r {
+			b.namespace = namespace
+			buckets = append(buckets, b)
 		}
 	}
 	return buckets

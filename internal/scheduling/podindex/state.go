@@ -6,7 +6,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 )
 
-const stateKey fwk.StateKey = "drover.sh/index"
+const stateKey fwk.StateKey = "PodIndex"
 
 type cycleState struct{ cluster *Cluster }
 

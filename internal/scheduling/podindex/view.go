@@ -15,7 +15,9 @@ type View struct {
 	cluster *Cluster
 	// stamp is 0 until the plugin has used the view in this cycle.
 	stamp uint64
-	nodes []fwk.NodeInfo
+	// isTooLarge is true if the view lacks pods, because a selection has so many that a scan of the snapshot is quicker.
+	isTooLarge bool
+	nodes      []fwk.NodeInfo
 	// partial is by Node.ID.
 	partial []partialNode
 	// topologyKeys are the labels of nodes that the plugin reads.
@@ -25,7 +27,7 @@ type View struct {
 // View returns the last view of the in-tree plugin with this name. It is nil if the plugin has used none in this cycle.
 func (c *Cluster) View(plugin string) *View {
 	v := c.views[plugin]
-	if v == nil || v.stamp == 0 {
+	if v == nil || v.stamp == 0 || v.isTooLarge {
 		return nil
 	}
 	return v
@@ -60,6 +62,7 @@ func (v *View) clear() {
 	v.nodes = v.nodes[:0]
 	v.topologyKeys = v.topologyKeys[:0]
 	v.stamp = 0
+	v.isTooLarge = false
 }
 
 func (v *View) addTopologyKey(key string) {
@@ -68,10 +71,21 @@ func (v *View) addTopologyKey(key string) {
 	}
 }
 
+// A view is too large if a selection has more than alwaysSmall pods, and more than one in maxShare of all pods. To add a pod takes about
+// as long as the plugin needs to read it.
+const (
+	alwaysSmall = 1000
+	maxShare    = 3
+)
+
 // addSelected adds at least the selected pods.
 func (v *View) addSelected(s selection) {
-	size := func(b bucket) int { return v.cluster.podsWith(b).Len() }
-	for _, b := range s.smallestCover(size) {
+	buckets, size := s.smallestCover(func(b bucket) int { return v.cluster.podsWith(b).Len() })
+	if size > max(alwaysSmall, v.cluster.pods.count/maxShare) {
+		v.isTooLarge = true
+		return
+	}
+	for _, b := range buckets {
 		for p := range v.cluster.podsWith(b) {
 			v.addPod(p)
 		}

@@ -28,7 +28,7 @@ type class struct {
 // nodeResults are the results of a class for one generation of a node.
 type nodeResults struct {
 	generation int64
-	// status is that of the local filters, if isFiltered.
+	// status is the result of the local filters, if isFiltered.
 	status *fwk.Status
 	// scores are not normalized. A column is valid if isScored.
 	scores     [scoreColumns]int32
@@ -43,6 +43,10 @@ func (c *class) resultsFor(n *podindex.Node) *nodeResults {
 		*r = nodeResults{generation: n.Generation}
 	}
 	return r
+}
+
+func (c *class) grow(cluster *podindex.Cluster) {
+	c.results = append(c.results, make([]nodeResults, cluster.IDLimit()-len(c.results))...)
 }
 
 func (c *class) forget() { clear(c.results) }
@@ -61,7 +65,9 @@ func (c *class) setNodeCount(count, imageColumn int) {
 type classes struct {
 	byKey *lru.Cache
 	// evicted is the class that the cache has dropped last. The next new class takes its memory.
-	evicted     *class
+	evicted *class
+	// blank is for pods whose results are not kept.
+	blank       class
 	imageColumn int
 }
 
@@ -74,9 +80,18 @@ func newClasses(imageColumn int) *classes {
 // of returns the pod's class, with room for all nodes of the cluster.
 func (c *classes) of(pod *corev1.Pod, cluster *podindex.Cluster) *class {
 	found := c.findOrAdd(classKey(pod))
-	found.results = append(found.results, make([]nodeResults, cluster.IDLimit()-len(found.results))...)
+	found.grow(cluster)
 	found.setNodeCount(len(cluster.Nodes()), c.imageColumn)
 	return found
+}
+
+// blankFor returns a class without results for these nodes. It is not valid for other nodes.
+func (c *classes) blankFor(nodes []*podindex.Node, cluster *podindex.Cluster) *class {
+	c.blank.grow(cluster)
+	for _, n := range nodes {
+		c.blank.results[n.ID] = nodeResults{}
+	}
+	return &c.blank
 }
 
 func (c *classes) findOrAdd(key string) *class {
@@ -112,14 +127,14 @@ func classKey(pod *corev1.Pod) string {
 			spec.Volumes = append(spec.Volumes, corev1.Volume{VolumeSource: corev1.VolumeSource{Image: image}})
 		}
 	}
-	spec.InitContainers = withoutProgram(spec.InitContainers)
-	spec.Containers = withoutProgram(spec.Containers)
+	spec.InitContainers = withoutCommandAndEnv(spec.InitContainers)
+	spec.Containers = withoutCommandAndEnv(spec.Containers)
 	key, _ := spec.Marshal() // the generated code returns no errors
 	return string(key)
 }
 
-// withoutProgram returns copies of the containers without what only matters to the programs in them.
-func withoutProgram(containers []corev1.Container) []corev1.Container {
+// withoutCommandAndEnv returns copies of the containers without their names, commands, environment and mounts.
+func withoutCommandAndEnv(containers []corev1.Container) []corev1.Container {
 	containers = slices.Clone(containers)
 	for i := range containers {
 		c := &containers[i]

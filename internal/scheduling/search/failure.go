@@ -22,6 +22,11 @@ func (c *cycle) rejectedByPreFilter(status *fwk.Status) *framework.FitError {
 // rejectedByFilters returns the error for a pod for which all candidates are in buffers.rejected.
 func (c *cycle) rejectedByFilters() *framework.FitError {
 	isNarrowed := c.narrowedBy.Len() > 0
+	if !c.profile.hasOnlyKnownPostFilters {
+		for i, r := range c.buffers.rejected {
+			c.buffers.rejected[i].status = r.status.Clone() // the plugin may change it
+		}
+	}
 	record := &failure{}
 	if c.profile.hasOnlyKnownPostFilters && !isNarrowed {
 		record = &c.profile.lastFailure
@@ -83,8 +88,11 @@ const maxPooledStatuses = 64
 // A statusPool has one copy of each recent status, so that classes need no memory for theirs, and equal statuses have equal pointers.
 type statusPool []*fwk.Status
 
-// shared returns the pool's copy of the status, which nobody may change.
+// shared returns the pool's copy of a rejection, which nobody may change. It returns any other status as it is.
 func (p *statusPool) shared(status *fwk.Status) *fwk.Status {
+	if !status.IsRejected() {
+		return status
+	}
 	for _, known := range *p {
 		if known.Code() == status.Code() && known.Plugin() == status.Plugin() && slices.Equal(known.Reasons(), status.Reasons()) {
 			return known

@@ -2,9 +2,11 @@ package search
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"k8s.io/klog/v2"
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/metrics"
 
@@ -12,7 +14,7 @@ import (
 	"github.com/drover-sh/drover/internal/scheduling/podindex"
 )
 
-// minBatch is the least number of nodes on which unknown filters run in parallel.
+// minBatch is the least number of nodes on which filters run in parallel.
 const minBatch = 32
 
 // notFiltered stays the status of a node if the context ends before its filters have run.
@@ -33,6 +35,9 @@ func (c *cycle) findFeasible(ctx context.Context) (err error) {
 			b.feasible = append(b.feasible, n)
 			return nil
 		}
+		if !c.nominated.status.IsRejected() {
+			klog.FromContext(ctx).Error(c.nominated.status.AsError(), "Filtering the nominated node has failed", "node", n.Name)
+		}
 	}
 
 	if err := c.filterCandidates(ctx); err != nil {
@@ -46,7 +51,7 @@ func (c *cycle) findFeasible(ctx context.Context) (err error) {
 	return nil
 }
 
-// filterCandidates ends at the first feasible node that is one too many.
+// filterCandidates stops when it has enough feasible nodes. Like kube-scheduler, it notices that only at the next feasible node.
 func (c *cycle) filterCandidates(ctx context.Context) error {
 	b := &c.buffers
 	count := len(c.candidates)
@@ -54,7 +59,7 @@ func (c *cycle) filterCandidates(ctx context.Context) error {
 	run := c.newFilterRun()
 	for done := 0; done < count; {
 		size := 1
-		if run.needsFramework {
+		if run.needsFramework || len(run.inParallel) > 0 {
 			size = min(count-done, max(minBatch, wanted+1-len(b.feasible)))
 		}
 		for _, r := range run.filter(ctx, c.next+done, size) {
@@ -79,17 +84,24 @@ func (c *cycle) runAllFilters(ctx context.Context, n *podindex.Node) *fwk.Status
 	return c.framework.RunFilterPluginsWithNominatedPods(ctx, c.state, c.pod, n.Info)
 }
 
-// A filterRun has the filters that PreFilter has not skipped for the pod.
+// A filterRun has the filters that PreFilter has not skipped for the pod. They run in the order of the three lists.
 type filterRun struct {
 	*cycle
-	local  []fwk.FilterPlugin
-	others []*filter
-	// needsFramework is true if a node that passes the local filters has to go through runAllFilters.
+	local   []fwk.FilterPlugin
+	inOrder []*filter
+	// inParallel has the filters from the first one that the search does not know.
+	inParallel []fwk.FilterPlugin
+	// needsFramework is true if each node has to go through runAllFilters.
 	needsFramework bool
 
 	batch []nodeStatus
-	// open has the positions in batch whose nodes have yet to go through runAllFilters.
-	open []int
+	// open has the nodes of batch whose status is not known yet.
+	open []openNode
+}
+
+type openNode struct {
+	position       int
+	needsFramework bool
 }
 
 func (c *cycle) newFilterRun() *filterRun {
@@ -101,57 +113,70 @@ func (c *cycle) newFilterRun() *filterRun {
 		}
 	}
 	for _, f := range c.profile.otherFilters {
-		if !skipped.Has(f.name) {
-			run.others = append(run.others, f)
-			run.needsFramework = run.needsFramework || f.reuse == unknown
+		switch {
+		case skipped.Has(f.name):
+		case f.plugin == nil:
+			run.needsFramework = true
+		case f.reuse == noneInParallel || len(run.inParallel) > 0:
+			run.inParallel = append(run.inParallel, f.plugin)
+		default:
+			run.inOrder = append(run.inOrder, f)
 			f.memo.reset(c.cluster.View(f.name), len(c.candidates))
 		}
 	}
 	return run
 }
 
-// filter returns the statuses of so many candidates, from a position that may be beyond the end of the list. They are valid until the next call.
+// filter returns the statuses of count candidates. from may be beyond the end of their list. The result is valid until the next call.
 func (r *filterRun) filter(ctx context.Context, from, count int) []nodeStatus {
 	r.batch = r.batch[:0]
 	r.open = r.open[:0]
 	for i := range count {
-		n := r.candidates[(from+i)%len(r.candidates)]
-		status, isFinal := r.filterDirectly(ctx, n)
-		r.batch = append(r.batch, nodeStatus{node: n, status: status})
-		if !isFinal {
-			r.batch[i].status = notFiltered
-			r.open = append(r.open, i)
-		}
+		r.begin(ctx, r.candidates[(from+i)%len(r.candidates)])
 	}
-	if len(r.open) == 0 {
-		return r.batch
-	}
-	finish := func(i int) {
-		result := &r.batch[r.open[i]]
-		result.status = r.runAllFilters(ctx, result.node)
-	}
-	if len(r.open) == 1 {
-		finish(0)
-	} else {
-		r.framework.Parallelizer().Until(ctx, len(r.open), finish, metrics.Filter)
+	switch len(r.open) {
+	case 0:
+	case 1:
+		r.finish(ctx, r.open[0])
+	default:
+		r.framework.Parallelizer().Until(ctx, len(r.open), func(i int) { r.finish(ctx, r.open[i]) }, metrics.Filter)
 	}
 	return r.batch
 }
 
-// filterDirectly calls the plugins without the framework, or reuses their results. If isFinal is false, the framework has to decide. It
-// also words the error of a plugin.
-func (r *filterRun) filterDirectly(ctx context.Context, n *podindex.Node) (status *fwk.Status, isFinal bool) {
-	if len(r.framework.NominatedPodsForNode(n.Name)) > 0 {
-		return nil, false
+// begin adds a node to the batch, and runs the filters that use caches.
+func (r *filterRun) begin(ctx context.Context, n *podindex.Node) {
+	if r.needsFramework || len(r.framework.NominatedPodsForNode(n.Name)) > 0 {
+		r.leaveOpen(n, true)
+		return
 	}
-	status = r.localStatus(ctx, n)
-	if status == nil && r.needsFramework {
-		return nil, false
+	status := r.localStatus(ctx, n)
+	for i := 0; status == nil && i < len(r.inOrder); i++ {
+		status = r.statusOf(ctx, r.inOrder[i], n)
 	}
-	for i := 0; status == nil && i < len(r.others); i++ {
-		status = r.statusOf(ctx, r.others[i], n)
+	if status == nil && len(r.inParallel) > 0 {
+		r.leaveOpen(n, false)
+		return
 	}
-	return status, status == nil || status.IsRejected()
+	r.batch = append(r.batch, nodeStatus{node: n, status: status})
+}
+
+func (r *filterRun) leaveOpen(n *podindex.Node, needsFramework bool) {
+	r.open = append(r.open, openNode{position: len(r.batch), needsFramework: needsFramework})
+	r.batch = append(r.batch, nodeStatus{node: n, status: notFiltered})
+}
+
+// finish runs the remaining filters. It is safe for concurrent use.
+func (r *filterRun) finish(ctx context.Context, open openNode) {
+	result := &r.batch[open.position]
+	if open.needsFramework {
+		result.status = r.runAllFilters(ctx, result.node)
+		return
+	}
+	result.status = nil
+	for i := 0; result.status == nil && i < len(r.inParallel); i++ {
+		result.status = r.call(ctx, r.inParallel[i], result.node)
+	}
 }
 
 func (r *filterRun) localStatus(ctx context.Context, n *podindex.Node) *fwk.Status {
@@ -161,7 +186,7 @@ func (r *filterRun) localStatus(ctx context.Context, n *podindex.Node) *fwk.Stat
 	}
 	var status *fwk.Status
 	for i := 0; status == nil && i < len(r.local); i++ {
-		status = r.call(ctx, r.local[i], n)
+		status = r.statuses.shared(r.call(ctx, r.local[i], n))
 	}
 	results.status = status
 	results.isFiltered = status == nil || status.IsRejected()
@@ -173,7 +198,7 @@ func (r *filterRun) statusOf(ctx context.Context, f *filter, n *podindex.Node) *
 	if shared != nil && shared.isSet {
 		return shared.result
 	}
-	status := r.call(ctx, f.plugin, n)
+	status := r.statuses.shared(r.call(ctx, f.plugin, n))
 	shared.set(status)
 	return status
 }
@@ -184,7 +209,10 @@ func (r *filterRun) call(ctx context.Context, plugin fwk.FilterPlugin, n *podind
 	if status.IsSuccess() {
 		return nil
 	}
-	return r.statuses.shared(status.WithPlugin(plugin.Name()))
+	if !status.IsRejected() {
+		status = fwk.AsStatus(fmt.Errorf("running Filter plugin %s: %w", plugin.Name(), status.AsError()))
+	}
+	return status.WithPlugin(plugin.Name())
 }
 
 // observe records the duration of an extension point in kube-scheduler's metric.

@@ -2,9 +2,6 @@ package search
 
 import "github.com/drover-sh/drover/internal/scheduling/podindex"
 
-// minNodesForMemo is the number of nodes from which a memo is used. After each change of the nodes' labels, the first memo reads all nodes.
-const minNodesForMemo = 20
-
 // A memo has the results of a plugin in one cycle, for each group of nodes that the plugin cannot tell apart.
 type memo[T any] struct {
 	// view is nil if each node needs its own result.
@@ -18,10 +15,10 @@ type memoEntry[T any] struct {
 	isSet  bool
 }
 
-// reset empties the memo, for a run of the plugin on so many nodes. view may be nil.
-func (m *memo[T]) reset(view *podindex.View, nodes int) {
+// reset empties the memo, for a run of the plugin on nodeCount nodes. view may be nil.
+func (m *memo[T]) reset(view *podindex.View, nodeCount int) {
 	m.view = nil
-	if view == nil || nodes < minNodesForMemo {
+	if view == nil || nodeCount < minNodesForReuse {
 		return
 	}
 	m.view = view

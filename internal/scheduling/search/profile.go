@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	fwk "k8s.io/kube-scheduler/framework"
@@ -17,23 +16,25 @@ import (
 	intree "k8s.io/kubernetes/pkg/scheduler/framework/plugins"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/names"
 	"k8s.io/utils/ptr"
+
+	"github.com/drover-sh/drover/internal/scheduling"
 )
 
 // A reuse says for which other pods or nodes a result of a plugin holds.
 type reuse int
 
 const (
-	// unknown plugins run only through the framework, in parallel, as in kube-scheduler.
-	unknown reuse = iota
-	// never is for plugins that read state outside of the snapshot, and are too quick to gain from goroutines.
-	never
+	// noneInParallel is for plugins that the search does not know. They run for each node, in parallel, as in kube-scheduler.
+	noneInParallel reuse = iota
+	// noneInOrder is for plugins that read state outside of the snapshot, and are too quick to gain from goroutines.
+	noneInOrder
 	// forEqualPods is for plugins that read only the pod and the node.
 	forEqualPods
-	// forEqualNodes is for plugins that have an podindex.View.
+	// forEqualNodes is for plugins that have a podindex.View.
 	forEqualNodes
 )
 
-// filterReuse and scoreReuse have the plugins that are not unknown. Read a plugin's source again when Kubernetes is updated.
+// filterReuse and scoreReuse have the plugins that the search knows. Read a plugin's source again when Kubernetes is updated.
 var (
 	filterReuse = map[string]reuse{
 		names.NodeUnschedulable: forEqualPods,
@@ -44,8 +45,8 @@ var (
 		names.NodeResourcesFit:  forEqualPods,
 		names.PodTopologySpread: forEqualNodes,
 		names.InterPodAffinity:  forEqualNodes,
-		"PlannedNodes":          never,
-		"SharedNodes":           never,
+		"PlannedNodes":          noneInOrder,
+		"SharedNodes":           noneInOrder,
 	}
 	scoreReuse = map[string]reuse{
 		names.TaintToleration:                 forEqualPods,
@@ -56,7 +57,7 @@ var (
 		names.DynamicResources:                forEqualPods, // for a pod without devices: see canSearchFor
 		names.PodTopologySpread:               forEqualNodes,
 		names.InterPodAffinity:                forEqualNodes,
-		"PlannedNodes":                        never,
+		"PlannedNodes":                        noneInOrder,
 	}
 	// knownPostFilters neither keep nor change the statuses of the nodes, and preempt only pods with a lower priority.
 	knownPostFilters = sets.New(names.DefaultPreemption, names.DynamicResources, "CapacityRequest", "SharedNodes", "Coscheduling")
@@ -66,8 +67,8 @@ var (
 type profile struct {
 	framework  framework.Framework
 	percentage int
-	// localFilters are the leading filters whose results hold for equal pods. otherFilters are the remaining ones. The order of both is
-	// that of the profile, because the first filter that rejects a node gives the reason.
+	// localFilters are the leading filters whose results hold for equal pods. otherFilters are the remaining ones. Both are in
+	// the profile's order, because the first filter that rejects a node gives the reason.
 	localFilters []fwk.FilterPlugin
 	otherFilters []*filter
 	scorers      []*scorer
@@ -80,31 +81,32 @@ type profile struct {
 type filter struct {
 	name   string
 	reuse  reuse
-	plugin fwk.FilterPlugin // nil if unknown
+	plugin fwk.FilterPlugin // nil if only the framework can call it
 	memo   memo[*fwk.Status]
 }
 
 type scorer struct {
 	name   string
 	reuse  reuse
-	plugin fwk.ScorePlugin // nil if unknown
+	plugin fwk.ScorePlugin // nil with noneInParallel, which the framework calls
 	weight int64
 	// column is the plugin's place in nodeResults.scores, if it is reused for equal pods.
 	column int
 	memo   memo[int64]
 }
 
-func newProfile(ctx context.Context, f framework.Framework, settings *config.KubeSchedulerProfile, percentage *int32) (*profile, error) {
-	p := &profile{framework: f, percentage: int(ptr.Deref(cmp.Or(f.PercentageOfNodesToScore(), percentage), 0))}
+func newProfile(ctx context.Context, f framework.Framework, settings *config.KubeSchedulerProfile, options Options) (*profile, error) {
+	p := &profile{framework: f, percentage: int(ptr.Deref(cmp.Or(f.PercentageOfNodesToScore(), options.PercentageOfNodesToScore), 0))}
+	plugins := options.Instances.of(f)
 	enabled := f.ListPlugins()
 	for _, e := range enabled.Filter.Enabled {
-		p.addFilter(e.Name)
+		p.addFilter(e.Name, plugins)
 	}
 	imageColumn := noColumn
 	columns := 0
 	for _, e := range enabled.Score.Enabled {
 		s := &scorer{name: e.Name, reuse: scoreReuse[e.Name], weight: int64(e.Weight)}
-		if err := s.findPlugin(ctx, f, settings); err != nil {
+		if err := s.findPlugin(ctx, f, settings, plugins); err != nil {
 			return nil, err
 		}
 		if s.reuse == forEqualPods {
@@ -122,39 +124,35 @@ func newProfile(ctx context.Context, f framework.Framework, settings *config.Kub
 	return p, nil
 }
 
-func (p *profile) addFilter(name string) {
-	plugin, found := instanceOf[fwk.FilterPlugin](p.framework, name)
+func (p *profile) addFilter(name string, plugins []fwk.Plugin) {
+	plugin, found := find[fwk.FilterPlugin](plugins, name)
 	switch how := filterReuse[name]; {
-	case !found || how == unknown:
+	case !found:
 		p.otherFilters = append(p.otherFilters, &filter{name: name})
 	case how != forEqualPods:
 		p.otherFilters = append(p.otherFilters, &filter{name: name, reuse: how, plugin: plugin})
 	case len(p.otherFilters) == 0:
 		p.localFilters = append(p.localFilters, plugin)
 	default:
-		p.otherFilters = append(p.otherFilters, &filter{name: name, reuse: never, plugin: plugin})
+		p.otherFilters = append(p.otherFilters, &filter{name: name, reuse: noneInOrder, plugin: plugin})
 	}
 }
 
-// findPlugin sets the plugin. The framework does not show plugins that only score, so those get a second instance with the same args.
-func (s *scorer) findPlugin(ctx context.Context, f framework.Framework, settings *config.KubeSchedulerProfile) error {
-	if s.reuse == unknown {
+// findPlugin sets the plugin. The framework does not show in-tree plugins that only score, so those get a second instance with the same args.
+func (s *scorer) findPlugin(ctx context.Context, f framework.Framework, settings *config.KubeSchedulerProfile, plugins []fwk.Plugin) error {
+	if s.reuse == noneInParallel {
 		return nil
 	}
-	var found bool
-	if s.plugin, found = instanceOf[fwk.ScorePlugin](f, s.name); found {
+	if plugin, found := find[fwk.ScorePlugin](plugins, s.name); found {
+		s.plugin = plugin
 		return nil
 	}
 	factory := intree.NewInTreeRegistry()[s.name]
 	if factory == nil {
-		s.reuse = unknown
+		s.reuse = noneInParallel
 		return nil
 	}
-	var args runtime.Object
-	if i := slices.IndexFunc(settings.PluginConfig, func(c config.PluginConfig) bool { return c.Name == s.name }); i >= 0 {
-		args = settings.PluginConfig[i].Args
-	}
-	plugin, err := factory(ctx, args, f)
+	plugin, err := factory(ctx, scheduling.ArgsOf(settings, s.name), f)
 	if err != nil {
 		return fmt.Errorf("creating plugin %s: %w", s.name, err)
 	}
@@ -162,22 +160,15 @@ func (s *scorer) findPlugin(ctx context.Context, f framework.Framework, settings
 	return nil
 }
 
-// instanceOf returns the profile's own instance of a plugin. The framework shows those that register events.
-func instanceOf[T any](f framework.Framework, name string) (instance T, found bool) {
-	for _, plugin := range f.EnqueueExtensions() {
-		if instance, ok := plugin.(T); ok && plugin.Name() == name {
-			return instance, true
-		}
-	}
-	return instance, false
-}
-
 // canSearchFor reports whether the search handles the pod. Otherwise kube-scheduler's own search does, with the index.
 func (p *profile) canSearchFor(pod *corev1.Pod) bool {
 	f := p.framework
-	isUsual := f.HasFilterPlugins() && f.HasScorePlugins() && len(f.Extenders()) == 0
+	if !f.HasFilterPlugins() || !f.HasScorePlugins() {
+		return false
+	}
 	isResize := pod.Spec.NodeName != ""
-	return isUsual && !isResize && !p.usesDevices(pod)
+	isAsked := func(e fwk.Extender) bool { return (e.IsFilter() || e.IsPrioritizer()) && e.IsInterested(pod) }
+	return !isResize && !slices.ContainsFunc(f.Extenders(), isAsked) && !p.usesDevices(pod)
 }
 
 // usesDevices reports whether the pod gets devices by dynamic resource allocation. Their use does not change a node's generation.

@@ -253,6 +253,9 @@ func (w *world) schedule() {
 	if want.Chosen != "" || (want.statuses != nil && want.statuses.Len() > 0) {
 		w.compareDryRun(pod, want, got)
 	}
+	if want.statuses != nil && len(w.nodes) < 100 { // in a larger cluster, preemption takes a random sample
+		w.comparePreemption(pod, want, got)
+	}
 	if want.Chosen != "" {
 		w.bind(pod, want.Chosen)
 	}
@@ -268,6 +271,19 @@ func (w *world) count(o outcome) {
 		w.coverage.failedByRule++
 	case o.Chosen == "":
 		w.coverage.failed++
+	}
+}
+
+// comparePreemption compares whether preemption finds victims, and otherwise its reasons. Of equal nodes, it takes a random one.
+func (w *world) comparePreemption(pod *corev1.Pod, kube, drover attempt) {
+	preempt := func(s *side, a attempt) string {
+		s.must(s.storeOf(pod).Add(pod))
+		_, status := s.framework.RunPostFilterPlugins(s.ctx, a.state, pod, a.statuses)
+		return describe(status)
+	}
+	want := preempt(w.kube, kube)
+	if got := preempt(w.drover, drover); got != want {
+		w.t.Fatalf("preemption has the result %q, and in kube-scheduler %q, for %v", got, want, pod)
 	}
 }
 

@@ -67,6 +67,7 @@ func newSide(t testing.TB, profile string, isFast bool) *side {
 	}
 	registry := podindex.Registry()
 	registry[s.own.Name()] = func(context.Context, runtime.Object, fwk.Handle) (fwk.Plugin, error) { return s.own, nil }
+	instances := RecordInstances(registry)
 	client := fake.NewClientset()
 	s.informers = informers.NewSharedInformerFactory(client, 0)
 	recorder := func(string) events.EventRecorderLogger { return &events.FakeRecorder{} }
@@ -76,7 +77,7 @@ func newSide(t testing.TB, profile string, isFast bool) *side {
 	s.must(err)
 	s.sched.Profiles["s"].SetPodNominator(s.nominated)
 	if isFast {
-		s.search, err = install(s.ctx, s.sched, Options{Profiles: settings.Profiles})
+		s.search, err = install(s.ctx, s.sched, Options{Profiles: settings.Profiles, Instances: instances})
 		s.must(err)
 	}
 	s.framework = s.sched.Profiles["s"]

@@ -32,7 +32,7 @@ func (c *cycle) score(ctx context.Context) error {
 		if c.state.GetSkipScorePlugins().Has(s.name) {
 			continue
 		}
-		if s.reuse == unknown {
+		if s.reuse == noneInParallel {
 			hasUnknown = true
 			continue
 		}

@@ -1,11 +1,11 @@
-// Package search replaces kube-scheduler's search for a node. It finds the same feasible nodes, gives them the same scores, and chooses the
-// node that kube-scheduler chooses with `parallelism: 1`. It only calls the plugins less often:
+// Package search replaces kube-scheduler's search for a node. From the same starting node, it finds the same feasible nodes and scores
+// as kube-scheduler with `parallelism: 1`, and chooses the same node. It only calls the plugins less often:
 //
 //   - Some in-tree plugins read only the pod and one node. Equal pods reuse their results until that node changes: see class.
 //   - PodTopologySpread and InterPodAffinity run once for all nodes that they cannot tell apart: see memo.
 //
-// Every other plugin runs for each pod and node. The chosen node has to pass all Filter plugins again, so a wrong result in a cache cannot
-// cause an invalid placement.
+// Every other plugin runs for each pod and node. The chosen node has to pass all Filter plugins again, so a wrong reused result cannot
+// cause an invalid placement. That check does not cover the index, from which PreFilter has computed the state of two filters.
 //
 // Start reading at Install, and then at cycle.run.
 package search
@@ -31,6 +31,7 @@ type Options struct {
 	Profiles []config.KubeSchedulerProfile
 	// PercentageOfNodesToScore is the scheduler's setting. It applies to a profile without its own.
 	PercentageOfNodesToScore *int32
+	Instances                Instances
 }
 
 type schedulePod = func(context.Context, framework.Framework, fwk.CycleState, *framework.QueuedPodInfo) (scheduler.ScheduleResult, error)
@@ -58,13 +59,13 @@ func install(ctx context.Context, sched *scheduler.Scheduler, options Options) (
 	s := &search{profiles: map[string]*profile{}, standard: sched.SchedulePod, cluster: podindex.NewCluster()}
 	for i := range options.Profiles {
 		name := options.Profiles[i].SchedulerName
-		p, err := newProfile(ctx, sched.Profiles[name], &options.Profiles[i], options.PercentageOfNodesToScore)
+		p, err := newProfile(ctx, sched.Profiles[name], &options.Profiles[i], options)
 		if err != nil {
 			return nil, fmt.Errorf("preparing the search of profile %s: %w", name, err)
 		}
 		s.profiles[name] = p
 		if p.hasOnlyKnownPostFilters {
-			sched.Profiles[name] = withVictimsOnly(sched.Profiles[name])
+			sched.Profiles[name] = withVictimsOnly(sched.Profiles[name], options.Instances.of(sched.Profiles[name]))
 		}
 	}
 	sched.SchedulePod = s.schedulePod
@@ -92,6 +93,10 @@ func (s *search) schedulePod(
 	c := &cycle{search: s, profile: p, framework: f, state: state, pod: pod}
 	return c.run(ctx)
 }
+
+// minNodesForReuse is the number of nodes from which reuse pays. A new class or grouping takes time for each node of the cluster, and each
+// pod of a DaemonSet would have its own class.
+const minNodesForReuse = 20
 
 // A cycle is the search for one pod.
 type cycle struct {
@@ -130,7 +135,11 @@ func (c *cycle) run(ctx context.Context) (scheduler.ScheduleResult, error) {
 	if err := c.preFilter(ctx); err != nil {
 		return scheduler.ScheduleResult{}, err
 	}
-	c.class = c.profile.classes.of(c.pod, c.cluster)
+	if c.narrowedBy.Len() > 0 && len(c.candidates) < minNodesForReuse {
+		c.class = c.profile.classes.blankFor(c.candidates, c.cluster)
+	} else {
+		c.class = c.profile.classes.of(c.pod, c.cluster)
+	}
 	chosen, err := c.choose(ctx)
 	if err == nil && !c.runAllFilters(ctx, chosen).IsSuccess() {
 		// A nomination or a plan can arrive during a search.

@@ -146,6 +146,25 @@ func TestAnEmptyZoneCountsWhileOneOfItsNodesHasNoTaint(t *testing.T) {
 	}
 }
 
+func TestASelectorForMostOfALargeClusterUsesNoView(t *testing.T) {
+	w := newTwins(t, "")
+	w.each(func(s *side) {
+		s.addNodes(60)
+		for i := range 1200 {
+			s.addPod(builders.Pod("ns", fmt.Sprint(i)).UID(fmt.Sprint(i)).Label("app", "web").Node(nodeName(i % 20 * 3)).Obj())
+		}
+	})
+	w.expectFeasible(t, spreadPod(corev1.LabelTopologyZone), 40)
+	w.expectFeasible(t, smallPod("apart").PodAntiAffinity(corev1.LabelHostname, "app", "web").Obj(), 40)
+	if w.drover.search.cluster.View("InterPodAffinity") == nil {
+		t.Error("PreScore has no view, although the pod has no preferred terms")
+	}
+	w.drover.try(smallPod("too-large").Requests("cpu", "5").PodAntiAffinity(corev1.LabelHostname, "app", "web").Obj())
+	if w.drover.search.cluster.View("InterPodAffinity") != nil {
+		t.Error("PreFilter has a view with all pods")
+	}
+}
+
 func TestAnUnknownPluginSeesEachNodeForEachPod(t *testing.T) {
 	s := newSide(t, withOwnPlugin, true)
 	s.addNodes(50)
@@ -217,8 +236,13 @@ func TestTheDefaultPluginsAreReused(t *testing.T) {
 	if len(p.localFilters) != 6 || !p.hasOnlyKnownPostFilters {
 		t.Errorf("%d filters are reused for equal pods, want 6; only known PostFilter plugins: %t", len(p.localFilters), p.hasOnlyKnownPostFilters)
 	}
+	for _, f := range p.otherFilters {
+		if f.plugin == nil {
+			t.Errorf("only the framework can call the filter %s", f.name)
+		}
+	}
 	for _, s := range p.scorers {
-		if s.reuse == unknown && s.name != "VolumeBinding" {
+		if s.reuse == noneInParallel && s.name != "VolumeBinding" {
 			t.Errorf("the score of %s is not reused", s.name)
 		}
 	}
