@@ -27,6 +27,8 @@
 //
 // BenchmarkManager measures the manager with 250,000 pods, and BenchmarkDeletion the deletion of 10,000. They need `make binaries`.
 //
+// BenchmarkBindingWebhook measures how many pods kube-scheduler binds in a second, with and without the webhook. It needs `make binaries`.
+//
 // BenchmarkTakeover measures how soon a standby of the scheduler binds a pod after the leader's Lease has ended. It needs `make binaries`.
 //
 // BenchmarkFallback measures how soon Kueue admits a job in its second flavor when the first is sold out. It needs `make binaries`.
