@@ -20,8 +20,8 @@ const minBatch = 32
 // notFiltered stays the status of a node if the context ends before its filters have run.
 var notFiltered = fwk.AsStatus(context.Canceled)
 
-// findFeasible sets buffers.feasible and buffers.rejected. Like kube-scheduler, it first tries the pod's nominated node. It then goes on
-// where the last search has ended, until it has enough feasible nodes.
+// findFeasible sets buffers.feasible and buffers.rejected. Like kube-scheduler, it first tries the pod's nominated node. It then tries
+// the nodes from search.next on, until it has enough feasible nodes.
 func (c *cycle) findFeasible(ctx context.Context) (err error) {
 	start := time.Now()
 	defer func() { c.observe(metrics.Filter, start, err) }()
@@ -43,12 +43,27 @@ func (c *cycle) findFeasible(ctx context.Context) (err error) {
 	if err := c.filterCandidates(ctx); err != nil {
 		return err
 	}
+	c.advance(len(b.feasible) + len(b.rejected))
 	isNominated := func(r nodeStatus) bool { return r.node == c.nominated.node }
 	if c.nominated.status.IsRejected() && !slices.ContainsFunc(b.rejected, isNominated) {
 		b.rejected = append(b.rejected, c.nominated)
 	}
-	c.next = (c.next + len(b.feasible) + len(b.rejected)) % len(c.cluster.Nodes())
 	return nil
+}
+
+// sampleStep is the share of a sample by which the next sample moves on. The golden ratio seldom returns to the same place.
+//
+// kube-scheduler moves on by the whole sample. With 5,000 nodes it then has ten samples without a common node. Five services that take turns
+// each get two of these, and never share a node: 250 pods take 250 nodes instead of 65.
+const sampleStep = 0.618
+
+// advance sets where the next search starts, after one that has tried this number of nodes.
+func (c *cycle) advance(tried int) {
+	step := tried
+	if tried < len(c.candidates) {
+		step = int(float64(tried) * sampleStep)
+	}
+	c.next = (c.next + step) % len(c.cluster.Nodes())
 }
 
 // filterCandidates stops when it has enough feasible nodes. Like kube-scheduler, it notices that only at the next feasible node.

@@ -244,8 +244,7 @@ func (w *world) schedule() {
 	if w.oneIn(10) {
 		pod.Status.NominatedNodeName = w.someNode()
 	}
-	want := w.kube.try(pod)
-	got := w.drover.try(pod)
+	want, got := w.try(pod)
 	if diff := cmp.Diff(want.outcome, got.outcome); diff != "" {
 		w.t.Fatalf("the search differs from kube-scheduler's (-want +got):\n%s\nfor %v", diff, pod)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"reflect"
 	"sync"
 	"testing"
 
@@ -52,6 +53,12 @@ func newTwins(t testing.TB, profile string) twins {
 func (w twins) each(change func(*side)) {
 	change(w.kube)
 	change(w.drover)
+}
+
+// try gives both searches the same starting node, and the pod.
+func (w twins) try(pod *corev1.Pod) (kube, drover attempt) {
+	w.drover.search.next = int(reflect.ValueOf(w.kube.sched).Elem().FieldByName("nextStartNodeIndex").Int())
+	return w.kube.try(pod), w.drover.try(pod)
 }
 
 func newSide(t testing.TB, profile string, isFast bool) *side {

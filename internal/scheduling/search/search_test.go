@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/tools/cache"
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
@@ -162,6 +163,26 @@ func TestASelectorForMostOfALargeClusterUsesNoView(t *testing.T) {
 	w.drover.try(smallPod("too-large").Requests("cpu", "5").PodAntiAffinity(corev1.LabelHostname, "app", "web").Obj())
 	if w.drover.search.cluster.View("InterPodAffinity") != nil {
 		t.Error("PreFilter has a view with all pods")
+	}
+}
+
+func TestServicesThatTakeTurnsShareNodes(t *testing.T) {
+	const services, replicas = 5, 10
+	// Each sample has 100 of the 1,000 nodes.
+	w := newTwins(t, `percentageOfNodesToScore: 10, pluginConfig: [{name: NodeResourcesFit, args: {scoringStrategy: {type: MostAllocated}}}]`)
+	used := map[*side]sets.Set[string]{w.kube: {}, w.drover: {}}
+	w.each(func(s *side) {
+		s.addNodes(1000)
+		for i := range services * replicas {
+			app := fmt.Sprint("app-", i%services)
+			pod := smallPod(fmt.Sprint(i)).Requests("cpu", "500m").Label("app", app).PodAntiAffinity(corev1.LabelHostname, "app", app).Obj()
+			pod.Spec.NodeName = s.try(pod).Chosen
+			s.addPod(pod)
+			used[s].Insert(pod.Spec.NodeName)
+		}
+	})
+	if kube := used[w.kube].Len(); used[w.drover].Len() > kube*2/3 {
+		t.Errorf("the pods are on %d nodes, and with kube-scheduler's samples on %d; want a third fewer", used[w.drover].Len(), kube)
 	}
 }
 
