@@ -24,6 +24,7 @@ func main() { component.Execute(command()) }
 
 func command() *cobra.Command {
 	var namespace, cluster, dispatcher, kubeconfig, probes string
+	var servers []string
 	cmd := &cobra.Command{
 		Use:           "drover-certificates",
 		Short:         "Issues and renews the certificates of Drover's programs, as Secrets",
@@ -31,10 +32,9 @@ func command() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			requests := []certificates.Request{
-				certificates.ForAutoscaler(namespace),
-				certificates.ForServer("drover-coordinator", namespace),
-				certificates.ForServer("drover-scheduler", namespace),
+			requests, err := serverRequests(servers, namespace)
+			if err != nil {
+				return err
 			}
 			if cluster != "" {
 				manager, err := certificates.ForManager(cluster)
@@ -61,6 +61,8 @@ func command() *cobra.Command {
 			return run(cmd.Context(), probes, &certificates.Issuer{Secrets: client.CoreV1(), Namespace: namespace, Requests: requests})
 		},
 	}
+	cmd.Flags().StringSliceVar(&servers, "servers", []string{"drover-autoscaler", "drover-coordinator", "drover-scheduler"},
+		"programs that get a server certificate")
 	cmd.Flags().StringVar(&cluster, "cluster", "", "id of the cluster, for the manager's certificate; empty if the autoscaler runs in another cluster, which then issues it")
 	cmd.Flags().StringVar(&dispatcher, "dispatcher", "", "name of the MultiKueue dispatcher in this cluster, for its certificate; empty: there is none")
 	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig file; empty: the pod's service account")
@@ -69,6 +71,21 @@ func command() *cobra.Command {
 	version.AddFlag(cmd)
 	cmd.AddCommand(filesCommand(&namespace), providerCommand(&namespace))
 	return cmd
+}
+
+func serverRequests(programs []string, namespace string) ([]certificates.Request, error) {
+	var requests []certificates.Request
+	for _, program := range programs {
+		switch program {
+		case "drover-autoscaler":
+			requests = append(requests, certificates.ForAutoscaler(namespace))
+		case "drover-coordinator", "drover-scheduler":
+			requests = append(requests, certificates.ForServer(program, namespace))
+		default:
+			return nil, fmt.Errorf("--servers %q: must be drover-autoscaler, drover-coordinator or drover-scheduler", program)
+		}
+	}
+	return requests, nil
 }
 
 // run renews the certificates until ctx ends, which is not an error. /readyz succeeds while all of them are valid.

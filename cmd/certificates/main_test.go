@@ -74,6 +74,13 @@ func TestReadyWhenAllSecretsExist(t *testing.T) {
 	}
 }
 
+func TestOnlyTheNamedServersGetCertificates(t *testing.T) {
+	requests, err := serverRequests([]string{"drover-scheduler"}, "default")
+	if err != nil || len(requests) != 1 || requests[0].Secret != "drover-scheduler-tls" {
+		t.Errorf("got %v and %v, want only the scheduler's", requests, err)
+	}
+}
+
 func TestErrorNamesTheWrongFlag(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -82,6 +89,7 @@ func TestErrorNamesTheWrongFlag(t *testing.T) {
 	defer taken.Close()
 	for _, test := range []struct{ flag, value string }{
 		{"--cluster", "A/b"},
+		{"--servers", "drover-manager"},
 		{"--kubeconfig", "/nowhere/kubeconfig"},
 	} {
 		if err := execute(t.Context(), test.flag, test.value); err == nil || !strings.Contains(err.Error(), strings.TrimPrefix(test.flag, "--")) ||

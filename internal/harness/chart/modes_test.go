@@ -59,6 +59,7 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 		withDevices      = oneOffering + ",autoscaler.offerings[0].devices[0].driver=gpu.nvidia.com,autoscaler.offerings[0].devices[0].devices[0].name=gpu"
 		taint            = "- effect: NoSchedule key: drover.sh/simulated"
 		nodesRole        = "ClusterRole autoscaler"
+		member           = "autoscaler.enabled=false,manager.config.autoscaler.address=fleet:9443"
 	)
 	type byObject = map[string]string
 	for name, c := range map[string]struct {
@@ -75,6 +76,20 @@ func TestObjectsFollowTheModeAndTheVersion(t *testing.T) {
 			lacks: byObject{bindingWebhook: "webhooks", "ClusterRole scheduler-webhook": "create"}},
 		"the webhook for bindings with cert-manager": {values: "certificates.issuer=CertManager,namespace=n",
 			has: byObject{"Certificate scheduler": "drover-scheduler.n.svc", scheduler: "--binding-webhook-service=n/drover-scheduler"}},
+		"the webhook for bindings in the host's network": {values: "pod.hostNetwork=true",
+			has:   byObject{scheduler: "--binding-webhook-bind-address=:10280", "Service scheduler": `"port":10280`},
+			lacks: byObject{scheduler: "10250"}},
+		"certificates in a member of a fleet": {values: member,
+			has:   byObject{"Role certificates": `["drover-ca","drover-scheduler-tls"]`, "Deployment certificates": `"--servers=drover-scheduler"`},
+			lacks: byObject{"Role certificates": "manager", "Deployment certificates": "--cluster"}},
+		"certificates in a member with the coordinator": {values: member + ",coordinator.enabled=true",
+			has: byObject{"Role certificates": `["drover-ca","drover-coordinator-tls","drover-scheduler-tls"]`,
+				"Deployment certificates": `"--servers=drover-coordinator,drover-scheduler"`}},
+		"a member with cert-manager": {values: member + ",certificates.issuer=CertManager", flags: "-a cert-manager.io/v1",
+			has:   byObject{"Certificate scheduler": `"kind":"Issuer","name":"drover-scheduler"`, "Issuer scheduler": "selfSigned"},
+			lacks: byObject{"Certificate manager": exists, "Certificate ca": exists, "Issuer ca": exists}},
+		"a member that lacks cert-manager": {values: member + ",certificates.issuer=CertManager", has: byObject{scheduler: exists},
+			lacks: byObject{"Certificate scheduler": exists, "Issuer scheduler": exists, "Issuer ca": exists, "Deployment certificates": exists}},
 		"no webhook for bindings": {values: "manager.enabled=false,autoscaler.enabled=false,scheduler.bindingWebhook=false,alerts.enabled=true",
 			has:   byObject{scheduler: exists, "PrometheusRule drover": "DroverRequestsQueued"},
 			lacks: byObject{"PrometheusRule drover": "BindingWebhook", scheduler: "webhook", bindingWebhook: exists, "Deployment certificates": exists}},
@@ -230,6 +245,7 @@ func TestNotesSayWhatToDoNext(t *testing.T) {
 	for values, want := range map[string]string{
 		"":                                     "Drover writes CapacityRequests, and launches nothing.\nNext, choose a provider",
 		oneOffering:                            "Drover writes CapacityRequests and plans nodes for them, and launches nothing",
+		"certificates.issuer=None":             "Create the Secret drover-scheduler-tls",
 		"kwok.enabled=true":                    "with schedulerName: drover-scheduler",
 		forLabelled:                            "New pods go to drover-scheduler, in namespaces with the label drover.sh/scheduler=true",
 		fileMode:                               "Restart the workloads",

@@ -16,7 +16,9 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The API server cannot reach the scheduler's webhook for bindings.
-      description: Pods are still bound. But two schedulers can bind pods into the same room, and the kubelet then fails one of them.
+      description: >-
+        Two schedulers can bind pods into the same room, and the kubelet then fails one of them. Check that the Secret drover-scheduler-tls
+        exists, and that the control plane can connect to the scheduler's pods. Or set scheduler.bindingWebhook=false.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverbindingwebhookunreachable
 - name: drover-manager
   rules:

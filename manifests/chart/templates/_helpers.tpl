@@ -6,9 +6,30 @@
 {{- end -}}
 
 {{/* drover.issuer returns the issuer of certificates for the webhooks, the autoscaler and the manager in the autoscaler's cluster. Managers in other
-clusters get theirs from the autoscaler's cluster. */}}
+clusters get theirs from the autoscaler's cluster. The scheduler runs without a certificate, so a release does not fail only for that one. */}}
 {{- define "drover.issuer" -}}
-{{- if or .Values.autoscaler.enabled .Values.coordinator.enabled (include "drover.bindingWebhook" .) }}{{ .Values.certificates.issuer }}{{ else }}None{{ end -}}
+{{- $issuer := .Values.certificates.issuer -}}
+{{- $isMissing := and (eq $issuer "CertManager") (not (.Capabilities.APIVersions.Has "cert-manager.io/v1")) -}}
+{{- $forScheduler := and (include "drover.bindingWebhook" .) (not $isMissing) -}}
+{{- if or .Values.autoscaler.enabled .Values.coordinator.enabled $forScheduler }}{{ $issuer }}{{ else }}None{{ end -}}
+{{- end -}}
+
+{{/* drover.webhookServers returns the programs that serve a webhook, separated by commas. Without the autoscaler, only they get certificates. */}}
+{{- define "drover.webhookServers" -}}
+{{- $programs := list -}}
+{{- if .Values.coordinator.enabled }}{{ $programs = append $programs "drover-coordinator" }}{{ end -}}
+{{- if include "drover.bindingWebhook" . }}{{ $programs = append $programs "drover-scheduler" }}{{ end -}}
+{{- join "," $programs -}}
+{{- end -}}
+
+{{/* drover.webhookCertificatesRole returns the role of drover-certificates for a release without the autoscaler. It lacks the manager's Secret,
+which is then the cluster's identity in a fleet. */}}
+{{- define "drover.webhookCertificatesRole" -}}
+{{- $secrets := list "drover-ca" -}}
+{{- range splitList "," (include "drover.webhookServers" .) }}{{ $secrets = append $secrets (print . "-tls") }}{{ end -}}
+{{- $role := include "drover.file" (list . "certificates/role.yaml") | fromYaml -}}
+{{- range $role.rules }}{{ if .resourceNames }}{{ $_ := set . "resourceNames" $secrets }}{{ end }}{{ end -}}
+{{- toYaml $role -}}
 {{- end -}}
 
 {{/* drover.config returns a component's configuration: the file of the chart, overridden by other values, and these by the component's `config`. */}}

@@ -14,9 +14,15 @@
 {{- if and (include "drover.installs" (list . "scheduler")) (dig "bindingWebhook" true .Values.scheduler) }}true{{ end -}}
 {{- end -}}
 
+{{/* drover.bindingWebhookFile is drover.file for a file with the webhook's port. In the host's network, the kubelet has the usual one. */}}
+{{- define "drover.bindingWebhookFile" -}}
+{{- $port := ternary "10280" "10250" (not (empty ((index . 0).Values.pod).hostNetwork)) -}}
+{{- regexReplaceAll "([pP]ort: |address=:)10250" (include "drover.file" .) (print "${1}" $port) -}}
+{{- end -}}
+
 {{/* drover.addBindingWebhook adds workloads/scheduler_webhook.yaml to the spec of the scheduler's pod. It prints nothing. */}}
 {{- define "drover.addBindingWebhook" -}}
-{{- $added := include "drover.file" (list (index . 0) "workloads/scheduler_webhook.yaml") | fromYaml -}}
+{{- $added := include "drover.bindingWebhookFile" (list (index . 0) "workloads/scheduler_webhook.yaml") | fromYaml -}}
 {{- $pod := index . 1 -}}
 {{- $container := index $pod.containers 0 -}}
 {{- range $field, $items := $added.container }}{{ $_ := set $container $field (concat (default list (get $container $field)) $items) }}{{ end -}}

@@ -28,10 +28,10 @@
   "coordinator" $values.coordinator.enabled
   "coordinator-webhook" (and $values.coordinator.enabled $webhook.register (dig "enabled" true $webhook))
   "certificates" (eq (include "drover.issuer" .) "SelfSigned")
-  "cert-manager" (eq (include "drover.issuer" .) "CertManager")
+  "cert-manager" (and (or $values.autoscaler.enabled $values.coordinator.enabled) (eq $values.certificates.issuer "CertManager"))
   "cert-manager/autoscaler" (and $values.autoscaler.enabled (eq $values.certificates.issuer "CertManager"))
   "cert-manager/dispatcher" (and $values.autoscaler.enabled $values.kueue.dispatcher (eq $values.certificates.issuer "CertManager"))
-  "cert-manager/scheduler" (and (include "drover.bindingWebhook" .) (eq $values.certificates.issuer "CertManager"))
+  "cert-manager/scheduler" (and (include "drover.bindingWebhook" .) (eq (include "drover.issuer" .) "CertManager"))
   "cert-manager/coordinator" (and $values.coordinator.enabled (eq $values.certificates.issuer "CertManager"))
 }}
 {{- $omitted := dict
@@ -43,7 +43,10 @@
   "karpenter/fence.yaml" (not (include "drover.fence" .))
   "scheduler/default_scheduler.yaml" (not (include "drover.defaultFor" .))
 }}
-{{- $replaced := dict }}
+{{- $replaced := dict "scheduler-webhook/service.yaml" (include "drover.bindingWebhookFile" (list . "scheduler-webhook/service.yaml")) }}
+{{- if not $values.autoscaler.enabled }}
+{{- $_ := set $replaced "certificates/role.yaml" (include "drover.webhookCertificatesRole" .) }}
+{{- end }}
 {{- if include "drover.defaultFor" . }}
 {{- $_ := set $replaced "scheduler/default_scheduler.yaml" (include "drover.defaultSchedulerPolicy" .) }}
 {{- $_ := set $replaced "karpenter/fence.yaml" (include "drover.fenceAfterDefaultScheduler" .) }}

@@ -44,6 +44,8 @@
 {{- if $.Values.kueue.dispatcher }}
 {{- $_ := set $container "args" (append $container.args (print "--dispatcher=" $.Values.clusterID)) }}
 {{- end }}
+{{- else if eq $name "certificates" }}
+{{- $_ := set $container "args" (append $container.args (print "--servers=" (include "drover.webhookServers" $))) }}
 {{- end }}
 {{- if eq $name "scheduler" }}
 {{- if include "drover.bindingWebhook" $ }}{{ include "drover.addBindingWebhook" (list $ $template.spec) }}{{ end }}

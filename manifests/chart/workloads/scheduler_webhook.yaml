@@ -1,4 +1,4 @@
-# Added to the lists of the scheduler's pod, unless scheduler.bindingWebhook is false.
+# Added to the lists of the scheduler's pod, unless scheduler.bindingWebhook is false. With pod.hostNetwork, the chart replaces the port.
 container:
   args:
   - --binding-webhook-cert-dir=/etc/drover-tls
