@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,13 +19,19 @@ import (
 
 // An arbiter admits or refuses bindings. It is safe for concurrent use.
 type arbiter struct {
-	pods  corelisters.PodLister
-	nodes corelisters.NodeLister
-	live  corev1client.CoreV1Interface
-	clock clock.PassiveClock
+	pods   corelisters.PodLister
+	nodes  corelisters.NodeLister
+	live   corev1client.CoreV1Interface
+	reader *nodeReader
+	clock  clock.PassiveClock
 
 	mu     sync.Mutex
 	ledger *ledger.Ledger
+}
+
+func newArbiter(pods corelisters.PodLister, nodes corelisters.NodeLister, live corev1client.CoreV1Interface, c clock.PassiveClock) *arbiter {
+	reader := &nodeReader{live: live, clock: c, next: map[string]*sharedRead{}}
+	return &arbiter{pods: pods, nodes: nodes, live: live, reader: reader, clock: c, ledger: ledger.New()}
 }
 
 // A request is a binding that is not stored yet.
@@ -49,7 +54,7 @@ func (a *arbiter) admit(ctx context.Context, r request) (*ledger.Refusal, error)
 	}
 
 	var reading ledger.Reading
-	b.Node, reading, err = a.read(ctx, r.Target.Name)
+	b.Node, reading, err = a.reader.read(ctx, r.Target.Name)
 	if err == nil {
 		return a.claimUnless(r, pod, func() *ledger.Refusal { return a.ledger.Confirm(b, reading) }), nil
 	}
@@ -95,27 +100,6 @@ func canBind(binding *corev1.Binding, pod *corev1.Pod) bool {
 	return isMeant && pod.Spec.NodeName == "" && pod.DeletionTimestamp == nil && len(pod.Spec.SchedulingGates) == 0
 }
 
-// read returns a node and its pods, as the API server has them now.
-func (a *arbiter) read(ctx context.Context, name string) (*corev1.Node, ledger.Reading, error) {
-	start := a.clock.Now()
-	var node *corev1.Node
-	var pods *corev1.PodList
-	var reads errgroup.Group
-	reads.Go(func() (err error) {
-		node, err = a.live.Nodes().Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
-	reads.Go(func() (err error) {
-		selector := "spec.nodeName=" + name + ",status.phase!=Succeeded,status.phase!=Failed"
-		pods, err = a.live.Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: selector})
-		return err
-	})
-	if err := reads.Wait(); err != nil {
-		return nil, ledger.Reading{}, fmt.Errorf("reading node %s and its pods: %w", name, err)
-	}
-	return node, ledger.Reading{Start: start, Pods: pods.Items}, nil
-}
-
 // sending keeps the claim of an own binding until the caller calls the result.
 func (a *arbiter) sending(uid types.UID) (answered func()) {
 	a.mu.Lock()
@@ -142,10 +126,10 @@ func (a *arbiter) setNomination(pod *corev1.Pod, node string) {
 	}
 }
 
-func (a *arbiter) dropOldClaims(context.Context) {
+func (a *arbiter) dropOld(context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.ledger.DropOldClaims(a.clock.Now())
+	a.ledger.DropOld(a.clock.Now())
 }
 
 // podHandler is for the scheduler's informer, in which a finished pod counts as deleted.

@@ -51,9 +51,7 @@ func newRig(t *testing.T, cached, live []runtime.Object) *rig {
 	})
 	pods := cache.NewIndexer(cache.MetaNamespaceKeyFunc, nil)
 	nodes := cache.NewIndexer(cache.MetaNamespaceKeyFunc, nil)
-	r.webhook = &webhook{path: "/secret", arbiter: &arbiter{
-		pods: corelisters.NewPodLister(pods), nodes: corelisters.NewNodeLister(nodes), live: r.live.CoreV1(), clock: r.clock, ledger: ledger.New(),
-	}}
+	r.webhook = &webhook{path: "/secret", arbiter: newArbiter(corelisters.NewPodLister(pods), corelisters.NewNodeLister(nodes), r.live.CoreV1(), r.clock)}
 	for _, o := range cached {
 		store := nodes
 		if _, ok := o.(*corev1.Pod); ok {

@@ -21,8 +21,6 @@ import (
 	"k8s.io/kubernetes/pkg/scheduler/backend/queue"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 	"k8s.io/utils/clock"
-
-	"github.com/drover-sh/drover/internal/bindings/ledger"
 )
 
 // Install adds the ledger and the webhook to a scheduler that does not run yet. Without a certificate directory it does nothing.
@@ -40,7 +38,7 @@ func Install(ctx context.Context, o Options, config *schedulerconfig.CompletedCo
 		return fmt.Errorf("creating the webhook's client: %w", err)
 	}
 	core := config.InformerFactory.Core().V1()
-	a := &arbiter{pods: core.Pods().Lister(), nodes: core.Nodes().Lister(), live: client.CoreV1(), clock: clock.RealClock{}, ledger: ledger.New()}
+	a := newArbiter(core.Pods().Lister(), core.Nodes().Lister(), client.CoreV1(), clock.RealClock{})
 	handler, err := core.Pods().Informer().AddEventHandler(a.podHandler())
 	if err != nil {
 		return fmt.Errorf("watching pods: %w", err)
@@ -53,7 +51,7 @@ func Install(ctx context.Context, o Options, config *schedulerconfig.CompletedCo
 	s := &server{options: o, client: client, pods: a.pods, webhook: &webhook{arbiter: a, path: "/" + strings.ToLower(rand.Text())}}
 	sched.SchedulingQueue = &leaderQueue{SchedulingQueue: sched.SchedulingQueue, lead: func() {
 		if cache.WaitForCacheSync(ctx.Done(), handler.HasSynced) {
-			go wait.UntilWithContext(ctx, a.dropOldClaims, time.Minute)
+			go wait.UntilWithContext(ctx, a.dropOld, time.Minute)
 			s.run(klog.NewContext(ctx, klog.LoggerWithName(klog.FromContext(ctx), "BindingWebhook")))
 		}
 	}}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	registrationv1 "k8s.io/api/admissionregistration/v1"
@@ -22,19 +23,54 @@ const (
 	// LeaderLabel is on the pod that serves the webhook.
 	LeaderLabel = "drover.sh/leader"
 
-	webhookName  = "bindings.drover.sh"
-	fieldManager = "drover-scheduler"
+	webhookName   = "bindings.drover.sh"
+	conditionName = "scope"
+	fieldManager  = "drover-scheduler"
 )
 
+// A scope is the webhook's match condition: it selects the bindings for which the API server calls the webhook.
+type scope string
+
+const (
+	// onlyProbe is for a webhook that may be unreachable. If packets to it are dropped, each call takes the whole timeout.
+	onlyProbe   scope = "request.name == '" + probePod + "'"
+	allBindings scope = "request.options.?fieldManager.orValue('') != '" + checkedBy + "'"
+)
+
+// probeName returns the pod for a probe that arrives only if the API server has loaded this scope, or a wider one.
+func (s scope) probeName() string {
+	if s == onlyProbe {
+		return probePod
+	}
+	return probePod + "-of-all-bindings"
+}
+
+// registeredScope returns the stored scope, so that a new leader goes on with the last leader's.
+func (s *server) registeredScope(ctx context.Context) (scope, error) {
+	configuration, err := s.client.AdmissionregistrationV1().ValidatingWebhookConfigurations().Get(ctx, ConfigurationName, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return onlyProbe, nil
+	}
+	if err != nil {
+		return onlyProbe, fmt.Errorf("reading ValidatingWebhookConfiguration %s: %w", ConfigurationName, err)
+	}
+	wide := registrationv1.MatchCondition{Name: conditionName, Expression: string(allBindings)}
+	for _, registered := range configuration.Webhooks {
+		if registered.Name == webhookName && slices.Contains(registered.MatchConditions, wide) {
+			return allBindings, nil
+		}
+	}
+	return onlyProbe, nil
+}
+
 // register writes the webhook. An apply changes nothing if it is up to date, and keeps the selectors that others have added.
-func (s *server) register(ctx context.Context, authority []byte) error {
+func (s *server) register(ctx context.Context, authority []byte, selected scope) error {
 	configuration := apply.ValidatingWebhookConfiguration(ConfigurationName).WithWebhooks(apply.ValidatingWebhook().
 		WithName(webhookName).
 		WithClientConfig(s.clientConfig().WithCABundle(authority...)).
 		WithRules(apply.RuleWithOperations().
 			WithOperations(registrationv1.Create).WithAPIGroups("").WithAPIVersions("v1").WithResources("pods/binding", "bindings")).
-		WithMatchConditions(apply.MatchCondition().
-			WithName("not-checked-yet").WithExpression(fmt.Sprintf("request.options.?fieldManager.orValue('') != '%s'", checkedBy))).
+		WithMatchConditions(apply.MatchCondition().WithName(conditionName).WithExpression(string(selected))).
 		WithFailurePolicy(registrationv1.Ignore).
 		WithTimeoutSeconds(timeoutSeconds).
 		WithSideEffects(registrationv1.SideEffectClassNoneOnDryRun).

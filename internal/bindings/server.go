@@ -26,7 +26,13 @@ const (
 	// syncPeriod is the time between two syncs. After a failure, the pause starts at firstRetry and doubles.
 	syncPeriod = 10 * time.Second
 	firstRetry = 100 * time.Millisecond
+	// maxFailedProbes is how many probes in a row may fail while the webhook is registered for all bindings. The first ones of a new leader
+	// fail until the Service selects its pod.
+	maxFailedProbes = 5
 )
+
+// errWidened asks for the next sync soon.
+var errWidened = errors.New("the webhook was just registered for all bindings, and no probe has confirmed that yet")
 
 // A server serves the webhook while the scheduler leads, and keeps it registered. None of its errors stops the scheduler.
 type server struct {
@@ -38,6 +44,8 @@ type server struct {
 	certificate atomic.Pointer[tls.Certificate]
 	// port is 0 until the server listens.
 	port int
+	// failedProbes counts the probes since the last one that has arrived.
+	failedProbes int
 }
 
 // run syncs until ctx ends. The registration then stays: calls fail at once while nothing listens, and the next leader replaces it.
@@ -47,6 +55,9 @@ func (s *server) run(ctx context.Context) {
 	wasReachable := false
 	for {
 		err := s.sync(ctx)
+		if errors.Is(err, errWidened) {
+			retry = firstRetry
+		}
 		pause := syncPeriod
 		if err == nil {
 			if !wasReachable {
@@ -71,7 +82,7 @@ func (s *server) run(ctx context.Context) {
 	}
 }
 
-// sync returns nil if the API server calls this process, and nothing is left to do.
+// sync returns nil if the API server calls this process for all bindings, and nothing is left to do.
 func (s *server) sync(running context.Context) error {
 	ctx, cancel := context.WithTimeout(running, syncPeriod)
 	defer cancel()
@@ -87,13 +98,33 @@ func (s *server) sync(running context.Context) error {
 	}
 	// The label comes first, so that the API server's new connections do not go to the last leader.
 	labelErr := s.labelLeader(ctx)
-	if err := s.register(ctx, authority); err != nil {
-		return errors.Join(labelErr, err)
+	return errors.Join(labelErr, s.registerAndProbe(ctx, authority))
+}
+
+// registerAndProbe keeps the webhook registered for all bindings while probes arrive, and otherwise only for the probe.
+func (s *server) registerAndProbe(ctx context.Context, authority []byte) error {
+	selected, err := s.registeredScope(ctx)
+	if err != nil {
+		return err
 	}
-	if err := s.probe(ctx); err != nil {
-		return errors.Join(labelErr, err)
+	if s.failedProbes >= maxFailedProbes {
+		selected = onlyProbe
 	}
-	return labelErr
+	if err := s.register(ctx, authority, selected); err != nil {
+		return err
+	}
+	if err := s.probe(ctx, selected.probeName()); err != nil {
+		s.failedProbes++
+		return err
+	}
+	s.failedProbes = 0
+	if selected == allBindings {
+		return nil
+	}
+	if err := s.register(ctx, authority, allBindings); err != nil {
+		return err
+	}
+	return errWidened
 }
 
 // loadCertificate reads the files, which appear and are renewed while the scheduler runs. It returns the authority.
@@ -145,9 +176,9 @@ func (s *server) listen(ctx context.Context) error {
 
 // probe binds a pod that does not exist, in a dry run. The API server reports no failed call of the webhook, so only the webhook can tell
 // whether the call has arrived.
-func (s *server) probe(ctx context.Context) error {
+func (s *server) probe(ctx context.Context, pod string) error {
 	before := s.webhook.probes.Load()
-	binding := &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: probePod}, Target: corev1.ObjectReference{Kind: "Node", Name: probePod}}
+	binding := &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: pod}, Target: corev1.ObjectReference{Kind: "Node", Name: probePod}}
 	err := s.client.CoreV1().Pods(metav1.NamespaceDefault).Bind(ctx, binding, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	if s.webhook.probes.Load() > before {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +23,7 @@ const (
 	answerTime     = 900 * time.Millisecond
 	// maxReviewSize is more than the API server accepts in a request.
 	maxReviewSize = 4 << 20
-	// probePod is the name in the leader's probes. No pod has it.
+	// probePod begins the names in the leader's probes. No pod has such a name.
 	probePod = "drover-binding-webhook-probe"
 )
 
@@ -71,7 +72,7 @@ func readReview(w http.ResponseWriter, req *http.Request) (*admissionv1.Admissio
 }
 
 func (h *webhook) review(ctx context.Context, r request) *admissionv1.AdmissionResponse {
-	if r.dryRun && r.Name == probePod {
+	if r.dryRun && strings.HasPrefix(r.Name, probePod) {
 		h.probes.Add(1)
 		return &admissionv1.AdmissionResponse{Allowed: true}
 	}

@@ -16,6 +16,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -200,6 +201,47 @@ func expectNoRoom(t *testing.T, err error) {
 	}
 }
 
+// The room belongs to a binding that the webhook has admitted, and that the API server has then rejected. No scheduler sees that.
+func TestAGangIsCompleteAfterTheBindingOfAMemberWasRefused(t *testing.T) {
+	const members = 2
+	play := func(t *testing.T, f *fleet, ns string, labels map[string]string, options ...podOption) {
+		f.awaitWebhook("scheduler", true)
+		node := staticNode(t, "shared", "cpu", fmt.Sprint(members)).Name
+		rival := pod(t, ns, "rival", requests("cpu", "1"), func(s *corev1.PodSpec) { s.SchedulerName = "another" })
+		takeRoom := func() {
+			outdated := &corev1.Binding{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}, Target: corev1.ObjectReference{Name: node}}
+			if err := env.client.SubResource("binding").Create(t.Context(), rival, outdated); !apierrors.IsConflict(err) {
+				t.Fatalf("got %v, want a conflict", err)
+			}
+		}
+		takeRoom()
+		for i := range members {
+			create(t, &corev1.Pod{
+				ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: fmt.Sprint("train-", i), Labels: labels},
+				Spec:       podSpec(append(options, requests("cpu", "1"))...),
+			})
+		}
+		eventually(t, "the binding of a member is refused", func(context.Context) (bool, string) {
+			takeRoom() // it would be free again after some seconds
+			return f.checks("own", "refused") > 0, ""
+		})
+		endPod(t, ns, rival.Name)
+		waitRunning(t, ns, "train", members)
+	}
+	without := []string{"autoscaler", "manager"}
+	t.Run("of Coscheduling", func(t *testing.T) {
+		f := startFleet(t, fleetOptions{values: "coscheduling.enabled=true", without: without})
+		ns := namespace(t, "refused-member")
+		mustApply(t, fmt.Sprintf("{apiVersion: scheduling.x-k8s.io/v1alpha1, kind: PodGroup, metadata: {name: train}, spec: {minMember: %d}}", members), "-n", ns)
+		play(t, f, ns, map[string]string{"app": "train", "scheduling.x-k8s.io/pod-group": "train"})
+	})
+	t.Run("of Kubernetes", func(t *testing.T) {
+		f := startFleet(t, fleetOptions{nativeGangs: true, without: without})
+		ns := namespace(t, "refused-native-member")
+		play(t, f, ns, map[string]string{"app": "train"}, nativeGang(t, ns, "train", members))
+	})
+}
+
 func registeredWebhooks(t *testing.T) *admissionregistrationv1.ValidatingWebhookConfiguration {
 	t.Helper()
 	config := &admissionregistrationv1.ValidatingWebhookConfiguration{}
@@ -286,6 +328,10 @@ func TestTheBindingWebhookFollowsTheCertificateAndTheLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.awaitWebhook(standby, false)
+	eventually(t, "the webhook is registered only for the probe", func(context.Context) (bool, string) {
+		conditions := fmt.Sprint(registeredWebhooks(t).Webhooks[0].MatchConditions)
+		return strings.Contains(conditions, "probe"), conditions
+	})
 	setSelector("{}")
 	f.awaitWebhook(standby, true)
 	expectLeaderLabel(t, replicas[1].Name)

@@ -5,13 +5,13 @@
 package ledger
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 
@@ -36,6 +36,8 @@ type Ledger struct {
 	// claims are the entries whose binding was admitted, but that the cache does not show as bound yet.
 	claims sets.Set[types.UID]
 	holds  map[types.UID]hold
+	// lastVictims has the latest victim of a preemption, by node. It can be gone before its preemptor is nominated.
+	lastVictims map[string]victim
 }
 
 // An entry is a pod that takes room.
@@ -44,13 +46,6 @@ type entry struct {
 	node string
 	// storedBy is when the API server has the binding at the latest. If a later reading lacks the pod, it takes no room.
 	storedBy time.Time
-}
-
-// A hold keeps room for a pod that has preempted others.
-type hold struct {
-	pod   *corev1.Pod
-	node  string
-	until time.Time
 }
 
 // A Binding asks for room.
@@ -71,10 +66,11 @@ type Reading struct {
 // New returns an empty ledger.
 func New() *Ledger {
 	return &Ledger{
-		nodes:   map[string]*framework.NodeInfo{},
-		entries: map[types.UID]entry{},
-		claims:  sets.New[types.UID](),
-		holds:   map[types.UID]hold{},
+		nodes:       map[string]*framework.NodeInfo{},
+		entries:     map[types.UID]entry{},
+		claims:      sets.New[types.UID](),
+		holds:       map[types.UID]hold{},
+		lastVictims: map[string]victim{},
 	}
 }
 
@@ -125,21 +121,6 @@ func (l *Ledger) judge(b Binding, node *framework.NodeInfo, now time.Time) *Refu
 	return nil
 }
 
-// preemptorsAgainst returns the pods whose room the binding must not take.
-func (l *Ledger) preemptorsAgainst(b Binding, now time.Time) []*corev1.Pod {
-	if b.Own {
-		return nil
-	}
-	var pods []*corev1.Pod
-	for uid, h := range l.holds {
-		applies := h.node == b.Node.Name && now.Before(h.until) && uid != b.Pod.UID
-		if applies && corev1helpers.PodPriority(h.pod) >= corev1helpers.PodPriority(b.Pod) {
-			pods = append(pods, h.pod)
-		}
-	}
-	return pods
-}
-
 // Claim records an admitted binding. It replaces an earlier claim of the pod.
 func (l *Ledger) Claim(pod *corev1.Pod, node string, now time.Time) {
 	if l.isBound(pod.UID) {
@@ -165,6 +146,9 @@ func (l *Ledger) setStoredBy(uid types.UID, at time.Time) {
 
 // SetBound records a new or changed pod that has a node.
 func (l *Ledger) SetBound(pod *corev1.Pod, now time.Time) {
+	if l.isNewVictim(pod) {
+		l.addVictim(pod, now)
+	}
 	storedBy := now
 	if l.isBound(pod.UID) {
 		storedBy = l.entries[pod.UID].storedBy
@@ -202,27 +186,15 @@ func (l *Ledger) Delete(uid types.UID) {
 	}
 }
 
-// DropOldClaims frees the memory of claims for which no event will come, such as those of pods that the cache has never seen.
-func (l *Ledger) DropOldClaims(now time.Time) {
+// DropOld frees the memory of old victims, and of claims for which no event will come, such as those of pods that the cache has never seen.
+func (l *Ledger) DropOld(now time.Time) {
+	maps.DeleteFunc(l.lastVictims, func(_ string, v victim) bool { return now.Sub(v.since) > preemption.MaxWait })
 	for uid := range l.claims {
 		if now.Sub(l.entries[uid].storedBy) > maxCacheLag {
 			l.Delete(uid)
 		}
 	}
 }
-
-// Hold keeps room on a node for a pending pod that has preempted there. A repeated call does not extend the time, which has to be short:
-// the other scheduler does not see the hold, so it neither preempts nor asks for a node for the pods that are refused.
-func (l *Ledger) Hold(pod *corev1.Pod, node string, now time.Time) {
-	if l.holds[pod.UID].node == node {
-		return
-	}
-	l.Delete(pod.UID)
-	l.holds[pod.UID] = hold{pod: pod, node: node, until: now.Add(preemption.MaxWait)}
-}
-
-// Release ends the hold of a pod, if it has one.
-func (l *Ledger) Release(uid types.UID) { delete(l.holds, uid) }
 
 // addPod leaves the pod's affinity terms unparsed, as no check reads them.
 func addPod(node *framework.NodeInfo, pod *corev1.Pod) { node.AddPodInfo(&framework.PodInfo{Pod: pod}) }

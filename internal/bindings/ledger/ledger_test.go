@@ -151,7 +151,7 @@ func TestOnlyOldClaimsAreDropped(t *testing.T) {
 	l.SetBound(cpus("bound", "1").Node("a").Obj(), start)
 	l.Claim(cpus("old", "2").Obj(), "a", start)
 	l.Claim(cpus("new", "1").Obj(), "a", later)
-	l.DropOldClaims(later)
+	l.DropOld(later)
 	expect(t, l.Check(ledger.Binding{Pod: cpus("p", "2").Obj(), Node: node}, later), "")
 	expect(t, l.Check(ledger.Binding{Pod: cpus("p", "3").Obj(), Node: node}, later), "Insufficient cpu")
 }
@@ -181,12 +181,54 @@ func TestTheRoomOfAPreemptorIsKept(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := ledger.New()
-			l.SetBound(cpus("victim", "2").Node("a").Terminating(start).Obj(), start)
+			l.SetBound(cpus("victim", "2").Node("a").Preempted(start).Obj(), start)
 			l.Hold(urgent, "a", start)
 			if test.play != nil {
 				test.play(l)
 			}
 			expect(t, l.Check(ledger.Binding{Pod: test.pod.Obj(), Node: node, Own: test.own}, start.Add(test.after)), test.want)
+		})
+	}
+}
+
+func TestRoomIsKeptForAMinuteFromTheFirstVictim(t *testing.T) {
+	type step func(*ledger.Ledger, time.Time)
+	set := func(p *builders.PodBuilder) step {
+		return func(l *ledger.Ledger, now time.Time) { l.SetBound(p.Obj(), now) }
+	}
+	victim := func(name string) *builders.PodBuilder { return cpus(name, "1").Node("a").Preempted(start) }
+	nominate := func(l *ledger.Ledger, now time.Time) { l.Hold(cpus("urgent", "3").Priority(10).Obj(), "a", now) }
+	preempt := set(victim("x"))
+	stop := func(l *ledger.Ledger, _ time.Time) { l.Delete("x") }
+	type steps = map[int]step // by second
+	for name, test := range map[string]struct {
+		steps steps
+		// from and until are the seconds in which the room is kept.
+		from, until int
+	}{
+		"a pod that only waits":          {steps: steps{0: nominate}},
+		"a pod that stops by itself":     {steps: steps{0: nominate, 1: set(cpus("x", "1").Node("a").Terminating(start))}},
+		"a victim on another node":       {steps: steps{0: nominate, 1: set(victim("x").Node("b"))}},
+		"a victim of a higher priority":  {steps: steps{0: nominate, 1: set(victim("x").Priority(10))}},
+		"a victim long ago":              {steps: steps{0: preempt, 1: stop, 70: nominate}},
+		"a preemption after a wait":      {steps{0: nominate, 119: nominate, 120: preempt, 121: nominate, 122: stop}, 120, 180},
+		"a victim that is still there":   {steps{0: preempt, 70: nominate}, 70, 130},
+		"a victim that is gone at once":  {steps{0: preempt, 1: stop, 2: (*ledger.Ledger).DropOld, 3: nominate}, 3, 60},
+		"a second victim":                {steps{0: nominate, 1: preempt, 30: set(victim("y"))}, 1, 61},
+		"a late update of a slow victim": {steps{0: nominate, 1: preempt, 70: preempt}, 1, 61},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := ledger.New()
+			for second := range 200 {
+				now := start.Add(time.Duration(second) * time.Second)
+				if play := test.steps[second]; play != nil {
+					play(l, now)
+				}
+				got := l.Check(ledger.Binding{Pod: cpus("p", "2").Obj(), Node: node}, now)
+				if want := test.from <= second && second < test.until; (got != nil) != want {
+					t.Fatalf("after %d s: got the refusal %v, want one: %t", second, got, want)
+				}
+			}
 		})
 	}
 }

@@ -9,7 +9,7 @@ rules:
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [drover-scheduler]
-  verbs: [patch] # without create, so that it cannot bring the webhook back during an uninstall
+  verbs: [get, patch] # without create, so that it cannot bring the webhook back during an uninstall
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
