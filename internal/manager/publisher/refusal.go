@@ -8,7 +8,9 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -61,17 +63,15 @@ var (
 	}
 )
 
-// refuse writes the condition. The patch fails if the request has changed, as another manager may have acknowledged it.
+// refuse writes the condition, unless another manager has acknowledged the request.
 func (r *request) refuse(ctx context.Context, c client.Client, condition metav1.Condition) error {
-	var read fleetv1alpha1.CapacityRequest
-	key := client.ObjectKeyFromObject(r.object)
-	if err := c.Get(ctx, key, &read); err != nil || read.Status.Phase == fleetv1alpha1.CapacityRequestAcknowledged {
-		return client.IgnoreNotFound(err)
-	}
-	cr := read.DeepCopy()
-	cr.Status.Conditions = &[]metav1.Condition{condition}
-	if err := c.Status().Patch(ctx, cr, client.MergeFromWithOptions(&read, client.MergeFromWithOptimisticLock{})); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("setting the condition of CapacityRequest %s: %w", key, err)
+	err := r.changeStatus(ctx, c, func(status *fleetv1alpha1.CapacityRequestStatus) {
+		conditions := ptr.Deref(status.Conditions, nil)
+		meta.SetStatusCondition(&conditions, condition)
+		status.Conditions = &conditions
+	})
+	if client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("setting the condition of CapacityRequest %s: %w", client.ObjectKeyFromObject(r.object), err)
 	}
 	return nil
 }

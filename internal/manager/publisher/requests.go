@@ -6,8 +6,10 @@ import (
 	"sync/atomic"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -61,20 +63,42 @@ func (r *request) acknowledge(ctx context.Context, c client.Client, m *operator.
 	if condition := r.refusal.Load(); condition != nil {
 		return r.refuse(ctx, c, *condition)
 	}
-	cr := &fleetv1alpha1.CapacityRequest{}
-	cr.Namespace = r.object.Namespace
-	cr.Name = r.object.Name
-	// With the UID, the patch fails if another object has the name.
-	patch := fmt.Sprintf(`{"metadata":{"uid":%q},"status":{"phase":%q,"conditions":null}}`, r.object.UID, fleetv1alpha1.CapacityRequestAcknowledged)
-	err := c.Status().Patch(ctx, cr, client.RawPatch(types.MergePatchType, []byte(patch)))
-	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
+	err := r.changeStatus(ctx, c, func(status *fleetv1alpha1.CapacityRequestStatus) {
+		status.Phase = fleetv1alpha1.CapacityRequestAcknowledged
+		if status.Conditions == nil {
+			return
+		}
+		meta.RemoveStatusCondition(status.Conditions, fleetv1alpha1.ConditionAccepted)
+		if len(*status.Conditions) == 0 {
+			status.Conditions = nil
+		}
+	})
+	if apierrors.IsNotFound(err) {
 		return nil // the request was deleted
 	}
 	if err != nil {
 		m.Acknowledgements.WithLabelValues(operator.Error).Inc()
-		return fmt.Errorf("acknowledging CapacityRequest %s/%s: %w", cr.Namespace, cr.Name, err)
+		return fmt.Errorf("acknowledging CapacityRequest %s: %w", client.ObjectKeyFromObject(r.object), err)
 	}
 	r.done.Store(true)
 	m.Acknowledgements.WithLabelValues(operator.Success).Inc()
 	return nil
+}
+
+// changeStatus patches the status, unless the request is acknowledged or another object has its name.
+//
+// A patch replaces all conditions, and other controllers write some of them. So it fails if the cache is behind, and is then tried again.
+func (r *request) changeStatus(ctx context.Context, c client.Client, change func(*fleetv1alpha1.CapacityRequestStatus)) error {
+	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+		var read fleetv1alpha1.CapacityRequest
+		if err := c.Get(ctx, client.ObjectKeyFromObject(r.object), &read); err != nil {
+			return err
+		}
+		if read.UID != r.object.UID || read.Status.Phase == fleetv1alpha1.CapacityRequestAcknowledged {
+			return nil
+		}
+		changed := read.DeepCopy()
+		change(&changed.Status)
+		return c.Status().Patch(ctx, changed, client.MergeFromWithOptions(&read, client.MergeFromWithOptimisticLock{}))
+	})
 }
