@@ -57,6 +57,9 @@ func mergeSpec(spec *fleetv1alpha1.CapacityRequestSpec, desired fleetv1alpha1.Ca
 	spec.Avoids = desired.Avoids
 	// A pod waits for a new node only once.
 	spec.PreemptAfter = cmp.Or(spec.PreemptAfter, desired.PreemptAfter)
+	if desired.PreemptAfter != nil { // the back-stop knows no waits
+		spec.SlowOfferings = desired.SlowOfferings
+	}
 	if shouldReplaceRequirements(existingProfile, desiredProfile) {
 		spec.Requirements = desired.Requirements
 		spec.Alternatives = desired.Alternatives

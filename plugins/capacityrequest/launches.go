@@ -2,6 +2,7 @@ package capacityrequest
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -9,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
+	"k8s.io/klog/v2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/demand"
@@ -74,8 +76,17 @@ func (l *launchInformers) run(ctx context.Context) {
 	}
 	startCtx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	cache.WaitForCacheSync(startCtx.Done(), l.hasSynced)
-	close(l.started)
+	l.awaitStart(startCtx)
+}
+
+// awaitStart closes started when the informers have synced or ctx ends.
+func (l *launchInformers) awaitStart(ctx context.Context) {
+	defer close(l.started)
+	if synced := cache.WaitForCacheSync(ctx.Done(), l.hasSynced); synced || errors.Is(ctx.Err(), context.Canceled) {
+		return
+	}
+	klog.FromContext(ctx).Error(nil, "Pods preempt Jobs and gangs without waiting for a new node, until the scheduler can list and watch "+
+		"CapacityRequests, UpcomingNodes and AvailableCapacities. Check that Drover's CRDs are up to date, and check the scheduler's role")
 }
 
 func (l *launchInformers) hasSynced() bool {

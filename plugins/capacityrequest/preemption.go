@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
 	extenderv1 "k8s.io/kube-scheduler/extender/v1"
@@ -82,15 +83,21 @@ func (g *preemptionGuard) join(plugin *defaultpreemption.DefaultPreemption) {
 	extenders := append(slices.Clone(evaluator.Handler.Extenders()), &guardExtender{guard: g, evaluator: evaluator})
 	evaluator.Handler = handleWithExtenders{Handle: evaluator.Handler, extenders: extenders}
 	skipEvictions(plugin.Executor, g.stopsGroup)
+	g.plugin.waits.setPreemption(plugin)
 }
 
 // await reports whether the preemptor waits for a new node instead of preempting these victims.
 func (g *preemptionGuard) await(preemptor *corev1.Pod, victims *extenderv1.Victims) (wait newnode.Wait, isWaiting bool) {
-	losesWork := func(victim *corev1.Pod) bool { return newnode.LosesWork(victim, g.cluster) }
+	losesWork := func(victim *corev1.Pod) bool { return newnode.LosesWork(victim, g.cluster, g.podsIn) }
 	if !g.mayWait(preemptor) || !slices.ContainsFunc(victims.Pods, losesWork) {
 		return newnode.Wait{}, false
 	}
 	return g.plugin.waits.await(preemptor)
+}
+
+func (g *preemptionGuard) podsIn(namespace string) []*corev1.Pod {
+	pods, _ := g.plugin.waits.pods.Pods(namespace).List(labels.Everything()) // a cache in memory returns no errors
+	return pods
 }
 
 func (g *preemptionGuard) mayWait(pod *corev1.Pod) bool {
@@ -120,7 +127,7 @@ func (g *preemptionGuard) takeStopped(pod *corev1.Pod) (wait newnode.Wait, stopp
 }
 
 // stopsGroup reports whether the victims of a PodGroup must not be evicted now. It is called for each victim, and gives the same answer for
-// all of them.
+// all of them. It runs outside the scheduling cycle, so it must not read the scheduler's snapshot.
 func (g *preemptionGuard) stopsGroup(candidate preemption.Candidate, preemptor preemption.ExecutorPreemptor) bool {
 	if preemptor.Type() == "pod" {
 		return false // stopsPod has decided

@@ -174,6 +174,7 @@ func newPlugin(args *configv1alpha1.CapacityRequestArgs, handle fwk.Handle, deps
 	}
 	p := &CapacityRequest{
 		handle:           handle,
+		nodes:            handle.SharedInformerFactory().Core().V1().Nodes().Lister(),
 		namespaces:       sets.New(args.Namespaces...),
 		podGroupFeatures: featuregates.PodGroupsOf(utilfeature.DefaultMutableFeatureGate),
 		writer:           writer,

@@ -23,6 +23,10 @@ import (
 // reasonWaiting is the reason of the event that a pod gets when it begins to wait.
 const reasonWaiting = "WaitingForNewNode"
 
+// preemptionPoll is how often a pod is checked whose wait is over while its last preemption still runs. No event shows the end of a preemption
+// that evicts nothing.
+const preemptionPoll = 50 * time.Millisecond
+
 // newNodeWaits tracks the pods that wait for a new node instead of preempting, and activates each when its wait is over. It is safe for
 // concurrent use.
 //
@@ -41,6 +45,8 @@ type newNodeWaits struct {
 	mu sync.Mutex
 	// byPod has the waits of pending pods. A request has the wait, too, but it is written later, or not at all.
 	byPod map[types.UID]*podWait
+	// preemption is the profile's DefaultPreemption, once the guard has joined it.
+	preemption fwk.PreEnqueuePlugin
 }
 
 type podRef struct {
@@ -194,7 +200,7 @@ func (w *newNodeWaits) forget(uid types.UID) {
 	delete(w.byPod, uid)
 }
 
-// amendRequest adds the pod's wait to its request. While the pod waits, the request also excludes the offerings that are too slow.
+// amendRequest adds the pod's wait to its request. While the pod waits, the request also names the offerings that are too slow.
 func (w *newNodeWaits) amendRequest(pod *corev1.Pod, request *fleetv1alpha1.CapacityRequest) {
 	wait, found := w.waitOf(pod)
 	if !found {
@@ -203,8 +209,8 @@ func (w *newNodeWaits) amendRequest(pod *corev1.Pod, request *fleetv1alpha1.Capa
 	request.Spec.PreemptAfter = &metav1.Time{Time: wait.Until}
 	phase := wait.PhaseAt(w.clock.Now())
 	if phase == newnode.Waiting {
-		profile := podneeds.ProfileOfRequest(&request.Spec)
-		request.Spec.Exclusions = append(request.Spec.Exclusions, w.offerings().Exclusions(profile)...)
+		canUse := func(offerings []podneeds.Template) bool { return w.judge.CanUse(pod, offerings) }
+		request.Spec.SlowOfferings = w.offerings().TooSlowFor(podneeds.ProfileOfRequest(&request.Spec), canUse)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -230,12 +236,12 @@ func (w *newNodeWaits) run(ctx context.Context) {
 		if shutdown {
 			return
 		}
-		w.activateIfOver(ref)
+		w.activateIfOver(ctx, ref)
 		w.due.Done(ref)
 	}
 }
 
-func (w *newNodeWaits) activateIfOver(ref podRef) {
+func (w *newNodeWaits) activateIfOver(ctx context.Context, ref podRef) {
 	pod, err := w.pods.Pods(ref.Namespace).Get(ref.Name)
 	if err != nil || pod.UID != ref.uid || !isPending(pod) {
 		w.forget(ref.uid)
@@ -252,10 +258,29 @@ func (w *newNodeWaits) activateIfOver(ref podRef) {
 		w.queueForEnd(ref, wait)
 		return
 	}
+	if w.isPreempting(ctx, pod) {
+		w.due.AddAfter(ref, preemptionPoll)
+		return
+	}
 	if w.markActivated(pod.UID) {
 		w.announceEnd(pod, wait)
 		w.handle.Activate(w.logger, map[string]*corev1.Pod{string(pod.UID): pod})
 	}
+}
+
+func (w *newNodeWaits) setPreemption(plugin fwk.PreEnqueuePlugin) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.preemption = plugin
+}
+
+// isPreempting reports whether DefaultPreemption keeps the pod out of the queue, so that an activation would be lost. It also does that while
+// the guard skips the evictions of the pod's PodGroup.
+func (w *newNodeWaits) isPreempting(ctx context.Context, pod *corev1.Pod) bool {
+	w.mu.Lock()
+	preemption := w.preemption
+	w.mu.Unlock()
+	return preemption != nil && !preemption.PreEnqueue(ctx, pod).IsSuccess()
 }
 
 // markActivated returns true the first time that it is called for a wait.

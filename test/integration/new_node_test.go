@@ -36,6 +36,13 @@ func newUrgentClass(t *testing.T, ns string) string {
 	t.Helper()
 	class := &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "urgent-" + ns}, Value: 1000}
 	create(t, class)
+	t.Cleanup(func() {
+		ctx, cancel := cleanupContext()
+		defer cancel()
+		if err := env.client.Delete(ctx, class); err != nil {
+			t.Error(err)
+		}
+	})
 	return class.Name
 }
 
@@ -94,6 +101,21 @@ func expectOneRefusal(t *testing.T, ns, reason string) {
 	}
 }
 
+// endWaits makes the time of all requests in a namespace pass.
+func endWaits(t *testing.T, ns string) {
+	t.Helper()
+	patch := fmt.Sprintf(`{"spec":{"preemptAfter":%q}}`, time.Now().UTC().Format(time.RFC3339))
+	var waiting fleetv1alpha1.CapacityRequestList
+	if failure := list(t.Context(), &waiting, client.InNamespace(ns)); failure != "" {
+		t.Fatal(failure)
+	}
+	for i := range waiting.Items {
+		if err := env.client.Patch(t.Context(), &waiting.Items[i], client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestANewNodeInsteadOfLostWork(t *testing.T) {
 	f := startFleet(t, fleetOptions{offerings: lostWorkOfferings})
 	t.Run("one replica does not end a training run", func(t *testing.T) {
@@ -124,6 +146,15 @@ func TestANewNodeInsteadOfLostWork(t *testing.T) {
 			t.Errorf("the pod runs on a node of the offering %s", got)
 		}
 		expectSpared(t, train)
+		endWaits(t, ns)
+		eventually(t, "the pod may move to the slow offering", func(ctx context.Context) (bool, string) {
+			var all fleetv1alpha1.CapacityRequestList
+			failure := list(ctx, &all, client.InNamespace(ns))
+			isLimited := func(r fleetv1alpha1.CapacityRequest) bool {
+				return len(r.Spec.SlowOfferings)+len(r.Spec.Exclusions) > 0
+			}
+			return failure == "" && !slices.ContainsFunc(all.Items, isLimited), fmt.Sprint(all.Items, failure)
+		})
 	})
 	t.Run("stock in another zone is of no use", func(t *testing.T) {
 		ns := namespace(t, "zoned")
@@ -146,26 +177,31 @@ func TestANewNodeInsteadOfLostWork(t *testing.T) {
 			t.Errorf("%d of the Job's pods still run, want 1", got)
 		}
 	})
-	t.Run("without an autoscaler the pod preempts", func(t *testing.T) {
+	t.Run("a restart of the autoscaler does not end the wait", func(t *testing.T) {
 		ns := namespace(t, "alone")
 		urgent := priorityClass(newUrgentClass(t, ns))
 		job(t, ns, "train", 1, requests("cpu", "8"), onNodesWith("case", "alone"))
-		waitRunning(t, ns, "train", 1)
+		train := waitRunning(t, ns, "train", 1)
 		if err := f.running["autoscaler"].Kill(); err != nil {
 			t.Fatal(err)
 		}
 		replicas(t, ns, "serve", 1, requests("cpu", "8"), onNodesWith("case", "alone"), urgent)
+		eventually(t, "the pod waits", func(context.Context) (bool, string) {
+			waits := refusalsIn(t, ns)
+			return len(waits) > 0, fmt.Sprint(waits)
+		})
+		f.kill("autoscaler")
 		waitRunning(t, ns, "serve", 1)
-		expectOneRefusal(t, ns, "AutoscalerStalled")
+		expectSpared(t, train)
 	})
 }
 
 // onlyNodeRunsAJob fills a static node with a Job, and adds an urgent pod that an offering would fit.
-func onlyNodeRunsAJob(t *testing.T, ns string) {
+func onlyNodeRunsAJob(t *testing.T, ns string, stock int32) {
 	t.Helper()
 	urgent := priorityClass(newUrgentClass(t, ns))
 	staticNode(t, "full", "cpu", "8")
-	waitAvailable(t, "cpu-16", 60)
+	waitAvailable(t, "cpu-16", stock)
 	job(t, ns, "train", 1, requests("cpu", "8"))
 	waitRunning(t, ns, "train", 1)
 	replicas(t, ns, "serve", 1, requests("cpu", "8"), urgent)
@@ -174,17 +210,48 @@ func onlyNodeRunsAJob(t *testing.T, ns string) {
 func TestNoPodWaitsForANewNodeInADryRun(t *testing.T) {
 	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) { c.Policy.DryRun = true }})
 	ns := namespace(t, "dry-run")
-	onlyNodeRunsAJob(t, ns)
+	onlyNodeRunsAJob(t, ns, 60)
 	waitRunning(t, ns, "serve", 1)
 	if got := refusalsIn(t, ns); len(got) > 0 {
 		t.Errorf("the pod has waited: %v", got)
 	}
 }
 
+func TestNoPodWaitsForANewNodeWithoutAProvider(t *testing.T) {
+	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+		c.Provider = configv1alpha1.ProviderConfig{None: &configv1alpha1.NoProvider{OfferingsFile: c.Provider.KWOK.OfferingsFile}}
+	}})
+	ns := namespace(t, "no-provider-waits")
+	onlyNodeRunsAJob(t, ns, 0)
+	waitRunning(t, ns, "serve", 1)
+	if got := refusalsIn(t, ns); len(got) > 0 {
+		t.Errorf("the pod has waited: %v", got)
+	}
+}
+
+func TestACoschedulingGangSparesAJob(t *testing.T) {
+	startFleet(t, fleetOptions{values: "coscheduling.enabled=true", autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+		c.Policy.SettleTime = nil // the default, which is more than a gang's back-off
+	}})
+	ns := namespace(t, "coscheduling-spares")
+	urgent := priorityClass(newUrgentClass(t, ns))
+	staticNode(t, "full", "cpu", "16")
+	waitAvailable(t, "cpu-16", 60)
+	job(t, ns, "batch", 2, requests("cpu", "8"))
+	batch := waitRunning(t, ns, "batch", 2)
+	mustApply(t, `{apiVersion: scheduling.x-k8s.io/v1alpha1, kind: PodGroup, metadata: {name: train}, spec: {minMember: 2}}`, "-n", ns)
+	for i := range 2 {
+		create(t, &corev1.Pod{Spec: podSpec(requests("cpu", "8"), urgent), ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: fmt.Sprint("train-", i),
+			Labels: map[string]string{"app": "train", "scheduling.x-k8s.io/pod-group": "train"}}})
+	}
+	waitRunning(t, ns, "train", 2)
+	expectSpared(t, batch)
+}
+
 func TestAFailedLaunchEndsTheWaitForANewNode(t *testing.T) {
 	startFleet(t, fleetOptions{autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) { c.Provider.KWOK.Faults.FailLaunch = 1 }})
 	ns := namespace(t, "failed-launch")
-	onlyNodeRunsAJob(t, ns)
+	onlyNodeRunsAJob(t, ns, 60)
 	waitRunning(t, ns, "serve", 1)
 	expectOneRefusal(t, ns, "CapacityShort")
 }
@@ -213,16 +280,7 @@ offerings: [{name: last, allocatable: {cpu: "8"}, cost: 1, domains: [{name: a, s
 	}
 
 	// The time passes while the scheduler restarts.
-	patch := fmt.Sprintf(`{"spec":{"preemptAfter":%q}}`, time.Now().UTC().Format(time.RFC3339))
-	var waiting fleetv1alpha1.CapacityRequestList
-	if failure := list(t.Context(), &waiting, client.InNamespace(ns)); failure != "" {
-		t.Fatal(failure)
-	}
-	for i := range waiting.Items {
-		if err := env.client.Patch(t.Context(), &waiting.Items[i], client.RawPatch(types.MergePatchType, []byte(patch))); err != nil {
-			t.Fatal(err)
-		}
-	}
+	endWaits(t, ns)
 	f.kill("scheduler")
 	waitRunning(t, ns, "first", 1)
 	waitRunning(t, ns, "second", 1)

@@ -99,6 +99,14 @@ type CapacityRequestSpec struct {
 	// preempts them after this time, or as soon as the request has the condition LaunchRefused.
 	// +optional
 	PreemptAfter *metav1.Time `json:"preemptAfter,omitempty"`
+
+	// SlowOfferings are the names of offerings that start too slowly for a pod that waits for a new node. They count as one more exclusion,
+	// as far as the limits on a request's size allow. The manager removes them at the time preemptAfter, and ignores them without it.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=1024
+	// +kubebuilder:validation:items:MaxLength=63
+	SlowOfferings []string `json:"slowOfferings,omitempty"`
 }
 
 // DeviceClaims describes the ResourceClaims of a pod.

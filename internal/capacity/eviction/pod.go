@@ -110,9 +110,12 @@ func (p *Pod) losesWork(c Cluster) string {
 // HasWorkToLose reports whether the pod runs to completion or is a member of a gang, and no eviction weight allows its eviction.
 func (p *Pod) HasWorkToLose(c Cluster) bool { return p.lacksWeight(c) != "" }
 
+// IsGangMember reports whether the pod fails together with other pods.
+func (p *Pod) IsGangMember() bool { return p.gang || p.gangByGroup }
+
 // lacksWeight is losesWork without regard to Kueue.
 func (p *Pod) lacksWeight(c Cluster) string {
-	gang := p.gang || p.gangByGroup
+	gang := p.IsGangMember()
 	if (p.finite || gang) && !p.weighed {
 		what := "runs to completion"
 		if gang {

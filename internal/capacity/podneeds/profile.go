@@ -109,6 +109,29 @@ func profileOfRequest(spec *fleetv1alpha1.CapacityRequestSpec) Profile {
 		}
 		p.Spread = append(p.Spread, c)
 	}
+	if spec.PreemptAfter != nil && len(spec.SlowOfferings) > 0 {
+		return p.WithExclusions(Exclusion{Offerings: spec.SlowOfferings})
+	}
+	return p
+}
+
+// reservedSize is the part of a need's size that is kept for what is added to a profile after its exclusions, such as further requirements.
+const reservedSize = 8 << 10
+
+// WithExclusions returns the profile with as many of the exclusions as a request can have. The autoscaler may launch the other nodes.
+func (p Profile) WithExclusions(exclusions ...Exclusion) Profile {
+	for _, r := range exclusions {
+		for before := slices.Clip(p.Exclusions); ; r.Offerings = r.Offerings[:len(r.Offerings)*7/8] {
+			p.Exclusions = append(before, r)
+			if p.Size() <= MaxNeedSize-reservedSize && p.Check() == nil {
+				break
+			}
+			if len(r.Offerings) <= 1 {
+				p.Exclusions = before
+				return p
+			}
+		}
+	}
 	return p
 }
 

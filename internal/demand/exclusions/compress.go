@@ -126,22 +126,3 @@ func ofOffering(nodes []verdict, keys []string) [][]capacity.Requirement {
 	}
 	return out
 }
-
-// reserve is the part of a need's size that is kept for requirements that the writer of a request adds.
-const reserve = 8 << 10
-
-// within returns as many of the exclusions as a request with the profile can have. The autoscaler finds the other nodes by launching them.
-func within(profile podneeds.Profile, exclusions []podneeds.Exclusion) []podneeds.Exclusion {
-	for _, r := range exclusions {
-		for before := profile.Exclusions; ; r.Offerings = r.Offerings[:len(r.Offerings)*7/8] {
-			profile.Exclusions = append(before, r)
-			if profile.Size() <= podneeds.MaxNeedSize-reserve && profile.Check() == nil {
-				break
-			}
-			if len(r.Offerings) <= 1 {
-				return before
-			}
-		}
-	}
-	return profile.Exclusions
-}

@@ -54,7 +54,7 @@ func TestExclusionsAreShortAndHaveOnlyRejectedNodes(t *testing.T) {
 			for _, node := range all.nodes {
 				rejected = append(rejected, c.rejects(node.labels()))
 			}
-			p := podneeds.Profile{Exclusions: within(podneeds.Profile{}, compress(all, rejected))}
+			p := podneeds.Profile{}.WithExclusions(compress(all, rejected)...)
 			if err := p.Check(); err != nil || len(p.Exclusions) == 0 || len(p.Exclusions) > c.entries || p.Size() > c.size {
 				t.Errorf("%d entries of size %d: %v", len(p.Exclusions), p.Size(), err)
 			}

@@ -130,7 +130,7 @@ func (f *filters) ask(
 	if leavesNone(refused) {
 		return &demand.Answer{Warning: warning(reasons)}
 	}
-	return &demand.Answer{Exclusions: within(profile, compress(t, refused)), Warning: warning(ignored)}
+	return &demand.Answer{Exclusions: profile.WithExclusions(compress(t, refused)...).Exclusions, Warning: warning(ignored)}
 }
 
 func warning(reasons []string) string {

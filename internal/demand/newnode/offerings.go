@@ -19,12 +19,14 @@ type Market struct {
 	Upcoming  []*fleetv1alpha1.UpcomingNode
 }
 
-// Offerings sorts offerings by whether they can provide a node in time. An offering that is only out of stock is in neither list.
+// Offerings sorts offerings by whether they can provide a node in time. An offering that is only out of stock is in no list.
 type Offerings struct {
 	// Timely offerings are in stock and start in time, or have a machine on its way that does.
 	Timely []podneeds.Template
-	// Slow offerings take too long to start.
-	Slow []podneeds.Template
+	// launchable are the timely offerings that need no machine on its way.
+	launchable []podneeds.Template
+	// slow offerings take too long to start. Some of them may be timely, too.
+	slow []podneeds.Template
 }
 
 // Within returns the offerings for a wait of this length. A start time that is unknown counts as short enough.
@@ -45,11 +47,14 @@ func (m Market) Within(length time.Duration, now time.Time) Offerings {
 		}
 		isSlow := spec.EstimatedProvisioningTime != nil && spec.EstimatedProvisioningTime.Duration > length
 		isLaunchable := isInStock(spec) && !isSlow
-		switch {
-		case isLaunchable || m.hasMachineBy(now.Add(length), template):
+		if isLaunchable {
+			offerings.launchable = append(offerings.launchable, template)
+		}
+		if isSlow {
+			offerings.slow = append(offerings.slow, template)
+		}
+		if isLaunchable || m.expectsMachine(template, length, now) {
 			offerings.Timely = append(offerings.Timely, template)
-		case isSlow:
-			offerings.Slow = append(offerings.Slow, template)
 		}
 	}
 	return offerings
@@ -67,30 +72,37 @@ func isInStock(spec *fleetv1alpha1.AvailableCapacitySpec) bool {
 	return spec.AvailableCount > 0 && spec.Availability != fleetv1alpha1.AvailabilityNone
 }
 
-// hasMachineBy reports whether a machine of the offering is expected by the deadline. It may have been the last one in stock, and have room
-// for further pods.
-func (m Market) hasMachineBy(deadline time.Time, offering podneeds.Template) bool {
+// expectsMachine reports whether a machine of the offering is expected within the wait. It may have been the last one in stock, and have room
+// for further pods. A machine that is overdue by more than a whole wait is no longer expected.
+func (m Market) expectsMachine(offering podneeds.Template, length time.Duration, now time.Time) bool {
 	return slices.ContainsFunc(m.Upcoming, func(node *fleetv1alpha1.UpcomingNode) bool {
 		expected := node.Status.EstimatedReadyTime
-		isLate := expected != nil && expected.After(deadline)
-		return node.Status.Phase != fleetv1alpha1.UpcomingNodeFailed && !isLate && offering.Yields(node.Spec.Labels)
+		isDue := expected == nil || expected.Sub(now).Abs() <= length
+		return isDue && node.Status.Phase != fleetv1alpha1.UpcomingNodeFailed && offering.Yields(node.Spec.Labels)
 	})
 }
 
-// maxExcluded is the most offerings that one exclusion of a CapacityRequest may name.
-const maxExcluded = 1024
+// maxSlowOfferings is the most that a CapacityRequest may name.
+const maxSlowOfferings = 1024
 
-// Exclusions returns what keeps the autoscaler from choosing a slow offering for a pod because it is cheaper.
-func (o Offerings) Exclusions(profile podneeds.Profile) []fleetv1alpha1.Exclusion {
+// TooSlowFor returns the names of the slow offerings that the autoscaler might choose for a pod because they are cheaper. canUse reports
+// whether one of some offerings could help the pod.
+//
+// A slow offering with a machine on its way is left out only if nothing else can be there in time. That machine may have no room for the pod.
+// The autoscaler then plans another one, and Refuse ends the wait.
+func (o Offerings) TooSlowFor(profile podneeds.Profile, canUse func([]podneeds.Template) bool) []string {
+	canLaunchInTime := canUse(o.launchable)
 	var names []string
-	for _, template := range o.Slow {
-		if template.Admits(profile) && len(profile.Resources.Lacking(template.Room())) == 0 {
+	for _, template := range o.slow {
+		fits := template.Admits(profile) && len(profile.Resources.Lacking(template.Room())) == 0
+		if fits && (canLaunchInTime || !o.isTimely(template.Name)) {
 			names = append(names, template.Name)
 		}
 	}
-	if len(names) == 0 {
-		return nil
-	}
 	slices.Sort(names)
-	return []fleetv1alpha1.Exclusion{{Offerings: names[:min(len(names), maxExcluded)]}}
+	return names[:min(len(names), maxSlowOfferings)]
+}
+
+func (o Offerings) isTimely(name string) bool {
+	return slices.ContainsFunc(o.Timely, func(template podneeds.Template) bool { return template.Name == name })
 }

@@ -3,6 +3,7 @@ package newnode
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
@@ -11,24 +12,28 @@ import (
 type Answer struct {
 	// Short is true if it has no capacity for some of the pods.
 	Short bool
-	// Stalled is true if it launches nothing at present, whatever capacity there is.
-	Stalled bool
-	// Requested counts the places for these pods on machines that the provider has yet to accept, and Launched those on all later ones.
-	Requested, Launched int
+	// Places has an entry for each pod that is planned on a machine on its way: when that machine is expected. It is zero if that is unknown.
+	Places []time.Time
 }
 
-// Refuse returns the requests of a need whose pods get no node, and should preempt. The pods that have waited longest keep the places on
-// the machines that are on their way.
-func Refuse(waiting []*fleetv1alpha1.CapacityRequest, answer Answer) []*fleetv1alpha1.CapacityRequest {
-	if !answer.Short && !answer.Stalled {
-		return nil
-	}
-	places := answer.Launched
-	if !answer.Stalled {
-		places += answer.Requested
-	}
+// estimateMargin is by how much a machine may be faster than its estimate. A refusal ends a Job, so only a clear miss causes one.
+const estimateMargin = 30 * time.Second
+
+// Refuse returns the requests of a need whose pods get no node in time, and should preempt. The pods that have waited longest keep the
+// earliest places.
+func Refuse(waiting []*fleetv1alpha1.CapacityRequest, answer Answer) (refused []*fleetv1alpha1.CapacityRequest) {
+	places := slices.SortedFunc(slices.Values(answer.Places), time.Time.Compare)
 	sorted := slices.SortedFunc(slices.Values(waiting), func(a, b *fleetv1alpha1.CapacityRequest) int {
 		return cmp.Or(a.Spec.PreemptAfter.Compare(b.Spec.PreemptAfter.Time), cmp.Compare(a.UID, b.UID))
 	})
-	return sorted[min(places, len(sorted)):]
+	for _, request := range sorted {
+		switch {
+		case len(places) == 0 && !answer.Short: // the autoscaler has yet to plan the pod
+		case len(places) == 0 || places[0].After(request.Spec.PreemptAfter.Add(estimateMargin)):
+			refused = append(refused, request)
+		default:
+			places = places[1:]
+		}
+	}
+	return refused
 }

@@ -33,10 +33,6 @@ type Feed struct {
 	metrics   *operator.Metrics
 	listeners []func(Change)
 
-	// down is set from a subscription that ends without any message until the next message. onDown is called when it is set.
-	down   atomic.Bool
-	onDown []func()
-
 	// unimplemented is set while the last answer to a subscription is UNIMPLEMENTED.
 	unimplemented atomic.Bool
 	// seen is set from an answer of the feed until IsServed finds that there is none.
@@ -86,40 +82,20 @@ func Setup(env operator.Env, conn grpc.ClientConnInterface) (*Feed, *Reporter, e
 // OnChange adds a listener, before the manager starts. Listeners are called one at a time, in this order.
 func (f *Feed) OnChange(listener func(Change)) { f.listeners = append(f.listeners, listener) }
 
-// OnDown adds a listener for the moment at which IsDown becomes true, before the manager starts.
-func (f *Feed) OnDown(listener func()) { f.onDown = append(f.onDown, listener) }
-
-// IsDown reports whether the last attempt to subscribe has failed. The end of a stream is no outage yet.
-func (f *Feed) IsDown() bool { return f.down.Load() }
-
 // Current returns the last state; nil before the first.
 func (f *Feed) Current() *State { return f.state.Load() }
 
 // Start implements manager.Runnable.
 func (f *Feed) Start(ctx context.Context) error {
 	for ctx.Err() == nil {
-		before := f.Current()
 		err := f.follow(ctx)
 		f.unimplemented.Store(status.Code(err) == codes.Unimplemented)
 		f.metrics.FeedConnected.Set(0)
-		if ctx.Err() != nil {
-			break
+		if ctx.Err() == nil {
+			operator.Sleep(ctx, f.clock, f.outage.Failed(err, "its last state stays in effect"))
 		}
-		if f.Current() == before {
-			f.setDown()
-		}
-		operator.Sleep(ctx, f.clock, f.outage.Failed(err, "its last state stays in effect"))
 	}
 	return nil
-}
-
-func (f *Feed) setDown() {
-	if wasDown := f.down.Swap(true); wasDown {
-		return
-	}
-	for _, listener := range f.onDown {
-		listener()
-	}
 }
 
 // follow reads one stream to its end.
@@ -158,7 +134,6 @@ func (f *Feed) apply(msg *fleetpb.FeedState) bool {
 		return false
 	}
 	f.metrics.FeedConnected.Set(1)
-	f.down.Store(false)
 	newSession, late := f.register(msg.GetSession(), msg.GetSequence())
 	if late {
 		f.metrics.FeedStates.WithLabelValues("late").Inc()

@@ -1,12 +1,14 @@
 // Package refusals tells drover-scheduler which of the pods that wait for a new node will get none, so that they preempt at once. It writes
-// the condition LaunchRefused to their CapacityRequests, and never changes a pod. Start reading at package internal/demand/newnode, then
-// reconciler.
+// the condition LaunchRefused to their CapacityRequests. It also removes the slow offerings from a request whose time to wait has passed.
+// It never changes a pod. Start reading at package internal/demand/newnode, then reconciler.
 package refusals
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -31,34 +33,36 @@ const (
 	// indexWait has the requests with a wait that is not refused, all under the key unrefused.
 	indexWait = "drover.rollup/wait"
 	unrefused = "unrefused"
+	// maxPlaces is more than the pods of any node. The feed's plans are not validated.
+	maxPlaces = 1024
 )
 
 // reconciler compares all waiting pods with the last state of the feed.
 type reconciler struct {
 	client client.Client
-	feed   *fleetclient.Feed
+	// state returns the last state of the feed; nil before the first.
+	state func() *fleetclient.State
 	// needOf returns the row of a request; empty if it has none.
 	needOf func(client.ObjectKey) string
 	clock  clock.PassiveClock
 }
 
-// Setup adds the controller. Its passes start with every state of the feed, with an outage of the feed, and with the events of requests that
-// have a wait.
+// Setup adds the controllers. The reconciler's passes start with every state of the feed, and with the events of requests that have a wait.
 func Setup(ctx context.Context, env operator.Env, feed *fleetclient.Feed, demand *publisher.Demand) error {
 	keys := operator.NewKeys("refusals")
 	pass := func() { keys.Enqueue(operator.PassKey) }
 	feed.OnChange(func(fleetclient.Change) { pass() })
-	feed.OnDown(pass)
 	onRequest := func(request *fleetv1alpha1.CapacityRequest) {
 		if waitKeyOf(request) != "" {
 			pass()
 		}
 	}
 	return errors.Join(
+		setupSlowOfferings(env),
 		operator.AddIndex(ctx, env, &fleetv1alpha1.CapacityRequest{}, indexWait, waitKeyOf),
 		keys.Controller(env, 1).
 			Watches(&fleetv1alpha1.CapacityRequest{}, operator.OnEvents(onRequest)).
-			Complete(&reconciler{client: env.GetClient(), feed: feed, needOf: demand.NeedOfRequest, clock: env.Clock}))
+			Complete(&reconciler{client: env.GetClient(), state: feed.Current, needOf: demand.NeedOfRequest, clock: env.Clock}))
 }
 
 func waitKeyOf(request *fleetv1alpha1.CapacityRequest) string {
@@ -70,16 +74,18 @@ func waitKeyOf(request *fleetv1alpha1.CapacityRequest) string {
 
 // Reconcile implements reconcile.Reconciler.
 func (r *reconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	state := r.state()
+	if state == nil {
+		return ctrl.Result{}, nil
+	}
 	waiting, err := r.waitingByNeed(ctx)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	state := r.feed.Current()
-	isDown := r.feed.IsDown()
 	var errs []error
 	for need, requests := range waiting {
-		answer := answerFor(need, state, isDown)
-		errs = append(errs, r.refuseAll(ctx, newnode.Refuse(requests, answer), r.conditionFor(answer)))
+		answer := answerFor(need, state)
+		errs = append(errs, r.refuseAll(ctx, newnode.Refuse(requests, answer), r.conditionFor(answer, state)))
 	}
 	return ctrl.Result{}, errors.Join(errs...)
 }
@@ -113,35 +119,38 @@ func (r *reconciler) hasPendingPod(ctx context.Context, request *fleetv1alpha1.C
 	return false
 }
 
-// answerFor reads the feed's answer to a need. The state is nil before the first message.
-func answerFor(need string, state *fleetclient.State, isDown bool) newnode.Answer {
-	if state == nil {
-		return newnode.Answer{Stalled: isDown}
-	}
+// answerFor reads the feed's answer to a need. A stalled verdict is no refusal: a restart of the autoscaler or a throttled call of its provider
+// causes one, and the node may still come in time.
+func answerFor(need string, state *fleetclient.State) newnode.Answer {
 	verdict := state.Verdicts[need]
-	answer := newnode.Answer{Short: verdict.Short > 0, Stalled: isDown || state.DryRun || verdict.Stalled}
+	isShort := verdict.Short > 0 && !verdict.Stalled
+	answer := newnode.Answer{Short: isShort || state.DryRun}
 	for _, machine := range state.Machines {
-		places := int(machine.Spec.Plan[need])
-		switch machine.Status.Phase {
-		case fleetv1alpha1.UpcomingNodeFailed:
-		case fleetv1alpha1.UpcomingNodeProvisioning:
-			answer.Requested += places
-		default:
-			answer.Launched += places
+		if machine.Status.Phase == fleetv1alpha1.UpcomingNodeFailed {
+			continue
 		}
+		expected := ptr.Deref(machine.Status.EstimatedReadyTime, metav1.Time{})
+		places := min(max(int(machine.Spec.Plan[need]), 0), maxPlaces)
+		answer.Places = append(answer.Places, slices.Repeat([]time.Time{expected.Time}, places)...)
 	}
 	return answer
 }
 
 // conditionFor does not quote the verdict, which the event CapacityShort has.
-func (r *reconciler) conditionFor(answer newnode.Answer) metav1.Condition {
+func (r *reconciler) conditionFor(answer newnode.Answer, state *fleetclient.State) metav1.Condition {
 	condition := metav1.Condition{
 		Type: fleetv1alpha1.ConditionLaunchRefused, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(r.clock.Now()),
-		Reason: "CapacityShort", Message: "the autoscaler has no capacity for the pod",
 	}
-	if answer.Stalled {
-		condition.Reason = "AutoscalerStalled"
-		condition.Message = "the autoscaler cannot be reached, or launches no nodes at present"
+	switch {
+	case state.DryRun:
+		condition.Reason = "DryRun"
+		condition.Message = "the autoscaler launches no nodes"
+	case answer.Short:
+		condition.Reason = "CapacityShort"
+		condition.Message = "the autoscaler has no capacity for the pod"
+	default:
+		condition.Reason = "NodeTooLate"
+		condition.Message = "the node for the pod is expected only after the end of the wait"
 	}
 	return condition
 }

@@ -485,6 +485,16 @@ spec:
                     - message: a quantity's exponent must have at most two digits
                       rule: self.all(k, !string(self[k]).matches('E...'))
                 type: object
+              slowOfferings:
+                description: |-
+                  SlowOfferings are the names of offerings that start too slowly for a pod that waits for a new node. They count as one more exclusion,
+                  as far as the limits on a request's size allow. The manager removes them at the time preemptAfter, and ignores them without it.
+                items:
+                  maxLength: 63
+                  type: string
+                maxItems: 1024
+                type: array
+                x-kubernetes-list-type: atomic
               tolerations:
                 description: Tolerations are the pod's tolerations. Nodes with taints
                   are launched only for pods that tolerate them.
