@@ -1,7 +1,10 @@
+//go:build !kubernetes1.37
+
 // Package gangindex lets the plugin Coscheduling find the members of a gang by an index. For each member, the plugin would otherwise read all
 // pods of the namespace.
 //
-// The plugin takes its lister from the scheduler's handle, so each type on the way there has a wrapper.
+// The plugin takes its lister from the scheduler's handle, so each type on the way there has a wrapper. Like the plugin, the package
+// does not exist for Kubernetes 1.37.
 package gangindex
 
 import (

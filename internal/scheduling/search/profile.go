@@ -57,6 +57,7 @@ var (
 		names.DynamicResources:                forEqualPods, // for a pod without devices: see canSearchFor
 		names.PodTopologySpread:               forEqualNodes,
 		names.InterPodAffinity:                forEqualNodes,
+		names.VolumeBinding:                   noneInOrder,
 		"PlannedNodes":                        noneInOrder,
 	}
 	// knownPostFilters neither keep nor change the statuses of the nodes, and preempt only pods with a lower priority.

@@ -263,8 +263,8 @@ func TestTheDefaultPluginsAreReused(t *testing.T) {
 		}
 	}
 	for _, s := range p.scorers {
-		if s.reuse == noneInParallel && s.name != "VolumeBinding" {
-			t.Errorf("the score of %s is not reused", s.name)
+		if s.reuse == noneInParallel {
+			t.Errorf("only the framework calls the score of %s", s.name)
 		}
 	}
 }
