@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// Object is a typed object of a built-in kind, or an unstructured custom resource. Nobody may change an object that a Store has got or returned.
+// Object is a typed object of a built-in kind, or an unstructured custom resource. A Store does not copy objects, so callers must treat them as read-only.
 type Object interface {
 	metav1.Object
 	runtime.Object

@@ -14,7 +14,7 @@ import (
 // These shapes need all that the API server can do.
 func TestEachSidePlacesThePodsOfARound(t *testing.T) {
 	if testing.Short() {
-		t.Skip("starts schedulers")
+		t.Skip("-short: needs the programs of the schedulers")
 	}
 	wantNodes := map[string]int{"preempt": replicas, "planned": replicas / podsPerPlannedNode, "gangs": replicas}
 	r := &rig{nodes: 100, dir: t.TempDir()}

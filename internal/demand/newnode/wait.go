@@ -4,7 +4,8 @@
 // The scheduler plugin CapacityRequest begins a wait, and stores its end in the pod's CapacityRequest. The manager adds a condition to that
 // request if the autoscaler launches no node for the pod. So a new leader of the scheduler finds all that it needs in the request.
 //
-// Start reading at Wait. pods.go says who waits for whom, offerings.go which nodes are worth the wait, and refusals.go when it ends early.
+// Start reading at Wait. pods.go decides which preemptors may wait and which victims lose work. offerings.go finds the offerings that start
+// in time. refusals.go selects the requests that get no node.
 package newnode
 
 import (

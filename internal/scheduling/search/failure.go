@@ -88,7 +88,7 @@ const maxPooledStatuses = 64
 // A statusPool has one copy of each recent status, so that classes need no memory for theirs, and equal statuses have equal pointers.
 type statusPool []*fwk.Status
 
-// shared returns the pool's copy of a rejection, which nobody may change. It returns any other status as it is.
+// shared returns the pool's copy of a rejection, which is read-only. It returns any other status unchanged.
 func (p *statusPool) shared(status *fwk.Status) *fwk.Status {
 	if !status.IsRejected() {
 		return status
