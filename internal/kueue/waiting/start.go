@@ -1,0 +1,77 @@
+package waiting
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/messages"
+)
+
+// ConditionExpectedStart is on a workload without quota in a queue with AnnotationBackfill. It is True if the start is firm.
+const ConditionExpectedStart = "fleet.lucy.sh/ExpectedStart"
+
+// Start is the expected start that Drover shows for a workload.
+type Start struct {
+	// At is zero if the start is unknown.
+	At time.Time
+	// Firm means that only a higher priority or a failure can delay the start beyond At.
+	Firm bool
+	// Reason is one word, such as TimeLimits, Borrowing or CapacityShort.
+	Reason string
+	// Text is the sentence for users. It has the time, or says why that is unknown or not firm.
+	Text string
+}
+
+// StartOf returns the start that a waiting workload is shown, and whether there is one. With quota, that is the start by the admission check.
+// Without quota, it is the start by the quota of its cohort.
+func StartOf(wl *kueue.Workload) (Start, bool) {
+	conditions := wl.Status.Conditions
+	if apimeta.IsStatusConditionTrue(conditions, kueue.WorkloadAdmitted) || apimeta.IsStatusConditionTrue(conditions, kueue.WorkloadFinished) {
+		return Start{}, false
+	}
+	if apimeta.IsStatusConditionTrue(conditions, kueue.WorkloadQuotaReserved) {
+		return startAtCheck(wl)
+	}
+	shown := apimeta.FindStatusCondition(conditions, ConditionExpectedStart)
+	if shown == nil {
+		return Start{}, false
+	}
+	return parse(shown.Reason, shown.Message), true
+}
+
+func startAtCheck(wl *kueue.Workload) (Start, bool) {
+	chosen := apimeta.FindStatusCondition(wl.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
+	reserved := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
+	if chosen == nil || chosen.Status == metav1.ConditionTrue || chosen.LastTransitionTime.Before(&reserved.LastTransitionTime) {
+		return Start{}, false
+	}
+	_, text, found := messages.CutStart(chosen.Message)
+	if !found {
+		return Start{}, false
+	}
+	return parse(chosen.Reason, text), true
+}
+
+// timePattern finds the time in the texts of timeline.Estimate, and in those of ConditionExpectedStart.
+var timePattern = regexp.MustCompile(`(?:^it starts by|^it is expected to start at|\(if none does:) (\d{4}-[\d-]+T[\d:]+Z)`)
+
+func parse(reason, text string) Start {
+	start := Start{Reason: reason, Text: text}
+	match := timePattern.FindStringSubmatch(text)
+	if match == nil {
+		return start
+	}
+	at, err := time.Parse(time.RFC3339, match[1])
+	if err != nil {
+		return start
+	}
+	start.At = at
+	start.Firm = strings.HasPrefix(text, "it starts by ")
+	return start
+}
