@@ -60,3 +60,35 @@ func TestADispatchedWorkloadLaunchesNothingBeyondASharedLimit(t *testing.T) {
 	l.submit(changed(reservedFor("w", 3, 0), annotated(fleetv1alpha1.AnnotationDispatchedFlavors, "gpu")))
 	l.is("w", assess.ReasonCapacityShort, 0, keepsQuota)
 }
+
+// inOneZone returns an offering whose limit of machines counts only one of its zones. The other zones have a stock of exempt machines.
+func inOneZone(name string, left, exempt int32) *fleetv1alpha1.AvailableCapacity {
+	h := limited(name, "8", 2, left)
+	h.Spec.AvailableCount += exempt
+	h.Spec.Limits[0].Exempt = exempt
+	h.Spec.Limits[0].Varies = true
+	return h
+}
+
+func TestALimitForSomeZonesIsSharedAndItsNodesAreLaunchedFirst(t *testing.T) {
+	const launchesFirst = "launched first, as the counts do not show how much they use of a limit (machines 2)"
+	for name, c := range map[string]struct {
+		first *fleetv1alpha1.AvailableCapacity
+		pods  int32
+		state kueue.CheckState
+		says  string
+	}{
+		"a launch of the other could use it": {limited("a", "8", 1, 2), 2, kueue.CheckStatePending, launchesFirst},
+		"with the other zone":                {limited("a", "8", 1, 2), 3, kueue.CheckStatePending, launchesFirst},
+		"beyond both":                        {limited("a", "8", 1, 2), 4, kueue.CheckStatePending, "launched for only 3 pods (limit: machines 2)"},
+		"each has another zone":              {inOneZone("a", 2, 1), 4, kueue.CheckStatePending, launchesFirst},
+		"beyond all zones":                   {inOneZone("a", 2, 1), 5, kueue.CheckStatePending, "launched for only 4 pods (limit: machines 2)"},
+		"an offering without it suffices":    {offering("a", 2, "kind", "a"), 2, kueue.CheckStateReady, "2 × a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newMemoryPass(t, append(theCheck(defaultSpec, 0)[:3], c.first, inOneZone("b", 2, 1), reservedFor("w", c.pods, 0))...)
+			d.pass()
+			d.expect("w", c.state, c.says)
+		})
+	}
+}

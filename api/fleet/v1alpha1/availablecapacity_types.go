@@ -58,7 +58,7 @@ type AvailableCapacitySpec struct {
 	// +kubebuilder:validation:Minimum=0
 	AvailableCount int32 `json:"availableCount"`
 
-	// Limits are the limits of the cluster that count every one of these nodes, the tightest first.
+	// Limits are the limits of the cluster that count any of these nodes, the tightest first.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
@@ -115,9 +115,16 @@ type OfferingLimit struct {
 	// Left is how much more may be launched.
 	// +kubebuilder:validation:Minimum=0
 	Left float64 `json:"left"`
-	// PerNode is how much of it one node uses at least.
+	// PerNode is how much of it one node uses at least, unless the node is exempt.
 	// +kubebuilder:validation:Minimum=0
 	PerNode float64 `json:"perNode"`
+	// Exempt is how many nodes at most can be launched where the limit does not apply, for example in another zone.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	Exempt int32 `json:"exempt,omitempty"`
+	// Varies is true if the nodes do not all use the same amount. Then only a launch shows how much they use.
+	// +optional
+	Varies bool `json:"varies,omitempty"`
 }
 
 // NodeTemplate has the fields of a node that the scheduler evaluates.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -24,6 +25,8 @@ import (
 //   - Free is the number of machines that are not in use, not reserved, and not set aside for another cluster.
 //   - Available is how many of the free machines this cluster may launch now, within its limits.
 //   - Total is how many machines the cluster could have in the pool at most, within its limits.
+//
+// Available and Total each count all that a limit leaves. Limits and TotalLimits show which pools share it.
 func poolsForDispatcher(now time.Time, c *cluster, arbiter *stockArbiter) (rows []*fleetpb.Pool) {
 	pausedDomains := c.machines.Backoffs.Closed(now)
 	remaining := c.Stock.Remaining()
@@ -32,36 +35,45 @@ func poolsForDispatcher(now time.Time, c *cluster, arbiter *stockArbiter) (rows 
 	noMachines := &lifecycle.Machines{Scope: c.Scope}
 	limitsIfEmpty := sizeLimits(noMachines, c.demand.Last.Quotas)
 	setAside := arbiter.owedToOthers(c.ID)
-	var offeringOfRow []*provider.Offering
+	reserved := map[string]float64{} // by the name of a limit
 	for i := range c.Stock.Offerings {
-		o := &c.Stock.Offerings[i]
-		if !inventory.MayUse(o, c.ID) {
+		if !inventory.MayUse(&c.Stock.Offerings[i], c.ID) {
 			continue
 		}
-		for j, row := range c.poolRows(i) {
+		expected := c.machines.Corrections.Apply(c.Stock.Offerings[i])
+		for j, row := range c.poolRows(i, &expected) {
 			pool := inventory.Pool{Offering: row.Offering, Domain: row.Domain}
 			row.Free = max(remaining[i].Domains[j].Available-setAside[c.Stock.Source(pool)], 0)
-			if !c.Unreachable && !slices.Contains(pausedDomains[pool.Offering], pool.Domain) {
+			row.Paused = c.Unreachable || slices.Contains(pausedDomains[pool.Offering], pool.Domain)
+			if !row.Paused {
 				row.Available = row.Free
 			}
+			row.Limits = limitsOfPool(limitsLeft, &expected, &expected.Domains[j])
+			row.TotalLimits = limitsOfPool(limitsIfEmpty, &expected, &expected.Domains[j])
 			// Reserved machines will count against the limits once they are launched, so subtract them now.
-			subtractFromLimits(limitsLeft, c.reservations.held[pool], o, row.Shape.Labels)
+			for _, l := range row.Limits {
+				reserved[l.Name] += float64(c.reservations.held[pool]) * l.PerNode
+			}
 			rows = append(rows, row)
-			offeringOfRow = append(offeringOfRow, o)
 		}
 	}
 	// Apply the limits in a second loop, because a reservation in one pool may use up a limit that also covers other pools.
-	for i, row := range rows {
-		row.Available = allowedByLimits(limitsLeft, row.Available, offeringOfRow[i], row.Shape.Labels)
-		row.Total = allowedByLimits(limitsIfEmpty, row.Total, offeringOfRow[i], row.Shape.Labels)
+	for _, row := range rows {
+		for _, l := range row.Limits {
+			l.Left -= reserved[l.Name]
+			row.Available = min(row.Available, nodesWithin(l))
+		}
+		for _, l := range row.TotalLimits {
+			row.Total = min(row.Total, nodesWithin(l))
+		}
 	}
 	return rows
 }
 
-// poolRows returns a row for each domain of the offering at this index in Stock.Offerings. The caller has to set Free and Available.
-func (c *cluster) poolRows(offeringIndex int) (rows []*fleetpb.Pool) {
+// poolRows returns a row for each domain of the offering at this index in Stock.Offerings. expected is the offering with its corrections.
+// The caller has to set the stock and the limits.
+func (c *cluster) poolRows(offeringIndex int, expected *provider.Offering) (rows []*fleetpb.Pool) {
 	o := &c.Stock.Offerings[offeringIndex]
-	expected := c.machines.Corrections.Apply(*o)
 	choices := catalogue.RequirementRows(o.Choices)
 	for _, domain := range expected.Domains {
 		labels := map[string]string{}
@@ -86,31 +98,16 @@ func (c *cluster) poolRows(offeringIndex int) (rows []*fleetpb.Pool) {
 	return rows
 }
 
-// subtractFromLimits counts new machines of an offering against the limits.
-func subtractFromLimits(limits []plan.Limit, machines int32, o *provider.Offering, labels map[string]string) {
+// limitsOfPool returns the limits of which every new node of a pool uses some.
+func limitsOfPool(limits []plan.Limit, o *provider.Offering, d *capacity.Domain) (rows []*fleetpb.OfferingLimit) {
 	for i := range limits {
-		limits[i].Left -= float64(machines) * limitUsageOf(&limits[i], o, labels)
-	}
-}
-
-// allowedByLimits returns how many new machines of an offering the limits allow, up to the wanted number.
-func allowedByLimits(limits []plan.Limit, wanted int32, o *provider.Offering, labels map[string]string) int32 {
-	allowed := wanted
-	for i := range limits {
-		if usage := limitUsageOf(&limits[i], o, labels); usage > 0 {
-			allowed = min(allowed, podneeds.NodesWithin(limits[i].Left, usage))
+		l := &limits[i]
+		amount := amountOf(l, o, cmp.Or(d.Cost, o.Cost))
+		if amount > 0 && coverageOf(l, o, d) == everyNode && !hasLimit(rows, l) {
+			rows = append(rows, limitRow(l, amount))
 		}
 	}
-	return allowed
-}
-
-// limitUsageOf returns how much of a limit a new machine of an offering uses. It returns 0 if the limit does not apply to the machine.
-func limitUsageOf(l *plan.Limit, o *provider.Offering, labels map[string]string) float64 {
-	isForOtherOffering := l.Offering != "" && l.Offering != o.Name
-	if isForOtherOffering || !capacity.MatchesAll(l.Requirements, labels) {
-		return 0
-	}
-	return amountOf(l, o, o.Cost)
+	return rows
 }
 
 // freeAfterDaemons returns the resources that are left on a new node after its DaemonSet pods have started.

@@ -24,7 +24,6 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/scope"
 	"github.com/drover-sh/drover/internal/capacity/nodelabels"
-	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/capacity/podspread"
 	"github.com/drover-sh/drover/internal/plan"
 	"github.com/drover-sh/drover/internal/protocol/wire"
@@ -292,7 +291,7 @@ func (f feedBuilder) addOffering(index int, outline catalogue.Outline) {
 	count, accuracy := f.stockLeft(index, limits)
 	row := f.addRow(&f.Stock.Offerings[index], outline, count)
 	row.Stock = string(accuracy)
-	row.Limits = limits.rows()
+	row.Limits = limits.rows(f.roundsStock)
 	row.DeviceTemplate = f.devices.Largest(index)
 }
 
@@ -313,9 +312,9 @@ func (f feedBuilder) addSummary(summary *catalogue.Summary) {
 			count += available
 		}
 	}
-	shared := limits.rows()
+	shared := limits.rows(f.roundsStock)
 	for _, l := range shared {
-		count = min(count, int64(podneeds.NodesWithin(l.Left, l.PerNode)))
+		count = min(count, int64(nodesWithin(l)))
 	}
 	row := f.addRow(&combined, summary.Nodes, count)
 	row.Limits = shared

@@ -12,6 +12,7 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/engine/inventory"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/plan"
+	"github.com/drover-sh/drover/internal/protocol/wire"
 )
 
 // This file has what the limits of a cluster leave of the stock in its feed.
@@ -19,14 +20,20 @@ import (
 // rowLimits follows the limits through the pools of one row of a feed.
 type rowLimits struct {
 	limits []plan.Limit
-	// least is the least that a node uses of each limit, and pools is in how many pools the limit applies.
-	least    []float64
-	pools    []int
-	allPools int
+	usage  []limitUsage
+}
+
+// limitUsage is how the pools of a row use one limit.
+type limitUsage struct {
+	// least and most are the amounts for one node, among the nodes that the limit may count. most is negative if there are none.
+	least, most float64
+	// partial is true if the limit may not count some nodes. exempt is the stock of these.
+	partial bool
+	exempt  int64
 }
 
 func newRowLimits(limits []plan.Limit) *rowLimits {
-	return &rowLimits{limits: limits, least: slices.Repeat([]float64{math.Inf(1)}, len(limits)), pools: make([]int, len(limits))}
+	return &rowLimits{limits: limits, usage: slices.Repeat([]limitUsage{{least: math.Inf(1), most: -1}}, len(limits))}
 }
 
 // allowed returns how many machines of an offering the limits allow in some domains. stock returns the machines of a domain.
@@ -39,7 +46,7 @@ func (r *rowLimits) allowed(o *provider.Offering, domains []capacity.Domain, sto
 	var total int64
 	for j := range domains {
 		machines := stock(&domains[j])
-		r.notePool(o, &domains[j], uses)
+		r.notePool(o, &domains[j], machines, uses)
 		for i := range uses {
 			machines = min(machines, podneeds.NodesWithin(left[i], uses[i]))
 		}
@@ -51,15 +58,21 @@ func (r *rowLimits) allowed(o *provider.Offering, domains []capacity.Domain, sto
 	return total
 }
 
-// notePool adds a pool to the row, and sets how much one of its nodes uses of each limit.
-func (r *rowLimits) notePool(o *provider.Offering, d *capacity.Domain, uses []float64) {
-	r.allPools++
+// notePool adds a pool with so many machines to the row, and sets how much each of its nodes is certain to use of each limit.
+func (r *rowLimits) notePool(o *provider.Offering, d *capacity.Domain, machines int32, uses []float64) {
 	for i := range r.limits {
-		uses[i] = 0
-		if appliesToPool(&r.limits[i], o, d) {
-			uses[i] = amountOf(&r.limits[i], o, cmp.Or(d.Cost, o.Cost))
-			r.least[i] = min(r.least[i], uses[i])
-			r.pools[i]++
+		usage := &r.usage[i]
+		amount := amountOf(&r.limits[i], o, cmp.Or(d.Cost, o.Cost))
+		covered := coverageOf(&r.limits[i], o, d)
+		if covered != noNode {
+			usage.least = min(usage.least, amount)
+			usage.most = max(usage.most, amount)
+		}
+		uses[i] = amount
+		if covered != everyNode {
+			uses[i] = 0
+			usage.partial = true
+			usage.exempt += int64(machines)
 		}
 	}
 }
@@ -78,42 +91,94 @@ func amountOf(l *plan.Limit, o *provider.Offering, cost float64) float64 {
 	}
 }
 
-// appliesToPool reports whether a limit counts every new node of a pool, whichever labels are chosen at its launch.
-func appliesToPool(l *plan.Limit, o *provider.Offering, d *capacity.Domain) bool {
+// coverage says which new nodes of a pool a limit counts.
+type coverage int
+
+const (
+	noNode coverage = iota
+	// someNodes: it depends on a label that is chosen at the launch.
+	someNodes
+	everyNode
+)
+
+func coverageOf(l *plan.Limit, o *provider.Offering, d *capacity.Domain) coverage {
 	if l.Offering != "" && l.Offering != o.Name {
-		return false
+		return noNode
 	}
-	return !slices.ContainsFunc(l.Requirements, func(r capacity.Requirement) bool { return mayFail(r, o, d) })
+	covered := everyNode
+	for _, r := range l.Requirements {
+		covered = min(covered, nodesThatMeet(r, o, d))
+	}
+	return covered
 }
 
-// mayFail reports whether a new node of a pool may not meet a requirement.
-func mayFail(r capacity.Requirement, o *provider.Offering, d *capacity.Domain) bool {
-	for _, choice := range o.Choices {
-		if choice.Key == r.Key {
-			fails := func(value string) bool { return !r.Matches(map[string]string{r.Key: value}) }
-			return choice.Operator != capacity.OperatorIn || slices.ContainsFunc(choice.Values, fails)
-		}
+// nodesThatMeet returns which new nodes of a pool meet a requirement.
+func nodesThatMeet(r capacity.Requirement, o *provider.Offering, d *capacity.Domain) coverage {
+	if i := slices.IndexFunc(o.Choices, func(choice capacity.Requirement) bool { return choice.Key == r.Key }); i >= 0 {
+		return choicesThatMeet(r, o.Choices[i])
 	}
+	labels := o.Labels
 	if _, ofDomain := d.Labels[r.Key]; ofDomain {
-		return !r.Matches(d.Labels)
+		labels = d.Labels
 	}
-	return !r.Matches(o.Labels)
+	if r.Matches(labels) {
+		return everyNode
+	}
+	return noNode
 }
 
-// leaveExactly reports whether one of the rows allows just so many machines, so that the number says nothing about the stock.
+func choicesThatMeet(r, choice capacity.Requirement) coverage {
+	if choice.Operator != capacity.OperatorIn {
+		return someNodes
+	}
+	meets := func(value string) bool { return r.Matches(map[string]string{r.Key: value}) }
+	switch len(slices.DeleteFunc(slices.Clone(choice.Values), meets)) {
+	case 0:
+		return everyNode
+	case len(choice.Values):
+		return noNode
+	}
+	return someNodes
+}
+
+// leaveExactly reports whether a limit for all nodes allows just so many machines, so that the number says nothing about the stock.
 func (r *rowLimits) leaveExactly(machines int64) bool {
-	return slices.ContainsFunc(r.rows(), func(l *fleetpb.OfferingLimit) bool { return int64(podneeds.NodesWithin(l.Left, l.PerNode)) == machines })
-}
-
-// rows returns the limits that apply in all pools, the tightest first.
-func (r *rowLimits) rows() (rows []*fleetpb.OfferingLimit) {
-	for i, l := range r.limits {
-		if r.pools[i] > 0 && r.pools[i] == r.allPools {
-			rows = append(rows, &fleetpb.OfferingLimit{Name: l.Text, Resource: string(l.Resource), Left: max(l.Left, 0), PerNode: r.least[i]})
+	for i, usage := range r.usage {
+		if usage.most > 0 && !usage.partial && int64(podneeds.NodesWithin(r.limits[i].Left, usage.least)) == machines {
+			return true
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b *fleetpb.OfferingLimit) int {
-		return cmp.Compare(podneeds.NodesWithin(a.Left, a.PerNode), podneeds.NodesWithin(b.Left, b.PerNode))
-	})
+	return false
+}
+
+// rows returns the limits that may count a node, the tightest first. If the stock has to be rounded, the exempt nodes are rounded up.
+func (r *rowLimits) rows(roundsStock bool) (rows []*fleetpb.OfferingLimit) {
+	for i, usage := range r.usage {
+		if usage.most < 0 || hasLimit(rows, &r.limits[i]) {
+			continue
+		}
+		row := limitRow(&r.limits[i], usage.least)
+		row.Left = max(row.Left, 0)
+		row.Varies = usage.most > usage.least || (usage.partial && usage.most > 0)
+		row.Exempt = int32(min(usage.exempt, math.MaxInt32))
+		if roundsStock {
+			row.Exempt = podneeds.BeforeRounding(row.Exempt)
+		}
+		rows = append(rows, row)
+	}
+	slices.SortStableFunc(rows, func(a, b *fleetpb.OfferingLimit) int { return cmp.Compare(nodesWithin(a), nodesWithin(b)) })
 	return rows[:min(len(rows), fleetv1alpha1.MaxOfferingLimits)]
+}
+
+func limitRow(l *plan.Limit, perNode float64) *fleetpb.OfferingLimit {
+	return &fleetpb.OfferingLimit{Name: l.Text, Resource: string(l.Resource), Left: l.Left, PerNode: perNode}
+}
+
+// hasLimit reports whether the rows have a limit already. Two entries of the policy may state the same one, and a node uses it only once.
+func hasLimit(rows []*fleetpb.OfferingLimit, l *plan.Limit) bool {
+	return slices.ContainsFunc(rows, func(row *fleetpb.OfferingLimit) bool { return row.Name == l.Text })
+}
+
+func nodesWithin(row *fleetpb.OfferingLimit) int32 {
+	return podneeds.NodesWithinLimit(wire.LimitFromProto(row))
 }

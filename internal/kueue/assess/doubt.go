@@ -24,6 +24,9 @@ func doubt(s *stock, set *PodSet, h *Hint) string {
 	case h.Stock == fleetv1alpha1.StockRounded && s.nodes[h.Name]+s.promised(h) > h.Count:
 		return "the count of " + h.Name + " is rounded"
 	}
+	if limit := s.varyingLimit(h); limit != "" {
+		return "the counts do not show how much they use of a limit (" + limit + ")"
+	}
 	// The count is the sum over all domains.
 	for _, r := range h.Template.Requirements {
 		if r.Operator != capacity.OperatorIn || len(r.Values) < 2 {

@@ -12,11 +12,10 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/fit"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/capacity/wellknown"
-	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/dra"
-	"github.com/drover-sh/drover/internal/kueue/inflight"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/limits"
 )
 
 // Hint is the part of an AvailableCapacity that decisions depend on.
@@ -63,7 +62,7 @@ func HintOf(ac *fleetv1alpha1.AvailableCapacity, daemons []fit.Daemon) Hint {
 func (h *Hint) Subtract(launches int32) {
 	h.atMost = new(max(h.most()-launches, 0))
 	h.Count = max(h.Count-launches, 0)
-	h.Limits = inflight.LimitsAfter(h.Limits, launches)
+	h.Limits = limits.After(h.Limits, launches)
 	if h.most() == 0 {
 		h.Availability = fleetv1alpha1.AvailabilityNone
 	}
@@ -75,7 +74,7 @@ func (h *Hint) most() int32 {
 	case h.atMost != nil:
 		return *h.atMost
 	case h.Stock == fleetv1alpha1.StockRounded:
-		return booking.BeforeRounding(h.Count)
+		return podneeds.BeforeRounding(h.Count)
 	}
 	return h.Count
 }

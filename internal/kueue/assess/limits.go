@@ -6,48 +6,76 @@ import (
 	"math"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/limits"
 )
 
 // This file has the limits that offerings share. Each count is within them, but the nodes of one offering leave less for the others.
 
-// limitsLeft returns what the other workloads leave of each limit, by name. The hints are written one by one, so the lowest figure counts.
-func (s *stock) limitsLeft() map[string]float64 {
-	left := map[string]float64{}
+// sharedLimits describes the limits of all hints.
+type sharedLimits struct {
+	// left is what the other workloads leave.
+	left limits.Budget
+	// varying are the names of the limits of which the nodes of some hint use different amounts.
+	varying sets.Set[string]
+}
+
+func (s *stock) readLimits() sharedLimits {
+	shared := sharedLimits{left: limits.Budget{}, varying: sets.New[string]()}
 	for _, h := range s.hints {
+		shared.left.Include(h.Limits)
 		for _, l := range h.Limits {
-			if have, known := left[l.Name]; !known || l.Left < have {
-				left[l.Name] = l.Left
+			if l.Varies {
+				shared.varying.Insert(l.Name)
 			}
 		}
 	}
 	for _, h := range s.hints {
-		for _, l := range h.Limits {
-			left[l.Name] -= float64(s.promised(h)) * l.PerNode
+		if len(h.Limits) > 0 {
+			shared.left.Take(h.Limits, 0, s.promised(h))
 		}
 	}
-	return left
+	return shared
+}
+
+// limitsLeft returns what the other workloads and the trial leave of the limits. The caller must not change it.
+func (s *stock) limitsLeft() limits.Budget {
+	if s.budget == nil {
+		return s.shared().left
+	}
+	return s.budget
 }
 
 // allowed returns how many more nodes of a hint the trial may take within the limits, and the name of the tightest limit.
 func (s *stock) allowed(h *Hint) (nodes int32, limit string) {
-	nodes = math.MaxInt32
-	for _, l := range h.Limits {
-		if n := podneeds.NodesWithin(s.unused()[l.Name]-s.spent[l.Name], l.PerNode); n < nodes {
-			nodes = n
-			limit = l.Name
-		}
+	if len(h.Limits) == 0 {
+		return math.MaxInt32, ""
 	}
+	nodes, limit = s.limitsLeft().Allows(h.Limits, s.promised(h)+s.nodes[h.Name])
 	return max(nodes, s.own[h.Name]-s.nodes[h.Name]), limit
 }
 
 // open counts empty nodes of a hint as taken by the trial.
 func (s *stock) open(h *Hint, nodes int32) {
-	s.nodes[h.Name] += nodes
-	for _, l := range h.Limits {
-		s.spent[l.Name] += float64(nodes) * l.PerNode
+	if len(h.Limits) > 0 {
+		s.budget = maps.Clone(s.limitsLeft())
+		s.budget.Take(h.Limits, s.promised(h)+s.nodes[h.Name], nodes)
 	}
+	s.nodes[h.Name] += nodes
+}
+
+// varyingLimit names a limit of the hint of which no share can be promised; empty if there is none. The autoscaler chooses the zone of a
+// node, so any launch under such a limit may use more of it than was counted.
+func (s *stock) varyingLimit(h *Hint) string {
+	for _, l := range h.Limits {
+		if l.Varies || (l.PerNode > 0 && s.shared().varying.Has(l.Name)) {
+			return l.Name
+		}
+	}
+	return ""
 }
 
 // bestOrder returns the hints in the order in which to take nodes for so many pods, and how many of the pods fit then. That is the given
@@ -72,7 +100,6 @@ func (s *stock) roomInOrder(set *PodSet, hints []*Hint, wanted int64) (pods int6
 	trial := *s
 	trial.left = maps.Clone(s.left)
 	trial.nodes = maps.Clone(s.nodes)
-	trial.spent = maps.Clone(s.spent)
 	for _, h := range hints {
 		if n := min(wanted-pods, trial.room(set, h)); n > 0 {
 			trial.take(set, h, int32(n))
@@ -85,13 +112,7 @@ func (s *stock) roomInOrder(set *PodSet, hints []*Hint, wanted int64) (pods int6
 // yield returns how many pods the limits would allow if all were spent on nodes of one hint.
 func (s *stock) yield(set *PodSet, h *Hint) float64 {
 	each, _ := h.Node().Fits(set.OnHint())
-	nodes := float64(math.MaxInt32)
-	for _, l := range h.Limits {
-		if l.PerNode > 0 {
-			nodes = min(nodes, l.Left/l.PerNode)
-		}
-	}
-	return nodes * float64(each)
+	return s.limitsLeft().Yield(h.Limits, each)
 }
 
 // limitText names the limit that leaves one of the hints no more nodes than its count does; empty if there is none.
@@ -106,5 +127,5 @@ func (s *stock) limitText(hints []*Hint) string {
 
 // AtLimit reports whether a limit allows no further node of the hint.
 func (h *Hint) AtLimit() bool {
-	return slices.ContainsFunc(h.Limits, func(l fleetv1alpha1.OfferingLimit) bool { return podneeds.NodesWithin(l.Left, l.PerNode) == 0 })
+	return slices.ContainsFunc(h.Limits, func(l fleetv1alpha1.OfferingLimit) bool { return podneeds.NodesWithinLimit(l) == 0 })
 }

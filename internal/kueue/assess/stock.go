@@ -18,6 +18,7 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/kueue/describe"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/limits"
 )
 
 // stock is a trial: what is left of the hints while one workload is placed on them. It takes nothing from the ledger.
@@ -29,9 +30,9 @@ type stock struct {
 	left map[string][]alike
 	// nodes is how many nodes this workload takes, by hint.
 	nodes map[string]int32
-	// unused returns the result of limitsLeft, and spent is what this workload takes of that.
-	unused func() map[string]float64
-	spent  map[string]float64
+	// shared returns the result of readLimits. budget is what the trial leaves of the limits; nil until it takes a node that has one.
+	shared func() sharedLimits
+	budget limits.Budget
 	// own are the nodes that were promised to the workload, whatever the counts are now.
 	own ledger.Stock
 	// hopeful: nodes count that only a launch can show to exist.
@@ -48,8 +49,8 @@ type alike struct {
 }
 
 func newStock(w *Workload, world World) *stock {
-	s := &stock{world: world, w: w, left: map[string][]alike{}, nodes: map[string]int32{}, spent: map[string]float64{}}
-	s.unused = sync.OnceValue(s.limitsLeft)
+	s := &stock{world: world, w: w, left: map[string][]alike{}, nodes: map[string]int32{}}
+	s.shared = sync.OnceValue(s.readLimits)
 	for i := range world.Hints {
 		s.hints = append(s.hints, &world.Hints[i])
 	}
@@ -68,7 +69,7 @@ func (s *stock) untouched() *stock {
 	out := *s
 	out.left = map[string][]alike{}
 	out.nodes = map[string]int32{}
-	out.spent = map[string]float64{}
+	out.budget = nil
 	return &out
 }
 

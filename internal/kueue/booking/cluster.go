@@ -3,7 +3,6 @@ package booking
 import (
 	"context"
 	"fmt"
-	"math/bits"
 	"slices"
 	"sync"
 
@@ -225,6 +224,3 @@ func pointers[T any](items []T) []*T {
 func IsReady(n *corev1.Node) bool {
 	return !n.Spec.Unschedulable && n.DeletionTimestamp == nil && podneeds.IsReady(n)
 }
-
-// BeforeRounding returns the largest count that plan.Coarse rounds down to n.
-func BeforeRounding(n int32) int32 { return n | (1<<max(bits.Len32(uint32(n))-3, 0) - 1) }

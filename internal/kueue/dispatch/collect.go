@@ -82,7 +82,7 @@ func (p *pass) chooseCollection(j *Job, all []*collection) (best *collection, st
 func couldCarry(pools []*pool, options []*option) bool {
 	return slices.ContainsFunc(options, func(o *option) bool {
 		own := slices.DeleteFunc(slices.Clone(o.worker.pools), func(from *pool) bool { return !from.among(pools) })
-		return o.short && len(placements(o.sets, nil, own, wholeStock)) > 0
+		return o.short && len(placements(o.sets, nil, own, o.worker.wholeSupply())) > 0
 	})
 }
 
@@ -93,7 +93,7 @@ func (p *pass) collections(options []*option, pools func(*option) []*pool) (all 
 			continue
 		}
 		// The free room is left out, as the nodes with that room are part of the whole stock.
-		for _, whole := range placements(o.sets, nil, pools(o), wholeStock) {
+		for _, whole := range placements(o.sets, nil, pools(o), o.worker.wholeSupply()) {
 			all = append(all, p.collection(o, whole))
 		}
 	}
@@ -134,14 +134,6 @@ func (o *option) withRoom(pools []*pool) machines {
 func (w *worker) collect(sets []nodefit.PodSet, pools []*pool, lentUntil time.Time) {
 	w.collects = true
 	w.hold(w.nodesIn(pools, sets), nodefit.Holding{PodSets: sets}, lentUntil)
-}
-
-// wholeStock returns the stock of a pool if all its machines were free. An unknown stock cannot be collected.
-func wholeStock(from *pool) int32 {
-	if from.unknown {
-		return 0
-	}
-	return from.total
 }
 
 // collector returns a job for package collect. It counts as a gang even with one pod.
@@ -194,8 +186,10 @@ func (p *pass) collection(o *option, whole placement) *collection {
 	c.existing = o.withRoom(c.pools)
 	onRoom := nodefit.New(o.worker.nodesIn(c.pools, o.sets).Nodes()).Place(o.sets)
 	c.missing = share(c.needed, onRoom.Wanted-onRoom.Placed, onRoom.Wanted)
+	available := p.supply(o.worker, timeline.Never)
 	for _, from := range c.pools {
-		if n := min(c.missing, p.available(o.worker, from, timeline.Never)); n > 0 {
+		if n := min(c.missing, available.of(from)); n > 0 {
+			available = available.after(from, n)
 			c.reserve[from.poolName] = n
 			c.missing -= n
 		}

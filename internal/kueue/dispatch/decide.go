@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -359,8 +360,8 @@ func (p *pass) wait(s *step, options []*option) {
 	}
 }
 
-// available returns how many machines of a pool its worker can still get, for pods that end by the given time. A machine that is collected
-// for another worker would not be back in time.
+// available returns how many machines of a pool its worker could still get without its limits, for pods that end by the given time. A machine
+// that is collected for another worker would not be back in time.
 func (p *pass) available(w *worker, from *pool, end time.Time) int32 {
 	if p.lenders[from.poolName] != w {
 		end = timeline.Never
@@ -374,6 +375,11 @@ func (p *pass) take(w *worker, taken machines, lentUntil time.Time) {
 	h := ledger.Hold{Stock: taken.stock(), Until: lentUntil}
 	p.taken.Add(h)
 	w.taken.Add(h)
+	for _, from := range w.pools {
+		if len(from.limits) > 0 && taken[from.poolName] > 0 && !slices.Contains(w.charged, from) {
+			w.charged = append(w.charged, from)
+		}
+	}
 }
 
 // withoutLoans returns the machines to reserve for a step. A job that collects leaves those that later jobs have borrowed.
@@ -382,10 +388,16 @@ func (p *pass) withoutLoans(s step) machines {
 		return s.reserve
 	}
 	w := p.workers[s.Cluster]
+	budget := p.limitsLeft(w, timeline.Never)
+	for _, from := range w.pools {
+		budget.Return(from.limits, s.reserve[from.poolName])
+	}
 	left := machines{}
 	for _, from := range w.pools {
-		if n := s.reserve[from.poolName] + min(p.available(w, from, timeline.Never), 0); n > 0 {
+		allowed, _ := budget.Allows(from.limits, 0)
+		if n := min(s.reserve[from.poolName]+min(p.available(w, from, timeline.Never), 0), allowed); n > 0 {
 			left[from.poolName] = n
+			budget.Take(from.limits, 0, n)
 		}
 	}
 	return left
@@ -397,7 +409,8 @@ func (p *pass) release(w *worker, reserved machines) {
 		p.free[name] += n
 	}
 	for _, from := range w.pools {
-		if from.limited() {
+		w.left.Return(from.limits, reserved[from.poolName])
+		if from.limit < math.MaxInt32 {
 			from.limit += reserved[from.poolName]
 		}
 	}

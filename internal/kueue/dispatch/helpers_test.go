@@ -119,6 +119,7 @@ func (f *fleet) release(cluster, id string) {
 		for _, m := range r.Machines {
 			if r.Id == id {
 				f.free(m.Offering, m.Domain, m.Count)
+				f.charge(cluster, m, -1)
 			}
 		}
 		return r.Id == id
@@ -139,6 +140,7 @@ func (f *fleet) carryOut(releases []Release, decisions []Decision) map[string]st
 			f.views[d.Cluster].Reservations = append(f.views[d.Cluster].Reservations, d.Reserve)
 			for _, m := range d.Reserve.Machines {
 				f.free(m.Offering, m.Domain, -m.Count)
+				f.charge(d.Cluster, m, 1)
 			}
 		}
 		for _, wl := range d.Job.Workloads {

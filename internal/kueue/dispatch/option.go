@@ -150,7 +150,7 @@ func (p *pass) place(j *Job, o *option) {
 	if w.taken.Lends() && !j.strict {
 		onRoom := *o
 		onRoom.borrowsUntil = j.end(p.now)
-		onRoom.place(onRoom.borrowsUntil, func(*pool) int32 { return 0 })
+		onRoom.place(onRoom.borrowsUntil, noSupply)
 		if !onRoom.short {
 			*o = onRoom
 			return
@@ -158,11 +158,11 @@ func (p *pass) place(j *Job, o *option) {
 		end = j.end(p.now.Add(p.launchBound(w.usable(o.sets)...)))
 		o.borrowsUntil = end
 	}
-	o.place(end, func(from *pool) int32 { return p.available(w, from, end) })
+	o.place(end, p.supply(w, end))
 }
 
 // place is pass.place for pods that are gone by some time.
-func (o *option) place(end time.Time, available func(*pool) int32) {
+func (o *option) place(end time.Time, available supply) {
 	nodes := o.worker.free(o.sets, end).Nodes()
 	all := placements(o.sets, nodes, o.worker.pools, available)
 	if len(all) == 0 {
@@ -177,20 +177,24 @@ func (o *option) place(end time.Time, available func(*pool) int32) {
 }
 
 // lack describes why the pods do not fit.
-func (o *option) lack(nodes []fit.Node, available func(*pool) int32) string {
+func (o *option) lack(nodes []fit.Node, available supply) string {
 	for i := range o.sets {
 		set := &o.sets[i]
 		onRoom := roomFor(nodes, set)
-		onStock := int64(0)
+		pools := launchedFor(o.sets, o.worker.pools)
+		onStock := available.roomFor(*set, pools)
+		var separately int64
 		offered := false
-		limited := ""
-		for _, from := range launchedFor(o.sets, o.worker.pools) {
+		isLimited := false
+		for _, from := range pools {
 			each := roomFor([]fit.Node{from.node}, set)
-			onStock += each * int64(available(from))
+			separately += each * int64(available.of(from))
 			offered = offered || each > 0
-			if each > 0 && from.limited() {
-				limited = "; a limit of the cluster or a failed launch keeps it from more"
-			}
+			isLimited = isLimited || (each > 0 && from.limited)
+		}
+		limited := ""
+		if isLimited || onStock < separately {
+			limited = "; a limit of the cluster or a failed launch keeps it from more"
 		}
 		switch needs := fmt.Sprintf("needs %d pods of set %s; Ready nodes have room for %d", set.Count, set.Name, onRoom); {
 		case onRoom+onStock >= int64(set.Count):

@@ -25,17 +25,17 @@ type placement struct {
 	guessed bool
 }
 
-// placements returns the ways to place all pods on the nodes and on as few new machines as possible. stock returns the machines of a pool.
-func placements(sets []nodefit.PodSet, nodes []fit.Node, pools []*pool, stock func(*pool) int32) (out []placement) {
+// placements returns the ways to place all pods on the nodes and on as few new machines as possible.
+func placements(sets []nodefit.PodSet, nodes []fit.Node, pools []*pool, s supply) (out []placement) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n fit.Node) bool { return holds(&n, sets) == 0 })
-	pools = slices.DeleteFunc(launchedFor(sets, pools), func(p *pool) bool { return stock(p) <= 0 || holds(&p.node, sets) == 0 })
+	pools = slices.DeleteFunc(launchedFor(sets, pools), func(p *pool) bool { return s.of(p) <= 0 || holds(&p.node, sets) == 0 })
 	if enough(sets, nodes, nil) {
 		if onRoom := nodefit.New(nodes).Place(sets); onRoom.Complete() {
 			return []placement{{nodes: onRoom.Nodes}}
 		}
 	}
-	for _, some := range combinations(sets, shortlist(sets, pools, stock)) {
-		if p, ok := place(sets, nodes, some, stock); ok {
+	for _, some := range combinations(sets, shortlist(sets, pools, s.of)) {
+		if p, ok := s.place(sets, nodes, some); ok {
 			out = append(out, p)
 		}
 	}
@@ -70,6 +70,44 @@ func combinations(sets []nodefit.PodSet, pools []*pool) (out [][]*pool) {
 		}
 	}
 	return out
+}
+
+// place uses the pools in their order, unless that spends a shared limit on machines that hold too few pods.
+func (s supply) place(sets []nodefit.PodSet, nodes []fit.Node, pools []*pool) (placement, bool) {
+	p, ok := s.placeInOrder(sets, nodes, pools)
+	if ok || len(s.left) == 0 {
+		return p, ok
+	}
+	if thrifty := s.byYield(sets, pools); !slices.Equal(thrifty, pools) {
+		return s.placeInOrder(sets, nodes, thrifty)
+	}
+	return p, false
+}
+
+// placeInOrder places the pods within the limits. Only a placement shows how many machines of each pool they need. So each pool may use all
+// of a limit at first, and in each further try only what the pools before it have left.
+func (s supply) placeInOrder(sets []nodefit.PodSet, nodes []fit.Node, pools []*pool) (placement, bool) {
+	most := map[*pool]int32{}
+	for _, from := range pools {
+		most[from] = s.of(from)
+	}
+	for {
+		p, ok := place(sets, nodes, pools, func(from *pool) int32 { return most[from] })
+		if !ok {
+			return p, false
+		}
+		withinLimits := true
+		rest := s
+		for _, from := range pools {
+			used := p.machines[from.poolName]
+			most[from] = min(most[from], rest.of(from))
+			withinLimits = withinLimits && used <= most[from]
+			rest = rest.after(from, min(used, most[from]))
+		}
+		if withinLimits {
+			return p, true
+		}
+	}
 }
 
 // place adds machines of the pools to the nodes, in their order, until the pods fit. Then it leaves out those that got no pod.

@@ -36,7 +36,7 @@ func TestOnlyTheBestPoolsOfACloudAreTried(t *testing.T) {
 	f.views["east"].Pools[1999].Shape.Resources[gpu] = "16" // the dearest node, at the lowest price for a pod
 	o := option{worker: newWorker("east", f.views["east"], f.dispatcher.Devices, f.now), sets: []nodefit.PodSet{{Name: "main", Count: 4, Profile: podneeds.Profile{
 		Resources: capacity.Resources{gpu: 8}, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}}}}
-	stock := func(p *pool) int32 { return p.total }
+	stock := supply{stock: func(p *pool) int32 { return p.total }, limitsOf: currentLimits}
 	o.place(timeline.Never, stock)
 	if tried := placements(o.sets, nil, o.worker.pools, stock); len(tried) > maxUnknownPools+1 || o.machines[poolName{"h100-1999", "r1"}] != 2 {
 		t.Errorf("%d placements, and the best has %v", len(tried), o.machines)

@@ -80,24 +80,27 @@ func (p *pass) slotOf(c *collection) (timeline.Slot, bool) {
 				nodes = append(nodes, timeline.Node{States: c.worker.states[name], Launch: launch})
 			}
 		}
+		available := p.supply(c.worker, timeline.Never)
 		for _, from := range c.pools {
-			pools = append(pools, p.futureStock(c, from, launch)...)
+			free := available.of(from)
+			available = available.after(from, free)
+			pools = append(pools, p.futureStock(c, from, free, launch)...)
 		}
 		return nodes, pools
 	}).Earliest(c.sets, timeline.WithStock)
 }
 
-// futureStock returns the machines of a pool that a collection can get besides the Ready nodes of its worker.
-func (p *pass) futureStock(c *collection, from *pool, launch time.Duration) (pools []timeline.Pool) {
+// futureStock returns the machines of a pool that a collection can get besides the Ready nodes of its worker. So many are free now.
+func (p *pass) futureStock(c *collection, from *pool, free int32, launch time.Duration) (pools []timeline.Pool) {
 	add := func(machines int32, at time.Time, launch time.Duration) {
 		pools = append(pools, timeline.Pool{State: timeline.State{From: at, Node: from.node}, Machines: machines, Launch: launch})
 	}
-	free := p.available(c.worker, from, timeline.Never)
 	add(free, time.Time{}, launch)
 	delays := map[*worker]time.Duration{c.worker: launch}
 	workers := []*worker{c.worker}
+	limited := from.limited || free < p.available(c.worker, from, timeline.Never)
 	for _, name := range slices.Sorted(maps.Keys(p.workers)) {
-		if w := p.workers[name]; w != c.worker && w.away == "" && !from.limited() {
+		if w := p.workers[name]; w != c.worker && w.away == "" && !limited {
 			delays[w] = inflight.ReturnTime + launch
 			workers = append(workers, w)
 		}

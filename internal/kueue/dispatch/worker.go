@@ -20,6 +20,7 @@ import (
 	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/limits"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/timeline"
 	"github.com/drover-sh/drover/internal/protocol/wire"
@@ -95,13 +96,15 @@ type pool struct {
 	unknown bool
 	cost    float64
 	start   time.Duration
-	// limit is how many machines the worker may launch, if that is less than the free stock.
+	// limit is how many machines the worker may launch, if something other than its limits keeps it from the free stock.
 	limit int32
+	// limited: the worker may not launch all of the free stock.
+	limited bool
+	// limits and totalLimits bound the new machines and total, together with those of the worker's other pools.
+	limits, totalLimits limits.List
 	// choices are the labels whose value is chosen at the launch.
 	choices []capacity.Requirement
 }
-
-func (p *pool) limited() bool { return p.limit < math.MaxInt32 }
 
 // worker is a worker cluster during one pass.
 type worker struct {
@@ -119,6 +122,10 @@ type worker struct {
 	devices workerDevices
 	// collects: room or stock of the worker is kept for a job that cannot start yet.
 	collects bool
+	// left is what its machines and the reservations that stay leave of its limits, and totalLeft what they allow without any.
+	left, totalLeft limits.Budget
+	// charged are the pools with limits in which jobs have taken machines in this pass.
+	charged []*pool
 	// pools are sorted by the time to start a node, then by price.
 	pools        []*pool
 	poolOf       map[string]poolName // by the name of a node
@@ -134,6 +141,7 @@ type queue struct {
 
 func newWorker(name string, v View, manager demand.Devices, now time.Time) *worker {
 	w := &worker{name: name, taken: newSnapshot(nil, now), states: map[string][]timeline.State{},
+		left: limits.Budget{}, totalLeft: limits.Budget{},
 		queues: map[string]*queue{}, workloads: map[string]*fleetpb.WorkerWorkload{},
 		reservations: map[string]machines{}, poolOf: map[string]poolName{}, devices: newWorkerDevices(v.ClusterView, manager)}
 	for _, r := range v.GetReservations() {
@@ -167,18 +175,23 @@ func (w *worker) read(v *fleetpb.ClusterView, now time.Time) error {
 		node.Devices = w.devices.ofPool(p, node.Free)
 		node.Free = podneeds.Template{Allocatable: node.Free}.Room()
 		out := &pool{
-			poolName: poolName{offering: p.Offering, domain: p.Domain},
-			node:     node,
-			total:    p.Total,
-			unknown:  p.StockUnknown,
-			cost:     p.Cost,
-			start:    p.ProvisioningTime.AsDuration(),
-			limit:    math.MaxInt32,
-			choices:  wire.RequirementsFromProto(p.Choices),
+			poolName:    poolName{offering: p.Offering, domain: p.Domain},
+			node:        node,
+			total:       p.Total,
+			unknown:     p.StockUnknown,
+			cost:        p.Cost,
+			start:       p.ProvisioningTime.AsDuration(),
+			limit:       math.MaxInt32,
+			choices:     wire.RequirementsFromProto(p.Choices),
+			limited:     p.Available < p.Free,
+			limits:      limitsOf(p.Limits),
+			totalLimits: limitsOf(p.TotalLimits),
 		}
-		if p.Available < p.Free {
+		if out.limited && (p.Paused || len(p.Limits) == 0) {
 			out.limit = p.Available
 		}
+		w.left.Include(out.limits)
+		w.totalLeft.Include(out.totalLimits)
 		w.pools = append(w.pools, out)
 	}
 	slices.SortStableFunc(w.pools, func(a, b *pool) int {

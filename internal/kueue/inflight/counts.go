@@ -7,7 +7,6 @@ package inflight
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -24,15 +23,6 @@ import (
 type Lag struct {
 	// Newer have used machines that it still shows. Unsure may have.
 	Newer, Unsure int32
-}
-
-// LimitsAfter returns the limits of an offering after launches that they do not include.
-func LimitsAfter(limits []fleetv1alpha1.OfferingLimit, launches int32) []fleetv1alpha1.OfferingLimit {
-	limits = slices.Clone(limits)
-	for i := range limits {
-		limits[i].Left = max(limits[i].Left-float64(launches)*limits[i].PerNode, 0)
-	}
-	return limits
 }
 
 // Launches remembers machines by their IDs, as an UpcomingNode may be gone before the count that includes it arrives.

@@ -43,13 +43,13 @@ func within(limit string, offerings []offering, cell Cell) int64 {
 	shared := sharedLimit{left: math.Inf(1), leastPerNode: math.Inf(1)}
 	for _, o := range offerings {
 		each := cell.in(o.each)
-		amount := min(each, most/max(o.machines, 1)) * o.machines
-		i := slices.IndexFunc(o.limits, func(l fleetv1alpha1.OfferingLimit) bool { return l.Name == limit })
-		if i < 0 {
-			free = min(free+amount, most)
-		} else if amount > 0 {
-			shared.add(o.limits[i], each, amount)
+		amountOf := func(machines int64) int64 { return min(each, most/max(machines, 1)) * machines }
+		exempt := o.machines
+		if i := slices.IndexFunc(o.limits, func(l fleetv1alpha1.OfferingLimit) bool { return l.Name == limit }); i >= 0 {
+			exempt = min(exempt, int64(o.limits[i].Exempt))
+			shared.add(o.limits[i], each, amountOf(o.machines-exempt))
 		}
+		free = min(free+amountOf(exempt), most)
 	}
 	return min(free+shared.bound(cell), most)
 }
@@ -65,6 +65,9 @@ type sharedLimit struct {
 }
 
 func (s *sharedLimit) add(l fleetv1alpha1.OfferingLimit, each, stock int64) {
+	if stock == 0 {
+		return
+	}
 	s.resource = l.Resource
 	s.left = min(s.left, l.Left)
 	s.leastPerNode = min(s.leastPerNode, l.PerNode)

@@ -20,6 +20,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/inflight"
+	"github.com/drover-sh/drover/internal/kueue/limits"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
@@ -122,7 +123,7 @@ func (f Fleet) offeringsOf(flavor *kueue.ResourceFlavor) (out []offering) {
 		}
 		newer := ptr.Deref(f.Lags[ac.Name], inflight.Lag{}).Newer
 		o := offering{object: ac, template: t, machines: max(machinesOf(&ac.Spec)-int64(newer), 0)}
-		o.limits = inflight.LimitsAfter(ac.Spec.Limits, newer)
+		o.limits = limits.After(ac.Spec.Limits, newer)
 		if len(classes) > 0 {
 			o.devices = f.devicesOf(&t)
 		}
@@ -162,7 +163,7 @@ func machinesOf(spec *fleetv1alpha1.AvailableCapacitySpec) int64 {
 	case spec.Availability == fleetv1alpha1.AvailabilityNone:
 		return 0
 	case spec.Stock == fleetv1alpha1.StockRounded:
-		return int64(booking.BeforeRounding(spec.AvailableCount))
+		return int64(podneeds.BeforeRounding(spec.AvailableCount))
 	}
 	return int64(spec.AvailableCount)
 }

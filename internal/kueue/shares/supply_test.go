@@ -70,6 +70,7 @@ func TestMeasureCountsTheStock(t *testing.T) {
 	}
 	twoMachines := under("machines", "", 2, 1)
 	pool := under("pool", gpus.Resource, 12, 8)
+	oneExempt := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Limits[0].Exempt = 1 }
 	noGPUs := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Resources = nil }
 	for name, test := range map[string]struct {
 		hints hints
@@ -80,6 +81,8 @@ func TestMeasureCountsTheStock(t *testing.T) {
 		"a shared limit of GPUs":      {hints{hint("h100", 1, pool), hint("h100", 1, pool)}, 8},
 		"two separate limits":         {hints{hint("h100", 2, twoMachines), hint("h100", 2, twoMachines), hint("h100", 1, pool), hint("h100", 1, pool)}, 24},
 		"a limit above the others":    {hints{hint("h100", 1, pool, twoMachines), hint("h100", 2, twoMachines)}, 16},
+		"a limit of one zone":         {hints{hint("h100", 3, twoMachines, oneExempt), hint("h100", 3, twoMachines, oneExempt)}, 32},
+		"GPUs of one zone":            {hints{hint("h100", 2, pool, oneExempt), hint("h100", 1, pool)}, 16},
 		"a summary under a limit":     {hints{hint("h100", 1e6, cloud, under("pool", gpus.Resource, 4, 0))}, 4},
 		"a rounded count":             {hints{hint("h100", 16, rounded)}, 19 * 8},
 		"a cloud without a limit":     {hints{hint("h100", math.MaxInt32, cloud)}, math.MaxInt32 * 8},

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -229,12 +228,12 @@ func timeOf(t *timestamppb.Timestamp) *metav1.Time {
 func limitsFromProto(rows []*fleetpb.OfferingLimit) (limits []fleetv1alpha1.OfferingLimit, err error) {
 	isAmount := func(v float64) bool { return v >= 0 && !math.IsInf(v, 0) }
 	for _, row := range rows[:min(len(rows), fleetv1alpha1.MaxOfferingLimits)] {
-		if !isAmount(row.GetLeft()) || !isAmount(row.GetPerNode()) {
-			return nil, fmt.Errorf("limits: %q: left and per_node must be numbers that are not negative", row.GetName())
+		if !isAmount(row.GetLeft()) || !isAmount(row.GetPerNode()) || row.GetExempt() < 0 {
+			return nil, fmt.Errorf("limits: %q: left, per_node and exempt must be numbers that are not negative", row.GetName())
 		}
-		limits = append(limits, fleetv1alpha1.OfferingLimit{
-			Name: operator.Truncate(row.GetName()), Resource: corev1.ResourceName(row.GetResource()), Left: row.GetLeft(), PerNode: row.GetPerNode(),
-		})
+		limit := wire.LimitFromProto(row)
+		limit.Name = operator.Truncate(limit.Name)
+		limits = append(limits, limit)
 	}
 	return limits, nil
 }

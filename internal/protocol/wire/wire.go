@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	pb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
@@ -281,4 +282,12 @@ func StandingFromProto(in []*pb.MachinePods) (map[string]map[string]int32, error
 
 func tooLarge(field string, rows, limit int) error {
 	return fmt.Errorf("%s: %d rows: must take at most %d bytes together, where a short row counts as 1024", field, rows, limit)
+}
+
+// LimitFromProto converts a limit of an offering. It does not check the numbers.
+func LimitFromProto(row *pb.OfferingLimit) fleetv1alpha1.OfferingLimit {
+	return fleetv1alpha1.OfferingLimit{
+		Name: row.GetName(), Resource: corev1.ResourceName(row.GetResource()),
+		Left: row.GetLeft(), PerNode: row.GetPerNode(), Exempt: row.GetExempt(), Varies: row.GetVaries(),
+	}
 }

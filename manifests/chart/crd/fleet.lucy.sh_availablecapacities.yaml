@@ -96,12 +96,18 @@ spec:
                   of a node until it is Ready.
                 type: string
               limits:
-                description: Limits are the limits of the cluster that count every
-                  one of these nodes, the tightest first.
+                description: Limits are the limits of the cluster that count any of
+                  these nodes, the tightest first.
                 items:
                   description: OfferingLimit is a limit of the autoscaler's policy,
                     of a NodePool or of a CapacityQuota.
                   properties:
+                    exempt:
+                      description: Exempt is how many nodes at most can be launched
+                        where the limit does not apply, for example in another zone.
+                      format: int32
+                      minimum: 0
+                      type: integer
                     left:
                       description: Left is how much more may be launched.
                       minimum: 0
@@ -111,7 +117,8 @@ spec:
                         with this name share what is left.
                       type: string
                     perNode:
-                      description: PerNode is how much of it one node uses at least.
+                      description: PerNode is how much of it one node uses at least,
+                        unless the node is exempt.
                       minimum: 0
                       type: number
                     resource:
@@ -119,6 +126,10 @@ spec:
                         with CPUs in thousandths. It is empty if the limit counts
                         machines or cost.
                       type: string
+                    varies:
+                      description: Varies is true if the nodes do not all use the
+                        same amount. Then only a launch shows how much they use.
+                      type: boolean
                   required:
                   - left
                   - name

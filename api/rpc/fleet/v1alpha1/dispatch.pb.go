@@ -845,8 +845,15 @@ type Pool struct {
 	Choices []*NodeSelectorRequirement `protobuf:"bytes,10,rep,name=choices,proto3" json:"choices,omitempty"`
 	// The id of one of ClusterView.device_templates; empty if the devices are unknown.
 	DeviceTemplate string `protobuf:"bytes,11,opt,name=device_template,json=deviceTemplate,proto3" json:"device_template,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The limits of the cluster that count every node of the pool. Pools of one cluster share those with the same name. `left` is what
+	// machines and reservations leave, and is negative if they exceed the limit.
+	Limits []*OfferingLimit `protobuf:"bytes,12,rep,name=limits,proto3" json:"limits,omitempty"`
+	// The same limits for `total`: `left` is what they would leave if the cluster had no machines and no reservations.
+	TotalLimits []*OfferingLimit `protobuf:"bytes,13,rep,name=total_limits,json=totalLimits,proto3" json:"total_limits,omitempty"`
+	// The cluster launches nothing in the pool now, whatever its limits leave.
+	Paused        bool `protobuf:"varint,14,opt,name=paused,proto3" json:"paused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Pool) Reset() {
@@ -954,6 +961,27 @@ func (x *Pool) GetDeviceTemplate() string {
 		return x.DeviceTemplate
 	}
 	return ""
+}
+
+func (x *Pool) GetLimits() []*OfferingLimit {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+func (x *Pool) GetTotalLimits() []*OfferingLimit {
+	if x != nil {
+		return x.TotalLimits
+	}
+	return nil
+}
+
+func (x *Pool) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
 }
 
 type Reservation struct {
@@ -1335,7 +1363,7 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\broom_age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\aroomAge\x122\n" +
 	"\x05pools\x18\x04 \x03(\v2\x1c.fleet.lucy.sh.v1alpha1.PoolR\x05pools\x12G\n" +
 	"\freservations\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.ReservationR\freservations\x12Q\n" +
-	"\x10device_templates\x18\x06 \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\"\xb0\x03\n" +
+	"\x10device_templates\x18\x06 \x03(\v2&.fleet.lucy.sh.v1alpha1.DeviceTemplateR\x0fdeviceTemplates\"\xd1\x04\n" +
 	"\x04Pool\x12\x1a\n" +
 	"\boffering\x18\x01 \x01(\tR\boffering\x12\x16\n" +
 	"\x06domain\x18\x02 \x01(\tR\x06domain\x127\n" +
@@ -1348,7 +1376,10 @@ const file_fleet_v1alpha1_dispatch_proto_rawDesc = "" +
 	"\x11provisioning_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\x10provisioningTime\x12I\n" +
 	"\achoices\x18\n" +
 	" \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\achoices\x12'\n" +
-	"\x0fdevice_template\x18\v \x01(\tR\x0edeviceTemplate\"_\n" +
+	"\x0fdevice_template\x18\v \x01(\tR\x0edeviceTemplate\x12=\n" +
+	"\x06limits\x18\f \x03(\v2%.fleet.lucy.sh.v1alpha1.OfferingLimitR\x06limits\x12H\n" +
+	"\ftotal_limits\x18\r \x03(\v2%.fleet.lucy.sh.v1alpha1.OfferingLimitR\vtotalLimits\x12\x16\n" +
+	"\x06paused\x18\x0e \x01(\bR\x06paused\"_\n" +
 	"\vReservation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12@\n" +
 	"\bmachines\x18\x02 \x03(\v2$.fleet.lucy.sh.v1alpha1.PoolMachinesR\bmachines\"X\n" +
@@ -1417,6 +1448,7 @@ var file_fleet_v1alpha1_dispatch_proto_goTypes = []any{
 	(*Taint)(nil),                   // 25: fleet.lucy.sh.v1alpha1.Taint
 	(*durationpb.Duration)(nil),     // 26: google.protobuf.Duration
 	(*NodeSelectorRequirement)(nil), // 27: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*OfferingLimit)(nil),           // 28: fleet.lucy.sh.v1alpha1.OfferingLimit
 }
 var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
 	4,  // 0: fleet.lucy.sh.v1alpha1.RoomReport.nodes:type_name -> fleet.lucy.sh.v1alpha1.FreeRoom
@@ -1443,23 +1475,25 @@ var file_fleet_v1alpha1_dispatch_proto_depIdxs = []int32{
 	22, // 21: fleet.lucy.sh.v1alpha1.Pool.shape:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
 	26, // 22: fleet.lucy.sh.v1alpha1.Pool.provisioning_time:type_name -> google.protobuf.Duration
 	27, // 23: fleet.lucy.sh.v1alpha1.Pool.choices:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	14, // 24: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	13, // 25: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
-	26, // 26: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
-	14, // 27: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
-	0,  // 28: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
-	10, // 29: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
-	15, // 30: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
-	17, // 31: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
-	3,  // 32: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
-	11, // 33: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
-	16, // 34: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
-	18, // 35: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
-	32, // [32:36] is the sub-list for method output_type
-	28, // [28:32] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	28, // 24: fleet.lucy.sh.v1alpha1.Pool.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
+	28, // 25: fleet.lucy.sh.v1alpha1.Pool.total_limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
+	14, // 26: fleet.lucy.sh.v1alpha1.Reservation.machines:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	13, // 27: fleet.lucy.sh.v1alpha1.ReserveRequest.reservation:type_name -> fleet.lucy.sh.v1alpha1.Reservation
+	26, // 28: fleet.lucy.sh.v1alpha1.ReserveRequest.ttl:type_name -> google.protobuf.Duration
+	14, // 29: fleet.lucy.sh.v1alpha1.ReserveRequest.keep:type_name -> fleet.lucy.sh.v1alpha1.PoolMachines
+	0,  // 30: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:input_type -> fleet.lucy.sh.v1alpha1.RoomReport
+	10, // 31: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:input_type -> fleet.lucy.sh.v1alpha1.DescribeRequest
+	15, // 32: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:input_type -> fleet.lucy.sh.v1alpha1.ReserveRequest
+	17, // 33: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:input_type -> fleet.lucy.sh.v1alpha1.ReleaseRequest
+	3,  // 34: fleet.lucy.sh.v1alpha1.FleetDispatch.ReportRoom:output_type -> fleet.lucy.sh.v1alpha1.RoomReportAck
+	11, // 35: fleet.lucy.sh.v1alpha1.FleetDispatch.Describe:output_type -> fleet.lucy.sh.v1alpha1.ClusterView
+	16, // 36: fleet.lucy.sh.v1alpha1.FleetDispatch.Reserve:output_type -> fleet.lucy.sh.v1alpha1.ReserveResponse
+	18, // 37: fleet.lucy.sh.v1alpha1.FleetDispatch.Release:output_type -> fleet.lucy.sh.v1alpha1.ReleaseResponse
+	34, // [34:38] is the sub-list for method output_type
+	30, // [30:34] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_dispatch_proto_init() }

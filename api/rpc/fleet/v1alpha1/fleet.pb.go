@@ -3524,7 +3524,7 @@ type Offering struct {
 	OptionalLabels []string `protobuf:"bytes,11,rep,name=optional_labels,json=optionalLabels,proto3" json:"optional_labels,omitempty"`
 	// The id of one of FeedState.device_templates; empty if the devices are unknown. A summary has the largest template of its offerings.
 	DeviceTemplate string `protobuf:"bytes,12,opt,name=device_template,json=deviceTemplate,proto3" json:"device_template,omitempty"`
-	// The limits of the cluster that count every node of the row, the tightest first, and at most 16. available_count is within them.
+	// The limits of the cluster that count any node of the row, the tightest first, and at most 16. available_count is within them.
 	Limits []*OfferingLimit `protobuf:"bytes,13,rep,name=limits,proto3" json:"limits,omitempty"`
 	// The autoscaler only plans, and launches no nodes.
 	DryRun        bool `protobuf:"varint,14,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
@@ -3668,6 +3668,8 @@ type OfferingLimit struct {
 	Resource      string  `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
 	Left          float64 `protobuf:"fixed64,3,opt,name=left,proto3" json:"left,omitempty"`
 	PerNode       float64 `protobuf:"fixed64,4,opt,name=per_node,json=perNode,proto3" json:"per_node,omitempty"`
+	Exempt        int32   `protobuf:"varint,5,opt,name=exempt,proto3" json:"exempt,omitempty"`
+	Varies        bool    `protobuf:"varint,6,opt,name=varies,proto3" json:"varies,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3728,6 +3730,20 @@ func (x *OfferingLimit) GetPerNode() float64 {
 		return x.PerNode
 	}
 	return 0
+}
+
+func (x *OfferingLimit) GetExempt() int32 {
+	if x != nil {
+		return x.Exempt
+	}
+	return 0
+}
+
+func (x *OfferingLimit) GetVaries() bool {
+	if x != nil {
+		return x.Varies
+	}
+	return false
 }
 
 // Reclaim asks the operator to free `count` of the candidates. The operator chooses those whose loss disturbs least. An
@@ -4594,12 +4610,14 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x0foptional_labels\x18\v \x03(\tR\x0eoptionalLabels\x12'\n" +
 	"\x0fdevice_template\x18\f \x01(\tR\x0edeviceTemplate\x12=\n" +
 	"\x06limits\x18\r \x03(\v2%.fleet.lucy.sh.v1alpha1.OfferingLimitR\x06limits\x12\x17\n" +
-	"\adry_run\x18\x0e \x01(\bR\x06dryRun\"n\n" +
+	"\adry_run\x18\x0e \x01(\bR\x06dryRun\"\x9e\x01\n" +
 	"\rOfferingLimit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
 	"\x04left\x18\x03 \x01(\x01R\x04left\x12\x19\n" +
-	"\bper_node\x18\x04 \x01(\x01R\aperNode\"\xd4\x03\n" +
+	"\bper_node\x18\x04 \x01(\x01R\aperNode\x12\x16\n" +
+	"\x06exempt\x18\x05 \x01(\x05R\x06exempt\x12\x16\n" +
+	"\x06varies\x18\x06 \x01(\bR\x06varies\"\xd4\x03\n" +
 	"\aReclaim\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
