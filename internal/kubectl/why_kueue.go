@@ -19,6 +19,7 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 )
 
 // admittedIn returns the cluster or the flavors of an admitted workload, as the end of a sentence.
@@ -98,12 +99,24 @@ func (w *Why) addWorkload(workload *kueue.Workload, now time.Time) (waits bool) 
 	}
 	_, start, shown := messages.CutStart(chosenMessage(workload))
 	if !holds(workload, kueue.WorkloadQuotaReserved) {
-		w.add("start", "its start is unknown, as it has no quota")
+		w.addStartWithoutQuota(workload)
 		w.queue = client.ObjectKey{Namespace: workload.Namespace, Name: string(workload.Spec.QueueName)}
 	} else if shown && !hasPassedChecks(workload) {
 		w.add("start", "%s", start)
 	}
 	return true
+}
+
+// addStartWithoutQuota adds the start by the quota of the cohort, which only a queue with the annotation for backfill shows.
+func (w *Why) addStartWithoutQuota(workload *kueue.Workload) {
+	if waiting.IsMoved(workload) {
+		w.add("kueue", "Drover has moved it to the front of its queue, as a backfill. Its condition Evicted is no eviction.")
+	}
+	start, shown := waiting.StartOf(workload)
+	if !shown {
+		start.Text = "its start is unknown, as it has no quota"
+	}
+	w.add("start", "%s", start.Text)
 }
 
 // hasPassedChecks reports whether a workload has checks, and all are Ready. Only Kueue knows then when it starts.

@@ -28,6 +28,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/component"
 	"github.com/drover-sh/drover/internal/base/optionalapi/apiwait"
 	"github.com/drover-sh/drover/internal/base/watches"
+	"github.com/drover-sh/drover/internal/kueue/backfill"
 	"github.com/drover-sh/drover/internal/kueue/dispatcher"
 	"github.com/drover-sh/drover/internal/kueue/quota"
 	"github.com/drover-sh/drover/internal/manager/backstop"
@@ -183,6 +184,9 @@ func addKueueControllers(
 	}
 	if err := quota.SetupWithManager(mgr, config.Namespace, check.Keys()); err != nil {
 		return fmt.Errorf("setting up the quotas that follow the stock: %w", err)
+	}
+	if err := backfill.SetupWithManager(mgr, check.Keys()); err != nil {
+		return fmt.Errorf("setting up start times and backfill: %w", err)
 	}
 	if err := dispatcher.SetupWorker(mgr, conn, config.ClusterID, check); err != nil {
 		return fmt.Errorf("setting up the reports for a dispatcher: %w", err)

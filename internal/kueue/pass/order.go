@@ -13,6 +13,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/shares"
 	"github.com/drover-sh/drover/internal/kueue/timeline"
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 )
 
 // This file has the order in which workloads get capacity.
@@ -141,9 +142,9 @@ func isOld(it *item, now time.Time) bool {
 	return collector(&it.w).Eligible(now) || it.course.Turn != nil
 }
 
-// strictQueue returns the name of a ClusterQueue if it is StrictFIFO.
+// strictQueue returns the name of a ClusterQueue if it is StrictFIFO, and has no backfill. Otherwise the check would refuse each backfill.
 func (c *cluster) strictQueue(name string) string {
-	if cq := c.queues[name]; cq != nil && cq.Spec.QueueingStrategy == kueue.StrictFIFO {
+	if cq := c.queues[name]; cq != nil && cq.Spec.QueueingStrategy == kueue.StrictFIFO && !waiting.HasBackfill(cq) {
 		return name
 	}
 	return ""

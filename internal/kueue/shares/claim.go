@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -127,7 +128,7 @@ func held(wl *kueue.Workload) bool {
 	reasons := []string{kueue.WorkloadInadmissible, kueue.WorkloadQuotaReservedReasonMisconfigured, kueue.WorkloadQuotaReservedReasonSuspended}
 	quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
 	return !ptr.Deref(wl.Spec.Active, true) || apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued) ||
-		(quota != nil && slices.Contains(reasons, quota.Reason))
+		(quota != nil && slices.Contains(reasons, quota.Reason)) || waiting.IsSetAside(wl)
 }
 
 // getsMachines are the reasons of the condition CapacityChosen for which a workload that waits has machines in sight.
@@ -238,4 +239,11 @@ func (c *claim) preemptedInVain(victim *claim) bool {
 	again := condition(victim, kueue.WorkloadQuotaReserved)
 	return condition(victim, kueue.WorkloadPreempted) != nil && again != nil &&
 		!again.LastTransitionTime.Before(&condition(c, kueue.WorkloadQuotaReserved).LastTransitionTime)
+}
+
+// QuotaOf returns the quota that the pod sets of the assignments need: for all pods that have not succeeded, and for the fewest with which
+// Kueue admits the workload.
+func QuotaOf(wl *kueue.Workload, assignments []kueue.PodSetAssignment) (all, least Amounts) {
+	n := needOf(wl, assignments)
+	return n.all, n.least
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 )
 
 // raise adds quota beyond the supply, and returns for which workloads. There are two kinds, and both need quota to reach the check:
@@ -14,7 +16,7 @@ func (d *division) raise() map[*claim]bool {
 	raised := map[*claim]bool{}
 	for _, c := range slices.Concat(d.stuck, d.unapproved, d.next) {
 		tooLarge := !slices.ContainsFunc(c.needs, func(n need) bool { return d.fits(n.least, d.Supply.of) })
-		blocks := tooLarge && c.queue.queue().QueueingStrategy == kueue.StrictFIFO
+		blocks := tooLarge && c.queue.queue().QueueingStrategy == kueue.StrictFIFO && !d.stepsAside(c)
 		if !blocks && !d.onlySchedulerMayPreempt(c) {
 			continue
 		}
@@ -40,6 +42,22 @@ func (d *division) raise() map[*claim]bool {
 		raised[c] = true
 	}
 	return raised
+}
+
+// stepsAside reports whether package backfill sets the workload aside if it is too large. It can tell that from the lowered quota only if
+// no share moves between trees.
+func (d *division) stepsAside(c *claim) bool {
+	queue, is := c.queue.Object.(*kueue.ClusterQueue)
+	if !is || !waiting.HasBackfill(queue) || c.state != queued {
+		return false
+	}
+	for cell := range c.queue.written {
+		competes := func(t *tree) bool { _, has := t.ceiling[cell]; return has && t != c.queue.tree }
+		if slices.ContainsFunc(d.trees, competes) {
+			return false
+		}
+	}
+	return true
 }
 
 // refundOutrun adds the quota that outrun variants hold. Otherwise a job would count twice, and machines would stay idle.

@@ -25,9 +25,9 @@ func Move(wl *kueue.Workload) {
 	})
 }
 
-// UndoMove returns a moved workload to its place. It leaves any other workload as it is.
+// UndoMove returns a moved workload to its place. It leaves any other workload as it is, and one whose requeueing is under way.
 func UndoMove(wl *kueue.Workload) {
-	if IsMoved(wl) {
+	if IsMoved(wl) && RequeueAt(wl).IsZero() && !apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued) {
 		apimeta.RemoveStatusCondition(&wl.Status.Conditions, kueue.WorkloadEvicted)
 	}
 }

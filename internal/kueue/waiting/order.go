@@ -12,8 +12,20 @@ import (
 
 // Compare orders the workloads of one ClusterQueue as Kueue does: by priority, then by SortTime, then by UID. It does not know the usage by
 // which Admission Fair Sharing sorts first.
-func Compare(a, b *kueue.Workload) int {
-	return cmp.Or(cmp.Compare(Priority(b), Priority(a)), SortTime(a).Compare(SortTime(b)), cmp.Compare(a.UID, b.UID))
+func Compare(a, b *kueue.Workload) int { return compareBy(SortTime, a, b) }
+
+// CompareUnmoved is Compare with each moved workload at its own place.
+func CompareUnmoved(a, b *kueue.Workload) int { return compareBy(ownTime, a, b) }
+
+func compareBy(timeOf func(*kueue.Workload) time.Time, a, b *kueue.Workload) int {
+	return cmp.Or(cmp.Compare(Priority(b), Priority(a)), timeOf(a).Compare(timeOf(b)), cmp.Compare(a.UID, b.UID))
+}
+
+func ownTime(wl *kueue.Workload) time.Time {
+	if IsMoved(wl) {
+		return wl.CreationTimestamp.Time
+	}
+	return SortTime(wl)
 }
 
 // Priority returns the priority by which Kueue sorts and preempts.

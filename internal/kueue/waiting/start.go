@@ -45,6 +45,42 @@ func StartOf(wl *kueue.Workload) (Start, bool) {
 	return parse(shown.Reason, shown.Message), true
 }
 
+// FirmStart returns a start that only a higher priority or a failure can delay.
+func FirmStart(at time.Time) Start {
+	return parse("TimeLimits", "it starts by "+format(at)+" unless a higher priority arrives")
+}
+
+// LikelyStart returns a start that is not firm, for the given reason.
+func LikelyStart(at time.Time, reason, why string) Start {
+	return parse(reason, "it is expected to start at "+format(at)+", which is not firm, as "+why)
+}
+
+// UnknownStart returns a start without a time.
+func UnknownStart(reason, why string) Start { return parse(reason, "its start is unknown, as "+why) }
+
+func format(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// Wording returns the text without the time.
+func (s Start) Wording() string { return strings.Replace(s.Text, format(s.At), "", 1) }
+
+// Show writes the start of a workload without quota. The time of the condition is that of the write.
+func Show(wl *kueue.Workload, start Start, now time.Time) {
+	shown := metav1.Condition{
+		Type: ConditionExpectedStart, Status: metav1.ConditionFalse, Reason: start.Reason, Message: start.Text,
+		LastTransitionTime: metav1.NewTime(now),
+	}
+	if start.Firm {
+		shown.Status = metav1.ConditionTrue
+	}
+	Hide(wl)
+	wl.Status.Conditions = append(wl.Status.Conditions, shown)
+}
+
+// Hide removes what Show has written.
+func Hide(wl *kueue.Workload) {
+	apimeta.RemoveStatusCondition(&wl.Status.Conditions, ConditionExpectedStart)
+}
+
 func startAtCheck(wl *kueue.Workload) (Start, bool) {
 	chosen := apimeta.FindStatusCondition(wl.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
 	reserved := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)

@@ -1,0 +1,124 @@
+package backfill
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/quotaplan"
+)
+
+const (
+	// patience is how long Kueue may take to admit a workload that is at the front and fits.
+	patience = 15 * time.Second
+	// maxFailures is how many moves in a row may fail in a queue, and pause how long none is made then.
+	maxFailures = 3
+	pause       = time.Hour
+	// A queue earns rewrites of shown starts with each workload that ends. That bounds the writes, however long the queue is.
+	firstRewrites  = 20
+	rewritesPerEnd = 4
+)
+
+// memory has what outlasts a pass. A restart loses it, which only repeats a failed move, or delays an undo by the patience.
+type memory struct {
+	queues    map[types.UID]*queueMemory
+	workloads map[types.UID]*workloadMemory
+}
+
+type queueMemory struct {
+	// failures counts the moves in a row that were not admitted.
+	failures    int
+	pausedUntil time.Time
+	// reported is the refusal of the last Event.
+	reported reason
+	// holding are the workloads that had quota in the last pass.
+	holding  map[types.UID]bool
+	rewrites int
+}
+
+type workloadMemory struct {
+	// Each time is since when the passes have found the workload so; zero if the last one has not.
+	movedSince, dueSince, brokenSince time.Time
+	// failedAt is when its last move was given up. refused is true if Kueue had tried it by then.
+	failedAt time.Time
+	refused  bool
+}
+
+func newMemory() *memory {
+	return &memory{queues: map[types.UID]*queueMemory{}, workloads: map[types.UID]*workloadMemory{}}
+}
+
+func (m *memory) ofQueue(q *queue) *queueMemory {
+	if m.queues[q.object.UID] == nil {
+		m.queues[q.object.UID] = &queueMemory{rewrites: firstRewrites}
+	}
+	return m.queues[q.object.UID]
+}
+
+func (m *memory) of(wl *kueue.Workload) *workloadMemory {
+	if m.workloads[wl.UID] == nil {
+		m.workloads[wl.UID] = &workloadMemory{}
+	}
+	return m.workloads[wl.UID]
+}
+
+// whyUnmovable returns why a workload is not moved again.
+func (m *memory) whyUnmovable(wl *kueue.Workload) reason {
+	if w := m.workloads[wl.UID]; w != nil && w.refused {
+		return moveFailed
+	}
+	return reason{}
+}
+
+// isResting reports whether a move of the workload has just failed.
+func (m *memory) isResting(wl *kueue.Workload, now time.Time) bool {
+	w := m.workloads[wl.UID]
+	return w != nil && now.Sub(w.failedAt) < patience
+}
+
+// observe notes which workloads of a queue have ended, and which moves have succeeded.
+func (m *memory) observe(q *queue) {
+	known := m.ofQueue(q)
+	holding := map[types.UID]bool{}
+	for _, wl := range q.holding {
+		holding[wl.UID] = true
+		delete(known.holding, wl.UID)
+		if w := m.workloads[wl.UID]; w != nil && is(wl, kueue.WorkloadAdmitted) {
+			if !w.movedSince.IsZero() {
+				known.failures = 0
+			}
+			delete(m.workloads, wl.UID)
+		}
+	}
+	known.rewrites = min(known.rewrites+rewritesPerEnd*len(known.holding), quotaplan.Depth)
+	known.holding = holding
+}
+
+// keep forgets all but the given queues and their workloads.
+func (m *memory) keep(queues []*queue) {
+	kept := map[types.UID]bool{}
+	for _, q := range queues {
+		kept[q.object.UID] = true
+		for _, wl := range q.holding {
+			kept[wl.UID] = true
+		}
+		for _, e := range q.entries {
+			kept[e.object.UID] = true
+		}
+	}
+	maps.DeleteFunc(m.queues, func(uid types.UID, _ *queueMemory) bool { return !kept[uid] })
+	maps.DeleteFunc(m.workloads, func(uid types.UID, _ *workloadMemory) bool { return !kept[uid] })
+}
+
+// lasted updates since when something holds, and returns for how long.
+func lasted(since *time.Time, holds bool, now time.Time) time.Duration {
+	if !holds {
+		*since = time.Time{}
+		return 0
+	}
+	*since = cmp.Or(*since, now)
+	return now.Sub(*since)
+}

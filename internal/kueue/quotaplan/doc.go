@@ -1,0 +1,6 @@
+// Package quotaplan models the quota of a Kueue cohort over time. From the time limits, it finds when each waiting workload gets its quota,
+// whether that start is firm, and which workloads can move to the front of a StrictFIFO queue without delaying another.
+//
+// It knows neither Kueue's objects nor nodes, and has no clock: all times are durations from now. Package backfill reads the objects, and
+// applies the plan. Start reading at Cohort.Plan.
+package quotaplan
