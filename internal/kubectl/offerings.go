@@ -9,8 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/nodetaints"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
@@ -31,10 +31,6 @@ var hardwareLabels = []string{
 	"karpenter.k8s.aws/instance-", "karpenter.azure.com/sku-", "cloud.google.com/gke-accelerator", "cloud.google.com/machine-family",
 	"feature.node.kubernetes.io/", "nvidia.com/", "amd.com/",
 }
-
-// temporaryTaints are prefixes of taints that a node has only for some time.
-var temporaryTaints = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "karpenter.sh/", "ToBeDeletedByClusterAutoscaler",
-	"DeletionCandidateOfClusterAutoscaler", fleetv1alpha1.TaintRetiring, fleetv1alpha1.TaintReclaiming, fleetv1alpha1.TaintClosed, fleetv1alpha1.TaintSteering}
 
 func hasPrefix(prefixes []string) func(string) bool {
 	return func(s string) bool {
@@ -114,7 +110,7 @@ func poolsOf(nodes []*corev1.Node, keys map[string]bool, published *clusterDevic
 			}
 		}
 		for _, t := range node.Spec.Taints {
-			if !hasPrefix(temporaryTaints)(t.Key) {
+			if !nodetaints.IsTemporary(t) {
 				p.taints = append(p.taints, corev1.Taint{Key: t.Key, Value: t.Value, Effect: t.Effect})
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/nodetaints"
 	"github.com/drover-sh/drover/internal/plan"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 )
@@ -170,7 +171,7 @@ func (p *present) machineOf(node *corev1.Node, daemons fit.Cluster) plan.Machine
 	lasting.Spec.Taints = nil
 	closed := !isOpen(node)
 	for _, t := range node.Spec.Taints {
-		if !hasPrefix(temporaryTaints)(t.Key) {
+		if !nodetaints.IsTemporary(t) {
 			lasting.Spec.Taints = append(lasting.Spec.Taints, t)
 		} else if t.Effect != corev1.TaintEffectPreferNoSchedule {
 			closed = true

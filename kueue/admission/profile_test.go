@@ -74,6 +74,8 @@ func TestTheCheckAddsOnlyTolerationsForTheDevicesOfThePods(t *testing.T) {
 	}{
 		"the taint of its device":          {resource: gpu, fleet: []client.Object{gpus(4, gpu)}, want: []string{gpu}},
 		"that taint only in the stock":     {resource: gpu, fleet: []client.Object{h100("own"), gpus(4, gpu)}, want: []string{gpu}},
+		"that taint only on a node":        {resource: gpu, fleet: []client.Object{gpus(0), tainted(gpu)}, want: []string{gpu}},
+		"there is no offering":             {resource: gpu, fleet: []client.Object{tainted(gpu)}, want: []string{gpu}},
 		"the taint of another device":      {resource: "cpu", fleet: []client.Object{gpus(4, gpu)}, says: "taint nvidia.com/gpu:NoSchedule of gpu1" + advice},
 		"the only offering is reserved":    {resource: gpu, fleet: []client.Object{gpus(4, gpu, "team")}, says: "taint team:NoSchedule of gpu2" + advice},
 		"the other offering is sold out":   {resource: gpu, fleet: []client.Object{gpus(0), gpus(4, "team")}, says: "taint team:NoSchedule of gpu1" + advice},

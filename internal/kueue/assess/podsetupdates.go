@@ -88,13 +88,14 @@ func WritePromise(us []kueue.PodSetUpdate, check string, w *Workload, nodes map[
 	return us
 }
 
-// ExtraTolerations returns the tolerations that the pods of a set get for the nodes of hints.
-func ExtraTolerations(set *PodSet, hints []Hint) []corev1.Toleration {
+// ExtraTolerations returns the tolerations that the pods of a set get for the nodes of hints, and for the taints of existing nodes.
+// It does not matter which nodes have these: a toleration opens no node that the pods do not select.
+func ExtraTolerations(set *PodSet, hints []Hint, ofNodes []corev1.Taint) []corev1.Toleration {
 	var taints []corev1.Taint
 	for i := range hints {
 		if meets(&hints[i].Template, &set.Profile) {
 			taints = append(taints, hints[i].Template.Taints...)
 		}
 	}
-	return podsets.DeviceTolerations(&set.Profile, taints)
+	return podsets.DeviceTolerations(&set.Profile, append(taints, ofNodes...))
 }

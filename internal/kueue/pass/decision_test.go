@@ -27,7 +27,7 @@ import (
 func decideIn(w *assess.Workload, hints []assess.Hint, nodes []podneeds.Template, room []fit.Node, promises *ledger.Ledger) Decision {
 	for i := range w.PodSets {
 		set := &w.PodSets[i]
-		set.Extra = assess.ExtraTolerations(set, hints)
+		set.Extra = assess.ExtraTolerations(set, hints, nil)
 	}
 	world := assess.World{
 		Hints: hints, Nodes: nodes, Now: now, Random: func() float64 { return 0.5 },

@@ -55,7 +55,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 			out.Concerned = false
 		}
 		if !passed {
-			out.Extra = assess.ExtraTolerations(&out, c.hints)
+			out.Extra = assess.ExtraTolerations(&out, c.hints, c.deviceTaints())
 		}
 		_, annotated := set.Template.Annotations[promisemark.Annotation(k.Object.Name)]
 		w.HasOldPromise = w.HasOldPromise || annotated

@@ -20,7 +20,8 @@ import (
 // count, limits replace missing requests, and only the usage has the overhead of a RuntimeClass.
 func TestPodSetsAreReadWithTheirFlavors(t *testing.T) {
 	c := &cluster{
-		Snapshot: &Snapshot{Cluster: &booking.Cluster{}},
+		Snapshot:     &Snapshot{Cluster: &booking.Cluster{}},
+		deviceTaints: func() []corev1.Taint { return nil },
 		flavors: map[string]*kueue.ResourceFlavor{
 			"gpu": {Spec: kueue.ResourceFlavorSpec{
 				NodeLabels:  map[string]string{"type": "h100"},

@@ -69,6 +69,8 @@ type cluster struct {
 	owners         func() *workloads.Owners
 	podsByWorkload func() map[types.UID][]*corev1.Pod
 	podsByNode     func() map[string][]*corev1.Pod
+	// deviceTaints returns the result of podsets.DeviceTaints.
+	deviceTaints func() []corev1.Taint
 	// bare returns the world without any workload of Kueue.
 	bare func() assess.World
 	// emptied returns the Ready nodes with only the pods of services.
@@ -84,6 +86,7 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	}
 	c.nodeByName = sync.OnceValue(c.indexNodes)
 	c.nodeTemplates = sync.OnceValue(c.describeNodes)
+	c.deviceTaints = sync.OnceValue(func() []corev1.Taint { return podsets.DeviceTaints(s.CachedNodes()) })
 	c.workloadByName = sync.OnceValue(c.indexWorkloads)
 	c.owners = sync.OnceValue(func() *workloads.Owners { return workloads.OwnersOf(s.Workloads) })
 	c.podsByWorkload = sync.OnceValue(c.indexPodsByWorkload)

@@ -1,11 +1,14 @@
 package podsets
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/drover-sh/drover/internal/capacity/nodetaints"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/capacity/simulated"
 )
@@ -24,6 +27,19 @@ func DeviceTolerations(p *podneeds.Profile, taints []corev1.Taint) (out []corev1
 		out = append(out, toleration)
 	}
 	return out
+}
+
+// DeviceTaints returns the distinct taints of the nodes that may be named after a device, in a fixed order.
+func DeviceTaints(nodes []*corev1.Node) []corev1.Taint {
+	distinct := sets.New[corev1.Taint]()
+	for _, n := range nodes {
+		for _, t := range n.Spec.Taints {
+			if strings.Contains(t.Key, "/") && !nodetaints.IsTemporary(t) {
+				distinct.Insert(corev1.Taint{Key: t.Key, Value: t.Value, Effect: t.Effect})
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Keys(distinct), func(a, b corev1.Taint) int { return strings.Compare(a.ToString(), b.ToString()) })
 }
 
 // namesDevice reports whether the key of a taint is an extended resource that the pods request.
