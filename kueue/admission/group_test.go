@@ -13,6 +13,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // groupOfPods returns a workload of three plain pods, which it creates.
@@ -80,9 +81,7 @@ func TestTheClassAsksForNodesOnlyForThePodsThatAGroupHas(t *testing.T) {
 		r, _, wl := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 3})
 		r.pass(t)
 		r.change(t, wl, func() {
-			for i := range 3 {
-				wl.OwnerReferences = append(wl.OwnerReferences, metav1.OwnerReference{Kind: "Pod", UID: types.UID(fmt.Sprint("p", i))})
-			}
+			ownedByPods(wl)
 			lacksPods(&wl.Status)
 		})
 		for i := range remaining {
@@ -94,4 +93,60 @@ func TestTheClassAsksForNodesOnlyForThePodsThatAGroupHas(t *testing.T) {
 			t.Errorf("a group with %d of its 3 pods has %d requests", remaining, requests)
 		}
 	}
+}
+
+func TestAGroupThatHasLostAPodKeepsItsQuota(t *testing.T) {
+	for remaining := range 3 {
+		l := newTimeline(t, defaultSpec, exact, 0)
+		wl, pods := l.groupOfPods("w")
+		l.submit(wl)
+		for _, pod := range pods[remaining:] {
+			l.remove(pod)
+		}
+		l.changeStatus("w", lacksPods)
+		l.after(time.Hour)
+		if backsOff := !workloads.QueuedAgainAt(l.workload("w")).IsZero(); backsOff != (remaining == 0) {
+			t.Fatalf("a group with %d of its 3 pods backs off: %t; %s", remaining, backsOff, l.chosen("w").Message)
+		}
+		if remaining > 0 {
+			l.expect("w", kueue.CheckStatePending, "its group has lost pods, so it keeps its quota")
+			l.count(2)
+			l.pass()
+			l.expect("w", kueue.CheckStateReady, "")
+		}
+	}
+}
+
+// ownedByPods makes a workload that of a group of the pods p0, p1 and p2.
+func ownedByPods(wl *kueue.Workload) {
+	for i := range 3 {
+		wl.OwnerReferences = append(wl.OwnerReferences, metav1.OwnerReference{Kind: "Pod", UID: types.UID(fmt.Sprint("p", i))})
+	}
+}
+
+func TestAGroupThatHasLostAPodDoesNotMove(t *testing.T) {
+	r := newFlavorRig(t, hintMode, 0, 4, 4)
+	pod := builders.Pod("w", "p0").Obj()
+	pod.UID = "p0"
+	r.create(pod)
+	r.submit("w", 3, ownedByPods, func(wl *kueue.Workload) { lacksPods(&wl.Status) })
+	r.settle("w")
+	r.is("w", "waits in a", 0)
+	r.considered("w", "flavor a: needs 1", "flavor b: …has lost pods", "flavor c: …has lost pods")
+}
+
+func TestTheRequestOfAGroupThatHasLostAPodDoesNotFail(t *testing.T) {
+	r, pr, wl := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 3})
+	r.change(t, wl, func() {
+		ownedByPods(wl)
+		lacksPods(&wl.Status)
+	})
+	r.add(t, builders.Pod("ns", "p0").Obj())
+	for _, minutes := range []time.Duration{2, 20, 40} {
+		r.Clock.(*clocktesting.FakePassiveClock).SetTime(now.Add(minutes * time.Minute))
+		r.expectProvisioned(t, pr, metav1.ConditionFalse)
+	}
+	r.acknowledge(t)
+	r.addNodes(t, "r", 0, 1)
+	r.expectProvisioned(t, pr, metav1.ConditionTrue)
 }

@@ -125,6 +125,8 @@ type Workload struct {
 	HasOldPromise bool
 	// HasPods: pods of that job run. PodSets then count only the added pods.
 	HasPods bool
+	// PartialGroup is the result of podsets.IsPartialGroup.
+	PartialGroup bool
 	// PodsMissing says why a group of plain pods needs no nodes for now; empty otherwise. PodsComplete is when no more pods are expected.
 	PodsMissing  string
 	PodsComplete time.Time

@@ -90,11 +90,15 @@ const podsRunText = "; the job's other pods run, so it keeps its quota and waits
 //
 // When an elastic job grows, Kueue finishes its old Workload as soon as the new one has quota. If the new one then loses the quota, by
 // Retry, Rejected or deactivation, Kueue deletes all pods of the job. So it stays Pending, whatever the reason and however long.
+// So does a partial group, to which Kueue would give no new quota.
 func keepPods(w *assess.Workload, d Decision) Decision {
-	if !w.HasPods || (d.State != kueue.CheckStateRetry && d.State != kueue.CheckStateRejected) {
+	if (!w.HasPods && !w.PartialGroup) || (d.State != kueue.CheckStateRetry && d.State != kueue.CheckStateRejected) {
 		return d
 	}
 	why, _ := messages.CutPause(d.Message)
 	why, _, _ = strings.Cut(why, releasedText)
+	if w.PartialGroup {
+		return pending(w, d.Reason, why+"; "+partialGroupText)
+	}
 	return Decision{State: kueue.CheckStatePending, Reason: d.Reason, Message: why + podsRunText}
 }

@@ -100,6 +100,9 @@ func (f *fallback) consider(it *waiter, a *assess.Result) *verdict {
 	case it.w.HasPods:
 		v.but = "a running job keeps its flavors"
 		return v
+	case it.w.PartialGroup:
+		v.but = partialGroupText
+		return v
 	case it.w.Dispatched:
 		// The dispatcher has reserved the stock, and chooses again if the launch fails.
 		wanted := q.Narrow(nil, flavors.Parse(it.object.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))

@@ -12,9 +12,13 @@ import (
 
 // This file has the groups of plain pods that have lost some. Without the check, only the pods that exist would ask for nodes.
 
+// partialGroupText is why such a group neither backs off nor moves.
+const partialGroupText = "its group has lost pods, so it keeps its quota"
+
 // countRemaining reduces a waiting group to the pods that it has. Without any, it waits: its owner may create them again, and they would
 // then start unchecked. It also waits for a moment after each new pod, as more may follow.
 func (c *cluster) countRemaining(w *assess.Workload, wl *kueue.Workload, sets []podsets.Set) {
+	w.PartialGroup = podsets.IsPartialGroup(wl, c.PodByUID)
 	left := podsets.RemainingOf(wl, c.PodByUID)
 	if left == nil {
 		return

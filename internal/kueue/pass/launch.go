@@ -191,7 +191,7 @@ func (it *waiter) launchEnds() time.Time {
 }
 
 func (it *item) keepsQuota() bool {
-	return it.w.HasPods || it.w.KeepsApproval || parentOf(it.object) != ""
+	return it.w.HasPods || it.w.PartialGroup || it.w.KeepsApproval || parentOf(it.object) != ""
 }
 
 // stuck reports whether the workload has a launch without capacity that keeps its nodes until it ends, as the stock may come back. One that

@@ -133,7 +133,8 @@ var transitions = []struct {
 	{from: []Phase{Launching, Preempting}, on: NodesReady, to: Passed},              // they have room, and the autoscaler knows any requests
 	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or
 	// standing. A standing one still gets launchTimeout if timeout is 0s, or if it began when the workload could collect.
-	// A variant and a growing elastic job never back off, and a workload with an approval only if it is larger than the stock.
+	// A variant, a growing elastic job and a group that has lost some of its pods never back off. A workload with an approval does only if
+	// it is larger than the stock.
 	// With the class, the ProvisioningRequest fails instead, unless Kueue has no retry left.
 	{from: []Phase{Suspended, Waiting, Launching, TimedOut}, on: TimeIsUp, to: BackingOff},
 

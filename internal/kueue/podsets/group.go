@@ -31,7 +31,7 @@ type Remaining map[string][]*corev1.Pod
 // RemainingOf returns the pods of a group that has lost some, without those that have ended or are being deleted. It returns nil for any
 // other workload. Only Kueue's condition shows a loss, as the cache may lack a new pod. wl may be nil.
 func RemainingOf(wl *kueue.Workload, podByUID PodByUID) Remaining {
-	if wl == nil || !is(wl, kueue.WorkloadWaitingForReplacementPods) || !ownedBy(wl, "Pod") {
+	if !LacksPods(wl) || !ownedBy(wl, "Pod") {
 		return nil
 	}
 	left := Remaining{}
@@ -42,6 +42,16 @@ func RemainingOf(wl *kueue.Workload, podByUID PodByUID) Remaining {
 		left[roleOf(wl, pod)] = append(left[roleOf(wl, pod)], pod)
 	}
 	return left
+}
+
+// LacksPods reports whether the workload is a group whose pods do not all exist. Kueue gives such a workload no new quota. wl may be nil.
+func LacksPods(wl *kueue.Workload) bool {
+	return wl != nil && is(wl, kueue.WorkloadWaitingForReplacementPods)
+}
+
+// IsPartialGroup reports whether a group lacks some pods and has others. These would stay gated for good if it released its quota.
+func IsPartialGroup(wl *kueue.Workload, podByUID PodByUID) bool {
+	return LacksPods(wl) && len(ownerPods(wl, podByUID)) > 0
 }
 
 // ownerPods returns the pods that own a workload, and have neither ended nor are being deleted.

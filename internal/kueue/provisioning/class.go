@@ -63,8 +63,8 @@ type entry struct {
 	// workload owns the request; nil: none does.
 	workload *kueue.Workload
 	booking.OfRequest
-	// hasPods: the request is for an elastic job that has grown and is not admitted yet, and whose other pods run.
-	hasPods bool
+	// keepsQuota is why the workload, which is not admitted yet, must not lose its quota; empty if it may.
+	keepsQuota string
 	// retries is set by Begin. The pass carries out the back-off.
 	retries booking.Retries
 
@@ -151,10 +151,14 @@ func (c *Class) read(ctx context.Context, cluster *booking.Cluster) (*pass, erro
 func newEntry(cluster *booking.Cluster, jobs *podsets.Elastic, pr *autoscalingv1.ProvisioningRequest, wl *kueue.Workload, pods []*corev1.Pod) *entry {
 	e := &entry{pr: pr, workload: wl}
 	var started map[string]int32
-	if wl != nil && !meta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) {
+	if e.awaitsAdmission() {
 		started = jobs.Started(wl)
 	}
-	e.hasPods = len(started) > 0
+	if len(started) > 0 {
+		e.keepsQuota = "the job's other pods run" // Kueue would delete them
+	} else if e.awaitsAdmission() && podsets.IsPartialGroup(wl, cluster.PodByUID) {
+		e.keepsQuota = "the group has lost pods"
+	}
 	if meta.IsStatusConditionTrue(pr.Status.Conditions, autoscalingv1.Provisioned) {
 		e.OfRequest = booking.ForRequest(cluster, pr, pods) // it consists of the CapacityRequests that exist
 	} else {
@@ -181,7 +185,8 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 func (c *Class) observe(ctx context.Context, p *pass, e *entry) (o *Observation, err error) {
 	o = &Observation{
 		Now: c.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
-		ofKueue: ofKueue(e.pr), hasPods: e.hasPods, variant: e.workload != nil && flavors.Parent(e.workload) != nil, unconsumable: isAdmittedVariant(e.workload),
+		ofKueue: ofKueue(e.pr), keepsQuota: e.keepsQuota,
+		variant: e.workload != nil && flavors.Parent(e.workload) != nil, unconsumable: isAdmittedVariant(e.workload),
 		retries: retriesText(e.retries), awaitsAdmission: e.awaitsAdmission(), lastAttempt: e.awaitsAdmission() && e.retries.EndsInBackoff(),
 	}
 	if o.Terms, err = termsOf(e.pr, c.Defaults); err != nil {

@@ -42,9 +42,6 @@ const (
 // reasonLeftToKarpenter is the reason of a request that is Provisioned without nodes, as the fence keeps its pods off Drover's nodes.
 const reasonLeftToKarpenter = assess.ReasonLeftToKarpenter
 
-// waitsText ends the message of a request that would have failed.
-const waitsText = "; the job's other pods run, so the request waits"
-
 // missingGrace is how long the pod templates of a new ProvisioningRequest may be missing.
 const missingGrace = 30 * time.Second
 
@@ -85,8 +82,8 @@ type Observation struct {
 
 	// ofKueue: a Workload owns the request.
 	ofKueue bool
-	// hasPods: the request is for the pods that an elastic job adds, and its workload is not admitted yet.
-	hasPods bool
+	// keepsQuota is as in entry.
+	keepsQuota string
 	// variant: the workload is a variant of a concurrent admission. Its request fails only if it is invalid, as those of the other variants are
 	// then. After a failure Kueue would give it new quota, and evict a running variant for that. Its turn limits its launch instead.
 	variant bool
@@ -185,7 +182,7 @@ func (o Observation) waiting() Decision {
 	switch {
 	case o.variant, left <= 0 && o.lastAttempt:
 		left = 0
-	case left <= 0 && !o.hasPods:
+	case left <= 0 && o.keepsQuota == "":
 		return o.end(autoscalingv1.Failed, ReasonTimedOut, messages.RequestTimedOut(o.Terms.ProvisionTimeout, o.progress())+o.retries)
 	case left <= 0:
 		// The request cannot fail. To keep too few nodes only for a bounded time, it withdraws its demand in every second period.
@@ -194,7 +191,7 @@ func (o Observation) waiting() Decision {
 		left = period - late%period
 		if late < period && !o.Placement.Complete() {
 			return Decision{Release: o.Held > 0, Active: true, Again: left, Conditions: []metav1.Condition{
-				condition(autoscalingv1.Provisioned, false, ReasonTimedOut, messages.RequestPaused(o.progress(), period)+waitsText),
+				condition(autoscalingv1.Provisioned, false, ReasonTimedOut, messages.RequestPaused(o.progress(), period)+o.waitsText()),
 			}}
 		}
 	}
@@ -227,7 +224,7 @@ func (o Observation) progress() string {
 // leftToKarpenter decides about a request that is Provisioned without a booking. It expires if Kueue does not admit the workload, so that
 // the quota is released. With Topology Aware Scheduling, Kueue waits for nodes, and Karpenter launches none before there are pods.
 func (o Observation) leftToKarpenter(since time.Time) Decision {
-	if !o.awaitsAdmission || o.lastAttempt || o.variant || o.hasPods {
+	if !o.awaitsAdmission || o.lastAttempt || o.variant || o.keepsQuota != "" {
 		return Decision{Release: o.Held > 0}
 	}
 	if left := o.Terms.BookingTTL - o.Now.Sub(since); left > 0 {
@@ -271,17 +268,20 @@ func (o Observation) isRevoked() bool {
 
 // end sets a final condition. The CapacityRequests are deleted only after it is written, as missing ones would look consumed.
 //
-// The request of a job whose pods run does not end. Kueue would evict the workload for any final condition, and so delete these pods.
+// The request of a workload that has to keep its quota does not end, as Kueue would evict the workload for any final condition.
 func (o Observation) end(kind, reason, message string) Decision {
-	if o.hasPods && meta.IsStatusConditionTrue(o.Conditions, autoscalingv1.Provisioned) {
+	if o.keepsQuota != "" && meta.IsStatusConditionTrue(o.Conditions, autoscalingv1.Provisioned) {
 		return Decision{Active: true}
-	} else if o.hasPods {
+	} else if o.keepsQuota != "" {
 		return Decision{Active: true, Conditions: []metav1.Condition{
-			condition(autoscalingv1.Provisioned, false, reason, message+waitsText),
+			condition(autoscalingv1.Provisioned, false, reason, message+o.waitsText()),
 		}}
 	}
 	return Decision{Active: true, Conditions: []metav1.Condition{condition(kind, true, reason, message)}}
 }
+
+// waitsText ends the message of a request that would have failed.
+func (o Observation) waitsText() string { return "; " + o.keepsQuota + ", so the request waits" }
 
 func (o Observation) accepted() metav1.Condition {
 	return condition(autoscalingv1.Accepted, true, ReasonAccepted,

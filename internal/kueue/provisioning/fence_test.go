@@ -20,7 +20,7 @@ func TestARequestBehindTheFenceExpiresUnlessItsWorkloadIsAdmitted(t *testing.T) 
 		"it has time left":            {o: Observation{Now: time.Unix(59, 0), awaitsAdmission: true}},
 		"it is admitted":              {o: Observation{Now: time.Unix(60, 0)}},
 		"it backs off instead":        {o: Observation{Now: time.Unix(60, 0), awaitsAdmission: true, lastAttempt: true}},
-		"other pods of its job run":   {o: Observation{Now: time.Unix(60, 0), awaitsAdmission: true, hasPods: true}},
+		"other pods of its job run":   {o: Observation{Now: time.Unix(60, 0), awaitsAdmission: true, keepsQuota: "pods run"}},
 		"another variant may be used": {o: Observation{Now: time.Unix(60, 0), awaitsAdmission: true, variant: true}},
 	} {
 		c.o.Terms.BookingTTL = time.Minute

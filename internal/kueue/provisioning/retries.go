@@ -29,11 +29,11 @@ const (
 // strategyTimeout limits the read of a retryStrategy. Without the right to list a kind, the cache would never answer.
 const strategyTimeout = time.Second
 
-// readRetries sets the retries of the requests that Kueue has made. The requests of variants and of running jobs never fail, and get none.
+// readRetries sets the retries of the requests that Kueue has made. Those that never fail get none.
 func (c *Class) readRetries(ctx context.Context, entries []*entry) {
 	byCheck := map[string]booking.Retries{}
 	for _, e := range entries {
-		if e.workload == nil || e.hasPods || flavors.Parent(e.workload) != nil {
+		if e.workload == nil || e.keepsQuota != "" || flavors.Parent(e.workload) != nil {
 			continue
 		}
 		check, attempt := attemptOf(e.pr.Name, e.workload)

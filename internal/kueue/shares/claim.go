@@ -223,6 +223,8 @@ func (c *claim) mayRequeue(victims []*claim) bool {
 	switch {
 	case !workloads.Reserved(wl) || podsets.Replaces(wl) || workloads.IsCopy(wl) || flavors.Parent(wl) != nil:
 		return false // Kueue would stop the pods of an elastic job, MultiKueue would replace a copy, and Kueue itself activates variants
+	case podsets.LacksPods(wl):
+		return false
 	case len(victims) > 0:
 		return !slices.ContainsFunc(victims, c.preemptedInVain)
 	}
