@@ -2,6 +2,7 @@ package booking
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,7 +45,9 @@ func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*core
 	}
 	for i := range sets {
 		if spec := podsets.Named(wl, sets[i].Name); spec != nil {
-			sets[i].Spread = podsets.SpreadOf(wl.Namespace, &spec.Template)
+			template := spec.Template
+			template.Spec = podsets.CheckedSpec(wl, spec, template.Spec, placedByKueue(wl, spec))
+			sets[i].Spread = podsets.SpreadOf(wl.Namespace, &template)
 		}
 		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name)-deleted[sets[i].Name])
 	}
@@ -74,6 +77,13 @@ func announced(pr *autoscalingv1.ProvisioningRequest) []nodefit.PodSet {
 		}
 	}
 	return sets
+}
+
+// placedByKueue reports whether Kueue chooses the nodes of a pod set.
+func placedByKueue(wl *kueue.Workload, set *kueue.PodSet) bool {
+	return wl.Status.Admission != nil && slices.ContainsFunc(wl.Status.Admission.PodSetAssignments, func(a kueue.PodSetAssignment) bool {
+		return a.Name == set.Name && podsets.PlacedByKueue(&a)
+	})
 }
 
 // unwanted returns by how many pods a pod set has shrunk since the workload got its quota.
@@ -137,6 +147,7 @@ func describe(sets []nodefit.PodSet, pr *autoscalingv1.ProvisioningRequest, pods
 		set := &sets[i]
 		if spec := podsets.Named(wl, set.Name); spec != nil {
 			pod.Labels = labels.Merge(spec.Template.Labels, pod.Labels)
+			pod.Spec = podsets.CheckedSpec(wl, spec, pod.Spec, placedByKueue(wl, spec))
 		}
 		set.Profile = podneeds.ProfileOfPod(pod)
 		t := podsets.TopologyOf(ptr.Deref(podsets.Named(wl, set.Name), kueue.PodSet{}).TopologyRequest, pod.Annotations)

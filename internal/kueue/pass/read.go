@@ -77,7 +77,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 
 // chosenNodes returns the labels of the nodes that the dispatcher has chosen, unless Kueue has assigned other flavors, or nodes.
 func chosenNodes(wl *kueue.Workload, a *kueue.PodSetAssignment) map[string]string {
-	if a.TopologyAssignment != nil || a.DelayedTopologyRequest != nil {
+	if podsets.PlacedByKueue(a) {
 		return nil
 	}
 	dispatched := flavors.Parse(wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors])
@@ -136,7 +136,7 @@ func appliesTo(onFlavors []kueue.ResourceFlavorReference, a *kueue.PodSetAssignm
 func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue.ResourceFlavorReference) assess.PodSet {
 	out := assess.PodSet{
 		Name: set.Name, Count: set.Count, Profile: set.Profile, Slices: set.Slices, Own: set.Own,
-		Concerned: appliesTo(onFlavors, set.Assignment), PlacedByKueue: c.hasTopology(set.Assignment),
+		Concerned: appliesTo(onFlavors, set.Assignment), PlacedByKueue: podsets.HasTopology(set.Assignment, c.flavors),
 		Pinned: map[string]string{}, Annotated: map[string]string{},
 	}
 	out.Levels = c.levelsOf(set.Assignment)

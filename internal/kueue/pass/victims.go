@@ -77,12 +77,3 @@ func (c *cluster) leaves(pod *corev1.Pod, victims ledger.Victims, now time.Time)
 	}
 	return c.isVictim(pod, victims)
 }
-
-func (c *cluster) hasTopology(a *kueue.PodSetAssignment) bool {
-	for _, name := range a.Flavors {
-		if flavor := c.flavors[string(name)]; flavor != nil && flavor.Spec.TopologyName != nil {
-			return true
-		}
-	}
-	return false
-}

@@ -74,7 +74,7 @@ func roleOf(wl *kueue.Workload, pod *corev1.Pod) string {
 // Absent returns how many of the assigned pods of a set need no node. That is none if Kueue places the pods, as it wants room for all.
 func (r Remaining) Absent(wl *kueue.Workload, a *kueue.PodSetAssignment) int32 {
 	spec := Named(wl, string(a.Name))
-	if len(r) == 0 || spec == nil || a.TopologyAssignment != nil || a.DelayedTopologyRequest != nil {
+	if len(r) == 0 || spec == nil || PlacedByKueue(a) {
 		return 0
 	}
 	return max(0, ptr.Deref(a.Count, spec.Count)-int32(len(r[string(a.Name)])))

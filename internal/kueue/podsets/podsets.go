@@ -44,10 +44,12 @@ func Read(wl *kueue.Workload, assignments []kueue.PodSetAssignment, flavors map[
 			continue
 		}
 		a := &assignments[j]
-		pod := demand.PodOf(wl.Namespace, &spec.Template, devices)
+		template := spec.Template
+		template.Spec = CheckedSpec(wl, spec, template.Spec, HasTopology(a, flavors))
+		pod := demand.PodOf(wl.Namespace, &template, devices)
 		set := Set{
 			PodSet:   nodefit.PodSet{Name: string(spec.Name), Profile: podneeds.ProfileOfPod(pod), Count: ptr.Deref(a.Count, spec.Count)},
-			Template: &spec.Template, Assignment: a, NodeLabels: map[string]string{},
+			Template: &template, Assignment: a, NodeLabels: map[string]string{},
 		}
 		set.Own = set.Profile.Resources.Clone()
 		set.Profile.Priority = ptr.Deref(wl.Spec.Priority, set.Profile.Priority)
