@@ -179,6 +179,7 @@ func ElasticJobs(ctx context.Context, reader client.Reader, c *Cluster) *podsets
 }
 
 // Room returns the free room on the selected nodes. Closed nodes count: the manager opens them only for pods that exist.
+// The other nodes take no pods, but count for spreads, as they do for the scheduler.
 func (c *Cluster) Room(which func(*corev1.Node) bool) *nodefit.Room {
 	onNode := map[string][]*corev1.Pod{}
 	for _, pod := range c.Pods {
@@ -187,12 +188,15 @@ func (c *Cluster) Room(which func(*corev1.Node) bool) *nodefit.Room {
 		}
 	}
 	var nodes []fit.Node
+	excluded := map[string]bool{}
 	for _, n := range c.Nodes() {
-		if which(n) {
-			nodes = append(nodes, c.NodeWith(n, onNode[n.Name]))
+		nodes = append(nodes, c.NodeWith(n, onNode[n.Name]))
+		if !which(n) {
+			excluded[n.Name] = true
 		}
 	}
-	return nodefit.New(nodes)
+	all := slices.Clone(nodefit.New(nodes).Members()) // the nodes refer to that list
+	return nodefit.Of(slices.DeleteFunc(all, func(n *fit.Node) bool { return excluded[n.Name] }))
 }
 
 // NodeWith returns a node of Room with some of its pods.

@@ -40,15 +40,7 @@ func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*core
 	}
 	sets := announced(pr)
 	deleted := deletedPods(c, pr, wl)
-	if wl != nil {
-		wl = podsets.WithPodLabels(wl, c.PodByUID)
-	}
 	for i := range sets {
-		if spec := podsets.Named(wl, sets[i].Name); spec != nil {
-			template := spec.Template
-			template.Spec = podsets.CheckedSpec(wl, spec, template.Spec, placedByKueue(wl, spec))
-			sets[i].Spread = podsets.SpreadOf(wl.Namespace, &template)
-		}
 		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name)-deleted[sets[i].Name])
 	}
 	b := New(c, pr.Namespace, owner, "", "", sets, pods)
@@ -64,7 +56,23 @@ func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*core
 			sets[i].Slices = podsetslice.Valid(s.Slices)
 		}
 	}
-	return OfRequest{Booking: b, pr: pr, workload: wl}
+	return OfRequest{Booking: b, pr: pr}.WithRulesOf(c, wl)
+}
+
+// WithRulesOf returns the booking with the labels and the spreads that the pods of a workload will have. wl may be nil.
+func (b OfRequest) WithRulesOf(c *Cluster, wl *kueue.Workload) OfRequest {
+	if wl == nil {
+		return b
+	}
+	b.workload = podsets.WithPodLabels(wl, c.PodByUID)
+	for i := range b.PodSets {
+		if spec := podsets.Named(b.workload, b.PodSets[i].Name); spec != nil {
+			template := spec.Template
+			template.Spec = podsets.CheckedSpec(wl, spec, template.Spec, placedByKueue(wl, spec))
+			b.PodSets[i].Spread = podsets.SpreadOf(wl.Namespace, &template)
+		}
+	}
+	return b
 }
 
 // announced returns the names and counts of a request's pod sets. Kueue names a pod template after the request and the pod set.

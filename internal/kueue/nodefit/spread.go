@@ -16,7 +16,10 @@ func fillSpread(nodes []*fit.Node, set PodSet) (shares []Share, placed int32) {
 		return room > 0
 	}
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *fit.Node) bool { return !hasRoom(n) })
-	skews := skewsOf(nodes, set)
+	// With its labels, the pod counts for the spreads of later sets and workloads.
+	labelled := *set.Spread
+	labelled.Profile = set.Profile
+	skews := skewsOf(nodes, &labelled)
 	shareOf := map[*fit.Node]int{}
 	for before := int32(-1); before < placed && placed < set.Count; {
 		before = placed
@@ -25,13 +28,13 @@ func fillSpread(nodes []*fit.Node, set PodSet) (shares []Share, placed int32) {
 			if placed == set.Count || !allows(n) || !hasRoom(n) {
 				continue
 			}
-			n.Take(pod, 1)
+			n.Take(&labelled, 1)
 			for _, skew := range skews {
 				skew.Add(n)
 			}
 			if _, has := shareOf[n]; !has {
 				shareOf[n] = len(shares)
-				shares = append(shares, Share{Node: n, Pod: pod, Set: set.Name})
+				shares = append(shares, Share{Node: n, Pod: &labelled, Set: set.Name})
 			}
 			shares[shareOf[n]].Pods++
 			placed++
@@ -40,18 +43,16 @@ func fillSpread(nodes []*fit.Node, set PodSet) (shares []Share, placed int32) {
 	return shares, placed
 }
 
-// skewsOf returns the counts of the set's hard constraints. They include the full nodes that are together with the first one.
-func skewsOf(nodes []*fit.Node, set PodSet) (skews []*fit.Skew) {
+// skewsOf returns the counts of the pod's hard constraints. They include the full nodes that are together with the first one.
+func skewsOf(nodes []*fit.Node, pod *fit.Pod) (skews []*fit.Skew) {
 	if len(nodes) == 0 {
 		return nil
 	}
-	pod := *set.Spread
-	pod.Profile = set.Profile
-	for _, constraint := range set.Profile.Spread {
+	for _, constraint := range pod.Spread {
 		if constraint.WhenUnsatisfiable != corev1.DoNotSchedule {
 			continue
 		}
-		skew := nodes[0].SkewOf(&pod, constraint, func(string) bool { return false })
+		skew := nodes[0].SkewOf(pod, constraint, func(string) bool { return false })
 		if skew == nil {
 			continue
 		}

@@ -160,7 +160,7 @@ func newEntry(cluster *booking.Cluster, jobs *podsets.Elastic, pr *autoscalingv1
 		e.keepsQuota = "the group has lost pods"
 	}
 	if meta.IsStatusConditionTrue(pr.Status.Conditions, autoscalingv1.Provisioned) {
-		e.OfRequest = booking.ForRequest(cluster, pr, pods) // it consists of the CapacityRequests that exist
+		e.OfRequest = booking.ForRequest(cluster, pr, pods).WithRulesOf(cluster, wl) // it consists of the CapacityRequests that exist
 	} else {
 		e.OfRequest = booking.ForWorkload(cluster, pr, pods, wl, started)
 	}
