@@ -4,10 +4,15 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/shares"
 )
 
@@ -74,4 +79,59 @@ func TestThePodsBeyondTheMinimumKeepTheirMachinesFromLaterJobs(t *testing.T) {
 		l.expect("b-pair", kueue.CheckStatePending, "other workloads have reserved")
 		l.expect("c-single", kueue.CheckStateReady, "")
 	}
+}
+
+func TestAJobWithAffinityToItsOwnPodsWaitsOnlyForItsMinimum(t *testing.T) {
+	for second, want := range map[string]kueue.CheckState{"a": kueue.CheckStateReady, "b": kueue.CheckStatePending} {
+		l := newTimeline(t, defaultSpec, exact, 0)
+		l.ready(1, "zone", "a")
+		l.ready(1, "zone", second)
+		l.submit(changed(smallPodsOf("Job", acceptsFewer(2)), requesting("nvidia.com/gpu", "8"), func(wl *kueue.Workload) {
+			terms := []corev1.PodAffinityTerm{{TopologyKey: "zone", LabelSelector: selecting("job-name", "train")}}
+			podSpec(wl).Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: terms}}
+		}))
+		l.expect("w", want, "")
+	}
+}
+
+func TestTheClassWaitsOnlyForTheMinimum(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*kueue.Workload)
+		requests int
+		want     metav1.ConditionStatus
+	}{
+		"a sweep":               {func(*kueue.Workload) {}, 2, metav1.ConditionTrue},
+		"Kueue places all pods": {awaitsTopology, 5, metav1.ConditionFalse},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, pr, wl := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 5, MinCount: new(int32(2))})
+			r.change(t, wl, func() { c.change(wl) })
+			r.addNodes(t, "r", 0, 4)
+			r.pass(t)
+			if requests := len(r.acknowledge(t)); requests != c.requests {
+				t.Errorf("it has %d requests, want %d", requests, c.requests)
+			}
+			r.expectProvisioned(t, pr, c.want)
+		})
+	}
+}
+
+func TestThePodsBeyondTheMinimumOfARequestKeepTheirNodesFromLaterJobs(t *testing.T) {
+	l := newTimeline(t, defaultSpec, exact, 0, changed(reservedFor("sweep", 4, 0), ofClass, acceptsFewer(2)))
+	l.ready(5)
+	booked := nodefit.PodSet{Count: 2, Profile: podneeds.ProfileOfPod(gpuPod("8").Obj())}
+	l.class = classOf(func() *recordingClass {
+		holding := nodefit.Holding{PodSets: []nodefit.PodSet{booked}, Nodes: []string{"n1", "n2"}}
+		return &recordingClass{booked: []booking.Booked{{Workload: l.workload("sweep"), Holding: holding}}}
+	})
+	l.submit(reservedFor("pair", 2, 0))
+	l.expect("pair", kueue.CheckStatePending, "")
+
+	// Pods that have a node need no second one.
+	l.admit("sweep")
+	for _, node := range []string{"n3", "n4"} {
+		l.create(builders.Pod("sweep", node).Requests("nvidia.com/gpu", "8").Annotation(kueue.WorkloadAnnotation, "sweep").Node(node).Obj())
+	}
+	l.submit(reservedFor("single", 1, 0))
+	l.expect("single", kueue.CheckStateReady, "")
 }

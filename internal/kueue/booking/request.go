@@ -33,7 +33,8 @@ func ForRequest(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*corev
 }
 
 // ForWorkload is ForRequest for a request that Kueue has made for a workload, which may be nil. Kueue announces all pods of an elastic job
-// that has grown. The booking leaves out those that were started before, and those that the job does not want or have any more.
+// that has grown. The booking leaves out those that were started before, those that the job does not want or have any more, and those
+// beyond its minimum.
 func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*corev1.Pod, wl *kueue.Workload, started map[string]int32) OfRequest {
 	owner := metav1.OwnerReference{
 		APIVersion: autoscalingv1.SchemeGroupVersion.String(), Kind: "ProvisioningRequest", Name: pr.Name, UID: pr.UID,
@@ -42,6 +43,9 @@ func ForWorkload(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*core
 	deleted := deletedPods(c, pr, wl)
 	for i := range sets {
 		sets[i].Count = max(0, sets[i].Count-started[sets[i].Name]-unwanted(wl, sets[i].Name)-deleted[sets[i].Name])
+		if spec := podsets.Named(wl, sets[i].Name); spec != nil && !placedByKueue(wl, spec) {
+			sets[i].Count -= podsets.Optional(wl, spec, sets[i].Count)
+		}
 	}
 	b := New(c, pr.Namespace, owner, "", "", sets, pods)
 	b.merged = mergedText(pr, wl)

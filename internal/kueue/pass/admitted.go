@@ -136,11 +136,13 @@ func (r *round) returnsSoon(known *kueue.Workload) bool {
 
 // holdBooked takes the capacity that the class has booked.
 func (r *round) holdBooked(world assess.World) {
-	for _, b := range r.booked {
+	read := make([]assess.Workload, len(r.booked))
+	for i, b := range r.booked {
 		var w assess.Workload
 		if b.Workload != nil && workloads.Reserved(b.Workload) {
 			w = r.cluster.workload(b.Workload, checkOf(r.cluster, &flavorfallback.Course{Class: true}), &kueue.AdmissionCheckState{})
 		}
+		read[i] = w
 		if resumes(&w, r.now) {
 			contest(&w, world)
 		}
@@ -154,6 +156,9 @@ func (r *round) holdBooked(world assess.World) {
 		if b.Workload != nil {
 			r.noteUnused(b.Workload, unusedHold{nodes: nodefit.NodesOf(held), until: b.Expires})
 		}
+	}
+	for i, b := range r.booked { // last, as these pods would take the nodes of other bookings
+		r.holdBeyondBooking(&read[i], b, world)
 	}
 }
 

@@ -122,6 +122,6 @@ func (t *turn) promise(d *Decision) {
 	if len(d.Nodes) > 0 {
 		t.round.Ledger.Promise(ledger.Promise{Key: t.w.Key, Nodes: d.Nodes, Since: t.world.Now})
 	}
-	t.holdOptional()
+	holdOptional(&t.w, 0, t.world)
 	d.Updates = assess.WritePromise(d.Updates, t.check, &t.w, d.Nodes)
 }

@@ -157,6 +157,7 @@ func (t *turn) pursueRequest(together bool) Decision {
 		d.options = messages.FlavorLine(flavorOfVariant(t.object), a.Text)
 	}
 	if booked {
+		holdOptional(&t.w, 0, t.world)
 		return d
 	}
 	return t.afterLastAttempt(d)

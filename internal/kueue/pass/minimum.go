@@ -1,56 +1,77 @@
 package pass
 
 import (
+	"slices"
 	"time"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 	"github.com/drover-sh/drover/internal/kueue/shares"
 )
 
-// This file has the jobs that accept fewer pods than they have. The check waits only for their minimum. It cannot lower the count that Kueue
-// has assigned, so the other pods are created, too, and ask for nodes themselves.
+// This file has the jobs that accept fewer pods than they have. The check and the class wait only for their minimum. They cannot lower the count
+// that Kueue has assigned, so the other pods are created, too, and ask for nodes themselves.
 
 // shrinking is how long a workload waits for all of its pods if its quota follows the stock. If a launch fails meanwhile, the quota falls,
 // and Kueue admits the job again with fewer pods. That is better than pods that stay pending.
 const shrinking = time.Minute
 
-// countMinimum reduces the pod sets of a waiting workload to their minCount. A gang needs all of its pods, Kueue places all pods of a flavor
-// with a topology, and the dispatcher has reserved stock for all.
-func (c *cluster) countMinimum(w *assess.Workload, wl *kueue.Workload, queue string) {
+// mayShrink reports whether a workload of the check still waits for all of its pods.
+func (c *cluster) mayShrink(w *assess.Workload, queue string) bool {
 	follows := c.queues[queue] != nil && c.queues[queue].Annotations[shares.AnnotationFollows] == "true"
-	mayShrink := follows && w.Retries == 0 && c.Now.Sub(w.Reserved) < shrinking
-	if w.Dispatched || mayShrink {
-		return
-	}
+	return follows && w.Retries == 0 && c.Now.Sub(w.Reserved) < shrinking
+}
+
+// countMinimum reduces the pod sets of a waiting workload to their minCount. In a flavor with a topology, Kueue needs a place for all pods.
+func countMinimum(w *assess.Workload, wl *kueue.Workload) {
 	for i := range w.PodSets {
-		set := &w.PodSets[i]
-		spec := podsets.Named(wl, set.Name)
-		if spec.MinCount == nil || set.Gang() || set.PlacedByKueue {
-			continue
+		if set := &w.PodSets[i]; !set.PlacedByKueue {
+			set.Optional = podsets.Optional(wl, podsets.Named(wl, set.Name), set.Count)
+			set.Count -= set.Optional
 		}
-		set.Optional = max(0, set.Count-max(*spec.MinCount, 1))
-		set.Count -= set.Optional
 	}
 }
 
-// holdOptional takes the capacity that the further pods of a workload will use, which has just passed. Later passes do that in holdAdmitted.
-func (t *turn) holdOptional() {
+// holdOptional takes the capacity that the further pods of a workload will use, except for so many that have a node. Once the workload has
+// passed and has no booking, holdAdmitted does that.
+func holdOptional(w *assess.Workload, bound int32, world assess.World) {
 	var further []nodefit.PodSet
-	for _, set := range t.w.Concerned() {
-		if set.Optional > 0 {
-			pods := set.OnNodes(t.w.Config.AtomicProvisioning)
-			pods.Count = set.Optional
+	for _, set := range w.Concerned() { // Kueue allows a minimum in only one
+		if set.Optional > bound {
+			pods := set.OnNodes(w.Config.AtomicProvisioning)
+			pods.Count = set.Optional - bound
 			further = append(further, pods)
 		}
 	}
 	if len(further) == 0 {
 		return
 	}
-	withoutPromise := t.w
+	withoutPromise := *w
 	withoutPromise.Key += "/optional" // the promised nodes are for the minimum
-	assess.NewHolder(&withoutPromise, further, t.world).HoldAll()
+	assess.NewHolder(&withoutPromise, further, world).HoldAll()
+}
+
+// holdBeyondBooking is holdOptional for a workload whose minimum the class has booked.
+func (r *round) holdBeyondBooking(w *assess.Workload, b booking.Booked, world assess.World) {
+	if !slices.ContainsFunc(w.PodSets, func(set assess.PodSet) bool { return set.Optional > 0 }) {
+		return
+	}
+	var bound int32
+	for _, pod := range r.cluster.podsByWorkload()[w.UID] {
+		if pod.Spec.NodeName != "" {
+			bound++
+		}
+	}
+	// Those of the minimum that the booking holds no more are among them.
+	for _, set := range w.Concerned() {
+		bound -= set.Count
+	}
+	for _, set := range b.PodSets {
+		bound += set.Count
+	}
+	holdOptional(w, max(0, bound), world)
 }

@@ -66,8 +66,8 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 	if !passed && !w.Running {
 		c.countRemaining(&w, wl, sets)
 	}
-	if ofCheck && !passed {
-		c.countMinimum(&w, wl, string(admission.ClusterQueue))
+	if !passed && (!ofCheck || !c.mayShrink(&w, string(admission.ClusterQueue))) {
+		countMinimum(&w, wl)
 	}
 	if ofCheck { // a ProvisioningRequest has all pod sets
 		w.SetStages(c.Stages[wl.UID].Sets)
