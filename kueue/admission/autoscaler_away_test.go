@@ -60,3 +60,16 @@ func TestWithoutTheAutoscalerAWorkloadMovesToAFlavorWithFreeNodes(t *testing.T) 
 	r.settle("w")
 	r.is("w", "admitted in c", 1)
 }
+
+func TestWithoutAnyOfferingNoAcknowledgementIsAwaited(t *testing.T) {
+	l := newTimeline(t, provisionMode, exact, 0)
+	l.remove(theHint(0))
+	l.ready(1)
+	l.submit(reservedFor("w", 1, 0))
+	l.expect("w", kueue.CheckStateReady, "1 node is Ready")
+
+	r, pr, _ := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 1})
+	r.add(t, h100("machine"))
+	r.pass(t)
+	r.expectProvisioned(t, pr, metav1.ConditionTrue)
+}

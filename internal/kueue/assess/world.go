@@ -31,9 +31,9 @@ type World struct {
 // Matching returns the hints with nodes on which the pods of a set could run, whatever their size.
 func (w *World) Matching(set *PodSet) []*Hint { return newStock(nil, *w).matching(set) }
 
-// AutoscalerIsAway reports whether all hints are stale for a workload. Then no node is launched, and none is reclaimed.
+// AutoscalerIsAway reports whether no hint is fresh for a workload. Then no node is launched, and none is reclaimed.
 func (w *World) AutoscalerIsAway(of *Workload) bool {
-	return len(w.Hints) > 0 && !slices.ContainsFunc(w.Hints, func(h Hint) bool { return h.Fresh(w.Now, of.Config.StaleAfter.Duration) })
+	return !slices.ContainsFunc(w.Hints, func(h Hint) bool { return h.Fresh(w.Now, of.Config.StaleAfter.Duration) })
 }
 
 // DependsOnDoubted reports whether the assessment holds only if the counts are up to date.
