@@ -53,8 +53,9 @@ type Result struct {
 	Reason, Text string
 	// Notes are the parts of Text that name a cause other than too few nodes.
 	Notes string
-	// MissingLabel is a label that the new nodes need, and that no offering has; empty if there is none. Explain sets it.
-	MissingLabel string
+	// MissingLabel is a label that the new nodes need, and that no matching offering has; empty if there is none. LackedBy are the words
+	// for these offerings. Explain sets both.
+	MissingLabel, LackedBy string
 
 	// Nodes are the new nodes by hint, and Room is the room on existing and upcoming nodes, for as many pods as have found any.
 	Nodes map[string]int32
@@ -160,7 +161,8 @@ func (a *Result) Explain(w *Workload, world World) {
 	a.AddNote(taintNote(w, a, world))
 	a.MissingLabel = missingLabel(w, a, world)
 	if a.MissingLabel != "" {
-		a.AddNote("; its topology needs the node label " + a.MissingLabel + ", which no offering has")
+		a.LackedBy = world.offeringsWithout(a.MissingLabel)
+		a.AddNote("; its topology needs the node label " + a.MissingLabel + ", which no " + a.LackedBy + " has")
 	}
 }
 

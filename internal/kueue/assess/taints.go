@@ -8,7 +8,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/capacity/nodetaints"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/describe"
 	"github.com/drover-sh/drover/internal/kueue/dra"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 )
@@ -38,13 +40,14 @@ func (p *PodSet) untolerated(taints []corev1.Taint) *corev1.Taint {
 // taintOfOffering returns a taint of a hint that suits the pods otherwise, and the name of the hint. If no other hint matches, the size
 // does not matter, as the message would blame the labels.
 func taintOfOffering(set *PodSet, reason string, world World) (*corev1.Taint, string) {
+	advisable := world.adviceFor(set)
 	for i := range world.Hints {
 		h := &world.Hints[i]
 		if len(h.Template.Taints) == 0 || !meets(&h.Template, &set.Profile) {
 			continue
 		}
 		taint := set.untolerated(h.Template.Taints)
-		if taint != nil && (reason == ReasonNoOffering || dra.LargeEnough(h.Node(), &set.Profile)) {
+		if taint != nil && (reason == ReasonNoOffering || dra.LargeEnough(h.Node(), &set.Profile)) && advisable(h.Template.Taints) {
 			return taint, h.Name
 		}
 	}
@@ -53,17 +56,52 @@ func taintOfOffering(set *PodSet, reason string, world World) (*corev1.Taint, st
 
 // taintOfNode returns a taint of a Ready node that has room for a pod, and the words for that node.
 func taintOfNode(w *Workload, set *PodSet, world World) (*corev1.Taint, string) {
+	advisable := world.adviceFor(set)
 	tolerant := nodefit.PodSet{Profile: set.Profile}
 	tolerant.Profile.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
 	for _, n := range world.Taken.For(w.StrictQueue, []nodefit.PodSet{tolerant}).Ready().Members() {
-		if taint := set.untolerated(n.Taints); taint != nil && !slices.ContainsFunc(n.Taints, isTemporary) {
+		if taint := set.untolerated(n.Taints); taint != nil && advisable(n.Taints) {
 			return taint, "node " + n.Name
 		}
 	}
 	return nil, ""
 }
 
-// isTemporary reports whether Kubernetes or Drover has set a taint for the state of a node. No flavor should tolerate it.
-func isTemporary(t corev1.Taint) bool {
-	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, fleetv1alpha1.GroupName+"/")
+// adviceFor returns a function that reports whether the flavor of a set should tolerate all taints of a node.
+func (w *World) adviceFor(set *PodSet) func([]corev1.Taint) bool {
+	keepsOut := map[string]bool{}
+	return func(taints []corev1.Taint) bool {
+		return !slices.ContainsFunc(taints, func(t corev1.Taint) bool {
+			if _, known := keepsOut[t.Key]; !known {
+				keepsOut[t.Key] = isOfSystem(t) || w.isForOtherPods(corev1.ResourceName(t.Key), set)
+			}
+			return keepsOut[t.Key] && set.untolerated([]corev1.Taint{t}) != nil
+		})
+	}
+}
+
+// isOfSystem reports whether a taint shows the state of a node, or keeps it for the control plane.
+func isOfSystem(t corev1.Taint) bool {
+	return nodetaints.IsTemporary(t) || strings.HasPrefix(t.Key, fleetv1alpha1.GroupName+"/") ||
+		t.Key == "node-role.kubernetes.io/control-plane" || t.Key == "node-role.kubernetes.io/master"
+}
+
+// isForOtherPods reports whether a name is a device that the pods do not request, and they match nodes or offerings without it. If they match
+// none, the device's taint is the reason why they wait. Pods with claims may use any device.
+func (w *World) isForOtherPods(name corev1.ResourceName, set *PodSet) bool {
+	if !describe.IsDevice(name) || set.Profile.Resources[name] > 0 || set.Profile.Devices != nil {
+		return false
+	}
+	var exists, hasOthers bool
+	for i := range w.Nodes {
+		has := w.Nodes[i].Allocatable[name] > 0
+		exists = exists || has
+		hasOthers = hasOthers || (!has && set.Profile.MatchesLabels(w.Nodes[i].Labels))
+	}
+	for i := range w.Hints {
+		has := w.Hints[i].Template.Allocatable[name] > 0
+		exists = exists || has
+		hasOthers = hasOthers || (!has && meets(&w.Hints[i].Template, &set.Profile))
+	}
+	return exists && hasOthers
 }

@@ -59,3 +59,12 @@ func (w *World) newNodesLack(key string, set *PodSet) bool {
 		return exists.Matches(n.Labels) && podneeds.IsManaged(n.Labels) && set.Profile.MatchesLabels(n.Labels)
 	})
 }
+
+// offeringsWithout returns Result.LackedBy.
+func (w *World) offeringsWithout(key string) string {
+	exists := capacity.Requirement{Key: key, Operator: capacity.OperatorExists}
+	if slices.ContainsFunc(w.Hints, func(h Hint) bool { return h.Template.CouldMeet(exists) }) {
+		return "matching offering"
+	}
+	return "offering"
+}

@@ -73,6 +73,8 @@ type cluster struct {
 	deviceTaints func() []corev1.Taint
 	// bare returns the world without any workload of Kueue.
 	bare func() assess.World
+	// unheld returns the Ready nodes with the room that their pods leave.
+	unheld func() []*fit.Node
 	// emptied returns the Ready nodes with only the pods of services.
 	emptied func() []*fit.Node
 	unused  unusedHolds
@@ -92,6 +94,7 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	c.podsByWorkload = sync.OnceValue(c.indexPodsByWorkload)
 	c.podsByNode = sync.OnceValue(c.indexPodsByNode)
 	c.elastic = podsets.NewElastic(s.Pods, func(key types.NamespacedName) *kueue.Workload { return c.workloadByName()[key] })
+	c.unheld = sync.OnceValue(func() []*fit.Node { return c.Room(booking.IsReady).Members() })
 	c.emptied = sync.OnceValue(func() []*fit.Node { return c.readyWith(c.owners().IsService) })
 	c.bare = sync.OnceValue(func() assess.World { return c.worldWith(c.readyWith(c.outlastsKueue)) })
 	c.readHints(m.launches)

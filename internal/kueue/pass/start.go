@@ -93,7 +93,9 @@ func (it *waiter) otherCheck() string {
 
 const tooManyText = "too many workloads come before it"
 
-func noLabelText(a *assess.Result) string { return "no offering has the label " + a.MissingLabel }
+func noLabelText(a *assess.Result) string {
+	return "no " + a.LackedBy + " has the label " + a.MissingLabel
+}
 
 // findSlot books the workload, and returns its slot, or why that is unknown.
 func (t *turn) findSlot() (slot timeline.Slot, unknown string) {

@@ -40,7 +40,7 @@ type unusedHold struct {
 type unusedHolds struct {
 	// all are those of admitted workloads, and ofLaunches those of the waiting ones that have had their turn.
 	all, ofLaunches []unusedHold
-	// suitable has the names of the Ready nodes that could run a kind of pod.
+	// suitable has the names of the Ready nodes that would have room for a kind of pod if nothing were held.
 	suitable map[string]sets.Set[string]
 }
 
@@ -127,7 +127,7 @@ func (c *cluster) holdOnStock(hints []*assess.Hint) *unusedHold {
 	return nil
 }
 
-// holdOn returns the first of the holds on a node that could run one of the pods; nil if there is none.
+// holdOn returns the first of the holds on a node that would have room for one of the pods otherwise; nil if there is none.
 func (c *cluster) holdOn(holds []unusedHold, pods []nodefit.PodSet) *unusedHold {
 	if len(holds) == 0 {
 		return nil
@@ -145,7 +145,7 @@ func (c *cluster) suitableFor(pods []nodefit.PodSet) sets.Set[string] {
 	kind := nodefit.KindOf(pods)
 	if c.unused.suitable[kind] == nil {
 		c.unused.suitable[kind] = sets.New[string]()
-		for _, n := range c.emptied() {
+		for _, n := range c.unheld() {
 			if nodefit.Suits(n, pods) {
 				c.unused.suitable[kind].Insert(n.Name)
 			}
