@@ -1,9 +1,11 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -12,11 +14,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	clocktesting "k8s.io/utils/clock/testing"
@@ -36,6 +40,8 @@ type plainCache struct {
 	writes sync.Mutex
 	// objects are by the name of their type, then by namespace and name.
 	objects map[string]map[client.ObjectKey]client.Object
+	// sorted makes it list by name, so that a run can be repeated.
+	sorted bool
 }
 
 func (c *plainCache) put(o client.Object) error {
@@ -50,8 +56,23 @@ func (c *plainCache) put(o client.Object) error {
 	return nil
 }
 
-func (c *plainCache) Get(_ context.Context, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
-	reflect.ValueOf(o).Elem().Set(reflect.ValueOf(c.objects[reflect.TypeOf(o).Elem().Name()][key].DeepCopyObject()).Elem())
+func (c *plainCache) Get(_ context.Context, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+	kind := reflect.TypeOf(o).Elem().Name()
+	var found runtime.Object = c.objects[kind][key]
+	if found == nil {
+		return apierrors.NewNotFound(schema.GroupResource{Resource: kind}, key.Name)
+	}
+	if new(client.GetOptions).ApplyOptions(opts).UnsafeDisableDeepCopy == nil {
+		found = found.DeepCopyObject()
+	}
+	reflect.ValueOf(o).Elem().Set(reflect.ValueOf(found).Elem())
+	return nil
+}
+
+func (c *plainCache) Delete(_ context.Context, o client.Object, _ ...client.DeleteOption) error {
+	c.writes.Lock()
+	defer c.writes.Unlock()
+	delete(c.objects[reflect.TypeOf(o).Elem().Name()], client.ObjectKeyFromObject(o))
 	return nil
 }
 
@@ -67,6 +88,11 @@ func (c *plainCache) List(_ context.Context, list client.ObjectList, opts ...cli
 		default:
 			items = append(items, item.DeepCopyObject())
 		}
+	}
+	if c.sorted {
+		slices.SortFunc(items, func(a, b runtime.Object) int {
+			return cmp.Compare(a.(client.Object).GetName(), b.(client.Object).GetName())
+		})
 	}
 	return apimeta.SetList(list, items)
 }
