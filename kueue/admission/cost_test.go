@@ -40,6 +40,7 @@ type plainCache struct {
 	writes sync.Mutex
 	// objects are by the name of their type, then by namespace and name.
 	objects map[string]map[client.ObjectKey]client.Object
+	version int
 	// sorted makes it list by name, so that a run can be repeated.
 	sorted bool
 }
@@ -51,7 +52,8 @@ func (c *plainCache) put(o client.Object) error {
 	if c.objects[kind] == nil {
 		c.objects[kind] = map[client.ObjectKey]client.Object{}
 	}
-	o.SetResourceVersion(o.GetResourceVersion() + "1")
+	c.version++
+	o.SetResourceVersion(fmt.Sprint(c.version))
 	c.objects[kind][client.ObjectKeyFromObject(o)] = o.DeepCopyObject().(client.Object)
 	return nil
 }

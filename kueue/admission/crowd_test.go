@@ -198,12 +198,14 @@ func (c *crowd) pass() ctrl.Result {
 	return result
 }
 
-// objectsOf returns the objects of a kind, sorted by name. They must not be changed.
+// objectsOf returns the objects of a kind, sorted. They must not be changed.
 func objectsOf[T client.Object](c *crowd, kind string) (out []T) {
 	for _, o := range c.cache.objects[kind] {
 		out = append(out, o.(T))
 	}
-	slices.SortFunc(out, func(a, b T) int { return cmp.Compare(a.GetName(), b.GetName()) })
+	slices.SortFunc(out, func(a, b T) int {
+		return cmp.Or(cmp.Compare(a.GetName(), b.GetName()), cmp.Compare(a.GetNamespace(), b.GetNamespace()))
+	})
 	return out
 }
 

@@ -17,6 +17,9 @@ func (p Profile) ID() string {
 	return p.Canonical().id()
 }
 
+// Key is a cheaper ID for the keys of caches. Profiles with equal keys have equal IDs, and canonical ones with equal IDs have equal keys.
+func (p Profile) Key() string { return p.id() }
+
 // id is ID for a canonical profile.
 func (p Profile) id() string {
 	e := make(digest.Encoder, 0, 512)

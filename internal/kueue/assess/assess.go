@@ -87,8 +87,10 @@ func Of(w *Workload, world World) Result { return WithLaunch(w, world, false) }
 
 // WithLaunch is Of for a workload that may have a launch. Then upcoming nodes count, too, and no stock is certain.
 func WithLaunch(w *Workload, world World, launched bool) Result {
-	assess := func(stage *Workload) Result { return ofStage(stage, world, launched) }
-	return withStages(w, assess(w), assess)
+	return ask(&world, w, question{topic: "capacity", launched: launched}, func() *Result {
+		assess := func(stage *Workload) Result { return ofStage(stage, world, launched) }
+		return new(withStages(w, assess(w), assess))
+	}).copyFor(w)
 }
 
 // ofStage assesses the concerned pod sets.

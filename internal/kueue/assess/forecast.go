@@ -15,13 +15,20 @@ type Prospect struct {
 	// ready is how many pods would have room on existing and upcoming nodes.
 	ready int32
 	// closed are the kinds of pods whose nodes such a workload has closed.
-	closed map[string]bool
+	closed map[closedKind]bool
+}
+
+type closedKind struct {
+	queue, pods string
+	priority    int32
 }
 
 // Forecast is the world when some pods have ended, with the prospects in it by shape.
 type Forecast struct {
 	world     func() World
 	prospects map[string]*Prospect
+	// answers spare most workloads the key of their prospect.
+	answers Answers
 }
 
 // NewForecast returns a forecast, which calls world when it is first needed.
@@ -31,6 +38,12 @@ func NewForecast(world func() World) *Forecast {
 
 // Of returns the prospect of a workload of a check.
 func (f *Forecast) Of(check string, w *Workload) *Prospect {
+	f.answers.key = f.answers.key[:0]
+	f.answers.key.Text(check)
+	return remember(&f.answers, w, basis{}, func() *Prospect { return f.prospectOf(check, w) })
+}
+
+func (f *Forecast) prospectOf(check string, w *Workload) *Prospect {
 	shape := fmt.Sprint(check, w.Dispatched, w.PodsMissing)
 	units := UnitsOf(w.Concerned())
 	for _, stage := range w.Stages {
@@ -45,7 +58,7 @@ func (f *Forecast) Of(check string, w *Workload) *Prospect {
 	}
 	if f.prospects[shape] == nil {
 		a := Of(w, f.world())
-		f.prospects[shape] = &Prospect{Outlook: a.Outlook, ready: a.Ready, closed: map[string]bool{}}
+		f.prospects[shape] = &Prospect{Outlook: a.Outlook, ready: a.Ready, closed: map[closedKind]bool{}}
 	}
 	return f.prospects[shape]
 }
@@ -64,7 +77,8 @@ func CloseIn(queue, check string, w *Workload, a *Result, world World) {
 	closure := ledger.Closure{Queue: queue, Priority: w.PodPriority, Until: a.LendsUntil}
 	lacking := w.ForRoom(a.Lacking)
 	then := world.Emptied.Of(check, w)
-	if kind := fmt.Sprintln(queue, w.PodPriority, nodefit.KindOf(lacking)); !then.closed[kind] {
+	kind := closedKind{queue: queue, priority: w.PodPriority, pods: nodefit.KindOf(lacking)}
+	if !then.closed[kind] {
 		then.closed[kind] = true
 		for _, n := range world.Emptied.world().Taken.For("", lacking).Ready().Members() {
 			closure.Nodes = append(closure.Nodes, n.Name)

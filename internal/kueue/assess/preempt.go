@@ -21,6 +21,14 @@ func AfterOthers(w *Workload, a *Result, world World) *Result {
 	if a.Launch == Declined || a.Reason == ReasonLaunchTimeout {
 		world.Hints = nil // the launch has shown that the counts do not help
 	}
+	then := ask(&world, w, question{topic: "after others"}, func() *Result { return afterOthers(w, world) })
+	if then == nil {
+		return nil
+	}
+	return new(then.copyFor(w))
+}
+
+func afterOthers(w *Workload, world World) *Result {
 	need := w.Needs()
 	if then := attemptOn(ledger.Victims{}, w, world); then != nil {
 		then.Outlook = NoCapacity

@@ -23,7 +23,11 @@ func taintNote(w *Workload, a *Result, world World) string {
 		return ""
 	}
 	set := a.Lacking[0]
-	taint, of := taintOfOffering(set, a.Reason, world)
+	return ask(&world, w, question{topic: "taint", set: set.Name, about: a.Reason}, func() string { return describeTaint(w, set, a.Reason, world) })
+}
+
+func describeTaint(w *Workload, set *PodSet, reason string, world World) string {
+	taint, of := taintOfOffering(set, reason, world)
 	if taint == nil {
 		taint, of = taintOfNode(w, set, world)
 	}

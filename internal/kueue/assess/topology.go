@@ -17,7 +17,8 @@ import (
 func missingLabel(w *Workload, a *Result, world World) string {
 	for _, set := range w.Concerned() {
 		for _, key := range set.topologyLabels() {
-			if !a.hasRoomWith(key, set) && world.newNodesLack(key, set) {
+			newNodesLack := func() bool { return world.newNodesLack(key, set) }
+			if !a.hasRoomWith(key, set) && ask(&world, w, question{topic: "label", set: set.Name, about: key}, newNodesLack) {
 				return key
 			}
 		}

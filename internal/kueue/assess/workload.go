@@ -55,6 +55,9 @@ type PodSet struct {
 	Optional int32
 	// UnusableVolume says why no pod of the set can start.
 	UnusableVolume string
+
+	// sealed is nil before Seal.
+	sealed *sealed
 }
 
 // nested reports whether the pods have to share domains on several levels, such as each slice a rack and all of them a zone.
@@ -64,12 +67,21 @@ func (p *PodSet) nested() bool {
 
 // OnNodes returns the pod set for placement on existing nodes.
 func (p *PodSet) OnNodes(policy fleetv1alpha1.AtomicProvisioningPolicy) nodefit.PodSet {
-	profile := p.Profile
-	profile.Tolerations = slices.Concat(profile.Tolerations, p.Extra)
+	profile := p.profileOnNodes()
 	if profile.Group != nil && policy != fleetv1alpha1.AtomicWaive {
 		profile = profile.WithMinCount(p.Count)
 	}
-	return nodefit.PodSet{Name: p.Name, Profile: profile.Canonical(), Count: p.Count, Slices: p.Slices, Spread: p.Spread}
+	return nodefit.PodSet{Name: p.Name, Profile: profile, Count: p.Count, Slices: p.Slices, Spread: p.Spread}
+}
+
+// profileOnNodes returns the canonical profile with the extra tolerations.
+func (p *PodSet) profileOnNodes() podneeds.Profile {
+	if p.sealed != nil {
+		return p.sealed.onNodes
+	}
+	profile := p.Profile
+	profile.Tolerations = slices.Concat(profile.Tolerations, p.Extra)
+	return profile.Canonical()
 }
 
 // OnHint returns a pod of the set for placement on nodes of a matching hint.
@@ -100,7 +112,7 @@ func (w *Workload) Concerned() []*PodSet {
 	return out
 }
 
-// Workload is a workload with quota reserved.
+// Workload is a workload with quota reserved. A field that an assessment reads has to be in encodeShape.
 type Workload struct {
 	// Key identifies the workload and the check.
 	Key string

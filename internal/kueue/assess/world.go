@@ -24,6 +24,8 @@ type World struct {
 	Taken *ledger.Snapshot
 	// Emptied has only the pods of services.
 	Emptied *Forecast
+	// Answers may be nil. Copies of a world that share them may differ only in Taken and Hints.
+	Answers *Answers
 	// wary: stock that is in doubt counts as taken.
 	wary bool
 }

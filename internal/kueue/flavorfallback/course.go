@@ -74,6 +74,18 @@ func Of(wl *kueue.Workload) (c Course) {
 	return c
 }
 
+// Clone returns a copy that may be changed.
+func (c *Course) Clone() Course {
+	out := *c
+	out.Failed = maps.Clone(c.Failed)
+	out.NoQuota = maps.Clone(c.NoQuota)
+	out.InVain = slices.Clip(c.InVain)
+	if c.Move != nil {
+		out.Move = new(*c.Move)
+	}
+	return out
+}
+
 // OwnRestriction returns what the user has written to Kueue's annotation; nil: nothing.
 func OwnRestriction(wl *kueue.Workload) *string {
 	if m := Of(wl).Move; m != nil {
@@ -104,9 +116,8 @@ func Set(wl *kueue.Workload, c Course) {
 	}
 }
 
-// Continued returns the course of a workload that has quota, brought up to date with its admission.
-func Continued(wl *kueue.Workload, check string, class bool) Course {
-	c := Of(wl)
+// Continued returns the course of a workload that has quota, brought up to date with its admission. c is the result of Of.
+func Continued(c Course, wl *kueue.Workload, check string, class bool) Course {
 	c.LocalQueue = wl.Spec.QueueName
 	c.Queue = string(wl.Status.Admission.ClusterQueue)
 	c.Check = check

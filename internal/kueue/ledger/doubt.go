@@ -71,6 +71,7 @@ func (s *Snapshot) keepInDoubt(d doubt) {
 // Doubt puts nodes of a hint in doubt for the rest of the pass. until is when that is expected to end.
 func (s *Snapshot) Doubt(hint string, nodes int32, until time.Time) {
 	s.doubted[hint] += int64(nodes)
+	s.ledger.changes++
 	if s.settled.IsZero() || until.Before(s.settled) {
 		s.settled = until
 	}

@@ -23,6 +23,8 @@ type Promise struct {
 type Ledger struct {
 	promises map[string]*Promise
 	promised Stock // the sum of the promises
+	// changes counts the changes of what is taken, in the ledger and in its snapshots.
+	changes  int
 	accounts map[string]*account
 	upcoming map[string]string // the last argument of Observe
 	// launches is the stock that each owner has last needed for a launch, and doubts what they have stopped needing.
@@ -51,6 +53,7 @@ func (l *Ledger) Promise(p Promise) {
 	l.promises[p.Key] = &p
 	for hint, n := range p.Nodes {
 		l.promised[hint] += n
+		l.changes++
 	}
 }
 
@@ -59,6 +62,7 @@ func (l *Ledger) Release(key string) {
 	p, _ := l.Get(key)
 	for hint, n := range p.Nodes {
 		l.promised[hint] -= n
+		l.changes++
 	}
 	delete(l.promises, key)
 }

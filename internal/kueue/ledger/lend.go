@@ -28,6 +28,9 @@ func (s *Snapshot) EndingBy(end time.Time) *Snapshot {
 	return &Snapshot{taken: s.taken, ends: s.loanEnds[i]} // views with the same end share their candidates
 }
 
+// BorrowsUntil returns the time by which the pods that see the snapshot are gone, rounded up to the end of a loan; zero: they borrow nothing.
+func (s *Snapshot) BorrowsUntil() time.Time { return s.ends }
+
 // Lends reports whether a hold or a closure has an end.
 func (s *Snapshot) Lends() bool { return len(s.loanEnds) > 0 }
 
@@ -66,6 +69,14 @@ func (s *Snapshot) lend(h *Hold) {
 // seen returns a node with the room that the pods may use.
 func (s *Snapshot) seen(n *fit.Node) *fit.Node {
 	if l := s.loans[n]; l != nil && s.borrows(l.until) {
+		return l.node
+	}
+	return n
+}
+
+// withoutLoans returns a node with the most room that any pods may use.
+func (s *Snapshot) withoutLoans(n *fit.Node) *fit.Node {
+	if l := s.loans[n]; l != nil {
 		return l.node
 	}
 	return n

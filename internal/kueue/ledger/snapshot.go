@@ -142,8 +142,31 @@ func (l *Ledger) Begin(nodes Nodes, now time.Time) *Snapshot {
 	return s
 }
 
+// Version is equal for two moments of a pass only if no capacity was taken, closed, contested or put in doubt between them.
+type Version struct {
+	of      *taken
+	changes int
+}
+
+// Version returns the present version.
+func (s *Snapshot) Version() Version { return Version{of: s.taken, changes: s.ledger.changes} }
+
+// takesNothing is true for most holds of a long queue.
+func (h *Hold) takesNothing() bool {
+	for _, n := range h.Stock {
+		if n != 0 {
+			return false
+		}
+	}
+	return len(h.Opened) == 0 && len(nodefit.Shares(h.Room)) == 0
+}
+
 // Add takes the capacity of a hold for the rest of the pass.
 func (s *Snapshot) Add(h Hold) {
+	if h.takesNothing() {
+		return
+	}
+	s.ledger.changes++
 	s.holds = append(s.holds, h)
 	s.lend(&h)
 	for hint, n := range h.Stock {
@@ -182,18 +205,23 @@ func (s *Snapshot) takeReady(from *pool, h *Hold) {
 
 // Close applies a closure for the rest of the pass.
 func (s *Snapshot) Close(c Closure) {
-	s.noteLoan(c.Until)
 	for _, name := range c.Nodes {
 		key := inQueue{queue: c.Queue, name: name}
 		first, isClosed := s.closedNodes[key]
 		if !isClosed {
+			s.noteLoan(c.Until)
 			first = closed{priority: c.Priority, until: c.Until}
 		}
-		s.closedNodes[key] = closed{priority: max(first.priority, c.Priority), until: first.until}
+		if !isClosed || c.Priority > first.priority {
+			s.closedNodes[key] = closed{priority: c.Priority, until: first.until}
+			s.ledger.changes++
+		}
 	}
 	for _, name := range c.Hints {
 		if _, isClosed := s.closedHints[inQueue{queue: c.Queue, name: name}]; !isClosed {
 			s.closedHints[inQueue{queue: c.Queue, name: name}] = c.Until
+			s.noteLoan(c.Until)
+			s.ledger.changes++
 		}
 	}
 }
@@ -207,7 +235,12 @@ func (s *Snapshot) Closed(hint, queue string) bool {
 }
 
 // Contest notes that later workloads may request nodes of a hint only if there are enough for them.
-func (s *Snapshot) Contest(hint string) { s.contested.Insert(hint) }
+func (s *Snapshot) Contest(hint string) {
+	if !s.contested.Has(hint) {
+		s.contested.Insert(hint)
+		s.ledger.changes++
+	}
+}
 
 // Contested reports whether a hint is contested, or closed to the workloads of a queue.
 func (s *Snapshot) Contested(hint, queue string) bool {

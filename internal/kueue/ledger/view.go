@@ -37,7 +37,7 @@ const (
 // snapshot again. To keep the room, then call Snapshot.Add.
 type View struct {
 	snapshot *Snapshot
-	sets     []nodefit.PodSet
+	suits    func(*fit.Node) bool
 	key      viewKey
 }
 
@@ -49,7 +49,7 @@ type viewKey struct {
 
 // For returns the view of a workload. The closures of the queue apply to it, besides those for all.
 func (s *Snapshot) For(queue string, sets []nodefit.PodSet) View {
-	return View{snapshot: s, sets: sets, key: viewKey{queue: queue, pods: nodefit.KindOf(sets), ends: s.ends}}
+	return View{snapshot: s, suits: nodefit.Suiting(sets), key: viewKey{queue: queue, pods: nodefit.KindOf(sets), ends: s.ends}}
 }
 
 // Ready returns the room on Ready nodes.
@@ -100,15 +100,36 @@ func (v View) room(pools ...*pool) *nodefit.Room {
 	var nodes []*fit.Node
 	for _, p := range pools {
 		c := p.candidates[v.key]
-		c.nodes = append(c.nodes, p.nodes[c.seen:]...)
+		c.nodes = slices.DeleteFunc(append(c.nodes, v.suitable(p, c.seen)...), func(n *fit.Node) bool {
+			return v.closed(n, p.priority) || !v.suits(v.snapshot.seen(n))
+		})
 		c.seen = len(p.nodes)
-		c.nodes = slices.DeleteFunc(c.nodes, func(n *fit.Node) bool { return !nodefit.Suits(v.snapshot.seen(n), v.sets) || v.closed(n, p.priority) })
 		p.candidates[v.key] = c
 		for _, n := range c.nodes {
 			nodes = append(nodes, v.snapshot.seen(n))
 		}
 	}
 	return nodefit.Of(nodes)
+}
+
+// suitable returns the nodes of a pool, from an index on, that may have room for the pods in some view. Views that differ only in their
+// queue and their end share this first look at the nodes.
+func (v View) suitable(p *pool, from int) []*fit.Node {
+	if from == len(p.nodes) {
+		return nil
+	}
+	if from > 0 {
+		return p.nodes[from:]
+	}
+	c := p.suitable[v.key.pods]
+	for _, n := range p.nodes[c.seen:] {
+		if v.suits(v.snapshot.withoutLoans(n)) {
+			c.nodes = append(c.nodes, n)
+		}
+	}
+	c.seen = len(p.nodes)
+	p.suitable[v.key.pods] = c
+	return c.nodes
 }
 
 func (v View) closed(n *fit.Node, priority int32) bool {
@@ -131,6 +152,8 @@ type pool struct {
 	priority int32
 	// candidates spare many equal workloads a look at each full node. No room becomes free within a pass.
 	candidates map[viewKey]candidates
+	// suitable is by viewKey.pods.
+	suitable map[string]candidates
 }
 
 // candidates are those of the first seen nodes of a pool that have had room.
@@ -140,7 +163,10 @@ type candidates struct {
 }
 
 func newPool(nodes []*fit.Node) *pool {
-	p := &pool{members: sets.New[*fit.Node](), byName: make(map[string]*fit.Node, len(nodes)), priority: lowest, candidates: map[viewKey]candidates{}}
+	p := &pool{
+		members: sets.New[*fit.Node](), byName: make(map[string]*fit.Node, len(nodes)), priority: lowest,
+		candidates: map[viewKey]candidates{}, suitable: map[string]candidates{},
+	}
 	for _, n := range nodes {
 		p.add(n)
 	}

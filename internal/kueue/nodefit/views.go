@@ -80,22 +80,33 @@ func (r *Room) BestDomain(key string, sets []PodSet, accept func(value string) b
 	return value, nodes, most > 0
 }
 
-// KindOf returns a key that is equal for sets whose single pods fit on the same nodes.
+// KindOf returns a key that is equal only for sets whose single pods fit on the same nodes.
 func KindOf(sets []PodSet) string {
 	ids := make([]string, len(sets))
 	for i := range sets {
 		p := sets[i].Profile
 		p.Group = nil
 		p.Priority = 0
-		ids[i] = p.ID()
+		ids[i] = p.Key()
 	}
 	return strings.Join(ids, " ")
 }
 
 // Suits reports whether the node has room for a pod of one of the sets.
-func Suits(n *fit.Node, sets []PodSet) bool {
-	return slices.ContainsFunc(sets, func(s PodSet) bool {
-		pods, _ := n.Fits(&fit.Pod{Profile: s.Profile})
-		return pods > 0
-	})
+func Suits(n *fit.Node, sets []PodSet) bool { return Suiting(sets)(n) }
+
+// Suiting returns Suits for many nodes.
+func Suiting(sets []PodSet) func(*fit.Node) bool {
+	pods := make([]fit.Pod, len(sets))
+	for i := range sets {
+		pods[i].Profile = sets[i].Profile
+	}
+	return func(n *fit.Node) bool {
+		for i := range pods {
+			if room, _ := n.Fits(&pods[i]); room > 0 {
+				return true
+			}
+		}
+		return false
+	}
 }

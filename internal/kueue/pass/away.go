@@ -40,7 +40,7 @@ func isAway(in *cluster, it *item, now time.Time) bool {
 	if !it.phase.HasQuota() {
 		return c.InTransit(now) && !workloads.InBackoff(it.object, now)
 	}
-	c = flavorfallback.Continued(it.object, it.check, c.Class)
+	c = flavorfallback.Continued(in.courseOf(it.object), it.object, it.check, c.Class)
 	q, _ := queueOf(in, c.Queue)
 	return !c.Ignored() && !c.CollectsIn(flavors.Assigned(it.object.Status.Admission, q).Name()) &&
 		now.Before(c.Moved.Add(it.w.Config.LaunchTimeout.Duration+flavorfallback.Transit))
@@ -48,8 +48,7 @@ func isAway(in *cluster, it *item, now time.Time) bool {
 
 // collectAway takes the nodes of the workload's turn from the world.
 func collectAway(s *scale, it *item, c *flavorfallback.Course) {
-	q, _ := queueOf(s.cluster, c.Queue)
-	choices, _ := choicesFor(q, it, c)
+	choices := s.cluster.choicesIn(c.Queue, it).allowed
 	i := slices.IndexFunc(choices, func(choice flavors.Choice) bool { return c.CollectsIn(choice.Name()) })
 	if i < 0 {
 		return

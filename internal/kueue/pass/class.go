@@ -44,7 +44,7 @@ func (r *round) readClass() {
 
 // itemOf returns the workload of a request, with the key of its booking.
 func itemOf(c *cluster, q booking.Waiting) *item {
-	it := &item{object: q.Workload, request: &q, state: &kueue.AdmissionCheckState{}, course: flavorfallback.Of(q.Workload)}
+	it := &item{object: q.Workload, request: &q, state: &kueue.AdmissionCheckState{}, course: c.courseOf(q.Workload)}
 	for _, s := range q.Workload.Status.AdmissionChecks {
 		if strings.HasPrefix(q.Request.Name, q.Workload.Name+"-"+string(s.Name)+"-") {
 			it.check = string(s.Name)
@@ -52,7 +52,7 @@ func itemOf(c *cluster, q booking.Waiting) *item {
 	}
 	it.w = c.workload(q.Workload, checkOf(c, &flavorfallback.Course{Check: it.check, Class: true}), it.state)
 	for i := range it.w.PodSets {
-		it.w.PodSets[i].Extra = nil // the class adds no tolerations
+		it.w.PodSets[i].DropExtra() // the class adds no tolerations
 	}
 	it.w.Key = booking.KeyOf("", q.Request.UID)
 	it.w.Config.LaunchTimeout = &metav1.Duration{Duration: q.Timeout}

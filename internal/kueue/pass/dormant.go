@@ -52,7 +52,7 @@ func FindDormant(s *Snapshot, m *Memory) (dormant map[types.UID]bool, next time.
 // hopeless reports whether it is better to leave a workload inactive. That is so if it is still too large for all nodes and offerings. It is
 // also so if Kueue may preempt for it, and it could not start even if all other workloads were gone.
 func (c *cluster) hopeless(wl *kueue.Workload) bool {
-	course := flavorfallback.Of(wl)
+	course := c.courseOf(wl)
 	k := checkOf(c, &course)
 	queue := c.queues[course.Queue]
 	if k == nil || k.Problem != "" || queue == nil || !usesCheck(queue, course.Check) || course.LocalQueue != wl.Spec.QueueName {
@@ -71,8 +71,7 @@ func (c *cluster) hopeless(wl *kueue.Workload) bool {
 	if !flavors.Preempts(queue) || workloads.IsParent(wl) {
 		return false
 	}
-	q, _ := queueOf(c, course.Queue)
-	choices, _ := choicesFor(q, it, &course)
+	choices := c.choicesIn(course.Queue, it).allowed
 	quota := flavors.QuotaOf(queue)
 	free := slices.IndexFunc(choices, func(choice flavors.Choice) bool { return quota.Free(wl, choice) })
 	switch {
@@ -102,8 +101,7 @@ func (c *cluster) isStillTooLarge(it *item) bool {
 		world.Hints[i].Observed = c.Now
 		world.Hints[i].Created = time.Time{}
 	}
-	q, _ := queueOf(c, it.course.Queue)
-	choices, _ := choicesFor(q, it, &it.course)
+	choices := c.choicesIn(it.course.Queue, it).allowed
 	tooLarge := false
 	for _, choice := range choices {
 		reason := assess.Of(new(movedTo(c, it, &it.course, choice)), world).Reason

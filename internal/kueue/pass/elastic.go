@@ -37,7 +37,7 @@ func (c *cluster) countAdded(w *assess.Workload, wl *kueue.Workload, state *kueu
 		set.Count -= set.Started
 		if w.HasPods {
 			// Kueue does not give tolerations to the pods of a job that runs. They keep those of its start, which are in the template.
-			set.Extra = nil
+			set.DropExtra()
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (f *fallback) consider(it *waiter, a *assess.Result) *verdict {
 	if len(q.Groups) == 0 || parentOf(it.object) != "" {
 		return nil
 	}
-	v := &verdict{course: flavorfallback.Continued(it.object, it.check, class), before: *a}
+	v := &verdict{course: flavorfallback.Continued(f.cluster.courseOf(it.object), it.object, it.check, class), before: *a}
 	if !several {
 		v.assigned = flavors.Assigned(it.object.Status.Admission, q).Name()
 		return v

@@ -17,7 +17,7 @@ const partialGroupText = "its group has lost pods, so it keeps its quota"
 
 // countRemaining reduces a waiting group to the pods that it has. Without any, it waits: its owner may create them again, and they would
 // then start unchecked. It also waits for a moment after each new pod, as more may follow.
-func (c *cluster) countRemaining(w *assess.Workload, wl *kueue.Workload, sets []podsets.Set) {
+func (c *cluster) countRemaining(w *assess.Workload, wl *kueue.Workload, admission *kueue.Admission) {
 	w.PartialGroup = podsets.IsPartialGroup(wl, c.PodByUID)
 	left := podsets.RemainingOf(wl, c.PodByUID)
 	if left == nil {
@@ -30,8 +30,10 @@ func (c *cluster) countRemaining(w *assess.Workload, wl *kueue.Workload, sets []
 	case c.Now.Before(w.PodsComplete):
 		w.PodsMissing = "the pods of its group are being created again"
 	default:
-		for i := range sets {
-			w.PodSets[i].Count -= left.Absent(wl, sets[i].Assignment)
+		for i := range w.PodSets {
+			set := &w.PodSets[i]
+			j := slices.IndexFunc(admission.PodSetAssignments, func(a kueue.PodSetAssignment) bool { return string(a.Name) == set.Name })
+			set.Count -= left.Absent(wl, &admission.PodSetAssignments[j])
 		}
 	}
 }

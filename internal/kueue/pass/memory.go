@@ -20,10 +20,14 @@ type Memory struct {
 	// hopefulSince has the dormant workloads, each with the time since which it could start; nil: it cannot.
 	hopefulSince map[types.UID]*time.Time
 	shrunk       time.Time // when a hint was last deleted
+	// readings only save work. No decision depends on them.
+	readings readings
 }
 
 // NewMemory returns the memory of a process that has just started.
-func NewMemory() *Memory { return &Memory{Ledger: ledger.New(), launches: inflight.Launches{}} }
+func NewMemory() *Memory {
+	return &Memory{Ledger: ledger.New(), launches: inflight.Launches{}, readings: readings{byUID: map[types.UID]*reading{}}}
+}
 
 // Requested records the outcome of a Request. A pass expects the same as last time. If that was wrong, the rest of the chain must not be
 // carried out, and another pass is due.

@@ -65,12 +65,12 @@ func (s *scale) quota(queue string) *flavors.Quota {
 
 // weigh assesses the workload in each choice of flavors that it does not have. It changes nothing.
 func (s *scale) weigh(it *item, c *flavorfallback.Course) (o options) {
-	wl := it.object
-	q, _ := queueOf(s.cluster, c.Queue)
-	var choices []flavors.Choice
-	choices, o.excluded = choicesFor(q, it, c)
+	read := s.cluster.choicesIn(c.Queue, it)
+	choices := read.allowed
+	o.excluded = slices.Clone(read.excluded)
+	o.all = make([]option, 0, len(choices))
 	if it.phase.HasQuota() {
-		assigned := flavors.Assigned(wl.Status.Admission, q)
+		assigned := read.assigned
 		o.assigned = assigned.Name()
 		if !slices.ContainsFunc(choices, func(c flavors.Choice) bool { return c.Name() == o.assigned }) {
 			o.all = append(o.all, option{Choice: assigned})
@@ -109,7 +109,7 @@ func choicesFor(q flavors.Queue, it *item, c *flavorfallback.Course) ([]flavors.
 // So a pod set counts if any check for capacity applies to it.
 func movedTo(in *cluster, it *item, c *flavorfallback.Course, choice flavors.Choice) assess.Workload {
 	admission := &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(c.Queue), PodSetAssignments: choice.Assignments}
-	w := in.workloadIn(it.object, checkOf(in, c), it.state, admission)
+	w := in.workloadIn(it.object, checkOf(in, c), it.state, admission, choice.Name())
 	strategy := in.queues[c.Queue].Spec.AdmissionChecksStrategy
 	if strategy == nil || w.Stages != nil {
 		return w

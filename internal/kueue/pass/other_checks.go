@@ -70,10 +70,14 @@ func (c *cluster) classServes(wl *kueue.Workload, set *assess.PodSet) bool {
 	if state, _ := workloads.ConsumedBy(wl); state != nil {
 		return true
 	}
-	name := set.Annotated[autoscalingv1.ProvisioningRequestPodAnnotationKey]
+	return withoutError(c.inputs.isBooked(wl.Namespace, set.Annotated[autoscalingv1.ProvisioningRequestPodAnnotationKey]))
+}
+
+// isBookedByUser implements inputs.isBooked.
+func (c *cluster) isBookedByUser(namespace, name string) (bool, error) {
 	return c.Class != nil && slices.ContainsFunc(c.Class.Booked(), func(b booking.Booked) bool {
-		return b.Workload == nil && b.Request != nil && b.Request.Namespace == wl.Namespace && b.Request.Name == name
-	})
+		return b.Workload == nil && b.Request != nil && b.Request.Namespace == namespace && b.Request.Name == name
+	}), nil
 }
 
 // awaitsOtherCheck reports whether the workload gets no launch. The class cannot take its answer back, so it waits only for its timeout.

@@ -59,7 +59,7 @@ func readQueue(c *cluster) *queue {
 			if state == nil || workloads.IsParent(wl) || (!workloads.Reserved(wl) && !outlives(wl, state)) {
 				continue
 			}
-			it := &item{object: wl, check: check.Object.Name, state: state, course: flavorfallback.Of(wl)}
+			it := &item{object: wl, check: check.Object.Name, state: state, course: c.courseOf(wl)}
 			it.w = c.workload(wl, check, it.state)
 			switch ready := state.State == kueue.CheckStateReady; {
 			case state.State == kueue.CheckStatePending, ready && it.w.Awaits != "":
@@ -124,10 +124,24 @@ func (q *queue) findPods(c *cluster, now time.Time) {
 		for _, missing := range it.missing {
 			it.waits = it.waits || (missing > 0 && !ready && it.until().After(now))
 		}
-		var made bool
-		it.promised, made = promisemark.ReadPromise(it.state.PodSetUpdates, it.w.Promiser(it.check))
-		it.holds = made && it.waits
+		promise := c.promiseOf(it)
+		it.promised = promise.nodes
+		it.holds = promise.made && it.waits
 	}
+}
+
+// readPromise is the result of promisemark.ReadPromise.
+type readPromise struct {
+	nodes ledger.Stock
+	made  bool
+}
+
+func (c *cluster) promiseOf(it *item) *readPromise {
+	r := c.readingOf(it.object)
+	return readOnce(c, r, &r.promises, it.check, string(it.object.Status.Admission.ClusterQueue), func() (p readPromise) {
+		p.nodes, p.made = promisemark.ReadPromise(it.state.PodSetUpdates, it.w.Promiser(it.check))
+		return p
+	})
 }
 
 // until returns when the workload's promise times out.

@@ -15,6 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/describe"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/ledger"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 	"github.com/drover-sh/drover/internal/kueue/promisemark"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
@@ -22,14 +23,19 @@ import (
 
 // workload reads a workload with quota, in the flavors that Kueue has assigned.
 func (c *cluster) workload(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState) assess.Workload {
-	return c.workloadIn(wl, k, state, wl.Status.Admission)
+	return c.workloadIn(wl, k, state, wl.Status.Admission, assignedChoice)
 }
 
-// workloadIn reads a workload as if it had the admission.
-func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState, admission *kueue.Admission) assess.Workload {
+// Names for workloadIn, which no choice of flavors has.
+const (
+	assignedChoice = "(assigned)"
+	noChoice       = "(none)"
+)
+
+// workloadIn reads a workload as if it had the admission. choice is the name of that admission among those of the workload.
+func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState, admission *kueue.Admission, choice string) assess.Workload {
 	w := assess.Workload{
-		Key: booking.KeyOf(promisemark.CheckID(k.Object.Name), wl.UID), UID: wl.UID, Name: wl.Namespace + "/" + wl.Name,
-		Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
+		UID: wl.UID, Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
 		Retries: workloads.BackoffsOf(wl, state), Config: k.Config,
 		StrictQueue: c.strictQueue(string(admission.ClusterQueue)), Interrupted: workloads.Interrupted(wl),
 		Dispatched: wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != "",
@@ -41,30 +47,19 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 	w.Awaits = c.awaited(wl, k.Object.Name)
 	w.KeepsApproval = c.approved(wl) && c.Now.Sub(w.Reserved) >= k.Config.Timeout.Duration
 	ofCheck := slices.Contains(c.Checks, k)
-	onFlavors := c.onFlavors(string(admission.ClusterQueue), k.Object.Name)
 	passed := state.State == kueue.CheckStateReady && w.Awaits == ""
-	sets := podsets.Read(podsets.WithPodLabels(wl, c.PodByUID), admission.PodSetAssignments, c.flavors, c.Devices)
-	for _, set := range sets {
-		out := c.podSet(wl, &set, onFlavors)
-		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && ofCheck { // the class gives pods no selector
-			out.Chosen = chosen
-			out.Profile = podsets.Select(out.Profile, chosen)
-		}
-		applyUpdates(&out, wl, k.Object.Name, passed)
-		if ofCheck && c.leavesToOthers(k, wl, string(admission.ClusterQueue), &out, set.Assignment) {
-			out.Concerned = false
-		}
-		if !passed {
-			out.Extra = assess.ExtraTolerations(&out, c.hints, c.deviceTaints())
-		}
-		_, annotated := set.Template.Annotations[promisemark.Annotation(k.Object.Name)]
-		w.HasOldPromise = w.HasOldPromise || annotated
-		w.PodSets = append(w.PodSets, out)
-	}
-	c.readPriority(&w, sets, string(admission.ClusterQueue))
+	r := c.readingOf(wl)
+	key := podSetsKey{check: k.Object.Name, ofCheck: ofCheck, passed: passed, queue: string(admission.ClusterQueue), choice: choice}
+	read := readOnce(c, r, &r.podSets, key, key.queue, func() readPodSets { return c.readPodSets(wl, k, key, admission, r.isKept()) })
+	w.Key = read.key
+	w.Name = read.name
+	w.PodSets = slices.Clone(read.sets)
+	w.HasOldPromise = read.hasOldPromise
+	w.PodPriority = read.priority
+	w.Victims = read.victims
 	c.countAdded(&w, wl, state)
 	if !passed && !w.Running {
-		c.countRemaining(&w, wl, sets)
+		c.countRemaining(&w, wl, admission)
 	}
 	if !passed && (!ofCheck || !c.mayShrink(&w, string(admission.ClusterQueue))) {
 		countMinimum(&w, wl)
@@ -73,6 +68,55 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 		w.SetStages(c.Stages[wl.UID].Sets)
 	}
 	return w
+}
+
+// podSetsKey has the arguments of workloadIn on which the pod sets depend.
+type podSetsKey struct {
+	check, queue, choice string
+	// ofCheck is false for the ProvisioningRequest class.
+	ofCheck, passed bool
+}
+
+// readPodSets has the fields of assess.Workload that are costly to read.
+type readPodSets struct {
+	key, name     string
+	sets          []assess.PodSet
+	hasOldPromise bool
+	priority      int32
+	victims       ledger.Victims
+}
+
+// readPodSets is called by readOnce. The sets are sealed only if they are kept, as that is costly.
+func (c *cluster) readPodSets(wl *kueue.Workload, k *checks.Check, key podSetsKey, admission *kueue.Admission, seal bool) readPodSets {
+	w := assess.Workload{Priority: ptr.Deref(wl.Spec.Priority, 0)}
+	onFlavors := c.onFlavors(key.queue, key.check)
+	sets := podsets.Read(podsets.WithPodLabels(wl, c.inputs.podByUID), admission.PodSetAssignments, c.flavors, c.inputs.devices)
+	for _, set := range sets {
+		out := c.podSet(wl, &set, onFlavors)
+		if chosen := chosenNodes(wl, set.Assignment); chosen != nil && key.ofCheck { // the class gives pods no selector
+			out.Chosen = chosen
+			out.Profile = podsets.Select(out.Profile, chosen)
+		}
+		applyUpdates(&out, wl, key.check, key.passed)
+		if key.ofCheck && c.leavesToOthers(k, wl, key.queue, &out, set.Assignment) {
+			out.Concerned = false
+		}
+		if !key.passed {
+			c.inputs.note(inputTaints, "")
+			out.Extra = assess.ExtraTolerations(&out, c.hints, c.deviceTaints())
+		}
+		if seal {
+			out.Seal()
+		}
+		_, annotated := set.Template.Annotations[promisemark.Annotation(key.check)]
+		w.HasOldPromise = w.HasOldPromise || annotated
+		w.PodSets = append(w.PodSets, out)
+	}
+	c.readPriority(&w, sets, key.queue)
+	return readPodSets{
+		key: booking.KeyOf(promisemark.CheckID(key.check), wl.UID), name: wl.Namespace + "/" + wl.Name,
+		sets: w.PodSets, hasOldPromise: w.HasOldPromise, priority: w.PodPriority, victims: w.Victims,
+	}
 }
 
 // chosenNodes returns the labels of the nodes that the dispatcher has chosen, unless Kueue has assigned other flavors, or nodes.
@@ -141,12 +185,12 @@ func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue
 	}
 	out.Levels = c.levelsOf(set.Assignment)
 	out.Spread = podsets.SpreadOf(wl.Namespace, set.Template)
-	if c.Fence.Applies(wl.Namespace, set.Template, set.NodeLabels) {
+	if c.inputs.fence.Applies(wl.Namespace, set.Template, set.NodeLabels) {
 		out.Fenced = true
 		out.Concerned = false
 	}
-	out.Profile = c.References.Apply(out.Profile, wl.Namespace, podsets.CommonSpec(wl, &set.Template.Spec, set.Count))
-	out.UnusableVolume = c.References.UnusableVolume(wl, &set.Template.Spec)
+	out.Profile = c.inputs.references.Apply(out.Profile, wl.Namespace, podsets.CommonSpec(wl, &set.Template.Spec, set.Count))
+	out.UnusableVolume = c.inputs.references.UnusableVolume(wl, &set.Template.Spec)
 	maps.Copy(out.Pinned, set.Template.Spec.NodeSelector)
 	maps.Copy(out.Pinned, set.NodeLabels)
 	maps.Copy(out.Annotated, set.Template.Annotations)

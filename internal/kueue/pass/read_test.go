@@ -55,6 +55,7 @@ func TestPodSetsAreReadWithTheirFlavors(t *testing.T) {
 			{Name: "driver", Flavors: map[corev1.ResourceName]kueue.ResourceFlavorReference{"cpu": "default"}},
 		}}},
 	}
+	c.keepReadingsIn(NewMemory())
 	w := c.workload(wl, &checks.Check{Object: &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "capacity"}}}, &kueue.AdmissionCheckState{})
 	workers := w.PodSets[0]
 	driver := w.PodSets[1]

@@ -48,7 +48,7 @@ func readResting(c *cluster) (resting []*item, ended []*kueue.Workload) {
 			continue
 		}
 		is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
-		course := flavorfallback.Of(wl)
+		course := c.courseOf(wl)
 		k := checkOf(c, &course)
 		switch {
 		case is(kueue.WorkloadFinished):
@@ -65,7 +65,7 @@ func readResting(c *cluster) (resting []*item, ended []*kueue.Workload) {
 
 func restingItem(c *cluster, wl *kueue.Workload, k *checks.Check, course flavorfallback.Course) *item {
 	it := &item{object: wl, check: course.Check, state: &kueue.AdmissionCheckState{}, course: course, phase: restingPhase(c, wl, &course)}
-	it.w = c.workloadIn(wl, k, it.state, &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(course.Queue)})
+	it.w = c.workloadIn(wl, k, it.state, &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(course.Queue)}, noChoice)
 	return it
 }
 
@@ -88,8 +88,7 @@ func heldInTransit(c *cluster, resting []*item, now time.Time) (held []nodefit.H
 		if !it.course.InTransit(now) || workloads.InBackoff(it.object, now) {
 			continue
 		}
-		q, _ := queueOf(c, it.course.Queue)
-		choices, _ := choicesFor(q, it, &it.course)
+		choices := c.choicesIn(it.course.Queue, it).allowed
 		if i := slices.IndexFunc(choices, func(to flavors.Choice) bool { return to.Name() == it.course.Move.To }); i >= 0 {
 			w := movedTo(c, it, &it.course, choices[i])
 			held = append(held, nodefit.Holding{PodSets: w.ForRoom(w.Concerned())})

@@ -62,6 +62,8 @@ type cluster struct {
 	queues     map[string]*kueue.ClusterQueue
 	elastic    *podsets.Elastic
 	priorities podsets.Priorities
+	readings   *readings
+	inputs     *inputs
 
 	nodeByName     func() map[string]*corev1.Node
 	nodeTemplates  func() []podneeds.Template
@@ -104,6 +106,7 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	for i := range s.Queues {
 		c.queues[s.Queues[i].Name] = asWritten(&s.Queues[i])
 	}
+	c.keepReadingsIn(m)
 	return c
 }
 

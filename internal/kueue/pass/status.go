@@ -2,6 +2,7 @@ package pass
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,9 +55,18 @@ func stateActions(c *cluster, it *item, d Decision) (chain []Action) {
 	return postpone(it, d, chain)
 }
 
+// withOwnStatus returns a copy of a workload whose conditions and states of checks may be set. A deep copy would be made in vain for most
+// messages of a long queue, which no pass has the time to write.
+func withOwnStatus(wl *kueue.Workload) *kueue.Workload {
+	out := *wl
+	out.Status.Conditions = slices.Clone(wl.Status.Conditions)
+	out.Status.AdmissionChecks = slices.Clone(wl.Status.AdmissionChecks)
+	return &out
+}
+
 // withState returns a copy of the workload with the state of its check. Retry does not change the state: see workloads.Store.SendBack.
 func withState(it *item, d Decision, now time.Time) *kueue.Workload {
-	wl := it.object.DeepCopy()
+	wl := withOwnStatus(it.object)
 	s := workloads.StateOf(wl, it.check)
 	if s.State != d.State && d.State != kueue.CheckStateRetry {
 		s.State = d.State
@@ -72,7 +82,7 @@ func withState(it *item, d Decision, now time.Time) *kueue.Workload {
 func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
 	wl := it.object
 	if cond, changed := chosen(it, d, now); (d.options != "" || d.start.text != "") && changed {
-		wl = wl.DeepCopy()
+		wl = withOwnStatus(wl)
 		setConditions(wl, cond, d.start)
 		chain = append(chain, SetStatus{Before: it.object, After: wl})
 	}

@@ -145,8 +145,9 @@ func (c *cluster) suitableFor(pods []nodefit.PodSet) sets.Set[string] {
 	kind := nodefit.KindOf(pods)
 	if c.unused.suitable[kind] == nil {
 		c.unused.suitable[kind] = sets.New[string]()
+		suits := nodefit.Suiting(pods)
 		for _, n := range c.unheld() {
-			if nodefit.Suits(n, pods) {
+			if suits(n) {
 				c.unused.suitable[kind].Insert(n.Name)
 			}
 		}

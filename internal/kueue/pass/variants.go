@@ -164,7 +164,7 @@ func (f *fallback) neverRuns(it *waiter) bool {
 	if family == nil || slices.ContainsFunc(family.variants, func(wl *kueue.Workload) bool { return workloads.HasPassed(wl, it.check) }) {
 		return false
 	}
-	c := flavorfallback.Continued(it.object, it.check, it.role == atClass)
+	c := flavorfallback.Continued(flavorfallback.Of(it.object), it.object, it.check, it.role == atClass)
 	q, _ := queueOf(f.cluster, c.Queue)
 	choices, _ := flavors.Choices(it.object, q, nil)
 	return len(choices) > 0 && !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {
@@ -183,7 +183,7 @@ func (t *turn) deactivateParent(reason, message string) {
 	why, _ = messages.CutPause(why)
 	action := RejectParent{Variant: t.object, Reason: reason, Message: shorten(why, maxMessage)}
 	if reason == assess.ReasonPodTooLarge {
-		variant := flavorfallback.Continued(t.object, t.check, t.role == atClass)
+		variant := flavorfallback.Continued(flavorfallback.Of(t.object), t.object, t.check, t.role == atClass)
 		action.Return = &workloads.Return{After: t.w.Config.BackoffBase.Duration, Course: &flavorfallback.Course{
 			LocalQueue: variant.LocalQueue, Queue: variant.Queue, Requests: variant.Requests, Check: variant.Check, Class: variant.Class, TooLarge: true,
 		}}

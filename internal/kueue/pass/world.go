@@ -25,6 +25,7 @@ func (r *round) newWorld() assess.World {
 	c := r.cluster
 	now := r.now
 	w := assess.World{Hints: c.hints, Incomplete: !inflight.Complete(c.Available), Shrunk: r.shrunk, Now: now, Random: c.Random}
+	w.Answers = &assess.Answers{}
 	coming := nodesOf(c, c.Upcoming)
 	launched, others := upcomingOf(c, r.queue.waiting)
 	w.Taken = r.Ledger.Begin(ledger.Nodes{

@@ -5,7 +5,6 @@
 package timeline
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"sort"
@@ -67,6 +66,8 @@ type place struct {
 	from, until time.Time
 }
 
+func (p *place) runsAt(at time.Time) bool { return !p.from.After(at) && p.until.After(at) }
+
 type node struct {
 	Node
 	ofStock bool
@@ -91,6 +92,8 @@ type Timeline struct {
 	steps []func()
 	// work counts the looks at nodes. A copy costs copyWork.
 	work int
+	// suited has an entry for each node, by nodefit.KindOf.
+	suited map[string][]suited
 }
 
 // maxWork bounds the time of a pass to a fraction of a second, besides that for one workload.
@@ -101,7 +104,7 @@ const horizon = 7 * 24 * time.Hour
 
 // New returns a timeline, which calls read when it is first needed.
 func New(now time.Time, read func() ([]Node, []Pool)) *Timeline {
-	t := &Timeline{now: now}
+	t := &Timeline{now: now, suited: map[string][]suited{}}
 	t.steps = append(t.steps, func() {
 		nodes, pools := read()
 		for _, n := range nodes {
@@ -137,8 +140,9 @@ func (t *Timeline) Earliest(sets []nodefit.PodSet, stock Stock) (slot Slot, foun
 	}
 	nodes := t.usable(sets, stock)
 	times := t.changes(nodes)
+	var open []candidate
 	fitsAt := func(i int) bool {
-		open := slices.DeleteFunc(slices.Clone(nodes), func(n candidate) bool { return n.closed.After(times[i]) })
+		open = slices.DeleteFunc(append(open[:0], nodes...), func(n candidate) bool { return n.closed.After(times[i]) })
 		earlier, fits := t.place(sets, open, times[i])
 		if fits {
 			slot = earlier
@@ -158,9 +162,12 @@ func (t *Timeline) Earliest(sets []nodefit.PodSet, stock Stock) (slot Slot, foun
 // HasEnds reports whether the last Earliest has seen a pod with a time limit on a node that suits the pods.
 func (t *Timeline) HasEnds(sets []nodefit.PodSet) bool {
 	t.work += len(t.nodes)
-	return slices.ContainsFunc(t.nodes, func(n *node) bool {
-		return len(n.States) > 1 && nodefit.Suits(cmp.Or(n.Empty, &n.States[len(n.States)-1].Node), sets)
-	})
+	for i, s := range t.suitedFor(sets) {
+		if s.whenEmpty && len(t.nodes[i].States) > 1 {
+			return true
+		}
+	}
+	return false
 }
 
 // Book gives a slot to pods that run for some time. Later workloads get none of the nodes that suit them before that, as these are collected.
@@ -195,12 +202,8 @@ func take(slot Slot, until time.Time) {
 
 func (t *Timeline) close(sets []nodefit.PodSet, until time.Time) {
 	t.work += len(t.nodes)
-	for _, n := range t.nodes {
-		empty := n.Empty
-		if empty == nil {
-			empty = &n.States[len(n.States)-1].Node
-		}
-		if until.After(n.closed) && nodefit.Suits(empty, sets) {
+	for i, s := range t.suitedFor(sets) {
+		if n := t.nodes[i]; s.whenEmpty && until.After(n.closed) {
 			n.closed = until
 		}
 	}
@@ -224,11 +227,11 @@ func (t *Timeline) usable(sets []nodefit.PodSet, stock Stock) (nodes []candidate
 			t.open(p, sets)
 		}
 	}
-	for _, n := range t.nodes {
+	for i, s := range t.suitedFor(sets) {
+		n := t.nodes[i]
 		t.work += len(n.States)
-		first := sort.Search(len(n.States), func(i int) bool { return nodefit.Suits(&n.States[i].Node, sets) })
-		if first < len(n.States) && (stock == WithStock || !n.ofStock) {
-			nodes = append(nodes, candidate{node: n, from: n.States[first].From})
+		if s.firstState < len(n.States) && (stock == WithStock || !n.ofStock) {
+			nodes = append(nodes, candidate{node: n, from: n.States[s.firstState].From})
 		}
 	}
 	return nodes
@@ -272,20 +275,24 @@ func (t *Timeline) changes(nodes []candidate) []time.Time {
 func (t *Timeline) place(sets []nodefit.PodSet, nodes []candidate, at time.Time) (Slot, bool) {
 	var states []fit.Node
 	var existing []*node
+	least := leastOf(sets)
 	for _, n := range nodes {
-		if !n.from.After(at) {
-			next := sort.Search(len(n.States), func(i int) bool { return n.States[i].From.After(at) })
-			states = append(states, n.States[next-1].Node)
+		if n.from.After(at) {
+			continue
+		}
+		t.work += copyWork
+		next := sort.Search(len(n.States), func(i int) bool { return n.States[i].From.After(at) })
+		if state := &n.States[next-1].Node; !n.isFull(state, at, least) {
+			states = append(states, *state)
 			existing = append(existing, n.node)
 		}
 	}
-	t.work += copyWork * len(states)
 	copies := fit.Together(states)
 	of := make(map[*fit.Node]*node, len(copies))
 	for i, n := range existing {
 		of[copies[i]] = n
 		for _, p := range n.taken {
-			if !p.from.After(at) && p.until.After(at) {
+			if p.runsAt(at) {
 				copies[i].Take(p.pod, p.pods)
 			}
 		}

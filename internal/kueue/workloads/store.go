@@ -42,8 +42,11 @@ func (s *Store) All(ctx context.Context) ([]kueue.Workload, error) {
 	}
 	seen := map[types.UID]bool{}
 	for i := range all.Items {
-		seen[all.Items[i].UID] = true
-		all.Items[i] = *s.written.Newest(&all.Items[i])
+		wl := &all.Items[i]
+		if _, isWritten := s.written[wl.UID]; isWritten {
+			seen[wl.UID] = true
+			*wl = *s.written.Newest(wl)
+		}
 	}
 	s.written.Keep(seen)
 	return all.Items, nil
@@ -60,6 +63,7 @@ func (s *Store) patch(ctx context.Context, before, after *kueue.Workload) error 
 // PatchStatus writes the change of the status. It fails if others have changed the workload meanwhile. Several calls may run at a
 // time, but not beside other methods.
 func (s *Store) PatchStatus(ctx context.Context, before, after *kueue.Workload) error {
+	*after = *after.DeepCopy() // it may share fields with the cache, and the answer is decoded into it
 	err := s.client.Status().Patch(ctx, after, expectations.ChangeOf(before), s.owner)
 	if err != nil {
 		return err
