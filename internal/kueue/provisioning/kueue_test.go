@@ -278,6 +278,18 @@ func TestKueueAdmitsAJobWhenItsNodesAreReady(t *testing.T) {
 	})
 }
 
+func TestKueueStartsAJobWhoseMinimumIsBooked(t *testing.T) {
+	w := newKueueWorld(t, queueOptions{quota: "64"})
+	w.submit("sweep", 5, func(job *batchv1.Job) { job.Annotations = map[string]string{"kueue.x-k8s.io/job-min-parallelism": "2"} })
+	w.acknowledge(2)
+	for _, name := range []string{"a", "b", "c"} {
+		w.poolNode(name, "r1")
+	}
+	w.workload("sweep", "is admitted", admitted)
+	w.heldBy(map[string]int{"Pod": 2})
+	w.schedule("sweep", 3)
+}
+
 func TestKueuePlacesATopologyAwareJobInOneNewRack(t *testing.T) {
 	w := newKueueWorld(t, queueOptions{quota: "64", tas: true})
 	w.submit("train", 2, func(job *batchv1.Job) {
