@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // Annotations of the Workload of a LeaderWorkerSet or StatefulSet. Its copy in a MultiKueue worker has them, but no owner reference.
@@ -16,9 +18,6 @@ const (
 	annotationOwnerKind = "kueue.x-k8s.io/job-owner-gvk"
 	annotationOwnerName = "kueue.x-k8s.io/job-owner-name"
 )
-
-// workloadKeys are the annotations or labels in which a pod names its Workload.
-var workloadKeys = []string{"kueue.x-k8s.io/prebuilt-workload-name", "kueue.x-k8s.io/pod-group-name", kueue.WorkloadAnnotation}
 
 // ownersOfWorkload returns what a workload was made for. LeaderWorkerSets, StatefulSets and the pods of a group are not its controllers.
 func ownersOfWorkload(workload *kueue.Workload) (owners []reference) {
@@ -48,6 +47,7 @@ type workloadIndex struct {
 	sorted  []*kueue.Workload
 	byName  map[string]*kueue.Workload
 	byOwner map[types.UID][]*kueue.Workload
+	owners  *workloads.Owners
 }
 
 func indexWorkloads(o *objects, namespace string) *workloadIndex {
@@ -62,6 +62,7 @@ func indexWorkloads(o *objects, namespace string) *workloadIndex {
 			index.byOwner[owner.UID] = append(index.byOwner[owner.UID], workload)
 		}
 	}
+	index.owners = workloads.NewOwners(index.sorted)
 	return index
 }
 
@@ -75,18 +76,8 @@ func (x *workloadIndex) currentFor(workload *kueue.Workload) *kueue.Workload {
 
 // ofPod returns the current workload of a pod, or nil.
 func (x *workloadIndex) ofPod(pod *corev1.Pod) *kueue.Workload {
-	if owned := x.byOwner[pod.UID]; len(owned) > 0 {
-		return current(owned)
-	}
-	for _, key := range workloadKeys {
-		for _, name := range []string{pod.Annotations[key], pod.Labels[key]} {
-			if workload := x.byName[name]; workload != nil {
-				return x.currentFor(workload)
-			}
-		}
-	}
-	if job := metav1.GetControllerOfNoCopy(pod); job != nil && len(x.byOwner[job.UID]) > 0 {
-		return current(x.byOwner[job.UID])
+	if workload := x.owners.Of(pod); workload != nil {
+		return x.currentFor(workload)
 	}
 	return nil
 }

@@ -89,6 +89,7 @@ func (q *queue) waitingByCheck() map[string]int {
 
 // findPods assigns pods to the workloads that have passed, and counts those without a node. Ended pods count as having a node, and pods of
 // an earlier admission are ignored. The check waits for pods until all have a node, Kueue reports them as ready, or the promise times out.
+// It reads the promise and does not ask workloads.Owners, as only the promise shows the check and the admission.
 func (q *queue) findPods(c *cluster, now time.Time) {
 	passed := map[string]*item{} // by annotation and workload
 	for _, it := range q.passed {

@@ -24,7 +24,8 @@ func MayConsume(pod client.Object) bool {
 	return consumedRequest(pod) != "" || pod.GetLabels()[podsets.LabelPodSet] != ""
 }
 
-// consumers finds the pods of requests. It leaves out those that are being deleted.
+// consumers finds the pods of requests. It leaves out those that are being deleted. A request may have no Workload, and a Workload has a
+// new request for each attempt. So workloads.Owners is asked only about pods that name no request.
 type consumers struct {
 	byRequest map[types.NamespacedName][]*corev1.Pod
 	// unnamed are the pods of Kueue that name no request, by their namespace and pod set.

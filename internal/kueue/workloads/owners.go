@@ -17,6 +17,12 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/promisemark"
 )
 
+// Kueue's labels or annotations in which a pod names its Workload before that has the pod as an owner.
+const (
+	keyPrebuilt = "kueue.x-k8s.io/prebuilt-workload-name"
+	keyPodGroup = "kueue.x-k8s.io/pod-group-name"
+)
+
 // Owners finds the workloads of pods.
 type Owners struct {
 	// byKey has the workloads by their namespace and each result of KeysOf.
@@ -87,6 +93,7 @@ func KeysOfPod(pod *corev1.Pod) iter.Seq[string] {
 		}
 		for _, key := range []string{
 			pod.Annotations[kueue.WorkloadSliceNameAnnotation], pod.Annotations[kueue.WorkloadAnnotation], string(pod.UID), string(controller),
+			pod.Annotations[keyPrebuilt], pod.Labels[keyPrebuilt], pod.Annotations[keyPodGroup], pod.Labels[keyPodGroup],
 			pod.Annotations[autoscalingv1.ProvisioningRequestPodAnnotationKey],
 		} {
 			if key != "" && !yield(key) {
