@@ -2,6 +2,7 @@ package admission
 
 import (
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -107,4 +108,21 @@ func TestNodesThatTakeNoPodsCountForASpread(t *testing.T) {
 			l.expect("w", c.want, "")
 		})
 	}
+}
+
+func TestBackfillStartsNoJobWhoseSpreadNeedsTheBusyNodes(t *testing.T) {
+	s := newSite(t, 4, kueue.BestEffortFIFO)
+	s.submit("ended", 2, 8, 0)
+	s.submit("running", 2, 8, time.Hour)
+	s.submit("gang", 4, 8, 0)
+	s.after(5 * time.Minute)
+	s.end("ended")
+	s.after(0)
+	wl := changed(smallPodsOf("Job", spreadBy(corev1.LabelHostname, 1)), requesting("nvidia.com/gpu", "4"))
+	wl.CreationTimestamp.Time = s.clock.Now()
+	wl.Status.Conditions[0].LastTransitionTime.Time = s.clock.Now()
+	wl.Spec.MaximumExecutionTimeSeconds = new(int32(60))
+	s.create(wl)
+	s.pass()
+	s.expect("w", kueue.CheckStatePending, "")
 }

@@ -128,6 +128,9 @@ func (t *turn) backfill() assess.World {
 	if !world.Taken.Lends() || t.w.StrictQueue != "" || t.otherCheck() != "" {
 		return world
 	}
+	if slices.ContainsFunc(t.w.PodSets, func(set assess.PodSet) bool { return set.Spread != nil }) {
+		return world // a lent node is a copy, which does not show the pods in other domains
+	}
 	admitted := world.Now.Add(timeline.Admission)
 	end := workloads.End(t.object, admitted)
 	lent := world

@@ -163,3 +163,10 @@ func inputOf(supply int64, holders []*Holder, workloads []*kueue.Workload) Input
 	}
 	return out
 }
+
+// lostPods returns a copy of a workload that waits for replacement pods.
+func lostPods(wl *kueue.Workload) *kueue.Workload {
+	wl = wl.DeepCopy()
+	addCondition(wl, kueue.WorkloadWaitingForReplacementPods, metav1.ConditionTrue, "PodsFailed")
+	return wl
+}

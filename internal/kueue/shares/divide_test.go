@@ -180,8 +180,9 @@ func TestAWorkloadIsQueuedAgainIfItWouldGetNoQuotaNow(t *testing.T) {
 		}
 	}
 	runDivide(t, map[string]divideCase{
-		"by preemption":        {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, high}, want: "4", requeue: again},
-		"by partial admission": {supply: 3, holders: holders{queue("a", 64)}, jobs: jobs{job("high", "a", 4, atLeast(2), lacksMachines)}, want: "3", requeue: again},
+		"by preemption":                  {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, high}, want: "4", requeue: again},
+		"not a group that has lost pods": {supply: 4, holders: holders{queue("a", 64, preempts)}, jobs: jobs{low, lostPods(high)}, want: "4"},
+		"by partial admission":           {supply: 3, holders: holders{queue("a", 64)}, jobs: jobs{job("high", "a", 4, atLeast(2), lacksMachines)}, want: "3", requeue: again},
 		"by reclaiming": {
 			supply: 4, holders: holders{queue("a", 4, all), queue("b", 4, all, reclaims)}, jobs: jobs{low, job("high", "b", 2, lacksMachines)},
 			want: "2 2", requeue: again,
