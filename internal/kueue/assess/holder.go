@@ -75,6 +75,9 @@ func (h *Holder) holdRoom(where func() *nodefit.Room) []nodefit.Placement {
 		return nil
 	}
 	free := where()
+	if len(free.Members()) == 0 {
+		return nil
+	}
 	held := []nodefit.Placement{free.Place(h.left)}
 	if held[0].Complete() {
 		h.left = nil

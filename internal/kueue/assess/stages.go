@@ -22,7 +22,7 @@ func (w *Workload) SetStages(stages [][]string) {
 	}
 	largest := Largest(w.Stages)
 	for i := range w.PodSets {
-		set := &w.PodSets[i]
+		set := w.Edit(i)
 		set.Concerned = set.Concerned && slices.ContainsFunc(largest, func(other PodSet) bool { return other.Name == set.Name })
 	}
 }

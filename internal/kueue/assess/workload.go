@@ -128,6 +128,7 @@ type Workload struct {
 	Retries int32
 	// Running: the workload was admitted before the check was added.
 	Running bool
+	// PodSets may be shared with later passes. Change them only through Edit.
 	PodSets []PodSet
 	Config  fleetv1alpha1.CapacityCheckConfigSpec // with defaults
 
@@ -162,8 +163,19 @@ type Workload struct {
 	Basis collect.Basis
 }
 
+// Edit returns a pod set that may be changed.
+func (w *Workload) Edit(i int) *PodSet {
+	w.PodSets = slices.Clone(w.PodSets)
+	return &w.PodSets[i]
+}
+
 // HasSeveralPods reports whether Kueue admits more than one pod with the workload.
 func (w *Workload) HasSeveralPods() bool {
-	sets := w.Concerned()
-	return len(sets) > 1 || (len(sets) == 1 && sets[0].Count > 1)
+	var pods int64
+	for i := range w.PodSets {
+		if set := &w.PodSets[i]; set.Concerned {
+			pods += int64(max(set.Count, 0))
+		}
+	}
+	return pods > 1
 }

@@ -61,7 +61,32 @@ func (q *Quota) Free(wl *kueue.Workload, c Choice) bool {
 	return q.spec.CohortName == "" && q.lacksFree(wl, c) == ""
 }
 
+// hasPlenty reports whether the free quota covers all pods of a single pod set. That is usual, and much cheaper to find than a lack.
+func (q *Quota) hasPlenty(c Choice) bool {
+	if len(c.Assignments) != 1 {
+		return false
+	}
+	a := &c.Assignments[0]
+	queue := Queue{Borrows: q.spec.CohortName != ""}
+	for name, flavor := range a.Flavors {
+		for _, quota := range q.quotasOf(flavor) {
+			if quota.Name != name {
+				continue
+			}
+			free, bounded := queue.limit(quota)
+			free.Sub(q.used[flavor][name])
+			if bounded && free.Cmp(a.ResourceUsage[name]) < 0 {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 func (q *Quota) lacksFree(wl *kueue.Workload, c Choice) string {
+	if q.hasPlenty(c) {
+		return ""
+	}
 	wanted := usage{}
 	held := usage{}
 	for i, a := range c.Assignments {

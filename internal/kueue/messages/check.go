@@ -1,9 +1,9 @@
 package messages
 
 import (
-	"fmt"
 	"math"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -42,6 +42,9 @@ func WithoutPause(message string) string { return pausePattern.ReplaceAllString(
 
 // WithNote adds a note to a message, before the check period or the length of the back-off.
 func WithNote(message, note string) string {
+	if note == "" {
+		return message
+	}
 	if i := max(strings.LastIndex(message, pauseText), strings.LastIndex(message, nextCheckText)); i >= 0 {
 		return message[:i] + note + message[i:]
 	}
@@ -49,7 +52,7 @@ func WithNote(message, note string) string {
 }
 
 // seconds returns a duration as text, for example "40 s".
-func seconds(d time.Duration) string { return fmt.Sprintf("%d s", int64(math.Ceil(d.Seconds()))) }
+func seconds(d time.Duration) string { return strconv.FormatInt(int64(math.Ceil(d.Seconds())), 10) + " s" }
 
 const karpenterText = "leaves them to Karpenter"
 

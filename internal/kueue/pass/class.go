@@ -52,7 +52,7 @@ func itemOf(c *cluster, q booking.Waiting) *item {
 	}
 	it.w = c.workload(q.Workload, checkOf(c, &flavorfallback.Course{Check: it.check, Class: true}), it.state)
 	for i := range it.w.PodSets {
-		it.w.PodSets[i].DropExtra() // the class adds no tolerations
+		it.w.Edit(i).DropExtra() // the class adds no tolerations
 	}
 	it.w.Key = booking.KeyOf("", q.Request.UID)
 	it.w.Config.LaunchTimeout = &metav1.Duration{Duration: q.Timeout}

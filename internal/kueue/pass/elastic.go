@@ -32,7 +32,7 @@ func (c *cluster) countAdded(w *assess.Workload, wl *kueue.Workload, state *kueu
 	}
 	w.HasPods = len(started) > 0
 	for i := range w.PodSets {
-		set := &w.PodSets[i]
+		set := w.Edit(i)
 		set.Started = min(started[set.Name], set.Count)
 		set.Count -= set.Started
 		if w.HasPods {

@@ -31,7 +31,7 @@ func (c *cluster) countRemaining(w *assess.Workload, wl *kueue.Workload, admissi
 		w.PodsMissing = "the pods of its group are being created again"
 	default:
 		for i := range w.PodSets {
-			set := &w.PodSets[i]
+			set := w.Edit(i)
 			j := slices.IndexFunc(admission.PodSetAssignments, func(a kueue.PodSetAssignment) bool { return string(a.Name) == set.Name })
 			set.Count -= left.Absent(wl, &admission.PodSetAssignments[j])
 		}

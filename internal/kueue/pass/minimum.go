@@ -29,9 +29,12 @@ func (c *cluster) mayShrink(w *assess.Workload, queue string) bool {
 // countMinimum reduces the pod sets of a waiting workload to their minCount. In a flavor with a topology, Kueue needs a place for all pods.
 func countMinimum(w *assess.Workload, wl *kueue.Workload) {
 	for i := range w.PodSets {
-		if set := &w.PodSets[i]; !set.PlacedByKueue {
-			set.Optional = podsets.Optional(wl, podsets.Named(wl, set.Name), set.Count)
-			set.Count -= set.Optional
+		set := &w.PodSets[i]
+		optional := podsets.Optional(wl, podsets.Named(wl, set.Name), set.Count)
+		if optional != 0 && !set.PlacedByKueue {
+			set = w.Edit(i)
+			set.Optional = optional
+			set.Count -= optional
 		}
 	}
 }

@@ -118,8 +118,9 @@ func movedTo(in *cluster, it *item, c *flavorfallback.Course, choice flavors.Cho
 		checked := slices.ContainsFunc(strategy.AdmissionChecks, func(rule kueue.AdmissionCheckStrategyRule) bool {
 			return in.forCapacity(string(rule.Name)) && appliesTo(rule.OnFlavors, &a)
 		})
-		if i := slices.IndexFunc(w.PodSets, func(set assess.PodSet) bool { return set.Name == string(a.Name) }); i >= 0 && checked {
-			w.PodSets[i].Concerned = !w.PodSets[i].Fenced
+		i := slices.IndexFunc(w.PodSets, func(set assess.PodSet) bool { return set.Name == string(a.Name) })
+		if i >= 0 && checked && !w.PodSets[i].Concerned {
+			w.Edit(i).Concerned = !w.PodSets[i].Fenced
 		}
 	}
 	return w
@@ -193,7 +194,8 @@ func (o *options) open(has collect.Chance) []*option {
 }
 
 // others returns the choices that the workload does not have, whatever their capacity is.
-func (o *options) others() (out []*option) {
+func (o *options) others() []*option {
+	out := make([]*option, 0, len(o.all))
 	for i := range o.all {
 		if o.all[i].Name() != o.assigned {
 			out = append(out, &o.all[i])
@@ -212,7 +214,7 @@ func choicesOf(options []*option) (out []flavors.Choice) {
 // lines returns the message of the condition CapacityChosen. assigned is the text for the flavors that the workload has, to is where it
 // moves, if anywhere, and but says why another option with capacity is not taken.
 func (o *options) lines(assigned string, to *option, but string) string {
-	var lines []string
+	lines := make([]string, 0, len(o.all)+len(o.excluded))
 	for i := range o.all {
 		each := &o.all[i]
 		why := each.lost

@@ -53,7 +53,7 @@ func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.A
 	read := readOnce(c, r, &r.podSets, key, key.queue, func() readPodSets { return c.readPodSets(wl, k, key, admission, r.isKept()) })
 	w.Key = read.key
 	w.Name = read.name
-	w.PodSets = slices.Clone(read.sets)
+	w.PodSets = read.sets
 	w.HasOldPromise = read.hasOldPromise
 	w.PodPriority = read.priority
 	w.Victims = read.victims

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,7 +23,11 @@ const maxMessage = 1000
 const maxConditionMessage = 32768
 
 func shorten(text string, bytes int) string {
-	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
+	text = text[:min(len(text), bytes)]
+	if utf8.ValidString(text) { // much faster
+		return text
+	}
+	return strings.ToValidUTF8(text, "")
 }
 
 // stateActions returns the writes for a decision of the check; none if the workload has it already.

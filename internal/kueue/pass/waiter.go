@@ -38,10 +38,12 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history) []*wa
 	}
 	out := make([]*waiter, 0, len(waiting))
 	for _, it := range waiting {
-		w := &waiter{item: it, role: withoutQuota, history: &history{}}
+		var w *waiter
 		if it.phase.HasQuota() {
 			w = resume(it, histories[it.w.Key], c.Now)
 			w.launch = w.readLaunch(c, failed)
+		} else {
+			w = &waiter{item: it, role: withoutQuota, history: &history{}}
 		}
 		w.rank = c.rankOf(w, waiting)
 		out = append(out, w)

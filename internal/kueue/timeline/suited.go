@@ -23,6 +23,9 @@ type suited struct {
 
 // suitedFor returns an entry for each node.
 func (t *Timeline) suitedFor(sets []nodefit.PodSet) []suited {
+	if len(t.nodes) == 0 {
+		return nil
+	}
 	kind := nodefit.KindOf(sets)
 	known := t.suited[kind]
 	suits := nodefit.Suiting(sets)

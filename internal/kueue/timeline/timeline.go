@@ -94,6 +94,9 @@ type Timeline struct {
 	work int
 	// suited has an entry for each node, by nodefit.KindOf.
 	suited map[string][]suited
+	// times and states are the buffers of changes and place.
+	times  []time.Time
+	states []fit.Node
 }
 
 // maxWork bounds the time of a pass to a fraction of a second, besides that for one workload.
@@ -252,7 +255,7 @@ func (t *Timeline) open(p *pool, sets []nodefit.PodSet) {
 
 // changes returns now, and the later times at which one of the nodes gets more room.
 func (t *Timeline) changes(nodes []candidate) []time.Time {
-	times := []time.Time{t.now}
+	times := append(t.times[:0], t.now)
 	add := func(at time.Time) {
 		if at.After(t.now) && at.Sub(t.now) <= horizon {
 			times = append(times, at)
@@ -267,13 +270,14 @@ func (t *Timeline) changes(nodes []candidate) []time.Time {
 			add(p.until)
 		}
 	}
+	t.times = times
 	slices.SortFunc(times, time.Time.Compare)
 	return slices.CompactFunc(times, time.Time.Equal)
 }
 
 // place puts the pods on the nodes as they are at a time.
 func (t *Timeline) place(sets []nodefit.PodSet, nodes []candidate, at time.Time) (Slot, bool) {
-	var states []fit.Node
+	states := t.states[:0]
 	var existing []*node
 	least := leastOf(sets)
 	for _, n := range nodes {
@@ -287,6 +291,7 @@ func (t *Timeline) place(sets []nodefit.PodSet, nodes []candidate, at time.Time)
 			existing = append(existing, n.node)
 		}
 	}
+	t.states = states
 	copies := fit.Together(states)
 	of := make(map[*fit.Node]*node, len(copies))
 	for i, n := range existing {
