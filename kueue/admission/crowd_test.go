@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -356,7 +357,23 @@ func measureBacklog(b *testing.B, c *crowd) {
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(first.Seconds()*1000, "ms/first")
 	b.ReportMetric(unchanged.Seconds()*1000/float64(b.N), "ms/unchanged")
+	b.ReportMetric(heapOf(c), "MiB")
 	b.ReportMetric(changed.Seconds()*1000/float64(b.N), "ms/changed")
+}
+
+// heapOf returns the MiB that the controller keeps between passes, and resets it.
+func heapOf(c *crowd) float64 {
+	live := func() float64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return float64(stats.HeapAlloc) / (1 << 20)
+	}
+	before := live()
+	c.reset()
+	kept := before - live()
+	runtime.KeepAlive(c)
+	return kept
 }
 
 // BenchmarkPromises is BenchmarkBacklog for an unchanged pass in which 10,000 workloads wait, and 5,000 more have a promise.

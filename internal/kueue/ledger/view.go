@@ -37,6 +37,7 @@ const (
 // snapshot again. To keep the room, then call Snapshot.Add.
 type View struct {
 	snapshot *Snapshot
+	sets     []nodefit.PodSet
 	suits    func(*fit.Node) bool
 	key      viewKey
 }
@@ -49,7 +50,7 @@ type viewKey struct {
 
 // For returns the view of a workload. The closures of the queue apply to it, besides those for all.
 func (s *Snapshot) For(queue string, sets []nodefit.PodSet) View {
-	return View{snapshot: s, suits: nodefit.Suiting(sets), key: viewKey{queue: queue, pods: nodefit.KindOf(sets), ends: s.ends}}
+	return View{snapshot: s, sets: sets, suits: nodefit.Suiting(sets), key: viewKey{queue: queue, pods: nodefit.KindOf(sets), ends: s.ends}}
 }
 
 // Ready returns the room on Ready nodes.
@@ -113,7 +114,7 @@ func (v View) room(pools ...*pool) *nodefit.Room {
 }
 
 // suitable returns the nodes of a pool, from an index on, that may have room for the pods in some view. Views that differ only in their
-// queue and their end share this first look at the nodes.
+// queue, their end and their rules about other pods share this first look at the nodes.
 func (v View) suitable(p *pool, from int) []*fit.Node {
 	if from == len(p.nodes) {
 		return nil
@@ -121,15 +122,35 @@ func (v View) suitable(p *pool, from int) []*fit.Node {
 	if from > 0 {
 		return p.nodes[from:]
 	}
-	c := p.suitable[v.key.pods]
+	kind, suits := v.withoutRules()
+	c := p.suitable[kind]
 	for _, n := range p.nodes[c.seen:] {
-		if v.suits(v.snapshot.withoutLoans(n)) {
+		if suits(v.snapshot.withoutLoans(n)) {
 			c.nodes = append(c.nodes, n)
 		}
 	}
 	c.seen = len(p.nodes)
-	p.suitable[v.key.pods] = c
+	p.suitable[kind] = c
 	return c.nodes
+}
+
+// withoutRules returns viewKey.pods and View.suits for the pods without their rules about other pods. These usually name the pods' own job.
+func (v View) withoutRules() (kind string, suits func(*fit.Node) bool) {
+	hasRules := func(set nodefit.PodSet) bool {
+		return len(set.Profile.AntiAffinity)+len(set.Profile.Spread)+len(set.Profile.Joins)+len(set.Profile.Avoids) > 0
+	}
+	if !slices.ContainsFunc(v.sets, hasRules) {
+		return v.key.pods, v.suits
+	}
+	plain := slices.Clone(v.sets)
+	for i := range plain {
+		p := &plain[i].Profile
+		p.AntiAffinity = nil
+		p.Spread = nil
+		p.Joins = nil
+		p.Avoids = nil
+	}
+	return nodefit.KindOf(plain), nodefit.Suiting(plain)
 }
 
 func (v View) closed(n *fit.Node, priority int32) bool {
@@ -152,7 +173,7 @@ type pool struct {
 	priority int32
 	// candidates spare many equal workloads a look at each full node. No room becomes free within a pass.
 	candidates map[viewKey]candidates
-	// suitable is by viewKey.pods.
+	// suitable is by the kind of View.withoutRules.
 	suitable map[string]candidates
 }
 

@@ -245,14 +245,14 @@ func ofKueue(pr *autoscalingv1.ProvisioningRequest) bool {
 	return owner != nil && owner.Kind == "Workload" && strings.HasPrefix(owner.APIVersion, kueue.SchemeGroupVersion.Group+"/")
 }
 
-// workloadOf returns the workload that owns the request; nil if none does.
+// workloadOf returns the workload that owns the request; nil if none does. It must not be changed.
 func (c *Class) workloadOf(ctx context.Context, pr *autoscalingv1.ProvisioningRequest) (*kueue.Workload, error) {
 	if !ofKueue(pr) {
 		return nil, nil
 	}
 	owner := metav1.GetControllerOfNoCopy(pr)
 	var wl kueue.Workload
-	err := c.Client.Get(ctx, types.NamespacedName{Namespace: pr.Namespace, Name: owner.Name}, &wl)
+	err := c.Client.Get(ctx, types.NamespacedName{Namespace: pr.Namespace, Name: owner.Name}, &wl, client.UnsafeDisableDeepCopy)
 	if apierrors.IsNotFound(err) || (err == nil && wl.UID != owner.UID) {
 		return nil, nil // the cache is behind, or the request will be deleted with it
 	}
