@@ -287,7 +287,9 @@ func withVolume(c *crowd, wl *kueue.Workload) {
 	claim.Spec.VolumeName = "data"
 	claim.Status.Phase = corev1.ClaimBound
 	claim.Annotations = map[string]string{"pv.kubernetes.io/bind-completed": "yes"}
-	c.put(claim, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "data"}})
+	if c.cache.objects["PersistentVolumeClaim"][client.ObjectKeyFromObject(claim)] == nil {
+		c.put(claim, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "data"}})
+	}
 	wl.Spec.PodSets[0].Template.Spec.Volumes = []corev1.Volume{{
 		Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}},
 	}}

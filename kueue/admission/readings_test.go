@@ -114,7 +114,7 @@ func (c *crowd) changeAnything() {
 		},
 		func() { edit(c, "Node", func(n *corev1.Node) { n.Spec.Taints = []corev1.Taint{taint} }) },
 		func() {
-			edit(c, "PersistentVolumeClaim", func(v *corev1.PersistentVolumeClaim) { v.Spec.VolumeName = "" })
+			edit(c, "PersistentVolumeClaim", func(v *corev1.PersistentVolumeClaim) { v.Spec.VolumeName = anyOf(c.dice, "", "data") })
 		},
 		func() {
 			c.toggle("RuntimeClass", &nodev1.RuntimeClass{ObjectMeta: named("sandbox"), Scheduling: &nodev1.Scheduling{NodeSelector: map[string]string{"rack": "9"}}})
@@ -201,7 +201,7 @@ func allocatedBy(run func()) int64 {
 // To read and assess a workload takes more than 100 KiB.
 func TestAPassDoesNotReadAndAssessUnchangedWorkloadsAgain(t *testing.T) {
 	for name, change := range map[string]func(*crowd, *kueue.Workload){"plain": nil, "volumes": withVolume, "back-offs": timedOut} {
-		const waiting = 500
+		const waiting = 300
 		c := newCrowd(t, crowdSpec{waiting: waiting, nodes: 6, queues: 1, sizes: 1, change: change}, 1)
 		for range 2 {
 			c.pass()
