@@ -20,6 +20,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/waiting"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // admittedIn returns the cluster or the flavors of an admitted workload, as the end of a sentence.
@@ -45,8 +46,8 @@ func holds(workload *kueue.Workload, condition string) bool {
 
 // current returns the workload of a job that tells the most: one that has not finished, then one that waits, then the newest. Kueue
 // finishes a slice of an elastic job when the next one gets its quota.
-func current(workloads []*kueue.Workload) *kueue.Workload {
-	return slices.MinFunc(workloads, func(a, b *kueue.Workload) int {
+func current(all []*kueue.Workload) *kueue.Workload {
+	return slices.MinFunc(all, func(a, b *kueue.Workload) int {
 		return cmp.Or(
 			podneeds.CompareBools(holds(a, kueue.WorkloadFinished), holds(b, kueue.WorkloadFinished)),
 			podneeds.CompareBools(holds(a, kueue.WorkloadAdmitted), holds(b, kueue.WorkloadAdmitted)),
@@ -76,9 +77,7 @@ func (w *Why) addWorkload(workload *kueue.Workload, now time.Time) (waits bool) 
 	if _, slice, scaled := strings.Cut(workload.Annotations[messages.AnnotationReplaces], "/"); scaled {
 		w.add("kueue", "It adds pods to an elastic job, and replaces Workload %s.", slice)
 	}
-	if !ptr.Deref(workload.Spec.Active, true) {
-		w.addBackoff(workload, now)
-	}
+	w.addBackoff(workload, now)
 	if quota := apimeta.FindStatusCondition(conditions, kueue.WorkloadQuotaReserved); quota != nil {
 		w.add("quota", "%s", quota.Message)
 	}
@@ -87,7 +86,7 @@ func (w *Why) addWorkload(workload *kueue.Workload, now time.Time) (waits bool) 
 		switch {
 		case check.Message == "":
 			w.add("check", "%s is %s.", check.Name, check.State)
-		case !holds(workload, kueue.WorkloadQuotaReserved) && ptr.Deref(workload.Spec.Active, true) && namesNextCheck:
+		case !holds(workload, kueue.WorkloadQuotaReserved) && workloads.QueuedAgainAt(workload).IsZero() && namesNextCheck:
 			w.add("check", "%s decides again when the workload has quota.", check.Name) // Kueue keeps the message of a Pending check
 		default:
 			w.add("check", "%s is %s: %s", check.Name, check.State, checkMessage(workload, &check))
@@ -165,7 +164,7 @@ func chosenMessage(workload *kueue.Workload) string {
 func ofVariant(variant *kueue.Workload) string {
 	why := "Kueue has not tried it yet"
 	if quota := apimeta.FindStatusCondition(variant.Status.Conditions, kueue.WorkloadQuotaReserved); quota != nil {
-		if lines := considered(variant); lines != "" && quota.Status == metav1.ConditionTrue {
+		if lines := considered(variant); lines != "" && (quota.Status == metav1.ConditionTrue || workloads.IsDormant(variant)) {
 			return lines
 		}
 		why = quota.Message

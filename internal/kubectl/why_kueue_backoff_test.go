@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/drover-sh/drover/internal/kueue/messages"
 )
 
 // yamlWorkload is the Workload of a Job.
@@ -17,25 +16,24 @@ func TestWhyShowsTheEndOfABackoffOnlyIfTheWorkloadWaitsForIt(t *testing.T) {
 	const (
 		past   = "2026-01-01T11:59:00Z"
 		future = "2026-01-01T12:01:00Z"
+		never  = "2100-01-01T00:00:00Z"
 	)
-	tooLarge := []string{"until a node or offering is large enough", "with lower requests", "To stop it",
-		"not back-off", "not queued again in", "not activates it again"}
+	tooLarge := []string{"until a node or offering is large enough", "with lower requests", "not back-off", "not queued again in"}
 	for name, test := range map[string]struct {
-		end, reason, message string
-		want                 []string
+		end, reason string
+		want        []string
 	}{
-		"too large, after the back-off":  {end: past, reason: "PodTooLarge", want: tooLarge},
-		"too large, during the back-off": {end: future, reason: "PodTooLarge", want: tooLarge},
-		"more than the stock": {end: past, reason: "CapacityShort", message: "it stays inactive until the known stock can carry it",
+		"too large": {end: never, reason: "PodTooLarge", want: tooLarge},
+		"more than the stock": {end: never, reason: "CapacityShort",
 			want: []string{"until the nodes and the known stock can carry it", "add stock", "not back-off", "not queued again in"}},
 		"a back-off": {end: future, reason: "CapacityShort", want: []string{"back-off ends at " + future, "queued again in 63 s"}},
 		"overdue":    {end: past, reason: "CapacityShort", want: []string{"back-off ended at " + past, "drover-manager", "not back-off ends"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := clusterOf(t, yamlWorkload("ml", "big", fmt.Sprintf("annotations: {%s: %q}", messages.AnnotationQueuedAgain, test.end), fmt.Sprintf(`spec: {active: false}
-status:
+			c := clusterOf(t, yamlWorkload("ml", "big", "labels: {}", fmt.Sprintf(`status:
+  requeueState: {requeueAt: %q}
   admissionChecks: [{name: capacity, state: Retry, message: "no room; queued again in 63 s"}]
-  conditions: [{type: fleet.lucy.sh/CapacityChosen, status: "False", reason: %s, message: %q}]`, test.reason, test.message)))
+  conditions: [{type: Evicted, status: "True", reason: CapacityBackOff}, {type: fleet.lucy.sh/CapacityChosen, status: "False", reason: %s}]`, test.end, test.reason)))
 			out := c.run("why", "job/big", "-n=ml")
 			wantLines(t, out, test.want...)
 			wantLines(t, out, "capacity is Retry: no room")

@@ -11,6 +11,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/kueue/messages"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // isDeactivated reports whether a workload stays out of its queue until a user acts. Drover ends a back-off by itself.
@@ -18,7 +19,7 @@ func isDeactivated(workload *kueue.Workload) bool {
 	if slices.ContainsFunc(workload.Status.Conditions, blocksActivation) {
 		return true
 	}
-	return !ptr.Deref(workload.Spec.Active, true) && workload.Annotations[messages.AnnotationQueuedAgain] == ""
+	return workloads.IsStopped(workload)
 }
 
 // blocksActivation reports whether a condition keeps an active workload out of its queue. Kueue 0.19 resets Requeued for the reason

@@ -19,7 +19,6 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/kueue/assess"
-	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -285,9 +284,9 @@ func TestQueuesWithoutACheckForCapacityCauseNoPass(t *testing.T) {
 		t.Error("a workload, a queue or a pod without a check for capacity causes a pass")
 	}
 	withCheck(queue)
-	backsOff := changed(&kueue.Workload{}, annotated(messages.AnnotationQueuedAgain, now.Format(time.RFC3339)))
+	sentBack := changed(&kueue.Workload{}, annotated(workloads.AnnotationRetries, "1"))
 	if !l.triggers.queue(queue) || !l.triggers.workload(reservedFor("w", 1, 0)) || !l.triggers.workload(changed(reservedFor("w", 1, 0), ofClass)) ||
-		!l.triggers.workload(backsOff) {
+		!l.triggers.workload(sentBack) {
 		t.Error("a queue or a workload of the check or the class causes no pass")
 	}
 	l.submit(reservedFor("w", 1, 0))

@@ -107,7 +107,7 @@ func (c *Controller) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result
 	}
 	w := &writer{Controller: c, snapshot: snapshot, requests: requests}
 	w.updateActiveConditions(ctx)
-	w.reactivateWorkloads(ctx)
+	w.endBackoffs(ctx)
 
 	began := c.clock.Now()
 	result := pass.Decide(snapshot, c.memory)

@@ -9,42 +9,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
-	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/pass"
 )
-
-// A user activates a workload before its back-off has expired. Later it is deactivated by kueuectl stop or a rejection.
-func TestWorkloadsDeactivatedByOthersStayInactive(t *testing.T) {
-	d := newMemoryPass(t, append(theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0), reservedFor("w", 1, time.Hour))...)
-	d.pass() // sent back
-	wl := d.workload("w")
-	if ptr.Deref(wl.Spec.Active, true) || wl.Annotations[messages.AnnotationQueuedAgain] == "" {
-		t.Fatal("not sent back")
-	}
-	// A user runs kubectl patch active=true, and Kueue gives it new quota.
-	d.update(wl, func() { wl.Spec.Active = ptr.To(true) })
-	d.changeStatus("w", func(s *kueue.WorkloadStatus) { s.Conditions[0].LastTransitionTime.Time = now })
-	d.pass()
-	// An hour later it is rejected, or stopped by an administrator, and Kueue releases the quota.
-	d.clock.SetTime(now.Add(time.Hour))
-	wl = d.workload("w")
-	d.update(wl, func() { wl.Spec.Active = ptr.To(false) })
-	wl.Status.Admission = nil
-	wl.Status.Conditions = []metav1.Condition{{Type: kueue.WorkloadQuotaReserved, Status: metav1.ConditionFalse}}
-	if err := d.client.Status().Update(t.Context(), wl); err != nil {
-		t.Fatal(err)
-	}
-	d.pass()
-	if ptr.Deref(d.workload("w").Spec.Active, true) {
-		t.Error("a workload that others had deactivated was activated")
-	}
-}
 
 // A check with bad parameters is added to a queue with running workloads.
 func TestRunningWorkloadSurvivesBadParameters(t *testing.T) {
@@ -54,8 +25,8 @@ func TestRunningWorkloadSurvivesBadParameters(t *testing.T) {
 	}
 	d.admit("w") // admitted and running; Kueue adds the new check as Pending
 	d.pass()
-	if !ptr.Deref(d.workload("w").Spec.Active, true) {
-		t.Error("a running workload was switched off because a check has bad parameters")
+	if backsOff(d.workload("w")) {
+		t.Error("a running workload was evicted because a check has bad parameters")
 	}
 }
 

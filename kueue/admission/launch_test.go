@@ -126,8 +126,8 @@ func (l *fleetOverTime) remove(o client.Object) {
 	}
 }
 
-// is checks the reason of a workload's condition, the number of its requests, and whether it is active.
-func (l *fleetOverTime) is(name, reason string, requests int, active bool) {
+// is checks the reason of a workload's condition, the number of its requests, and whether it keeps its quota.
+func (l *fleetOverTime) is(name, reason string, requests int, keeps bool) {
 	l.t.Helper()
 	wl := l.workload(name)
 	have := 0
@@ -138,10 +138,10 @@ func (l *fleetOverTime) is(name, reason string, requests int, active bool) {
 	}
 	cond := ptr.Deref(apimeta.FindStatusCondition(wl.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen), metav1.Condition{})
 	state := wl.Status.AdmissionChecks[0]
-	if cond.Reason != reason || have != requests || ptr.Deref(wl.Spec.Active, true) != active ||
+	if cond.Reason != reason || have != requests || backsOff(wl) == keeps ||
 		(cond.Status == metav1.ConditionTrue) != (state.State == kueue.CheckStateReady) {
-		l.t.Fatalf("%s has the condition %s (%s), %d requests, active %t; expected %s, %d, %t\n%s: %s", name, cond.Status, cond.Reason, have,
-			ptr.Deref(wl.Spec.Active, true), reason, requests, active, state.State, state.Message)
+		l.t.Fatalf("%s has the condition %s (%s), %d requests, keeps its quota: %t; expected %s, %d, %t\n%s: %s", name, cond.Status, cond.Reason, have,
+			!backsOff(wl), reason, requests, keeps, state.State, state.Message)
 	}
 }
 

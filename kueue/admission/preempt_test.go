@@ -163,13 +163,13 @@ func TestNoWorkloadIsActivatedToPreemptInVain(t *testing.T) {
 				r.wait(time.Hour)
 				r.reset()
 				r.settle("w")
-				r.is("w", "inactive", 1)
+				r.is("w", "backs off", 1)
 			}
 			r.considered("w", "flavor a: needs 8", dormantText)
 			for _, count := range []int32{4, 0} { // a count that is behind for a moment
 				r.stock("a", count, exact)
 				r.settle("w")
-				r.is("w", "inactive", 1)
+				r.is("w", "backs off", 1)
 			}
 			change(r)
 			r.pass()
@@ -241,5 +241,5 @@ func TestAFlavorThatKueueDoesNotAssignIsNoReasonToActivate(t *testing.T) {
 		r.settle("w")
 		r.wait(time.Hour)
 	}
-	r.is("w", "inactive", 2)
+	r.is("w", "backs off", 2)
 }

@@ -73,8 +73,7 @@ func TestActive(t *testing.T) {
 	}
 }
 
-// A workload is activated again only if it has our annotation.
-func TestOnlyWorkloadsThatTheCheckDeactivatedAreActivated(t *testing.T) {
+func TestOnlyWorkloadsThatAReleaseHasDeactivatedAreActivated(t *testing.T) {
 	due := now.Add(-time.Minute).Format(time.RFC3339)
 	for name, c := range map[string]struct {
 		active      bool
@@ -83,7 +82,7 @@ func TestOnlyWorkloadsThatTheCheckDeactivatedAreActivated(t *testing.T) {
 		retries     int32
 	}{
 		"deactivated by the check":    {false, map[string]string{messages.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},
-		"not due yet":                 {false, map[string]string{messages.AnnotationQueuedAgain: now.Add(time.Minute).Format(time.RFC3339)}, false, 0},
+		"not due yet":                 {false, map[string]string{messages.AnnotationQueuedAgain: now.Add(time.Minute).Format(time.RFC3339)}, true, 0},
 		"deactivated by a user":       {false, nil, false, 0},
 		"a user has removed the time": {false, map[string]string{workloads.AnnotationRetries: "3"}, false, 3},
 		"activated by a user earlier": {true, map[string]string{messages.AnnotationQueuedAgain: due, workloads.AnnotationRetries: "3"}, true, 3},

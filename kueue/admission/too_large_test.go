@@ -14,7 +14,6 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/kueue/assess"
-	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -23,9 +22,8 @@ func (d *memoryPass) expectTooLarge(name string, want bool) {
 	d.t.Helper()
 	wl := d.workload(name)
 	state := wl.Status.AdmissionChecks[0]
-	backsOff := !workloads.QueuedAgainAt(wl).IsZero()
-	if state.State != kueue.CheckStatePending || backsOff != want || strings.Contains(state.Message, "it waits for a larger node") != want {
-		d.t.Errorf("%s is %s with %q, backs off: %t; want too large: %t", name, state.State, state.Message, backsOff, want)
+	if state.State != kueue.CheckStatePending || backsOff(wl) != want || strings.Contains(state.Message, "it waits for a larger node") != want {
+		d.t.Errorf("%s is %s with %q, backs off: %t; want too large: %t", name, state.State, state.Message, backsOff(wl), want)
 	}
 }
 
@@ -54,7 +52,7 @@ func TestAWorkloadThatIsTooLargeRunsWhenANodeJoins(t *testing.T) {
 		"after a restart": {want: "admitted in a", join: func(r *flavorRig) {
 			r.restart()
 			r.settle("w")
-			r.is("w", "inactive", 1)
+			r.is("w", "backs off", 1)
 			r.create(largeNode("a"))
 		}},
 		"the node is busy": {want: "waits in a", join: func(r *flavorRig) {
@@ -66,10 +64,10 @@ func TestAWorkloadThatIsTooLargeRunsWhenANodeJoins(t *testing.T) {
 			r.changeQueue(withCheck)
 			r.submit("w", 1, requesting("nvidia.com/gpu", "16"))
 			r.settle("w")
-			r.is("w", "inactive", 1)
+			r.is("w", "backs off", 1)
 			r.wait(5 * time.Hour)
 			r.settle("w")
-			r.is("w", "inactive", 1) // it has taken no quota meanwhile
+			r.is("w", "backs off", 1) // it has taken no quota meanwhile
 			if got := r.chosen("w"); got.Reason != assess.ReasonPodTooLarge || !strings.Contains(got.Message, "until a node or offering is large enough") {
 				t.Errorf("the condition says %s: %s", got.Reason, got.Message)
 			}
@@ -83,7 +81,7 @@ func TestAWorkloadThatIsTooLargeRunsWhenANodeJoins(t *testing.T) {
 	}
 }
 
-func TestAWorkloadThatIsTooLargeStaysInactiveWhileNothingIsLarger(t *testing.T) {
+func TestAWorkloadThatIsTooLargeStaysDormantWhileNothingIsLarger(t *testing.T) {
 	for name, change := range map[string]func(*flavorRig){
 		"another offering is added": func(r *flavorRig) {
 			small := builders.AvailableCapacity("cpu", 4).Requires("type", corev1.NodeSelectorOpIn, "cpu").Resources("cpu", "8").Obj()
@@ -102,7 +100,7 @@ func TestAWorkloadThatIsTooLargeStaysInactiveWhileNothingIsLarger(t *testing.T) 
 			change(r)
 			for range 3 {
 				r.settle("w")
-				r.is("w", "inactive", 1)
+				r.is("w", "backs off", 1)
 				r.wait(settle)
 			}
 		})
@@ -126,34 +124,5 @@ func TestAWorkloadThatAReleaseHasRejectedStaysInactive(t *testing.T) {
 		r.settle("w")
 		r.wait(time.Hour)
 	}
-	r.is("w", "inactive", 0)
-}
-
-// A patch that sets spec.active to false changes nothing during a back-off, so a user removes the annotation.
-func TestAWorkloadWithoutTheAnnotationOfItsBackoffStaysStopped(t *testing.T) {
-	for name, gpus := range map[string]string{"after its timeout": "8", "as it is too large": "16"} {
-		t.Run(name, func(t *testing.T) {
-			r := newFlavorRig(t, hintMode, 0, 0, 0)
-			r.changeQueue(withCheck)
-			r.submit("w", 1, requesting("nvidia.com/gpu", gpus))
-			r.wait(fleetv1alpha1.DefaultCheckTimeout)
-			r.settle("w")
-			r.is("w", "inactive", 1)
-
-			wl := r.workload("w")
-			r.update(wl, func() { delete(wl.Annotations, messages.AnnotationQueuedAgain) })
-			r.create(largeNode("a"))
-			for range 3 {
-				r.settle("w")
-				r.is("w", "inactive", 1)
-				r.wait(time.Hour)
-				r.restart()
-			}
-
-			wl = r.workload("w")
-			r.update(wl, func() { wl.Spec.Active = new(true) })
-			r.settle("w")
-			r.is("w", "admitted in a", 1)
-		})
-	}
+	r.is("w", "stopped", 0)
 }

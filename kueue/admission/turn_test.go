@@ -117,7 +117,7 @@ func TestAGangThatHasMovedToCollectStillTakesABackOffAfterItsTurn(t *testing.T) 
 	r.is("gang", "waits in b", 1)
 	r.wait(firstTurn + collectAfter)
 	r.settle("gang")
-	r.is("gang", "inactive", 2)
+	r.is("gang", "backs off", 2)
 }
 
 func TestAGangThatCannotMoveToCollectNamesTheGate(t *testing.T) {
@@ -270,7 +270,7 @@ func TestAGangTakesItsNextTurnInAnotherFlavor(t *testing.T) {
 	r.is("gang", "waits in a", 0)
 	r.wait(firstTurn)
 	r.settle("gang")
-	r.is("gang", "inactive", 1)
+	r.is("gang", "backs off", 1)
 	r.wait(fleetv1alpha1.DefaultCheckBackoffMax)
 	r.settle("gang")
 	r.is("gang", "waits in c", 2)
@@ -295,7 +295,7 @@ func TestAGangOfTheClassMovesToCollect(t *testing.T) {
 	r.submitOld("gang", ofClass)
 	r.ask("gang")
 	r.considered("gang", "flavor a: needs", "flavor b: the workload moves there to collect nodes", "flavor c: needs")
-	r.is("gang", "inactive", 0)
+	r.is("gang", "backs off", 1)
 }
 
 func TestAVariantThatCollectsKeepsTheLeadForItsTurn(t *testing.T) {
@@ -369,7 +369,7 @@ func TestATurnCountsAgainstTheFlavorInWhichTheGangHasSpentIt(t *testing.T) {
 	r.is("gang", "waits in a", 2)
 	r.wait(firstTurn)
 	r.settle("gang")
-	r.is("gang", "inactive", 3)
+	r.is("gang", "backs off", 3)
 
 	r.changeQueue(func(cq *kueue.ClusterQueue) { cq.Status.FlavorsReservation = nil })
 	r.wait(fleetv1alpha1.DefaultCheckBackoffMax)

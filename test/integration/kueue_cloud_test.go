@@ -91,7 +91,7 @@ func TestKueueLaunchesFirst(t *testing.T) {
 		k.untilRequests("Workload", 0)
 		eventually(t, "the quota is released until the back-off is over", func(ctx context.Context) (bool, string) {
 			wls, err := k.workloads(ctx)
-			return err == nil && !is(wls["train"], kueue.WorkloadQuotaReserved) && wls["train"].Annotations["fleet.lucy.sh/queued-again-at"] != "", summary(wls)
+			return err == nil && backsOff(wls["train"]), summary(wls)
 		})
 	})
 

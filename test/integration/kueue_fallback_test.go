@@ -68,10 +68,9 @@ func fallbackOnHints(t *testing.T) {
 		k.hint("second", 1)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{Timeout: of(0), BackoffBase: of(time.Hour), BackoffMax: of(time.Hour)}, "16", "first", "second")
 		k.job("train", 2, "8")
-		k.untilJob("train", "is deactivated, and shows why each flavor has lost", func(wl *kueue.Workload) bool {
+		k.untilJob("train", "backs off, and shows why each flavor has lost", func(wl *kueue.Workload) bool {
 			lines := consideredBy(wl)
-			return !*wl.Spec.Active && !is(wl, kueue.WorkloadQuotaReserved) &&
-				strings.Contains(lines, "flavor first: needs 2") && strings.Contains(lines, "\nflavor second: needs 2")
+			return backsOff(wl) && strings.Contains(lines, "flavor first: needs 2") && strings.Contains(lines, "\nflavor second: needs 2")
 		})
 		k.hint("second", 2)
 		k.untilIn("train", "second")

@@ -12,7 +12,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -206,7 +205,7 @@ func growsAndKeepsItsPods(n int) func(k *kueueCluster) {
 		k.fleet.kill("manager")
 		scale(n + 11)
 		s := k.untilCheckSays("needs 9 × ")
-		if wl := s.current(); !ptr.Deref(wl.Spec.Active, true) || wl.Status.AdmissionChecks[0].State != kueue.CheckStatePending {
+		if wl := s.current(); is(wl, kueue.WorkloadEvicted) || wl.Status.AdmissionChecks[0].State != kueue.CheckStatePending {
 			k.t.Errorf("the workload does not wait: %s", s)
 		}
 

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -86,7 +87,7 @@ func copiesOfAJobDoNotShareAPromise(n *tenant) {
 	n.awaitAdmissions("first", "second", "third")
 }
 
-func jobWithoutTheAnnotationOfItsBackoffStaysStopped(n *tenant) {
+func jobThatIsStoppedInItsBackoffStaysStopped(n *tenant) {
 	n.offer(gpuOffering("gpu", 30, stocks{"a": 0}))
 	config := shortTimeouts()
 	config.BackoffBase = of(fleetv1alpha1.DefaultCheckTimeout)
@@ -96,15 +97,28 @@ func jobWithoutTheAnnotationOfItsBackoffStaysStopped(n *tenant) {
 	stopped := n.awaitBackoff("stopped").workloads["stopped"]
 	n.addJob("witness", 1)
 	n.awaitBackoff("witness")
-	stop := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"active":false},"metadata":{"annotations":{"fleet.lucy.sh/queued-again-at":null}}}`))
+	eventually(n.t, "Kueue counts both jobs as pending", func(ctx context.Context) (bool, string) {
+		var queues kueue.LocalQueueList
+		if err := n.client.List(ctx, &queues, client.InNamespace(stopped.Namespace)); err != nil {
+			return false, err.Error()
+		}
+		pending := queues.Items[0].Status.PendingWorkloads
+		return pending == 2, fmt.Sprint(pending, " are pending")
+	})
+	stop := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"active":false}}`))
 	if err := n.client.Patch(n.t.Context(), stopped, stop); err != nil {
 		n.t.Fatal(err)
 	}
 
-	// The stopped job is older, so it would be activated first.
+	// The stopped job is older, so it would be queued first.
 	n.offer(gpuOffering("gpu", 30, stocks{"a": 2}))
 	s := n.awaitAdmissions("witness")
 	if wl := s.workloads["stopped"]; ptr.Deref(wl.Spec.Active, true) || is(wl, kueue.WorkloadQuotaReserved) {
 		n.t.Errorf("the stopped job is active again:%s", s)
 	}
+
+	if err := n.client.Patch(n.t.Context(), stopped, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"active":true}}`))); err != nil {
+		n.t.Fatal(err)
+	}
+	n.awaitAdmissions("witness", "stopped")
 }

@@ -44,7 +44,7 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 		"too-large-class":      func(n *tenant) { tooLargeJobRunsWhenAnOfferingFits(n, n.newClass()) },
 		"class-retries":        waitingJobOutlastsTheRetriesOfTheClass,
 		"copies":               copiesOfAJobDoNotShareAPromise,
-		"stopped":              jobWithoutTheAnnotationOfItsBackoffStaysStopped,
+		"stopped":              jobThatIsStoppedInItsBackoffStaysStopped,
 	})
 }
 
@@ -135,13 +135,13 @@ func jobLargerThanTheStockPreemptsOnce(n *tenant) {
 	n.awaitRunning("low")
 
 	n.addJob("high", 4, urgentWorkload)
-	generation := n.awaitBackoff("high").workloads["high"].Generation
+	n.awaitBackoff("high")
 	n.awaitRunning("low")
 	// The timeout is longer than the back-off. So when that of a new job is over, Drover has seen the back-off expire.
 	n.addJob("witness", 1)
 	s := n.await("witness has waited for its timeout", func(s tenantState) bool {
-		if s.workloads["high"].Generation != generation {
-			n.t.Fatalf("high is activated, although the stock cannot carry it:%s", s)
+		if high := s.workloads["high"]; !backsOff(high) || evictionsOf(high) != 1 {
+			n.t.Fatalf("high is queued again, although the stock cannot carry it:%s", s)
 		}
 		return evictionsOf(orEmpty(s.workloads["witness"])) > 0
 	})

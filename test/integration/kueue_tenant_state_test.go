@@ -163,10 +163,13 @@ func (n *tenant) awaitWaiting(job string) {
 
 func (n *tenant) awaitBackoff(job string) tenantState {
 	n.t.Helper()
-	return n.await(job+" is inactive and has no quota", func(s tenantState) bool {
-		wl := s.workloads[job]
-		return wl != nil && !ptr.Deref(wl.Spec.Active, true) && !is(wl, kueue.WorkloadQuotaReserved)
-	})
+	return n.await(job+" backs off", func(s tenantState) bool { return backsOff(s.workloads[job]) })
+}
+
+// backsOff reports whether a workload is active, has no quota, and has a time at which it is queued again.
+func backsOff(wl *kueue.Workload) bool {
+	return wl != nil && ptr.Deref(wl.Spec.Active, true) && !is(wl, kueue.WorkloadQuotaReserved) &&
+		wl.Status.RequeueState != nil && wl.Status.RequeueState.RequeueAt != nil
 }
 
 func (n *tenant) expectPodsBy(s tenantState, job, label string, want map[string]int) {

@@ -62,7 +62,7 @@ func TestKueueWaits(t *testing.T) {
 		}
 		k.job("patient", 1, "8")
 		states, writes := countUntil(t, w, 3)
-		// In each round, quota is reserved and released, and the workload is deactivated and activated. Most writes are Kueue's.
+		// In each round, quota is reserved and released, and the back-off is begun and ended.
 		if writes > 3*20 {
 			t.Errorf("%d writes in three rounds, want fewer\n%s", writes, strings.Join(states, "\n"))
 		}
@@ -82,14 +82,13 @@ func TestKueueWaits(t *testing.T) {
 		k.hint("gpu", 5)
 		k.queue(fleetv1alpha1.CapacityCheckConfigSpec{}, "64", "gpu")
 		k.job("huge", 1, "16")
-		eventually(t, "the workload is deactivated with a reason", func(ctx context.Context) (bool, string) {
+		eventually(t, "the workload backs off with a reason", func(ctx context.Context) (bool, string) {
 			wls, err := k.workloads(ctx)
 			if err != nil || wls["huge"] == nil {
 				return false, fmt.Sprint(err)
 			}
-			active := wls["huge"].Spec.Active
 			events, err := k.events(ctx)
-			return err == nil && active != nil && !*active &&
+			return err == nil && backsOff(wls["huge"]) &&
 				strings.Contains(events, "can never run in flavor gpu: a pod of set main requests 16 nvidia.com/gpu, and the largest available node, gpu, has 8"), summary(wls) + events
 		})
 	})
@@ -268,7 +267,7 @@ func clientWatch(t *testing.T, k *kueueCluster) (watch.Interface, error) {
 func countUntil(t *testing.T, w watch.Interface, rounds int) (states []string, writes int) {
 	t.Helper()
 	deadline := time.After(waitTimeout)
-	active := true
+	backedOff := false
 	pauses := []int{}
 	for len(pauses) < rounds {
 		select {
@@ -282,8 +281,8 @@ func countUntil(t *testing.T, w watch.Interface, rounds int) (states []string, w
 			}
 			writes++
 			s := wl.Status.AdmissionChecks[0]
-			states = append(states, fmt.Sprintf("active %t, %s: %s", *wl.Spec.Active, s.State, s.Message))
-			if active && !*wl.Spec.Active {
+			states = append(states, fmt.Sprintf("backs off %t, %s: %s", backsOff(wl), s.State, s.Message))
+			if !backedOff && backsOff(wl) && !strings.Contains(s.Message, "it moves to flavor") {
 				_, after, _ := strings.Cut(s.Message, "queued again in ")
 				var seconds int
 				if _, err := fmt.Sscanf(after, "%d s", &seconds); err != nil {
@@ -291,7 +290,7 @@ func countUntil(t *testing.T, w watch.Interface, rounds int) (states []string, w
 				}
 				pauses = append(pauses, seconds)
 			}
-			active = *wl.Spec.Active
+			backedOff = backsOff(wl)
 		case <-deadline:
 			t.Fatalf("%d retries of %d\n%s", len(pauses), rounds, strings.Join(states, "\n"))
 		}

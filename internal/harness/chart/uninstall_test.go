@@ -111,11 +111,12 @@ func (c *cluster) wantRunning(when string) {
 // inUse is a cluster in which something of each kind depends on Drover.
 type inUse struct {
 	*cluster
-	real, simulated  *corev1.Node
-	secret           *corev1.Secret
-	group            *lbv1alpha1.WatchGroup
-	admissionCheck   *kueue.AdmissionCheck
-	waiting, stopped *kueue.Workload
+	real, simulated *corev1.Node
+	secret          *corev1.Secret
+	group           *lbv1alpha1.WatchGroup
+	admissionCheck  *kueue.AdmissionCheck
+	// A release has deactivated waiting for a back-off, and a user has deactivated stopped.
+	waiting, stopped, evicted *kueue.Workload
 }
 
 func (c *cluster) use() *inUse {
@@ -140,13 +141,19 @@ func (c *cluster) use() *inUse {
 			"fleet.lucy.sh/fallback":                           `{"queue":"team","move":{"to":"spot","allowed":"spot"}}`,
 			"kueue.x-k8s.io/workload-allowed-resource-flavors": "spot"}),
 		stopped: inactive("stopped", map[string]string{"fleet.lucy.sh/retries": "1"}),
+		evicted: inactive("evicted", nil),
 	}
+	u.evicted.Spec.Active = new(true)
 	u.simulated.Spec.ProviderID = "kwok://cluster-1/fake-1"
 	queue := &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: "team"}, Spec: kueue.ClusterQueueSpec{
 		AdmissionChecksStrategy: &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{{Name: "capacity"}}}}}
-	for _, o := range []client.Object{u.real, u.simulated, u.secret, u.group, u.admissionCheck, u.waiting, u.stopped, queue} {
+	for _, o := range []client.Object{u.real, u.simulated, u.secret, u.group, u.admissionCheck, u.waiting, u.stopped, u.evicted, queue} {
 		c.create(o)
 	}
+	c.check(c.client.Status().Patch(c.t.Context(), u.evicted, client.RawPatch(types.MergePatchType, []byte(`{"status": {
+		"requeueState": {"requeueAt": "2100-01-01T00:00:00Z"}, "conditions": [
+		{"type": "Evicted", "status": "True", "reason": "CapacityBackOff", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"},
+		{"type": "Requeued", "status": "False", "reason": "CapacityBackOff", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}}`))))
 	state, err := store.Open(c.t.Context(), "kubernetes://"+system+"/autoscaler?kubeconfig="+c.plane.Kubeconfig())
 	c.check(err)
 	defer state.Close()
@@ -229,6 +236,12 @@ func (u *inUse) checkLimits() {
 	for reason, write := range map[string]func(context.Context) error{
 		"only simulated nodes":  func(ctx context.Context) error { return own.Delete(ctx, u.real) },
 		"only end the back-off": func(ctx context.Context) error { return own.Patch(ctx, u.stopped, patch(`{"spec":{"active":true}}`)) },
+		"that Drover has written to": func(ctx context.Context) error {
+			return own.Status().Patch(ctx, u.stopped, patch(`{"status":{"requeueState":{"count":1}}}`))
+		},
+		"only change the conditions": func(ctx context.Context) error {
+			return own.Status().Patch(ctx, u.evicted, patch(`{"status":{"accumulatedPastExecutionTimeSeconds":1}}`))
+		},
 		"only remove the finalizer": func(ctx context.Context) error {
 			return own.Patch(ctx, u.group, patch(`{"metadata":{"labels":{"a":"b"}}}`))
 		},
@@ -272,6 +285,10 @@ func (u *inUse) override() {
 	}
 	if waiting := read(u.cluster, u.waiting); !*waiting.Spec.Active || len(waiting.Annotations) > 0 {
 		u.t.Errorf("the workload in a back-off has active=%t and the annotations %v", *waiting.Spec.Active, waiting.Annotations)
+	}
+	status := read(u.cluster, u.evicted).Status
+	if status.RequeueState != nil || meta.FindStatusCondition(status.Conditions, kueue.WorkloadRequeued).Reason != kueue.WorkloadEvictedByAdmissionCheck {
+		u.t.Errorf("Kueue will not queue the evicted workload again: it has %v and %v", status.RequeueState, status.Conditions)
 	}
 	if *read(u.cluster, u.stopped).Spec.Active {
 		u.t.Error("the workload that a user has stopped is active")

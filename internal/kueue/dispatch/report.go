@@ -158,6 +158,8 @@ func stateOf(wl *kueue.Workload, launching string) (state, message string) {
 		return StateAdmitted, ""
 	case !ptr.Deref(wl.Spec.Active, true):
 		return StateShort, cmp.Or(message, "the workload was deactivated")
+	case backsOff(wl, chosen):
+		return StateShort, message
 	case quota.Status != metav1.ConditionTrue:
 		return StateQueued, quota.Message
 	case chosen != nil && chosen.Status == metav1.ConditionFalse &&
@@ -165,6 +167,11 @@ func stateOf(wl *kueue.Workload, launching string) (state, message string) {
 		return StateShort, message
 	}
 	return StateWaiting, ""
+}
+
+// backsOff reports whether the check has evicted a copy, and not for a move to another flavor.
+func backsOff(wl *kueue.Workload, chosen *metav1.Condition) bool {
+	return !workloads.QueuedAgainAt(wl).IsZero() && (chosen == nil || chosen.Reason != flavors.ReasonMoving)
 }
 
 // Shorten returns at most n bytes of a text.

@@ -1,7 +1,7 @@
 package messages
 
 const (
-	// AnnotationQueuedAgain is on a Workload after a Retry. It has the end of the back-off, in RFC 3339.
+	// AnnotationQueuedAgain is on a Workload that a release up to e632f1fe has deactivated for a back-off. It has the end, in RFC 3339.
 	AnnotationQueuedAgain = "fleet.lucy.sh/queued-again-at"
 	// AnnotationWrittenQuota is on a ClusterQueue or a Cohort while a number of its quota is lowered. It records the administrator's numbers.
 	AnnotationWrittenQuota = "fleet.lucy.sh/written-quota"

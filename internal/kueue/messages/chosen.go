@@ -45,13 +45,8 @@ func CutStart(message string) (lines, start string, found bool) {
 	return strings.Cut(message, startText)
 }
 
-const inactiveText = "it stays inactive until"
-
-// Lines about a workload that stays inactive after its back-off.
+// Lines about a dormant workload.
 const (
-	InactiveUntilStock      = inactiveText + " the known stock can carry it, as Kueue would preempt other workloads for it in vain"
-	InactiveUntilLargerNode = inactiveText + " a node or offering is large enough"
+	DormantUntilStock      = "it stays out of its queue until the known stock can carry it, as Kueue would preempt other workloads for it in vain"
+	DormantUntilLargerNode = "it stays out of its queue until a node or offering is large enough"
 )
-
-// StaysInactive reports whether a message has InactiveUntilStock or InactiveUntilLargerNode.
-func StaysInactive(message string) bool { return strings.Contains(message, inactiveText) }

@@ -17,8 +17,6 @@ func TestTheTextsAreTheStoredOnes(t *testing.T) {
 		{ClusterLine("west", "", "chosen"), "cluster west: chosen"},
 		{ClusterLine("west", "a+b", "chosen"), "cluster west, flavor a+b: chosen"},
 		{WithStart("lines", "soon"), "lines\nstart: soon"},
-		{InactiveUntilStock, "it stays inactive until the known stock can carry it, as Kueue would preempt other workloads for it in vain"},
-		{InactiveUntilLargerNode, "it stays inactive until a node or offering is large enough"},
 		{RequestTimedOut(time.Minute, "no node is Ready"), "after 1m0s no node is Ready; the demand is withdrawn"},
 		{RequestPaused("no node is Ready", time.Minute), "no node is Ready; the demand is withdrawn for 1m0s"},
 		{BookingExpired(1, 2, time.Minute), "1 of 2 pods were not created within 1m0s; their room is released"},
@@ -60,7 +58,7 @@ func TestALineNamesItsClusterAndFlavor(t *testing.T) {
 		FlavorLine("gpu-h100", text):       {flavor: "gpu-h100"},
 		ClusterLine("west", "", text):      {cluster: "west"},
 		ClusterLine("west", "a+b.c", text): {cluster: "west", flavor: "a+b.c"},
-		InactiveUntilStock:                 {},
+		DormantUntilStock:                 {},
 	} {
 		if cluster, flavor := SubjectOf(line); cluster != want.cluster || flavor != want.flavor {
 			t.Errorf("%q is about cluster %q and flavor %q", line, cluster, flavor)
@@ -96,7 +94,6 @@ func TestEachReaderRecognizesOnlyItsOwnTexts(t *testing.T) {
 		texts      []string
 	}{
 		"IsLeftToKarpenter": {IsLeftToKarpenter, []string{LeftToKarpenter("s")}},
-		"StaysInactive":     {StaysInactive, []string{InactiveUntilStock, InactiveUntilLargerNode}},
 		"RanOutOfTime": {RanOutOfTime, []string{
 			RequestTimedOut(time.Minute, ""), RequestPaused("", time.Minute), BookingExpired(1, 2, time.Minute), RetriesNote(1, 3), LastBookingExpired(3),
 		}},

@@ -97,8 +97,6 @@ type (
 	RejectParent struct {
 		Variant         *kueue.Workload
 		Reason, Message string
-		// Return makes this a back-off; nil: the parent stays inactive.
-		Return *workloads.Return
 	}
 	// Report shows a new state of a check as an Event, and in the metrics.
 	Report struct {

@@ -54,6 +54,11 @@ func (t *turn) decide() Decision {
 		return t.suspend(problem)
 	}
 	t.assess()
+	if d, backsOff := t.backOffVariant(); backsOff {
+		t.enter(phase.NeverFits)
+		t.withdraw()
+		return d
+	}
 	t.enter(t.examine()...)
 	switch {
 	case t.yieldsFor != "":

@@ -106,11 +106,13 @@ func (t *turn) decideRequest() Decision {
 	if t.request.TimedOut && !a.Lacks() {
 		t.timeOut(a)
 	}
-	if a.Outlook == assess.Never && t.fallback.neverRuns(t.waiter) {
+	if d, backsOff := t.backOffVariant(); backsOff || (a.Outlook == assess.Never && t.fallback.neverRuns(t.waiter)) {
 		t.enter(phase.NeverFits)
 		t.answer(booking.Turn{Withheld: a.Text})
-		t.deactivateParent(a.Reason, a.Text)
-		return Decision{}
+		if !backsOff {
+			t.deactivateParent(a.Reason, a.Text)
+		}
+		return d
 	}
 	t.enter(t.examine()...)
 	switch {

@@ -36,8 +36,6 @@ type Decision struct {
 	request *Request
 	// course is written with a Retry; nil: it stays as it is.
 	course *flavorfallback.Course
-	// byRetry: a move to other flavors sets the check's state, and does not deactivate the workload.
-	byRetry bool
 }
 
 // conclude returns the decision for a workload without CapacityRequests. A Ready takes its room.

@@ -21,7 +21,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
-// FindDormant returns the workloads that stay inactive after their back-off. A new node and its place in the stock may both count for a
+// FindDormant returns the workloads whose back-off must not end. A new node and its place in the stock may both count for a
 // moment, so a workload that was hopeless stays dormant until that has been over for settle.
 // next is when the result may change without an event.
 func FindDormant(s *Snapshot, m *Memory) (dormant map[types.UID]bool, next time.Time) {
@@ -30,12 +30,13 @@ func FindDormant(s *Snapshot, m *Memory) (dormant map[types.UID]bool, next time.
 	m.hopefulSince = map[types.UID]*time.Time{}
 	dormant = map[types.UID]bool{}
 	for _, wl := range workloads.SentBack(s.Workloads) {
-		since, wasHopeless := before[wl.UID]
-		due := workloads.QueuedAgainAt(wl)
+		since := before[wl.UID]
 		switch {
+		case workloads.QueuedAgainAt(wl).IsZero():
+			continue
 		case c().hopeless(wl):
 			since = nil
-		case !wasHopeless || due.IsZero() || flavorfallback.Of(wl).Moved.Equal(due): // a move has found capacity
+		case !workloads.IsDormant(wl):
 			continue
 		case since == nil || s.Now.Sub(*since) < settle:
 			since = cmp.Or(since, new(s.Now))
@@ -44,12 +45,12 @@ func FindDormant(s *Snapshot, m *Memory) (dormant map[types.UID]bool, next time.
 			continue
 		}
 		m.hopefulSince[wl.UID] = since
-		dormant[wl.UID] = !workloads.InBackoff(wl, s.Now)
+		dormant[wl.UID] = true
 	}
 	return dormant, next
 }
 
-// hopeless reports whether it is better to leave a workload inactive. That is so if it is still too large for all nodes and offerings. It is
+// hopeless reports whether it is better to keep a workload out of its queue. That is so if it is still too large for all nodes and offerings. It is
 // also so if Kueue may preempt for it, and it could not start even if all other workloads were gone.
 func (c *cluster) hopeless(wl *kueue.Workload) bool {
 	course := c.courseOf(wl)
@@ -62,13 +63,13 @@ func (c *cluster) hopeless(wl *kueue.Workload) bool {
 		return false
 	}
 	it := restingItem(c, wl, k, course)
-	if it.w.Dispatched || !it.phase.Inactive() {
+	if it.w.Dispatched || !it.phase.BacksOff() {
 		return false
 	}
 	if c.isStillTooLarge(it) {
 		return true
 	}
-	if !flavors.Preempts(queue) || workloads.IsParent(wl) {
+	if !flavors.Preempts(queue) || parentOf(wl) != "" {
 		return false
 	}
 	choices := c.choicesIn(course.Queue, it).allowed
@@ -91,9 +92,10 @@ func (c *cluster) hopeless(wl *kueue.Workload) bool {
 // isStillTooLarge reports whether a workload has backed off because a pod was too large, and no choice of flavors has got a node or an
 // offering for it since. Hints that are stale or new are no reason to doubt that.
 func (c *cluster) isStillTooLarge(it *item) bool {
-	if !it.course.TooLarge {
-		return false
-	}
+	return it.course.TooLarge && c.isTooLargeForAll(it, &it.course)
+}
+
+func (c *cluster) isTooLargeForAll(it *item, course *flavorfallback.Course) bool {
 	world := c.bare()
 	world.Nodes = c.nodeTemplates()
 	world.Hints = slices.Clone(world.Hints)
@@ -101,10 +103,10 @@ func (c *cluster) isStillTooLarge(it *item) bool {
 		world.Hints[i].Observed = c.Now
 		world.Hints[i].Created = time.Time{}
 	}
-	choices := c.choicesIn(it.course.Queue, it).allowed
+	choices := c.choicesIn(course.Queue, it).allowed
 	tooLarge := false
 	for _, choice := range choices {
-		reason := assess.Of(new(movedTo(c, it, &it.course, choice)), world).Reason
+		reason := assess.Of(new(movedTo(c, it, course, choice)), world).Reason
 		if reason != assess.ReasonPodTooLarge && reason != assess.ReasonNoOffering {
 			return false
 		}

@@ -69,9 +69,6 @@ type verdict struct {
 	but string
 	// note is added to the message of the check.
 	note string
-	// byRetry is false if the state Retry cannot be used: the check is Kueue's own, or the queue is StrictFIFO, in which the workload would
-	// have to wait for all others.
-	byRetry bool
 	// before is the assessment of the assigned flavors.
 	before assess.Result
 	// spentIn is the choice in which the workload has collected for a whole turn; empty if it has not.
@@ -146,7 +143,6 @@ func (f *fallback) consider(it *waiter, a *assess.Result) *verdict {
 		v.to = targets[0]
 		v.but = laterText
 		f.leaving[it.w.UID] = true
-		v.byRetry = !class && it.w.StrictQueue == ""
 		if unreliable(a) {
 			pause := Backoff(it.w.Config, int32(v.course.Moves), func() float64 { return 0 })
 			v.course.Fail(v.assigned, f.world.Now, f.world.Now.Add(pause))
@@ -205,7 +201,7 @@ func (v *verdict) move(w *assess.Workload) Decision {
 	}
 	return Decision{
 		State: kueue.CheckStateRetry, Reason: reasonMoving, Message: why + "; it moves to flavor " + v.to.Name(),
-		options: v.lines(why, v.to, v.but), course: &v.course, byRetry: v.byRetry,
+		options: v.lines(why, v.to, v.but), course: &v.course,
 	}
 }
 

@@ -96,7 +96,7 @@ func choicesFor(q flavors.Queue, it *item, c *flavorfallback.Course) ([]flavors.
 		wl = &charged
 	}
 	var allowed []string
-	if own := flavorfallback.OwnRestriction(wl); own != nil {
+	if own := flavorfallback.OwnRestriction(wl); own != nil && parentOf(wl) == "" { // the variants of a workload back off together
 		allowed = flavors.Parse(*own)
 	}
 	if it.w.Dispatched {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -52,10 +51,9 @@ func readResting(c *cluster) (resting []*item, ended []*kueue.Workload) {
 		k := checkOf(c, &course)
 		switch {
 		case is(kueue.WorkloadFinished):
-		case is(kueue.WorkloadAdmitted), k == nil, c.queues[course.Queue] == nil, course.LocalQueue != wl.Spec.QueueName,
-			!ptr.Deref(wl.Spec.Active, true) && wl.Annotations[messages.AnnotationQueuedAgain] == "": // deactivated by others
+		case is(kueue.WorkloadAdmitted), k == nil, c.queues[course.Queue] == nil, course.LocalQueue != wl.Spec.QueueName, workloads.IsStopped(wl), workloads.IsParent(wl):
 			ended = append(ended, wl)
-		case k.Problem != "", workloads.IsParent(wl), workloads.Reserved(wl) && (course.Class || !workloads.IsRetried(wl, course.Check)):
+		case k.Problem != "", parentOf(wl) != "", workloads.Reserved(wl):
 		case course.Move != nil, !workloads.QueuedAgainAt(wl).IsZero(), c.Now.Before(course.Requeued.Add(flavorfallback.Transit)):
 			resting = append(resting, restingItem(c, wl, k, course))
 		}
@@ -69,10 +67,10 @@ func restingItem(c *cluster, wl *kueue.Workload, k *checks.Check, course flavorf
 	return it
 }
 
-// restingPhase reads the phase of a workload without quota. A move also deactivates it for a moment, which is no back-off.
+// restingPhase reads the phase of a workload without quota. The requeueAt of a move is no back-off.
 func restingPhase(c *cluster, wl *kueue.Workload, course *flavorfallback.Course) phase.Phase {
 	switch due := workloads.QueuedAgainAt(wl); {
-	case c.Dormant[wl.UID] && !due.IsZero():
+	case workloads.IsDormant(wl):
 		return phase.Dormant
 	case due.After(c.Now), !due.IsZero() && (course.Move == nil || due.After(course.Moved)):
 		return phase.BackingOff
@@ -103,7 +101,7 @@ func (f *fallback) rest(it *item) Decision {
 	c := it.course
 	now := f.world.Now
 	o := f.weigh(it, &c)
-	paused := it.phase.Inactive()
+	paused := it.phase.BacksOff()
 	if !paused && barWithoutQuota(it, &c, &o, now) {
 		o = f.weigh(it, &c)
 	}
@@ -120,10 +118,10 @@ func (f *fallback) rest(it *item) Decision {
 	}
 	f.next = timeutil.Earliest(f.next, now.Add(it.w.Config.CheckPeriod.Duration))
 	if paused && c.Move == nil && f.cluster.isStillTooLarge(it) {
-		return Decision{Reason: assess.ReasonPodTooLarge, options: o.lines("", nil, "") + "\n" + messages.InactiveUntilLargerNode}
+		return Decision{Reason: assess.ReasonPodTooLarge, options: o.lines("", nil, "") + "\n" + messages.DormantUntilLargerNode}
 	}
 	if it.phase == phase.Dormant && len(targets) == 0 {
-		return Decision{Reason: assess.ReasonCapacityShort, options: o.lines("", nil, gateText) + "\n" + messages.InactiveUntilStock}
+		return Decision{Reason: assess.ReasonCapacityShort, options: o.lines("", nil, gateText) + "\n" + messages.DormantUntilStock}
 	}
 	if it.phase == phase.Queued { // Kueue is about to give it quota
 		f.next = timeutil.Earliest(f.next, c.Requeued.Add(flavorfallback.Transit))
@@ -161,7 +159,7 @@ func barWithoutQuota(it *item, c *flavorfallback.Course, o *options, now time.Ti
 // redirect restricts a resting workload to the targets, which ends a back-off. Without targets, it lifts the restriction.
 func (f *fallback) redirect(it *item, c flavorfallback.Course, o *options, targets []*option) Decision {
 	now := f.world.Now
-	paused := it.phase.Inactive()
+	paused := it.phase.BacksOff()
 	var allowed, wanted string
 	if c.Move != nil {
 		allowed = c.Move.Allowed

@@ -42,9 +42,8 @@ type Snapshot struct {
 	// Fence keeps some pods off Drover's nodes, and leaves them to Karpenter.
 	Fence fence.Fence
 
-	// Workloads are all of the cluster. Dormant is the result of FindDormant.
+	// Workloads are all of the cluster.
 	Workloads []kueue.Workload
-	Dormant   map[types.UID]bool
 	// Stages has the workloads of JobSets.
 	Stages map[types.UID]podsets.Stages
 

@@ -43,7 +43,7 @@ func stateActions(c *cluster, it *item, d Decision) (chain []Action) {
 		return nil
 	}
 	wl := it.object
-	// If deactivating it has failed before, another message would trigger the next pass immediately.
+	// If evicting it has failed before, another message would trigger the next pass immediately.
 	if d.State != kueue.CheckStateRetry || !saidBefore(it.state.Message, d.Message) {
 		wl = withState(it, d, c.Now)
 		if changed {
@@ -99,7 +99,7 @@ func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
 
 // asReturn returns how a Retry sends its workload back.
 func (d *Decision) asReturn() workloads.Return {
-	return workloads.Return{After: d.RequeueAfter, Course: d.course, Moves: d.Reason == reasonMoving, ByRetry: d.byRetry}
+	return workloads.Return{After: d.RequeueAfter, Course: d.course, Moves: d.Reason == reasonMoving}
 }
 
 // saidBefore reports whether two messages of a Retry differ only in the pause.

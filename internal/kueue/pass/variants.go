@@ -147,10 +147,10 @@ func yielding(w *assess.Workload, a *assess.Result, why string) Decision {
 	return pending(w, reasonOtherVariant, w.Needs()+why)
 }
 
-// keepQuota returns a decision by which a variant keeps its quota. Kueue would activate it again at once, and to give it new quota, it would
-// evict a variant of a later flavor that runs by then.
+// keepQuota returns a decision by which a variant keeps its quota. To give it new quota, Kueue would evict a variant of a later flavor
+// that runs by then. Only backOffVariant gives a variant a course.
 func keepQuota(it *item, d Decision) Decision {
-	if parentOf(it.object) == "" || (d.State != kueue.CheckStateRetry && d.State != kueue.CheckStateRejected) {
+	if parentOf(it.object) == "" || d.course != nil || (d.State != kueue.CheckStateRetry && d.State != kueue.CheckStateRejected) {
 		return d
 	}
 	why, _ := messages.CutPause(d.Message)
@@ -173,22 +173,31 @@ func (f *fallback) neverRuns(it *waiter) bool {
 	})
 }
 
-// deactivateParent deactivates the parent of a variant, unless that would stop pods. If a pod is too large, that is a back-off, after which
-// the parent stays dormant until it would fit.
+// backOffVariant returns the back-off of a variant whose pods are too large in all flavors. The variants stay dormant until one flavor has a
+// node that is large enough.
+func (t *turn) backOffVariant() (d Decision, backsOff bool) {
+	unfit := t.got.Reason == assess.ReasonPodTooLarge || t.got.Reason == assess.ReasonNoOffering
+	if parentOf(t.object) == "" || t.w.HasPods || !unfit || !t.fallback.neverRuns(t.waiter) {
+		return d, false
+	}
+	course := flavorfallback.Continued(t.course, t.object, t.check, t.role == atClass)
+	if !t.round.cluster.isTooLargeForAll(t.item, &course) {
+		return d, false
+	}
+	course.TooLarge = true
+	d = t.awaitLargerNode()
+	d.course = &course
+	d.options = messages.FlavorLine(flavorOfVariant(t.object), t.got.Text) + "\n" + messages.DormantUntilLargerNode
+	return d, true
+}
+
+// deactivateParent deactivates the parent of a variant that is rejected, unless that would stop pods.
 func (t *turn) deactivateParent(reason, message string) {
-	if t.w.HasPods {
+	if t.w.HasPods || reason == assess.ReasonPodTooLarge {
 		return
 	}
 	why, _ := messages.CutNextCheck("deactivated, as no variant can run: " + message)
-	why, _ = messages.CutPause(why)
-	action := RejectParent{Variant: t.object, Reason: reason, Message: shorten(why, maxMessage)}
-	if reason == assess.ReasonPodTooLarge {
-		variant := flavorfallback.Continued(flavorfallback.Of(t.object), t.object, t.check, t.role == atClass)
-		action.Return = &workloads.Return{After: t.w.Config.BackoffBase.Duration, Course: &flavorfallback.Course{
-			LocalQueue: variant.LocalQueue, Queue: variant.Queue, Requests: variant.Requests, Check: variant.Check, Class: variant.Class, TooLarge: true,
-		}}
-	}
-	t.round.do(action)
+	t.round.do(RejectParent{Variant: t.object, Reason: reason, Message: shorten(why, maxMessage)})
 }
 
 // awaitPodsOfVariant keeps the room of a variant that the class has served, until its pods have nodes. Its request ends at the admission, as

@@ -58,9 +58,9 @@ const (
 
 // A workload that the check has sent back has no quota, and is in one of these phases. Its condition says what each flavor lacks.
 const (
-	// BackingOff has spec.active: false until the time in its annotation fleet.lucy.sh/queued-again-at.
+	// BackingOff is evicted, and stays out of its queue until status.requeueState.requeueAt.
 	BackingOff Phase = iota + Passed + 1
-	// Dormant stays inactive beyond that time: "it stays inactive until" the known stock can carry it, or a node is large enough.
+	// Dormant has a back-off that lasts until the known stock can carry it, or a node is large enough.
 	Dormant
 	// Moving waits for quota in the flavors to which it is restricted. It keeps their capacity for 30 s.
 	Moving
@@ -165,8 +165,8 @@ func (p Phase) After(events ...Event) Phase {
 // HasQuota reports whether Kueue has reserved quota for the workload.
 func (p Phase) HasQuota() bool { return p <= Passed }
 
-// Inactive reports whether the check has deactivated the workload for a back-off.
-func (p Phase) Inactive() bool { return p == BackingOff || p == Dormant }
+// BacksOff reports whether the check keeps the workload out of its queue.
+func (p Phase) BacksOff() bool { return p == BackingOff || p == Dormant }
 
 // Collects reports whether the workload keeps all capacity that becomes free.
 func (p Phase) Collects() bool { return p == Collecting || p == CollectingDeferred }

@@ -107,7 +107,8 @@ func (s *site) giveQuota(cq *kueue.ClusterQueue) {
 		return cmp.Or(cmp.Compare(*b.Spec.Priority, *a.Spec.Priority), a.CreationTimestamp.Compare(b.CreationTimestamp.Time))
 	})
 	for _, wl := range queued {
-		if !ptr.Deref(wl.Spec.Active, true) || wl.Labels[labelParent] != "" {
+		held := apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued)
+		if held || !ptr.Deref(wl.Spec.Active, true) || wl.Labels[labelParent] != "" {
 			continue
 		}
 		if !s.assign(cq, wl) && cq.Spec.QueueingStrategy == kueue.StrictFIFO {
@@ -154,8 +155,8 @@ func (s *site) advance(wl *kueue.Workload) {
 	switch state := wl.Status.AdmissionChecks[0].State; {
 	case !ptr.Deref(wl.Spec.Active, true):
 		s.evict(wl, kueue.WorkloadDeactivated)
-	case state == kueue.CheckStateRetry:
-		s.evict(wl, kueue.WorkloadEvictedByAdmissionCheck)
+	case is(wl, kueue.WorkloadEvicted):
+		s.release(wl.DeepCopy(), metav1.ConditionFalse)
 	case state == kueue.CheckStateRejected:
 		wl = wl.DeepCopy()
 		wl.Spec.Active = new(false)
@@ -172,6 +173,17 @@ func (s *site) advance(wl *kueue.Workload) {
 }
 
 func (s *site) evict(wl *kueue.Workload, reason string) {
+	wl = wl.DeepCopy()
+	wl.Status.AdmissionChecks[0].State = kueue.CheckStatePending
+	wl.Status.AdmissionChecks[0].PodSetUpdates = nil
+	wl.Status.SchedulingStats = cmp.Or(wl.Status.SchedulingStats, &kueue.SchedulingStats{Evictions: make([]kueue.WorkloadSchedulingStatsEviction, 1)})
+	wl.Status.SchedulingStats.Evictions[0].Count++
+	set(wl, kueue.WorkloadEvicted, metav1.ConditionTrue, reason)
+	s.release(wl, metav1.ConditionTrue)
+}
+
+// release is what the controller of a job does after an eviction.
+func (s *site) release(wl *kueue.Workload, requeued metav1.ConditionStatus) {
 	if is(wl, kueue.WorkloadAdmitted) {
 		s.jobOf(wl).ran = 0
 		for _, pod := range s.podsOf(s.jobOf(wl)) {
@@ -179,14 +191,12 @@ func (s *site) evict(wl *kueue.Workload, reason string) {
 		}
 	}
 	removeAll(s.server, s.requestsOf(wl))
-	wl = wl.DeepCopy()
 	wl.Status.Admission = nil
-	wl.Status.AdmissionChecks[0].State = kueue.CheckStatePending
-	wl.Status.AdmissionChecks[0].PodSetUpdates = nil
-	wl.Status.SchedulingStats = cmp.Or(wl.Status.SchedulingStats, &kueue.SchedulingStats{Evictions: make([]kueue.WorkloadSchedulingStatsEviction, 1)})
-	wl.Status.SchedulingStats.Evictions[0].Count++
-	set(wl, kueue.WorkloadEvicted, metav1.ConditionTrue, reason)
-	set(wl, kueue.WorkloadRequeued, metav1.ConditionTrue, reason)
+	reason := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadEvicted).Reason
+	if reason == kueue.WorkloadEvictedByPreemption {
+		requeued = metav1.ConditionTrue
+	}
+	set(wl, kueue.WorkloadRequeued, requeued, reason)
 	set(wl, kueue.WorkloadQuotaReserved, metav1.ConditionFalse, "Pending")
 	set(wl, kueue.WorkloadAdmitted, metav1.ConditionFalse, "NoReservation")
 	s.put(wl)

@@ -13,7 +13,6 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/kueue/expectations"
-	"github.com/drover-sh/drover/internal/kueue/flavorfallback"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 )
 
@@ -58,9 +57,8 @@ func (s *Store) UpdateParent(ctx context.Context, variant *kueue.Workload, check
 	return nil
 }
 
-// DeactivateParent deactivates the parent of a variant, unless it is admitted. With a Return, that is a back-off. It returns the parent if it
-// has changed it.
-func (s *Store) DeactivateParent(ctx context.Context, variant *kueue.Workload, r *Return, now time.Time) (*kueue.Workload, error) {
+// DeactivateParent deactivates the parent of a variant, unless it is admitted. It returns the parent if it has changed it.
+func (s *Store) DeactivateParent(ctx context.Context, variant *kueue.Workload) (*kueue.Workload, error) {
 	key := client.ObjectKey{Namespace: variant.Namespace, Name: flavors.Parent(variant).Name}
 	parent := &kueue.Workload{}
 	if err := s.client.Get(ctx, key, parent); err != nil {
@@ -71,10 +69,6 @@ func (s *Store) DeactivateParent(ctx context.Context, variant *kueue.Workload, r
 	}
 	after := parent.DeepCopy()
 	after.Spec.Active = ptr.To(false)
-	if r != nil {
-		flavorfallback.Set(after, *r.Course)
-		deactivate(after, now.Add(r.After))
-	}
 	if err := s.patch(ctx, parent, after); expectations.IgnoreStale(err) != nil {
 		return nil, fmt.Errorf("deactivating workload %s: %w", key, err)
 	} else if err != nil {

@@ -60,13 +60,6 @@ func StateOf(wl *kueue.Workload, check string) *kueue.AdmissionCheckState {
 	return nil
 }
 
-// IsRetried reports whether the check's state is Retry.
-func IsRetried(wl *kueue.Workload, check string) bool {
-	return slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {
-		return string(s.Name) == check && s.State == kueue.CheckStateRetry
-	})
-}
-
 // HasPassed reports whether a workload has quota, and is admitted or has passed the check.
 func HasPassed(wl *kueue.Workload, check string) bool {
 	return Reserved(wl) && (apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) ||

@@ -9,13 +9,12 @@ import (
 	"fmt"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/kueue/expectations"
-	"github.com/drover-sh/drover/internal/kueue/flavorfallback"
-	"github.com/drover-sh/drover/internal/kueue/messages"
 )
 
 // Store reads workloads from the cache and writes them. It reads its own writes back, even if the cache does not show them yet.
@@ -74,18 +73,25 @@ func (s *Store) PatchStatus(ctx context.Context, before, after *kueue.Workload) 
 	return nil
 }
 
-// IsSentBack reports whether a workload has one of the annotations of a Retry, or a course.
-func IsSentBack(wl *kueue.Workload) bool {
-	a := wl.Annotations
-	return a[messages.AnnotationQueuedAgain] != "" || a[AnnotationRetries] != "" || a[flavorfallback.Annotation] != ""
+// change writes what edit does to the annotations or the spec of a copy, if anything. wl then is the new version.
+func (s *Store) change(ctx context.Context, wl *kueue.Workload, edit func(*kueue.Workload)) error {
+	return write(ctx, wl, edit, s.patch)
 }
 
-// SentBack returns the workloads of which IsSentBack is true.
-func SentBack(all []kueue.Workload) (out []*kueue.Workload) {
-	for i := range all {
-		if IsSentBack(&all[i]) {
-			out = append(out, &all[i])
-		}
+// changeStatus is change for the status.
+func (s *Store) changeStatus(ctx context.Context, wl *kueue.Workload, edit func(*kueue.Workload)) error {
+	return write(ctx, wl, edit, s.PatchStatus)
+}
+
+func write(ctx context.Context, wl *kueue.Workload, edit func(*kueue.Workload), patch func(ctx context.Context, before, after *kueue.Workload) error) error {
+	after := wl.DeepCopy()
+	edit(after)
+	if equality.Semantic.DeepEqual(wl, after) {
+		return nil
 	}
-	return out
+	if err := patch(ctx, wl, after); err != nil {
+		return err
+	}
+	*wl = *after
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -128,14 +129,25 @@ func (r *Remover) releaseWorkloads(ctx context.Context) (unlisted, err error) {
 	}
 }
 
+// releaseWorkload writes the status first: without its annotations, a later run would not find the workload.
 func (r *Remover) releaseWorkload(ctx context.Context, read kueue.Workload) error {
-	released := workloads.Released(&read)
+	released := workloads.Released(&read, time.Now())
 	if equality.Semantic.DeepEqual(&read, released) {
 		return nil
 	}
 	key := client.ObjectKeyFromObject(released)
-	if err := r.Client.Patch(ctx, released, changeOf(&read)); err != nil {
-		return fmt.Errorf("ending the back-off of workload %s: %w", key, err)
+	written := read.DeepCopy()
+	if !equality.Semantic.DeepEqual(read.Status, released.Status) {
+		written.Status = released.Status
+		if err := r.Client.Status().Patch(ctx, written, changeOf(&read)); err != nil {
+			return fmt.Errorf("ending the back-off of workload %s: %w", key, err)
+		}
+	}
+	before := written.DeepCopy()
+	written.Annotations = released.Annotations
+	written.Spec.Active = released.Spec.Active
+	if err := r.Client.Patch(ctx, written, changeOf(before)); err != nil {
+		return fmt.Errorf("removing the annotations of workload %s: %w", key, err)
 	}
 	r.Log.Info("Ended the back-off of a workload", "workload", key)
 	return nil

@@ -284,6 +284,50 @@ spec:
   policyName: drover-uninstall-workloads
   validationActions: [Deny]
 ---
+# The end of a back-off is in the status of its Workload.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: drover-uninstall-workload-status
+  labels:
+    app.kubernetes.io/part-of: drover
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [kueue.x-k8s.io]
+      apiVersions: ["*"]
+      resources: [workloads/status]
+      operations: [UPDATE]
+  matchConditions:
+  - name: is-the-job
+    expression: request.userInfo.username == 'system:serviceaccount:fleet-system:drover-uninstall'
+  variables:
+  - name: before
+    expression: dyn(oldObject).?status.orValue({})
+  - name: after
+    expression: dyn(object).?status.orValue({})
+  - name: conditions
+    expression: variables.before.?conditions.orValue([])
+  validations:
+  - expression: variables.conditions.exists(c, c.type == 'Evicted' && c.reason == 'CapacityBackOff')
+    message: the Job may change the status only of a Workload that Drover has written to
+    reason: Forbidden
+  - expression: >-
+      variables.after.all(k, k in ['conditions', 'requeueState'] || (k in variables.before && variables.before[k] == variables.after[k]))
+    message: the Job may only change the conditions of a Workload, and end its back-off
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: drover-uninstall-workload-status
+  labels:
+    app.kubernetes.io/part-of: drover
+spec:
+  policyName: drover-uninstall-workload-status
+  validationActions: [Deny]
+---
 # The Job makes Drover's AdmissionChecks inactive.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

@@ -51,7 +51,7 @@ rules:
   resources: [admissionchecks, provisioningrequestconfigs]
   verbs: [list]
 - apiGroups: [kueue.x-k8s.io]
-  resources: [admissionchecks/status]
+  resources: [admissionchecks/status, workloads/status]
   verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
