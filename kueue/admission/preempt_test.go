@@ -186,6 +186,7 @@ func TestARequestIsProvisionedIfKueueCanPreemptForItsTopology(t *testing.T) {
 		queue.Spec.Preemption = &kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}
 		victim := changed(reservedFor("jobs", 2, 0), ofClass)
 		victim.Status.Admission.ClusterQueue = victimsQueue
+		victim.Status.Conditions = append(victim.Status.Conditions, metav1.Condition{Type: kueue.WorkloadAdmitted, Status: metav1.ConditionTrue})
 		wl := changed(inOneRack("w", 2), ofClass, urgently)
 		wl.Status.Admission.PodSetAssignments[0].DelayedTopologyRequest = new(kueue.DelayedTopologyRequestStatePending)
 		l := newTimeline(t, defaultSpec, exact, 0, queue, victim, wl)

@@ -28,6 +28,8 @@ func TestKueueIsNeverWorseOff(t *testing.T) {
 		"priority-check": func(n *tenant) { urgentPodsPreempt(n, n.newDefaultCheck()) },
 		"priority-class": func(n *tenant) { urgentPodsPreempt(n, n.newClass()) },
 		"in-vain":        jobLargerThanTheStockPreemptsOnce,
+		"victims-rack":   gangReclaimsOneRack,
+		"victims-half":   urgentJobGetsOneOfTwoHalfEmptyNodes,
 
 		"strict":  smallJobDoesNotOvertakeInAStrictQueue,
 		"backoff": freeCapacityEndsABackoff,

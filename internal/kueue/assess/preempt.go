@@ -7,7 +7,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 )
 
-// This file finds room that other pods have to leave first: those that are terminating, and those that the scheduler or Kueue would preempt.
+// This file finds room that other pods have to leave first: those that are terminating, and those that the scheduler, Kueue or Drover would preempt.
 
 // AfterOthers returns what a workload with the assessment a gets when other pods have left; nil if it has capacity now, or none then.
 //
@@ -29,11 +29,7 @@ func AfterOthers(w *Workload, a *Result, world World) *Result {
 }
 
 func afterOthers(w *Workload, world World) *Result {
-	need := w.Needs()
-	if then := attemptOn(ledger.Victims{}, w, world); then != nil {
-		then.Outlook = NoCapacity
-		then.Reason = ReasonPodsTerminating
-		then.Text = need + "it waits for the room of terminating pods"
+	if then := awaitRoom(ledger.Victims{}, w, world); then != nil {
 		return then
 	}
 	if w.Victims.By == ledger.Kueue {
@@ -43,7 +39,25 @@ func afterOthers(w *Workload, world World) *Result {
 	if then != nil {
 		then.Outlook = CertainStock
 		then.Reason = ReasonPreempting
-		then.Text = fmt.Sprintf("%swith priority %d, it can preempt enough other pods", need, w.Victims.Below)
+		then.Text = fmt.Sprintf("%swith priority %d, it can preempt enough other pods", w.Needs(), w.Victims.Below)
+	}
+	return then
+}
+
+// AfterEvicting returns what a workload gets on Ready nodes when Drover has evicted the victims; nil if that is not enough. The stock does
+// not count: if a launch failed, they would have been evicted in vain.
+func AfterEvicting(victims ledger.Victims, w *Workload, world World) *Result {
+	world.Hints = nil
+	world.Answers = nil
+	return awaitRoom(victims, w, world)
+}
+
+func awaitRoom(victims ledger.Victims, w *Workload, world World) *Result {
+	then := attemptOn(victims, w, world)
+	if then != nil {
+		then.Outlook = NoCapacity
+		then.Reason = ReasonPodsTerminating
+		then.Text = w.Needs() + "it waits for the room of terminating pods"
 	}
 	return then
 }

@@ -43,6 +43,15 @@ func podSetsOf(wl *kueue.Workload, q Queue) []*podSet {
 	return sets
 }
 
+// Requests returns the quota that the pods of a workload need, in any flavor.
+func Requests(wl *kueue.Workload) corev1.ResourceList {
+	sum := corev1.ResourceList{}
+	for _, set := range podSetsOf(wl, Queue{}) {
+		add(sum, set.usage)
+	}
+	return sum
+}
+
 // usageIn returns the quota that the pods need. It prefers Kueue's own figures, as these include the defaults of LimitRanges, and resources
 // that only the quota has, such as those of device classes.
 func (p *podSet) usageIn(status *kueue.WorkloadStatus) corev1.ResourceList {

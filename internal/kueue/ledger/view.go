@@ -1,10 +1,12 @@
 package ledger
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/internal/capacity/fit"
@@ -21,6 +23,8 @@ type Victims struct {
 	Below int32
 	// Queue is the ClusterQueue in which Kueue preempts.
 	Queue string
+	// Workloads are those that Drover evicts.
+	Workloads *sets.Set[types.UID]
 }
 
 // Preemptor is who evicts victims.
@@ -31,6 +35,7 @@ const (
 	Nobody Preemptor = iota
 	Scheduler
 	Kueue
+	Drover
 )
 
 // A View shows the nodes that have room for at least one pod of a workload. After placing pods, call nodefit.Return before using the
@@ -80,6 +85,8 @@ func (v View) Vacated(victims Victims) *nodefit.Room {
 		return nodefit.Of(nil)
 	}
 	if s.vacated[victims] == nil {
+		// A search tries many sets of Drover's victims, one after the other.
+		maps.DeleteFunc(s.vacated, func(earlier Victims, _ *pool) bool { return earlier.By == Drover })
 		p := newPool(s.vacate(victims))
 		if victims.By == Scheduler {
 			p.priority = victims.Below

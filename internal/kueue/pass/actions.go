@@ -85,6 +85,8 @@ type (
 		Return   workloads.Return
 		Retries  int32
 	}
+	// Preempt evicts a running workload for another.
+	Preempt struct{ Victim, For *kueue.Workload }
 	// EndCourse lifts the restriction of a workload's flavors.
 	EndCourse struct{ Workload *kueue.Workload }
 	// UpdateParent gives the updates of a variant to its parent. If that fails, the key goes to Memory.Forget.
@@ -127,6 +129,7 @@ func (Withdraw) action()     {}
 func (Release) action()      {}
 func (SetStatus) action()    {}
 func (SendBack) action()     {}
+func (Preempt) action()      {}
 func (EndCourse) action()    {}
 func (UpdateParent) action() {}
 func (RejectParent) action() {}

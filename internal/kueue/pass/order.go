@@ -40,6 +40,8 @@ const (
 	movesToCapacity
 	reservedByDispatcher
 	launchUnderWay
+	// hasVictims: they keep their place in the queue, and would get their nodes back.
+	hasVictims
 	lostANode
 	// awaitsNoCheck: only capacity keeps it from starting.
 	awaitsNoCheck
@@ -73,6 +75,9 @@ func (c *cluster) rankOf(it *waiter, waiting []*item) rank {
 	}
 	if resumes(&it.w, c.Now) {
 		r.claims |= lostANode
+	}
+	if c.hasPreempted(it.item) {
+		r.claims |= hasVictims
 	}
 	if it.ownsLaunch() {
 		r.claims |= launchUnderWay

@@ -20,7 +20,7 @@ import (
 
 // Decide runs one pass, and updates the memory for the next.
 func Decide(s *Snapshot, m *Memory) Result {
-	r := &round{Memory: m, cluster: newCluster(s, m), now: s.Now, spare: map[string]*booking.Booking{}}
+	r := &round{Memory: m, cluster: newCluster(s, m), now: s.Now, spare: map[string]*booking.Booking{}, searches: map[string]int{}}
 	r.result.Revoked = map[string]SetStatus{}
 
 	// 1. Sort the workloads into those that wait, those that have passed, and those without quota.
@@ -50,8 +50,11 @@ type round struct {
 	// booked is the room that the class has booked.
 	booked []booking.Booked
 	// spare are the spare requests that workloads want, by key; nil: an action deletes them already.
-	spare  map[string]*booking.Booking
-	result Result
+	spare map[string]*booking.Booking
+	// searches counts the searches for victims, by ClusterQueue. hasVictims is true once one has found some.
+	searches   map[string]int
+	hasVictims bool
+	result     Result
 }
 
 // do adds actions of which each depends on those before it.

@@ -20,6 +20,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/inflight"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 	"github.com/drover-sh/drover/internal/kueue/shares"
+	"github.com/drover-sh/drover/internal/kueue/victims"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -70,6 +71,8 @@ type cluster struct {
 	owners         func() *workloads.Owners
 	podsByWorkload func() map[types.UID][]*corev1.Pod
 	podsByNode     func() map[string][]*corev1.Pod
+	policies       func() *victims.Cluster
+	preemptions    func() preemptions
 	// deviceTaints returns the result of podsets.DeviceTaints.
 	deviceTaints func() []corev1.Taint
 	// bare returns the world without any workload of Kueue.
@@ -93,6 +96,8 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	c.workloadByName = sync.OnceValue(c.indexWorkloads)
 	c.owners = sync.OnceValue(func() *workloads.Owners { return workloads.OwnersOf(s.Workloads) })
 	c.podsByWorkload = sync.OnceValue(c.indexPodsByWorkload)
+	c.policies = sync.OnceValue(func() *victims.Cluster { return victims.NewCluster(s.Queues, s.Workloads) })
+	c.preemptions = sync.OnceValue(c.readPreemptions)
 	c.podsByNode = sync.OnceValue(c.indexPodsByNode)
 	c.elastic = podsets.NewElastic(s.Pods, func(key types.NamespacedName) *kueue.Workload { return c.workloadByName()[key] })
 	c.unheld = sync.OnceValue(func() []*fit.Node { return c.Room(booking.IsReady).Members() })

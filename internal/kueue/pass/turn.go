@@ -1,6 +1,8 @@
 package pass
 
 import (
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
 	"github.com/drover-sh/drover/internal/kueue/phase"
@@ -20,6 +22,8 @@ type turn struct {
 	// yieldsFor is why it leaves the nodes to another variant; empty if it does not.
 	yieldsFor string
 	start     shownStart
+	// victims are evicted for it in this pass.
+	victims []*kueue.Workload
 }
 
 // assess finds what the workload can get.
@@ -40,6 +44,7 @@ func (t *turn) examine() (events []phase.Event) {
 		return []phase.Event{phase.OtherVariantLeads}
 	}
 	t.verdict = t.fallback.consider(t.waiter, a)
+	t.findVictims()
 
 	found := func(e phase.Event, isTrue bool) {
 		if isTrue {
@@ -69,6 +74,7 @@ func (t *turn) pursue() {
 	a := &t.got
 	if t.phase == phase.Preempting || t.phase == phase.Vacating {
 		*a = *a.Afterwards
+		t.evictVictims()
 	} else {
 		t.recordLaunch(a, t.world)
 	}

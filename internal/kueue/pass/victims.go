@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -44,11 +43,17 @@ func (c *cluster) readPriority(w *assess.Workload, sets []podsets.Set, queue str
 }
 
 func (c *cluster) isVictim(pod *corev1.Pod, of ledger.Victims) bool {
-	if of.By != ledger.Kueue {
-		return of.By == ledger.Scheduler && ptr.Deref(pod.Spec.Priority, 0) < of.Below
+	switch of.By {
+	case ledger.Scheduler:
+		return ptr.Deref(pod.Spec.Priority, 0) < of.Below
+	case ledger.Kueue:
+		wl := c.owners().Of(pod)
+		return wl != nil && wl.Status.Admission != nil && string(wl.Status.Admission.ClusterQueue) == of.Queue && ptr.Deref(wl.Spec.Priority, 0) < of.Below
+	case ledger.Drover:
+		wl := c.owners().Of(pod)
+		return wl != nil && of.Workloads.Has(wl.UID)
 	}
-	wl := c.workloadByName()[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Annotations[kueue.WorkloadAnnotation]}]
-	return wl != nil && wl.Status.Admission != nil && string(wl.Status.Admission.ClusterQueue) == of.Queue && ptr.Deref(wl.Spec.Priority, 0) < of.Below
+	return false
 }
 
 // vacated implements ledger.Nodes.Vacated.
@@ -67,7 +72,7 @@ func (c *cluster) vacated(victims ledger.Victims, now time.Time) []*fit.Node {
 	return nodes
 }
 
-// leaves reports whether a pod is terminating, or is one of the victims.
+// leaves reports whether a pod is terminating or about to, or is one of the victims.
 func (c *cluster) leaves(pod *corev1.Pod, victims ledger.Victims, now time.Time) bool {
 	switch {
 	case pod.Spec.NodeName == "" || podneeds.IsTerminal(pod) || podneeds.IsDaemonPod(pod) || podneeds.IsMirrorPod(pod):
@@ -75,5 +80,5 @@ func (c *cluster) leaves(pod *corev1.Pod, victims ledger.Victims, now time.Time)
 	case pod.DeletionTimestamp != nil:
 		return now.Before(pod.DeletionTimestamp.Add(workloads.Overdue))
 	}
-	return c.isVictim(pod, victims)
+	return c.isVictim(pod, victims) || c.isPreempted(pod)
 }

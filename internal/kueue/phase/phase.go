@@ -40,7 +40,7 @@ const (
 	Collecting
 	// CollectingDeferred is Deferred, and goes on collecting meanwhile. Reason Collecting, "another launch may just have used".
 	CollectingDeferred
-	// Vacating waits for terminating pods, and keeps their room. Reason PodsTerminating.
+	// Vacating waits for terminating pods, or for the workloads that Drover evicts for it, and keeps their room. Reason PodsTerminating.
 	Vacating
 	// Preempting needs no free room. With the check it passes at once, and with the class after the autoscaler's acknowledgement. Reason
 	// Preempting.

@@ -1,0 +1,134 @@
+package pass
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/victims"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// This file evicts workloads for one that has quota and no nodes. Package victims chooses them.
+
+// searchesPerQueue limits the workloads of a ClusterQueue for which a pass looks for victims, as each search reads all pods.
+const searchesPerQueue = 10
+
+// preemptions has what the victims of earlier passes show.
+type preemptions struct {
+	// leaving finds the victims that have not got quota again. Their pods are about to be deleted, if they still run.
+	leaving *workloads.Owners
+	// last has, for each preemptor, the last time in the condition of one of its victims.
+	last map[types.UID]time.Time
+}
+
+func (c *cluster) readPreemptions() preemptions {
+	last := map[types.UID]time.Time{}
+	var leaving []*kueue.Workload
+	for i := range c.Workloads {
+		if p, byDrover := workloads.PreemptionOf(&c.Workloads[i]); byDrover {
+			last[p.For] = timeutil.Latest(last[p.For], p.Since)
+			if p.Ongoing {
+				leaving = append(leaving, &c.Workloads[i])
+			}
+		}
+	}
+	return preemptions{leaving: workloads.NewOwners(leaving), last: last}
+}
+
+// isPreempted reports whether Drover has evicted the workload of a pod.
+func (c *cluster) isPreempted(pod *corev1.Pod) bool {
+	p := c.preemptions()
+	return len(p.last) > 0 && p.leaving.Of(pod) != nil
+}
+
+// hasPreempted reports whether Drover has evicted others for a workload since it got its quota.
+func (c *cluster) hasPreempted(it *item) bool {
+	last, has := c.preemptions().last[it.w.UID]
+	return has && it.phase.HasQuota() && !last.Before(it.w.Reserved)
+}
+
+// findVictims looks for workloads whose eviction gives this one room on Ready nodes. If there are some, it is to wait for that room.
+// A pass evicts for one workload only, so that no allowance of a queue is spent twice. The evictions trigger the next pass.
+func (t *turn) findVictims() {
+	queue := string(t.object.Status.Admission.ClusterQueue)
+	if t.round.hasVictims || t.round.searches[queue] >= searchesPerQueue || !t.mayPreempt(t.round.cluster.queues[queue]) {
+		return
+	}
+	t.round.searches[queue]++
+	nodes := nodesOfPreemptor{turn: t}
+	t.victims = t.round.cluster.policies().PolicyFor(t.object).Choose(nodes)
+	if len(t.victims) > 0 {
+		t.round.hasVictims = true
+		t.got.Afterwards = nodes.without(t.victims)
+	}
+}
+
+// mayPreempt reports whether only an eviction can help the workload, and nothing else would keep it from starting then.
+func (t *turn) mayPreempt(queue *kueue.ClusterQueue) bool {
+	a := &t.got
+	if queue == nil || !flavors.Preempts(queue) || a.Outlook != assess.NoCapacity || a.Afterwards != nil {
+		return false
+	}
+	if t.verdict.moves() || t.w.Awaits != "" || t.w.Dispatched || parentOf(t.object) != "" || (t.request != nil && t.request.TimedOut) {
+		return false
+	}
+	if t.world.Incomplete || a.Launch == assess.Settling || a.Launch == assess.JustSoldOut || t.defers(a, t.world) {
+		return false // the counts are about to change
+	}
+	return a.LacksRoom() || a.Reason == assess.ReasonLaunchTimeout || (a.Reason == assess.ReasonHintsStale && t.world.AutoscalerIsAway(&t.w))
+}
+
+// evictVictims adds a chain for each victim, as one failed write must not leave the others running.
+func (t *turn) evictVictims() {
+	for _, victim := range t.victims {
+		t.round.do(Preempt{Victim: victim, For: t.object})
+	}
+}
+
+// nodesOfPreemptor implements victims.Nodes.
+type nodesOfPreemptor struct{ turn *turn }
+
+var _ victims.Nodes = nodesOfPreemptor{}
+
+func (n nodesOfPreemptor) without(evicted []*kueue.Workload) *assess.Result {
+	uids := sets.New[types.UID]()
+	for _, wl := range evicted {
+		uids.Insert(wl.UID)
+	}
+	return assess.AfterEvicting(ledger.Victims{By: ledger.Drover, Workloads: &uids}, &n.turn.w, n.turn.world)
+}
+
+func (n nodesOfPreemptor) InTheWay(evicted []*kueue.Workload) (onItsNodes []*kueue.Workload, fits bool) {
+	then := n.without(evicted)
+	if then == nil {
+		return nil, false
+	}
+	used := sets.New[string]()
+	for _, p := range then.Room {
+		used.Insert(p.Nodes...)
+	}
+	pods := n.turn.round.cluster.podsByWorkload()
+	for _, wl := range evicted {
+		if slices.ContainsFunc(pods[wl.UID], func(pod *corev1.Pod) bool { return used.Has(pod.Spec.NodeName) }) {
+			onItsNodes = append(onItsNodes, wl)
+		}
+	}
+	return onItsNodes, true
+}
+
+func (n nodesOfPreemptor) Neighbours(wl *kueue.Workload) (most int) {
+	c := n.turn.round.cluster
+	for _, pod := range c.podsByWorkload()[wl.UID] {
+		most = max(most, len(c.podsByNode()[pod.Spec.NodeName]))
+	}
+	return most
+}

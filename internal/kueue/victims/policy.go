@@ -1,0 +1,215 @@
+// Package victims chooses the workloads that Drover evicts for one that has quota and no nodes. Kueue preempts for quota alone, so its victims
+// may free the wrong nodes, or none may be needed for the quota. The choice stays within the preemption policy of the ClusterQueue.
+//
+// The package knows no nodes, and does no I/O: the pass says whether a choice makes room. Start reading at Policy.Choose.
+package victims
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/utils/ptr"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/kueue/describe"
+	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// Cluster has the workloads and the queues that a policy depends on.
+type Cluster struct {
+	queues map[kueue.ClusterQueueReference]*kueue.ClusterQueue
+	// holders have quota, and are not evicted.
+	holders map[kueue.ClusterQueueReference][]*kueue.Workload
+	// preempted have not got quota since Kueue has preempted them.
+	preempted []*kueue.Workload
+}
+
+// NewCluster indexes the workloads. The queues have the quotas that Kueue sees.
+func NewCluster(queues []kueue.ClusterQueue, all []kueue.Workload) *Cluster {
+	c := &Cluster{queues: map[kueue.ClusterQueueReference]*kueue.ClusterQueue{}, holders: map[kueue.ClusterQueueReference][]*kueue.Workload{}}
+	for i := range queues {
+		c.queues[kueue.ClusterQueueReference(queues[i].Name)] = &queues[i]
+	}
+	for i := range all {
+		switch wl := &all[i]; {
+		case workloads.IsParent(wl): // its variants have the quota
+		case workloads.Reserved(wl):
+			c.holders[queueOf(wl)] = append(c.holders[queueOf(wl)], wl)
+		case apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadPreempted):
+			c.preempted = append(c.preempted, wl)
+		}
+	}
+	return c
+}
+
+func queueOf(wl *kueue.Workload) kueue.ClusterQueueReference { return wl.Status.Admission.ClusterQueue }
+
+func priorityOf(wl *kueue.Workload) int32 { return ptr.Deref(wl.Spec.Priority, 0) }
+
+// cell is a resource in a flavor.
+type cell struct {
+	flavor   kueue.ResourceFlavorReference
+	resource corev1.ResourceName
+}
+
+// amounts are in thousandths.
+type amounts map[cell]int64
+
+func usageOf(holders ...*kueue.Workload) amounts {
+	sum := amounts{}
+	for _, wl := range holders {
+		for _, a := range wl.Status.Admission.PodSetAssignments {
+			for name, flavor := range a.Flavors {
+				amount := a.ResourceUsage[name]
+				sum[cell{flavor: flavor, resource: name}] += amount.MilliValue()
+			}
+		}
+	}
+	return sum
+}
+
+// borrowed returns by how much a queue exceeds its nominal quota.
+func (c *Cluster) borrowed(queue kueue.ClusterQueueReference) amounts {
+	over := usageOf(c.holders[queue]...)
+	for _, group := range c.queues[queue].Spec.ResourceGroups {
+		for _, flavor := range group.Flavors {
+			for _, quota := range flavor.Resources {
+				over[cell{flavor: flavor.Name, resource: quota.Name}] -= quota.NominalQuota.MilliValue()
+			}
+		}
+	}
+	maps.DeleteFunc(over, func(_ cell, amount int64) bool { return amount <= 0 })
+	return over
+}
+
+// Policy says which workloads may be evicted for one preemptor.
+type Policy struct {
+	// Candidates are the running workloads that may be evicted, each taken alone.
+	Candidates []*kueue.Workload
+
+	preemptor *kueue.Workload
+	// contested is the quota that stands for the nodes: the preemptor's devices, or else all that it uses.
+	contested []cell
+	// allowances has the quota that other queues may lose.
+	allowances map[kueue.ClusterQueueReference]amounts
+}
+
+// PolicyFor returns the policy of a workload that has quota.
+func (c *Cluster) PolicyFor(preemptor *kueue.Workload) *Policy {
+	p := &Policy{preemptor: preemptor, contested: contestedBy(preemptor), allowances: map[kueue.ClusterQueueReference]amounts{}}
+	own := c.queues[queueOf(preemptor)]
+	// With a gate, the manager of MultiKueue decides in which cluster the workload preempts.
+	if own == nil || own.Spec.Preemption == nil || len(preemptor.Spec.PreemptionGates) > 0 {
+		return p
+	}
+	rules := own.Spec.Preemption
+	p.addCandidates(c.holders[queueOf(preemptor)], func(wl *kueue.Workload) bool { return permits(rules.WithinClusterQueue, preemptor, wl) })
+	if !flavors.Reclaims(&own.Spec) {
+		return p
+	}
+	reclaims := !p.touches(c.borrowed(queueOf(preemptor)))
+	for _, name := range slices.Sorted(maps.Keys(c.queues)) {
+		if name == queueOf(preemptor) {
+			continue
+		}
+		allowance, highest := p.takenByKueue(c.preempted, name)
+		if reclaims && c.queues[name].Spec.CohortName == own.Spec.CohortName {
+			highest = math.MaxInt32
+			for key, amount := range c.borrowed(name) {
+				allowance[key] += amount
+			}
+		}
+		if p.touches(allowance) {
+			p.allowances[name] = allowance
+			p.addCandidates(c.holders[name], func(wl *kueue.Workload) bool {
+				return priorityOf(wl) <= highest && permits(rules.ReclaimWithinCohort, preemptor, wl)
+			})
+		}
+	}
+	return p
+}
+
+func contestedBy(wl *kueue.Workload) []cell {
+	all := slices.Collect(maps.Keys(usageOf(wl)))
+	devices := slices.DeleteFunc(slices.Clone(all), func(c cell) bool { return !describe.IsDevice(c.resource) })
+	if len(devices) > 0 {
+		return devices
+	}
+	return all
+}
+
+// touches reports whether some of the amounts are contested.
+func (p *Policy) touches(a amounts) bool {
+	return slices.ContainsFunc(p.contested, func(c cell) bool { return a[c] > 0 })
+}
+
+// addCandidates leaves out variants, as Kueue would move their job to another flavor.
+func (p *Policy) addCandidates(holders []*kueue.Workload, allowed func(*kueue.Workload) bool) {
+	for _, wl := range holders {
+		runs := apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
+		if runs && allowed(wl) && flavors.Parent(wl) == nil && p.touches(usageOf(wl)) {
+			p.Candidates = append(p.Candidates, wl)
+		}
+	}
+}
+
+func permits(policy kueue.PreemptionPolicy, preemptor, victim *kueue.Workload) bool {
+	order := cmp.Compare(priorityOf(preemptor), priorityOf(victim))
+	switch policy {
+	case kueue.PreemptionPolicyAny:
+		return true
+	case kueue.PreemptionPolicyLowerPriority:
+		return order > 0
+	case kueue.PreemptionPolicyLowerOrNewerEqualPriority:
+		return order > 0 || (order == 0 && preemptor.CreationTimestamp.Before(&victim.CreationTimestamp))
+	}
+	return false
+}
+
+// takenByKueue returns the quota that Kueue has taken from a queue for the preemptor, and the highest priority of these victims. Drover may
+// exchange them for others of that queue: their nodes have not helped, so they get the quota of Drover's victims, and start again.
+//
+// Only the message of a victim names its preemptor and its queue. If Kueue changes that text, nothing is exchanged.
+func (p *Policy) takenByKueue(preempted []*kueue.Workload, queue kueue.ClusterQueueReference) (taken amounts, highest int32) {
+	taken = amounts{}
+	highest = math.MinInt32
+	for _, wl := range preempted {
+		message := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadPreempted).Message
+		if !strings.Contains(message, "(UID: "+string(p.preemptor.UID)+", ") || !strings.HasSuffix(message, "/"+string(queue)) {
+			continue
+		}
+		highest = max(highest, priorityOf(wl))
+		requests := flavors.Requests(wl)
+		for _, c := range p.contested {
+			amount := requests[c.resource]
+			taken[c] += amount.MilliValue()
+		}
+	}
+	return taken, highest
+}
+
+// allows reports whether the victims may be evicted together. As in Kueue, the last victim of a queue may exceed what is left of its allowance.
+func (p *Policy) allows(victims []*kueue.Workload) bool {
+	left := map[kueue.ClusterQueueReference]amounts{}
+	for queue, allowance := range p.allowances {
+		left[queue] = maps.Clone(allowance)
+	}
+	for _, wl := range victims {
+		if queueOf(wl) == queueOf(p.preemptor) {
+			continue
+		}
+		if !p.touches(left[queueOf(wl)]) {
+			return false
+		}
+		for key, amount := range usageOf(wl) {
+			left[queueOf(wl)][key] -= amount
+		}
+	}
+	return true
+}

@@ -1,0 +1,168 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
+
+	"github.com/drover-sh/drover/internal/harness/builders"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
+)
+
+// runner is a job of one pod.
+type runner struct {
+	name, queue string
+	// node counts from 1. Zero: Kueue has preempted the job for the workload w.
+	node, gpus int
+	priority   int32
+}
+
+func gpuList(n int) corev1.ResourceList {
+	return corev1.ResourceList{"nvidia.com/gpu": *resource.NewQuantity(int64(n), resource.DecimalSI)}
+}
+
+// charged sets the size of the pods of a workload with quota.
+func charged(wl *kueue.Workload, gpus int) *kueue.Workload {
+	podSpec(wl).Containers[0].Resources.Requests = gpuList(gpus)
+	wl.Status.Admission.PodSetAssignments[0].ResourceUsage = gpuList(gpus * int(wl.Spec.PodSets[0].Count))
+	return wl
+}
+
+func cohortQueue(name string, nominal int, policy kueue.ClusterQueuePreemption) *kueue.ClusterQueue {
+	quota := kueue.ResourceQuota{Name: "nvidia.com/gpu", NominalQuota: gpuList(nominal)["nvidia.com/gpu"]}
+	return &kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ClusterQueueSpec{
+		CohortName: "all", Preemption: &policy,
+		ResourceGroups: []kueue.ResourceGroup{{
+			CoveredResources: []corev1.ResourceName{"nvidia.com/gpu"}, Flavors: []kueue.FlavorQuotas{{Name: "gpu", Resources: []kueue.ResourceQuota{quota}}},
+		}},
+	}}
+}
+
+// withRunners returns a cluster with the nodes 1 and 2 in one rack, and 3 and 4 in another.
+func withRunners(t *testing.T, stock int32, runners []runner, queues ...client.Object) *fleetOverTime {
+	t.Helper()
+	l := newTimeline(t, defaultSpec, exact, stock, queues...)
+	l.ready(2, "rack", "a")
+	l.ready(2, "rack", "b")
+	for i, r := range runners {
+		wl := charged(reservedFor(r.name, 1, time.Hour), r.gpus)
+		wl.Spec.Priority = &r.priority
+		wl.Status.AdmissionChecks = nil
+		wl.Status.Admission.ClusterQueue = kueue.ClusterQueueReference(r.queue)
+		state := metav1.Condition{Type: kueue.WorkloadAdmitted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(now.Add(time.Duration(i-60) * time.Minute))}
+		if r.node == 0 {
+			wl.Status = kueue.WorkloadStatus{}
+			state.Type = kueue.WorkloadPreempted
+			state.Message = "Preempted to accommodate a workload (UID: w, JobUID: j) due to reclamation; preemptor path: /all/q; preemptee path: /all/" + r.queue
+		} else {
+			pod := builders.Pod(r.name, "pod").Requests("nvidia.com/gpu", fmt.Sprint(r.gpus)).Node(fmt.Sprint("n", r.node)).Obj()
+			pod.Annotations = map[string]string{kueue.WorkloadAnnotation: r.name}
+			l.create(pod)
+		}
+		wl.Status.Conditions = append(wl.Status.Conditions, state)
+		l.create(wl)
+	}
+	return l
+}
+
+func (l *fleetOverTime) evicted(runners []runner) (names []string) {
+	for _, r := range runners {
+		if apimeta.IsStatusConditionTrue(l.workload(r.name).Status.Conditions, kueue.WorkloadEvicted) {
+			names = append(names, r.name)
+		}
+	}
+	return names
+}
+
+func TestOnlyWorkloadsThatHelpAndThatThePolicyAllowsAreEvicted(t *testing.T) {
+	type policy = kueue.ClusterQueuePreemption
+	within := policy{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}
+	reclaim := policy{ReclaimWithinCohort: kueue.PreemptionPolicyAny}
+	single := func() *kueue.Workload { return reservedFor("w", 1, 0) }
+	gang := func() *kueue.Workload { return inOneRack("w", 2) }
+	full := func(queue string) []runner {
+		return []runner{{"1", queue, 1, 8, 0}, {"2", queue, 2, 8, 0}, {"3", queue, 3, 8, 0}, {"4", queue, 4, 8, 0}}
+	}
+	onePerRack := []runner{{"1", "other", 1, 8, 0}, {"3", "other", 3, 8, 0}}
+	inVain := append([]runner{{"2", "other", 0, 8, 0}, {"4", "other", 0, 8, 0}}, onePerRack...)
+	for name, c := range map[string]struct {
+		w       *kueue.Workload
+		policy  policy
+		runners []runner
+		// own and other are the nominal quotas.
+		own, other int
+		stock      int32
+		want       []string
+	}{
+		"one of two half-empty nodes": {w: single(), policy: within, own: 32, want: []string{"half"},
+			runners: []runner{{"half", "q", 1, 4, 0}, {"important", "q", 2, 4, 200}, {"a", "q", 3, 4, 0}, {"b", "q", 3, 4, 0}, {"whole", "q", 4, 8, 0}}},
+		"the lowest priority": {w: single(), policy: within, own: 32, want: []string{"a", "b"},
+			runners: []runner{{"a", "q", 1, 4, 0}, {"b", "q", 1, 4, 0}, {"2", "q", 2, 4, 1}, {"3", "q", 3, 8, 1}, {"4", "q", 4, 8, 1}}},
+		"one rack":             {w: gang(), policy: within, own: 64, runners: full("q"), want: []string{"3", "4"}},
+		"more than a rack":     {w: inOneRack("w", 3), policy: within, own: 64, runners: full("q")},
+		"the stock has a node": {w: single(), policy: within, own: 64, runners: full("q"), stock: 1},
+		"no policy":            {w: single(), own: 64, runners: full("q")},
+		"each rack has an equal priority": {w: gang(), policy: within, own: 64,
+			runners: []runner{{"1", "q", 1, 8, 100}, {"2", "q", 2, 8, 0}, {"3", "q", 3, 8, 100}, {"4", "q", 4, 8, 0}}},
+		"the policy is only for its own queue": {w: single(), policy: within, own: 32, runners: full("other")},
+
+		"a queue that borrows":               {w: gang(), policy: reclaim, own: 16, other: 16, runners: full("other"), want: []string{"3", "4"}},
+		"a queue that borrows too little":    {w: gang(), policy: reclaim, own: 16, other: 24, runners: full("other")},
+		"a queue within its quota":           {w: gang(), policy: reclaim, own: 16, other: 16, runners: onePerRack},
+		"the preemptor borrows":              {w: gang(), policy: reclaim, own: 8, other: 16, runners: full("other")},
+		"Kueue's victims were in both racks": {w: gang(), policy: reclaim, own: 16, other: 16, runners: inVain, want: []string{"3"}},
+		"the borrower has a higher priority": {w: single(), policy: policy{ReclaimWithinCohort: kueue.PreemptionPolicyLowerPriority}, own: 16,
+			runners: []runner{{"1", "other", 1, 8, 200}, {"2", "other", 2, 8, 200}, {"3", "other", 3, 8, 200}, {"4", "other", 4, 8, 200}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := withRunners(t, c.stock, c.runners, cohortQueue("q", c.own, c.policy), cohortQueue("other", c.other, policy{}))
+			l.submit(charged(prioritized(c.w), 8))
+			// Their pods still run. Neither another pass nor a restart evicts more.
+			l.pass()
+			l.Controller = newTestController(t, l.client, l.clock)
+			l.pass()
+			if got := l.evicted(c.runners); !slices.Equal(got, c.want) {
+				t.Fatalf("%q are evicted, want %q", got, c.want)
+			}
+			if reason := l.chosen("w").Reason; (reason == workloads.ReasonPodsTerminating) != (len(c.want) > 0) {
+				t.Errorf("w has the reason %s", reason)
+			}
+		})
+	}
+}
+
+func TestAVictimDoesNotGetItsNodeBack(t *testing.T) {
+	runners := []runner{{"1", "other", 1, 8, 200}, {"2", "other", 2, 8, 200}, {"3", "other", 3, 8, 200}, {"4", "other", 4, 8, 200}}
+	reclaim := kueue.ClusterQueuePreemption{ReclaimWithinCohort: kueue.PreemptionPolicyAny}
+	l := withRunners(t, 0, runners, cohortQueue("q", 32, reclaim), cohortQueue("other", 0, kueue.ClusterQueuePreemption{}))
+	l.submit(charged(reservedFor("w", 1, 0), 8))
+	if got := l.evicted(runners); !slices.Equal(got, []string{"4"}) {
+		t.Fatalf("%q are evicted, want the newest", got)
+	}
+
+	// The victim stops, and gets quota again, as the cohort has more quota than nodes.
+	if err := l.client.Delete(t.Context(), builders.Pod("4", "pod").Obj()); err != nil {
+		t.Fatal(err)
+	}
+	l.changeStatus("4", func(s *kueue.WorkloadStatus) {
+		preempted := *apimeta.FindStatusCondition(s.Conditions, kueue.WorkloadPreempted)
+		preempted.Status = metav1.ConditionFalse
+		preempted.Message = "Previously: " + preempted.Message
+		again := reservedFor("4", 1, 0).Status
+		s.AdmissionChecks = again.AdmissionChecks
+		s.Conditions = append(again.Conditions, preempted)
+	})
+	l.Controller = newTestController(t, l.client, l.clock)
+	l.pass()
+	l.is("w", assess.ReasonNodesReady, 0, keepsQuota)
+	l.is("4", assess.ReasonCapacityShort, 0, keepsQuota)
+}
