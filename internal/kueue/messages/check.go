@@ -52,7 +52,9 @@ func WithNote(message, note string) string {
 }
 
 // seconds returns a duration as text, for example "40 s".
-func seconds(d time.Duration) string { return strconv.FormatInt(int64(math.Ceil(d.Seconds())), 10) + " s" }
+func seconds(d time.Duration) string {
+	return strconv.FormatInt(int64(math.Ceil(d.Seconds())), 10) + " s"
+}
 
 const karpenterText = "leaves them to Karpenter"
 
