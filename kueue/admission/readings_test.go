@@ -198,7 +198,7 @@ func allocatedBy(run func()) int64 {
 	return int64(after.TotalAlloc - before.TotalAlloc)
 }
 
-// To read and assess a workload takes more than 100 KiB.
+// A pass allocates about 25 KiB for each workload here. One that only reads them again allocates about 70.
 func TestAPassDoesNotReadAndAssessUnchangedWorkloadsAgain(t *testing.T) {
 	for name, change := range map[string]func(*crowd, *kueue.Workload){"plain": nil, "volumes": withVolume, "back-offs": timedOut} {
 		const waiting = 300
@@ -210,7 +210,7 @@ func TestAPassDoesNotReadAndAssessUnchangedWorkloadsAgain(t *testing.T) {
 		c.pass()
 		for i, change := range []func(){func() {}, c.endJob, c.arrive, c.cordonNode, c.addStock, c.writeStatus} {
 			change()
-			if each := allocatedBy(func() { c.pass() }) / waiting; each > 30<<10 {
+			if each := allocatedBy(func() { c.pass() }) / waiting; each > 45<<10 {
 				t.Errorf("%s, change %d: a pass allocates %d KiB for each waiting workload", name, i, each>>10)
 			}
 		}
