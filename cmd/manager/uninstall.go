@@ -48,6 +48,7 @@ func uninstallCommand() *cobra.Command {
 	cmd.Flags().StringVar(&hook.Job, "job", "", "name of the Job in which the command runs")
 	cmd.Flags().BoolVar(&hook.GiveBack, "give-back", false, "give all NodePools back to Karpenter")
 	cmd.Flags().BoolVar(&hook.DefaultScheduler, "default-scheduler", false, "refuse while pods of drover-scheduler are pending")
+	cmd.Flags().BoolVar(&hook.KueueOnly, "kueue-only", false, "check and clean up only the objects of Kueue")
 	return cmd
 }
 

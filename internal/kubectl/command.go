@@ -1,6 +1,6 @@
 // Package kubectl is the plugin `kubectl drover`. It only reads objects: plan compares the nodes of any cluster with those that Drover would launch,
-// why explains why a pod is pending or a node stays, and status shows cost, demand and machines. Start reading at Command, then makePlan,
-// newClusterSnapshot and explainNode.
+// why explains why a pod is pending or a node stays, status shows cost, demand and machines, and queue lists the workloads of Kueue.
+// Start reading at Command, then makePlan, newClusterSnapshot and explainNode.
 package kubectl
 
 import (
@@ -53,13 +53,13 @@ func newCommand(flags *genericclioptions.ConfigFlags, cluster cluster, clock clo
 		},
 	}
 	namespace := flags.Namespace
-	flags.Namespace = nil // only the command why has this flag
+	flags.Namespace = nil // only the commands why and queue have this flag
 	flags.AddFlags(root.PersistentFlags())
 	flags.Namespace = namespace
 	root.PersistentFlags().StringVarP(&c.output, "output", "o", "", "json or yaml; empty: text")
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	version.AddFlag(root)
-	root.AddCommand(c.plan(), pricesCommand(), c.why(), c.status())
+	root.AddCommand(c.plan(), pricesCommand(), c.why(), c.status(), c.queue())
 	return root
 }
 
@@ -189,7 +189,7 @@ func (c *command) status() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Shows cost, evictions, demand, machines, shortfalls, other pending pods, offerings and groups",
+		Short: "Shows cost, evictions, demand, machines, shortfalls, other pending pods, waiting workloads, offerings and groups",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			reader, err := c.cluster.reader()
@@ -202,6 +202,7 @@ func (c *command) status() *cobra.Command {
 			}
 			o.readGangs(cmd.Context(), reader)
 			o.readOtherNodePools(cmd.Context(), reader)
+			o.waiting = readWaiting(cmd.Context(), reader, c.clock.Now())
 			s := newClusterSnapshot(o, c.clock)
 			if !s.installed() {
 				return fmt.Errorf("drover is not installed in this cluster; kubectl drover plan needs no installation")
@@ -249,6 +250,10 @@ func (c *command) follow(ctx context.Context, out io.Writer, reader client.Reade
 			return err
 		}
 		o.unread = before.unread
+		o.waiting = before.waiting.refreshed(ctx, reader, c.clock.Now())
+		if ctx.Err() != nil {
+			return nil
+		}
 		if len(before.otherNodePools) > 0 { // most clusters lack the kind
 			o.readOtherNodePools(ctx, direct)
 		}

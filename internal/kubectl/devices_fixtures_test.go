@@ -103,8 +103,8 @@ func claimant(name, node string) string {
 	return strings.Replace(pod, "status: {", status, 1)
 }
 
-// waiting returns pending pods with their claims. Their names are the prefix and a number.
-func waiting(prefix string, pods int, request string) string {
+// waitingPods returns pending pods with their claims. Their names are the prefix and a number.
+func waitingPods(prefix string, pods int, request string) string {
 	var objects []string
 	for i := range pods {
 		name := fmt.Sprint(prefix, "-", i)

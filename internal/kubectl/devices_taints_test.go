@@ -27,7 +27,7 @@ func (c *testCluster) taint(t *testing.T, selector string) *testCluster {
 func TestWhyCountsNoTaintedDeviceAsFree(t *testing.T) {
 	h100s := gpus("H100", 8, "")
 	c := clusterOf(t, yamlClasses(), gpuNode("n1", "h", "", h100s), gpuNode("o", "h", "", h100s), holding("n1", 8, anyGPU),
-		waiting("p", 1, anyGPU), requestOf(t, "p-0", anyGPU)).taint(t, "{pool: o, device: gpu-3}")
+		waitingPods("p", 1, anyGPU), requestOf(t, "p-0", anyGPU)).taint(t, "{pool: o, device: gpu-3}")
 	wantLines(t, c.run("why", "node/n1"), "At the moment, pod shop/n1-")
 	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "has room for 7 such pods")
 	c.forbid("DeviceTaintRule")
@@ -43,10 +43,10 @@ func TestThePlanFollowsDeviceTaintRules(t *testing.T) {
 		selector, objects string
 		want              map[string]int
 	}{
-		{"{pool: n1}", join(kept, waiting("p", 2, anyGPU)), map[string]int{"h " + keptProtected: 1, "h": 1}},
+		{"{pool: n1}", join(kept, waitingPods("p", 2, anyGPU)), map[string]int{"h " + keptProtected: 1, "h": 1}},
 		{"{pool: n1}", join(kept, direct), map[string]int{"h " + keptProtected: 1, "h": 1}},
-		{"{device: gpu-0}", waiting("p", 8, anyGPU), map[string]int{"h": 2}},
-		{"{driver: gpu.nvidia.com}", waiting("p", 8, anyGPU), nil},
+		{"{device: gpu-0}", waitingPods("p", 8, anyGPU), map[string]int{"h": 2}},
+		{"{driver: gpu.nvidia.com}", waitingPods("p", 8, anyGPU), nil},
 		{"{driver: gpu.nvidia.com}", join(gpuNode("n1", "h", "", h100s), holding("n1", 6, anyGPU)), map[string]int{"h " + keptClaims: 1}},
 	} {
 		p := clusterOf(t, yamlClasses(), c.objects).taint(t, c.selector).plan(t, prices)
@@ -54,5 +54,5 @@ func TestThePlanFollowsDeviceTaintRules(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", c.selector, got, c.want)
 		}
 	}
-	wantLines(t, clusterOf(t, yamlClasses(), waiting("p", 1, anyGPU)).taint(t, "{}").run("plan", prices), "a DeviceTaintRule without a pool")
+	wantLines(t, clusterOf(t, yamlClasses(), waitingPods("p", 1, anyGPU)).taint(t, "{}").run("plan", prices), "a DeviceTaintRule without a pool")
 }

@@ -39,7 +39,13 @@ apiVersion: v1
 kind: Pod
 metadata: {namespace: shop, name: large, uid: c, ownerReferences: [{apiVersion: example.com/v1, kind: Thing, name: TEXT, uid: "2", controller: true}]}
 spec: {containers: [{name: c, resources: {requests: {cpu: "1000"}}}]}
-status: {conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: TEXT}]}`
+status: {conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: TEXT}]}
+---
+apiVersion: kueue.x-k8s.io/v1beta2
+kind: Workload
+metadata: {namespace: shop, name: queued, ownerReferences: [{apiVersion: example.com/v1, kind: Thing, name: TEXT, uid: "3", controller: true}]}
+spec: {queueName: TEXT}
+status: {conditions: [{type: QuotaReserved, status: "False", reason: Pending, message: TEXT}]}`
 
 func clusterWithText(t *testing.T, text string) *testCluster {
 	t.Helper()
@@ -57,7 +63,7 @@ func TestATenantsTextCannotControlTheTerminal(t *testing.T) {
 	escaped := string(terminal.Sprintf("%s", tenantText))
 	hostile := clusterWithText(t, tenantText)
 	harmless := clusterWithText(t, escaped)
-	for _, command := range []string{"why other-scheduler -n shop", "why large -n shop", "why node/node", "status", "plan"} {
+	for _, command := range []string{"why other-scheduler -n shop", "why large -n shop", "why node/node", "status", "plan", "queue -A"} {
 		t.Run(command, func(t *testing.T) {
 			args := strings.Fields(command)
 			// Both have the same lines and columns. A message that quotes the harmless text doubles its backslashes.

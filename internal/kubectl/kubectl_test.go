@@ -232,8 +232,8 @@ func TestDocumentedOutput(t *testing.T) {
 		transcripts.Write(text)
 	})
 	shown := regexp.MustCompile("(?s)```text\n\\$ kubectl drover ([^\n]+)\n(.+?)\n```").FindAllStringSubmatch(string(page), -1)
-	if len(shown) != 6 {
-		t.Errorf("the page shows the output of %d commands, want 6", len(shown))
+	if len(shown) != 7 {
+		t.Errorf("the page shows the output of %d commands, want 7", len(shown))
 	}
 	for _, s := range shown {
 		if !strings.Contains(transcripts.String(), s[2]) {

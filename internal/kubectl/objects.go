@@ -44,6 +44,8 @@ type objects struct {
 	gangs *gangs.Tracker
 	// otherNodePools is empty before readOtherNodePools.
 	otherNodePools []string
+	// waiting is read only for the command status.
+	waiting *waitingCount
 }
 
 var _ client.Reader = &objects{}
@@ -146,7 +148,7 @@ func isRequired(list client.ObjectList) bool {
 
 // isUnavailable reports whether the kind does not exist, or the user may not read it.
 func isUnavailable(err error) bool {
-	return apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || meta.IsNoMatchError(err)
+	return apierrors.IsForbidden(err) || isAbsent(err)
 }
 
 // kindOf returns the pointer type of a list's items.

@@ -32,17 +32,17 @@ func TestThePlanHasTheNodesThatTheAllocatorNeeds(t *testing.T) {
 		objects []string
 		want    map[string]int
 	}{
-		{"a selector chooses the model", described, []string{waiting("p", 10, selectedH100)}, map[string]int{"h": 2}},
-		{"a plain claim takes the cheapest", described, []string{waiting("p", 10, anyGPU)}, map[string]int{"a": 2}},
-		{"two classes count a GPU once", described[:1], []string{waiting("p", 8, anyGPU), waiting("q", 8, classH100)}, map[string]int{"h": 2}},
-		{"claims and containers count a GPU once", described[:1], []string{waiting("p", 8, classH100), direct("q")}, map[string]int{"h": 2}},
+		{"a selector chooses the model", described, []string{waitingPods("p", 10, selectedH100)}, map[string]int{"h": 2}},
+		{"a plain claim takes the cheapest", described, []string{waitingPods("p", 10, anyGPU)}, map[string]int{"a": 2}},
+		{"two classes count a GPU once", described[:1], []string{waitingPods("p", 8, anyGPU), waitingPods("q", 8, classH100)}, map[string]int{"h": 2}},
+		{"claims and containers count a GPU once", described[:1], []string{waitingPods("p", 8, classH100), direct("q")}, map[string]int{"h": 2}},
 		{"partitions that fit share a GPU", []string{gpuType("m", 5, partitions())},
-			[]string{waiting("p", 4, ofProfile("1g.10gb")), waiting("q", 1, ofProfile("3g.40gb"))}, map[string]int{"m": 1}},
+			[]string{waitingPods("p", 4, ofProfile("1g.10gb")), waitingPods("q", 1, ofProfile("3g.40gb"))}, map[string]int{"m": 1}},
 		{"partitions overlap", []string{gpuType("m", 5, partitions())},
-			[]string{waiting("p", 7, ofProfile("1g.10gb")), waiting("q", 2, ofProfile("3g.40gb"))}, map[string]int{"m": 2}},
-		{"pods share the memory of GPUs", []string{gpuType("s", 30, gpus("H100", 2, shareable))}, []string{waiting("p", 20, tenGi)}, map[string]int{"s": 2}},
+			[]string{waitingPods("p", 7, ofProfile("1g.10gb")), waitingPods("q", 2, ofProfile("3g.40gb"))}, map[string]int{"m": 2}},
+		{"pods share the memory of GPUs", []string{gpuType("s", 30, gpus("H100", 2, shareable))}, []string{waitingPods("p", 20, tenGi)}, map[string]int{"s": 2}},
 		{"a running node shows the devices of its type", unknown,
-			[]string{gpuNode("n1", "h", "", h100s), waiting("p", 10, selectedH100)}, map[string]int{"h": 2}},
+			[]string{gpuNode("n1", "h", "", h100s), waitingPods("p", 10, selectedH100)}, map[string]int{"h": 2}},
 		{"running pods are packed, and keep their type if the others are unknown", unknown,
 			[]string{gpuNode("n1", "h", "", h100s), gpuNode("o", "h", "", h100s), gpuNode("q", "h", "", h100s),
 				holding("n1", 3, anyGPU), holding("o", 3, anyGPU), holding("q", 2, anyGPU)}, map[string]int{"h": 2}},
@@ -53,11 +53,11 @@ func TestThePlanHasTheNodesThatTheAllocatorNeeds(t *testing.T) {
 		{"a node stays if the devices of its pods are unknown", unknown,
 			[]string{gpuNode("n1", "h", "", ""), holding("n1", 2, selectedH100)}, map[string]int{"h " + keptClaims: 1}},
 		{"the free devices of a kept node take pods", described,
-			[]string{gpuNode("n1", "h", doNotDisrupt, h100s), holding("n1", 6, anyGPU), waiting("p", 2, classH100)}, map[string]int{"h " + keptProtected: 1}},
+			[]string{gpuNode("n1", "h", doNotDisrupt, h100s), holding("n1", 6, anyGPU), waitingPods("p", 2, classH100)}, map[string]int{"h " + keptProtected: 1}},
 		{"they take the requests of containers, too", described,
 			[]string{gpuNode("n1", "h", doNotDisrupt, h100s), holding("n1", 7, classH100), direct("p")}, map[string]int{"h " + keptProtected: 1}},
 		{"they count once for two classes", described[:1],
-			[]string{gpuNode("n1", "h", doNotDisrupt, h100s), holding("n1", 6, anyGPU), waiting("p", 2, classH100), waiting("q", 2, anyGPU)},
+			[]string{gpuNode("n1", "h", doNotDisrupt, h100s), holding("n1", 6, anyGPU), waitingPods("p", 2, classH100), waitingPods("q", 2, anyGPU)},
 			map[string]int{"h " + keptProtected: 1, "h": 1}},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
@@ -84,7 +84,7 @@ func TestThePlanSaysWhatItDoesNotKnowAboutDevices(t *testing.T) {
 		{"a selector fails", gpus("A100", 8, ""), brokenCEL, []string{"the allocator fails", "no such key: missing"}},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
-			cluster := clusterOf(t, yamlClasses(), waiting("p", 2, c.request))
+			cluster := clusterOf(t, yamlClasses(), waitingPods("p", 2, c.request))
 			prices := priceFile(t, gpuType("g", 30, c.pool))
 			wantLines(t, cluster.run("plan", prices), c.want...)
 			wantLines(t, cluster.run("plan", prices, "-o=json"), c.want[0])
@@ -105,7 +105,7 @@ func TestThePlanSavesNothingByDevicesThatItMayNotRead(t *testing.T) {
 func TestThePlanLearnsTheDevicesOfANodePool(t *testing.T) {
 	pool := strings.Replace(yamlPool("", ""), "[m5]", "[p5, g5]", 1)
 	node := strings.Replace(gpuNode("n1", "p5.48xlarge", "", gpus("H100", 8, "")), "labels: {", "labels: {karpenter.sh/nodepool: p, ", 1)
-	p := clusterOf(t, pool, yamlClasses(), node, holding("n1", 8, anyGPU), waiting("p", 9, selectedH100)).plan(t)
+	p := clusterOf(t, pool, yamlClasses(), node, holding("n1", 8, anyGPU), waitingPods("p", 9, selectedH100)).plan(t)
 	if got, want := nodesOf(p.Drover), map[string]int{"p5.48xlarge": 3}; !maps.Equal(got, want) || p.Repacked == nil {
 		t.Fatalf("got %v and the unplaced %v, want %v and a cheaper repacking", got, p.Unplaced, want)
 	}

@@ -46,17 +46,22 @@ func write(out io.Writer, r report, format string) error {
 
 // table writes rows in columns. Tabs separate the cells.
 func table(out terminal.Printer, title string, rows []terminal.Text) {
+	out.Println(title)
+	printColumns(out, "  ", rows)
+	out.Println()
+}
+
+// printColumns aligns the cells of the rows, which tabs separate.
+func printColumns(out terminal.Printer, indent string, rows []terminal.Text) {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
-		terminal.NewPrinter(w).Printf("  %s\n", row)
+		terminal.NewPrinter(w).Printf("%s%s\n", indent, row)
 	}
 	_ = w.Flush()
-	out.Println(title)
 	for line := range strings.Lines(text.String()) {
 		out.Println(strings.TrimRight(line, " \n"))
 	}
-	out.Println()
 }
 
 // maxRows of a table in the text output.

@@ -49,11 +49,13 @@ func (s *Status) doesWithout(kind string) bool {
 // clusterSnapshot has the roll-up of a cluster, as Drover's manager sends it, and the autoscaler's response.
 type clusterSnapshot struct {
 	*objects
-	now     time.Time
-	judge   *demand.Judge
-	devices *clusterDevices
-	rollup  *podneeds.Rollup
-	needs   []podneeds.Need
+	// standalone is the result of isStandalone.
+	standalone bool
+	now        time.Time
+	judge      *demand.Judge
+	devices    *clusterDevices
+	rollup     *podneeds.Rollup
+	needs      []podneeds.Need
 	// gangResult has the pods that their PodGroups keep out of the roll-up.
 	gangResult gangs.Result
 	// workloads, and the reason why the autoscaler has too few nodes, by need.
@@ -67,7 +69,7 @@ type clusterSnapshot struct {
 }
 
 func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
-	s := &clusterSnapshot{objects: o, now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: o.newRollup(),
+	s := &clusterSnapshot{objects: o, standalone: o.isStandalone(), now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: o.newRollup(),
 		workloads: map[string][]string{}, short: map[string]string{}, upcoming: all[*fleetv1alpha1.UpcomingNode](o)}
 	s.judge.Clock = clock
 	s.devices = devicesOf(o)

@@ -26,6 +26,8 @@ import (
 type Status struct {
 	// NoManager is true if only Drover's CRDs are installed, as after an uninstall.
 	NoManager bool `json:"noManager,omitempty"`
+	// Standalone is true if only the manager's controllers for Kueue run.
+	Standalone bool `json:"standalone,omitempty"`
 	// Cost is not set if no offerings could be read.
 	Cost *Cost `json:"cost,omitempty"`
 	// Excess is set if the cost is at least twice its lower bound.
@@ -39,6 +41,9 @@ type Status struct {
 	// Pending has the pending pods that are no shortfall.
 	Pending   []PendingPods `json:"pending"`
 	Offerings []Offering    `json:"offerings"`
+	// Waiting has the queues of Kueue in which workloads wait. WaitingError is why the workloads could not be listed.
+	Waiting      []WaitingWorkloads `json:"waitingWorkloads,omitempty"`
+	WaitingError string             `json:"waitingWorkloadsError,omitempty"`
 	// Slowed has the workloads, and the nodes as node/NAME, for whose pods launches pause because new nodes got no pod.
 	Slowed []string `json:"slowedLaunches,omitempty"`
 	// DrainsStopped is why no saving or replacement evicts Ready pods. It is set while the successors of several workloads have failed.
@@ -124,6 +129,8 @@ func (s *clusterSnapshot) status() *Status {
 	out := &Status{Demand: []Demand{}, Machines: []Machines{}, Shortfalls: []Shortfall{}, Offerings: []Offering{}, Groups: []Group{},
 		Cost: costOf(s.objects, s.needs), Evictions: evictionsOf(s.objects, s.now), Slowed: s.slowedLaunches(), now: s.now}
 	out.NoManager = s.lacksManager()
+	out.Standalone = s.standalone
+	s.waiting.addTo(out)
 	out.DrainsStopped = s.whyDrainsAreStopped()
 	if out.Cost.isExcessive() {
 		out.Excess = s.excess()
@@ -260,6 +267,12 @@ func (s *Status) print(out terminal.Printer) {
 	if len(s.Unread) > 0 {
 		out.Printf("You may not read %s. The output lacks them.\n\n", strings.Join(s.Unread, ", "))
 	}
+	if s.Standalone {
+		out.Printf("%s.\n\n", standaloneText)
+		s.printWaiting(out)
+		printPending(out, s.Pending)
+		return
+	}
 	if s.ProviderError != "" {
 		out.Printf("The autoscaler reports that %s\n\n", sentence(s.ProviderError))
 	}
@@ -289,7 +302,7 @@ func (s *Status) print(out terminal.Printer) {
 		table(out, title+":", shorten(rows, 2*maxRows))
 	}
 	noDemand := "no pod needs a node of Drover's"
-	if len(s.Shortfalls)+len(s.Pending) > 0 {
+	if len(s.Shortfalls)+len(s.Pending)+len(s.Waiting) > 0 {
 		noDemand = "none"
 	}
 	section("Demand", noDemand, "PENDING\tPODS\tCPU\tMEMORY\tOTHER\tWORKLOADS\tGANG", len(s.Demand), func(i int) terminal.Text {
@@ -309,6 +322,7 @@ func (s *Status) print(out terminal.Printer) {
 		return terminal.Sprintf("%s\t%s", firstOf(s.Shortfalls[i].Workloads, 3), s.withoutNextSteps(s.Shortfalls[i].Reason))
 	})
 	printPending(out, s.Pending)
+	s.printWaiting(out)
 	head := terminal.Text("OFFERING\tAVAILABLE\tAVAILABILITY\tCOST/H")
 	if slices.ContainsFunc(s.Offerings, func(o Offering) bool { return o.Devices != "" }) {
 		head += "\tDEVICES"

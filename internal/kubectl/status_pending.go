@@ -121,6 +121,8 @@ func (f waitFinder) waitOf(pod *corev1.Pod) wait {
 		return f.waitOfRequest(request)
 	case unscheduled == nil:
 		return f.waitOfUntried(pod)
+	case f.standalone:
+		return wait{reason: schedulerOf(pod) + " says: " + unscheduled.Message}
 	}
 	return f.waitWithoutRequest(pod)
 }

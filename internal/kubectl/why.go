@@ -22,6 +22,7 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/devices"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/demand"
+	"github.com/drover-sh/drover/internal/kueue/backlog"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 )
 
@@ -164,7 +165,7 @@ func (s *clusterSnapshot) explainQueued(w *Why, workload *kueue.Workload) {
 	}
 	family := []*kueue.Workload{workload}
 	for _, variant := range all[*kueue.Workload](s.objects) {
-		if metav1.IsControlledBy(variant, workload) && isVariant(variant) {
+		if metav1.IsControlledBy(variant, workload) && backlog.IsVariant(variant) {
 			family = append(family, variant)
 			w.addConsidered(ofVariant(variant))
 		}
@@ -247,6 +248,10 @@ func (s *clusterSnapshot) explainPod(w *Why, pod *corev1.Pod) {
 		}
 	}
 	if len(gates) > 0 {
+		return
+	}
+	if s.standalone {
+		w.add("request", "There is none: %s.", standaloneText)
 		return
 	}
 	d := decidePending(s.judge, pod)

@@ -20,7 +20,7 @@ func TestWhyAsksTheAllocatorForRoom(t *testing.T) {
 			objects = append(objects, holding("o", c.taken, classH100))
 		}
 		wantLines(t, clusterOf(t, objects...).run("why", "node/n1"), c.node)
-		objects = append(objects, waiting("p", 1, anyGPU), requestOf(t, "p-0", anyGPU))
+		objects = append(objects, waitingPods("p", 1, anyGPU), requestOf(t, "p-0", anyGPU))
 		wantLines(t, clusterOf(t, objects...).run("why", "pod/p-0", "-n=shop"), c.pod)
 	}
 }
@@ -46,13 +46,13 @@ func TestWhyExplainsClaimsThatGetNoRequest(t *testing.T) {
 			"Change the pod's requests for devices (ResourceClaim p-0)"},
 		brokenCEL: {"cannot be evaluated", "no such key: missing", "Correct the pod's requests for devices (ResourceClaim p-0)"},
 	} {
-		c := clusterOf(t, yamlClasses(), gpuOffering(t, "a", gpus("A100", 8, "")), waiting("p", 1, request))
+		c := clusterOf(t, yamlClasses(), gpuOffering(t, "a", gpus("A100", 8, "")), waitingPods("p", 1, request))
 		wantLines(t, c.run("why", "pod/p-0", "-n=shop"), want...)
 	}
 }
 
 func TestWhyExplainsANodeThatIsLaunchedToLearnItsDevices(t *testing.T) {
-	pending := join(yamlClasses(), gpuOffering(t, "h", ""), waiting("p", 1, selectedH100), requestOf(t, "p-0", selectedH100))
+	pending := join(yamlClasses(), gpuOffering(t, "h", ""), waitingPods("p", 1, selectedH100), requestOf(t, "p-0", selectedH100))
 	upcoming := func(phase string) string {
 		return yamlObject("fleet.lucy.sh/v1alpha1", "UpcomingNode", "namespace: fleet-system, name: h-n1",
 			"spec: {labels: {node.kubernetes.io/instance-type: h}, plan: {learn-p-0: 1}}\nstatus: {phase: "+phase+"}")
@@ -104,15 +104,15 @@ func TestTheBoundIsAtMostTheCostOfTheNodesThatPodsNeed(t *testing.T) {
 
 func TestWhyNamesTheTaintOfAnOfferingWithTheDevices(t *testing.T) {
 	tainted := strings.Replace(gpuOffering(t, "h", gpus("H100", 8, "")), "nodeTemplate: {", "nodeTemplate: {taints: [{key: gpu, effect: NoSchedule}], ", 1)
-	c := clusterOf(t, yamlClasses(), gpuOffering(t, "a", gpus("A100", 8, "")), tainted, waiting("p", 1, selectedH100))
+	c := clusterOf(t, yamlClasses(), gpuOffering(t, "a", gpus("A100", 8, "")), tainted, waitingPods("p", 1, selectedH100))
 	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "h has such devices, but the pod does not tolerate its taint gpu:NoSchedule")
 	other := strings.Replace(gpuOffering(t, "a", gpus("A100", 8, "")), "nodeTemplate: {", "nodeTemplate: {taints: [{key: old, effect: NoSchedule}], ", 1)
-	c = clusterOf(t, yamlClasses(), other, tainted, waiting("p", 1, selectedH100))
+	c = clusterOf(t, yamlClasses(), other, tainted, waitingPods("p", 1, selectedH100))
 	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "h carries gpu:NoSchedule")
 }
 
 func TestWhyExplainsAnErrorOfTheScheduler(t *testing.T) {
 	const failed = `conditions: [{type: PodScheduled, status: "False", reason: SchedulerError, message: "no such key: missing"}], phase: Pending`
-	c := clusterOf(t, yamlClasses(), strings.Replace(waiting("p", 1, brokenCEL), "phase: Pending", failed, 1))
+	c := clusterOf(t, yamlClasses(), strings.Replace(waitingPods("p", 1, brokenCEL), "phase: Pending", failed, 1))
 	wantLines(t, c.run("why", "pod/p-0", "-n=shop"), "A new node does not help", "A selector (ResourceClaim p-0) reads an attribute", "not nothing has asked")
 }

@@ -3,7 +3,6 @@ package kubectl
 import (
 	"fmt"
 	"testing"
-
 )
 
 // yamlWorkload is the Workload of a Job.

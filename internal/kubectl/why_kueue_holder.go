@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/internal/kueue/backlog"
 	"github.com/drover-sh/drover/internal/kueue/messages"
 )
 
@@ -29,7 +30,7 @@ func (s *clusterSnapshot) explainHolder(w *Why, waiting []*kueue.Workload) {
 }
 
 func (s *clusterSnapshot) addHolder(w *Why, holder *kueue.Workload) {
-	if isVariant(holder) {
+	if backlog.IsVariant(holder) {
 		parent := indexWorkloads(s.objects, holder.Namespace).byName[metav1.GetControllerOfNoCopy(holder).Name]
 		holder = cmp.Or(parent, holder)
 	}

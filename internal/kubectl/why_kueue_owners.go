@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	"github.com/drover-sh/drover/internal/kueue/backlog"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -33,11 +34,6 @@ func ownersOfWorkload(workload *kueue.Workload) (owners []reference) {
 	return owners
 }
 
-func isVariant(workload *kueue.Workload) bool {
-	owner := metav1.GetControllerOfNoCopy(workload)
-	return owner != nil && owner.Kind == workloadKind.Kind
-}
-
 func isGatedByKueue(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.SchedulingGates, func(g corev1.PodSchedulingGate) bool { return strings.HasPrefix(g.Name, "kueue.x-k8s.io/") })
 }
@@ -53,7 +49,7 @@ type workloadIndex struct {
 func indexWorkloads(o *objects, namespace string) *workloadIndex {
 	index := &workloadIndex{byName: map[string]*kueue.Workload{}, byOwner: map[types.UID][]*kueue.Workload{}}
 	for _, workload := range allIn[*kueue.Workload](o, namespace) {
-		if isVariant(workload) {
+		if backlog.IsVariant(workload) {
 			continue
 		}
 		index.sorted = append(index.sorted, workload)

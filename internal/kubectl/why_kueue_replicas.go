@@ -12,6 +12,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/kueue/backlog"
 )
 
 // maxCauses is the number of workloads of one owner that are explained in full.
@@ -105,7 +106,7 @@ type refusals map[string]*kueue.Workload
 func (s *clusterSnapshot) refusedByShape() refusals {
 	refused := refusals{}
 	for _, workload := range all[*kueue.Workload](s.objects) {
-		if isVariant(workload) || holds(workload, kueue.WorkloadFinished) || !ptr.Deref(workload.Spec.Active, true) {
+		if backlog.IsVariant(workload) || holds(workload, kueue.WorkloadFinished) || !ptr.Deref(workload.Spec.Active, true) {
 			continue
 		}
 		if apimeta.IsStatusConditionFalse(workload.Status.Conditions, kueue.WorkloadQuotaReserved) && !holds(workload, kueue.WorkloadEvicted) {

@@ -1,5 +1,5 @@
 // Package manager implements cmd/manager: it runs the controllers of package rollup, the back-stop and the controllers for Kueue. With sharding, the
-// latter two run on all replicas, else only on the leader. Start reading at Run.
+// latter two run on all replicas, else only on the leader. With kueue.standalone, it runs only the controllers for Kueue. Start reading at Run.
 package manager
 
 import (
@@ -40,6 +40,13 @@ import (
 	"github.com/drover-sh/drover/kueue/admission"
 )
 
+// Permissions of the manager itself: leader election, and authorization for its metrics. RBAC cannot restrict a creation to a name.
+// +kubebuilder:rbac:groups=coordination.k8s.io,namespace=fleet-system,resources=leases,verbs=create
+// +kubebuilder:rbac:groups=coordination.k8s.io,namespace=fleet-system,resources=leases,resourceNames=drover-manager,verbs=get;update
+// +kubebuilder:rbac:groups="",namespace=fleet-system,resources=events,verbs=create;patch
+// +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
+// +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
+
 // LeaseName is the name of the Lease for leader election, and the user agent.
 const LeaseName = "drover-manager"
 
@@ -48,6 +55,11 @@ func Run(ctx context.Context, config *configv1alpha1.ManagerConfiguration, kubec
 	restConfig, err := component.RESTConfig(kubeconfig, LeaseName)
 	if err != nil {
 		return err
+	}
+	watches := watches.Retry(restConfig)
+	group := groupOf(config)
+	if config.Kueue.Standalone {
+		return runStandalone(ctx, restConfig, config, group, log)
 	}
 	traces, err := newTraces(ctx, config.Tracing)
 	if err != nil {
@@ -59,11 +71,47 @@ func Run(ctx context.Context, config *configv1alpha1.ManagerConfiguration, kubec
 		return &component.ConfigError{Err: err}
 	}
 	defer conn.Close()
-	group := groupOf(config)
-	mgr, err := build(ctx, restConfig, config, conn, traces, group, log)
+	mgr, err := newManager(restConfig, config, group, log)
 	if err != nil {
 		return err
 	}
+	if err := rollup.Setup(ctx, mgr, rollup.Options{Config: config, Conn: conn, Tracer: traces.rollUps, CurrentAt: watches.CurrentAt}); err != nil {
+		return fmt.Errorf("setting up the controllers of package rollup: %w", err)
+	}
+	backstopOptions := backstop.Options{
+		Config: config.Backstop, NoPlugin: config.Nominations.SchedulerNames, Namespace: config.Namespace,
+		Group: group, Tracer: traces.pods,
+	}
+	if config.Kueue.Enabled {
+		checked := &checkedPods{}
+		backstopOptions.AlsoServes = checked.has
+		if err := setupKueue(ctx, mgr, config, conn, checked); err != nil {
+			return err
+		}
+	}
+	if err := backstop.SetupWithManager(mgr, backstopOptions); err != nil {
+		return fmt.Errorf("setting up the back-stop: %w", err)
+	}
+	return start(ctx, mgr, group)
+}
+
+// runStandalone runs only the controllers for Kueue that need no autoscaler.
+func runStandalone(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.ManagerConfiguration, group *sharded.Group, log logr.Logger) error {
+	mgr, err := newManager(restConfig, config, group, log)
+	if err != nil {
+		return err
+	}
+	err = whenKueueIsListable(ctx, mgr, nil, func(mgr ctrlmanager.Manager) error {
+		_, err := addKueueControllers(mgr, config)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return start(ctx, mgr, group)
+}
+
+func start(ctx context.Context, mgr ctrlmanager.Manager, group *sharded.Group) error {
 	// A leader that is asked to stop continues until it has left the group; one that has lost its Lease ends at once, as in a crash.
 	if err := mgr.Start(group.LeaveOn(ctx)); err != nil {
 		return fmt.Errorf("running the manager: %w", err)
@@ -82,9 +130,8 @@ func groupOf(config *configv1alpha1.ManagerConfiguration) *sharded.Group {
 	})
 }
 
-func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.ManagerConfiguration,
-	conn grpc.ClientConnInterface, traces tracers, group *sharded.Group, log logr.Logger) (ctrlmanager.Manager, error) {
-	watches := watches.Retry(restConfig)
+// newManager returns a manager without controllers.
+func newManager(restConfig *rest.Config, config *configv1alpha1.ManagerConfiguration, group *sharded.Group, log logr.Logger) (ctrlmanager.Manager, error) {
 	o := component.Options(LeaseName, &config.ComponentConfig, Scheme(), log)
 	o.Cache = operator.CacheOptions(config.Namespace)
 	o.NewCache = group.NewCache
@@ -107,24 +154,6 @@ func build(ctx context.Context, restConfig *rest.Config, config *configv1alpha1.
 	if err := mgr.AddReadyzCheck("sharding", group.Ready); err != nil {
 		return nil, fmt.Errorf("adding the readiness check: %w", err)
 	}
-	if err := rollup.Setup(ctx, mgr, rollup.Options{Config: config, Conn: conn, Tracer: traces.rollUps,
-		CurrentAt: watches.CurrentAt}); err != nil {
-		return nil, fmt.Errorf("setting up the controllers of package rollup: %w", err)
-	}
-	backstopOptions := backstop.Options{
-		Config: config.Backstop, NoPlugin: config.Nominations.SchedulerNames, Namespace: config.Namespace,
-		Group: group, Tracer: traces.pods,
-	}
-	if config.Kueue.Enabled {
-		checked := &checkedPods{}
-		backstopOptions.AlsoServes = checked.has
-		if err := setupKueue(ctx, mgr, config, conn, checked); err != nil {
-			return nil, err
-		}
-	}
-	if err := backstop.SetupWithManager(mgr, backstopOptions); err != nil {
-		return nil, fmt.Errorf("setting up the back-stop: %w", err)
-	}
 	return mgr, nil
 }
 
@@ -143,26 +172,20 @@ func (c *checkedPods) has(ctx context.Context, pod *corev1.Pod) (bool, error) {
 // kueueCheckPeriod is how often the manager checks whether Kueue's kinds have become listable.
 const kueueCheckPeriod = 10 * time.Second
 
-// setupKueue adds the controllers for Kueue. If Kueue's kinds are missing or cannot be listed, the manager starts without these controllers,
-// and adds them later. It must not wait for them, because the pod of Kueue's conversion webhook may itself be waiting for a node.
-func setupKueue(
-	ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration, conn grpc.ClientConnInterface, checked *checkedPods,
-) error {
+// whenKueueIsListable calls setUp. If Kueue's kinds are missing or cannot be listed, the manager starts first, and setUp is called later.
+// The manager must not wait for them, because the pod of Kueue's conversion webhook may itself be waiting for a node.
+func whenKueueIsListable(ctx context.Context, mgr ctrlmanager.Manager, optional []schema.GroupVersionKind, setUp func(ctrlmanager.Manager) error) error {
 	kueueKind := kueuev1beta2.SchemeGroupVersion.WithKind
 	waiter := apiwait.Waiter{
 		Kinds: []schema.GroupVersionKind{
 			kueueKind("Workload"), kueueKind("AdmissionCheck"), kueueKind("ResourceFlavor"), kueueKind("Topology"),
 			kueueKind("ClusterQueue"), kueueKind("Cohort"), kueueKind("LocalQueue"),
 		},
-		OptionalKinds: []schema.GroupVersionKind{autoscalingv1.SchemeGroupVersion.WithKind("ProvisioningRequest")},
+		OptionalKinds: optional,
 		OnFailure: func(err error) time.Duration {
 			mgr.GetLogger().Error(err, "The controllers for Kueue do not run until their kinds can be listed")
 			return kueueCheckPeriod
 		},
-	}
-	setUp := func(mgr ctrlmanager.Manager) error {
-		checked.Store(admission.NewCheckedPods(mgr))
-		return addKueueControllers(ctx, mgr, config, conn)
 	}
 	if waiter.Check(ctx, mgr.GetAPIReader()) == nil {
 		return setUp(mgr)
@@ -170,31 +193,45 @@ func setupKueue(
 	return waiter.SetUpWhenListable(mgr, setUp)
 }
 
-// addKueueControllers adds all controllers for Kueue.
-func addKueueControllers(
-	ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration, conn grpc.ClientConnInterface,
+// setupKueue adds all controllers for Kueue to a manager that has an autoscaler.
+func setupKueue(
+	ctx context.Context, mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration, conn grpc.ClientConnInterface, checked *checkedPods,
 ) error {
+	optional := []schema.GroupVersionKind{autoscalingv1.SchemeGroupVersion.WithKind("ProvisioningRequest")}
+	return whenKueueIsListable(ctx, mgr, optional, func(mgr ctrlmanager.Manager) error {
+		checked.Store(admission.NewCheckedPods(mgr))
+		check, err := addKueueControllers(mgr, config)
+		if err != nil {
+			return err
+		}
+		if err := dispatcher.SetupWorker(mgr, conn, config.ClusterID, check); err != nil {
+			return fmt.Errorf("setting up the reports for a dispatcher: %w", err)
+		}
+		if config.Kueue.Dispatcher.Enabled {
+			return setupDispatcher(ctx, mgr, config)
+		}
+		return nil
+	})
+}
+
+// addKueueControllers adds the controllers for Kueue that run with and without an autoscaler. It returns the admission check.
+func addKueueControllers(mgr ctrlmanager.Manager, config *configv1alpha1.ManagerConfiguration) (*admission.Controller, error) {
 	check, err := admission.SetupWithManager(mgr, admission.Options{
 		Namespace:        config.Namespace,
 		ProvisionTimeout: config.Kueue.ProvisionTimeout.Duration,
 		BookingTTL:       config.Kueue.BookingTTL.Duration,
+		FixedNodes:       config.Kueue.Standalone,
 	})
 	if err != nil {
-		return fmt.Errorf("setting up Kueue's admission check and the ProvisioningRequest class: %w", err)
+		return nil, fmt.Errorf("setting up Kueue's admission check and the ProvisioningRequest class: %w", err)
 	}
-	if err := quota.SetupWithManager(mgr, config.Namespace, check.Keys()); err != nil {
-		return fmt.Errorf("setting up the quotas that follow the stock: %w", err)
+	if err := quota.SetupWithManager(mgr, quota.Options{Namespace: config.Namespace, FixedNodes: config.Kueue.Standalone, Keys: check.Keys()}); err != nil {
+		return nil, fmt.Errorf("setting up the quotas that follow the stock: %w", err)
 	}
-	if err := backfill.SetupWithManager(mgr, check.Keys()); err != nil {
-		return fmt.Errorf("setting up start times and backfill: %w", err)
+	if err := backfill.SetupWithManager(mgr, check.Keys(), config.Kueue.Standalone); err != nil {
+		return nil, fmt.Errorf("setting up start times and backfill: %w", err)
 	}
-	if err := dispatcher.SetupWorker(mgr, conn, config.ClusterID, check); err != nil {
-		return fmt.Errorf("setting up the reports for a dispatcher: %w", err)
-	}
-	if config.Kueue.Dispatcher.Enabled {
-		return setupDispatcher(ctx, mgr, config)
-	}
-	return nil
+	return check, nil
 }
 
 // setupDispatcher adds the MultiKueue dispatcher. It has a connection of its own, as it has its own certificate.

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/drover-sh/drover/internal/kueue/backlogmetrics"
 	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/expectations"
@@ -39,6 +40,7 @@ type Controller struct {
 	apiReader client.Reader
 	recorder  events.EventRecorder
 	metrics   *metrics
+	backlog   backlogmetrics.Collector
 	clock     clock.PassiveClock
 	// random returns numbers in [0, 1), for the jitter of back-offs.
 	random func() float64
@@ -88,6 +90,7 @@ func (c *Controller) reset() {
 	c.triggers.reset()
 	c.workloads = workloads.NewStore(c.client, c.apiReader, checks.ControllerName)
 	c.metrics.updateGauges(c.memory.Ledger, nil, nil)
+	c.backlog.Enabled.Store(false)
 }
 
 // Reconcile implements reconcile.Reconciler. It runs one pass: it reads a snapshot, calls pass.Decide, and writes the result. If a write for
@@ -95,6 +98,7 @@ func (c *Controller) reset() {
 func (c *Controller) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.backlog.Enabled.Store(true)
 	if left := c.pauseUntil.Sub(c.clock.Now()); left > 0 {
 		return ctrl.Result{RequeueAfter: left}, nil
 	}

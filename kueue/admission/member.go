@@ -59,7 +59,10 @@ func (c *Controller) objectsWithPromises() []expectations.Scope {
 	requestsWith := func(label string) expectations.Scope {
 		return expectations.Scope{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{label}}}
 	}
-	scopes := []expectations.Scope{{List: &kueue.WorkloadList{}}, requestsWith(booking.LabelCheck)}
+	scopes := []expectations.Scope{{List: &kueue.WorkloadList{}}}
+	if !c.cluster.FixedNodes {
+		scopes = append(scopes, requestsWith(booking.LabelCheck))
+	}
 	if c.class != nil {
 		scopes = append(scopes, expectations.Scope{List: &autoscalingv1.ProvisioningRequestList{}}, requestsWith(booking.LabelBooking))
 	}

@@ -81,6 +81,9 @@ func (c *Controller) addChecks(ctx context.Context, snapshot *pass.Snapshot, adm
 			if err != nil {
 				return err
 			}
+			if snapshot.FixedNodes {
+				check.LimitToFixedNodes()
+			}
 			snapshot.Checks = append(snapshot.Checks, check)
 		}
 	}

@@ -35,12 +35,12 @@ func (c *Controller) addDeviceWatches(b *sharded.Builder, mgr manager.Manager) e
 	return nil
 }
 
-// addWatches adds watches that trigger a pass whenever an input of its decisions changes, apart from devices and ProvisioningRequests.
+// addWatches adds watches that trigger a pass whenever an input of its decisions changes, apart from devices, ProvisioningRequests and
+// the autoscaler's kinds.
 func (c *Controller) addWatches(b *sharded.Builder) {
 	t := &c.triggers
 	classIsBusy := predicate.NewPredicateFuncs(t.classIsBusy)
 	queueChanged := predicate.And(predicate.Or[client.Object](classIsBusy, booking.BeforeOrAfter(t.queue)), booking.QuotaChanged())
-	upcomingChanged := predicate.Or[client.Object](classIsBusy, predicate.GenerationChangedPredicate{})
 	podMoved := predicate.Or(
 		predicate.And[client.Object](predicate.NewPredicateFuncs(t.busy), booking.PodMoved(isPodOfCheckOrClass)),
 		predicate.And[client.Object](classIsBusy, booking.PodMoved(provisioning.MayConsume)),
@@ -53,9 +53,6 @@ func (c *Controller) addWatches(b *sharded.Builder) {
 		Watches(&kueue.Topology{}, enqueuePass, specChanged).
 		Watches(&kueue.ClusterQueue{}, enqueuePass, builder.WithPredicates(queueChanged)).
 		Watches(&fleetv1alpha1.CapacityCheckConfig{}, enqueuePass, specChanged).
-		Watches(&fleetv1alpha1.AvailableCapacity{}, enqueuePass).
-		Watches(&fleetv1alpha1.UpcomingNode{}, enqueuePass, builder.WithPredicates(upcomingChanged)).
-		Watches(&fleetv1alpha1.CapacityRequest{}, enqueuePass, builder.WithPredicates(predicate.NewPredicateFuncs(isOfBooking))).
 		Watches(&corev1.Node{}, enqueuePass, builder.WithPredicates(booking.NodeChanged())).
 		Watches(&corev1.Pod{}, enqueuePass, builder.WithPredicates(podMoved)).
 		Watches(&appsv1.DaemonSet{}, enqueuePass, specChanged).
@@ -64,6 +61,16 @@ func (c *Controller) addWatches(b *sharded.Builder) {
 		Watches(&storagev1.StorageClass{}, enqueuePass).
 		Watches(&nodev1.RuntimeClass{}, enqueuePass).
 		Watches(&schedulingv1.PriorityClass{}, enqueuePass)
+}
+
+// addAutoscalerWatches adds the watches of the kinds that the autoscaler writes or reads.
+func (c *Controller) addAutoscalerWatches(b *sharded.Builder) {
+	classIsBusy := predicate.NewPredicateFuncs(c.triggers.classIsBusy)
+	upcomingChanged := predicate.Or[client.Object](classIsBusy, predicate.GenerationChangedPredicate{})
+	enqueuePass := booking.OneRequest
+	b.Watches(&fleetv1alpha1.AvailableCapacity{}, enqueuePass).
+		Watches(&fleetv1alpha1.UpcomingNode{}, enqueuePass, builder.WithPredicates(upcomingChanged)).
+		Watches(&fleetv1alpha1.CapacityRequest{}, enqueuePass, builder.WithPredicates(predicate.NewPredicateFuncs(isOfBooking)))
 }
 
 // requestsOfClass selects the events of the ProvisioningRequests that have Drover's class.

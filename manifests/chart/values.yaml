@@ -48,6 +48,9 @@ manager:
 # Turns on the manager's controllers for Kueue. They start when Kueue is installed: see docs/guides/kueue.md.
 kueue:
   enabled: false
+  # Installs only these controllers, for a cluster with fixed nodes: no scheduler, no autoscaler and no certificates. It implies `enabled`, and
+  # overrides scheduler.enabled and autoscaler.enabled.
+  standalone: false
   # Runs the MultiKueue dispatcher in this cluster, which is the MultiKueue manager: see docs/guides/multikueue.md. It implies `enabled`. The
   # dispatcher is named after clusterID, has the certificate in the Secret drover-dispatcher-tls, and gets its right from an autoscaler of this release.
   dispatcher: false

@@ -58,8 +58,7 @@ func (c *ManagerConfiguration) Default() {
 func (c *ManagerConfiguration) Validate() field.ErrorList {
 	return slices.Concat(
 		c.validate(),
-		checkRequired(field.NewPath("clusterID"), c.ClusterID, "the cluster's name in the fleet", validation.IsDNS1123Subdomain),
-		c.Autoscaler.validate(field.NewPath("autoscaler")),
+		c.validateConnection(),
 		c.RollUp.validate(field.NewPath("rollUp")),
 		c.Reclaim.validate(field.NewPath("reclaim")),
 		c.Nominations.validate(field.NewPath("nominations")),
@@ -67,6 +66,26 @@ func (c *ManagerConfiguration) Validate() field.ErrorList {
 		c.Kueue.validate(field.NewPath("kueue")),
 		c.Tracing.validate(),
 		c.Sharding.validate(field.NewPath("sharding")))
+}
+
+// validateConnection checks the fields that need an autoscaler.
+func (c *ManagerConfiguration) validateConnection() (errs field.ErrorList) {
+	if !c.Kueue.Standalone {
+		return slices.Concat(
+			checkRequired(field.NewPath("clusterID"), c.ClusterID, "the cluster's name in the fleet", validation.IsDNS1123Subdomain),
+			c.Autoscaler.validate(field.NewPath("autoscaler")))
+	}
+	const why = " with kueue.standalone, which uses no autoscaler"
+	if c.Autoscaler.Address != "" {
+		errs = append(errs, field.Invalid(field.NewPath("autoscaler", "address"), c.Autoscaler.Address, "must be empty"+why))
+	}
+	if c.Kueue.Dispatcher.Enabled {
+		errs = append(errs, field.Invalid(field.NewPath("kueue", "dispatcher", "enabled"), true, "must be false"+why))
+	}
+	if c.NodePoolFallback {
+		errs = append(errs, field.Invalid(field.NewPath("nodePoolFallback"), true, "must be false"+why))
+	}
+	return errs
 }
 
 func (c *AutoscalerClient) validate(path *field.Path) field.ErrorList {
@@ -132,6 +151,9 @@ func (c *KueueConfig) validate(path *field.Path) field.ErrorList {
 		d.TLS.validate(dispatcher.Child("tls")),
 		atLeast(dispatcher.Child("collectAfter"), d.CollectAfter, 0),
 		atLeast(dispatcher.Child("startTimeout"), d.StartTimeout, time.Second))
+	if c.Standalone && !c.Enabled {
+		errs = append(errs, field.Invalid(path.Child("standalone"), true, "requires kueue.enabled"))
+	}
 	if d.Enabled && !c.Enabled {
 		errs = append(errs, field.Invalid(dispatcher.Child("enabled"), true, "requires kueue.enabled"))
 	}

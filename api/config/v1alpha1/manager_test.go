@@ -106,6 +106,24 @@ func TestManagerErrorsNameFieldAndValue(t *testing.T) {
 	}
 }
 
+func TestAStandaloneManagerHasNoAutoscaler(t *testing.T) {
+	const head = "apiVersion: config.drover.sh/v1alpha1\nkind: ManagerConfiguration\n"
+	const standalone = "kueue: {enabled: true, standalone: true}\n"
+	if err := Decode([]byte(head+standalone), &ManagerConfiguration{}); err != nil {
+		t.Error(err)
+	}
+	for file, want := range map[string]string{
+		"kueue: {standalone: true}":                                             "kueue.standalone: Invalid value: true: requires kueue.enabled",
+		standalone + "autoscaler: {address: a:1}":                               `autoscaler.address: Invalid value: "a:1": must be empty with kueue.standalone`,
+		standalone + "nodePoolFallback: true":                                   "nodePoolFallback: Invalid value: true",
+		"kueue: {enabled: true, standalone: true, dispatcher: {enabled: true}}": "kueue.dispatcher.enabled: Invalid value: true",
+	} {
+		if err := Decode([]byte(head+file), &ManagerConfiguration{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: the error is %v, want %s in it", file, err, want)
+		}
+	}
+}
+
 func TestFieldNamesAreCaseSensitive(t *testing.T) {
 	file := "apiVersion: config.drover.sh/v1alpha1\nkind: ManagerConfiguration\nclusterId: c\nautoscaler: {address: \"a:1\"}\n"
 	err := Decode([]byte(file), &ManagerConfiguration{})

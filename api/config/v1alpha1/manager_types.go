@@ -9,7 +9,8 @@ type ManagerConfiguration struct {
 	metav1.TypeMeta `json:",inline"`
 	ComponentConfig `json:",inline"`
 
-	// ClusterID is the cluster's name in the fleet. With mutual TLS the client certificate has to contain it. Required.
+	// ClusterID is the cluster's name in the fleet. With mutual TLS the client certificate has to contain it. Required, except with
+	// kueue.standalone.
 	ClusterID string `json:"clusterID"`
 	// Demand has no effect. Files of earlier releases have it.
 	Demand string `json:"demand,omitempty"`
@@ -30,7 +31,7 @@ type ManagerConfiguration struct {
 
 // AutoscalerClient configures the connection to the infrastructure autoscaler.
 type AutoscalerClient struct {
-	// Address is a gRPC target, for example autoscaler.fleet-system.svc:9443. Required.
+	// Address is a gRPC target, for example autoscaler.fleet-system.svc:9443. Required, except with kueue.standalone.
 	Address string    `json:"address"`
 	TLS     ClientTLS `json:"tls,omitempty"`
 	// BackoffBase and BackoffMax limit the back-off between connection attempts. Defaults 500ms and 30s.
@@ -102,6 +103,9 @@ type KueueConfig struct {
 	// Enabled turns on the admission check fleet.lucy.sh/available-capacity and, if the cluster has the kind ProvisioningRequest, the class
 	// capacity.fleet.lucy.sh. It requires Kueue's CRDs. Default false.
 	Enabled bool `json:"enabled,omitempty"`
+	// Standalone runs only the controllers for Kueue, without an autoscaler. The check admits what fits on Ready nodes, and ProvisioningRequests
+	// are not served. It requires enabled. Default false.
+	Standalone bool `json:"standalone,omitempty"`
 	// ProvisionTimeout is how long a ProvisioningRequest may wait for capacity before it fails. Its parameter ValidUntilSeconds overrides this.
 	// Default 15m.
 	ProvisionTimeout *metav1.Duration `json:"provisionTimeout,omitempty"`

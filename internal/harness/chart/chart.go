@@ -39,6 +39,7 @@ var Combinations = map[string]string{
 	"sharded-manager":     "manager.sharded=true,manager.replicas=3,coordinator.enabled=true",
 	"karpenter-fleet":     "karpenter.enabled=true,karpenter.nodePools.enabled=true,karpenter.clusters[0].id=east,karpenter.reservations.cr-1=4",
 	"karpenter-served":    "karpenter.enabled=true,karpenter.nodePools.enabled=true,autoscaler.enabled=false,manager.config.autoscaler.address=fleet.example.com:9443",
+	"kueue-standalone":    "kueue.standalone=true",
 	"kwok":                "kwok.enabled=true",
 	"no-standby":          "autoscaler.standby=false",
 	"vnaffinity":          "manager.enabled=false,autoscaler.enabled=false,vnaffinity.enabled=true",

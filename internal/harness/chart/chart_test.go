@@ -160,6 +160,8 @@ func TestAlertsAreThoseOfTheEnabledComponents(t *testing.T) {
 	for values, want := range map[string][]string{
 		"coordinator.enabled=true":                       {"drover-scheduler", "drover-manager", "drover-autoscaler", "drover-coordinator"},
 		"manager.enabled=false,autoscaler.enabled=false": {"drover-scheduler"},
+		"kueue.enabled=true":                             {"drover-scheduler", "drover-manager", "drover-kueue", "drover-autoscaler"},
+		"kueue.standalone=true":                          {"drover-kueue"},
 	} {
 		objects, err := Render(t.Context(), "alerts.enabled=true,"+values)
 		if err != nil {

@@ -58,6 +58,7 @@ func (c *cluster) runHook(ctx context.Context) error {
 	args := pod.Spec.Containers[0].Args
 	hook.GiveBack = slices.Contains(args, "--give-back")
 	hook.DefaultScheduler = slices.Contains(args, "--default-scheduler")
+	hook.KueueOnly = slices.Contains(args, "--kueue-only")
 	if !slices.Equal(args[:2], []string{"uninstall", "--namespace=" + system}) || !slices.Contains(args, "--job="+hook.Job) {
 		return fmt.Errorf("the pod runs %v", args)
 	}

@@ -134,6 +134,9 @@ func ofStage(w *Workload, world World, launched bool) Result {
 		}
 		a = attempt(s, free())
 	}
+	if world.FixedNodes && a.Outlook == LaunchFirst {
+		a.ruleOutLaunch(w)
+	}
 	a.Wanted = p.Wanted
 	a.Ready = p.Placed
 	a.Behind = slices.ContainsFunc(a.Hints, func(h *Hint) bool { return world.Taken.Contested(h.Name, w.StrictQueue) })

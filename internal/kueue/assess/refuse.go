@@ -19,6 +19,9 @@ import (
 // large for any node, none has its devices, or the configuration rejects a gang that no hint provides at once.
 func (p *placer) refuse(set *PodSet) (a Result, refused bool) {
 	s := p.stock
+	if s.world.FixedNodes {
+		return p.refuseOnFixedNodes(set), true
+	}
 	matching := s.matching(set)
 	fresh := s.fresh(matching)
 	switch {

@@ -12,6 +12,8 @@ import (
 // World is the fleet as one workload finds it in its turn.
 type World struct {
 	Hints []Hint
+	// FixedNodes: Drover runs without its autoscaler, so there are no hints, and no node is launched.
+	FixedNodes bool
 	// Incomplete: an offering of the feed has no hint yet. Shrunk is when a hint was last deleted; zero: never.
 	Incomplete bool
 	Shrunk     time.Time

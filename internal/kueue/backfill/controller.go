@@ -45,8 +45,10 @@ const (
 )
 
 // SetupWithManager adds the controller to mgr. keys are those of the check's controller, so that both run on the same member of a WatchGroup.
-func SetupWithManager(mgr manager.Manager, keys sharded.Keys) error {
+// fixedNodes is true if Drover runs without its autoscaler.
+func SetupWithManager(mgr manager.Manager, keys sharded.Keys, fixedNodes bool) error {
 	c := newController(mgr.GetClient(), mgr.GetAPIReader(), mgr.GetEventRecorder(name), clock.RealClock{})
+	c.fixedNodes = fixedNodes
 	inUse := predicate.NewPredicateFuncs(func(client.Object) bool { return c.inUse.Load() })
 	b := sharded.ControllerManagedBy(mgr).ByKey(keys).Named(name).WithOptions(booking.OnePass())
 	for _, object := range []client.Object{&kueue.Workload{}, &kueue.Cohort{}, &kueue.LocalQueue{}, &kueue.ResourceFlavor{}} {
@@ -58,6 +60,9 @@ func SetupWithManager(mgr manager.Manager, keys sharded.Keys) error {
 
 // controller is a reconciler with a single key.
 type controller struct {
+	// fixedNodes is true if no check launches nodes.
+	fixedNodes bool
+
 	client   client.Client
 	store    *workloads.Store
 	recorder events.EventRecorder
@@ -165,6 +170,9 @@ func (c *controller) kindOf(ctx context.Context, object *kueue.AdmissionCheck) (
 	check, err := checks.Read(ctx, c.client, object)
 	if err != nil {
 		return foreignCheck, err
+	}
+	if c.fixedNodes {
+		check.LimitToFixedNodes()
 	}
 	if check.Config.Mode == fleetv1alpha1.CapacityCheckProvision {
 		return provisionCheck, nil

@@ -2,6 +2,7 @@ package booking
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -29,6 +30,8 @@ import (
 // cache and must not be changed.
 type Cluster struct {
 	fit.Cluster
+	// FixedNodes is true if Drover runs without its autoscaler. Upcoming, Available and Requests are empty then.
+	FixedNodes bool
 	// Nodes returns the nodes with the devices of their ResourceSlices added to the allocatable resources. They are computed
 	// at the first call.
 	Nodes func() []*corev1.Node
@@ -56,6 +59,8 @@ type ClusterReader struct {
 	// Namespace has the UpcomingNodes and the AvailableCapacity objects.
 	Namespace string
 	Devices   demand.Devices
+	// FixedNodes leaves out the objects that the autoscaler writes or reads. Any that exist are left over from an earlier installation.
+	FixedNodes bool
 
 	// taintRules is nil before WatchTaintRules.
 	taintRules *devicetaints.Cache
@@ -89,18 +94,19 @@ func (r *ClusterReader) Read(ctx context.Context, reader client.Reader) (*Cluste
 	if err := List(ctx, reader, lists); err != nil {
 		return nil, err
 	}
-	if err := List(ctx, reader, []client.ObjectList{&upcoming, &available}, client.InNamespace(r.Namespace)); err != nil {
-		return nil, err
-	}
-	if err := List(ctx, reader, []client.ObjectList{&requests}, client.HasLabels{LabelBooking}); err != nil {
-		return nil, err
-	}
-	if err := List(ctx, reader, []client.ObjectList{&earlier}, client.HasLabels{labelWorkload, LabelCheck}); err != nil {
-		return nil, err
+	if !r.FixedNodes {
+		err := errors.Join(
+			List(ctx, reader, []client.ObjectList{&upcoming, &available}, client.InNamespace(r.Namespace)),
+			List(ctx, reader, []client.ObjectList{&requests}, client.HasLabels{LabelBooking}),
+			List(ctx, reader, []client.ObjectList{&earlier}, client.HasLabels{labelWorkload, LabelCheck}))
+		if err != nil {
+			return nil, err
+		}
 	}
 	c := &Cluster{
-		Cluster:  fit.Cluster{Daemons: fit.DaemonsOf(daemonSets.Items, len(nodes.Items))},
-		Upcoming: upcoming.Items, Available: available.Items, Devices: r.Devices, cachedNodes: pointers(nodes.Items),
+		FixedNodes: r.FixedNodes,
+		Cluster:    fit.Cluster{Daemons: fit.DaemonsOf(daemonSets.Items, len(nodes.Items))},
+		Upcoming:   upcoming.Items, Available: available.Items, Devices: r.Devices, cachedNodes: pointers(nodes.Items),
 		Requests: map[string]map[string]*fleetv1alpha1.CapacityRequest{}, written: r.written, failures: map[string]string{},
 	}
 	c.Devices.Offerings = sync.OnceValue(func() (out []podneeds.Template) {

@@ -36,6 +36,10 @@ func (k *Check) Active(observed []time.Time, now time.Time) (cond metav1.Conditi
 		cond.Message = k.Problem
 		return cond, time.Time{}
 	}
+	if k.fixedNodes {
+		cond.Message += ". It admits workloads that fit on Ready nodes, and requests no nodes in any mode"
+		return cond, time.Time{}
+	}
 	staleAfter := k.Config.StaleAfter.Duration
 	stale := 0
 	last := time.Time{}

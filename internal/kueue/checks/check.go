@@ -24,6 +24,14 @@ type Check struct {
 	Config fleetv1alpha1.CapacityCheckConfigSpec
 	// Problem is why the parameters are invalid.
 	Problem string
+	// fixedNodes is set by LimitToFixedNodes.
+	fixedNodes bool
+}
+
+// LimitToFixedNodes adapts the check to a cluster without Drover's autoscaler. Nobody would serve the requests of mode Provision there.
+func (k *Check) LimitToFixedNodes() {
+	k.fixedNodes = true
+	k.Config.Mode = fleetv1alpha1.CapacityCheckHint
 }
 
 // Read reads the parameters of an AdmissionCheck.

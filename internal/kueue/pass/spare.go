@@ -26,6 +26,9 @@ func spareKey(wl *kueue.Workload) string { return booking.KeyOf(booking.SpareChe
 
 // wantSpare notes the spare requests that a workload is to have after this pass.
 func (r *round) wantSpare(it *item, sets []nodefit.PodSet) {
+	if r.cluster.FixedNodes {
+		return // no autoscaler would read them
+	}
 	r.spare[spareKey(it.object)] = booking.NewSpare(r.cluster.Cluster, it.object.Namespace, it.owner(), sets)
 }
 

@@ -118,6 +118,8 @@ func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
 		return slot, "that has to change first"
 	case a.MissingLabel != "" && !t.wouldFit(a, world):
 		return slot, noLabelText(a)
+	case a.LacksRoom() && !t.wouldFit(a, world) && world.FixedNodes:
+		return slot, "there are too few nodes, even after all running jobs have ended"
 	case a.LacksRoom() && !t.wouldFit(a, world):
 		return slot, "there are too few nodes and too little stock, even after all running jobs have ended"
 	}

@@ -63,7 +63,7 @@ func (t *turn) wait(reason, why string) Decision {
 }
 
 // largerNodeText follows the reason why a pod is too large.
-const largerNodeText = "; it waits for a larger node or offering"
+const largerNodeText = "; it waits for a larger node"
 
 // isTooLarge reports whether a pod of the workload fits no node and no offering of its flavors.
 func (t *turn) isTooLarge() bool {
@@ -72,7 +72,11 @@ func (t *turn) isTooLarge() bool {
 
 // awaitLargerNode returns the decision for a workload that is too large. It releases its quota at once, and stays dormant until it would fit.
 func (t *turn) awaitLargerNode() Decision {
-	return retry(&t.w, t.world, assess.ReasonPodTooLarge, t.got.Text+largerNodeText, 0)
+	why := t.got.Text + largerNodeText
+	if !t.world.FixedNodes {
+		why += " or offering"
+	}
+	return retry(&t.w, t.world, assess.ReasonPodTooLarge, why, 0)
 }
 
 // timeIsUp returns the timeout that applies to the workload, and whether it has passed.

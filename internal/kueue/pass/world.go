@@ -26,6 +26,7 @@ func (r *round) newWorld() assess.World {
 	now := r.now
 	w := assess.World{Hints: c.hints, Incomplete: !inflight.Complete(c.Available), Shrunk: r.shrunk, Now: now, Random: c.Random}
 	w.Answers = &assess.Answers{}
+	w.FixedNodes = c.FixedNodes
 	coming := nodesOf(c, c.Upcoming)
 	launched, others := upcomingOf(c, r.queue.waiting)
 	w.Taken = r.Ledger.Begin(ledger.Nodes{
@@ -76,7 +77,7 @@ func (c *cluster) worldWith(ready []*fit.Node) assess.World {
 		arrived[cmp.Or(n.Labels[fleetv1alpha1.LabelMachine], n.Labels[fleetv1alpha1.LabelProvisioned])] = true
 	}
 	nodes := slices.Concat(ready, slices.DeleteFunc(nodesOf(c, c.Upcoming), func(n *fit.Node) bool { return arrived[n.Name] }))
-	return assess.World{Hints: c.hints, Now: c.Now, Taken: ledger.New().Begin(ledger.Nodes{Ready: nodes}, c.Now)}
+	return assess.World{Hints: c.hints, FixedNodes: c.FixedNodes, Now: c.Now, Taken: ledger.New().Begin(ledger.Nodes{Ready: nodes}, c.Now)}
 }
 
 // readyWith returns the Ready nodes with only some of their pods.

@@ -38,18 +38,28 @@ import (
 // name is that of the controller, and of the field manager of its writes.
 const name = "drover-quota"
 
-// SetupWithManager adds the controller to mgr, which must also run the admission check. namespace has the AvailableCapacity objects. keys are
-// those of the check's controller, so that both run on the same member of a WatchGroup.
-func SetupWithManager(mgr manager.Manager, namespace string, keys sharded.Keys) error {
+// Options of the controller.
+type Options struct {
+	// Namespace has the AvailableCapacity objects.
+	Namespace string
+	// FixedNodes is true if Drover runs without its autoscaler. The quotas then follow the existing nodes.
+	FixedNodes bool
+	// Keys are those of the check's controller, so that both run on the same member of a WatchGroup.
+	Keys sharded.Keys
+}
+
+// SetupWithManager adds the controller to mgr, which must also run the admission check.
+func SetupWithManager(mgr manager.Manager, opts Options) error {
 	devices, err := booking.NewDevices(mgr)
 	if err != nil {
 		return err
 	}
 	f := &follower{
 		client: mgr.GetClient(), live: mgr.GetAPIReader(), cache: mgr.GetCache(), recorder: mgr.GetEventRecorder(name), clock: clock.RealClock{},
-		namespace: namespace, steady: shares.Steady{}, launches: inflight.Launches{}, devices: devices, requeued: map[types.UID]bool{},
+		namespace: opts.Namespace, fixedNodes: opts.FixedNodes,
+		steady: shares.Steady{}, launches: inflight.Launches{}, devices: devices, requeued: map[types.UID]bool{},
 	}
-	b := sharded.ControllerManagedBy(mgr).ByKey(keys)
+	b := sharded.ControllerManagedBy(mgr).ByKey(opts.Keys)
 	all := booking.OneRequest
 	edited := builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
 	for _, object := range []client.Object{&kueue.ClusterQueue{}, &kueue.Cohort{}, &kueue.LocalQueue{}, &kueue.ResourceFlavor{}, &appsv1.DaemonSet{}} {
@@ -61,28 +71,30 @@ func SetupWithManager(mgr manager.Manager, namespace string, keys sharded.Keys) 
 		changed := func(e event.UpdateEvent) bool { return isOverridden(e.ObjectOld) != isOverridden(e.ObjectNew) }
 		b = b.Watches(object, all, builder.WithPredicates(predicate.Funcs{UpdateFunc: changed}))
 	}
+	if !opts.FixedNodes {
+		b = b.Watches(&fleetv1alpha1.AvailableCapacity{}, all).Watches(&fleetv1alpha1.UpcomingNode{}, all)
+	}
 	return b.
 		Named(name).
 		WithOptions(booking.OnePass()).
 		Watches(&kueue.Workload{}, all).
-		Watches(&fleetv1alpha1.AvailableCapacity{}, all).
-		Watches(&fleetv1alpha1.UpcomingNode{}, all).
 		Watches(&corev1.Node{}, all, builder.WithPredicates(booking.NodeChanged())).
 		Complete(f)
 }
 
 // follower is a reconciler with a single key, as all quotas of a flavor depend on each other.
 type follower struct {
-	client    client.Client
-	live      client.Reader
-	cache     client.Reader // also has unstructured objects
-	devices   demand.Devices
-	recorder  events.EventRecorder
-	clock     clock.PassiveClock
-	namespace string // of AvailableCapacity
-	steady    shares.Steady
-	launches  inflight.Launches
-	objects   map[types.UID]*memory
+	client     client.Client
+	live       client.Reader
+	cache      client.Reader // also has unstructured objects
+	devices    demand.Devices
+	recorder   events.EventRecorder
+	clock      clock.PassiveClock
+	namespace  string // of AvailableCapacity
+	fixedNodes bool
+	steady     shares.Steady
+	launches   inflight.Launches
+	objects    map[types.UID]*memory
 	// requeued are the workloads that were queued again since a quota last changed. If Kueue gives one its quota back, it keeps it.
 	requeued map[types.UID]bool
 	// rest is when the next pass may begin.

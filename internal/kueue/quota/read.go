@@ -59,7 +59,7 @@ func (f *follower) read(ctx context.Context, objects []client.Object) (*input, e
 	if err := booking.List(ctx, f.client, []client.ObjectList{&flavorList, &local, &all, &priorities}); err != nil {
 		return nil, err
 	}
-	reader := booking.ClusterReader{Namespace: f.namespace}
+	reader := booking.ClusterReader{Namespace: f.namespace, FixedNodes: f.fixedNodes}
 	if slices.ContainsFunc(flavorList.Items, func(f kueue.ResourceFlavor) bool { return f.Annotations[shares.AnnotationDeviceClasses] != "" }) {
 		reader.Devices = f.devices // they are costly to read
 	}

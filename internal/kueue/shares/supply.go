@@ -55,6 +55,13 @@ func Measure(f Fleet, cells []Cell, flavors map[string]*kueue.ResourceFlavor, no
 		if flavor == nil {
 			continue
 		}
+		if f.FixedNodes {
+			if f.hasNodeWith(cell, flavor) {
+				onNodes := f.freeOn(nodes, flavor, cell, nil)
+				supply[cell] = Supply{Total: onNodes, OnNodes: onNodes, Accounted: now}
+			}
+			continue
+		}
 		if offerings[cell.Flavor] == nil {
 			offerings[cell.Flavor] = f.offeringsOf(flavor)
 		}
@@ -74,6 +81,19 @@ func Measure(f Fleet, cells []Cell, flavors map[string]*kueue.ResourceFlavor, no
 		supply[cell] = s
 	}
 	return supply, until
+}
+
+// hasNodeWith reports whether a node of the flavor has the resource of the cell. Otherwise the quota may be for something that no node
+// shows, such as licenses.
+func (f Fleet) hasNodeWith(cell Cell, flavor *kueue.ResourceFlavor) bool {
+	selector := labels.ValidatedSetSelector(flavor.Spec.NodeLabels)
+	return slices.ContainsFunc(f.Nodes(), func(n *corev1.Node) bool {
+		if !selector.Matches(labels.Set(n.Labels)) {
+			return false
+		}
+		allocatable := capacity.ResourcesOf(n.Status.Allocatable)
+		return f.Classes[cell.Flavor].withQuotas(allocatable, allocatable)[cell.Resource] > 0
+	})
 }
 
 // in returns how much of the cell a node with these resources has.

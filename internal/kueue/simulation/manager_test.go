@@ -92,7 +92,7 @@ func (p *process) setUp() error {
 	if err != nil {
 		return err
 	}
-	return quota.SetupWithManager(p, fleetv1alpha1.SystemNamespace, check.Keys())
+	return quota.SetupWithManager(p, quota.Options{Namespace: fleetv1alpha1.SystemNamespace, Keys: check.Keys()})
 }
 
 // reconcile calls the controllers that are due, or all if the cache has changed.

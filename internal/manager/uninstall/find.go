@@ -20,6 +20,9 @@ import (
 // findDependents goes on after an error, and returns all that it has found.
 func (h *Hook) findDependents(ctx context.Context) (*dependents, error) {
 	found := &dependents{}
+	if h.KueueOnly {
+		return found, h.findQueues(ctx, found)
+	}
 	err := errors.Join(h.findMachines(ctx, found), h.findPods(ctx, found), h.findWatchGroups(ctx, found), h.findQueues(ctx, found))
 	return found, err
 }

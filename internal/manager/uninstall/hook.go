@@ -118,6 +118,9 @@ func (h *Hook) record(ctx context.Context, job *batchv1.Job, message string) {
 
 // cleanUp goes on after an error, so that a user who then skips the hook loses only the step that has failed.
 func (h *Hook) cleanUp(ctx context.Context) error {
+	if h.KueueOnly {
+		return h.Remover.Run(ctx)
+	}
 	giveBackErr := h.giveBack(ctx)
 	marksErr := h.Remover.Run(ctx) // while the autoscaler runs, which terminates the drained nodes
 	nodesErr := h.deleteSimulatedNodes(ctx)

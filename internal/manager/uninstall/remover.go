@@ -48,6 +48,8 @@ type Remover struct {
 	Namespace string
 	// TerminationWait is how long drained nodes stay cordoned, so that no pod starts on a machine that is being terminated.
 	TerminationWait time.Duration
+	// KueueOnly is true if the manager runs with kueue.standalone. It has changed only Kueue's objects then, and the Job may read no others.
+	KueueOnly bool
 
 	// unmarked has the names of the nodes that were written. An autoscaler annotates those of its NodePools again, until it has given them back.
 	unmarked sync.Map
@@ -69,10 +71,14 @@ func (r *Remover) Run(ctx context.Context) error {
 	stopped := r.Clock.Now()
 	failures := 0
 	for ctx.Err() == nil {
-		limitErr := r.liftLimits(ctx)
+		var limitErr, passErr error
+		var skipped []string
+		if !r.KueueOnly {
+			limitErr = r.liftLimits(ctx)
+			skipped, passErr = r.pass(ctx, r.Clock.Since(stopped) < r.TerminationWait)
+		}
 		unlisted, kueueErr := r.releaseKueue(ctx)
-		skipped, err := r.pass(ctx, r.Clock.Since(stopped) < r.TerminationWait)
-		err = errors.Join(err, limitErr, kueueErr)
+		err := errors.Join(passErr, limitErr, kueueErr)
 		switch {
 		case len(skipped) > 0:
 			r.Log.Info("Waiting for the autoscaler to terminate drained nodes", "nodes", skipped)

@@ -86,6 +86,16 @@ groups:
       summary: PodDisruptionBudgets block drains.
       description: Evictions have been refused for more than an hour. Surplus nodes stay and cost money.
       runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverevictionsrefused
+- name: drover-kueue
+  rules:
+  - alert: DroverWorkloadWaitsLong
+    expr: max by (cluster_queue) (drover_kueue_longest_wait_seconds) > 6 * 3600
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A workload of Kueue has waited for more than six hours.
+      description: A workload in ClusterQueue "{{ $labels.cluster_queue }}" has waited for {{ $value | humanizeDuration }}.
+      runbook_url: https://github.com/drover-sh/drover/blob/main/docs/alerts.md#droverworkloadwaitslong
 - name: drover-autoscaler
   rules:
   - alert: DroverLaunchesFail

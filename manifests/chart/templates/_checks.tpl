@@ -27,7 +27,7 @@
 {{- fail (printf "scheduler.enabled: true: %s. Remove schedulerName from your pods and set scheduler.enabled=false, or keep it with scheduler.allowVersionSkew=true" $reason) }}
 {{- end }}
 {{- end }}
-{{- if .Values.manager.enabled }}
+{{- if and .Values.manager.enabled (not .Values.kueue.standalone) }}
 {{- $backstop := default dict .Values.manager.config.backstop }}
 {{- if and .Values.scheduler.enabled (or (not (dig "enabled" true $backstop)) (eq (join "," $backstop.schedulerNames) "drover-scheduler")) }}
 {{- fail (printf "manager.config.backstop: %s: must be enabled for default-scheduler before Kubernetes 1.36, or no pod gets a node: %s" (toJson $backstop) $reason) }}
@@ -60,8 +60,8 @@
 {{- fail (printf "coordinator.enabled: must be true until WatchGroup %s/%s is deleted: only the coordinator removes its finalizer" .metadata.namespace .metadata.name) }}
 {{- end }}
 {{- end }}
-{{- if and $values.manager.enabled (not $values.autoscaler.enabled) (not (dig "autoscaler" "address" "" $values.manager.config)) }}
-{{- fail "manager.config.autoscaler.address: required where autoscaler.enabled is false: host:port of the fleet's autoscaler" }}
+{{- if and $values.manager.enabled (not $values.autoscaler.enabled) (not $values.kueue.standalone) (not (dig "autoscaler" "address" "" $values.manager.config)) }}
+{{- fail "manager.config.autoscaler.address: required where autoscaler.enabled is false: host:port of the fleet's autoscaler. For Kueue without an autoscaler, set kueue.standalone=true" }}
 {{- end }}
 {{- if and $values.kueue.dispatcher (not $values.manager.enabled) }}
 {{- fail "kueue.dispatcher: must be false where manager.enabled is false: the dispatcher is a part of the manager" }}

@@ -54,7 +54,10 @@ which is then the cluster's identity in a fleet. */}}
 {{- $_ := set $config.kueue "dispatcher" (dict "enabled" true "tls" $tls) -}}
 {{- end -}}
 {{- $_ := set $config "sharding" (dict "enabled" $values.manager.sharded) -}}
-{{- if include "drover.nodePools" $root -}}
+{{- if $values.kueue.standalone -}}
+{{- $_ := set $config.kueue "standalone" true -}}
+{{- $config = omit $config "autoscaler" "backstop" "nodePoolFallback" -}}
+{{- else if include "drover.nodePools" $root -}}
 {{- $_ := set $config.backstop "schedulerNames" list -}}{{/* all schedulers, as for Karpenter */}}
 {{- else if include "drover.servesKubeScheduler" $root -}}
 {{- $_ := set $config.backstop "schedulerNames" (list "default-scheduler" "drover-scheduler") -}}

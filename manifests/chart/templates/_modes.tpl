@@ -19,7 +19,7 @@
 drover-scheduler. An annotation remembers that, so that these pods still get nodes after an upgrade of the cluster. */}}
 {{- define "drover.servesKubeScheduler" -}}
 {{- $before := dig "metadata" "annotations" "drover.sh/serves-kube-scheduler" "" (lookup "apps/v1" "Deployment" .Values.namespace "drover-manager") -}}
-{{- if and (or $before (include "drover.schedulerTooNew" .)) (not (include "drover.nodePools" .)) (not (include "drover.fence" .)) }}true{{ end -}}
+{{- if and (or $before (include "drover.schedulerTooNew" .)) (not (include "drover.nodePools" .)) (not (include "drover.fence" .)) (not .Values.kueue.standalone) }}true{{ end -}}
 {{- end -}}
 
 {{/* drover.installs returns whether a component, such as "scheduler", is installed. */}}

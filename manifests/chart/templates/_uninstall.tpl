@@ -21,6 +21,9 @@ the Job, too, and a Job's pods cannot be changed. So a Job with other pods gets 
 {{- if include "drover.defaultFor" $root -}}
 {{- $_ := set $container "args" (append $container.args "--default-scheduler") -}}
 {{- end -}}
+{{- if $root.Values.kueue.standalone -}}
+{{- $_ := set $container "args" (append $container.args "--kueue-only") -}}
+{{- end -}}
 {{- $name := printf "%s-%s" $job.metadata.name (toJson $job.spec | sha256sum | trunc 8) -}}
 {{- $_ := set $job.metadata "name" $name -}}
 {{- $_ := set $container "args" (append $container.args (print "--job=" $name)) -}}

@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- /* Helm does not upgrade CustomResourceDefinitions in a chart's folder crds. */}}
 {{- range $path, $_ := .Files.Glob "crd/*.yaml" }}
 {{- $install := $.Values.crds.install }}

@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- /* Lets the autoscaler get credentials for its bucket from the node's agent: that of EKS Pod Identity, or GKE's metadata server (the second
 address is for Dataplane V2). IRSA and Azure's workload identity use port 443, which is open. */}}
 {{- $agents := dict

@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- /* Lets the autoscaler find Karpenter's pods and read their metrics, which have prices and availability. */}}
 {{- if include "drover.nodePools" . }}
 {{- $namespace := (include "drover.config" (list . "autoscaler") | fromYaml).provider.karpenter.nodePools.namespace }}

@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- if .Values.alerts.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -11,8 +12,12 @@ metadata:
     {{- end }}
 spec:
   groups:
+  {{- $kueue := and .Values.manager.enabled (or .Values.kueue.enabled .Values.kueue.dispatcher) }}
+  {{- /* The alerts of the group drover-manager are about the connection to the autoscaler. */}}
+  {{- $groups := dict "drover-kueue" $kueue "drover-manager" (and .Values.manager.enabled (not .Values.kueue.standalone)) }}
+  {{- range list "scheduler" "autoscaler" "coordinator" }}{{ $_ := set $groups (print "drover-" .) (include "drover.installs" (list $ .)) }}{{ end }}
   {{- range (.Files.Get "monitoring/alerts.yaml" | fromYaml).groups }}
-  {{- if include "drover.installs" (list $ (trimPrefix "drover-" .name)) }}
+  {{- if get $groups .name }}
   {{- $rules := list }}
   {{- range .rules }}
   {{- if or (ne .alert "DroverBindingWebhookUnreachable") (include "drover.bindingWebhook" $) }}{{ $rules = append $rules . }}{{ end }}

@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- /* Helm creates the namespace of the release. */}}
 {{- if ne .Release.Namespace .Values.namespace }}
 apiVersion: v1

@@ -1,6 +1,7 @@
+{{- include "drover.applyStandalone" . }}
 {{- /* Allows connections to the addresses in the configuration. They may be outside of the cluster, so the policies have only ports. */}}
 {{- $addresses := dict "drover-allow-traces" .Values.tracing.endpoint }}
-{{- if .Values.manager.enabled }}
+{{- if and .Values.manager.enabled (not .Values.kueue.standalone) }}
 {{- $_ := set $addresses "drover-manager" (include "drover.config" (list . "manager") | fromYaml).autoscaler.address }}
 {{- end }}
 {{- if .Values.autoscaler.enabled }}

@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- /* Installs the files in the folder of each enabled part. */}}
 {{- $values := .Values }}
 {{- range list "version" "components" "defaultFor" "coscheduling" "fleet" "karpenter" "provider" "offerings" "state" "kueue" "imageTag" }}{{ include (print "drover.check." .) $ }}{{ end }}
@@ -13,6 +14,7 @@
   "uninstall" (include "drover.needsUninstall" .)
   "sharded-manager" (and $values.manager.enabled $values.manager.sharded)
   "kueue" (and $values.manager.enabled (or $values.kueue.enabled $values.kueue.dispatcher))
+  "kueue-standalone" $values.kueue.standalone
   "autoscaler" (or $values.autoscaler.enabled $values.karpenter.enabled)
   "kwok" $values.kwok.enabled
   "kwok-devices" (and $values.kwok.enabled $devices)
@@ -50,6 +52,14 @@
 {{- if include "drover.defaultFor" . }}
 {{- $_ := set $replaced "scheduler/default_scheduler.yaml" (include "drover.defaultSchedulerPolicy" .) }}
 {{- $_ := set $replaced "karpenter/fence.yaml" (include "drover.fenceAfterDefaultScheduler" .) }}
+{{- end }}
+{{- if $values.kueue.standalone }}
+{{- range list "common/request_policy" "kueue/role" "manager/drained_nodes" "manager/fallback" "manager/policy" "manager/role" "manager/role_bindings" }}
+{{- $_ := set $omitted (print . ".yaml") true }}
+{{- end }}
+{{- range list "uninstall/policy.yaml" "uninstall/rights.yaml" }}
+{{- $_ := set $replaced . (include "drover.standaloneUninstall" (list $ .) | trimPrefix "\n---\n") }}
+{{- end }}
 {{- end }}
 {{- $additions := dict }}
 {{- with dig "serviceAccount" "annotations" dict $values.autoscaler }}

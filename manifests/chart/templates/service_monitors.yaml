@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- if .Values.serviceMonitor.enabled }}
 {{- range $name := list "scheduler" "manager" "autoscaler" "coordinator" }}
 {{- if include "drover.installs" (list $ $name) }}

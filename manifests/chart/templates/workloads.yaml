@@ -1,3 +1,4 @@
+{{- include "drover.applyStandalone" . }}
 {{- /* Objects with pods, and their configurations. */}}
 {{- $nodePools := include "drover.nodePools" . }}
 {{- $workloads := dict
@@ -62,6 +63,10 @@
 {{- end }}
 {{- if and (eq $name "manager") (include "drover.servesKubeScheduler" $) }}
 {{- $_ := set $workload.metadata "annotations" (dict "drover.sh/serves-kube-scheduler" "true") }}
+{{- end }}
+{{- if and (eq $name "manager") $.Values.kueue.standalone }}
+{{- include "drover.removeTLSVolume" $template.spec }}
+{{- $_ := set $template.metadata.annotations "drover.sh/kueue-standalone" "true" }}{{/* for kubectl drover */}}
 {{- end }}
 {{- if and (eq $name "manager") $.Values.kueue.dispatcher }}
 {{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "dispatcher-tls" "mountPath" "/etc/drover-dispatcher-tls" "readOnly" true)) }}

@@ -18,6 +18,7 @@ tests:
   - {series: drover_rollup_left_out_objects, values: 0x30 1x5 0x90}
   - {series: 'drover_rollup_evictions_total{result="refused"}', values: 0x30 9x90}
   - {series: 'drover_rollup_evictions_total{result="evicted"}', values: 0+1x120}
+  - {series: 'drover_kueue_longest_wait_seconds{cluster_queue="training"}', values: 18000+60x65 0x55}
   - {series: 'drover_autoscaler_machines{cluster="east",state="Failed"}', values: 0x30 1x10 0x80}
   - {series: 'drover_autoscaler_machines{cluster="east",state="Active"}', values: 9x120}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0x30 3x90}
@@ -57,6 +58,8 @@ tests:
   - {series: 'drover_rollup_pods_without_request{treatment="over_quota"}', values: 1x120}
   - {series: drover_rollup_left_out_objects, values: 1x120}
   - {series: 'drover_rollup_evictions_total{result="refused"}', values: 0+5x120}
+  - {series: 'drover_kueue_longest_wait_seconds{cluster_queue="training"}', values: 18000+60x120}
+  - {series: 'drover_kueue_longest_wait_seconds{cluster_queue="idle"}', values: 0x120}
   - {series: 'drover_autoscaler_machines{cluster="east",state="Failed"}', values: 1x120}
   - {series: 'drover_autoscaler_provider_calls_total{verb="launch",result="refused"}', values: 0+1x120}
   - {series: 'drover_autoscaler_failed_terminations{cluster="east"}', values: 1x120}
@@ -94,6 +97,7 @@ tests:
     - {value: 1, labels: 'ALERTS{alertname="DroverCapacityShort",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverObjectsLeftOut",alertstate="firing",severity="warning"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverEvictionsRefused",alertstate="firing",severity="warning"}'}
+    - {value: 1, labels: 'ALERTS{alertname="DroverWorkloadWaitsLong",alertstate="firing",severity="warning",cluster_queue="training"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverLaunchesFail",alertstate="firing",severity="warning",cluster="east"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverProviderRefusesCalls",alertstate="firing",severity="critical",verb="launch"}'}
     - {value: 1, labels: 'ALERTS{alertname="DroverFileIgnored",alertstate="firing",severity="warning",file="offerings"}'}
