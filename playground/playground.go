@@ -35,6 +35,8 @@ type Options struct {
 	Dir string
 	// Kueue also starts the Kueue manager.
 	Kueue bool
+	// FairSharing turns on Kueue's Fair Sharing. It has no effect without Kueue.
+	FairSharing bool
 	// Provider is one of Providers. Default: kwok.
 	Provider string
 	// OwnPodsOnly makes Drover ignore the pods of other schedulers, for which another autoscaler launches nodes.
@@ -73,11 +75,15 @@ type Playground struct {
 }
 
 func newPlayground(o Options, cluster, root string) *Playground {
+	kueueConfiguration := map[string]any{}
+	if o.FairSharing {
+		kueueConfiguration["fairSharing"] = map[string]any{"preemptionStrategies": []string{"LessThanOrEqualToFinalShare", "LessThanInitialShare"}}
+	}
 	return &Playground{
 		Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir},
 		// The check needs this gate to move a workload to another flavor.
 		kueueOptions: &kueuemanager.Options{Dir: filepath.Join(o.Dir, "kueue"), FeatureGates: map[string]bool{"ConcurrentAdmission": true},
-			SeesAllPods: o.interactive},
+			SeesAllPods: o.interactive, Configuration: kueueConfiguration},
 	}
 }
 

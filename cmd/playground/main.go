@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -35,7 +36,7 @@ func main() {
 func command() *cobra.Command {
 	console := playground.NewConsole(os.Stdout)
 	var provider string
-	var kueue, kubeScheduler bool
+	var kueue, fairSharing, kubeScheduler bool
 	checkProvider := func(*cobra.Command, []string) error {
 		if provider != "" && !slices.Contains(playground.Providers, provider) {
 			return fmt.Errorf("--provider %q: must be one of %s", provider, strings.Join(playground.Providers, ", "))
@@ -56,10 +57,16 @@ func command() *cobra.Command {
 	up := &cobra.Command{
 		Use: "up", Short: "Keep a playground running and print its KUBECONFIG", Args: cobra.NoArgs, PreRunE: checkProvider,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return playground.Up(cmd.Context(), playground.Options{Console: console, Kueue: kueue, Provider: provider, KubeScheduler: kubeScheduler})
+			if fairSharing && !kueue {
+				return errors.New("--fair-sharing: requires --kueue")
+			}
+			return playground.Up(cmd.Context(), playground.Options{
+				Console: console, Kueue: kueue, FairSharing: fairSharing, Provider: provider, KubeScheduler: kubeScheduler,
+			})
 		},
 	}
 	up.Flags().BoolVar(&kueue, "kueue", false, "also run the Kueue manager")
+	up.Flags().BoolVar(&fairSharing, "fair-sharing", false, "turn on Fair Sharing in Kueue; requires --kueue")
 	up.Flags().BoolVar(&kubeScheduler, "kube-scheduler", false,
 		"also run a plain kube-scheduler; as with the chart's defaults, only pods of drover-scheduler get nodes")
 	for _, cmd := range []*cobra.Command{run, up} {
