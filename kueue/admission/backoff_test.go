@@ -9,6 +9,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -106,6 +107,20 @@ func TestABackoffOfKueueIsLeftAlone(t *testing.T) {
 	r.pass()
 	if wl := r.workload("w"); wl.ResourceVersion != before {
 		t.Errorf("the workload was changed: %+v", wl.Status)
+	}
+}
+
+func TestAWorkloadThatBackfillSetsAsideIsInNoBackoff(t *testing.T) {
+	r := inBackoff(t, "8")
+	r.clock.SetTime(workloads.QueuedAgainAt(r.workload("w")))
+	r.pass()
+	wl := r.workload("w")
+	waiting.SetAside(wl, r.clock.Now().Add(time.Minute), "it can never fit", r.clock.Now())
+	r.save(wl)
+	r.wait(time.Hour)
+	r.pass()
+	if wl = r.workload("w"); backsOff(wl) || !waiting.IsSetAside(wl) {
+		t.Errorf("the check has taken it for its own: %+v", wl.Status)
 	}
 }
 

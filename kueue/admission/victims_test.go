@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
@@ -56,7 +57,7 @@ func withRunners(t *testing.T, stock int32, runners []runner, queues ...client.O
 	for i, r := range runners {
 		wl := charged(reservedFor(r.name, 1, time.Hour), r.gpus)
 		wl.Spec.Priority = &r.priority
-		wl.Status.AdmissionChecks = nil
+		wl.Status.AdmissionChecks[0].State = kueue.CheckStateReady
 		wl.Status.Admission.ClusterQueue = kueue.ClusterQueueReference(r.queue)
 		state := metav1.Condition{Type: kueue.WorkloadAdmitted, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(now.Add(time.Duration(i-60) * time.Minute))}
 		if r.node == 0 {
@@ -165,4 +166,55 @@ func TestAVictimDoesNotGetItsNodeBack(t *testing.T) {
 	l.pass()
 	l.is("w", assess.ReasonNodesReady, 0, keepsQuota)
 	l.is("4", assess.ReasonCapacityShort, 0, keepsQuota)
+}
+
+func TestNoVictimIsEvictedThatCouldNotHelp(t *testing.T) {
+	runners := []runner{{"1", "other", 1, 8, 0}, {"2", "other", 2, 8, 0}, {"3", "other", 3, 8, 0}, {"4", "other", 4, 8, 0}}
+	for name, change := range map[string]func(*fleetOverTime, *kueue.ClusterQueue, *kueue.Workload){
+		"without a check, it would take its node again": func(l *fleetOverTime, _ *kueue.ClusterQueue, _ *kueue.Workload) {
+			for _, r := range runners {
+				l.changeStatus(r.name, func(s *kueue.WorkloadStatus) { s.AdmissionChecks = nil })
+			}
+		},
+		"its queue is on hold": func(l *fleetOverTime, other *kueue.ClusterQueue, _ *kueue.Workload) {
+			l.update(other, func() { other.Spec.StopPolicy = new(kueue.Hold) })
+		},
+		"another cluster may get the preemptor": func(_ *fleetOverTime, _ *kueue.ClusterQueue, w *kueue.Workload) {
+			w.Labels = map[string]string{kueue.MultiKueueOriginLabel: "manager"}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			other := cohortQueue("other", 0, kueue.ClusterQueuePreemption{})
+			l := withRunners(t, 0, runners, cohortQueue("q", 32, kueue.ClusterQueuePreemption{ReclaimWithinCohort: kueue.PreemptionPolicyAny}), other)
+			w := charged(reservedFor("w", 1, 0), 8)
+			change(l, other, w)
+			l.submit(w)
+			if got := l.evicted(runners); len(got) > 0 {
+				t.Errorf("%q are evicted", got)
+			}
+		})
+	}
+}
+
+func TestAPreemptorLeavesTheNodesThatAnotherWorkloadCollects(t *testing.T) {
+	runners := []runner{{"2", "other", 2, 8, 0}, {"3", "q", 3, 8, 0}, {"4", "other", 4, 8, 0}}
+	within := kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}
+	l := withRunners(t, 0, runners, cohortQueue("q", 32, within), cohortQueue("other", 32, kueue.ClusterQueuePreemption{}))
+	gang := charged(inOneRack("gang", 2), 8)
+	gang.Spec.Priority = new(int32(1000))
+	gang.Status.Admission.ClusterQueue = "other"
+	podSpec(gang).NodeSelector = map[string]string{"rack": "a"}
+	l.submit(gang)
+	l.clock.SetTime(l.clock.Now().Add(defaultSpec.WithDefaults().CollectAfter.Duration))
+	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.ObservedTime = new(metav1.NewTime(l.clock.Now())) })
+	l.pass()
+
+	l.submit(charged(prioritized(reservedFor("w", 1, 0)), 8))
+	l.pass()
+	if got := l.evicted(runners); !slices.Equal(got, []string{"3"}) {
+		t.Errorf("%q are evicted, want the job in the other rack", got)
+	}
+	if w, gang := l.chosen("w").Reason, l.chosen("gang").Reason; w != workloads.ReasonPodsTerminating || gang != "Collecting" {
+		t.Errorf("w has the reason %s, and the gang %s", w, gang)
+	}
 }

@@ -67,6 +67,8 @@ type verdict struct {
 	// to is where the workload moves; nil if it stays. Then but says why options with capacity are not taken.
 	to  *option
 	but string
+	// postponed: it will move, unless the counts change.
+	postponed bool
 	// note is added to the message of the check.
 	note string
 	// before is the assessment of the assigned flavors.
@@ -136,8 +138,10 @@ func (f *fallback) consider(it *waiter, a *assess.Result) *verdict {
 		v.but = "a copy of MultiKueue that waits for a ProvisioningRequest cannot move"
 	case targets[0].inDoubt:
 		v.but = doubtedText
+		v.postponed = true
 	case next.After(f.world.Now):
 		v.but = "the workload has just moved"
+		v.postponed = true
 		f.next = timeutil.Earliest(f.next, next)
 	default:
 		v.to = targets[0]
@@ -192,6 +196,8 @@ func (v *verdict) explainExcluded(wanted []string) {
 
 // moves reports whether the workload leaves its flavors.
 func (v *verdict) moves() bool { return v != nil && v.to != nil }
+
+func (v *verdict) movesSoon() bool { return v != nil && v.postponed }
 
 // move returns the decision for a workload that leaves its flavors.
 func (v *verdict) move(w *assess.Workload) Decision {

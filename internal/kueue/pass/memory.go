@@ -58,7 +58,9 @@ func (m *Memory) Forget(key string) { delete(m.histories, key) }
 
 // history is what earlier passes have seen of a waiting workload since it got its quota.
 type history struct {
-	reserved time.Time
+	// hasVictims: Drover has evicted others for it.
+	hasVictims bool
+	reserved   time.Time
 	// phase is the result of the last pass, and since is when it began.
 	phase phase.Phase
 	since time.Time

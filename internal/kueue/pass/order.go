@@ -40,8 +40,6 @@ const (
 	movesToCapacity
 	reservedByDispatcher
 	launchUnderWay
-	// hasVictims: they keep their place in the queue, and would get their nodes back.
-	hasVictims
 	lostANode
 	// awaitsNoCheck: only capacity keeps it from starting.
 	awaitsNoCheck
@@ -75,9 +73,6 @@ func (c *cluster) rankOf(it *waiter, waiting []*item) rank {
 	}
 	if resumes(&it.w, c.Now) {
 		r.claims |= lostANode
-	}
-	if c.hasPreempted(it.item) {
-		r.claims |= hasVictims
 	}
 	if it.ownsLaunch() {
 		r.claims |= launchUnderWay

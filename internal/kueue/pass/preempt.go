@@ -5,11 +5,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/base/timeutil"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
@@ -36,7 +38,7 @@ func (c *cluster) readPreemptions() preemptions {
 	for i := range c.Workloads {
 		if p, byDrover := workloads.PreemptionOf(&c.Workloads[i]); byDrover {
 			last[p.For] = timeutil.Latest(last[p.For], p.Since)
-			if p.Ongoing {
+			if p.Ongoing && !apimeta.IsStatusConditionTrue(c.Workloads[i].Status.Conditions, kueue.WorkloadFinished) {
 				leaving = append(leaving, &c.Workloads[i])
 			}
 		}
@@ -50,10 +52,31 @@ func (c *cluster) isPreempted(pod *corev1.Pod) bool {
 	return len(p.last) > 0 && p.leaving.Of(pod) != nil
 }
 
-// hasPreempted reports whether Drover has evicted others for a workload since it got its quota.
-func (c *cluster) hasPreempted(it *item) bool {
+func (c *cluster) isChecked(wl *kueue.Workload) bool {
+	return slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool { return c.forCapacity(string(s.Name)) })
+}
+
+// hasPreempted reports whether Drover has evicted others for a workload since it got its quota. The Workload of a plain pod is deleted with
+// it, and the history is lost in a restart, so both count.
+func (c *cluster) hasPreempted(it *waiter) bool {
 	last, has := c.preemptions().last[it.w.UID]
-	return has && it.phase.HasQuota() && !last.Before(it.w.Reserved)
+	return it.history.hasVictims || (has && it.phase.HasQuota() && !last.Before(it.w.Reserved))
+}
+
+// promotePreemptors lets the workloads for which Drover has evicted others overtake all that keep no nodes. Otherwise an older one, or a
+// victim, would get the nodes that become free.
+func (c *cluster) promotePreemptors(inOrder []*waiter) {
+	end := 0
+	for i, it := range inOrder {
+		if c.hasPreempted(it) {
+			end = i + 1
+		}
+	}
+	staysAhead := func(it *waiter) bool {
+		hasClaims := it.rank.claims&^(noVictim|awaitsNoCheck) != 0
+		return hasClaims || it.history.phase.KeepsNodes() || it.role == standIn || c.hasPreempted(it)
+	}
+	slices.SortStableFunc(inOrder[:end], func(a, b *waiter) int { return podneeds.CompareBools(staysAhead(b), staysAhead(a)) })
 }
 
 // findVictims looks for workloads whose eviction gives this one room on Ready nodes. If there are some, it is to wait for that room.
@@ -78,7 +101,10 @@ func (t *turn) mayPreempt(queue *kueue.ClusterQueue) bool {
 	if queue == nil || !flavors.Preempts(queue) || a.Outlook != assess.NoCapacity || a.Afterwards != nil {
 		return false
 	}
-	if t.verdict.moves() || t.w.Awaits != "" || t.w.Dispatched || parentOf(t.object) != "" || (t.request != nil && t.request.TimedOut) {
+	if t.verdict.moves() || t.verdict.movesSoon() || parentOf(t.object) != "" || workloads.IsCopy(t.object) {
+		return false // it may run in another flavor or cluster
+	}
+	if t.w.Awaits != "" || (t.request != nil && t.request.TimedOut) {
 		return false
 	}
 	if t.world.Incomplete || a.Launch == assess.Settling || a.Launch == assess.JustSoldOut || t.defers(a, t.world) {
@@ -91,6 +117,7 @@ func (t *turn) mayPreempt(queue *kueue.ClusterQueue) bool {
 func (t *turn) evictVictims() {
 	for _, victim := range t.victims {
 		t.round.do(Preempt{Victim: victim, For: t.object})
+		t.history.hasVictims = true
 	}
 }
 

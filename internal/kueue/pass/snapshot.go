@@ -96,7 +96,7 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	c.workloadByName = sync.OnceValue(c.indexWorkloads)
 	c.owners = sync.OnceValue(func() *workloads.Owners { return workloads.OwnersOf(s.Workloads) })
 	c.podsByWorkload = sync.OnceValue(c.indexPodsByWorkload)
-	c.policies = sync.OnceValue(func() *victims.Cluster { return victims.NewCluster(s.Queues, s.Workloads) })
+	c.policies = sync.OnceValue(func() *victims.Cluster { return victims.NewCluster(s.Queues, s.Workloads, c.isChecked) })
 	c.preemptions = sync.OnceValue(c.readPreemptions)
 	c.podsByNode = sync.OnceValue(c.indexPodsByNode)
 	c.elastic = podsets.NewElastic(s.Pods, func(key types.NamespacedName) *kueue.Workload { return c.workloadByName()[key] })

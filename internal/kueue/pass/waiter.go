@@ -53,6 +53,7 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history) []*wa
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *waiter) int { return a.rank.compare(&b.rank) })
+	c.promotePreemptors(out)
 	return out
 }
 

@@ -26,26 +26,41 @@ type Cluster struct {
 	queues map[kueue.ClusterQueueReference]*kueue.ClusterQueue
 	// holders have quota, and are not evicted.
 	holders map[kueue.ClusterQueueReference][]*kueue.Workload
-	// preempted have not got quota since Kueue has preempted them.
+	// preempted are queued again after a preemption.
 	preempted []*kueue.Workload
+	// isChecked reports whether a workload has a check for capacity.
+	isChecked func(*kueue.Workload) bool
 }
 
 // NewCluster indexes the workloads. The queues have the quotas that Kueue sees.
-func NewCluster(queues []kueue.ClusterQueue, all []kueue.Workload) *Cluster {
-	c := &Cluster{queues: map[kueue.ClusterQueueReference]*kueue.ClusterQueue{}, holders: map[kueue.ClusterQueueReference][]*kueue.Workload{}}
+func NewCluster(queues []kueue.ClusterQueue, all []kueue.Workload, isChecked func(*kueue.Workload) bool) *Cluster {
+	c := &Cluster{
+		queues: map[kueue.ClusterQueueReference]*kueue.ClusterQueue{}, holders: map[kueue.ClusterQueueReference][]*kueue.Workload{}, isChecked: isChecked,
+	}
 	for i := range queues {
-		c.queues[kueue.ClusterQueueReference(queues[i].Name)] = &queues[i]
+		if q := &queues[i]; admits(q) { // in other queues, Kueue preempts nothing
+			c.queues[kueue.ClusterQueueReference(q.Name)] = q
+		}
 	}
 	for i := range all {
 		switch wl := &all[i]; {
 		case workloads.IsParent(wl): // its variants have the quota
 		case workloads.Reserved(wl):
 			c.holders[queueOf(wl)] = append(c.holders[queueOf(wl)], wl)
-		case apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadPreempted):
+		case awaitsQuotaAfterPreemption(wl):
 			c.preempted = append(c.preempted, wl)
 		}
 	}
 	return c
+}
+
+func admits(q *kueue.ClusterQueue) bool {
+	return ptr.Deref(q.Spec.StopPolicy, kueue.None) == kueue.None && !apimeta.IsStatusConditionFalse(q.Status.Conditions, kueue.ClusterQueueActive)
+}
+
+func awaitsQuotaAfterPreemption(wl *kueue.Workload) bool {
+	is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
+	return is(kueue.WorkloadPreempted) && !is(kueue.WorkloadFinished) && !is(kueue.WorkloadWaitingForReplacementPods) && !workloads.IsStopped(wl)
 }
 
 func queueOf(wl *kueue.Workload) kueue.ClusterQueueReference { return wl.Status.Admission.ClusterQueue }
@@ -93,6 +108,7 @@ type Policy struct {
 	// Candidates are the running workloads that may be evicted, each taken alone.
 	Candidates []*kueue.Workload
 
+	cluster   *Cluster
 	preemptor *kueue.Workload
 	// contested is the quota that stands for the nodes: the preemptor's devices, or else all that it uses.
 	contested []cell
@@ -102,7 +118,7 @@ type Policy struct {
 
 // PolicyFor returns the policy of a workload that has quota.
 func (c *Cluster) PolicyFor(preemptor *kueue.Workload) *Policy {
-	p := &Policy{preemptor: preemptor, contested: contestedBy(preemptor), allowances: map[kueue.ClusterQueueReference]amounts{}}
+	p := &Policy{cluster: c, preemptor: preemptor, contested: contestedBy(preemptor), allowances: map[kueue.ClusterQueueReference]amounts{}}
 	own := c.queues[queueOf(preemptor)]
 	// With a gate, the manager of MultiKueue decides in which cluster the workload preempts.
 	if own == nil || own.Spec.Preemption == nil || len(preemptor.Spec.PreemptionGates) > 0 {
@@ -118,7 +134,7 @@ func (c *Cluster) PolicyFor(preemptor *kueue.Workload) *Policy {
 		if name == queueOf(preemptor) {
 			continue
 		}
-		allowance, highest := p.takenByKueue(c.preempted, name)
+		allowance, highest := p.takenByKueue(name)
 		if reclaims && c.queues[name].Spec.CohortName == own.Spec.CohortName {
 			highest = math.MaxInt32
 			for key, amount := range c.borrowed(name) {
@@ -149,14 +165,25 @@ func (p *Policy) touches(a amounts) bool {
 	return slices.ContainsFunc(p.contested, func(c cell) bool { return a[c] > 0 })
 }
 
-// addCandidates leaves out variants, as Kueue would move their job to another flavor.
 func (p *Policy) addCandidates(holders []*kueue.Workload, allowed func(*kueue.Workload) bool) {
 	for _, wl := range holders {
 		runs := apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
-		if runs && allowed(wl) && flavors.Parent(wl) == nil && p.touches(usageOf(wl)) {
+		if runs && allowed(wl) && p.touches(usageOf(wl)) && p.staysAway(wl) {
 			p.Candidates = append(p.Candidates, wl)
 		}
 	}
+}
+
+// staysAway reports whether a victim would leave its nodes to the preemptor. It may get quota again at once, and then only a check holds
+// it back. The job of a variant would move to another flavor.
+func (p *Policy) staysAway(wl *kueue.Workload) bool {
+	return p.cluster.isChecked(wl) && flavors.Parent(wl) == nil && !p.wasVictim(wl)
+}
+
+// wasVictim reports whether Drover has made the workload's last preemption, for this preemptor.
+func (p *Policy) wasVictim(wl *kueue.Workload) bool {
+	last, byDrover := workloads.PreemptionOf(wl)
+	return byDrover && last.For == p.preemptor.UID
 }
 
 func permits(policy kueue.PreemptionPolicy, preemptor, victim *kueue.Workload) bool {
@@ -176,21 +203,26 @@ func permits(policy kueue.PreemptionPolicy, preemptor, victim *kueue.Workload) b
 // exchange them for others of that queue: their nodes have not helped, so they get the quota of Drover's victims, and start again.
 //
 // Only the message of a victim names its preemptor and its queue. If Kueue changes that text, nothing is exchanged.
-func (p *Policy) takenByKueue(preempted []*kueue.Workload, queue kueue.ClusterQueueReference) (taken amounts, highest int32) {
+func (p *Policy) takenByKueue(queue kueue.ClusterQueueReference) (taken amounts, highest int32) {
 	taken = amounts{}
 	highest = math.MinInt32
-	for _, wl := range preempted {
-		message := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadPreempted).Message
-		if !strings.Contains(message, "(UID: "+string(p.preemptor.UID)+", ") || !strings.HasSuffix(message, "/"+string(queue)) {
-			continue
-		}
-		highest = max(highest, priorityOf(wl))
+	count := func(wl *kueue.Workload, sign int64) {
 		requests := flavors.Requests(wl)
 		for _, c := range p.contested {
 			amount := requests[c.resource]
-			taken[c] += amount.MilliValue()
+			taken[c] += sign * amount.MilliValue()
 		}
 	}
+	for _, wl := range p.cluster.preempted {
+		message := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadPreempted).Message
+		if p.wasVictim(wl) {
+			count(wl, -1) // that much is exchanged already
+		} else if strings.Contains(message, "(UID: "+string(p.preemptor.UID)+", ") && strings.HasSuffix(message, "/"+string(queue)) {
+			highest = max(highest, priorityOf(wl))
+			count(wl, 1)
+		}
+	}
+	maps.DeleteFunc(taken, func(_ cell, amount int64) bool { return amount <= 0 })
 	return taken, highest
 }
 

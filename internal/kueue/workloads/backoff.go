@@ -37,8 +37,11 @@ func hasReason(wl *kueue.Workload, condition string, status metav1.ConditionStat
 	return c != nil && c.Status == status && c.Reason == reason
 }
 
+// isEvictedForBackOff is false once the workload is queued again, although Kueue resets Evicted only with the next quota. Any requeueAt is
+// then that of another writer.
 func isEvictedForBackOff(wl *kueue.Workload) bool {
-	return hasReason(wl, kueue.WorkloadEvicted, metav1.ConditionTrue, ReasonBackOff)
+	queuedAgain := wl.Status.Admission == nil && apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadRequeued)
+	return hasReason(wl, kueue.WorkloadEvicted, metav1.ConditionTrue, ReasonBackOff) && !queuedAgain
 }
 
 // onlyDroverRequeues reports whether the condition Requeued still has the reason of the eviction, for which Kueue never resets it.
