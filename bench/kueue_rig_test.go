@@ -25,7 +25,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/polling"
 )
 
-// This file has the playground for BenchmarkBacklog and BenchmarkShape.
+// This file has the playground for BenchmarkBacklog, BenchmarkShape and BenchmarkWaits.
 
 const (
 	gpu = "nvidia.com/gpu"
@@ -193,6 +193,10 @@ func (r *loadRig) addLoad(b *testing.B, l load) {
 	for i := range l.queues {
 		r.create(b, fmt.Sprintf(loadQueue, l.name, i, l.resource, l.quota, checks))
 	}
+	r.awaitActiveQueues(b)
+}
+
+func (r *loadRig) awaitActiveQueues(b *testing.B) {
 	var queues kueue.ClusterQueueList
 	r.until(b, "the queues are active", &queues, func() bool {
 		return !slices.ContainsFunc(queues.Items, func(q kueue.ClusterQueue) bool {
