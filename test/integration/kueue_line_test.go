@@ -112,7 +112,7 @@ func refusedMoveIsUndone(n *tenant) {
 			}}},
 		})
 	}
-	n.t.Cleanup(func() { n.kubectl("delete", "pods", "-l", queueLabel, "--wait=false") })
+	defer n.kubectl("delete", "pods", "-l", queueLabel, "--wait=false") // Kueue would create the Workload again
 	n.create(&corev1.LimitRange{ObjectMeta: metav1.ObjectMeta{Namespace: n.ns, Name: "small"}, Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{
 		{Type: corev1.LimitTypeContainer, Max: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4")}},
 	}}})
