@@ -95,8 +95,8 @@ func TestARefusedWorkloadSaysWhy(t *testing.T) {
 			wl.Annotations = map[string]string{"kueue.x-k8s.io/elastic-job": "true"}
 		},
 		"it is a copy": func(_ *world, wl *kueue.Workload) { wl.Labels = map[string]string{kueue.MultiKueueOriginLabel: "hub"} },
-		"it was evicted": func(w *world, wl *kueue.Workload) {
-			w.set(wl.Name, kueue.WorkloadEvicted, metav1.ConditionTrue, "preempted")
+		"it has backed off": func(w *world, wl *kueue.Workload) {
+			w.set(wl.Name, kueue.WorkloadEvicted, metav1.ConditionTrue, "")
 		},
 	} {
 		t.Run(text, func(t *testing.T) {
@@ -107,6 +107,15 @@ func TestARefusedWorkloadSaysWhy(t *testing.T) {
 			w.expectStart("short", "TimeLimits", "it is not backfilled, as "+text)
 		})
 	}
+}
+
+func TestAPreemptedWorkloadMayMove(t *testing.T) {
+	w := blockedWorld(t)
+	w.add("short", 1, time.Minute).Status.Conditions = []metav1.Condition{
+		{Type: kueue.WorkloadEvicted, Status: metav1.ConditionTrue, Reason: kueue.WorkloadEvictedByPreemption},
+	}
+	w.pass(0)
+	w.expectMoved("short")
 }
 
 func TestAStartIsNotFirmIfTheQuotaDoesNotTellIt(t *testing.T) {

@@ -68,7 +68,7 @@ var (
 	noTimeLimit   = reason{name: "NoTimeLimit", text: "it has no time limit"}
 	elastic       = reason{name: "Elastic", text: "it is an elastic job"}
 	remoteCopy    = reason{name: "MultiKueueCopy", text: "it is a copy of MultiKueue"}
-	wasEvicted    = reason{name: "Evicted", text: "it was evicted or has backed off"}
+	wasEvicted    = reason{name: "Evicted", text: "it has backed off, or was evicted for a failure"}
 	lowerPriority = reason{name: "LowerPriority", text: "a higher priority waits"}
 	moveFailed    = reason{name: "MoveNotAdmitted", text: "Kueue did not admit it at the front"}
 )

@@ -177,8 +177,7 @@ func mayUseTopology(parts []quotaplan.Part, q flavors.Queue) bool {
 	return false
 }
 
-// whyUnmovable returns why a workload is never moved. The condition Evicted has a meaning for elastic jobs and for MultiKueue, and a move
-// would overwrite that of a real eviction.
+// whyUnmovable returns why a workload is never moved. The condition Evicted has a meaning for elastic jobs and for MultiKueue.
 func whyUnmovable(wl *kueue.Workload) reason {
 	switch {
 	case podsets.IsElastic(wl):
@@ -187,8 +186,15 @@ func whyUnmovable(wl *kueue.Workload) reason {
 		return remoteCopy
 	case wl.Spec.MaximumExecutionTimeSeconds == nil:
 		return noTimeLimit
-	case is(wl, kueue.WorkloadEvicted) && !waiting.IsMoved(wl), !waiting.RequeueAt(wl).IsZero():
+	case needsEviction(wl), !waiting.RequeueAt(wl).IsZero():
 		return wasEvicted
 	}
 	return reason{}
+}
+
+// needsEviction reports whether a workload has a condition Evicted that a move must not overwrite, as Kueue sorts by it, or the check reads it.
+func needsEviction(wl *kueue.Workload) bool {
+	why := conditionOf(wl, kueue.WorkloadEvicted).Reason
+	isOver := why == kueue.WorkloadEvictedByPreemption || strings.HasPrefix(why, kueue.WorkloadDeactivated)
+	return is(wl, kueue.WorkloadEvicted) && !waiting.IsMoved(wl) && !isOver
 }
