@@ -30,6 +30,7 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/store"
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/harness/controlplane"
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 	"github.com/drover-sh/drover/internal/manager/uninstall"
 )
 
@@ -118,6 +119,8 @@ type inUse struct {
 	admissionCheck  *kueue.AdmissionCheck
 	// A release has deactivated waiting for a back-off, and a user has deactivated stopped.
 	waiting, stopped, evicted *kueue.Workload
+	// Backfill has moved one workload to the front, and set another aside.
+	moved, setAside *kueue.Workload
 }
 
 func (c *cluster) use() *inUse {
@@ -155,6 +158,18 @@ func (c *cluster) use() *inUse {
 		"requeueState": {"requeueAt": "2100-01-01T00:00:00Z"}, "conditions": [
 		{"type": "Evicted", "status": "True", "reason": "CapacityBackOff", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"},
 		{"type": "Requeued", "status": "False", "reason": "CapacityBackOff", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}}`))))
+	writtenBy := func(name string, change func(*kueue.Workload)) *kueue.Workload {
+		wl := inactive(name, nil)
+		wl.Spec.Active = new(true)
+		c.create(wl)
+		change(wl)
+		c.check(c.client.Status().Update(c.t.Context(), wl))
+		return wl
+	}
+	u.moved = writtenBy("moved", waiting.Move)
+	u.setAside = writtenBy("set-aside", func(wl *kueue.Workload) {
+		waiting.SetAside(wl, time.Now().Add(time.Hour), "it is too large", time.Now())
+	})
 	state, err := store.Open(c.t.Context(), "kubernetes://"+system+"/autoscaler?kubeconfig="+c.plane.Kubeconfig())
 	c.check(err)
 	defer state.Close()
@@ -290,6 +305,11 @@ func (u *inUse) override() {
 	status := read(u.cluster, u.evicted).Status
 	if status.RequeueState != nil || meta.FindStatusCondition(status.Conditions, kueue.WorkloadRequeued).Reason != kueue.WorkloadEvictedByAdmissionCheck {
 		u.t.Errorf("Kueue will not queue the evicted workload again: it has %v and %v", status.RequeueState, status.Conditions)
+	}
+	for _, wl := range []*kueue.Workload{read(u.cluster, u.moved), read(u.cluster, u.setAside)} {
+		if _, shown := waiting.StartOf(wl); shown || waiting.IsMoved(wl) || wl.Status.RequeueState != nil {
+			u.t.Errorf("workload %s still has %+v", wl.Name, wl.Status)
+		}
 	}
 	if *read(u.cluster, u.stopped).Spec.Active {
 		u.t.Error("the workload that a user has stopped is active")

@@ -12,7 +12,6 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/kueue/flavors"
-	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 	"github.com/drover-sh/drover/internal/kueue/quotaplan"
 	"github.com/drover-sh/drover/internal/kueue/shares"
@@ -38,11 +37,10 @@ func conditionOf(wl *kueue.Workload, condition string) metav1.Condition {
 	return ptr.Deref(apimeta.FindStatusCondition(wl.Status.Conditions, condition), metav1.Condition{})
 }
 
-// isOut reports whether a workload without quota is in no queue, and returns only if a person acts.
+// isOut reports whether a workload without quota is in no queue, and returns only if a person acts or the fleet changes.
 func isOut(wl *kueue.Workload) bool {
 	quota := conditionOf(wl, kueue.WorkloadQuotaReserved)
-	stopped := !ptr.Deref(wl.Spec.Active, true) && wl.Annotations[messages.AnnotationQueuedAgain] == ""
-	return stopped || wl.DeletionTimestamp != nil || quota.Reason == kueue.WorkloadOnHold ||
+	return workloads.IsStopped(wl) || workloads.IsDormant(wl) || wl.DeletionTimestamp != nil || quota.Reason == kueue.WorkloadOnHold ||
 		strings.Contains(quota.Message, "match ClusterQueue selector")
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/booking"
 	"github.com/drover-sh/drover/internal/kueue/checks"
 	"github.com/drover-sh/drover/internal/kueue/quota"
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -28,10 +29,10 @@ type kueueObjects struct {
 
 // blockedQueues returns the ClusterQueues that admit nothing without the manager, each with the check that waits.
 func (o *kueueObjects) blockedQueues(dispatcher bool) (names []string) {
-	waiting := map[kueue.AdmissionCheckReference]bool{}
+	waits := map[kueue.AdmissionCheckReference]bool{}
 	for i := range o.checks.Items {
 		check := &o.checks.Items[i]
-		waiting[kueue.AdmissionCheckReference(check.Name)] = o.waitsForManager(&check.Spec, dispatcher)
+		waits[kueue.AdmissionCheckReference(check.Name)] = o.waitsForManager(&check.Spec, dispatcher)
 	}
 	for i := range o.queues.Items {
 		queue := &o.queues.Items[i]
@@ -39,7 +40,7 @@ func (o *kueueObjects) blockedQueues(dispatcher bool) (names []string) {
 			continue
 		}
 		for _, rule := range queue.Spec.AdmissionChecksStrategy.AdmissionChecks {
-			if waiting[rule.Name] {
+			if waits[rule.Name] {
 				names = append(names, fmt.Sprintf("%s (AdmissionCheck %s)", queue.Name, rule.Name))
 			}
 		}
@@ -114,7 +115,8 @@ func (r *Remover) deactivateChecks(ctx context.Context) (unlisted, err error) {
 	})
 }
 
-// releaseWorkloads ends the back-offs and the moves to other flavors, which only the manager would end.
+// releaseWorkloads ends the back-offs and the moves to other flavors, which only the manager would end. It also undoes the moves
+// to the front of a queue, and removes the shown starts.
 func (r *Remover) releaseWorkloads(ctx context.Context) (unlisted, err error) {
 	for next := ""; ; {
 		var page kueue.WorkloadList
@@ -131,7 +133,8 @@ func (r *Remover) releaseWorkloads(ctx context.Context) (unlisted, err error) {
 
 // releaseWorkload writes the status first: without its annotations, a later run would not find the workload.
 func (r *Remover) releaseWorkload(ctx context.Context, read kueue.Workload) error {
-	released := workloads.Released(&read, time.Now())
+	now := time.Now()
+	released := waiting.Released(workloads.Released(&read, now), now)
 	if equality.Semantic.DeepEqual(&read, released) {
 		return nil
 	}
@@ -140,7 +143,7 @@ func (r *Remover) releaseWorkload(ctx context.Context, read kueue.Workload) erro
 	if !equality.Semantic.DeepEqual(read.Status, released.Status) {
 		written.Status = released.Status
 		if err := r.Client.Status().Patch(ctx, written, changeOf(&read)); err != nil {
-			return fmt.Errorf("ending the back-off of workload %s: %w", key, err)
+			return fmt.Errorf("writing the status of workload %s: %w", key, err)
 		}
 	}
 	before := written.DeepCopy()
@@ -149,6 +152,6 @@ func (r *Remover) releaseWorkload(ctx context.Context, read kueue.Workload) erro
 	if err := r.Client.Patch(ctx, written, changeOf(before)); err != nil {
 		return fmt.Errorf("removing the annotations of workload %s: %w", key, err)
 	}
-	r.Log.Info("Ended the back-off of a workload", "workload", key)
+	r.Log.Info("Released a workload", "workload", key)
 	return nil
 }

@@ -284,7 +284,7 @@ spec:
   policyName: drover-uninstall-workloads
   validationActions: [Deny]
 ---
-# The end of a back-off is in the status of its Workload.
+# The end of a back-off, the move of a backfill and the expected start are in the status of a Workload.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -310,7 +310,9 @@ spec:
   - name: conditions
     expression: variables.before.?conditions.orValue([])
   validations:
-  - expression: variables.conditions.exists(c, c.type == 'Evicted' && c.reason == 'CapacityBackOff')
+  - expression: >-
+      variables.conditions.exists(c, c.type == 'fleet.lucy.sh/ExpectedStart' ||
+      (c.type == 'Evicted' && (c.reason == 'CapacityBackOff' || c.message.startsWith('Not an eviction: Drover'))))
     message: the Job may change the status only of a Workload that Drover has written to
     reason: Forbidden
   - expression: >-
