@@ -40,6 +40,15 @@ func TestOfferingsThatShareALimitAreNotAddedUp(t *testing.T) {
 	}
 }
 
+func TestTheMessageNamesTheLimitOfEachOffering(t *testing.T) {
+	cheap := limited("a", "8", 1, 2)
+	cheap.Spec.AvailableCount = 1
+	cheap.Spec.Limits = append(cheap.Spec.Limits, fleetv1alpha1.OfferingLimit{Name: "machines 1 of offering a", Left: 1, PerNode: 1})
+	d := newMemoryPass(t, append(theCheck(defaultSpec, 0)[:3], cheap, limited("b", "8", 2, 2), reservedFor("w", 3, 0))...)
+	d.pass()
+	d.expect("w", kueue.CheckStatePending, "only 2 pods (limit: machines 1 of offering a, and machines 2)")
+}
+
 func TestAPromiseOfOneOfferingUsesTheLimitOfAnother(t *testing.T) {
 	on := func(kind string) func(*kueue.Workload) {
 		return func(wl *kueue.Workload) { podSpec(wl).NodeSelector = map[string]string{"kind": kind} }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -115,14 +116,26 @@ func (s *stock) yield(set *PodSet, h *Hint) float64 {
 	return s.limitsLeft().Yield(h.Limits, each)
 }
 
-// limitText names the limit that leaves one of the hints no more nodes than its count does; empty if there is none.
+// maxLimitsNamed keeps a message short if each offering has a limit of its own.
+const maxLimitsNamed = 3
+
+// limitText names the limits that leave a hint no more nodes than its count does; empty if there are none. The limit of the first hint
+// alone may not be the one to raise.
 func (s *stock) limitText(hints []*Hint) string {
+	var names []string
 	for _, h := range hints {
-		if nodes, limit := s.allowed(h); limit != "" && nodes <= max(h.Count-s.promised(h), 0) {
-			return " (limit: " + limit + ")"
+		nodes, limit := s.allowed(h)
+		if limit != "" && nodes <= max(h.Count-s.promised(h), 0) && !slices.Contains(names, limit) {
+			names = append(names, limit)
+		}
+		if len(names) == maxLimitsNamed {
+			break
 		}
 	}
-	return ""
+	if len(names) == 0 {
+		return ""
+	}
+	return " (limit: " + strings.Join(names, ", and ") + ")"
 }
 
 // AtLimit reports whether a limit allows no further node of the hint.
