@@ -50,6 +50,8 @@ type Options struct {
 
 	// interactive is true if a user creates the pods, and no story. Kueue then sees all pods, as in a real cluster.
 	interactive bool
+	// nodePools makes the provider karpenter take over the NodePools with Drover's label. The offerings file lists the instance types.
+	nodePools bool
 }
 
 // Playground is a control plane, Drover's programs and, by option, Kueue and kube-scheduler.
@@ -80,7 +82,7 @@ func newPlayground(o Options, cluster, root string) *Playground {
 		kueueConfiguration["fairSharing"] = map[string]any{"preemptionStrategies": []string{"LessThanOrEqualToFinalShare", "LessThanInitialShare"}}
 	}
 	return &Playground{
-		Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir},
+		Options: o, cluster: cluster, root: root, provider: provider{name: o.Provider, root: root, dir: o.Dir, nodePools: o.nodePools},
 		// The check needs this gate to move a workload to another flavor.
 		kueueOptions: &kueuemanager.Options{Dir: filepath.Join(o.Dir, "kueue"), FeatureGates: map[string]bool{"ConcurrentAdmission": true},
 			SeesAllPods: o.interactive, Configuration: kueueConfiguration},

@@ -58,7 +58,7 @@ func (p *Playground) manager() (*localconfig.Program, error) {
 	switch {
 	case p.OwnPodsOnly:
 		err = manager.Set("nominations.schedulerNames", []string{})
-	case !p.KubeScheduler:
+	case !p.KubeScheduler || p.nodePools:
 		err = manager.Set("backstop.schedulerNames", []string{}) // all schedulers
 	}
 	return manager, errors.Join(err, manager.Set("kueue.enabled", p.Kueue))

@@ -19,6 +19,7 @@ type provider struct {
 	name      string                // one of Providers, or empty for kwok
 	root, dir string                // of the repository and of the playground
 	machines  *machines.Controllers // nil with kwok
+	nodePools bool                  // as in Options
 }
 
 // crds returns the directories of the provider's CustomResourceDefinitions.
@@ -74,6 +75,11 @@ func (p *provider) config(cluster, kubeconfig string) configv1alpha1.ProviderCon
 		return configv1alpha1.ProviderConfig{ClusterAPI: &configv1alpha1.ClusterAPIProvider{Kubeconfig: kubeconfig, OfferingsFile: p.offerings(),
 			Clusters: []configv1alpha1.ClusterAPICluster{{ID: cluster, Namespace: metav1.NamespaceDefault, Name: cluster}}}}
 	case "karpenter":
+		if p.nodePools {
+			return configv1alpha1.ProviderConfig{Karpenter: &configv1alpha1.KarpenterProvider{
+				Cluster: cluster, Kubeconfig: kubeconfig, OfferingsFile: p.offerings(), NodePools: &configv1alpha1.KarpenterNodePools{},
+			}}
+		}
 		return configv1alpha1.ProviderConfig{Karpenter: &configv1alpha1.KarpenterProvider{
 			Cluster: cluster, Kubeconfig: kubeconfig, OfferingsFile: p.offerings(),
 			NodeClass:              configv1alpha1.NodeClassReference{Group: "karpenter.kwok.sh", Kind: "KWOKNodeClass", Name: "default"},
