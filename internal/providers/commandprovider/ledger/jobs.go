@@ -17,20 +17,26 @@ type Job struct {
 // ErrNoStock is the result of a launch command that says that it has found no machine, and has changed nothing.
 var ErrNoStock = errors.New("insufficient capacity")
 
-// Jobs returns the jobs to start, so that at most limit launches and limit terminations run. A machine has one job at a time.
+// Jobs returns the jobs to start, so that at most limit launches and limit terminations run for each cluster. So the hanging commands of one
+// cluster do not block another. A machine has one job at a time.
 func (l *Ledger) Jobs(limit int) (jobs []Job) {
-	running := map[Phase]int{}
+	type lane struct {
+		cluster string
+		phase   Phase
+	}
+	laneOf := func(m *Machine) lane { return lane{cluster: m.Request.Cluster, phase: m.Phase} }
+	running := map[lane]int{}
 	for _, m := range l.machines {
 		if m.busy {
-			running[m.Phase]++
+			running[laneOf(m)]++
 		}
 	}
 	for _, m := range l.Machines() {
-		if !m.due || m.busy || !l.listed[m.Request.Cluster] || running[m.Phase] >= limit {
+		if !m.due || m.busy || !l.listed[m.Request.Cluster] || running[laneOf(m)] >= limit {
 			continue
 		}
 		jobs = append(jobs, Job{Request: m.Request, NodeName: m.NodeName, Terminate: !m.untouched, Launch: m.Phase == Launching})
-		running[m.Phase]++
+		running[laneOf(m)]++
 		m.busy = true
 		m.untouched = false
 		m.due = false

@@ -196,3 +196,19 @@ func (w *world) outputs() string {
 	slices.SortFunc(out, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
 	return strings.Join(out, ", ")
 }
+
+func TestHangingLaunchesDoNotBlockAnotherCluster(t *testing.T) {
+	now := time.Unix(0, 0)
+	l := New(nil, []string{"east", "west"}, time.Second)
+	launch := func(cluster string, ids ...string) (started int) {
+		l.Compare(now, now, cluster, nil)
+		for _, id := range ids {
+			request := provider.Request{Ref: provider.Ref{Cluster: cluster, ID: id}, Offering: "small"}
+			l.Launch(now, []provider.Request{request}, func(*provider.Request, int32, int32) string { return "" })
+		}
+		return len(l.Jobs(2))
+	}
+	if east, west := launch("east", "a", "b", "c", "d"), launch("west", "e", "f", "g"); east != 2 || west != 2 {
+		t.Errorf("%d commands start for east, and then %d for west, want 2 for each", east, west)
+	}
+}
