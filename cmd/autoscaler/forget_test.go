@@ -84,3 +84,20 @@ func TestARestoreUndoesForget(t *testing.T) {
 		t.Error("the autoscaler would forget the restored cluster")
 	}
 }
+
+func TestARestoreNamesTheClustersThatItBringsBack(t *testing.T) {
+	state := "--state=file://" + stateWith(t, time.Time{})
+	backup, _, err := runState(t, "", "backup", state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := runState(t, "", "forget", "--cluster=east", state); err != nil {
+		t.Fatal(err)
+	}
+	for _, bringsBack := range []bool{true, false} {
+		_, messages, err := runState(t, backup, "restore", state)
+		if err != nil || strings.Contains(messages, "state forget --cluster east") != bringsBack || strings.Contains(messages, "cluster west") {
+			t.Errorf("it prints %q, with the error %v; want that it names east: %t", messages, err, bringsBack)
+		}
+	}
+}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/autoscaler/store"
@@ -58,12 +60,32 @@ func newRestore(flags *stateFlags) *cobra.Command {
 			if maxSize.Value() <= 0 {
 				return nil, fmt.Errorf("--max-size %s: must be positive", size)
 			}
-			return state.Restore(cmd.Context(), cmd.InOrStdin(), maxSize.Value(), flags.clusters...)
+			return restore(cmd, state, maxSize.Value(), flags.clusters)
 		}),
 	}
 	command.Flags().StringVar(&size, "max-size", resource.NewQuantity(store.DefaultMaxBackupSize, resource.BinarySI).String(),
 		"largest `quantity` of bytes in the backup without its compression; one file in it may have an eighth of that")
 	return command
+}
+
+// restore restores a backup, and names the clusters that the state has only because of it. A forgotten cluster leaves no trace, so each of
+// them may be one.
+func restore(cmd *cobra.Command, state *store.Maintenance, maxSize int64, clusters []string) ([]string, error) {
+	before, err := state.KeptClusters(cmd.Context())
+	if err != nil {
+		return nil, err
+	}
+	restored, restoreErr := state.Restore(cmd.Context(), cmd.InOrStdin(), maxSize, clusters...)
+	if len(restored) == 0 {
+		return nil, restoreErr
+	}
+	after, err := state.KeptClusters(cmd.Context())
+	out := terminal.NewPrinter(cmd.ErrOrStderr())
+	for _, id := range sets.List(after.Difference(before)) {
+		out.Println(fmt.Sprintf("The backup brings back the cluster %s, whose machines now count against the stock. "+
+			"If it was forgotten, run state forget --cluster %[1]s again.", id))
+	}
+	return restored, errors.Join(restoreErr, err)
 }
 
 type stateFlags struct {

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/drover-sh/drover/internal/autoscaler/engine/checkpoint"
 	"github.com/drover-sh/drover/internal/base/timeutil"
 )
@@ -118,6 +120,19 @@ func (m *Maintenance) Forget(ctx context.Context, cluster string, force bool) er
 		return err
 	}
 	return m.store.DeleteCluster(ctx, cluster)
+}
+
+// KeptClusters returns the Clusters that are not being forgotten.
+func (m *Maintenance) KeptClusters(ctx context.Context) (sets.Set[string], error) {
+	clusters, err := m.Clusters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	marks, err := m.store.Marks(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("reading the state: %w", err)
+	}
+	return sets.New(clusters...).Difference(sets.KeySet(marks)), nil
 }
 
 // defaultSilentAfter is the default of policy.silentAfter.
