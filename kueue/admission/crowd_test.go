@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -46,6 +47,8 @@ type crowdSpec struct {
 	config   fleetv1alpha1.CapacityCheckConfigSpec
 	// class makes the workloads wait for ProvisioningRequests.
 	class bool
+	// preempts lets the queues preempt lower priorities, and gives the workloads the usage that this needs.
+	preempts bool
 	// change is applied to each waiting workload. It may be nil.
 	change func(*crowd, *kueue.Workload)
 }
@@ -57,8 +60,8 @@ type crowd struct {
 	cache *plainCache
 	clock *clocktesting.FakePassiveClock
 	dice  *rand.Rand
-	// jobs counts the workloads that were created.
-	jobs int
+	// jobs counts the workloads that were created, and evictions those that were evicted while they ran.
+	jobs, evictions int
 }
 
 func newCrowd(t testing.TB, spec crowdSpec, seed uint64) *crowd {
@@ -118,9 +121,13 @@ func (c *crowd) addQueues() {
 		group.Flavors = append(group.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name),
 			Resources: []kueue.ResourceQuota{{Name: crowdGPU, NominalQuota: resource.MustParse("1M")}}})
 	}
+	var preemption *kueue.ClusterQueuePreemption
+	if c.preempts {
+		preemption = &kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}
+	}
 	for i := range c.queues {
 		c.put(&kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("q", i)}, Spec: kueue.ClusterQueueSpec{
-			QueueingStrategy: c.strategy, ResourceGroups: []kueue.ResourceGroup{group},
+			QueueingStrategy: c.strategy, ResourceGroups: []kueue.ResourceGroup{group}, Preemption: preemption,
 			AdmissionChecksStrategy: &kueue.AdmissionChecksStrategy{AdmissionChecks: []kueue.AdmissionCheckStrategyRule{{Name: "check"}}},
 		}})
 	}
@@ -155,6 +162,12 @@ func (c *crowd) reserve(wl *kueue.Workload, flavor string) {
 			Flavors: map[corev1.ResourceName]kueue.ResourceFlavorReference{crowdGPU: kueue.ResourceFlavorReference(flavor)},
 		}}},
 		AdmissionChecks: []kueue.AdmissionCheckState{{Name: "check", State: kueue.CheckStatePending}},
+	}
+	if c.preempts {
+		set := &wl.Spec.PodSets[0]
+		gpus := set.Template.Spec.Containers[0].Resources.Requests[crowdGPU]
+		usage := resource.NewQuantity(gpus.Value()*int64(set.Count), resource.DecimalSI)
+		wl.Status.Admission.PodSetAssignments[0].ResourceUsage = corev1.ResourceList{crowdGPU: *usage}
 	}
 	c.setCondition(wl, kueue.WorkloadQuotaReserved, metav1.ConditionTrue)
 }
@@ -210,13 +223,19 @@ func objectsOf[T client.Object](c *crowd, kind string) (out []T) {
 	return out
 }
 
-// playKueue admits the workloads that have passed the check, and takes the quota from those that were sent back.
+// playKueue admits the workloads that have passed the check, and takes the quota from those that were sent back or preempted.
 func (c *crowd) playKueue() {
 	for _, wl := range objectsOf[*kueue.Workload](c, "Workload") {
-		if wl.Status.Admission == nil || apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) {
+		runs := apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
+		if wl.Status.Admission == nil || (runs && workloads.Reserved(wl)) {
 			continue
 		}
 		wl = wl.DeepCopy()
+		if runs {
+			c.evictions++
+			c.deletePods(wl.Name)
+			c.setCondition(wl, kueue.WorkloadAdmitted, metav1.ConditionFalse)
+		}
 		switch state := wl.Status.AdmissionChecks[0]; {
 		case !workloads.Reserved(wl) || state.State == kueue.CheckStateRetry:
 			wl.Status.Admission = nil
@@ -252,13 +271,14 @@ func (c *crowd) endJob() {
 	if len(pods) == 0 {
 		return
 	}
-	job := anyOf(c.dice, pods...).OwnerReferences[0].Name
-	for _, pod := range pods {
-		if pod.OwnerReferences[0].Name == job {
-			delete(c.cache.objects["Pod"], client.ObjectKeyFromObject(pod))
-			delete(c.cache.objects["Workload"], client.ObjectKey{Namespace: pod.Namespace, Name: job})
-		}
-	}
+	pod := anyOf(c.dice, pods...)
+	job := pod.GetOwnerReferences()[0].Name
+	c.deletePods(job)
+	delete(c.cache.objects["Workload"], client.ObjectKey{Namespace: pod.Namespace, Name: job})
+}
+
+func (c *crowd) deletePods(job string) {
+	maps.DeleteFunc(c.cache.objects["Pod"], func(_ client.ObjectKey, pod client.Object) bool { return pod.GetOwnerReferences()[0].Name == job })
 }
 
 // edit changes a random object of a kind.

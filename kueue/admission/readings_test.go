@@ -160,8 +160,9 @@ func (c *crowd) written() (lines []string) {
 }
 
 func TestAPassDecidesTheSameWithoutWhatItHasKept(t *testing.T) {
+	evictions := 0
 	for seed := range *crowdSeeds {
-		spec := crowdSpec{waiting: 30, nodes: 6, queues: 2, sizes: 1, change: anyWorkload, class: seed%4 == 3}
+		spec := crowdSpec{waiting: 30, nodes: 6, queues: 2, sizes: 1, change: anyWorkload, class: seed%4 == 3, preempts: seed%3 != 0}
 		keeping := newCrowd(t, spec, seed)
 		fresh := newCrowd(t, spec, seed)
 		fresh.client = withoutVersions{fresh.cache}
@@ -183,6 +184,11 @@ func TestAPassDecidesTheSameWithoutWhatItHasKept(t *testing.T) {
 				t.Fatalf("seed %d, step %d: the next passes are in %v, and the objects\n%s\nshould be\n%s", seed, step, next, without(got, want), without(want, got))
 			}
 		}
+		evictions += keeping.evictions
+	}
+	t.Log(evictions, "running workloads were evicted")
+	if evictions == 0 {
+		t.Error("no seed has led to a preemption")
 	}
 }
 
@@ -210,7 +216,9 @@ func TestAPassDoesNotReadAndAssessUnchangedWorkloadsAgain(t *testing.T) {
 		c.pass()
 		for i, change := range []func(){func() {}, c.endJob, c.arrive, c.cordonNode, c.addStock, c.writeStatus} {
 			change()
-			if each := allocatedBy(func() { c.pass() }) / waiting; each > 45<<10 {
+			each := allocatedBy(func() { c.pass() }) / waiting
+			t.Logf("%s, change %d: %d KiB for each waiting workload", name, i, each>>10)
+			if each > 45<<10 {
 				t.Errorf("%s, change %d: a pass allocates %d KiB for each waiting workload", name, i, each>>10)
 			}
 		}

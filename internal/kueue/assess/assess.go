@@ -60,7 +60,7 @@ type Result struct {
 	// Nodes are the new nodes by hint, and Room is the room on existing and upcoming nodes, for as many pods as have found any.
 	Nodes map[string]int32
 	Room  []nodefit.Placement
-	// stock has the pods on the new nodes, and priority is that of the pods.
+	// stock has the pods on the new nodes. Its workload is no longer valid, as results are shared. priority is that of the pods.
 	stock    *stock
 	priority int32
 	// Updates are what the pods need to run there.

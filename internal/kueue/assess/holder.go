@@ -21,7 +21,8 @@ type Holder struct {
 
 // NewHolder returns a holder for some pods of a workload.
 func NewHolder(w *Workload, sets []nodefit.PodSet, world World) *Holder {
-	left := slices.SortedStableFunc(slices.Values(sets), func(a, b nodefit.PodSet) int { return describe.CompareSizes(b.Profile.Resources, a.Profile.Resources) })
+	left := slices.Clone(sets)
+	slices.SortStableFunc(left, func(a, b nodefit.PodSet) int { return describe.CompareSizes(b.Profile.Resources, a.Profile.Resources) })
 	return &Holder{w: w, world: world, view: world.Taken.For("", sets), left: left}
 }
 
@@ -110,10 +111,16 @@ func (h *Holder) holdStock() ledger.Stock {
 }
 
 func (h *Holder) takeFrom(s *stock, which func(*Hint) bool) {
+	if h.done() {
+		return
+	}
 	for i := range h.left {
 		set := &PodSet{Profile: h.left[i].Profile}
 		for _, hint := range s.matching(set) {
-			if pods := int32(min(int64(h.left[i].Count), s.room(set, hint))); pods > 0 && which(hint) {
+			if !which(hint) {
+				continue
+			}
+			if pods := int32(min(int64(h.left[i].Count), s.room(set, hint))); pods > 0 {
 				s.take(set, hint, pods)
 				h.left[i].Count -= pods
 			}

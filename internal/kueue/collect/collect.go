@@ -19,20 +19,28 @@ type Policy struct {
 	after time.Duration
 	// firstTurn doubles with each turn, so that it outlasts long jobs. extension is added to each.
 	firstTurn, extension time.Duration
-	// pauseAfter returns the pause that follows a turn of some length.
-	pauseAfter func(turn time.Duration) time.Duration
+	// pause follows each turn. With pausesAsLong, the pause is as long as the turn instead.
+	pause        time.Duration
+	pausesAsLong bool
+}
+
+func (p Policy) pauseAfter(turn time.Duration) time.Duration {
+	if p.pausesAsLong {
+		return turn
+	}
+	return p.pause
 }
 
 const longestTurn = 7 * 24 * time.Hour
 
 // OfCheck returns the policy of the admission check. Its turn begins with the quota, so it is longer by the wait before collecting.
 func OfCheck(after, pause time.Duration) Policy {
-	return Policy{after: after, firstTurn: 6 * time.Hour, extension: after, pauseAfter: func(time.Duration) time.Duration { return pause }}
+	return Policy{after: after, firstTurn: 6 * time.Hour, extension: after, pause: pause}
 }
 
 // OfDispatcher returns the policy of the dispatcher. Its turn is shorter, as each further machine begins it again: see Workload.TurnWith.
 func OfDispatcher(after time.Duration) Policy {
-	return Policy{after: after, firstTurn: time.Hour, pauseAfter: func(turn time.Duration) time.Duration { return turn }}
+	return Policy{after: after, firstTurn: time.Hour, pausesAsLong: true}
 }
 
 // Shape is what a workload waits for.

@@ -11,7 +11,18 @@ import (
 const ReasonPodTooLarge = "PodTooLarge"
 
 // FlavorLine returns the line about a flavor.
-func FlavorLine(flavor, text string) string { return "flavor " + flavor + ": " + text }
+func FlavorLine(flavor, text string) string { return string(AppendFlavorLine(nil, flavor, text)) }
+
+// AppendFlavorLine adds a FlavorLine below some lines.
+func AppendFlavorLine(lines []byte, flavor, text string) []byte {
+	if len(lines) > 0 {
+		lines = append(lines, '\n')
+	}
+	for _, part := range []string{"flavor ", flavor, ": ", text} {
+		lines = append(lines, part...)
+	}
+	return lines
+}
 
 // ClusterLine returns the line about a worker cluster, or about a flavor in it. flavor may be empty.
 func ClusterLine(cluster, flavor, text string) string {

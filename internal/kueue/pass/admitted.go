@@ -58,8 +58,8 @@ const (
 
 // readAdmitted returns the admitted workloads by key, including those that Kueue has evicted for a lost node and is about to queue again.
 func (r *round) readAdmitted() map[string]*admitted {
-	out := map[string]*admitted{}
-	seen := map[types.UID]bool{}
+	out := make(map[string]*admitted, len(r.admitted))
+	seen := make(map[types.UID]bool, len(r.queue.passed)+len(r.queue.waiting))
 	for _, it := range slices.Concat(r.queue.passed, r.admittedByClass()) {
 		if seen[it.w.UID] && !it.holds {
 			continue // by another of its checks

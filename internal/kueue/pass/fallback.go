@@ -39,6 +39,8 @@ type fallback struct {
 	leaving map[types.UID]bool
 	// next is when a decision may change without an event; zero: never.
 	next time.Time
+	// considered is the result of consider, which each call uses again.
+	considered verdict
 }
 
 func newFallback(c *cluster, world assess.World, schedule *schedule, families families) *fallback {
@@ -79,14 +81,15 @@ type verdict struct {
 
 // consider decides whether a workload leaves its flavors, in which it has the assessment a. If it stays, a is no rejection
 // if the workload could run in other flavors. The result is nil if the queue is unknown, or if Kueue has made a
-// variant for each flavor.
+// variant for each flavor. It is valid until the turn ends.
 func (f *fallback) consider(it *waiter, a *assess.Result) *verdict {
 	class := it.role == atClass
 	q, several := queueOf(f.cluster, string(it.object.Status.Admission.ClusterQueue))
 	if len(q.Groups) == 0 || parentOf(it.object) != "" {
 		return nil
 	}
-	v := &verdict{course: flavorfallback.Continued(f.cluster.courseOf(it.object), it.object, it.check, class), before: *a}
+	v := &f.considered
+	*v = verdict{course: flavorfallback.Continued(f.cluster.courseOf(it.object), it.object, it.check, class), before: *a}
 	if !several {
 		v.assigned = flavors.Assigned(it.object.Status.Admission, q).Name()
 		return v
@@ -207,7 +210,7 @@ func (v *verdict) move(w *assess.Workload) Decision {
 	}
 	return Decision{
 		State: kueue.CheckStateRetry, Reason: reasonMoving, Message: why + "; it moves to flavor " + v.to.Name(),
-		options: v.lines(why, v.to, v.but), course: &v.course,
+		options: v.lines(why, v.to, v.but), course: new(v.course),
 	}
 }
 
@@ -229,7 +232,7 @@ func (v *verdict) stay(d Decision, now time.Time) Decision {
 		}
 		v.course.EndTurn(v.spentIn)
 		v.course.TooLarge = d.Reason == assess.ReasonPodTooLarge
-		d.course = &v.course
+		d.course = new(v.course)
 	}
 	return d
 }

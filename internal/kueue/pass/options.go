@@ -2,7 +2,6 @@ package pass
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
@@ -21,7 +20,7 @@ import (
 type option struct {
 	flavors.Choice
 	assess.Result
-	workload *assess.Workload // nil for the assigned choice
+	workload assess.Workload // empty for the assigned choice
 	// lost is why the workload cannot start there; empty if it can.
 	lost string
 	// chance is that of collecting nodes there, if there is no capacity.
@@ -44,6 +43,8 @@ type scale struct {
 	cluster *cluster
 	world   assess.World
 	quotas  map[string]*flavors.Quota // by ClusterQueue
+	// weighed is the array behind options.all, which each call of weigh uses again.
+	weighed []option
 }
 
 // queueOf returns a ClusterQueue, and whether it offers a choice.
@@ -63,12 +64,12 @@ func (s *scale) quota(queue string) *flavors.Quota {
 	return s.quotas[queue]
 }
 
-// weigh assesses the workload in each choice of flavors that it does not have. It changes nothing.
+// weigh assesses the workload in each choice of flavors that it does not have. It takes no capacity. The options are valid until the next call.
 func (s *scale) weigh(it *item, c *flavorfallback.Course) (o options) {
 	read := s.cluster.choicesIn(c.Queue, it)
 	choices := read.allowed
 	o.excluded = slices.Clone(read.excluded)
-	o.all = make([]option, 0, len(choices))
+	o.all = s.weighed[:0]
 	if it.phase.HasQuota() {
 		assigned := read.assigned
 		o.assigned = assigned.Name()
@@ -78,12 +79,12 @@ func (s *scale) weigh(it *item, c *flavorfallback.Course) (o options) {
 		o.excluded = slices.DeleteFunc(o.excluded, func(e flavors.Excluded) bool { return slices.Contains(assigned.Flavors, e.Flavor) })
 	}
 	for _, choice := range choices {
-		if choice.Name() == o.assigned {
-			o.all = append(o.all, option{Choice: choice})
-		} else {
-			o.all = append(o.all, s.option(it, c, choice))
+		o.all = append(o.all, option{Choice: choice})
+		if choice.Name() != o.assigned {
+			s.assessOption(&o.all[len(o.all)-1], it, c)
 		}
 	}
+	s.weighed = o.all
 	return o
 }
 
@@ -126,24 +127,27 @@ func movedTo(in *cluster, it *item, c *flavorfallback.Course, choice flavors.Cho
 	return w
 }
 
-func (s *scale) option(it *item, c *flavorfallback.Course, choice flavors.Choice) option {
-	w := movedTo(s.cluster, it, c, choice)
-	o := option{Choice: choice, Result: assess.Of(&w, s.world), workload: &w}
-	o.inDoubt = assess.DependsOnDoubted(&w, &o.Result, s.world, false)
+// assessOption completes an option that has only its choice.
+func (s *scale) assessOption(o *option, it *item, c *flavorfallback.Course) {
+	choice := o.Choice
+	o.workload = movedTo(s.cluster, it, c, choice)
+	w := &o.workload
+	o.Result = assess.Of(w, s.world)
+	o.inDoubt = assess.DependsOnDoubted(w, &o.Result, s.world, false)
 	if !it.phase.HasQuota() { // a workload with quota does not move to preempt
-		if then := assess.AfterOthers(&w, &o.Result, s.world); then != nil && then.Reason == assess.ReasonPreempting {
+		if then := assess.AfterOthers(w, &o.Result, s.world); then != nil && then.Reason == assess.ReasonPreempting {
 			o.Result = *then
 		}
 	}
-	o.Explain(&w, s.world)
-	s.cluster.explainUnused(&w, &o.Result)
+	o.Explain(w, s.world)
+	s.cluster.explainUnused(w, &o.Result)
 	switch until := c.Failed[choice.Name()]; {
 	case o.Lacks():
 		o.lost = o.Text
 		// A quota that follows the stock has no room for a workload without machines.
 		follows, _ := shares.Follows(s.cluster.queues[c.Queue])
-		if o.Outlook == assess.Never || w.Dispatched || follows || !hasTurn(&w, c, s.world.Now) ||
-			(!c.CollectsIn(choice.Name()) && (until.After(s.world.Now) || !s.world.Emptied.Of(it.check, &w).Suffices(&o.Result))) {
+		if o.Outlook == assess.Never || w.Dispatched || follows || !hasTurn(w, c, s.world.Now) ||
+			(!c.CollectsIn(choice.Name()) && (until.After(s.world.Now) || !s.world.Emptied.Of(it.check, w).Suffices(&o.Result))) {
 			break
 		}
 		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.
@@ -157,7 +161,6 @@ func (s *scale) option(it *item, c *flavorfallback.Course, choice flavors.Choice
 	default:
 		o.lost = s.lacksQuota(it, c, choice)
 	}
-	return o
 }
 
 // lacksQuota returns why Kueue would give the workload no quota in a choice; empty if it may.
@@ -214,7 +217,7 @@ func choicesOf(options []*option) (out []flavors.Choice) {
 // lines returns the message of the condition CapacityChosen. assigned is the text for the flavors that the workload has, to is where it
 // moves, if anywhere, and but says why another option with capacity is not taken.
 func (o *options) lines(assigned string, to *option, but string) string {
-	lines := make([]string, 0, len(o.all)+len(o.excluded))
+	lines := make([]byte, 0, 1024) // most fit, and then only the result is allocated
 	for i := range o.all {
 		each := &o.all[i]
 		why := each.lost
@@ -230,10 +233,10 @@ func (o *options) lines(assigned string, to *option, but string) string {
 		case why == "":
 			why = "has capacity, but " + but
 		}
-		lines = append(lines, messages.FlavorLine(each.Name(), why))
+		lines = messages.AppendFlavorLine(lines, each.Name(), why)
 	}
 	for _, e := range o.excluded {
-		lines = append(lines, messages.FlavorLine(e.Flavor, e.Why))
+		lines = messages.AppendFlavorLine(lines, e.Flavor, e.Why)
 	}
-	return strings.Join(lines, "\n")
+	return string(lines)
 }

@@ -3,6 +3,7 @@ package pass
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -19,7 +20,10 @@ import (
 // This file has the order in which workloads get capacity.
 
 func byQueueOrder(a, b *item) int {
-	return cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued), cmp.Compare(a.w.Name, b.w.Name))
+	if order := cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued)); order != 0 {
+		return order
+	}
+	return strings.Compare(a.w.Name, b.w.Name)
 }
 
 // rank is a place in the order of a pass. Equal ranks stay in the order of the queue.

@@ -106,8 +106,9 @@ func (r *round) giveTurns(world func() assess.World) {
 		return
 	}
 	f := newFallback(r.cluster, world(), r.newSchedule(), familiesOf(r.cluster, waiters, r.booked))
+	var t turn // one for all, as it is large
 	for _, it := range waiters {
-		t := &turn{waiter: it, round: r, fallback: f, world: f.world}
+		t = turn{waiter: it, round: r, fallback: f, world: f.world}
 		switch it.role {
 		case atCheck:
 			t.serveCheck()

@@ -130,7 +130,9 @@ func (r *round) handOverRequests() {
 	q := r.queue
 	needed := map[string]bool{}
 	for _, it := range q.waiting {
-		needed[it.w.Key] = true // the decision about it may withdraw them
+		if _, has := c.Requests[it.w.Key]; has {
+			needed[it.w.Key] = true // the decision about it may withdraw them
+		}
 	}
 	for _, it := range q.passed {
 		if len(c.Requests[it.w.Key]) > 0 {

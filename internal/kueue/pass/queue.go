@@ -91,7 +91,7 @@ func (q *queue) waitingByCheck() map[string]int {
 // an earlier admission are ignored. The check waits for pods until all have a node, Kueue reports them as ready, or the promise times out.
 // It reads the promise and does not ask workloads.Owners, as only the promise shows the check and the admission.
 func (q *queue) findPods(c *cluster, now time.Time) {
-	passed := map[string]*item{} // by annotation and workload
+	passed := make(map[string]*item, 2*len(q.passed)) // by annotation and workload
 	for _, it := range q.passed {
 		it.missing = map[string]int32{}
 		for _, set := range it.w.Concerned() {
@@ -153,6 +153,7 @@ func (it *item) until() time.Time {
 // promises returns the promises of workloads that have passed, and the keys of those that wait only for this check.
 // A promise that has ended has no nodes.
 func (q *queue) promises() (promises []ledger.Promise, waiting map[string]bool) {
+	promises = make([]ledger.Promise, 0, len(q.passed))
 	for _, it := range q.passed {
 		promise := ledger.Promise{
 			Key: it.w.Key, Since: it.state.LastTransitionTime.Time,
@@ -163,7 +164,7 @@ func (q *queue) promises() (promises []ledger.Promise, waiting map[string]bool) 
 		}
 		promises = append(promises, promise)
 	}
-	waiting = map[string]bool{}
+	waiting = make(map[string]bool, len(q.waiting))
 	for _, it := range q.waiting {
 		waiting[it.w.Key] = it.w.Awaits == ""
 	}

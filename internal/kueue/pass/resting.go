@@ -201,7 +201,7 @@ func (f *fallback) waitsWithoutQuota(it *item, o *options) {
 		return
 	}
 	for _, each := range o.others() {
-		if blockQueue(it.check, each.workload, &collect.Fit{}, &each.Result, f.world) {
+		if blockQueue(it.check, &each.workload, &collect.Fit{}, &each.Result, f.world) {
 			f.schedule.Block(each.workload.ForRoom(each.workload.Concerned()))
 			return
 		}

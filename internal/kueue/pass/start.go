@@ -57,8 +57,8 @@ func (t *turn) followStart(slot timeline.Slot, found bool) {
 	case h.firmSince.IsZero() || t.world.Now.Sub(h.lastKnown) >= t.w.Config.LaunchTimeout.Duration:
 		h.basis = collect.NoLimits // until then, the pods before it may only be slow to stop
 	}
-	if len(slot.Nodes()) > 0 {
-		h.awaited = slot.Nodes()
+	if nodes := slot.Nodes(); len(nodes) > 0 {
+		h.awaited = nodes
 	}
 	if h.basis == collect.TimeLimits && t.phase.Collects() {
 		h.firmSince = cmp.Or(h.firmSince, t.world.Now)
@@ -102,7 +102,6 @@ func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
 	a := &t.got
 	world := t.world
 	s := t.fallback.schedule
-	sets := t.podSets()
 	if a.Outlook == assess.LaunchFirst {
 		slot, unknown = t.launchSlot()
 		if a.MissingLabel != "" {
@@ -123,6 +122,7 @@ func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
 	case a.LacksRoom() && !t.wouldFit(a, world):
 		return slot, "there are too few nodes and too little stock, even after all running jobs have ended"
 	}
+	sets := t.podSets()
 	found := false
 	if s.ends.Any() || t.phase == phase.Vacating {
 		queue := t.object.Status.Admission.ClusterQueue

@@ -126,12 +126,13 @@ func writesCondition(c *cluster, it *item, d Decision) bool {
 // chosen returns the condition CapacityChosen for a decision, and whether it has changed. Its time is when its reason was first given since
 // the workload got its quota.
 func chosen(it *item, d Decision, now time.Time) (cond metav1.Condition, changed bool) {
+	have := apimeta.FindStatusCondition(it.object.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
 	message := cmp.Or(d.options, d.Message)
 	if sets := it.w.Concerned(); d.options == "" && len(sets) > 0 && sets[0].Flavor != "" {
 		message = messages.FlavorLine(sets[0].Flavor, d.Message)
 	}
 	if d.State == kueue.CheckStatePending && d.start.text != "" {
-		message = messages.WithStart(message, d.start.text)
+		message = withStartLine(message, d.start.text, have)
 	}
 	cond = metav1.Condition{
 		Type: fleetv1alpha1.ConditionCapacityChosen, Status: metav1.ConditionFalse, Reason: d.Reason,
@@ -143,10 +144,19 @@ func chosen(it *item, d Decision, now time.Time) (cond metav1.Condition, changed
 	if d.State == kueue.CheckStateReady {
 		cond.Status = metav1.ConditionTrue
 	}
-	have := apimeta.FindStatusCondition(it.object.Status.Conditions, cond.Type)
 	if have == nil || have.Status != cond.Status || have.Reason != cond.Reason || have.LastTransitionTime.Time.Before(it.w.Reserved) {
 		return cond, true
 	}
 	cond.LastTransitionTime = have.LastTransitionTime
 	return cond, have.Message != cond.Message
+}
+
+// withStartLine is messages.WithStart. It makes no copy if a condition has the result already, as for most workloads of a long queue.
+func withStartLine(lines, start string, have *metav1.Condition) string {
+	if have != nil {
+		if haveLines, haveStart, found := messages.CutStart(have.Message); found && haveLines == lines && haveStart == start {
+			return have.Message
+		}
+	}
+	return messages.WithStart(lines, start)
 }

@@ -168,7 +168,8 @@ func (f *fallback) neverRuns(it *waiter) bool {
 	q, _ := queueOf(f.cluster, c.Queue)
 	choices, _ := flavors.Choices(it.object, q, nil)
 	return len(choices) > 0 && !slices.ContainsFunc(choices, func(choice flavors.Choice) bool {
-		o := f.option(it.item, &c, choice)
+		o := &option{Choice: choice}
+		f.assessOption(o, it.item, &c)
 		return o.Outlook != assess.Never && o.Reason != assess.ReasonNoOffering
 	})
 }

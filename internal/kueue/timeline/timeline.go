@@ -182,7 +182,9 @@ func (t *Timeline) Book(sets []nodefit.PodSet, slot Slot, until time.Time) {
 }
 
 // Block is Book for pods whose slot is unknown.
-func (t *Timeline) Block(sets []nodefit.PodSet) { t.Book(sets, Slot{Free: Never}, Never) }
+func (t *Timeline) Block(sets []nodefit.PodSet) {
+	t.steps = append(t.steps, func() { t.close(sets, Never) })
+}
 
 // Occupy gives room to pods that have got it already, also on nodes that are collected.
 func (t *Timeline) Occupy(sets []nodefit.PodSet, until time.Time) {

@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -143,7 +144,7 @@ func BackoffsOf(wl *kueue.Workload, state *kueue.AdmissionCheckState) int32 {
 
 // RetriesOf returns the number in the workload's AnnotationRetries; 0 if it is absent or invalid.
 func RetriesOf(wl *kueue.Workload) int32 {
-	n, err := strconv.ParseInt(wl.Annotations[AnnotationRetries], 10, 32)
+	n, err := strconv.ParseInt(cmp.Or(wl.Annotations[AnnotationRetries], "0"), 10, 32)
 	if err != nil || n < 0 {
 		return 0
 	}
