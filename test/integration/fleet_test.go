@@ -428,8 +428,15 @@ func (f *fleet) waitReady(name string) {
 	}
 }
 
-// kill restarts a program after kill -9. It deletes the Lease, so that the new process does not wait for it to expire.
+// kill restarts a program after kill -9.
 func (f *fleet) kill(name string) {
+	f.t.Helper()
+	f.killForNow(name)
+	f.start(name)
+}
+
+// killForNow is kill -9. It deletes the Lease, so that the next process does not wait for it to expire.
+func (f *fleet) killForNow(name string) {
 	f.t.Helper()
 	if err := f.running[name].Kill(); err != nil {
 		f.t.Fatal(err)
@@ -439,7 +446,6 @@ func (f *fleet) kill(name string) {
 	if err := removeLease(ctx, "drover-"+name); err != nil {
 		f.t.Fatal(err)
 	}
-	f.start(name)
 }
 
 // removeLease deletes the Lease of a leader.

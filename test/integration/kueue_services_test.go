@@ -142,10 +142,7 @@ func (n *tenant) newDeployment() *appsv1.Deployment {
 // serve creates the service web, and returns the node of one of its replicas.
 func (n *tenant) serve(service client.Object) string {
 	n.t.Helper()
-	eventually(n.t, "Kueue's webhook accepts the service", func(ctx context.Context) (bool, string) {
-		err := n.client.Create(ctx, service) // it fails until Kueue's cache has the namespace
-		return err == nil, fmt.Sprint(err)
-	})
+	n.createThroughWebhook(service)
 	return n.await("both replicas run", func(s tenantState) bool { return len(s.replicas()) == 2 }).replicas()[0].Spec.NodeName
 }
 

@@ -14,7 +14,7 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 )
 
-// This file has the twins with a flavor for each zone, a second check, a service, and JobSets. Their two queues share by Fair Sharing.
+// This file has the twins with a flavor for each zone, a second check, a service, and JobSets. Their two queues have different weights.
 
 // mixedPlan depends only on the seed.
 type mixedPlan struct {
@@ -36,7 +36,9 @@ func newMixedPlan(seed uint64) mixedPlan {
 	}
 	for i := range 6 {
 		j := newTwinJob(r, fmt.Sprint("burst-", i), "", stocks{demandZone: p.stock[demandZone]})
-		j.hasHead = i%2 == 0
+		if i%2 == 0 {
+			j.kind = jobSetWithHead
+		}
 		j.ofKubeScheduler = i%3 == 1
 		j.inOtherQueue = oneOf(r, false, true)
 		p.burst = append(p.burst, j)

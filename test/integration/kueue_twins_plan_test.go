@@ -30,7 +30,11 @@ type twinPlan struct {
 	collects bool
 	// cohort splits the quota between two queues that borrow from each other. follows is whether the quota with the check follows the stock.
 	cohort, follows bool
-	rounds          []twinRound
+	// lends gives all quota of the cohort to a third queue without jobs, so that the two others share it by Fair Sharing.
+	lends bool
+	// startsAdmitted: no pod preempts another, so each workload that the check admits has to start before any job ends.
+	startsAdmitted bool
+	rounds         []twinRound
 }
 
 // twinRound starts with the full stock and without jobs. Its fields are in the order of the events.
@@ -47,14 +51,15 @@ type twinRound struct {
 
 type twinJob struct {
 	name       string
+	kind       twinKind
 	pods, gpus int32
-	priority   twinPriority
+	// minimum is how many of its pods a partialJob accepts.
+	minimum  int32
+	priority twinPriority
 	// volumeZone is empty for a job without a volume.
 	volumeZone string
 	// inOtherQueue is for the second queue of a cohort.
 	inOtherQueue bool
-	// hasHead makes it a JobSet with a further pod.
-	hasHead bool
 	// ofKubeScheduler: with the check, its pods name no scheduler. Without the check, nobody would launch nodes for such pods, so these keep
 	// Drover's scheduler.
 	ofKubeScheduler bool

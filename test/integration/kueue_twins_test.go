@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/harness/kueuemanager"
 )
@@ -30,7 +31,8 @@ const twinSeedsEnv = "DROVER_TWIN_SEEDS"
 
 // TestKueueTwins gives the same random jobs to two equal queues with equal stock, of which one has the check. A job whose pods all run at
 // once without the check has to do so with it. By the seed, each queue is two in a cohort, and the quota with the check follows the stock.
-// The quota without the check is then written to equal the stock. Each seed also plays the twins of playMixedTwins.
+// The quota without the check is then written to equal the stock. Each seed also plays the twins of playMixedTwins,
+// playLimitedTwins and playOutageTwins.
 // The manager has the chart's backstop.schedulerNames, and some jobs are of default-scheduler.
 //
 // Which of two competing jobs starts first is a race on both sides. So a round has two parts. In the first, one thing happens at a time
@@ -42,24 +44,47 @@ func TestKueueTwins(t *testing.T) {
 		Frameworks: startJobControllers(t).Frameworks, FeatureGates: map[string]bool{"ConcurrentAdmission": true},
 		Configuration: map[string]any{"fairSharing": map[string]any{"preemptionStrategies": []string{"LessThanOrEqualToFinalShare", "LessThanInitialShare"}}},
 	})
-	cluster := startSharedCluster(t)
+	var limited []limitedPlan
+	for seed := first; seed <= last; seed++ {
+		limited = append(limited, newLimitedPlan(seed, allZones), newLimitedPlan(seed, oneZone))
+	}
+	cluster := startSharedClusterWith(t, fleetOptions{kubeScheduler: true, autoscaler: func(c *configv1alpha1.AutoscalerConfiguration) {
+		for _, p := range limited {
+			c.Policy.Limits = append(c.Policy.Limits, p.policyLimits()...)
+		}
+	}})
 	t.Cleanup(cluster.removeJobs)
 	skipJobBackoffs(t)
+	t.Run("together", func(t *testing.T) {
+		play := func(name string, twins func(*testing.T)) {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				twins(t)
+			})
+		}
+		for seed := first; seed <= last; seed++ {
+			play(fmt.Sprint("seed-", seed), func(t *testing.T) { playRounds(t, cluster, seed) })
+			play(fmt.Sprint("mixed-", seed), func(t *testing.T) { playMixedTwins(t, cluster, seed) })
+		}
+		for _, p := range limited {
+			play(p.name, func(t *testing.T) { playLimitedTwins(t, cluster, p) })
+		}
+	})
+	// All tenants have the same autoscaler, so these run alone.
 	for seed := first; seed <= last; seed++ {
-		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
-			t.Parallel()
-			w := newTwins(t, cluster, fmt.Sprint("twin-", seed), newTwinPlan(seed), func(*tenant) []queueOption { return nil })
-			for _, round := range w.plan.rounds {
-				w.playInTurn(round)
-				w.playBurst(append(round.residents, round.urgent), round.burst, func(j twinJob) bool { return j.pods <= j.maxPods(round.stockAfterLoss) })
-			}
-		})
-		t.Run(fmt.Sprint("mixed-", seed), func(t *testing.T) {
-			t.Parallel()
-			playMixedTwins(t, cluster, seed)
-		})
+		t.Run(fmt.Sprint("outage-", seed), func(t *testing.T) { playOutageTwins(t, cluster, seed) })
 	}
 }
+
+func playRounds(t *testing.T, cluster *sharedCluster, seed uint64) {
+	w := newTwins(t, cluster, fmt.Sprint("twin-", seed), newTwinPlan(seed), noQueueOptions)
+	for _, round := range w.plan.rounds {
+		w.playInTurn(round)
+		w.playBurst(append(round.residents, round.urgent), round.burst, func(j twinJob) bool { return j.pods <= j.maxPods(round.stockAfterLoss) })
+	}
+}
+
+func noQueueOptions(*tenant) []queueOption { return nil }
 
 func twinSeeds(t *testing.T) (first, last uint64) {
 	t.Helper()
@@ -124,9 +149,16 @@ func (w *twins) addQueues(side *tenant, last []queueOption) []string {
 	if w.plan.preempts {
 		options = append(options, reclaiming(kueue.PreemptionPolicyLowerPriority))
 	}
-	side.addQueue("queue", append(options, last...)...)
-	side.addQueue("other", append(options, last...)...)
-	return []string{"queue", "other"}
+	options = slices.Concat(options, last)
+	if !w.plan.lends {
+		side.addQueue("queue", options...)
+		side.addQueue("other", options...)
+		return []string{"queue", "other"}
+	}
+	side.addQueue("queue", append(options, quotaOfNodes(0))...)
+	side.addQueue("other", append(options, quotaOfNodes(0))...)
+	side.addQueue("lender", append(options, quotaOfNodes(w.plan.quota))...)
+	return []string{"queue", "other", "lender"}
 }
 
 func (w *twins) sides() []*tenant { return []*tenant{w.plain, w.checked} }
@@ -148,51 +180,67 @@ func (w *twins) playInTurn(round twinRound) {
 
 // playBurst does not wait for the side without the check, where jobs with a part of their pods may block each other forever. It waits until
 // all jobs that could run there have run with the check. If they do not, it fails only for those that have really run without it.
-func (w *twins) playBurst(earlier, burst []twinJob, fits func(twinJob) bool) {
+// It returns the jobs that have run with the check.
+func (w *twins) playBurst(earlier, burst []twinJob, fits func(twinJob) bool) sets.Set[string] {
 	for _, j := range burst {
 		w.submit(j)
 	}
-	all := sets.New[string]()
+	all := slices.Concat(earlier, burst)
 	possible := sets.New[string]()
-	for _, j := range slices.Concat(earlier, burst) {
-		all.Insert(j.name)
+	for _, j := range all {
 		if fits(j) {
 			possible.Insert(j.name)
 		}
 	}
 	for _, side := range w.sides() {
-		side.await("all jobs are queued", func(s tenantState) bool { return sets.KeySet(s.workloads).IsSuperset(all) })
+		side.await("all jobs are queued", func(s tenantState) bool {
+			return !slices.ContainsFunc(all, func(j twinJob) bool { return len(j.workloadsIn(s)) == 0 })
+		})
 	}
 
 	ran := map[*tenant]sets.Set[string]{w.plain: {}, w.checked: {}}
 	for !ran[w.checked].IsSuperset(possible) {
-		if !w.endNextJobs(all, ran) {
-			w.t.Logf("%v fit in the stock, but do not start with the check:%s", sets.List(possible.Difference(ran[w.checked])), w.checked.state())
-			break
+		if w.endNextJobs(all, ran) {
+			continue
 		}
+		s := w.checked.state()
+		if stuck := w.admittedWithoutPods(s, all, ran[w.checked]); len(stuck) > 0 {
+			w.t.Fatalf("the check has admitted %v, whose pods do not start:%s", stuck, s)
+		}
+		w.t.Logf("%v fit in the stock, but do not start with the check:%s", sets.List(possible.Difference(ran[w.checked])), s)
+		break
 	}
 	if stranded := ran[w.plain].Difference(ran[w.checked]); stranded.Len() > 0 {
 		w.t.Fatalf("%v have run only without the check", sets.List(stranded))
 	}
-	w.t.Logf("of %d jobs, %d have run without the check and %d with it", all.Len(), ran[w.plain].Len(), ran[w.checked].Len())
+	w.t.Logf("of %d jobs, %d have run without the check and %d with it", len(all), ran[w.plain].Len(), ran[w.checked].Len())
 
 	for _, side := range w.sides() {
-		side.endJobs(sets.List(all.Difference(ran[side])))
+		for _, j := range all {
+			if !ran[side].Has(j.name) {
+				j.endIn(side)
+			}
+		}
 	}
+	w.endJobs()
+	return ran[w.checked]
 }
 
-// endNextJobs waits until more jobs run completely on any side, ends them there, and adds them to ran. It reports whether there were any.
-func (w *twins) endNextJobs(all sets.Set[string], ran map[*tenant]sets.Set[string]) bool {
+// endNextJobs waits until more jobs run on any side, ends them there, and adds them to ran. It reports whether there were any.
+func (w *twins) endNextJobs(all []twinJob, ran map[*tenant]sets.Set[string]) bool {
 	ctx, cancel := context.WithTimeout(w.t.Context(), waitTimeout)
 	defer cancel()
 	_, ok := poll(ctx, func(context.Context) (bool, string) {
 		ended := false
 		for _, side := range w.sides() {
 			s := side.state()
-			for job := range all {
-				if s.runsCompletely(job) && !ran[side].Has(job) {
-					side.endJob(job)
-					ran[side].Insert(job)
+			if side == w.checked && len(w.admittedWithoutPods(s, all, ran[side])) > 0 {
+				continue
+			}
+			for _, j := range all {
+				if j.runsIn(s) && !ran[side].Has(j.name) {
+					j.endIn(side)
+					ran[side].Insert(j.name)
 					ended = true
 				}
 			}
@@ -202,12 +250,34 @@ func (w *twins) endNextJobs(all sets.Set[string], ran map[*tenant]sets.Set[strin
 	return ok
 }
 
+// admittedWithoutPods returns the jobs that have not ended, and of which fewer pods run than their admissions stand for. It returns
+// none if the plan lets pods preempt others.
+func (w *twins) admittedWithoutPods(s tenantState, all []twinJob, ended sets.Set[string]) (names []string) {
+	for _, j := range all {
+		if w.plan.startsAdmitted && !ended.Has(j.name) && len(s.running(j.name)) < j.admittedPods(s) {
+			names = append(names, j.name)
+		}
+	}
+	return names
+}
+
+// endJobs ends these Jobs on both sides, and waits until no job is left.
+func (w *twins) endJobs(names ...string) {
+	for _, side := range w.sides() {
+		for _, name := range names {
+			side.endJob(name)
+		}
+	}
+	for _, side := range w.sides() {
+		side.endJobs(nil)
+	}
+}
+
 func (w *twins) expectRunning(when string, jobs ...twinJob) {
 	w.t.Helper()
 	for _, j := range jobs {
-		runs := func(s tenantState) bool { return s.runsCompletely(j.name) }
-		w.plain.await(fmt.Sprintf("%s runs %s, as the plan assumes", j.name, when), runs)
-		w.checked.await(fmt.Sprintf("%s runs %s, as it does without the check", j.name, when), runs)
+		w.plain.await(fmt.Sprintf("%s runs %s, as the plan assumes", j.name, when), j.runsIn)
+		w.checked.await(fmt.Sprintf("%s runs %s, as it does without the check", j.name, when), j.runsIn)
 	}
 }
 
@@ -272,11 +342,7 @@ func (w *twins) submit(j twinJob) {
 		if j.ofKubeScheduler && side == w.checked {
 			options = append(slices.Clip(options), withoutScheduler)
 		}
-		if j.hasHead {
-			side.addJobWithHead(j.name, j.pods, j.gpus, options...)
-		} else {
-			side.addJob(j.name, j.pods, options...)
-		}
+		j.createIn(side, options)
 	}
 }
 
