@@ -119,7 +119,8 @@ func TestAWorkloadThatBackfillSetsAsideIsInNoBackoff(t *testing.T) {
 	r.save(wl)
 	r.wait(time.Hour)
 	r.pass()
-	if wl = r.workload("w"); backsOff(wl) || !waiting.IsSetAside(wl) {
+	wl = r.workload("w")
+	if backsOff(wl) || !waiting.IsSetAside(wl) {
 		t.Errorf("the check has taken it for its own: %+v", wl.Status)
 	}
 }
