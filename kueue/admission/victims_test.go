@@ -75,6 +75,18 @@ func withRunners(t *testing.T, stock int32, runners []runner, queues ...client.O
 	return l
 }
 
+func (l *fleetOverTime) submitAndSettle(wl *kueue.Workload) {
+	l.t.Helper()
+	l.submit(wl)
+	l.settle()
+}
+
+func (l *fleetOverTime) settle() {
+	l.t.Helper()
+	l.clock.SetTime(l.clock.Now().Add(settle))
+	l.pass()
+}
+
 func (l *fleetOverTime) evicted(runners []runner) (names []string) {
 	for _, r := range runners {
 		if apimeta.IsStatusConditionTrue(l.workload(r.name).Status.Conditions, kueue.WorkloadEvicted) {
@@ -126,11 +138,12 @@ func TestOnlyWorkloadsThatHelpAndThatThePolicyAllowsAreEvicted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := withRunners(t, c.stock, c.runners, cohortQueue("q", c.own, c.policy), cohortQueue("other", c.other, policy{}))
-			l.submit(charged(prioritized(c.w), 8))
+			l.submitAndSettle(charged(prioritized(c.w), 8))
 			// Their pods still run. Neither another pass nor a restart evicts more.
-			l.pass()
+			l.settle()
 			l.Controller = newTestController(t, l.client, l.clock)
 			l.pass()
+			l.settle()
 			if got := l.evicted(c.runners); !slices.Equal(got, c.want) {
 				t.Fatalf("%q are evicted, want %q", got, c.want)
 			}
@@ -145,7 +158,7 @@ func TestAVictimDoesNotGetItsNodeBack(t *testing.T) {
 	runners := []runner{{"1", "other", 1, 8, 200}, {"2", "other", 2, 8, 200}, {"3", "other", 3, 8, 200}, {"4", "other", 4, 8, 200}}
 	reclaim := kueue.ClusterQueuePreemption{ReclaimWithinCohort: kueue.PreemptionPolicyAny}
 	l := withRunners(t, 0, runners, cohortQueue("q", 32, reclaim), cohortQueue("other", 0, kueue.ClusterQueuePreemption{}))
-	l.submit(charged(reservedFor("w", 1, 0), 8))
+	l.submitAndSettle(charged(reservedFor("w", 1, 0), 8))
 	if got := l.evicted(runners); !slices.Equal(got, []string{"4"}) {
 		t.Fatalf("%q are evicted, want the newest", got)
 	}
@@ -188,7 +201,7 @@ func TestNoVictimIsEvictedThatCouldNotHelp(t *testing.T) {
 			l := withRunners(t, 0, runners, cohortQueue("q", 32, kueue.ClusterQueuePreemption{ReclaimWithinCohort: kueue.PreemptionPolicyAny}), other)
 			w := charged(reservedFor("w", 1, 0), 8)
 			change(l, other, w)
-			l.submit(w)
+			l.submitAndSettle(w)
 			if got := l.evicted(runners); len(got) > 0 {
 				t.Errorf("%q are evicted", got)
 			}
@@ -209,7 +222,7 @@ func TestAPreemptorLeavesTheNodesThatAnotherWorkloadCollects(t *testing.T) {
 	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.ObservedTime = new(metav1.NewTime(l.clock.Now())) })
 	l.pass()
 
-	l.submit(charged(prioritized(reservedFor("w", 1, 0)), 8))
+	l.submitAndSettle(charged(prioritized(reservedFor("w", 1, 0)), 8))
 	l.pass()
 	if got := l.evicted(runners); !slices.Equal(got, []string{"3"}) {
 		t.Errorf("%q are evicted, want the job in the other rack", got)
@@ -217,4 +230,36 @@ func TestAPreemptorLeavesTheNodesThatAnotherWorkloadCollects(t *testing.T) {
 	if w, gang := l.chosen("w").Reason, l.chosen("gang").Reason; w != workloads.ReasonPodsTerminating || gang != "Collecting" {
 		t.Errorf("w has the reason %s, and the gang %s", w, gang)
 	}
+}
+
+func TestNothingIsEvictedWhileAMachineReturnsToTheStock(t *testing.T) {
+	runners := []runner{{"2", "q", 2, 8, 0}, {"3", "q", 3, 8, 0}, {"4", "q", 4, 8, 0}}
+	l := withRunners(t, 0, runners, cohortQueue("q", 32, kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}))
+	expect := func(when string, want int) {
+		t.Helper()
+		l.pass()
+		l.settle()
+		if got := l.evicted(runners); len(got) != want {
+			t.Fatalf("%s, %q are evicted; want %d", when, got, want)
+		}
+	}
+	idle := &corev1.Node{}
+	if err := l.client.Get(t.Context(), client.ObjectKey{Name: "n1"}, idle); err != nil {
+		t.Fatal(err)
+	}
+	l.update(idle, func() {
+		idle.Spec.Unschedulable = true
+		idle.Spec.Taints = []corev1.Taint{{Key: fleetv1alpha1.TaintReclaiming, Effect: corev1.TaintEffectNoSchedule}}
+	})
+	l.submit(charged(prioritized(reservedFor("w", 1, 0)), 8))
+	expect("while an idle node is removed", 0)
+
+	if err := l.client.Delete(t.Context(), idle); err != nil {
+		t.Fatal(err)
+	}
+	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.Terminating = new(int32(1)) })
+	expect("while its machine terminates", 0)
+
+	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.Terminating = new(int32(0)) })
+	expect("when another cluster has got the machine", 1)
 }

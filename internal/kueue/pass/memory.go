@@ -58,9 +58,7 @@ func (m *Memory) Forget(key string) { delete(m.histories, key) }
 
 // history is what earlier passes have seen of a waiting workload since it got its quota.
 type history struct {
-	// hasVictims: Drover has evicted others for it.
-	hasVictims bool
-	reserved   time.Time
+	reserved time.Time
 	// phase is the result of the last pass, and since is when it began.
 	phase phase.Phase
 	since time.Time
@@ -79,6 +77,9 @@ type history struct {
 	irrevocableUntil time.Time
 	// borrowsUntil is when its pods are gone, if it has got capacity that an earlier workload lends; zero otherwise.
 	borrowsUntil time.Time
+	// blockedSince is since when only an eviction could help it; zero: something else may. hasVictims: Drover has evicted others for it.
+	blockedSince time.Time
+	hasVictims   bool
 
 	fit   collect.Fit
 	start collect.Start

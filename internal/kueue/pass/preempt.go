@@ -1,6 +1,7 @@
 package pass
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,12 +9,15 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/flavors"
+	"github.com/drover-sh/drover/internal/kueue/inflight"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
 	"github.com/drover-sh/drover/internal/kueue/victims"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
@@ -83,7 +87,17 @@ func (c *cluster) promotePreemptors(inOrder []*waiter) {
 // A pass evicts for one workload only, so that no allowance of a queue is spent twice. The evictions trigger the next pass.
 func (t *turn) findVictims() {
 	queue := string(t.object.Status.Admission.ClusterQueue)
-	if t.round.hasVictims || t.round.searches[queue] >= searchesPerQueue || !t.mayPreempt(t.round.cluster.queues[queue]) {
+	if t.round.searches[queue] >= searchesPerQueue || !t.mayPreempt(t.round.cluster.queues[queue]) || t.expectsMachines() {
+		t.history.blockedSince = time.Time{}
+		return
+	}
+	// The pods of Kueue's victims, the nodes and the counts have no order with the workload's quota.
+	t.history.blockedSince = cmp.Or(t.history.blockedSince, t.world.Now)
+	if certain := t.history.blockedSince.Add(inflight.Settle); t.world.Now.Before(certain) {
+		t.round.againAt(certain)
+		return
+	}
+	if t.round.hasVictims {
 		return
 	}
 	t.round.searches[queue]++
@@ -111,6 +125,35 @@ func (t *turn) mayPreempt(queue *kueue.ClusterQueue) bool {
 		return false // the counts are about to change
 	}
 	return a.LacksRoom() || a.Reason == assess.ReasonLaunchTimeout || (a.Reason == assess.ReasonHintsStale && t.world.AutoscalerIsAway(&t.w))
+}
+
+// expectsMachines reports whether a machine that the workload could use is on its way back to the stock. A cluster may always have such
+// machines, so that counts only for the time that one of them needs.
+func (t *turn) expectsMachines() bool {
+	c := t.round.cluster
+	if c.Now.Sub(t.w.Reserved) >= inflight.ReturnTime {
+		return false
+	}
+	return slices.ContainsFunc(t.w.Concerned(), func(set *assess.PodSet) bool {
+		return slices.ContainsFunc(c.reclaimed(), func(n *corev1.Node) bool { return set.Profile.MatchesLabels(n.Labels) }) ||
+			slices.ContainsFunc(t.world.Matching(set), func(h *assess.Hint) bool { return c.isTerminatingIn(h.Name) })
+	})
+}
+
+// findReclaimed returns the nodes that the manager drains.
+func (c *cluster) findReclaimed() (nodes []*corev1.Node) {
+	for _, n := range c.Nodes() {
+		if slices.ContainsFunc(n.Spec.Taints, func(taint corev1.Taint) bool { return taint.Key == fleetv1alpha1.TaintReclaiming }) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+func (c *cluster) isTerminatingIn(offering string) bool {
+	return slices.ContainsFunc(c.Available, func(ac fleetv1alpha1.AvailableCapacity) bool {
+		return ac.Name == offering && ptr.Deref(ac.Status.Terminating, 0) > 0
+	})
 }
 
 // evictVictims adds a chain for each victim, as one failed write must not leave the others running.

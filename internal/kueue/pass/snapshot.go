@@ -73,6 +73,7 @@ type cluster struct {
 	podsByNode     func() map[string][]*corev1.Pod
 	policies       func() *victims.Cluster
 	preemptions    func() preemptions
+	reclaimed      func() []*corev1.Node
 	// deviceTaints returns the result of podsets.DeviceTaints.
 	deviceTaints func() []corev1.Taint
 	// bare returns the world without any workload of Kueue.
@@ -98,6 +99,7 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	c.podsByWorkload = sync.OnceValue(c.indexPodsByWorkload)
 	c.policies = sync.OnceValue(func() *victims.Cluster { return victims.NewCluster(s.Queues, s.Workloads, c.isChecked) })
 	c.preemptions = sync.OnceValue(c.readPreemptions)
+	c.reclaimed = sync.OnceValue(c.findReclaimed)
 	c.podsByNode = sync.OnceValue(c.indexPodsByNode)
 	c.elastic = podsets.NewElastic(s.Pods, func(key types.NamespacedName) *kueue.Workload { return c.workloadByName()[key] })
 	c.unheld = sync.OnceValue(func() []*fit.Node { return c.Room(booking.IsReady).Members() })
