@@ -259,7 +259,9 @@ func TestAViewHasWhatTheClusterMayLaunch(t *testing.T) {
 	w.reserve("west", "job", byZone{"a": 10}, nil)
 	want := []*fleetpb.Pool{{Offering: "cpu-4", Domain: "a", Total: 7, Free: 87, Available: 4, Cost: 1, ProvisioningTime: durationpb.New(time.Minute),
 		Shape: &fleetpb.NodeShape{Resources: map[string]string{"cpu": "3500m", "pods": "109"},
-			Labels: map[string]string{"node.kubernetes.io/instance-type": "cpu-4", "topology.kubernetes.io/zone": "a"}}}}
+			Labels: map[string]string{"node.kubernetes.io/instance-type": "cpu-4", "topology.kubernetes.io/zone": "a"}},
+		Limits:      []*fleetpb.OfferingLimit{{Name: "cores 28", Resource: "cpu", Left: 16000, PerNode: 4000}},
+		TotalLimits: []*fleetpb.OfferingLimit{{Name: "cores 28", Resource: "cpu", Left: 28000, PerNode: 4000}}}}
 	if diff := cmp.Diff(want, w.view("east").Pools, protocmp.Transform()); diff != "" {
 		t.Errorf("pools (-want +got):\n%s", diff)
 	}

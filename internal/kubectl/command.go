@@ -129,7 +129,7 @@ func (c *command) why() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			w.addLoweredQuota(cmd.Context(), reader)
+			w.addQueueSettings(cmd.Context(), reader)
 			w.addProviderError(snapshot.providerError())
 			w.addOutages(cmd.Context(), reader)
 			w.addStartFailure(cmd.Context(), reader)

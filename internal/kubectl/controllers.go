@@ -156,6 +156,8 @@ func (c *controller) setJob(job *batchv1.Job) {
 	manager := ptr.Deref(job.Spec.ManagedBy, batchv1.JobControllerName)
 	parallelism := ptr.Deref(job.Spec.Parallelism, 1)
 	switch {
+	case ptr.Deref(job.Spec.Suspend, false) && job.Labels["kueue.x-k8s.io/queue-name"] != "":
+		c.rule = "Kueue keeps it suspended until it admits a Workload for it. If there is none, check the job's priority class and Kueue's log."
 	case ptr.Deref(job.Spec.Suspend, false):
 		c.rule = suspended
 	case manager != batchv1.JobControllerName:

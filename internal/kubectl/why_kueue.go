@@ -77,6 +77,11 @@ func (w *Why) addWorkload(workload *kueue.Workload, now time.Time) (waits bool) 
 	if _, slice, scaled := strings.Cut(workload.Annotations[messages.AnnotationReplaces], "/"); scaled {
 		w.add("kueue", "It adds pods to an elastic job, and replaces Workload %s.", slice)
 	}
+	if holds(workload, kueue.WorkloadPreempted) {
+		w.add("kueue", "It was preempted: %s", apimeta.FindStatusCondition(conditions, kueue.WorkloadPreempted).Message)
+	} else if last, byDrover := workloads.PreemptionOf(workload); byDrover {
+		w.add("kueue", "Drover has preempted it earlier, for the Workload with the UID %s.", last.For)
+	}
 	w.addBackoff(workload, now)
 	if quota := apimeta.FindStatusCondition(conditions, kueue.WorkloadQuotaReserved); quota != nil {
 		w.add("quota", "%s", quota.Message)
@@ -133,14 +138,20 @@ func (w *Why) addUnserved(workload *kueue.Workload) {
 	}
 }
 
-// addLoweredQuota says if Drover has lowered the quota for which a workload waits. Most users may not read queues, so errors are ignored.
-func (w *Why) addLoweredQuota(ctx context.Context, reader client.Reader) {
+// addQueueSettings says why a queue shows no starts, and if Drover has lowered the quota for which a workload waits.
+// Most users may not read queues, so errors are ignored.
+func (w *Why) addQueueSettings(ctx context.Context, reader client.Reader) {
 	var (
 		local kueue.LocalQueue
 		queue kueue.ClusterQueue
 	)
 	if w.queue.Name == "" || reader.Get(ctx, w.queue, &local) != nil || reader.Get(ctx, client.ObjectKey{Name: string(local.Spec.ClusterQueue)}, &queue) != nil {
 		return
+	}
+	if err := waiting.ValidateBackfill(&queue); err != nil {
+		w.add("start", "ClusterQueue %s shows no starts: %v", queue.Name, err)
+	} else if !waiting.HasBackfill(&queue) {
+		w.add("start", "ClusterQueue %s would show one with the annotation %s=true.", queue.Name, waiting.AnnotationBackfill)
 	}
 	if queue.Annotations[messages.AnnotationWrittenQuota] != "" {
 		w.add("quota", "Drover has lowered the quota of ClusterQueue %s to its share of the machines that the fleet has now.", queue.Name)

@@ -39,3 +39,16 @@ func TestWhyShowsTheEndOfABackoffOnlyIfTheWorkloadWaitsForIt(t *testing.T) {
 		})
 	}
 }
+
+func TestWhyNamesKueueForAQueuedJobWithoutAWorkload(t *testing.T) {
+	c := clusterOf(t, yamlObject("batch/v1", "Job", "namespace: ml, name: typo, uid: typo, labels: {kueue.x-k8s.io/queue-name: gpus}", "spec: {suspend: true}"))
+	wantLines(t, c.run("why", "job/typo", "-n=ml"), "Kueue keeps it suspended", "priority class", "not spec.suspend")
+}
+
+func TestWhyNamesAPreemption(t *testing.T) {
+	const message = "Drover has preempted it, as its nodes are needed by the Workload with the UID hot"
+	for status, want := range map[string]string{"True": "It was preempted: " + message, "False": "preempted it earlier, for the Workload with the UID hot"} {
+		c := clusterOf(t, yamlWorkload("ml", "low", "labels: {}", fmt.Sprintf("status: {conditions: [{type: Preempted, status: %q, message: %q}]}", status, message)))
+		wantLines(t, c.run("why", "job/low", "-n=ml"), want)
+	}
+}

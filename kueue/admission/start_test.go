@@ -22,6 +22,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 	"github.com/drover-sh/drover/internal/kueue/shares"
 	"github.com/drover-sh/drover/internal/kueue/timeline"
+	"github.com/drover-sh/drover/internal/kueue/waiting"
 )
 
 // site stands for Kueue, the scheduler and the autoscaler, in virtual time. Its machines have eight GPUs, and start at once.
@@ -312,6 +313,7 @@ func TestBackfill(t *testing.T) {
 		"not without a limit":         {running: time.Hour},
 		"not if the start is unknown": {limit: time.Minute},
 		"not in a StrictFIFO queue":   {running: time.Hour, limit: time.Minute, strategy: kueue.StrictFIFO},
+		"in one with the annotation":  {running: time.Hour, limit: time.Minute, strategy: kueue.StrictFIFO, change: (*site).askForBackfill, starts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, 4, test.strategy)
@@ -341,6 +343,29 @@ func TestBackfill(t *testing.T) {
 }
 
 // Jobs end early or are stopped at their limit, and empty nodes return to the stock or stay. DROVER_BACKFILL_SEEDS raises the number of cases.
+func (s *site) askForBackfill() {
+	var queue kueue.ClusterQueue
+	if err := s.client.Get(s.t.Context(), client.ObjectKey{Name: "q"}, &queue); err != nil {
+		s.t.Fatal(err)
+	}
+	s.update(&queue, func() { queue.Annotations = map[string]string{waiting.AnnotationBackfill: "true"} })
+}
+
+func TestTheAnnotationLetsNoLongJobOvertakeAtTheCheck(t *testing.T) {
+	s := newSite(t, 1, kueue.StrictFIFO)
+	s.askForBackfill()
+	s.submit("running", 1, 4, time.Hour)
+	s.submit("whole", 1, 8, 0)
+	s.after(time.Second)
+	s.submit("long", 1, 4, 24*time.Hour)
+	for range 2 {
+		if !s.jobs["long"].started.IsZero() {
+			t.Fatal("the later job has taken the room for which the earlier one waits")
+		}
+		s.after(6 * time.Minute)
+	}
+}
+
 func TestBackfillDelaysNoGangBeyondTheTimeShownToIt(t *testing.T) {
 	seeds, err := strconv.ParseUint(cmp.Or(os.Getenv("DROVER_BACKFILL_SEEDS"), "3"), 10, 32)
 	if err != nil {

@@ -96,7 +96,7 @@ func (t *turn) confirmFit() {
 // the node on which its start counts.
 func (t *turn) collect() {
 	a := &t.got
-	a.LendsUntil = t.history.start.LendsUntil(t.w.StrictQueue != "")
+	a.LendsUntil = t.history.start.LendsUntil(t.round.cluster.forbidsBackfill(&t.w))
 	a.Hold(t.world, ledger.Waiting)
 	if t.w.HasSeveralPods() {
 		assess.CloseIn("", t.check, &t.w, a, t.world)
@@ -125,7 +125,7 @@ func (t *turn) guardStart() {
 func (t *turn) backfill() assess.World {
 	world := t.world
 	t.history.borrowsUntil = time.Time{}
-	if !world.Taken.Lends() || t.w.StrictQueue != "" || t.otherCheck() != "" {
+	if !world.Taken.Lends() || t.round.cluster.forbidsBackfill(&t.w) || t.otherCheck() != "" {
 		return world
 	}
 	if slices.ContainsFunc(t.w.PodSets, func(set assess.PodSet) bool { return set.Spread != nil }) {

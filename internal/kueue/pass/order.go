@@ -146,12 +146,17 @@ func isOld(it *item, now time.Time) bool {
 	return collector(&it.w).Eligible(now) || it.course.Turn != nil
 }
 
-// strictQueue returns the name of a ClusterQueue if it is StrictFIFO, and has no backfill. Otherwise the check would refuse each backfill.
+// strictQueue returns the name of a ClusterQueue if it is StrictFIFO.
 func (c *cluster) strictQueue(name string) string {
-	if cq := c.queues[name]; cq != nil && cq.Spec.QueueingStrategy == kueue.StrictFIFO && !waiting.HasBackfill(cq) {
+	if cq := c.queues[name]; cq != nil && cq.Spec.QueueingStrategy == kueue.StrictFIFO {
 		return name
 	}
 	return ""
+}
+
+// forbidsBackfill reports whether a workload neither lends nor borrows collected nodes, as its queue is StrictFIFO and asks for no backfill.
+func (c *cluster) forbidsBackfill(w *assess.Workload) bool {
+	return w.StrictQueue != "" && !waiting.HasBackfill(c.queues[w.StrictQueue])
 }
 
 // blockQueue closes the nodes that a workload of a StrictFIFO queue waits for to the later workloads of that queue, and reports whether it has.

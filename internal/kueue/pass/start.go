@@ -75,6 +75,8 @@ func (t *turn) describeStart(unknown string) shownStart {
 		return shownStart{text: timeline.Unknown("it also waits for the check " + other)}
 	case start.Protection == collect.Protected:
 		return shownStart{text: start.Starts(), protection: collect.Protected}
+	case from.After(t.world.Now) && !t.w.HasPods && t.w.StrictQueue != "":
+		return shownStart{text: start.Unless("workloads of other queues may overtake it until " + timeline.Format(from))}
 	case from.After(t.world.Now) && !t.w.HasPods:
 		return shownStart{text: start.Unless("later workloads may overtake it until " + timeline.Format(from))}
 	}
