@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,6 +54,7 @@ func TestKueueBackfillWithinTheQuota(t *testing.T) {
 		"line-gang":    shortJobPassesGang,
 		"line-misfit":  misfitBlocksNobody,
 		"line-refused": refusedMoveIsUndone,
+		"line-range":   correctedLimitRangeEndsTheSetAside,
 	})
 }
 
@@ -67,9 +69,9 @@ func shortJobPassesGang(n *tenant) {
 	n.addJob("too-large", 5, limitedTo(time.Hour))
 	n.awaitStart("too-large", "it needs more than the stock")
 	n.addJob("gang", 4, limitedTo(time.Hour))
-	n.awaitStart("gang", "it starts by ")
+	n.awaitStart("gang", "which is not firm, as the quota follows a stock")
 	n.addJob("long", 1, limitedTo(2*time.Hour))
-	n.awaitStart("long", "it starts by ")
+	n.awaitStart("long", "it is expected to start at ")
 	n.addJob("short", 1, limitedTo(10*time.Minute))
 	n.awaitAdmissions("first", "short")
 	n.endJob("short")
@@ -92,30 +94,42 @@ func misfitBlocksNobody(n *tenant) {
 	n.awaitAdmissions("small", "huge")
 }
 
+// removePods deletes the pods of a group without waiting for Kueue, which would keep their finalizers, or create the Workload again.
+func (n *tenant) removePods(names []string) {
+	n.t.Helper()
+	for _, name := range names {
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: n.ns, Name: name}}
+		deleted := n.client.Delete(n.t.Context(), pod)
+		patched := n.client.Patch(n.t.Context(), pod, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`)))
+		if err := errors.Join(deleted, client.IgnoreNotFound(patched)); err != nil {
+			n.t.Error(err)
+		}
+	}
+}
+
 // refusedMoveIsUndone moves a group of plain pods that Kueue does not admit. Its pods have to outlast the condition Evicted.
 func refusedMoveIsUndone(n *tenant) {
 	n.offer(gpuOffering("gpu", 30, stocks{"a": 4}))
 	n.addQueue("queue", strictFIFO, quotaOfNodes(4))
 	n.addJob("first", 2, limitedTo(time.Hour))
 	n.awaitAdmissions("first")
-	n.addJob("gang", 4)
+	n.addJob("gang", 4, limitedTo(time.Hour))
 	n.awaitHead("gang")
 	pods := []string{"member-0", "member-1"}
 	for _, name := range pods {
 		n.create(&corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{
-				Namespace: n.ns, Name: name, Annotations: map[string]string{"kueue.x-k8s.io/pod-group-total-count": "2"},
-				Labels: map[string]string{queueLabel: "queue", "kueue.x-k8s.io/pod-group-name": "group", "kueue.x-k8s.io/max-exec-time-seconds": "60"},
+				Namespace: n.ns, Name: name,
+				// The flavor has no topology.
+				Annotations: map[string]string{"kueue.x-k8s.io/pod-group-total-count": "2", kueue.PodSetRequiredTopologyAnnotation: corev1.LabelHostname},
+				Labels:      map[string]string{queueLabel: "queue", "kueue.x-k8s.io/pod-group-name": "group", "kueue.x-k8s.io/max-exec-time-seconds": "60"},
 			},
 			Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever, Containers: []corev1.Container{{
 				Name: "main", Image: "any", Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("8")}},
 			}}},
 		})
 	}
-	defer n.kubectl("delete", "pods", "-l", queueLabel, "--wait=false") // Kueue would create the Workload again
-	n.create(&corev1.LimitRange{ObjectMeta: metav1.ObjectMeta{Namespace: n.ns, Name: "small"}, Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{
-		{Type: corev1.LimitTypeContainer, Max: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4")}},
-	}}})
+	defer n.removePods(pods)
 	n.enableBackfill()
 
 	s := n.await("the move of the group is undone", func(s tenantState) bool {
@@ -124,13 +138,31 @@ func refusedMoveIsUndone(n *tenant) {
 			wl = other
 		}
 		start, _ := waiting.StartOf(wl)
-		return strings.Contains(start.Text, "Kueue did not admit it at the front") && !is(wl, kueue.WorkloadEvicted)
+		return strings.Contains(start.Text, "Kueue refuses it for another reason than quota") && !is(wl, kueue.WorkloadEvicted)
 	})
 	for _, name := range pods {
 		if !slices.ContainsFunc(s.pods, func(pod corev1.Pod) bool { return pod.Name == name && pod.DeletionTimestamp == nil }) {
 			n.t.Errorf("pod %s was deleted:%s", name, s)
 		}
 	}
+	n.awaitStart("gang", "it starts by ")
 	n.endJob("first")
 	n.awaitAdmissions("first", "gang")
+}
+
+// correctedLimitRangeEndsTheSetAside has a head that Kueue refuses although its quota is free.
+func correctedLimitRangeEndsTheSetAside(n *tenant) {
+	n.offer(gpuOffering("gpu", 30, stocks{"a": 4}))
+	n.addQueue("queue", strictFIFO, quotaOfNodes(4))
+	n.enableBackfill()
+	limits := &corev1.LimitRange{ObjectMeta: metav1.ObjectMeta{Namespace: n.ns, Name: "range"}, Spec: corev1.LimitRangeSpec{Limits: []corev1.LimitRangeItem{
+		{Type: corev1.LimitTypePod, Max: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4")}},
+	}}}
+	n.create(limits)
+	n.addJob("wide", 1, podsNeed(8, corev1.ResourceCPU))
+	n.awaitStart("wide", "outside a LimitRange")
+	n.addJob("small", 1, podsNeed(1, corev1.ResourceCPU))
+	n.awaitAdmissions("small")
+	n.patch(limits, `{"spec":{"limits":[{"type":"Pod","max":{"cpu":"8"}}]}}`)
+	n.awaitAdmissions("small", "wide")
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
@@ -32,6 +33,8 @@ import (
 // +kubebuilder:rbac:groups=kueue.x-k8s.io,resources=workloads,verbs=list;watch;patch
 // +kubebuilder:rbac:groups=kueue.x-k8s.io,resources=workloads/status,verbs=patch
 // +kubebuilder:rbac:groups=fleet.lucy.sh,resources=capacitycheckconfigs,verbs=list;watch
+// +kubebuilder:rbac:groups="",resources=limitranges;nodes,verbs=list;watch
+// +kubebuilder:rbac:groups=node.k8s.io,resources=runtimeclasses,verbs=list;watch
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
 // name is that of the controller, and of the field manager of its writes.
@@ -51,7 +54,8 @@ func SetupWithManager(mgr manager.Manager, keys sharded.Keys, fixedNodes bool) e
 	c.fixedNodes = fixedNodes
 	inUse := predicate.NewPredicateFuncs(func(client.Object) bool { return c.inUse.Load() })
 	b := sharded.ControllerManagedBy(mgr).ByKey(keys).Named(name).WithOptions(booking.OnePass())
-	for _, object := range []client.Object{&kueue.Workload{}, &kueue.Cohort{}, &kueue.LocalQueue{}, &kueue.ResourceFlavor{}} {
+	watched := []client.Object{&kueue.Workload{}, &kueue.Cohort{}, &kueue.LocalQueue{}, &kueue.ResourceFlavor{}, &corev1.LimitRange{}, &nodev1.RuntimeClass{}}
+	for _, object := range watched {
 		b = b.Watches(object, booking.OneRequest, builder.WithPredicates(inUse))
 	}
 	annotated := predicate.Or[client.Object](inUse, predicate.AnnotationChangedPredicate{})
@@ -160,7 +164,48 @@ func (c *controller) read(ctx context.Context, queues []kueue.ClusterQueue) (*ob
 			return nil, err
 		}
 	}
-	return in, nil
+	return in, errors.Join(c.readDefaults(ctx, in), c.countNodes(ctx, in))
+}
+
+// readDefaults adds what Kueue adds to the requests of pods.
+func (c *controller) readDefaults(ctx context.Context, in *objects) error {
+	var (
+		ranges  corev1.LimitRangeList
+		classes nodev1.RuntimeClassList
+	)
+	if err := booking.List(ctx, c.client, []client.ObjectList{&ranges, &classes}); err != nil {
+		return err
+	}
+	in.limitRanges = map[string][]corev1.LimitRange{}
+	for _, r := range ranges.Items {
+		in.limitRanges[r.Namespace] = append(in.limitRanges[r.Namespace], r)
+	}
+	in.overheads = map[string]corev1.ResourceList{}
+	for i := range classes.Items {
+		if class := &classes.Items[i]; class.Overhead != nil {
+			in.overheads[class.Name] = class.Overhead.PodFixed
+		}
+	}
+	return nil
+}
+
+func (c *controller) countNodes(ctx context.Context, in *objects) error {
+	in.nodes = map[string]int{}
+	for name, flavor := range in.flavors {
+		if flavor.Spec.TopologyName == nil {
+			continue
+		}
+		var nodes corev1.NodeList
+		if err := booking.List(ctx, c.client, []client.ObjectList{&nodes}, client.MatchingLabels(flavor.Spec.NodeLabels)); err != nil {
+			return err
+		}
+		for i := range nodes.Items {
+			if booking.IsReady(&nodes.Items[i]) {
+				in.nodes[name]++
+			}
+		}
+	}
+	return nil
 }
 
 func (c *controller) kindOf(ctx context.Context, object *kueue.AdmissionCheck) (checkKind, error) {

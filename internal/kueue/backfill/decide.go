@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -64,7 +65,7 @@ func decide(in *objects, m *memory, now time.Time) decision {
 			m.observe(q)
 			d.reportRefusal(q)
 		}
-		c.fill(m, now)
+		c.fill(in, m, now)
 		plan := c.model.Plan()
 		for _, q := range own {
 			d.apply(q, plan)
@@ -126,7 +127,7 @@ func (d *decider) apply(q *queue, plan quotaplan.Plan) {
 		case waiting.IsMoved(e.object):
 			d.release(e.object)
 		case d.mustStepAside(q, e):
-			d.setAside(q, e.object, start)
+			d.setAside(q, e, start)
 		case isShown && !waiting.IsSetAside(e.object):
 			d.memory.of(e.object).movedSince = time.Time{}
 			s.show(e, start)
@@ -181,9 +182,16 @@ func (d *decider) mustStepAside(q *queue, e *entry) bool {
 }
 
 // setAside begins or renews the lease. One that is no longer needed runs out, so that the next arrival does not cost two more writes.
-func (d *decider) setAside(q *queue, wl *kueue.Workload, start waiting.Start) {
+// Kueue does not look at a workload that is set aside. So if its findings may be stale, it gets another attempt between two leases.
+func (d *decider) setAside(q *queue, e *entry, start waiting.Start) {
+	wl := e.object
 	othersWait := len(q.model.Waiting) > 0
-	if othersWait && waiting.RequeueAt(wl).Sub(d.now) < lease/2 {
+	needsLease := othersWait && waiting.RequeueAt(wl).Sub(d.now) < lease/2
+	hasNewReason := !strings.HasPrefix(conditionOf(wl, waiting.ConditionExpectedStart).Message, start.Text)
+	switch {
+	case waiting.IsSetAside(wl) && e.mayBeStale && (needsLease || hasNewReason):
+		d.others = append(d.others, changed(wl, func(after *kueue.Workload) { waiting.Retry(after, d.now) }))
+	case needsLease:
 		d.others = append(d.others, changed(wl, func(after *kueue.Workload) {
 			waiting.SetAside(after, d.now.Add(lease), start.Text+"; later workloads pass it", d.now)
 		}))

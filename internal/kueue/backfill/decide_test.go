@@ -13,6 +13,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/kueue/shares"
 	"github.com/drover-sh/drover/internal/kueue/waiting"
+	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 func TestTheHeadIsShownAFirmStartAndAShortJobPassesIt(t *testing.T) {
@@ -94,7 +95,8 @@ func TestARefusedWorkloadSaysWhy(t *testing.T) {
 		"it is an elastic job": func(_ *world, wl *kueue.Workload) {
 			wl.Annotations = map[string]string{"kueue.x-k8s.io/elastic-job": "true"}
 		},
-		"it is a copy": func(_ *world, wl *kueue.Workload) { wl.Labels = map[string]string{kueue.MultiKueueOriginLabel: "hub"} },
+		"it is a copy":                func(_ *world, wl *kueue.Workload) { wl.Labels = map[string]string{kueue.MultiKueueOriginLabel: "hub"} },
+		"it requests a resource that": func(_ *world, wl *kueue.Workload) { limitsOf(wl)["example.com/license"] = gpus(1) },
 		"it has backed off": func(w *world, wl *kueue.Workload) {
 			w.set(wl.Name, kueue.WorkloadEvicted, metav1.ConditionTrue, "")
 		},
@@ -133,10 +135,7 @@ func TestAStartIsNotFirmIfTheQuotaDoesNotTellIt(t *testing.T) {
 		"EarlierWorkloadHeld": func(w *world) {
 			w.get("gang").Status.RequeueState = &kueue.RequeueState{RequeueAt: new(metav1.NewTime(w.now.Add(time.Minute)))}
 		},
-		"SharedStock": func(w *world) {
-			w.queues = append(w.queues, kueue.ClusterQueue{Spec: *w.spec()})
-			w.queues[0].Annotations[shares.AnnotationFollows] = "true"
-		},
+		"SharedStock": func(w *world) { w.queues[0].Annotations[shares.AnnotationFollows] = "true" },
 	} {
 		t.Run(reason, func(t *testing.T) {
 			w := blockedWorld(t)
@@ -146,6 +145,54 @@ func TestAStartIsNotFirmIfTheQuotaDoesNotTellIt(t *testing.T) {
 			w.expectStart("second", reason, "it is expected to start at 2030-01-01T0")
 		})
 	}
+}
+
+func TestNoStartIsFirmBehindADormantWorkload(t *testing.T) {
+	w := blockedWorld(t)
+	w.add("second", 3, time.Hour)
+	gang := w.get("gang")
+	gang.Status.RequeueState = &kueue.RequeueState{RequeueAt: new(metav1.Date(2100, time.January, 1, 0, 0, 0, 0, time.UTC))}
+	gang.Status.Conditions = []metav1.Condition{
+		{Type: kueue.WorkloadEvicted, Status: metav1.ConditionTrue, Reason: workloads.ReasonBackOff, LastTransitionTime: gang.CreationTimestamp},
+	}
+	if !workloads.IsDormant(gang) {
+		t.Fatal("the gang is not dormant")
+	}
+	w.pass(0)
+	w.expectStart("second", "EarlierWorkloadHeld", "which is not firm")
+}
+
+func TestAFirmStartAllowsForTheGracePeriodOfItsVictims(t *testing.T) {
+	w := blockedWorld(t)
+	w.spec().Preemption = &kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}
+	w.get("first").Spec.PodSets[0].Template.Spec.TerminationGracePeriodSeconds = new(int64(600))
+	w.get("gang").Spec.Priority = new(int32(1))
+	w.set("first", kueue.WorkloadEvicted, metav1.ConditionTrue, "")
+	for range 4 {
+		w.pass(2 * time.Minute)
+		w.expectStart("gang", "TimeLimits", "it starts by 2030-01-01T00:10:34Z")
+	}
+}
+
+func TestABackfillBorrowsNothingWhileAnUnorderedQueueWaits(t *testing.T) {
+	w := newWorld(t, 4)
+	w.spec().CohortName = "all"
+	other := kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: "other"}, Spec: *w.spec()}
+	other.Spec.AdmissionScope = &kueue.AdmissionScope{AdmissionMode: kueue.UsageBasedAdmissionFairSharing}
+	w.queues = append(w.queues, other)
+	w.localQueues = append(w.localQueues, kueue.LocalQueue{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "other"}, Spec: kueue.LocalQueueSpec{ClusterQueue: "other"},
+	})
+	w.add("first", 5, time.Hour)
+	w.admit("first")
+	w.add("gang", 8, time.Hour)
+	w.add("short", 1, time.Minute)
+	w.add("theirs", 4, time.Hour).Spec.QueueName = "other"
+	w.pass(0)
+	w.expectMoved()
+	w.end("theirs")
+	w.pass(0)
+	w.expectMoved("short")
 }
 
 func TestABrokenStartIsCorrected(t *testing.T) {
@@ -266,18 +313,21 @@ func TestABackfillThatWaitsAtTheCheckReleasesItsQuotaInTime(t *testing.T) {
 }
 
 func TestAHeadThatCanNeverFitIsSetAside(t *testing.T) {
-	for name, shrink := range map[string]func(*world){
-		"written quota": func(w *world) { w.setQuota(3) },
-		"lowered quota": func(w *world) {
+	for name, c := range map[string]struct {
+		shrink       func(*world)
+		reason, text string
+	}{
+		"written quota": {func(w *world) { w.setQuota(3) }, "TimeLimits", "it starts by 2030-01-01T01:00:32Z"},
+		"lowered quota": {func(w *world) {
 			cell := shares.Cell{Flavor: "f", Resource: gpu}
 			w.queues[0] = *shares.Lower(&w.queues[0], map[shares.Cell]shares.Quota{cell: {Nominal: 3}}).(*kueue.ClusterQueue)
-		},
+		}, "SharedStock", "it is expected to start at 2030-01-01T01:00:02Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := blockedWorld(t)
 			w.get("gang").Spec.Priority = new(int32(1))
 			original := *w.queues[0].DeepCopy()
-			shrink(w)
+			c.shrink(w)
 			w.pass(0)
 			if waiting.IsSetAside(w.get("gang")) {
 				t.Fatal("it is set aside, and blocks nobody")
@@ -290,7 +340,7 @@ func TestAHeadThatCanNeverFitIsSetAside(t *testing.T) {
 				}
 			}
 			w.expectStart("gang", "SetAside", "it needs more than")
-			w.expectStart("next", "TimeLimits", "it starts by 2030-01-01T01:00:32Z")
+			w.expectStart("next", c.reason, c.text)
 
 			w.queues[0] = original
 			w.pass(0)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
 	"github.com/drover-sh/drover/internal/kueue/flavors"
@@ -25,8 +26,6 @@ const (
 	handover = 3 * time.Second
 	// evidenceLasts is how long after a slow admission no start is firm.
 	evidenceLasts = 10 * time.Minute
-	// samples is how many workloads of a namespace are compared with the quota that Kueue has charged them.
-	samples = 20
 )
 
 // entry is a workload that waits for quota. A backfill that is stuck at the check counts as one, too, as it has to earn its move again.
@@ -37,6 +36,10 @@ type entry struct {
 	held bool
 	// misfit is why it would not fit even if nothing ran.
 	misfit reason
+	// mayBeStale is true if the misfit rests on Kueue's last attempt, and another attempt may have another result.
+	mayBeStale bool
+	// topologies are the flavors with a topology that it may get.
+	topologies sets.Set[string]
 	// doubt is why neither its start nor a later one is firm, unknown why they have no time, and refusal why it is not moved.
 	doubt, unknown, refusal reason
 }
@@ -76,42 +79,33 @@ func distribute(in *objects, cohorts []*cohort, now time.Time) {
 	}
 }
 
+// filler has the state of fill.
+type filler struct {
+	in     *objects
+	memory *memory
+	now    time.Time
+	// current and written are the two models of the cohort, without workloads.
+	current, written quotaplan.Empty
+}
+
 // fill puts the workloads of all queues into the model.
-func (c *cohort) fill(m *memory, now time.Time) {
+func (c *cohort) fill(in *objects, m *memory, now time.Time) {
+	f := &filler{in: in, memory: m, now: now, current: c.model.Empty(), written: c.written.Empty()}
 	var all []*entry
-	current := c.model.Empty()
-	written := c.written.Empty()
 	for _, q := range c.queues {
 		q.addRunning(now)
 		q.sortEntries()
 		if q.unordered.exists() {
+			q.model.WaitsUnordered = q.isActive() && slices.ContainsFunc(q.entries, func(e *entry) bool { return !e.held })
 			continue
 		}
-		inexact := q.inexactNamespaces()
+		known := q.evidence(in)
 		for _, e := range q.entries {
-			if e.held {
-				e.doubt = mayReturn
-				continue
+			f.read(q, e, known)
+			if e.job != nil {
+				q.model.Waiting = append(q.model.Waiting, e.job)
+				all = append(all, e)
 			}
-			q.read(e, inexact[e.object.Namespace], now)
-			switch {
-			case !written.Admits(q.written, e.job) || needsUncovered(e.object, q.flavors):
-				e.misfit = neverFits
-			case current.Admits(q.model, e.job):
-			case q.sharesStock: // it gets a larger share when enough machines are free, so it has to keep its reservation
-				e.unknown = aboveShare
-				e.job.Inexact = true
-			default:
-				e.misfit = aboveStock
-			}
-			if e.misfit.exists() {
-				e.job = nil
-				continue
-			}
-			e.refusal = cmp.Or(whyUnmovable(e.object), m.whyUnmovable(e.object))
-			e.job.Movable = !e.refusal.exists() && !m.isResting(e.object, now)
-			q.model.Waiting = append(q.model.Waiting, e.job)
-			all = append(all, e)
 		}
 		q.model.Backfills = q.isAnnotated() && !q.refusal.exists()
 	}
@@ -142,7 +136,9 @@ func (q *queue) sortEntries() {
 func (q *queue) addRunning(now time.Time) {
 	for _, wl := range q.holding {
 		uses, _ := shares.QuotaOf(wl, wl.Status.Admission.PodSetAssignments)
-		q.model.Running = append(q.model.Running, quotaplan.Running{Uses: amountsOf(uses), Priority: waiting.Priority(wl), End: endOf(wl, now)})
+		q.model.Running = append(q.model.Running, quotaplan.Running{
+			Uses: amountsOf(uses), Priority: waiting.Priority(wl), End: endOf(wl, now), Stops: workloads.Grace(wl),
+		})
 		// The quota is taken for the real capacity, until a workload shows that it is not.
 		isRecent := !is(wl, kueue.WorkloadAdmitted) || now.Sub(since(wl, kueue.WorkloadAdmitted)) < evidenceLasts
 		if isRecent && workloads.Reserved(wl) && waitAtCheck(wl, now) > timeline.Admission {
@@ -151,42 +147,70 @@ func (q *queue) addRunning(now time.Time) {
 	}
 }
 
-// inexactNamespaces returns the namespaces in which Kueue has charged a workload other quota than its pods request.
-func (q *queue) inexactNamespaces() map[string]bool {
-	var charged []*kueue.Workload
-	for _, e := range q.entries {
-		if wasTried(e.object) {
-			charged = append(charged, e.object)
-		}
+// read sets the job of the next entry of a queue, or why it has none.
+func (f *filler) read(q *queue, e *entry, known evidence) {
+	if e.held {
+		e.doubt = mayReturn
+		return
 	}
-	inexact := map[string]bool{}
-	compared := map[string]int{}
-	for _, wl := range append(charged, q.holding...) {
-		compared[wl.Namespace]++
-		if compared[wl.Namespace] <= samples && !flavors.ChargedAsRequested(wl, q.flavors) {
-			inexact[wl.Namespace] = true
-		}
-	}
-	return inexact
-}
-
-// read sets the job of an entry.
-func (q *queue) read(e *entry, inexactNamespace bool, now time.Time) {
-	wl := e.object
+	wl := f.in.withDefaults(e.object)
 	e.job = &quotaplan.Job{
-		Priority: waiting.Priority(wl), Parts: partsOf(wl, q.flavors), Lasts: lengthOf(wl, now), Moved: waiting.IsMoved(wl) || e.hasQuota(),
+		Priority: waiting.Priority(wl), Parts: partsOf(wl, q.flavors), Lasts: lengthOf(wl, f.now), Stops: workloads.Grace(wl),
+		Moved: waiting.IsMoved(wl) || e.hasQuota(),
 	}
 	// A moved workload is using up this time. To count it again would undo a move that only just fits.
 	if !e.job.Moved {
 		e.job.Lasts = min(e.job.Lasts+q.handover(), quotaplan.Never)
 	}
+	e.topologies = topologyFlavors(e.job.Parts, q.flavors)
+	e.mayBeStale = wasTried(wl) && !flavors.ChargedAsRequested(wl, q.flavors)
+	f.findMisfit(q, e, wl)
+	if e.misfit.exists() {
+		e.job = nil
+		return
+	}
+	isMeasured := wasTried(wl) || e.hasQuota()
+	isHead := len(q.model.Waiting) == 0 // Kueue keeps measuring it
 	switch {
-	case mayUseTopology(e.job.Parts, q.flavors):
+	case len(e.topologies) > 0:
 		e.doubt = hasTopology
-	case !wasTried(wl) && !e.hasQuota() && (inexactNamespace || hasClaims(wl)):
+	case !isMeasured && known.mayDiffer(wl), e.mayBeStale && !isHead:
 		e.doubt = sizeUnknown
 	}
-	e.job.Inexact = e.doubt.exists()
+	e.job.Inexact = e.doubt.exists() || e.unknown.exists()
+	e.refusal = cmp.Or(whyUnmovable(wl), f.memory.whyUnmovable(wl))
+	if !isMeasured && !known.ignored.IsSuperset(uncoveredBy(q.flavors, wl)) {
+		e.refusal = cmp.Or(e.refusal, uncovered)
+	}
+	e.job.Movable = !e.refusal.exists() && !f.memory.isResting(wl, f.now)
+}
+
+// findMisfit sets why an entry would not be admitted even if nothing ran. If that can end without a person, no later start is firm.
+func (f *filler) findMisfit(q *queue, e *entry, wl *kueue.Workload) {
+	hasTopology := len(e.topologies) > 0
+	isHead := len(q.model.Waiting) == 0
+	switch {
+	case !f.written.Admits(q.written, e.job):
+		e.misfit = neverFits
+	case f.in.isOutOfRange(wl):
+		e.misfit = outOfRange
+	case needsUncovered(wl, q.flavors):
+		e.misfit = neverFits
+		e.mayBeStale = true
+	case isInvalid(wl), !hasTopology && hasNoFlavor(wl):
+		e.misfit = refused
+		e.mayBeStale = true
+	case hasTopology && f.memory.of(wl).hasNoDomain(f.in, e, isHead, f.now):
+		e.misfit = noDomain
+		e.mayBeStale = true
+		e.doubt = mayReturn
+	case f.current.Admits(q.model, e.job):
+	case q.sharesStock: // it gets a larger share when enough machines are free, so it has to keep its reservation
+		e.unknown = aboveShare
+	default:
+		e.misfit = aboveStock
+		e.doubt = mayReturn
+	}
 }
 
 func (q *queue) handover() time.Duration {

@@ -22,7 +22,7 @@ const (
 	rewritesPerEnd = 4
 )
 
-// memory has what outlasts a pass. A restart loses it, which only repeats a failed move, or delays an undo by the patience.
+// memory has what outlasts a pass. A restart loses it, which repeats a failed move or the wait for an empty topology, or delays an undo.
 type memory struct {
 	queues    map[types.UID]*queueMemory
 	workloads map[types.UID]*workloadMemory
@@ -41,7 +41,9 @@ type queueMemory struct {
 
 type workloadMemory struct {
 	// Each time is since when the passes have found the workload so; zero if the last one has not.
-	movedSince, dueSince, brokenSince time.Time
+	movedSince, dueSince, brokenSince, aloneSince time.Time
+	// tooFewNodes is the number of nodes on which Kueue has found no room for it although they were empty; nil if that has not happened.
+	tooFewNodes *int
 	// failedAt is when its last move was given up. refused is true if Kueue had tried it by then.
 	failedAt time.Time
 	refused  bool

@@ -27,6 +27,11 @@ type objects struct {
 	flavors     map[string]*kueue.ResourceFlavor
 	workloads   []kueue.Workload
 	checks      map[kueue.AdmissionCheckReference]checkKind
+	// limitRanges are by namespace, and overheads by the name of the RuntimeClass.
+	limitRanges map[string][]corev1.LimitRange
+	overheads   map[string]corev1.ResourceList
+	// nodes counts the Ready nodes of each flavor that has a topology.
+	nodes map[string]int
 }
 
 // checkKind says how long an AdmissionCheck may keep a workload with quota from starting.
@@ -92,8 +97,8 @@ func readCohorts(in *objects) []*cohort {
 	}
 	for _, q := range all {
 		sharesFlavor := func(other *queue) bool { return other.cohort != q.cohort && q.sharesFlavorWith(other) }
-		if q.isAnnotated() && q.cohort.lowered && slices.ContainsFunc(all, sharesFlavor) {
-			q.sharesStock = true
+		q.sharesStock = q.isAnnotated() && q.cohort.lowered && slices.ContainsFunc(all, sharesFlavor)
+		if q.sharesStock || shares.Concerned(q.object) {
 			q.doubt = cmp.Or(q.doubt, sharedStock)
 		}
 	}
@@ -141,10 +146,12 @@ func (f *forest) addQueue(object *kueue.ClusterQueue, in *objects) *queue {
 		flavors: flavors.Queue{Groups: written.Spec.ResourceGroups, Flavors: in.flavors, Borrows: object.Spec.CohortName != ""},
 	}
 	q.readPolicies()
-	q.readChecks(in.checks)
-	q.unordered = whyUnordered(object)
-	if parent.inCycle {
+	q.readRefusal(in.checks)
+	switch {
+	case parent.inCycle:
 		q.unordered = cohortCycle
+	case isStopped(object.Spec.StopPolicy) || apimeta.IsStatusConditionFalse(object.Status.Conditions, kueue.ClusterQueueActive):
+		q.unordered = queueInactive
 	}
 	c := q.cohort
 	c.queues = append(c.queues, q)
@@ -177,42 +184,31 @@ func (q *queue) readPolicies() {
 	default:
 		q.model.Reclaim = quotaplan.ReclaimLowerPriority
 	}
-	if policies.WithinClusterQueue == kueue.PreemptionPolicyLowerOrNewerEqualPriority {
-		q.refusal = preemptsEqual
-	}
 	if f := spec.FlavorFungibility; f != nil {
 		q.model.PreemptsFirst = f.WhenCanPreempt == kueue.MayStopSearch || ptr.Deref(f.Preference, "") == kueue.PreemptionOverBorrowing
 	}
 }
 
-func (q *queue) readChecks(kinds map[kueue.AdmissionCheckReference]checkKind) {
-	for _, rule := range q.checks() {
-		switch kinds[rule.Name] {
-		case foreignCheck:
-			q.doubt = otherCheck(string(rule.Name))
-			q.refusal = q.doubt
-		case provisionCheck:
-			q.doubt = cmp.Or(q.doubt, launchesFirst)
-		case hintCheck:
-		}
+// readRefusal sets what the policies and the checks of the queue rule out.
+func (q *queue) readRefusal(kinds map[kueue.AdmissionCheckReference]checkKind) {
+	refusal := waiting.RefusalOf(q.object, func(name kueue.AdmissionCheckReference) bool { return kinds[name] != foreignCheck })
+	q.refusal = reason{name: refusal.Reason, text: refusal.Text}
+	provisions := func(rule kueue.AdmissionCheckStrategyRule) bool { return kinds[rule.Name] == provisionCheck }
+	switch {
+	case refusal.Unordered:
+		q.unordered = q.refusal
+	case refusal.Reason == waiting.ReasonOtherCheck:
+		q.doubt = q.refusal
+	case slices.ContainsFunc(q.checks(), provisions):
+		q.doubt = launchesFirst
 	}
 }
+
+// isActive reports whether Kueue admits workloads in the queue.
+func (q *queue) isActive() bool { return q.unordered != queueInactive && q.unordered != cohortCycle }
 
 func (q *queue) checks() []kueue.AdmissionCheckStrategyRule {
 	return ptr.Deref(q.object.Spec.AdmissionChecksStrategy, kueue.AdmissionChecksStrategy{}).AdmissionChecks
-}
-
-func whyUnordered(object *kueue.ClusterQueue) reason {
-	scope := object.Spec.AdmissionScope
-	switch {
-	case scope != nil && scope.AdmissionMode == kueue.UsageBasedAdmissionFairSharing:
-		return sortedByUsage
-	case object.Spec.ConcurrentAdmissionPolicy != nil:
-		return concurrentAdmission
-	case isStopped(object.Spec.StopPolicy) || apimeta.IsStatusConditionFalse(object.Status.Conditions, kueue.ClusterQueueActive):
-		return queueInactive
-	}
-	return reason{}
 }
 
 func isStopped(policy *kueue.StopPolicy) bool { return ptr.Deref(policy, kueue.None) != kueue.None }

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 
@@ -37,10 +37,10 @@ func conditionOf(wl *kueue.Workload, condition string) metav1.Condition {
 	return ptr.Deref(apimeta.FindStatusCondition(wl.Status.Conditions, condition), metav1.Condition{})
 }
 
-// isOut reports whether a workload without quota is in no queue, and returns only if a person acts or the fleet changes.
+// isOut reports whether a workload without quota is in no queue, and returns only if a person acts.
 func isOut(wl *kueue.Workload) bool {
 	quota := conditionOf(wl, kueue.WorkloadQuotaReserved)
-	return workloads.IsStopped(wl) || workloads.IsDormant(wl) || wl.DeletionTimestamp != nil || quota.Reason == kueue.WorkloadOnHold ||
+	return workloads.IsStopped(wl) || wl.DeletionTimestamp != nil || quota.Reason == kueue.WorkloadOnHold ||
 		strings.Contains(quota.Message, "match ClusterQueue selector")
 }
 
@@ -79,7 +79,7 @@ func endOf(wl *kueue.Workload, now time.Time) time.Duration {
 	}
 	end := workloads.End(wl, admitted)
 	if is(wl, kueue.WorkloadEvicted) && !waiting.IsMoved(wl) {
-		end = since(wl, kueue.WorkloadEvicted)
+		end = since(wl, kueue.WorkloadEvicted).Add(workloads.Grace(wl))
 	}
 	if end.Equal(timeline.Never) || now.Sub(end) > workloads.Overdue {
 		return quotaplan.Never
@@ -102,9 +102,9 @@ func partsOf(wl *kueue.Workload, q flavors.Queue) (parts []quotaplan.Part) {
 	if list, restricted := wl.Annotations[flavors.AnnotationAllowed]; restricted {
 		allowed = flavors.Parse(list)
 	}
-	for _, sets := range groupsOf(wl) {
+	for _, group := range groupsOf(wl) {
 		some := *wl
-		some.Spec.PodSets = sets
+		some.Spec.PodSets = group
 		choices, excluded := flavors.Choices(&some, q, allowed)
 		var part quotaplan.Part
 		for _, choice := range choices {
@@ -143,36 +143,21 @@ func amountsOf(amounts shares.Amounts) quotaplan.Amounts {
 	return out
 }
 
-// needsUncovered reports whether Kueue has refused a workload for a resource that the queue still has no quota for. Only Kueue knows which
-// resources its configuration ignores.
-func needsUncovered(wl *kueue.Workload, q flavors.Queue) bool {
-	message := conditionOf(wl, kueue.WorkloadQuotaReserved).Message
-	isCovered := func(name corev1.ResourceName) bool {
-		return slices.ContainsFunc(q.Groups, func(g kueue.ResourceGroup) bool { return slices.Contains(g.CoveredResources, name) })
-	}
-	for _, request := range wl.Status.ResourceRequests {
-		for name := range request.Resources {
-			if !isCovered(name) && strings.Contains(message, string(name)+" unavailable") {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 func hasClaims(wl *kueue.Workload) bool {
 	return slices.ContainsFunc(wl.Spec.PodSets, func(set kueue.PodSet) bool { return len(set.Template.Spec.ResourceClaims) > 0 })
 }
 
-func mayUseTopology(parts []quotaplan.Part, q flavors.Queue) bool {
+// topologyFlavors returns the flavors with a topology that a workload may get.
+func topologyFlavors(parts []quotaplan.Part, q flavors.Queue) sets.Set[string] {
+	names := sets.New[string]()
 	for _, option := range slices.Concat(parts...) {
 		for cell := range option.All {
 			if q.Flavors[cell.Flavor].Spec.TopologyName != nil {
-				return true
+				names.Insert(cell.Flavor)
 			}
 		}
 	}
-	return false
+	return names
 }
 
 // whyUnmovable returns why a workload is never moved. The condition Evicted has a meaning for elastic jobs and for MultiKueue.

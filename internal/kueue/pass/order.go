@@ -154,9 +154,10 @@ func (c *cluster) strictQueue(name string) string {
 	return ""
 }
 
-// forbidsBackfill reports whether a workload neither lends nor borrows collected nodes, as its queue is StrictFIFO and asks for no backfill.
+// forbidsBackfill reports whether a workload neither lends nor borrows collected nodes, as its queue is StrictFIFO and has no backfill.
 func (c *cluster) forbidsBackfill(w *assess.Workload) bool {
-	return w.StrictQueue != "" && !waiting.HasBackfill(c.queues[w.StrictQueue])
+	isOwn := func(check kueue.AdmissionCheckReference) bool { return c.check(string(check)) != nil }
+	return w.StrictQueue != "" && !waiting.IsBackfilled(c.queues[w.StrictQueue], isOwn)
 }
 
 // blockQueue closes the nodes that a workload of a StrictFIFO queue waits for to the later workloads of that queue, and reports whether it has.

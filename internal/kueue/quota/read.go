@@ -67,13 +67,13 @@ func (f *follower) read(ctx context.Context, objects []client.Object) (*input, e
 	if err != nil {
 		return nil, err
 	}
-	configs, err := f.readChecks(ctx)
+	configs, own, err := f.readChecks(ctx)
 	if err != nil {
 		return nil, err
 	}
 	in := &input{
 		Input: shares.Input{
-			Flavors: map[string]*kueue.ResourceFlavor{}, LocalQueues: map[types.NamespacedName]kueue.ClusterQueueReference{},
+			Flavors: map[string]*kueue.ResourceFlavor{}, LocalQueues: map[types.NamespacedName]kueue.ClusterQueueReference{}, OwnChecks: own,
 		},
 		fleet:  shares.Fleet{Cluster: cluster, Priority: math.MinInt32, Classes: map[string]shares.DeviceClasses{}},
 		cached: map[*shares.Holder]client.Object{},
@@ -147,12 +147,15 @@ func (in *input) addHolder(object client.Object, configs map[kueue.AdmissionChec
 }
 
 // readChecks returns the configurations of the checks for capacity. One that makes ProvisioningRequests has the defaults.
-func (f *follower) readChecks(ctx context.Context) (map[kueue.AdmissionCheckReference]fleetv1alpha1.CapacityCheckConfigSpec, error) {
+func (f *follower) readChecks(ctx context.Context) (
+	configs map[kueue.AdmissionCheckReference]fleetv1alpha1.CapacityCheckConfigSpec, own map[kueue.AdmissionCheckReference]bool, err error,
+) {
 	var all kueue.AdmissionCheckList
 	if err := booking.List(ctx, f.client, []client.ObjectList{&all}); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	configs := map[kueue.AdmissionCheckReference]fleetv1alpha1.CapacityCheckConfigSpec{}
+	own = map[kueue.AdmissionCheckReference]bool{}
+	configs = map[kueue.AdmissionCheckReference]fleetv1alpha1.CapacityCheckConfigSpec{}
 	for i := range all.Items {
 		switch object := &all.Items[i]; object.Spec.ControllerName {
 		case kueue.ProvisioningRequestControllerName:
@@ -160,10 +163,11 @@ func (f *follower) readChecks(ctx context.Context) (map[kueue.AdmissionCheckRefe
 		case checks.ControllerName:
 			check, err := checks.Read(ctx, f.client, object)
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 			configs[kueue.AdmissionCheckReference(object.Name)] = check.Config
+			own[kueue.AdmissionCheckReference(object.Name)] = true
 		}
 	}
-	return configs, nil
+	return configs, own, nil
 }

@@ -63,7 +63,9 @@ type Queue struct {
 	Reclaim       Reclaim
 	// PreemptsFirst is true if Kueue may preempt in one flavor although another has room.
 	PreemptsFirst bool
-	Running       []Running
+	// WaitsUnordered is true if workloads wait that are not in Waiting, as their order is unknown.
+	WaitsUnordered bool
+	Running        []Running
 	// Waiting is in Kueue's order, with moved workloads at their own places.
 	Waiting []*Job
 }
@@ -74,6 +76,8 @@ type Running struct {
 	Priority int32
 	// End is when it has released its quota at the latest.
 	End time.Duration
+	// Stops is how long it keeps its quota after a preemption.
+	Stops time.Duration
 }
 
 // Job is a workload that waits for quota.
@@ -85,6 +89,8 @@ type Job struct {
 	Parts []Part
 	// Lasts is how long it holds its quota at most.
 	Lasts time.Duration
+	// Stops is how long it keeps its quota after a preemption.
+	Stops time.Duration
 	// Movable is true if it may move to the front, and Moved if it is there already.
 	Movable, Moved bool
 	// Inexact is true if free quota does not prove that Kueue admits it, or if it may take more than its options say.

@@ -1,6 +1,10 @@
 package quotaplan
 
-import "slices"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // This file finds the starts that hold whatever other queues do, and however early workloads end.
 //
@@ -13,6 +17,10 @@ type guarantee struct {
 	quotas map[Cell]Quota
 	// reclaimed has the cells in which they preempt its workloads if it borrows.
 	reclaimed map[Cell]bool
+	// victimsStop is how long their workloads keep its quota after it has preempted them.
+	victimsStop time.Duration
+	// maySkip is true if its head may fit by borrowing, so that Kueue preempts nothing, and be skipped for the head of another queue.
+	maySkip bool
 }
 
 // firmStarts returns the firm starts of a StrictFIFO queue. They are those of its first workloads.
@@ -20,6 +28,7 @@ func (q *Queue) firmStarts(g guarantee) starts {
 	alone := q.alone(g.quotas)
 	safe := q.planned()[:q.beforeReclaim(g)]
 	alone.lines[0].waiting = safe
+	alone.victimsStop = g.victimsStop
 	waits, _ := alone.run()
 	if len(safe) == 0 || !q.preemptsFor(q.Waiting[0]) {
 		return waits
@@ -29,9 +38,17 @@ func (q *Queue) firmStarts(g guarantee) starts {
 	alone.lines[0].waiting = slices.DeleteFunc(slices.Clone(safe), func(job *Job) bool { return job.Priority < top })
 	preempts, _ := alone.run()
 	for job, at := range preempts {
-		if at < waits.of(job) {
-			return preempts // its victims return to the queue, before the lower priorities that wait
+		if at >= waits.of(job) {
+			continue
 		}
+		// Its victims return to the queue, before the lower priorities that wait.
+		if g.maySkip {
+			maps.DeleteFunc(waits, func(job *Job, _ time.Duration) bool { return job.Priority < top })
+			return waits
+		}
+		alone.victimsStop = max(g.victimsStop, q.longestStopBelow(top))
+		withStops, _ := alone.run()
+		return withStops
 	}
 	return waits
 }
@@ -66,11 +83,21 @@ func (c *Cohort) guaranteeOf(q *Queue) guarantee {
 	for cell, quota := range q.Quotas {
 		borrowsIt := func(other *Queue) bool { return other != q && other.mayBorrow(cell) }
 		switch {
-		case q.Reclaim == ReclaimAny || !slices.ContainsFunc(c.Queues, borrowsIt):
+		case !slices.ContainsFunc(c.Queues, borrowsIt):
 			g.quotas[cell] = Quota{Nominal: quota.Nominal}
+		case c.mayOverbook(q, cell):
+		case q.Reclaim == ReclaimAny:
+			g.quotas[cell] = Quota{Nominal: quota.Nominal}
+			for _, other := range c.Queues {
+				if borrowsIt(other) {
+					g.victimsStop = max(g.victimsStop, other.longestStop())
+				}
+			}
 		case quota.Lending != nil:
 			g.quotas[cell] = Quota{Nominal: max(quota.Nominal-*quota.Lending, 0)}
 		}
+		reservesIt := func(other *Queue) bool { return other != q && other.reserves(cell) }
+		g.maySkip = g.maySkip || (q.mayBorrow(cell) && slices.ContainsFunc(c.Queues, reservesIt))
 		reclaimsIt := func(other *Queue) bool {
 			_, usesIt := other.Quotas[cell]
 			return other != q && usesIt && other.Reclaim != ReclaimNever
@@ -80,6 +107,38 @@ func (c *Cohort) guaranteeOf(q *Queue) guarantee {
 		}
 	}
 	return g
+}
+
+// mayOverbook reports whether Kueue may reserve the queue's unused quota for the head of a second queue, whose own quota a third one has
+// borrowed. The queue's head then fits, so Kueue preempts nothing for it, and yet skips it.
+func (c *Cohort) mayOverbook(q *Queue, cell Cell) bool {
+	return slices.ContainsFunc(c.Queues, func(second *Queue) bool {
+		borrowsIt := func(third *Queue) bool { return third != q && third != second && third.mayBorrow(cell) }
+		return second != q && second.reserves(cell) && slices.ContainsFunc(c.Queues, borrowsIt)
+	})
+}
+
+// longestStop returns the longest time for which a running or waiting workload would keep its quota after a preemption.
+func (q *Queue) longestStop() (longest time.Duration) {
+	for _, r := range q.Running {
+		longest = max(longest, min(r.Stops, r.End))
+	}
+	for _, job := range q.Waiting {
+		longest = max(longest, job.Stops)
+	}
+	return longest
+}
+
+// longestStopBelow is longestStop for the running workloads below a priority.
+func (q *Queue) longestStopBelow(priority int32) time.Duration {
+	victims := Queue{Running: slices.DeleteFunc(slices.Clone(q.Running), func(r Running) bool { return r.Priority >= priority })}
+	return victims.longestStop()
+}
+
+// reserves reports whether Kueue may reserve quota in the cell for the queue's head.
+func (q *Queue) reserves(cell Cell) bool {
+	_, usesIt := q.Quotas[cell]
+	return usesIt && q.hasReservation()
 }
 
 func (q *Queue) mayBorrow(cell Cell) bool {

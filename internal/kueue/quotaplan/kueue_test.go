@@ -46,6 +46,10 @@ type fakeKueue struct {
 	cohorts     []*member
 	workloads   []*workload
 	preemptions int
+	// reserved is the quota that the present cycle keeps for the blocked head of each queue.
+	reserved map[*member]amounts
+	// skipped are the heads that have lost their flavors to a reservation. They go on to flavors in which they need not borrow.
+	skipped map[*workload]bool
 	// onPreempt is told of each victim.
 	onPreempt func(by, victim *workload)
 }
@@ -92,6 +96,7 @@ func (k *fakeKueue) balance(m *member, c cell, taker *member, more int64) (offer
 	for _, w := range k.running(m) {
 		uses += w.uses[c]
 	}
+	uses += k.reserved[m][c]
 	if m == taker {
 		uses += more
 	}
@@ -153,34 +158,88 @@ func sum(a, b amounts) amounts {
 	return out
 }
 
-// schedule admits workloads until none fits.
+// schedule runs cycles until none admits a workload.
 func (k *fakeKueue) schedule() {
-	for admitted := true; admitted; {
-		admitted = false
-		for _, q := range k.queues {
-			line := k.waiting(q)
-			for _, w := range line {
-				if w.moved && w.priority == line[0].priority {
-					line = []*workload{w}
-					break
-				}
-			}
-			if q.queue.Strict {
-				line = line[:min(len(line), 1)]
-			}
-			admitted = slices.ContainsFunc(line, k.admit) || admitted
-		}
+	k.skipped = map[*workload]bool{}
+	for k.cycle() {
 	}
 }
 
-func (k *fakeKueue) admit(w *workload) bool {
-	uses := assign(w, k.hasRoom)
-	if uses == nil {
-		uses = k.preempt(w)
+// head is a workload at the front of its queue, with the flavors that it is given at the start of a cycle.
+type head struct {
+	*workload
+	needs         amounts
+	fits, borrows bool
+}
+
+// heads returns the workloads that a cycle tries, in its order. For BestEffortFIFO these are all, as each becomes the head in turn.
+func (k *fakeKueue) heads() (all []head) {
+	for _, q := range k.queues {
+		line := k.waiting(q)
+		if i := slices.IndexFunc(line, func(w *workload) bool { return w.moved && w.priority == line[0].priority }); i >= 0 {
+			line = line[i : i+1]
+		}
+		if q.queue.Strict {
+			line = line[:min(len(line), 1)]
+		}
+		for _, w := range line {
+			h := head{workload: w, needs: assign(w, k.hasRoom)}
+			if own := assign(w, k.isWithinNominal); own != nil && k.skipped[w] {
+				h.needs = own
+			}
+			if h.needs == nil {
+				h.needs = assign(w, k.mayGetByPreemption)
+			}
+			h.fits = h.needs != nil && k.hasRoom(q, h.needs)
+			h.borrows = !k.isWithinNominal(q, h.needs)
+			all = append(all, h)
+		}
 	}
-	if uses == nil {
-		return false
+	number := map[bool]int{true: 1}
+	slices.SortStableFunc(all, func(a, b head) int {
+		return cmp.Or(number[a.borrows]-number[b.borrows], cmp.Compare(b.priority, a.priority), number[b.moved]-number[a.moved], a.id-b.id)
+	})
+	return all
+}
+
+func (k *fakeKueue) mayGetByPreemption(q *member, need amounts) bool {
+	for c, amount := range need {
+		if amount > q.holder.Quotas[c].Nominal && !k.hasRoom(q, amounts{c: amount}) {
+			return false
+		}
 	}
+	return true
+}
+
+// cycle admits or skips at most one workload, and reports whether it has.
+// A blocked head of a StrictFIFO queue keeps its quota from the later heads, unless it can reclaim that.
+func (k *fakeKueue) cycle() bool {
+	reserved := map[*member]amounts{}
+	for _, h := range k.heads() {
+		uses := h.needs
+		if !h.fits {
+			uses = k.preempt(h.workload)
+		}
+		if policies := h.queue.queue; uses == nil && policies.Strict && policies.Reclaim != quotaplan.ReclaimAny {
+			reserved[h.queue] = h.needs
+		}
+		k.reserved = reserved
+		isSkipped := h.fits && !k.hasRoom(h.queue, uses)
+		k.reserved = nil
+		if isSkipped && !k.skipped[h.workload] {
+			k.skipped[h.workload] = true
+			return true
+		}
+		if uses != nil && !isSkipped {
+			k.admit(h.workload, uses)
+			clear(k.skipped)
+			return true
+		}
+	}
+	return false
+}
+
+func (k *fakeKueue) admit(w *workload, uses amounts) {
 	w.uses = uses
 	w.admitted = k.now
 	w.moved = false
@@ -188,7 +247,6 @@ func (k *fakeKueue) admit(w *workload) bool {
 		w.started = true
 		w.firstStart = k.now
 	}
-	return true
 }
 
 // preempt evicts the fewest workloads with which one fits within its nominal quota. It takes the oldest first, which harms most.

@@ -64,7 +64,10 @@ func (m *mover) moves() (jobs []*Job) {
 			continue
 		}
 		c.uses = m.mayTake(c)
-		if m.crowdsOut(c) || m.mayPreempt(c) || c.job.Lasts > m.deadline(c) || m.delaysAny(c) {
+		if m.isSkipped(c) || m.crowdsOut(c) || m.mayPreempt(c) {
+			continue
+		}
+		if m.borrowsFromUnordered(c) || c.job.Lasts > m.deadline(c) || m.delaysAny(c) {
 			continue
 		}
 		m.now.take(&c.queue.Holder, c.uses)
@@ -120,7 +123,7 @@ func (m *mover) crowdsOut(c move) bool {
 	return slices.ContainsFunc(m.chosen, func(other move) bool {
 		m.now.release(&other.queue.Holder, other.uses)
 		defer m.now.take(&other.queue.Holder, other.uses)
-		return !m.fitsNow(other)
+		return !m.fitsNow(other) || m.isSkipped(other)
 	})
 }
 
@@ -257,7 +260,7 @@ func withMoves(q *Queue, moves []move) []Running {
 	running := slices.Clone(q.Running)
 	for _, c := range moves {
 		if c.queue == q {
-			running = append(running, Running{Uses: c.uses, Priority: c.job.Priority, End: c.job.Lasts})
+			running = append(running, Running{Uses: c.uses, Priority: c.job.Priority, End: c.job.Lasts, Stops: c.job.Stops})
 		}
 	}
 	return running
@@ -272,8 +275,9 @@ func (m *mover) protected(c move, lines []line) (known, unknown []*Job) {
 		for _, job := range l.waiting {
 			isEarlier := job.Rank < c.job.Rank
 			lends := borrows && !isOwn
+			fitsNow := !isOwn && m.expected.of(job) == 0 // it might preempt if it lost that quota
 			switch hasStart := m.expected.of(job) < Never; {
-			case hasStart && (isEarlier || lends):
+			case hasStart && (isEarlier || lends || fitsNow):
 				known = append(known, job)
 			case lends || (isEarlier && isOwn):
 				unknown = append(unknown, job)

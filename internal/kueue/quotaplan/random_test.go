@@ -112,7 +112,7 @@ func play(t *testing.T, k *fakeKueue) (o outcome) {
 		}
 		k.schedule()
 		for w, by := range promised {
-			if w.uses != nil {
+			if w.uses != nil || (w.ended && w.admitted <= by) {
 				o.firmStarts++
 				delete(promised, w)
 			} else if k.now >= by {

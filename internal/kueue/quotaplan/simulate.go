@@ -17,6 +17,8 @@ type scenario struct {
 	notBefore starts
 	// limitless is how long a workload without a time limit lasts.
 	limitless time.Duration
+	// victimsStop lies between the moment at which a workload fits and its start. No other workload starts meanwhile.
+	victimsStop time.Duration
 }
 
 // line is a queue in a scenario.
@@ -51,8 +53,10 @@ type release struct {
 // simulation is the state of a scenario at one moment.
 type simulation struct {
 	scenario
-	now   time.Duration
-	usage usage
+	now time.Duration
+	// lastStart is the start of the workload that was admitted last.
+	lastStart time.Duration
+	usage     usage
 	// releases are sorted by time.
 	releases []release
 	starts   starts
@@ -117,6 +121,9 @@ type nominee struct {
 
 // admitNext admits one workload, and reports whether one fits. As in Kueue, a workload within its nominal quota comes before one that borrows.
 func (s *simulation) admitNext() bool {
+	if s.now < s.lastStart {
+		return false
+	}
 	var best *nominee
 	for i := range s.lines {
 		if n := s.nominate(&s.lines[i]); n != nil && (best == nil || n.precedes(best)) {
@@ -127,12 +134,19 @@ func (s *simulation) admitNext() bool {
 		return false
 	}
 	best.line.waiting = slices.DeleteFunc(best.line.waiting, func(job *Job) bool { return job == best.job })
-	s.starts[best.job] = s.now
+	s.lastStart = after(s.now, s.victimsStop)
+	s.starts[best.job] = s.lastStart
 	s.usage.take(best.line.holder, best.amounts)
-	end := release{at: after(s.now, s.limited(best.job.Lasts)), holder: best.line.holder, amounts: best.amounts}
+	s.add(release{at: after(s.lastStart, s.limited(best.job.Lasts)), holder: best.line.holder, amounts: best.amounts})
+	if s.lastStart > s.now {
+		s.add(release{at: s.lastStart})
+	}
+	return true
+}
+
+func (s *simulation) add(end release) {
 	i, _ := slices.BinarySearchFunc(s.releases, end.at, func(r release, at time.Duration) int { return cmp.Compare(r.at, at) })
 	s.releases = slices.Insert(s.releases, i, end)
-	return true
 }
 
 func (s *simulation) nominate(l *line) *nominee {

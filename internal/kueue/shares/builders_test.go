@@ -86,6 +86,12 @@ func preempts(h *Holder) {
 }
 func reclaims(h *Holder) { h.queue().Preemption.ReclaimWithinCohort = kueue.PreemptionPolicyAny }
 
+func backfills(h *Holder) { h.Object.GetAnnotations()["fleet.lucy.sh/backfill"] = "true" }
+
+func sortsByUsage(h *Holder) {
+	h.queue().AdmissionScope = &kueue.AdmissionScope{AdmissionMode: kueue.UsageBasedAdmissionFairSharing}
+}
+
 // fallsBack adds a flavor whose supply is unknown.
 func fallsBack(h *Holder) {
 	cloud := groups(512)[0].Flavors[0]

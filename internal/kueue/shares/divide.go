@@ -19,6 +19,8 @@ type Input struct {
 	LocalQueues map[types.NamespacedName]kueue.ClusterQueueReference
 	Workloads   []*kueue.Workload
 	Priorities  podsets.Priorities
+	// OwnChecks has Drover's AdmissionChecks.
+	OwnChecks map[kueue.AdmissionCheckReference]bool
 	// Supply is the most that Kueue's workloads can have. Other cells are not lowered.
 	Supply Amounts
 }

@@ -123,6 +123,12 @@ func TestTheQuotaForAQueuedWorkload(t *testing.T) {
 		"one that is too large reaches the check in a StrictFIFO queue": {
 			supply: 4, holders: holders{queue("a", 64, strict)}, jobs: jobs{job("large", "a", 8)}, want: "12",
 		},
+		"with backfill it is set aside instead": {
+			supply: 4, holders: holders{queue("a", 64, strict, backfills)}, jobs: jobs{job("large", "a", 8)}, want: "4",
+		},
+		"but not if the backfill is refused": {
+			supply: 4, holders: holders{queue("a", 64, strict, backfills, sortsByUsage)}, jobs: jobs{job("large", "a", 8)}, want: "12",
+		},
 		"Kueue preempts for it only within the nominal quota": {
 			supply: 6, holders: holders{queue("a", 4, all, preempts), queue("b", 4, all)},
 			jobs: jobs{job("low", "a", 4, runs), job("r", "b", 2, runs), job("high", "a", 4, urgent)}, want: "3 3",

@@ -48,7 +48,7 @@ func (d *division) raise() map[*claim]bool {
 // no share moves between trees.
 func (d *division) stepsAside(c *claim) bool {
 	queue, is := c.queue.Object.(*kueue.ClusterQueue)
-	if !is || !waiting.HasBackfill(queue) || c.state != queued {
+	if !is || !waiting.IsBackfilled(queue, d.isOwnCheck) || c.state != queued {
 		return false
 	}
 	for cell := range c.queue.written {
@@ -59,6 +59,8 @@ func (d *division) stepsAside(c *claim) bool {
 	}
 	return true
 }
+
+func (d *division) isOwnCheck(name kueue.AdmissionCheckReference) bool { return d.OwnChecks[name] }
 
 // refundOutrun adds the quota that outrun variants hold. Otherwise a job would count twice, and machines would stay idle.
 func (d *division) refundOutrun() {

@@ -55,6 +55,12 @@ func EndSetAside(wl *kueue.Workload, now time.Time) {
 	})
 }
 
+// Retry ends the set-aside, and removes the size that Kueue has computed. Kueue writes it again when it has tried the workload.
+func Retry(wl *kueue.Workload, now time.Time) {
+	EndSetAside(wl, now)
+	wl.Status.ResourceRequests = nil
+}
+
 // Released returns a copy of a workload without a move or a shown start, and that is not set aside.
 func Released(wl *kueue.Workload, now time.Time) *kueue.Workload {
 	after := wl.DeepCopy()

@@ -29,13 +29,18 @@ func End(wl *kueue.Workload, admitted time.Time) time.Time {
 	if c := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadAdmitted); c != nil && c.Status == metav1.ConditionTrue {
 		admitted = c.LastTransitionTime.Time
 	}
+	left := max(*wl.Spec.MaximumExecutionTimeSeconds-ptr.Deref(wl.Status.AccumulatedPastExecutionTimeSeconds, 0), 0)
+	return admitted.Add(time.Duration(left)*time.Second + Grace(wl))
+}
+
+// Grace returns how long the pods of a workload may take to stop.
+func Grace(wl *kueue.Workload) time.Duration {
 	var grace int64
 	for i := range wl.Spec.PodSets {
 		grace = max(grace, ptr.Deref(wl.Spec.PodSets[i].Template.Spec.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds))
 	}
-	left := max(*wl.Spec.MaximumExecutionTimeSeconds-ptr.Deref(wl.Status.AccumulatedPastExecutionTimeSeconds, 0), 0)
 	const year = 365 * 24 * 60 * 60 // a longer grace period would overflow
-	return admitted.Add(time.Duration(int64(left)+min(grace, year)) * time.Second)
+	return time.Duration(min(grace, year)) * time.Second
 }
 
 // Ends knows when pods are gone at the latest.

@@ -7,6 +7,7 @@ rules:
 - apiGroups:
   - ""
   resources:
+  - limitranges
   - nodes
   - persistentvolumeclaims
   - persistentvolumes
