@@ -263,3 +263,13 @@ func TestNothingIsEvictedWhileAMachineReturnsToTheStock(t *testing.T) {
 	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.Terminating = new(int32(0)) })
 	expect("when another cluster has got the machine", 1)
 }
+
+func TestAPreemptorKeepsItsIdleNodeBeforeItEvicts(t *testing.T) {
+	runners := []runner{{"1", "q", 1, 8, 0}, {"3", "q", 3, 8, 200}}
+	l := withRunners(t, 0, runners, cohortQueue("q", 32, kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}))
+	l.submit(charged(prioritized(inOneRack("w", 2)), 8))
+	if got := l.evicted(runners); len(got) > 0 {
+		t.Errorf("%q are evicted at once", got)
+	}
+	l.is("w", workloads.ReasonPodsTerminating, 1, keepsQuota)
+}

@@ -83,30 +83,46 @@ func (c *cluster) promotePreemptors(inOrder []*waiter) {
 	slices.SortStableFunc(inOrder[:end], func(a, b *waiter) int { return podneeds.CompareBools(staysAhead(b), staysAhead(a)) })
 }
 
-// findVictims looks for workloads whose eviction gives this one room on Ready nodes. If there are some, it is to wait for that room.
+// findVictims looks for workloads whose eviction gives this one room on Ready nodes. If there are some, it is to wait for that room. It
+// keeps the idle part of it even before the eviction, as these nodes would be reclaimed.
+//
 // A pass evicts for one workload only, so that no allowance of a queue is spent twice. The evictions trigger the next pass.
 func (t *turn) findVictims() {
 	queue := string(t.object.Status.Admission.ClusterQueue)
-	if t.round.searches[queue] >= searchesPerQueue || !t.mayPreempt(t.round.cluster.queues[queue]) || t.expectsMachines() {
+	if t.round.searches[queue] >= searchesPerQueue || !t.mayPreempt(t.round.cluster.queues[queue]) {
 		t.history.blockedSince = time.Time{}
-		return
-	}
-	// The pods of Kueue's victims, the nodes and the counts have no order with the workload's quota.
-	t.history.blockedSince = cmp.Or(t.history.blockedSince, t.world.Now)
-	if certain := t.history.blockedSince.Add(inflight.Settle); t.world.Now.Before(certain) {
-		t.round.againAt(certain)
-		return
-	}
-	if t.round.hasVictims {
 		return
 	}
 	t.round.searches[queue]++
 	nodes := nodesOfPreemptor{turn: t}
-	t.victims = t.round.cluster.policies().PolicyFor(t.object).Choose(nodes)
-	if len(t.victims) > 0 {
-		t.round.hasVictims = true
-		t.got.Afterwards = nodes.without(t.victims)
+	found := t.round.cluster.policies().PolicyFor(t.object).Choose(nodes)
+	if len(found) == 0 {
+		t.history.blockedSince = time.Time{}
+		return
 	}
+	t.got.Afterwards = nodes.without(found)
+	if t.round.hasVictims || !t.isCertainlyBlocked() {
+		t.got.Afterwards.Text = t.w.Needs() + "it is about to preempt other workloads, unless a machine becomes free"
+		return
+	}
+	t.round.hasVictims = true
+	t.victims = found
+}
+
+// isCertainlyBlocked reports whether no capacity is about to appear. The pods of Kueue's victims, the nodes and the counts have no order with
+// the workload's quota, so they get time to catch up. A launch that has failed has given them that time.
+func (t *turn) isCertainlyBlocked() bool {
+	if t.expectsMachines() {
+		t.history.blockedSince = time.Time{}
+		return false
+	}
+	t.history.blockedSince = cmp.Or(t.history.blockedSince, t.world.Now)
+	certain := t.history.blockedSince.Add(inflight.Settle)
+	if t.got.Launch == assess.Declined || !t.world.Now.Before(certain) {
+		return true
+	}
+	t.round.againAt(certain)
+	return false
 }
 
 // mayPreempt reports whether only an eviction can help the workload, and nothing else would keep it from starting then.
