@@ -273,3 +273,30 @@ func TestAPreemptorKeepsItsIdleNodeBeforeItEvicts(t *testing.T) {
 	}
 	l.is("w", workloads.ReasonPodsTerminating, 1, keepsQuota)
 }
+
+func TestNewNodesAreLaunchedBeforeVictimsAreEvictedForTheRest(t *testing.T) {
+	runners := []runner{{"1", "q", 1, 8, 200}, {"2", "q", 2, 8, 200}, {"3", "q", 3, 8, 0}, {"4", "q", 4, 8, 0}}
+	for _, launches := range []bool{true, false} {
+		l := withRunners(t, 1, runners, cohortQueue("q", 64, kueue.ClusterQueuePreemption{WithinClusterQueue: kueue.PreemptionPolicyLowerPriority}))
+		l.submitAndSettle(charged(prioritized(reservedFor("w", 3, 0)), 8))
+		l.is("w", workloads.ReasonPodsTerminating, 1, keepsQuota)
+		if got := l.evicted(runners); len(got) > 0 {
+			t.Fatalf("%q are evicted before the launch", got)
+		}
+		var want []string
+		if launches {
+			l.ready(1)
+			l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.AvailableCount = 0 })
+			want = []string{"3", "4"}
+		}
+		for range 3 {
+			l.settle()
+		}
+		if got := l.evicted(runners); !slices.Equal(got, want) {
+			t.Errorf("with a launch: %t, %q are evicted; want %q", launches, got, want)
+		}
+		if !launches {
+			l.is("w", assess.ReasonCapacityShort, 0, keepsQuota)
+		}
+	}
+}

@@ -44,10 +44,8 @@ func afterOthers(w *Workload, world World) *Result {
 	return then
 }
 
-// AfterEvicting returns what a workload gets on Ready nodes when Drover has evicted the victims; nil if that is not enough. The stock does
-// not count: if a launch failed, they would have been evicted in vain.
+// AfterEvicting returns what a workload gets when Drover has evicted the victims; nil if that is not enough.
 func AfterEvicting(victims ledger.Victims, w *Workload, world World) *Result {
-	world.Hints = nil
 	world.Answers = nil
 	return awaitRoom(victims, w, world)
 }

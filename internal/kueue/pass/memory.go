@@ -80,6 +80,8 @@ type history struct {
 	// blockedSince is since when only an eviction could help it; zero: something else may. hasVictims: Drover has evicted others for it.
 	blockedSince time.Time
 	hasVictims   bool
+	// topUp is nil until it has begun one.
+	topUp *topUp
 
 	fit   collect.Fit
 	start collect.Start

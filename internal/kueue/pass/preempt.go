@@ -88,6 +88,7 @@ func (c *cluster) promotePreemptors(inOrder []*waiter) {
 //
 // A pass evicts for one workload only, so that no allowance of a queue is spent twice. The evictions trigger the next pass.
 func (t *turn) findVictims() {
+	t.followTopUp()
 	queue := string(t.object.Status.Admission.ClusterQueue)
 	if t.round.searches[queue] >= searchesPerQueue || !t.mayPreempt(t.round.cluster.queues[queue]) {
 		t.history.blockedSince = time.Time{}
@@ -95,9 +96,11 @@ func (t *turn) findVictims() {
 	}
 	t.round.searches[queue]++
 	nodes := nodesOfPreemptor{turn: t}
-	found := t.round.cluster.policies().PolicyFor(t.object).Choose(nodes)
+	policy := t.round.cluster.policies().PolicyFor(t.object)
+	found := policy.Choose(nodes)
 	if len(found) == 0 {
 		t.history.blockedSince = time.Time{}
+		t.awaitTopUp(policy)
 		return
 	}
 	t.got.Afterwards = nodes.without(found)
@@ -181,7 +184,11 @@ func (t *turn) evictVictims() {
 }
 
 // nodesOfPreemptor implements victims.Nodes.
-type nodesOfPreemptor struct{ turn *turn }
+type nodesOfPreemptor struct {
+	turn *turn
+	// withStock counts new nodes, too. No victim is evicted on that basis: a launch may fail.
+	withStock bool
+}
 
 var _ victims.Nodes = nodesOfPreemptor{}
 
@@ -190,7 +197,11 @@ func (n nodesOfPreemptor) without(evicted []*kueue.Workload) *assess.Result {
 	for _, wl := range evicted {
 		uids.Insert(wl.UID)
 	}
-	return assess.AfterEvicting(ledger.Victims{By: ledger.Drover, Workloads: &uids}, &n.turn.w, n.turn.world)
+	world := n.turn.world
+	if !n.withStock {
+		world.Hints = nil
+	}
+	return assess.AfterEvicting(ledger.Victims{By: ledger.Drover, Workloads: &uids}, &n.turn.w, world)
 }
 
 func (n nodesOfPreemptor) InTheWay(evicted []*kueue.Workload) (onItsNodes []*kueue.Workload, fits bool) {

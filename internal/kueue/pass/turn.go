@@ -5,6 +5,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/phase"
 )
 
@@ -24,6 +25,8 @@ type turn struct {
 	start     shownStart
 	// victims are evicted for it in this pass.
 	victims []*kueue.Workload
+	// topsUp: it waits for the nodes of its history's topUp.
+	topsUp bool
 }
 
 // assess finds what the workload can get.
@@ -90,7 +93,9 @@ func (t *turn) pursue() {
 		a.Text += "; it collects nodes as they become free"
 	}
 	t.foresee()
-	if t.keepsFreeNodes() {
+	if t.topsUp && t.phase == phase.Vacating {
+		t.round.wantSpare(t.item, []nodefit.PodSet{t.history.topUp.pods})
+	} else if t.keepsFreeNodes() {
 		t.keepFreeNodes()
 	}
 }

@@ -1,0 +1,99 @@
+package pass
+
+import (
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/kueue/assess"
+	"github.com/drover-sh/drover/internal/kueue/inflight"
+	"github.com/drover-sh/drover/internal/kueue/nodefit"
+	"github.com/drover-sh/drover/internal/kueue/podsets"
+	"github.com/drover-sh/drover/internal/kueue/victims"
+)
+
+// This file serves a preemptor that needs both the nodes of victims and new ones. The new nodes are launched first, so a launch that fails
+// has cost no eviction. Once they are Ready, findVictims finds that the victims are enough.
+
+// topUp has the spare requests for these new nodes. A workload tries one each time that it gets quota.
+type topUp struct {
+	pods nodefit.PodSet
+	// until is when it is given up, unless a node is on its way by then.
+	until time.Time
+}
+
+const topUpPatience = 2 * inflight.Settle
+
+func (u *topUp) lasts(now time.Time) bool { return u != nil && now.Before(u.until) }
+
+// followTopUp keeps a workload with a top-up from launching all of its nodes again, as the counts still suggest.
+func (t *turn) followTopUp() {
+	u := t.history.topUp
+	if !u.lasts(t.world.Now) {
+		return
+	}
+	if slices.ContainsFunc(t.round.cluster.Upcoming, func(n fleetv1alpha1.UpcomingNode) bool {
+		return n.Status.Phase != fleetv1alpha1.UpcomingNodeFailed && u.pods.Profile.MatchesLabels(n.Spec.Labels)
+	}) {
+		u.until = t.world.Now.Add(topUpPatience)
+	}
+	t.round.againAt(t.world.Now.Add(inflight.Settle))
+	if a := &t.got; a.Outlook == assess.LaunchFirst && a.Found < a.Wanted {
+		a.Outlook = assess.NoCapacity
+		a.Reason = assess.ReasonCapacityShort
+		a.Launch = assess.Declined
+		a.Nodes = nil
+		a.Afterwards = assess.AfterOthers(&t.w, a, t.world)
+	}
+}
+
+// awaitTopUp is called if no victims are enough alone. It begins a top-up if that could help, and lets the workload wait while it lasts.
+func (t *turn) awaitTopUp(policy *victims.Policy) {
+	if t.history.topUp == nil {
+		t.history.topUp = t.planTopUp(policy)
+	}
+	if !t.history.topUp.lasts(t.world.Now) {
+		return
+	}
+	t.round.againAt(t.world.Now.Add(inflight.Settle))
+	then := t.got
+	then.Nodes = nil
+	then.Reason = assess.ReasonPodsTerminating
+	then.Text = t.w.Needs() + "some of its nodes are launched first, and then it preempts other workloads for the rest"
+	t.got.Afterwards = &then
+	t.topsUp = true
+}
+
+// planTopUp returns nil unless victims and the stock together may be enough for a workload with one pod set.
+func (t *turn) planTopUp(policy *victims.Policy) *topUp {
+	concerned := t.w.Concerned()
+	if len(concerned) != 1 || !slices.ContainsFunc(t.got.Hints, func(h *assess.Hint) bool { return h.Count > 0 }) {
+		return nil
+	}
+	nodes := nodesOfPreemptor{turn: t, withStock: true}
+	found := policy.Choose(nodes)
+	if len(found) == 0 {
+		return nil
+	}
+	vacated := sets.New[string]()
+	for _, wl := range found {
+		for _, pod := range t.round.cluster.podsByWorkload()[wl.UID] {
+			vacated.Insert(pod.Spec.NodeName)
+		}
+	}
+	set := t.podSets()[0]
+	domain := labels.Set{}
+	for _, share := range nodefit.Shares(nodes.without(found).Room) {
+		if vacated.Has(share.Node.Name) {
+			set.Count -= share.Pods
+		}
+		if key := assess.TopologyKey(concerned); key != "" {
+			domain[key] = share.Node.Labels[key]
+		}
+	}
+	pods := nodefit.PodSet{Name: set.Name, Profile: podsets.Select(set.Profile, domain), Count: set.Count}
+	return &topUp{pods: pods, until: t.world.Now.Add(topUpPatience)}
+}
