@@ -69,7 +69,7 @@ func shortJobPassesGang(n *tenant) {
 	n.addJob("too-large", 5, limitedTo(time.Hour))
 	n.awaitStart("too-large", "it needs more than the stock")
 	n.addJob("gang", 4, limitedTo(time.Hour))
-	n.awaitStart("gang", "which is not firm, as the quota follows a stock")
+	n.awaitStart("gang", "which is not firm, as an earlier workload")
 	n.addJob("long", 1, limitedTo(2*time.Hour))
 	n.awaitStart("long", "it is expected to start at ")
 	n.addJob("short", 1, limitedTo(10*time.Minute))

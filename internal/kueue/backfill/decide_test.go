@@ -135,7 +135,10 @@ func TestAStartIsNotFirmIfTheQuotaDoesNotTellIt(t *testing.T) {
 		"EarlierWorkloadHeld": func(w *world) {
 			w.get("gang").Status.RequeueState = &kueue.RequeueState{RequeueAt: new(metav1.NewTime(w.now.Add(time.Minute)))}
 		},
-		"SharedStock": func(w *world) { w.queues[0].Annotations[shares.AnnotationFollows] = "true" },
+		"SharedStock": func(w *world) {
+			w.queues = append(w.queues, kueue.ClusterQueue{Spec: *w.spec()})
+			w.queues[0].Annotations[shares.AnnotationFollows] = "true"
+		},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			w := blockedWorld(t)
@@ -321,7 +324,7 @@ func TestAHeadThatCanNeverFitIsSetAside(t *testing.T) {
 		"lowered quota": {func(w *world) {
 			cell := shares.Cell{Flavor: "f", Resource: gpu}
 			w.queues[0] = *shares.Lower(&w.queues[0], map[shares.Cell]shares.Quota{cell: {Nominal: 3}}).(*kueue.ClusterQueue)
-		}, "SharedStock", "it is expected to start at 2030-01-01T01:00:02Z"},
+		}, "EarlierWorkloadHeld", "it is expected to start at 2030-01-01T01:00:02Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := blockedWorld(t)
@@ -434,5 +437,14 @@ func TestWith500WaitingWorkloadsEachEndCostsFewerThanTenWrites(t *testing.T) {
 				t.Error("want fewer than 10")
 			}
 		})
+	}
+}
+
+func TestAStartIsFirmInAQuotaThatFollowsTheStock(t *testing.T) {
+	w := blockedWorld(t)
+	w.queues[0].Annotations[shares.AnnotationFollows] = "true"
+	w.pass(0)
+	if start, _ := waiting.StartOf(w.get("gang")); !start.Firm {
+		t.Errorf("the gang is shown %q", start.Text)
 	}
 }

@@ -98,7 +98,7 @@ func readCohorts(in *objects) []*cohort {
 	for _, q := range all {
 		sharesFlavor := func(other *queue) bool { return other.cohort != q.cohort && q.sharesFlavorWith(other) }
 		q.sharesStock = q.isAnnotated() && q.cohort.lowered && slices.ContainsFunc(all, sharesFlavor)
-		if q.sharesStock || shares.Concerned(q.object) {
+		if q.sharesStock {
 			q.doubt = cmp.Or(q.doubt, sharedStock)
 		}
 	}

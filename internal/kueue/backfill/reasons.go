@@ -28,7 +28,7 @@ var movesFail = reason{name: "MovesNotAdmitted",
 var (
 	launchesFirst = reason{name: "LaunchesFirst", text: "the check launches nodes before each admission"}
 	waitsAtCheck  = reason{name: "CapacityShort", text: "workloads that have quota also wait for capacity"}
-	sharedStock   = reason{name: "SharedStock", text: "the quota follows a stock that other clusters or queues may take"}
+	sharedStock   = reason{name: "SharedStock", text: "the quota follows a stock that queues outside the cohort also use"}
 	mayReturn     = reason{name: "EarlierWorkloadHeld", text: "an earlier workload backs off, is gated or is set aside, and may return to its place"}
 	hasTopology   = reason{name: "Topology", text: "free quota does not prove that a topology has room"}
 	sizeUnknown   = reason{name: "SizeUnknown", text: "Kueue may charge more quota than the pods request"}
