@@ -139,6 +139,7 @@ func refusedAtStart(t *testing.T, f *fleet, name, config string, want []string) 
 	defer cancel()
 	args := append([]string{"--config=" + config}, f.args[name][1:]...)
 	cmd := exec.CommandContext(ctx, program(t, name), args...)
+	cmd.Env = append(os.Environ(), "POD_NAME="+name)
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
