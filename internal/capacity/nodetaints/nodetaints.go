@@ -1,4 +1,4 @@
-// Package nodetaints tells the taints that show a node's state from those that say whom the node is for.
+// Package nodetaints separates the taints that show a node's state from those that reserve a node for some pods.
 package nodetaints
 
 import (

@@ -28,7 +28,7 @@ type Check struct {
 	fixedNodes bool
 }
 
-// LimitToFixedNodes adapts the check to a cluster without Drover's autoscaler. Nobody would serve the requests of mode Provision there.
+// LimitToFixedNodes adapts the check to a cluster without Drover's autoscaler. No autoscaler would serve the requests of mode Provision there.
 func (k *Check) LimitToFixedNodes() {
 	k.fixedNodes = true
 	k.Config.Mode = fleetv1alpha1.CapacityCheckHint

@@ -8,7 +8,7 @@ import (
 )
 
 // AnnotationBackfill is "true" on a ClusterQueue whose workloads are shown a start before they have quota. In a StrictFIFO queue, Drover
-// also moves workloads to the front if they delay nobody.
+// also moves workloads to the front if they delay no earlier start.
 const AnnotationBackfill = "fleet.lucy.sh/backfill"
 
 // HasBackfill reports whether the queue has opted in with AnnotationBackfill.

@@ -68,7 +68,7 @@ func countEviction(status *kueue.WorkloadStatus, reason string) {
 	stats.Evictions[i].Count++
 }
 
-// evictedWithoutJob reports whether a workload that was never admitted is evicted, and nobody will release its quota. Kueue leaves that to
+// evictedWithoutJob reports whether a workload that was never admitted is evicted, and no controller will release its quota. Kueue leaves that to
 // the controller of the workload's job, and MultiKueue creates the job of a copy only after the admission.
 func evictedWithoutJob(wl *kueue.Workload) bool {
 	is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }

@@ -14,7 +14,7 @@ import (
 // preemptedText is followed by the UID of the preemptor. Its name would show one team the jobs of another.
 const preemptedText = "Drover has preempted it, as its nodes are needed by the Workload with the UID "
 
-// PreemptionMessage returns what a victim is told.
+// PreemptionMessage returns the message of a victim's conditions and Event.
 func PreemptionMessage(preemptor *kueue.Workload) string {
 	return preemptedText + string(preemptor.UID)
 }
