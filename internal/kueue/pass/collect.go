@@ -129,7 +129,7 @@ func (t *turn) backfill() assess.World {
 		return world
 	}
 	if slices.ContainsFunc(t.w.PodSets, func(set assess.PodSet) bool { return set.Spread != nil }) {
-		return world // a lent node is a copy, which does not show the pods in other domains
+		return world // a borrowed node is a copy, which does not show the pods in other domains
 	}
 	admitted := world.Now.Add(timeline.Admission)
 	end := workloads.End(t.object, admitted)

@@ -50,7 +50,7 @@ type fakeKueue struct {
 	reserved map[*member]amounts
 	// skipped are the heads that have lost their flavors to a reservation. They go on to flavors in which they need not borrow.
 	skipped map[*workload]bool
-	// onPreempt is told of each victim.
+	// onPreempt is called for each victim.
 	onPreempt func(by, victim *workload)
 }
 
