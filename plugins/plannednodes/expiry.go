@@ -1,16 +1,45 @@
 package plannednodes
 
-import "time"
+import (
+	"time"
+
+	"github.com/drover-sh/drover/internal/base/timeutil"
+)
 
 // maxExtension limits how long a plan can be extended while its pods are still running on other nodes. Such pods can take a long time to
 // arrive: a consolidation only evicts them when all of its new nodes are ready, and it drains only a few nodes at a time.
 const maxExtension = 30 * time.Minute
+
+const (
+	// stallAfter is how long without any attempt the scheduler counts as stalled. While an activated pod goes untried, a working
+	// scheduler tries the other waiting pods once in each releaseTimeout.
+	stallAfter = 2 * releaseTimeout
+	// maxStall limits how long a plan waits for a stalled scheduler.
+	maxStall = 10 * time.Minute
+)
+
+// noteAttempt records that the scheduler is working.
+func (t *planTracker) noteAttempt(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.resumedAt = t.stallEnd(now)
+	t.lastAttemptAt = now
+}
+
+// stallEnd returns when the last stall has ended, or now if it lasts.
+func (t *planTracker) stallEnd(now time.Time) time.Time {
+	if now.Sub(t.lastAttemptAt) > stallAfter {
+		return now
+	}
+	return t.resumedAt
+}
 
 // expirePlans ends the plans that have expired. It keeps an expired machine until its UpcomingNode is deleted, so that an update of the
 // UpcomingNode does not start the plan again.
 func (t *planTracker) expirePlans(now time.Time) {
 	for name, m := range t.machines {
 		t.extendPlan(m, now)
+		t.awaitAttempts(m, now)
 		if m.expiresAt.IsZero() || now.Before(m.expiresAt) {
 			continue
 		}
@@ -50,6 +79,23 @@ func (t *planTracker) extendPlan(m *machine, now time.Time) {
 		m.expiresAt = now.Add(t.reservationTime)
 	}
 	m.lastOpenPlaces = openPlaces
+}
+
+// awaitAttempts restarts the plan's timeout after a stall, if the scheduler has yet to try the planned pods on their node. So the time in which
+// it is paused or not the leader does not count.
+func (t *planTracker) awaitAttempts(m *machine, now time.Time) {
+	if m.expired || !m.ready || !now.Before(m.firstReadyAt.Add(maxStall)) {
+		return
+	}
+	for profile, places := range m.places {
+		// A pod that fails on its planned nodes moves to another need. The members of a group stay, so their first attempt counts.
+		n := t.needs[needID{profile: profile}]
+		awaitsRetry := n != nil && len(n.awaitingRelease)+len(n.retriedByQueue) > 0
+		if awaitsRetry && places.open() > 0 && (!n.isGroup || !places.attempted) {
+			m.expiresAt = timeutil.Latest(m.expiresAt, t.stallEnd(now).Add(t.reservationTime))
+			return
+		}
+	}
 }
 
 // countOpenPlaces returns how many planned pods the machine is still missing, and whether any pending pod could be one of them.

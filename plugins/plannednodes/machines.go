@@ -24,6 +24,8 @@ type machine struct {
 	nodeName string
 	// ready is true if pods can run on the Node, according to the informer.
 	ready bool
+	// firstReadyAt is when ready was first true.
+	firstReadyAt time.Time
 	// readyInSnapshot is true once a scheduling attempt has also seen the ready Node in the scheduler's snapshot.
 	readyInSnapshot bool
 	// estimatedReadyAt is when the Node is expected to be ready.
@@ -48,6 +50,8 @@ type needPlaces struct {
 	taken int
 	// hadPendingPod is true if a pod of the need was pending before the Node became ready.
 	hadPendingPod bool
+	// attempted is true if the scheduler has tried a member of the group since the Node became ready.
+	attempted bool
 }
 
 // open returns how many more pods the plan has room for. It is negative if the plan has shrunk below the number of pods already scheduled.
@@ -178,6 +182,9 @@ func (t *planTracker) setMachineNode(m *machine, node *corev1.Node, now time.Tim
 		t.planChanged()
 	}
 	m.ready = isReadyForPods(t.withDevices(node), m.upcoming)
+	if m.ready && m.firstReadyAt.IsZero() {
+		m.firstReadyAt = now
+	}
 	if m.ready && m.expiresAt.IsZero() {
 		m.expiresAt = now.Add(t.reservationTime)
 	}

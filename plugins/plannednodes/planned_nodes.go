@@ -4,8 +4,8 @@
 // registers. The plugin sends the planned pods to that node, and reserves resources for them there. Another pod can only use the reserved
 // resources if it has a higher priority.
 //
-// A plan only reserves resources for pods that are pending. It expires some time after its node becomes ready, or later if the node is for
-// pods that a drain has yet to move. If there are no UpcomingNodes, or the scheduler has no permission to read them, the plugin reserves
+// A plan only reserves resources for pods that are pending. It expires some time after its node becomes ready, or later if the scheduler
+// stalls, or if the node is for pods that a drain has yet to move. If there are no UpcomingNodes, or the scheduler has no permission to read them, the plugin reserves
 // nothing.
 //
 // # Terms
@@ -148,6 +148,7 @@ func (p *PlannedNodes) PreFilter(
 		return nil, fwk.NewStatus(fwk.Skip)
 	}
 	p.ensureTracked(pod)
+	p.plans.noteAttempt(p.clock.Now())
 	plannedNodes, anyNodeHasPlan := p.plans.startAttempt(pod.UID, p.checkSnapshotNode)
 	p.removeNodesToAvoid(pod, plannedNodes)
 

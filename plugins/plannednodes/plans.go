@@ -19,7 +19,7 @@ import (
 // This file has the methods that the extension points call. machines.go and pods.go apply the events of informers, release.go chooses the
 // pods to retry, and expiry.go ends plans.
 type planTracker struct {
-	// reservationTime is how long a plan stays valid after its node becomes ready.
+	// reservationTime is how long a plan stays valid after its node becomes ready, or after a stall of the scheduler.
 	reservationTime time.Duration
 	// releaseRequests wakes up runReleaseLoop, so that pods are activated without waiting for the next tick.
 	releaseRequests chan struct{}
@@ -46,6 +46,8 @@ type planTracker struct {
 	lastProbeAt time.Time
 	// probeAttempted is true if the scheduler has tried a probe pod since lastProbeAt was last checked.
 	probeAttempted bool
+	// lastAttemptAt is when the scheduler last tried a pod, and resumedAt when it first did so after a stall.
+	lastAttemptAt, resumedAt time.Time
 }
 
 func newPlanTracker(reservationTime time.Duration) *planTracker {
@@ -146,6 +148,11 @@ func (t *planTracker) startAttempt(uid types.UID, checkNode nodeChecker) (planne
 		t.markDidNotFit(p) // the previous attempt failed on all of the pod's planned nodes
 	}
 	p.setWaitReason(attemptFailed) // Reserve resets this if the attempt succeeds
+	if p.need.isGroup {
+		for _, places := range t.index.byNeed[p.need.needID] {
+			places.attempted = places.attempted || places.machine.ready
+		}
+	}
 	if p.need.inGroupCycle {
 		return nil, anyNodeHasPlan
 	}

@@ -167,6 +167,19 @@ func TestPods(t *testing.T) {
 				t.Errorf("%d pods on a", n)
 			}
 		}},
+		{"leave the resources to the planned pods after a stall", func(t *testing.T, w *world) {
+			planned := cpuPod("the-planned", "7")
+			w.create(planned)
+			w.announce("a", planned, 1)
+			w.stalled = true
+			w.node("a", "7")
+			w.create(small)
+			w.wait(3 * reservation)
+			w.stalled = false
+			w.run()
+			expect(t, w, "the-planned", "a")
+			expect(t, w, "small", "pending")
+		}},
 		{"use the resources when no planned pod is pending", func(t *testing.T, w *world) {
 			w.ignore(elsewhere)
 			w.announce("a", elsewhere, 1)

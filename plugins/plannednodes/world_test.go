@@ -25,6 +25,8 @@ import (
 // world is a cluster with a simplified scheduler: one loop, a queue, and filters for taints and resources. It requeues pods like
 // kube-scheduler: those that other filters rejected when a node changes or a pod is deleted, and all pods when they are activated.
 type world struct {
+	// stalled: the scheduler tries no pod.
+	stalled    bool
 	fwk.Handle // the methods that the plugin does not call
 	plugin     *PlannedNodes
 	clock      *testingclock.FakeClock
@@ -225,7 +227,7 @@ func (w *world) run() {
 	for {
 		w.plugin.Release()
 		next := w.next()
-		if next == nil {
+		if next == nil || w.stalled {
 			return
 		}
 		w.schedule(next)
