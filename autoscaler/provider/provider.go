@@ -159,6 +159,9 @@ type Offering struct {
 	// Prepaid: the stock is paid for and set aside for this customer, as by a capacity reservation. It is used before other offerings of its
 	// weight, and counts as free of charge. A machine that is terminated can be launched again.
 	Prepaid bool
+	// KeepIdleFor is how long a machine without pods stays, unless another cluster wants it. If it is nil, a prepaid machine without a
+	// NodeGroup stays without a limit.
+	KeepIdleFor *time.Duration
 	// EndsAt is when the provider ends the offering's machines; zero: never. In the last 30 minutes none is launched, and they are outdated.
 	// In the last 10 they are interrupted.
 	EndsAt time.Time

@@ -168,6 +168,40 @@ func TestRollUpsOfAReplacedSessionAreLate(t *testing.T) {
 	}
 }
 
+func TestOfTwoLeadersOfALeaseTheLaterOneIsServed(t *testing.T) {
+	w := newWorld(t, testPolicy(), small(100))
+	var sequence uint64
+	isServed := func(session, lease string, transitions int32) bool {
+		t.Helper()
+		sequence++
+		message := needMessage(1)
+		message.Session = session
+		message.Sequence = sequence
+		message.Term = &fleetpb.LeaderTerm{LeaseUid: lease, Transitions: transitions}
+		rollUp, err := rollups.RollUpFromProto(message)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer w.turn()
+		return w.engine().Accept(w.clock.Now(), rollUp) == nil
+	}
+	if !isServed("frozen", "lease", 4) || !isServed("leader", "lease", 5) {
+		t.Fatal("a new leader is refused")
+	}
+	for range 5 {
+		if isServed("frozen", "lease", 4) || !isServed("leader", "lease", 5) {
+			t.Fatal("the former leader has displaced the present one")
+		}
+	}
+	w.clock.Step(time.Minute)
+	if !isServed("after a restore of etcd", "lease", 2) {
+		t.Error("a leader with fewer transitions is refused although the other one has stopped")
+	}
+	if !isServed("of a new Lease", "other", 0) {
+		t.Error("the leader of another Lease is refused")
+	}
+}
+
 // stuckFor blocks calls for one cluster until released.
 type stuckFor struct {
 	provider.Interface

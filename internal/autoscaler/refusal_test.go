@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
@@ -194,18 +195,47 @@ func TestAStallTeachesNothing(t *testing.T) {
 	}
 }
 
-// The scheduler stalls before the first node is Ready. All pools fail, but one node stays on which it can continue.
-func TestAStallLeavesNoPause(t *testing.T) {
-	p := newPicky(t)
-	p.pods["web"] = 16
-	p.most = func(provider.Request, string) int32 { return 0 }
-	p.run(8 * time.Minute)
-	p.want("east", map[machine.State]int{machine.Active: 1})
-	p.most = nil
-	p.run(70 * time.Second)
-	p.wantRunning("web")
-	if len(p.engine().Record("east").Setbacks) > 0 {
-		t.Errorf("setbacks remain: %+v", p.engine().Record("east").Setbacks)
+// No pod is bound. Only what the roll-ups say about the scheduler's attempts differs.
+func TestATrialNeedsAFailedAttemptOfItsOwnPodsOrTenMinutes(t *testing.T) {
+	const (
+		atOnce        = 3 * time.Minute
+		afterMaxStall = 13 * time.Minute
+		never         = time.Duration(0)
+	)
+	attempt := func(need string, untried, outdated bool) func(*picky, *fleetpb.ClusterCapacityNeeds) {
+		return func(p *picky, m *fleetpb.ClusterCapacityNeeds) {
+			attempts := podneeds.Attempts{Machines: slices.Sorted(maps.Keys(p.o.nodes))}
+			last := podneeds.Attempt{Outdated: outdated}
+			if untried {
+				last.Untried = int32(len(attempts.Machines))
+			}
+			attempts.Needs = map[string]podneeds.Attempt{pickyNeed(need).ID: last}
+			wire.SetAttempts(m, attempts)
+		}
+	}
+	for name, test := range map[string]struct {
+		amend   func(*picky, *fleetpb.ClusterCapacityNeeds)
+		trialBy time.Duration
+	}{
+		"its pods have failed there":             {attempt("web", false, false), atOnce},
+		"only other pods have, or bindings fail": {attempt("other", false, false), afterMaxStall},
+		"its message is older than the nodes":    {attempt("web", true, false), afterMaxStall},
+		"its message counts too few nodes":       {attempt("web", true, true), never},
+		"an earlier manager sees no stall":       {func(*picky, *fleetpb.ClusterCapacityNeeds) {}, atOnce},
+		"an earlier manager sees a stall":        {func(_ *picky, m *fleetpb.ClusterCapacityNeeds) { m.UntriedNodes = 2 }, afterMaxStall},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPicky(t)
+			p.o.amend = func(m *fleetpb.ClusterCapacityNeeds) { test.amend(p, m) }
+			p.pods["web"] = 16
+			p.most = func(provider.Request, string) int32 { return 0 }
+			for _, until := range []time.Duration{atOnce, 10 * time.Minute, afterMaxStall} {
+				p.run(until - p.clock.Since(epoch))
+				if want := test.trialBy != never && until >= test.trialBy; (len(p.launched) > 2) != want {
+					t.Fatalf("%d launches after %s, want trials: %t", len(p.launched), until, want)
+				}
+			}
+		})
 	}
 }
 

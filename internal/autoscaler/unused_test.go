@@ -2,12 +2,14 @@ package autoscaler
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // surveyAll lets the operator's roll-ups have a survey, in which each of these machines has one pod and all others have none.
@@ -70,6 +72,44 @@ func TestHeadroomAndBookingsAreNotUnused(t *testing.T) {
 			w.advance(5 * time.Minute)
 			if got := w.engine().Status("east"); len(got.Machines) > 0 || got.UnusedNodes > 0 {
 				t.Errorf("got the machines %v and %d unused ones, want none", got.Machines, got.UnusedNodes)
+			}
+		})
+	}
+}
+
+// A task comes every 40 minutes, and gives up after 20 seconds. Its node is Ready after 50.
+func TestBeyondTheBudgetALaunchWaitsForPodsThatOutlastABoot(t *testing.T) {
+	for name, sizes := range map[string]int{"equal tasks": 1, "each task has its own profile": 40} {
+		t.Run(name, func(t *testing.T) {
+			w := newPicky(t).world
+			o := w.operator("east")
+			o.silent = false
+			o.surveys = true
+			task := func(i int) podneeds.Need {
+				n := cpuNeed(1, 1)
+				n.Profile.Priority = int32(i % sizes)
+				n.ID = n.Profile.ID()
+				return n
+			}
+			for i := range 34 {
+				w.demand("east", task(i))
+				w.advance(20 * time.Second)
+				w.demand("east")
+				w.advance(40 * time.Minute)
+			}
+			w.wantLaunches(32)
+			if got := w.engine().Status("east"); got.UnusedNodes != 32 || got.Slowed == 0 {
+				t.Errorf("the status has %d unused nodes and %d pauses, want 32 and some", got.UnusedNodes, got.Slowed)
+			}
+			w.demand("east", task(34))
+			w.advance(20 * time.Second)
+			if reason := w.feed("east").Verdicts[0].Reason; !strings.Contains(reason, "gone before the nodes were Ready") {
+				t.Errorf("the verdict says %q", reason)
+			}
+			w.advance(2 * time.Minute)
+			w.want("east", states{machine.Active: 1})
+			if got := w.engine().Status("east").Slowed; got > 0 {
+				t.Errorf("%d pauses remain after a node has got a pod", got)
 			}
 		})
 	}

@@ -198,6 +198,9 @@ func (a *nodeAnswer) explainBrake(s keepreason.Stay) {
 	case keepreason.Delay:
 		a.add("brake", "No pod needs it. It is kept%s, in case the demand returns.", until)
 		a.remedy("Wait. The time is at least policy.consolidationDelay, and longer in a pool that was soon needed again.")
+	case keepreason.Idle:
+		a.add("keeps", "No pod needs it. The offering %s keeps it%s, unless another cluster wants it.", s.Message, until)
+		a.remedy("To remove idle machines sooner, set keepIdleFor in the offering. Without it, a prepaid machine has no time limit.")
 	case keepreason.Rate:
 		a.add("brake", "No pod needs it, but policy.maxReclaimsPerMinute is used up.")
 		a.remedy("Wait, or raise policy.maxReclaimsPerMinute.")

@@ -48,7 +48,7 @@ import (
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
 // LeaseName is the name of the Lease for leader election, and the user agent.
-const LeaseName = "drover-manager"
+const LeaseName = operator.LeaseName
 
 // Run runs the manager until ctx ends, which is not an error. An empty kubeconfig means the pod's service account. config has to be valid.
 func Run(ctx context.Context, config *configv1alpha1.ManagerConfiguration, kubeconfig string, log logr.Logger) error {

@@ -130,11 +130,11 @@ func (p preparation) linkStocks() {
 	}
 }
 
-// occupiedRows returns Cluster.Occupied, with a copy of each row for the offerings that share its stock.
-func (c *Cluster) occupiedRows() []Occupied {
-	rows := slices.Clone(c.Occupied)
+// withSameStock returns the rows, with a copy of each for the offerings that share its stock.
+func (c *Cluster) withSameStock(own []Occupied) []Occupied {
+	rows := slices.Clone(own)
 	for _, name := range mathutil.SortedKeys(c.SameStock) {
-		for _, o := range c.Occupied {
+		for _, o := range own {
 			if o.Offering == c.SameStock[name] {
 				o.Offering = name
 				rows = append(rows, o)
@@ -144,11 +144,12 @@ func (c *Cluster) occupiedRows() []Occupied {
 	return rows
 }
 
-// occupiedPools returns a pool for each entry of Cluster.Occupied. dearest is the highest cost of a free node.
+// occupiedPools returns a pool for each entry of Cluster.Idle and Cluster.Occupied. dearest is the highest cost of a free node.
 func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
-	occupied := slices.SortedFunc(slices.Values(p.in.occupiedRows()), func(a, b Occupied) int {
+	idle := p.in.withSameStock(p.in.Idle)
+	occupied := slices.Concat(idle, slices.SortedFunc(slices.Values(p.in.withSameStock(p.in.Occupied)), func(a, b Occupied) int {
 		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Machines, b.Machines))
-	})
+	}))
 	priorities := 0 // how many different ones there were so far
 	for i, o := range occupied {
 		if i == 0 || o.Priority != occupied[i-1].Priority {
@@ -156,10 +157,12 @@ func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
 		}
 		if free := p.Offered(model.PoolName{OfferingName: o.Offering, Domain: o.Domain}); free != nil && !free.Closed {
 			pl := *free
-			pl.Occupied = &model.Occupants{Priority: o.Priority}
+			pl.Occupied = &model.Occupants{Priority: o.Priority, Idle: i < len(idle)}
 			pl.Available = o.Machines
 			pl.Cost += dearest * occupiedFactor * float64(priorities)
-			pl.Tier = 0
+			if !pl.Occupied.Idle || !pl.Prepaid {
+				pl.Tier = 0
+			}
 			pools = append(pools, &pl)
 		}
 	}

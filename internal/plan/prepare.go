@@ -18,14 +18,13 @@ import (
 type preparation struct {
 	*model.Problem
 	in *Cluster
-	// core is the corePrice of the offerings.
-	core float64
 }
 
 // prepare returns the problem with some of the cluster's needs as its demands. machines is the result of translate.
 func prepare(offerings []capacity.Offering, in *Cluster, machines []model.Machine, needs []podneeds.Need) preparation {
-	p := preparation{Problem: model.NewProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in, core: corePrice(offerings)}
-	p.NodePrice = nodePrice(p.core, in)
+	p := preparation{Problem: model.NewProblem(newResourceSpace(offerings, in), limitsOf(in)), in: in}
+	p.CorePrice = corePrice(offerings)
+	p.NodePrice = nodePrice(p.CorePrice, in)
 	p.IgnoresPlans = in.IgnoresPlans
 	p.PreferenceShare = in.PreferenceShare
 	p.Growth = in.Growth
@@ -129,7 +128,7 @@ func (p preparation) addMachines(machines []model.Machine, shapes *model.Shapes)
 func (p preparation) costOf(m *Machine, pl *model.Pool) float64 {
 	switch {
 	case pl == nil:
-		return mathutil.Price(cmp.Or(m.Cost, p.core*model.CoresOf(m.Allocatable))) + p.NodePrice
+		return mathutil.Price(cmp.Or(m.Cost, p.CorePrice*model.CoresOf(m.Allocatable))) + p.NodePrice
 	case pl.Offering.Spot || pl.Price != mathutil.Price(pl.Offering.Cost):
 		return pl.Price + p.NodePrice // Machine.Cost may be an earlier price, or that of another domain
 	}

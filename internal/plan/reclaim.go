@@ -34,12 +34,11 @@ func reclaimSurplus(p *placer, plan *Plan) {
 	surplus := map[model.PoolName][]string{}
 	candidates := map[model.PoolName][]string{}
 	active := map[model.PoolName]int{}
-	watched := witnesses(p.Placement)
 	saving := map[model.PoolName]float64{}
 	for _, h := range p.Hosts[:len(p.Machines)] {
 		m := p.machineOf(h)
 		at := h.At()
-		if len(h.Trial) > 0 || watched[h] || (h.Pods == 0 && awaitsPods(h)) {
+		if len(h.Trial) > 0 || (h.Pods == 0 && awaitsPods(h)) {
 			plan.NeedsStanding = true
 			continue
 		}

@@ -22,7 +22,7 @@ type planner struct {
 }
 
 func newPlanner(p preparation) *planner {
-	return &planner{placer: newPlacer(model.NewPlacement(p.Problem), p.in, evictionPrice(p.core, p.in.Review))}
+	return &planner{placer: newPlacer(model.NewPlacement(p.Problem), p.in, evictionPrice(p.CorePrice, p.in.Review))}
 }
 
 const (

@@ -11,7 +11,7 @@ import (
 
 // addSetback records a setback of d, and returns it.
 func (p *placer) addSetback(d *model.Demand, b Setback) Setback {
-	p.SetSetback(d, model.PoolName{OfferingName: b.Offering, Domain: b.Domain}, model.Setback{Pods: b.Pods, Closed: b.Closed, HostPort: b.HostPort, Watch: b.Watch})
+	p.SetSetback(d, model.PoolName{OfferingName: b.Offering, Domain: b.Domain}, model.Setback{Pods: b.Pods, Closed: b.Closed, HostPort: b.HostPort})
 	return b
 }
 

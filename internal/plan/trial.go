@@ -13,15 +13,16 @@ import (
 
 // A search for a pool goes in rounds. The pending pods get places on new nodes of the least doubtful pool, as usual. Beside these,
 // nodes without planned pods are launched in pools with other traits. The scheduler uses whichever it accepts, and the rest is
-// reclaimed. All these nodes are trials. The first round has room for all pods in each pool, and later rounds one node.
+// reclaimed. All these nodes are trials. The first round has room for all pods in each pool, as far as the budget
+// allows, and later rounds have one node.
 
 const (
 	// maxTrialPools bounds the pools of a round for pods that have to be in the same domains.
 	maxTrialPools = 8
 	// maxSpareTrials bounds the trials without planned pods in a cluster.
 	maxSpareTrials = 64
-	// maxTrialCost bounds the price of the room for all pods in further pools, as a multiple of the price of their planned nodes.
-	maxTrialCost = 32
+	// spareTrialCores is the fixed part of their budget. It is a number of the cheapest cores, as prices have no fixed unit.
+	spareTrialCores = 1024
 )
 
 // markTrials marks the added nodes for pods with a search. If nothing is left to try for some pods, it reports the setback for a pause.
@@ -59,10 +60,9 @@ type round struct {
 	*model.Placement
 	demand *model.Demand
 	within model.Where
-	// hosts are the added nodes with the pods. cost is their price.
+	// hosts are the added nodes with the pods.
 	hosts []*model.Host
 	pods  int32
-	cost  float64
 	// spare has the room that is left on the trials without planned pods, if the scheduler accepts them. All rounds share it.
 	spare map[*model.Host]model.Vector
 }
@@ -70,12 +70,9 @@ type round struct {
 // addSpareTrials adds the trials without planned pods. They get the stock and the limits that all other nodes have left.
 func (p *planner) addSpareTrials() {
 	var rounds []*round
-	left := int32(maxSpareTrials)
+	left := p.spareTrialBudget()
 	spare := map[*model.Host]model.Vector{}
 	for _, h := range p.Hosts {
-		if !h.Added() && len(h.Trial) > 0 && h.Pods == 0 {
-			left--
-		}
 		for _, d := range h.Trial {
 			if s := &p.TallyOf(d).Setbacks; !h.Added() || d.Unit.Gang() || len(s.Pools) == 0 || s.Paused >= d.Pending || s.Doubt(h.Pool) == model.DoubtNone {
 				continue
@@ -89,12 +86,36 @@ func (p *planner) addSpareTrials() {
 			r := rounds[i]
 			r.hosts = append(r.hosts, h)
 			r.pods += h.PodsOf(d)
-			r.cost += h.Cost
 		}
 	}
 	for i, r := range rounds {
-		left -= r.extend(mathutil.CeilDiv(max(left, 0), int32(len(rounds)-i)))
+		r.extend(mathutil.CeilDiv(max(left.nodes, 0), int32(len(rounds)-i)), &left)
 	}
+}
+
+// trialBudget is what is left for trials without planned pods.
+type trialBudget struct {
+	nodes int32
+	cost  float64
+}
+
+// spareTrialBudget returns what the existing trials leave of the cluster's budget. That budget does not grow with the number of pending pods. It
+// pays for spareTrialCores, and for one node in each pool of a round at the price of the dearest trial with planned pods.
+func (p *planner) spareTrialBudget() trialBudget {
+	left := trialBudget{nodes: maxSpareTrials, cost: spareTrialCores * p.CorePrice}
+	dearest := 0.0
+	for _, h := range p.Hosts {
+		switch {
+		case len(h.Trial) == 0:
+		case h.Pods > 0:
+			dearest = max(dearest, h.Cost)
+		default:
+			left.nodes--
+			left.cost -= h.Cost
+		}
+	}
+	left.cost += maxTrialPools * dearest
+	return left
 }
 
 // pinned returns the domains of h that the known rules for d may depend on.
@@ -116,12 +137,11 @@ type candidate struct {
 	shared *model.Host
 }
 
-// extend adds up to most nodes in pools with the traits that the round lacks, and returns how many. Traits that many pools have come
+// extend adds up to most nodes in pools with the traits that the round lacks, and pays for them from the budget. Traits that many pools have come
 // first, such as a zone or a capacity type, and so do pools in which few and cheap nodes have room for the pods.
-func (r *round) extend(most int32) (added int32) {
+func (r *round) extend(most int32, left *trialBudget) {
 	candidates, lacking := r.candidates()
 	s := &r.TallyOf(r.demand).Setbacks
-	budget := maxTrialCost * r.cost
 	for range maxTrialPools - 1 {
 		best := candidate{}
 		gain := 0.0
@@ -133,7 +153,8 @@ func (r *round) extend(most int32) (added int32) {
 			g := float64(sum) / (float64(c.nodes)*float64(c.nodes)*c.Cost + mathutil.Tiny)
 			better := best.Pool == nil || cmp.Or(podneeds.CompareBools(s.Dear(best.Pool), s.Dear(c.Pool)),
 				podneeds.CompareBools(c.shared != nil, best.shared != nil), cmp.Compare(g, gain)) > 0
-			if sum > 0 && better && (c.shared != nil || (r.Launchable(c.Pool) > 0 && added < most)) {
+			affordable := most > 0 && c.Cost <= left.cost
+			if sum > 0 && better && (c.shared != nil || (affordable && r.Launchable(c.Pool) > 0)) {
 				best = c
 				gain = g
 			}
@@ -149,7 +170,8 @@ func (r *round) extend(most int32) (added int32) {
 			continue
 		}
 		n := min(best.nodes, r.Launchable(best.Pool))
-		if !s.First || n > most-added || float64(n)*best.Cost > budget {
+		// Half of the budget stays for the other pools.
+		if !s.First || n > most || float64(n)*best.Cost > left.cost/2 {
 			n = 1
 		}
 		for range n {
@@ -157,10 +179,10 @@ func (r *round) extend(most int32) (added int32) {
 			r.spare[h] = slices.Clone(h.Free)
 			r.try(h)
 		}
-		added += n
-		budget -= float64(n) * best.Cost
+		most -= n
+		left.nodes -= n
+		left.cost -= float64(n) * best.Cost
 	}
-	return added
 }
 
 // try makes a host a trial of the round.
@@ -215,31 +237,6 @@ func (r *round) candidates() (candidates []candidate, lacking map[model.Label]in
 		}
 	}
 	return candidates, lacking
-}
-
-// witnesses returns an empty machine for each search with Setback.Watch, the cheapest one. They are not reclaimed, unless a
-// consolidation would evict pods to them.
-func witnesses(p *model.Placement) map[*model.Host]bool {
-	cheapest := map[*model.Demand]*model.Host{}
-	for _, h := range p.Hosts {
-		if h.Leaving {
-			return nil
-		}
-		for _, d := range h.Full {
-			// An empty machine is a domain without pods, which may keep a spread from all others.
-			if d.SpreadHard() && d.Pending < d.Count {
-				continue
-			}
-			if b := p.TallyOf(d).Need; b != nil && b.Watch && h.Active() && h.Pods == 0 && (cheapest[d] == nil || h.Cost < cheapest[d].Cost) {
-				cheapest[d] = h
-			}
-		}
-	}
-	kept := map[*model.Host]bool{}
-	for _, h := range cheapest {
-		kept[h] = true
-	}
-	return kept
 }
 
 // whyPaused returns the reason for a verdict while the search pauses.

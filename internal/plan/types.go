@@ -158,6 +158,8 @@ type Cluster struct {
 	SharesStock bool
 	// Occupied are machines that other clusters would give up. They are used only for needs that have no other place.
 	Occupied []Occupied
+	// Idle are empty machines of other clusters, which they give up on request. Plan.Claims has those that pods get. Prepaid ones are used before billed stock.
+	Idle []Occupied
 	// Rivals are the clusters of the whole fleet that wait for machines. Fleet uses those of its last cluster, which are the latest.
 	Rivals []Rival
 	// Memory is that of an earlier plan of the cluster, usually the last; it may be empty. It need not be stored. It refers to the maps and
@@ -229,9 +231,6 @@ type Setback struct {
 	// HostPort: a node did not help, and an Expected DaemonSet uses a host port that the pods need. No further node is launched where the
 	// DaemonSet would run. As this may not be the cause, the caller clears the setback after a long pause.
 	HostPort bool
-	// Watch keeps one machine that got no pod. The caller sets it while the scheduler may have stalled, and forgets the need's
-	// setbacks if that machine gets a pod.
-	Watch bool
 }
 
 // Launch is a machine to launch.

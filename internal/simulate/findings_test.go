@@ -29,6 +29,8 @@ const (
 var severities = map[string]severity{
 	podWaits:         harm,
 	neverSettles:     harm,
+	pauseCosts:       harm,
+	trialsCost:       harm,
 	drainAbandoned:   waste,
 	launchInVain:     waste,
 	moveUseless:      waste,

@@ -137,11 +137,7 @@ func (r *referee) sum(scenario *Scenario, result *Result) (t tally, findings []f
 	for _, u := range r.uses {
 		t.unused -= count(u.hadPod)
 		where := fmt.Sprintf("%s in %s", u.node.Name, u.node.Labels[zoneKey])
-		most := mostEmpty
-		if len(u.node.behaviour.Rejects) > 0 {
-			most += 10 * time.Minute // it stays to show whether the scheduler has only stalled
-		}
-		if u.longest > most {
+		if u.longest > mostEmpty {
 			findings = append(findings, finding{nodeEmpty, fmt.Sprintf("%s has no pod from %s to %s", where, clockOf(u.end.Add(-u.longest)), clockOf(u.end))})
 		} else if i := slices.IndexFunc(result.Timeline, func(d Decision) bool { return strings.HasPrefix(d.What, u.node.Name) }); !u.hadPod && i >= 0 {
 			findings = append(findings, finding{nodeUnused, fmt.Sprintf("%s, requested at %s: %s", where, result.Timeline[i].Time, result.Timeline[i].Why)})

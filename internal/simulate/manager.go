@@ -202,7 +202,7 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 	message.Nodes.Ready.AttachDriver, message.Nodes.Ready.AttachLimits = attachLimits.ByInstanceType(slices.Values(c.drains.Nodes()))
 	machineOf := func(node *corev1.Node) string { return c.nodes[node.Name].machine }
 	message.Nodes.Kept = convert.KeptNodes(c.rollup, slices.Values(c.drains.Nodes()), machineOf, c.now())
-	message.Nodes.Untried = snapshot.UntriedUsableNodes
+	wire.SetAttempts(message, c.rollup.Attempts(func(node string) string { return c.nodes[node].machine }))
 	if feed.GetSurvey() || c.rollup.NeedsSurvey() {
 		message.Standing = wire.SurveyToProto(c.rollup.SurveyAt(c.now()))
 	}

@@ -24,7 +24,7 @@ type property struct {
 	vainPercent float64
 }
 
-var properties = []*property{&agreement, &guarantee, &deviceGuarantee, &safety, &settling, &succession, &outcomes}
+var properties = []*property{&agreement, &guarantee, &deviceGuarantee, &safety, &settling, &succession, &outcomes, &pauses}
 
 // verdict is what a property has found in one cluster.
 type verdict struct {

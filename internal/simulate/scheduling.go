@@ -134,7 +134,7 @@ func countedReasons(rejections []podneeds.Rejection) string {
 	return strings.Join(parts, ", ")
 }
 
-// unschedulableMessage returns the message that kube-scheduler writes. The manager reads from it whether the scheduler has stalled.
+// unschedulableMessage returns the message that kube-scheduler writes. The manager reads from it on which nodes the pod has failed.
 func unschedulableMessage(nodes int, rejections []podneeds.Rejection) string {
 	if nodes == 0 {
 		return "no nodes available to schedule pods"

@@ -1,5 +1,5 @@
-# The stall is longer than new nodes wait for the scheduler, so all pools seem to reject the pods. Afterwards the pods wait for one
-# launch, and a later burst is packed as in the cluster without a stall.
+# The stall lasts for more than ten minutes. The pods' messages count too few nodes, so these go on waiting, and a later burst is packed
+# as in the cluster without a stall.
 # expect: pending == 0
 # expect: timeToBound.max <= 970
 # expect: emptyNodes == 0

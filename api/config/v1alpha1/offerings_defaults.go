@@ -73,6 +73,7 @@ func (o *Offering) Validate(path *field.Path) field.ErrorList {
 		check(path.Child("instanceType"), o.InstanceType, validation.IsValidLabelValue),
 		notNegative(path, map[string]float64{"cost": o.Cost}),
 		atLeast(path.Child("provisioningTime"), o.ProvisioningTime, 0),
+		atLeast(path.Child("keepIdleFor"), o.KeepIdleFor, 0),
 		ValidateDevices(path.Child("devices"), o.Devices))
 	if len(o.Allocatable) == 0 {
 		errs = append(errs, field.Required(path.Child("allocatable"), "the resources of one node"))

@@ -30,6 +30,9 @@ type Offering struct {
 	// Prepaid machines are paid for whether they run or not, as in a reservation or a data centre. They are used before all others, and
 	// count as free of charge. Their cost only chooses among them.
 	Prepaid bool `json:"prepaid,omitempty"`
+	// KeepIdleFor is how long a machine without pods stays, unless another cluster wants it. policy.consolidationDelay follows.
+	// Default: without a limit if it is prepaid, and otherwise not at all.
+	KeepIdleFor *metav1.Duration `json:"keepIdleFor,omitempty"`
 	// EndsAt is when the provider ends all machines of the offering, such as 2027-03-01T11:00:00Z. They are drained before. Default: never.
 	EndsAt *metav1.Time `json:"endsAt,omitempty"`
 	// Atomic offerings can launch several nodes all together or not at all.

@@ -881,6 +881,11 @@ func (in *Offering) DeepCopyInto(out *Offering) {
 			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
+	if in.KeepIdleFor != nil {
+		in, out := &in.KeepIdleFor, &out.KeepIdleFor
+		*out = new(v1.Duration)
+		**out = **in
+	}
 	if in.EndsAt != nil {
 		in, out := &in.EndsAt, &out.EndsAt
 		*out = (*in).DeepCopy()

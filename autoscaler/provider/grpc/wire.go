@@ -110,6 +110,9 @@ func offeringTo(o provider.Offering) *pb.Offering {
 	out := &pb.Offering{Name: o.Name, InstanceType: o.InstanceType, Labels: o.Labels, Allocatable: o.Allocatable.Strings(),
 		Taints: taintsTo(o.Taints), Cost: o.Cost, Atomic: o.Atomic, Availability: o.Availability, Template: o.Template, Templates: o.Templates,
 		ProvisioningTime: durationpb.New(o.ProvisioningTime), Clusters: o.Clusters, Devices: devicesTo(o.Devices), Prepaid: o.Prepaid}
+	if o.KeepIdleFor != nil {
+		out.KeepIdleFor = durationpb.New(*o.KeepIdleFor)
+	}
 	if !o.EndsAt.IsZero() {
 		out.EndsAt = timestamppb.New(o.EndsAt)
 	}
@@ -131,6 +134,9 @@ func offeringsFrom(in []*pb.Offering) (out []provider.Offering, errs error) {
 		read := configv1alpha1.Offering{Name: o.GetName(), InstanceType: o.GetInstanceType(), Labels: o.GetLabels(), Allocatable: o.GetAllocatable(),
 			Cost: o.GetCost(), Atomic: o.GetAtomic(), Availability: o.GetAvailability(), Template: o.GetTemplate(), Prepaid: o.GetPrepaid(),
 			StockUnknown: o.GetStockUnknown(), Clusters: o.GetClusters(), ProvisioningTime: &metav1.Duration{Duration: o.GetProvisioningTime().AsDuration()}}
+		if keep := o.GetKeepIdleFor(); keep != nil {
+			read.KeepIdleFor = &metav1.Duration{Duration: keep.AsDuration()}
+		}
 		if end := o.GetEndsAt(); end.GetSeconds() > 0 { // an empty message must not end all machines
 			read.EndsAt = &metav1.Time{Time: end.AsTime()}
 		}

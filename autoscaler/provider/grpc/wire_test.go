@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
+	"k8s.io/utils/ptr"
 
 	pb "github.com/drover-sh/drover/api/rpc/provider/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
@@ -96,6 +97,22 @@ func TestInvalidDevicesLoseOnlyTheirOffering(t *testing.T) {
 		if len(read) != 1 || read[0].Name != small.Name || !strings.Contains(fmt.Sprint(err), "offerings[0]: "+want) {
 			t.Errorf("%s: got %d offerings and the error %v, want the other one and %s", text, len(read), err, want)
 		}
+	}
+}
+
+func TestATimeOfZeroForIdleMachinesDiffersFromNone(t *testing.T) {
+	for _, keep := range []*time.Duration{nil, new(time.Duration(0)), new(time.Hour)} {
+		o := small
+		o.KeepIdleFor = keep
+		read, err := offeringsFrom([]*pb.Offering{offeringTo(o)})
+		if err != nil || !ptr.Equal(read[0].KeepIdleFor, keep) {
+			t.Errorf("sent %v, got %+v, %v", keep, read, err)
+		}
+	}
+	negative := small
+	negative.KeepIdleFor = new(-time.Minute)
+	if _, err := offeringsFrom([]*pb.Offering{offeringTo(negative)}); err == nil || !strings.Contains(err.Error(), `keepIdleFor: Invalid value: "-1m0s"`) {
+		t.Errorf("got the error %v, want the field and its value", err)
 	}
 }
 

@@ -38,6 +38,7 @@ type cluster struct {
 	unusedLaunches *failures.UnusedLaunchBudget
 	verdicts       *verdicts
 	launcher       launcher
+	idle           *idleMachines
 	reclaims       *reclaims
 	groups         *nodeGroups
 	brakes         *brakes
@@ -78,10 +79,19 @@ type capacityReport struct {
 	askedAt time.Time
 }
 
+// roomReportWindow is how long a cluster keeps reporting its free room after a dispatcher has last asked about it.
+const roomReportWindow = 5 * time.Minute
+
+// isWanted reports whether a dispatcher has lately asked about the cluster.
+func (r *capacityReport) isWanted(now time.Time) bool {
+	return now.Before(r.askedAt.Add(roomReportWindow))
+}
+
 // newCluster returns a cluster without any state. searchSchedule is shared by all clusters, and paces their searches for savings.
 // othersWaitFor reports whether another cluster is waiting for machines of a pool.
 func newCluster(
 	now time.Time, s *scope.Scope, searchSchedule *scaledown.Schedule, othersWaitFor func(cluster string, pool inventory.Pool) bool,
+	fleet idleFleet,
 ) *cluster {
 	c := &cluster{
 		Scope:       s,
@@ -93,6 +103,7 @@ func newCluster(
 	c.flapping = failures.NewFlapping(s, c.demand)
 	c.machines = lifecycle.New(s, c.demand, c.flapping)
 	c.addLaunchParts(othersWaitFor)
+	c.idle = &idleMachines{Scope: s, demand: c.demand, machines: c.machines, fleet: fleet, all: map[*machine.Machine]*idleMachine{}}
 	c.addRemovalParts(now, searchSchedule)
 	return c
 }
@@ -155,7 +166,7 @@ func (c *cluster) addRemovalParts(now time.Time, searchSchedule *scaledown.Sched
 		reclaims: c.reclaims,
 		brakes:   c.brakes,
 		daemons:  nodetemplate.NewPendingDaemons(s, c.demand, index, c.machines.Corrections),
-		renewals: renewals{demand: c.demand, machines: c.machines, gaps: map[inventory.Pool]renewalGap{}},
+		renewals: renewals{demand: c.demand, machines: c.machines, idle: c.idle, gaps: map[inventory.Pool]renewalGap{}},
 		closing:  closing{Scope: s, demand: c.demand, machines: c.machines, brakes: c.brakes},
 		repairs:  &repairs{Scope: s, machines: c.machines, brakes: c.brakes},
 	}
@@ -166,6 +177,7 @@ func (c *cluster) addRemovalParts(now time.Time, searchSchedule *scaledown.Sched
 		reclaims:       c.reclaims,
 		brakes:         c.brakes,
 		surplus:        c.surplus,
+		idle:           c.idle,
 		unusedLaunches: c.unusedLaunches,
 	}
 }
@@ -177,8 +189,10 @@ func (c *cluster) accept(now time.Time, r *rollups.RollUp) error {
 	if err := c.sessions.Admit(now, r, c.demand.Last, wasSilent); err != nil {
 		return err
 	}
-	survey := r.Standing // the running pods on each machine
-	c.demand.MeasureLag(now, survey, &c.machines.Index)
+	isStalled := func(m *machine.Machine) bool { return m.Stalled }
+	if !r.SameAttempts(c.demand.Last) && slices.ContainsFunc(c.machines.Sorted(), isStalled) {
+		c.Wake(now)
+	}
 	isFirst := !c.demand.Reported
 	successors := c.demand.Successors
 	c.demand.Update(now, r, c.isBusy())

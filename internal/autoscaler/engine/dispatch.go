@@ -11,9 +11,6 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
 )
 
-// roomReportWindow is how long a cluster keeps reporting its free room after a dispatcher has last asked about it.
-const roomReportWindow = 5 * time.Minute
-
 // Dispatch holds the engine's methods for MultiKueue dispatchers. Unlike Engine.Accept, these methods never add an unknown cluster to the
 // engine.
 type Dispatch struct {
@@ -31,7 +28,7 @@ func (d Dispatch) ReportRoom(now time.Time, report *fleetpb.RoomReport) (wanted 
 	if c == nil {
 		return false
 	}
-	wanted = now.Before(c.capacityReport.askedAt.Add(roomReportWindow))
+	wanted = c.capacityReport.isWanted(now)
 	if report.GetComplete() {
 		c.capacityReport.report = report
 		c.capacityReport.reportedAt = now

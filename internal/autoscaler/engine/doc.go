@@ -29,6 +29,7 @@
 // The parts of a cluster that launch machines:
 //
 //   - limit.go: what is left of each limit and quota
+//   - limit_coverage.go: which new nodes a limit counts, and by how much
 //   - reservations.go: the stock that dispatchers have reserved
 //   - afford.go: which launches are still possible after the stock has shrunk
 //   - partial.go: machines of a gang or need that got only some of its machines
@@ -36,6 +37,7 @@
 //
 // The parts of a cluster that remove machines:
 //
+//   - idle.go: keeps the empty machines of prepaid offerings, and of those that ask for it
 //   - reclaims.go: the instructions to drain machines
 //   - nodegroups.go: the rules and budgets of node groups
 //   - brakes.go, brakes_default.go, brakes_successors.go: which removals may start, and how many
@@ -60,6 +62,7 @@
 //
 //   - work.go: hands out the writes and provider calls that are due
 //   - arbiter.go: divides free machines among the clusters that wait
+//   - idle_fleet.go: which clusters offer idle machines, and which want them
 //   - victims.go: the machines that a cluster can give up for another one
 //   - guarantee.go: preempts machines for a cluster that has fewer than its guarantee
 //   - preempt.go: turns a plan's claims into drains in other clusters

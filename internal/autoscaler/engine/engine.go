@@ -58,11 +58,12 @@ func New(policy scope.Policy, planner Planner, newID func() string) *Engine {
 	shared := scope.NewShared(policy, newID)
 	clusters := map[string]*cluster{}
 	peerClusters := map[string]*peerCluster{}
+	idle := &idleStock{ownClusters: clusters, peerClusters: peerClusters, holders: map[string][]plan.Occupied{}}
 	return &Engine{
 		Planner:     planner,
 		shared:      shared,
 		outbox:      outbox{touched: shared.Touched, clusters: clusters},
-		preemption:  &preemption{fleet: shared, ownClusters: clusters, peerClusters: peerClusters},
+		preemption:  &preemption{fleet: shared, ownClusters: clusters, idle: idle, peerClusters: peerClusters},
 		arbiter:     &stockArbiter{fleet: shared, ownClusters: clusters, peerClusters: peerClusters},
 		searchSteps: &scaledown.Schedule{},
 		outlines:    map[*inventory.Stock]*catalogue.CommonOutlines{shared.Stock: {}},
@@ -86,7 +87,7 @@ func (e *Engine) cluster(id string, now time.Time) *cluster {
 
 // newCluster returns a cluster without any state. It does not add the cluster to the engine.
 func (e *Engine) newCluster(id string, now time.Time) *cluster {
-	return newCluster(now, scope.New(e.shared, id), e.searchSteps, e.arbiter.othersWaitFor)
+	return newCluster(now, scope.New(e.shared, id), e.searchSteps, e.arbiter.othersWaitFor, e.idle)
 }
 
 // sharesStock reports whether another cluster may use the same stock as the given cluster. Clusters of other replicas count too.

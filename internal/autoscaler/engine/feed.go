@@ -52,6 +52,7 @@ func (e *Engine) Feed(now time.Time, clusterID string) *fleetpb.FeedState {
 		Scope:         c.Scope,
 		out:           out,
 		reserved:      c.reservations.usableByOffering(),
+		idleElsewhere: e.idle.idleElsewhere(clusterID),
 		pausedDomains: c.machines.Backoffs.Closed(now),
 		limits:        append(sizeLimits(c.machines, c.demand.Last.Quotas), unreadableQuotaLimits(c.demand.Last.Quotas)...),
 		roundsStock:   e.sharesStock(clusterID),
@@ -205,6 +206,8 @@ type feedBuilder struct {
 	out *fleetpb.FeedState
 	// reserved counts the machines that only this cluster can launch, by offering and domain.
 	reserved map[string]map[string]int32
+	// idleElsewhere counts the machines that other clusters give up on request, by source.
+	idleElsewhere map[inventory.Pool]int32
 	// pausedDomains maps an offering to the domains in which launches are paused.
 	pausedDomains map[string][]string
 	// limits are what is left under the limits on the size of the cluster.
@@ -250,7 +253,7 @@ func (f feedBuilder) shapeFor(offering string, node catalogue.NodeShape) int32 {
 // stockLeft returns how many machines the cluster can launch now of the offering at this index in Stock.Offerings, and what that number means.
 func (f feedBuilder) stockLeft(index int, limits *rowLimits) (int64, fleetv1alpha1.Stock) {
 	o := &f.Stock.Offerings[index]
-	domains := f.Stock.Remaining()[index].Domains
+	domains := f.withIdle(o.Name, f.Stock.Remaining()[index].Domains)
 	canLaunch := func(d *capacity.Domain) bool {
 		return !f.NoProvider && !f.Unreachable && !slices.Contains(f.pausedDomains[o.Name], d.Name)
 	}
@@ -283,6 +286,22 @@ func (f feedBuilder) stockLeft(index int, limits *rowLimits) (int64, fleetv1alph
 		return allowed, stockAccuracy(o, allowed, true)
 	}
 	return allowed, stockAccuracy(o, allowed, false)
+}
+
+// withIdle adds the idle machines of other clusters to the stock of an offering's domains. Otherwise a workload in Kueue would never ask for them.
+func (f feedBuilder) withIdle(offering string, domains []capacity.Domain) []capacity.Domain {
+	if len(f.idleElsewhere) == 0 {
+		return domains
+	}
+	domains = slices.Clone(domains)
+	for i := range domains {
+		d := &domains[i]
+		pool := inventory.Pool{Offering: offering, Domain: d.Name}
+		if idle := f.idleElsewhere[f.Stock.Source(pool)]; idle > 0 {
+			d.Available += min(idle, max(f.Stock.Total(pool)-d.Available, 0))
+		}
+	}
+	return domains
 }
 
 // addOffering adds the row for the offering at this index in Stock.Offerings. The outline describes the offering's new nodes.

@@ -139,7 +139,7 @@ func (p *preemption) newDonor(id string, staying int32) *donor {
 // ownDonor returns a donor for one of this replica's clusters, with the machines that the cluster could give up in a pool. Machines that are
 // already being preempted are subtracted, unless their drain instruction is in ignoredInstructions.
 func (p *preemption) ownDonor(now time.Time, c *cluster, claimant *claims, pool inventory.Pool, ignoredInstructions []reclaimRef) *donor {
-	d := p.newDonor(c.ID, c.machines.Staying(pool))
+	d := p.newDonor(c.ID, c.machines.Staying(pool)-c.idle.offeredInService(pool))
 	d.hasStartingMachines = slices.ContainsFunc(c.machines.In(pool), func(m *machine.Machine) bool {
 		return m.State == machine.Launched || m.State == machine.Registered
 	})
@@ -183,7 +183,7 @@ func (p *preemption) addGuaranteedClaims(now time.Time, c *cluster, claimable ma
 	}
 	for pool, priorities := range waitingPriorities {
 		// Machines that are free, or will be free soon, count toward the guarantee first.
-		soonFree := claimable[occupiedKey(pool, machine.PriorityEnding)]
+		soonFree := claimable[occupiedKey(pool, machine.PriorityEnding)] + c.idle.elsewhere[pool]
 		missingMachines := p.missingToGuarantee(c.ID, pool) - c.Stock.Free(pool) - soonFree
 		if missingMachines <= 0 {
 			continue

@@ -31,6 +31,7 @@ type keepReasons struct {
 	reclaims       *reclaims
 	brakes         *brakes
 	surplus        *surplus
+	idle           *idleMachines
 	unusedLaunches *failures.UnusedLaunchBudget
 	all            []keptMachine
 	// surplusMachines maps the ID of each surplus machine in the last plan to its state.
@@ -81,6 +82,9 @@ func (k *keepReasons) update(now time.Time, p *plan.Plan) {
 		}
 		if brake, applies := k.firstBrake(now, m, facts); applies {
 			add(m, brake)
+		}
+		if reason, kept := k.idle.keepReason(m); kept {
+			add(m, reason)
 		}
 		clusterHasDevices := k.demand.Last.Devices != nil
 		if clusterHasDevices && nodetemplate.Learns(m) {

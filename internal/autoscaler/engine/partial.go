@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/drover-sh/drover/internal/autoscaler/engine/failures"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/lifecycle"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
@@ -15,7 +16,7 @@ import (
 //
 // To detect this, it records in Machine.Awaits which need a new machine was launched for. It clears the field once any need that is planned on
 // the machine has started.
-func markPartial(demand *rollups.Demand, machines *lifecycle.Machines, verdicts []plan.Verdict) {
+func markPartial(demand *rollups.Demand, machines *lifecycle.Machines, unused *failures.UnusedLaunchBudget, verdicts []plan.Verdict) {
 	isTracked := func(m *machine.Machine) bool { return m.Awaits != "" || m.InFlight() }
 	if !slices.ContainsFunc(machines.Sorted(), isTracked) {
 		return
@@ -38,7 +39,8 @@ func markPartial(demand *rollups.Demand, machines *lifecycle.Machines, verdicts 
 		}
 		// Mark the machine only if its need no longer waits, or a launch in its pool has failed. Otherwise the nodes may not suit the pods,
 		// and a machine that was removed early would only be launched again.
-		needNoLongerWaits := !waiting[m.Awaits]
+		// Single pods that have given up could have used the machine, and so can the next ones.
+		needNoLongerWaits := !waiting[m.Awaits] && !unused.WasForSinglePods(m)
 		m.Partial = needNoLongerWaits || machines.Backoffs.Has(m.Pool())
 	}
 }

@@ -211,7 +211,14 @@ func (e *Engine) applyPlan(now time.Time, c *cluster, offerings []capacity.Offer
 	c.applyPlan(now, offerings, in, p)
 	c.keepReasons.update(now, p)
 	e.applyClaims(now, &c.claims, renamePools(p.Claims, c.Stock.Source))
+	previousWants := c.verdicts.wants
 	waitsForNewPool := c.verdicts.setWants(now, wantsBySource(p.Wants, c.Stock.Usage))
+	if offersChanged := e.idle.recordOffers(c); offersChanged && in.SharesStock {
+		e.idle.announceOffers(now)
+	}
+	if usesChanged := c.idle.updateUseful(); usesChanged || !slices.Equal(previousWants, c.verdicts.wants) {
+		e.idle.wakeHolders(now)
+	}
 	if e.preemptionEnabled() {
 		// Plan again at once if the cluster may now preempt more machines than this plan's input allowed.
 		guaranteeMayApply := waitsForNewPool && in.Guaranteed > 0

@@ -38,14 +38,15 @@ func (p *preemption) shareOf(now time.Time, c *cluster) clusterShare {
 	part := clusterShare{
 		Used:       append(used, c.reservations.shareRows()...),
 		Claims:     c.claims.remote,
-		Wants:      c.verdicts.wants,
+		Wants:      slices.Concat(c.verdicts.wants, c.idle.useful),
+		Offers:     c.idle.offered(),
 		ShortSince: c.verdicts.shortSince.UTC(),
 	}
 	if !p.preemptionEnabled() {
 		return part
 	}
 	anyClaimant := &claims{}
-	part.Offers = occupiedRows(countVictims(victimsIn(now, c, anyClaimant, math.MaxInt32)))
+	part.Offers = append(part.Offers, occupiedRows(countVictims(victimsIn(now, c, anyClaimant, math.MaxInt32)))...)
 	protected := c.countBySource(machine.PriorityProtected, func(m *machine.Machine) bool { return isProtected(now, m) })
 	part.Offers = append(part.Offers, protected...)
 	for id, peer := range p.peerClusters {
@@ -110,6 +111,10 @@ func (p *preemption) silence(now time.Time, id string, peer *peerCluster) {
 // peersChanged recounts the stock, and schedules the feeds and plans that depend on it.
 func (p *preemption) peersChanged(now time.Time) {
 	p.updatePeerUsage()
+	if offersChanged := p.idle.countPeers(); offersChanged {
+		p.idle.announceOffers(now)
+	}
+	p.idle.wakeHolders(now)
 	p.fleet.Stock.PublishAt = now
 	p.fleet.PlanQueue.StockFreed(now.Add(p.fleet.Policy.PassDebounce))
 }
@@ -170,6 +175,7 @@ func (p *preemption) takeOverFromPeer(c *cluster) {
 	if peer := p.peerClusters[c.ID]; peer != nil {
 		c.claims.local = peer.claims.local
 		delete(p.peerClusters, c.ID)
+		p.idle.countPeers()
 		p.updatePeerUsage()
 	}
 }
@@ -178,6 +184,7 @@ func (p *preemption) takeOverFromPeer(c *cluster) {
 // count against the stock. The new owner takes over the cluster's drain instructions, so this replica drops all references to them.
 func (p *preemption) handOverToPeer(now time.Time, c *cluster) {
 	p.peerClusters[c.ID] = &peerCluster{clusterShare: p.shareOf(now, c), seenAt: now, claims: c.claims}
+	p.idle.countPeers()
 	p.updatePeerUsage()
 	movesAway := func(ref reclaimRef) bool { return ref.cluster == c.ID }
 	for _, other := range p.ownClusters {

@@ -23,13 +23,14 @@ func (c *cluster) applyPlan(now time.Time, offerings []capacity.Offering, planIn
 	p.Verdicts = c.deviceLearner.Explain(now, p.Verdicts)
 	c.groups.restrictReclaims(now, p)
 	c.keepVolumesInPlan(p)
+	c.idle.update(now, p, planInput.SharesStock && c.capacityReport.isWanted(now))
 	c.verdicts.set(now, p.Verdicts, p.Launches)
 	c.gangBackoff.update(now, p)
 	needsSurvey := c.needsSurvey(now, planInput, p)
 	if !c.Policy.DryRun {
 		c.launcher.launch(now, offerings, c.expectedSizes, p)
 		c.machines.RecheckLaunches(c.demandIsCurrent)
-		markPartial(c.demand, c.machines, p.Verdicts)
+		markPartial(c.demand, c.machines, c.unusedLaunches, p.Verdicts)
 		c.flapping.Remember(now, p.Verdicts)
 		if !c.brakes.stops(surplusRemoval) {
 			lacksSurvey := !c.launcher.cancelLaunches(now, p.Cancel)

@@ -53,6 +53,7 @@ func (c *cluster) buildPlanInput(now time.Time) *plan.Cluster {
 	c.unmanagedPods.LeaveOut(now, in)
 	c.replacer.daemons.Describe(in)
 	c.groups.addToPlanInput(now, in)
+	c.idle.addToPlanInput(in)
 	c.devices.AssumeCliques(now, in)
 	c.expectedSizes = in.Allocatable
 	c.devices.Describe(in)
@@ -173,7 +174,6 @@ func (c *cluster) timerSlack() time.Duration {
 // describeMachines adds the cluster's machines to the planner's input. in.Machines gets the machines that pods can be planned on. in.Replaced
 // gets the machines that are being replaced but still run pods.
 func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
-	untried := c.demand.Untried(&c.machines.Index)
 	slowestStarts := failures.SlowestStarts(c.machines.Sorted())
 	needsVolumeRoom := slices.ContainsFunc(c.machines.Sorted(), lacksPlaceAtDeadline)
 	in.Machines = slices.Grow(in.Machines, len(c.machines.ByID))
@@ -201,7 +201,7 @@ func (c *cluster) describeMachines(now time.Time, in *plan.Cluster) {
 		}
 		c.horizon.recordClusterSizeAtMove(m)
 		if m.State == machine.Active {
-			input.Settled, input.Reused = c.demand.Settling(now, m, untried[m])
+			input.Settled, input.Reused = c.demand.Settling(now, m)
 			recentlyRefusedDrain := c.RequeueIfBefore(now, m.Pauses.Get().DoNotMoveUntil)
 			input.ReclaimRefused = recentlyRefusedDrain || c.brakes.keepsPods(m) || c.replacer.isAboutToReplace(now, m) || c.machines.NodeHealth.Dead(now, m)
 			c.describeLocalVolumes(m, &input, needsVolumeRoom)

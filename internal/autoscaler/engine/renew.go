@@ -18,6 +18,7 @@ import (
 type renewals struct {
 	demand   *rollups.Demand
 	machines *lifecycle.Machines
+	idle     *idleMachines
 	// gaps has an entry for each pool with an unfinished renewal. While there is any entry, no other prepaid machine is replaced, because the
 	// stock of a terminated machine may never become available again. The map is kept only in memory.
 	gaps map[inventory.Pool]renewalGap
@@ -96,6 +97,9 @@ func (r renewals) canRelaunch(m *machine.Machine) bool {
 	o := r.machines.Offering(m.Offering)
 	if o == nil || !o.Prepaid {
 		return false
+	}
+	if r.idle.elsewhere[r.machines.Stock.Source(m.Pool())] > 0 {
+		return false // another cluster is about to free the stock for a successor
 	}
 	domain := inventory.DomainOf(&o.Offering, m.Domain)
 	if int(domain.Available) < r.count(m.Pool(), (*machine.Machine).Up) {

@@ -26,24 +26,26 @@ type clusterShare struct {
 	// Used counts the cluster's machines in each pool, including machines that a dispatcher has reserved. Priority is 0 in all entries.
 	Used []plan.Occupied `json:"used,omitempty"`
 	// Offers counts the machines in Used that clusters of other replicas may preempt. Further rows with machine.PriorityProtected count those
-	// that the cluster has refused to give up.
+	// that the cluster has refused to give up, and rows with machine.PriorityIdle those that it gives up on request.
 	Offers []plan.Occupied `json:"offers,omitempty"`
 	// Given counts the machines in Used that are being drained to free stock for other clusters. The key is the ID of the receiving cluster.
 	Given map[string][]plan.Occupied `json:"given,omitempty"`
 	// Claims counts the machines that this cluster wants to preempt from clusters of other replicas.
 	Claims []plan.Occupied `json:"claims,omitempty"`
-	// Wants lists the machines that the cluster would launch if there were enough stock, according to its last plan.
+	// Wants lists the machines that the cluster would launch if there were enough stock, according to its last plan. Rows with
+	// machine.PriorityNoPods count the idle machines of other clusters that would replace its own.
 	Wants []plan.Want `json:"wants,omitempty"`
 	// ShortSince is when the cluster began to lack machines for its pods. All replicas use it to break ties between clusters in the same way.
 	ShortSince time.Time `json:"shortSince,omitzero"`
 }
 
-// stayingMachines returns how many machines the cluster will keep in a pool. It does not count machines that are already being removed, or that
-// are being drained for other clusters.
+// stayingMachines returns how many machines the cluster will keep in a pool. It does not count machines that are already being removed, that are idle,
+// or that are being drained for other clusters.
 func (s *clusterShare) stayingMachines(pool inventory.Pool) int32 {
 	staying := machinesIn(s.Used, pool)
 	for _, offer := range s.Offers {
-		if poolOfRow(offer) == pool && offer.Priority == machine.PriorityEnding {
+		goes := offer.Priority == machine.PriorityEnding || offer.Priority == machine.PriorityIdle
+		if poolOfRow(offer) == pool && goes {
 			staying -= offer.Machines
 		}
 	}

@@ -24,6 +24,7 @@ import (
 
 const (
 	unreachableReason = "the autoscaler cannot reach the cluster's API server"
+	lateReason        = "the last new nodes got no pod, because their pods were gone before the nodes were Ready"
 	noProviderReason  = "it has no provider, and launches no nodes" + providerevent.NextSteps
 )
 
@@ -107,6 +108,9 @@ func (v *verdicts) addReasons(now time.Time, all []plan.Verdict) {
 			isUsable := func(a failures.Area) bool {
 				return failures.MayRunIn(a, v.demand.Needs[verdict.NeedID], expectedOfferings())
 			}
+			if now.Before(v.unusedLaunches.DelayedUntil(verdict.NeedID)) {
+				verdict.Reason = lateReason
+			}
 			reasons := []string{
 				verdict.Reason,
 				v.describeNextTry(now, verdict.NeedID),
@@ -189,6 +193,7 @@ func (v *verdicts) describeProtection(needID string) string {
 // new nodes. It returns "" if there is no such pause.
 func (v *verdicts) describeNextTry(now time.Time, need string) string {
 	until := timeutil.Latest(v.setbacks.PausedUntil(need), v.unusedLaunches.PausedUntil(need))
+	until = timeutil.Latest(until, v.unusedLaunches.DelayedUntil(need))
 	if !now.Before(until) {
 		return ""
 	}

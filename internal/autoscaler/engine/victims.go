@@ -21,6 +21,7 @@ import (
 type preemption struct {
 	fleet       *scope.Shared
 	ownClusters map[string]*cluster
+	idle        *idleStock
 	// peers maps the name of each other replica to the last Share that it has published.
 	peers map[string]Share
 	// peerClusters holds the clusters that other replicas own, by cluster ID.
@@ -68,6 +69,9 @@ func victimsIn(now time.Time, c *cluster, claimant *claims, belowPriority int32)
 	}
 	clusterIsExempt := c.ID == claimant.claimant || c.halted != nil || c.brakes.stops(preemptedRemoval)
 	for _, m := range c.machines.Sorted() {
+		if c.idle.offers(m) {
+			continue // the claimant's plan already counts it
+		}
 		if m.State == machine.Terminating || claimant.isDraining(m) {
 			victims = append(victims, victim{cluster: c, machine: m, priority: machine.PriorityEnding})
 			continue

@@ -180,11 +180,12 @@ type pod struct {
 	ephemeralVolumes      int32
 	bookings              []bookingID
 	// see schedulingState
-	waits, unschedulable    bool
-	counted                 contribution
-	listed                  listing
-	daemon                  *daemonSize // nil unless it counts for a DaemonSet
-	attempt, countedAttempt *attempt
+	waits, unschedulable bool
+	counted              contribution
+	listed               listing
+	daemon               *daemonSize // nil unless it counts for a DaemonSet
+	attempt              *podAttempt
+	countedAttempt       *rowAttempt
 	// takes is what a bound pod takes of its node, if it has neither a row nor a daemon. A mirror pod is such a pod.
 	takes *Profile
 	// granted are its requests if it may have been resized. runningRow is its last result of running.rowOf.
@@ -226,7 +227,7 @@ func NewRollup() *Rollup {
 		pinning:      pinning{templates: map[eviction.Workload]*Profile{}},
 		provisioning: provisioning{chosen: map[types.NamespacedName]string{}, users: podsBy[types.NamespacedName]{}},
 		bookings:     bookings{held: counter[bookingID]{}, pods: map[bookingID]sets.Set[*pod]{}},
-		attempts:     attempts{pods: counter[attempt]{}, restricted: sets.New[*node]()},
+		attempts:     newAttempts(),
 		rows:         map[string]*row{},
 		requests:     map[types.NamespacedName]*request{},
 		pods:         map[types.NamespacedName]*pod{},
@@ -361,7 +362,7 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	if known.row == nil && known.daemon == nil && p.Spec.NodeName != "" {
 		known.takes = new(takenBy(p))
 	}
-	known.attempt = attemptOf(p, known.row)
+	known.attempt = r.attempts.of(p, known)
 	r.running.remove(known)
 	known.created = p.CreationTimestamp.Unix()
 	known.started = 0
@@ -398,7 +399,7 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	r.sets.remove(p)
 	r.count(&p.counted, contribution{})
 	r.list(&p.listed, listing{})
-	r.attempts.count(p, false)
+	r.attempts.count(p, nil)
 	r.bind(p, "")
 	r.provisioning.setClaims(p, nil)
 	r.preemptions.remove(p)

@@ -66,7 +66,11 @@ func (r *Rollup) recount(o *owner) {
 	}
 	r.count(&p.counted, counted)
 	r.list(&p.listed, listed)
-	r.attempts.count(p, lives && requested && p.node == nil)
+	var pendingIn *row
+	if lives && requested && p.node == nil {
+		pendingIn = p.countedIn()
+	}
+	r.attempts.count(p, pendingIn)
 	at := p.currentPresence()
 	if at != p.presence && r.NeedsSurvey() {
 		r.version++

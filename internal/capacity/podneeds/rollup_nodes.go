@@ -94,11 +94,10 @@ func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints [
 	static := n.static()
 	lost := n.lost()
 	changed := n.known != known || !maps.Equal(n.labels, labels) || !slices.EqualFunc(n.taints, taints, sameTaint)
-	r.attempts.nodes += int32(CompareBools(known, n.known))
 	n.known = known
 	n.labels = labels
 	n.taints = taints
-	r.attempts.setNode(n, changed)
+	r.attempts.setNode(n)
 	n.draining = n.managed() && slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
 	r.daemons.changePending(changed && len(r.daemons.pending) > 0)
 	if managed != n.managed() || lost != n.lost() {

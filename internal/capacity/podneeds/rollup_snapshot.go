@@ -21,11 +21,6 @@ type Snapshot struct {
 	Omitted map[string]int
 	// Exceeded has the limits because of which DaemonSets are omitted, or needs say less about rules between pods.
 	Exceeded []*FieldError
-	// UntriedNodes is how many nodes were added since the scheduler last tried a pending pod. It is 0 unless a working scheduler would
-	// try each pending pod again for a new node.
-	UntriedNodes int32
-	// UntriedUsableNodes is like UntriedNodes, but counts a node from the moment that it has no cordon, and no taint that keeps the pods away.
-	UntriedUsableNodes int32
 }
 
 // Pending is the number of pending pods in all rows.
@@ -53,7 +48,7 @@ func (r *Rollup) PendingOf(schedulers []string) (n int32) {
 	return n
 }
 
-// Version changes whenever a Snapshot would change, or the terms on which a running pod may be evicted. Sometimes it changes without that.
+// Version changes whenever a Snapshot or the Attempts would change, or the terms on which a running pod may be evicted. Sometimes it changes without that.
 func (r *Rollup) Version() uint64 {
 	return r.version + r.daemons.version + r.sets.version + r.attempts.version + r.evictions.version
 }
@@ -62,7 +57,7 @@ func (r *Rollup) Version() uint64 {
 func (r *Rollup) Snapshot() Snapshot {
 	r.sizeShrunkPods()
 	daemons, daemonSets, omitted := r.daemons.rows(r.nodes)
-	s := Snapshot{UntriedNodes: r.attempts.untriedNodes(), UntriedUsableNodes: r.attempts.untriedUsableNodes(), Daemons: daemons}
+	s := Snapshot{Daemons: daemons}
 	s.exceed("daemons", omitted, "DaemonSets are omitted", MaxDaemonsSize)
 	var rows, sent []*row
 	for _, row := range r.rows {

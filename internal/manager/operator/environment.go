@@ -28,6 +28,8 @@ type Env struct {
 }
 
 const (
+	// LeaseName is the name of the Lease for leader election.
+	LeaseName = "drover-manager"
 	// EventSource is the reporting controller of the manager's events.
 	EventSource = "drover-rollup"
 	// Workers is the number of concurrent reconciles of a controller with one key for each object.

@@ -339,6 +339,7 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	omitted = d.omitted(snapshot.Omitted)
 	states := d.nodes.states(d.feed, d.hasPods)
 	states.Kept = convert.KeptNodes(d.rollup, maps.Values(d.nodes.seen), d.feed.MachineOf, now)
+	attempts := d.rollup.Attempts(func(node string) string { return d.feed.MachineOf(d.nodes.seen[node]) })
 	clusterUID := d.clusterUID
 	successors := d.successors
 	states.Ready.AttachDriver, states.Ready.AttachLimits = d.attachLimits.ByInstanceType(maps.Values(d.nodes.seen))
@@ -353,6 +354,6 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	msg.ClusterUid = string(clusterUID)
 	msg.Successors = successors
 	msg.Nodes = states
-	msg.Nodes.Untried = snapshot.UntriedUsableNodes
+	wire.SetAttempts(msg, attempts)
 	return msg, included, omitted, snapshot.Exceeded
 }

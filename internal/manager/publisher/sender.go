@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
+	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/tracing"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/manager/fleetclient"
@@ -32,8 +33,10 @@ type sender struct {
 	// env is not embedded: controller-runtime would take the sender for a cache, and start it on every replica.
 	env     operator.Env
 	session string
-	demand  *Demand
-	client  *delta.Sender
+	// term is that in which this process has become the leader. It may be nil.
+	term   *fleetpb.LeaderTerm
+	demand *Demand
+	client *delta.Sender
 	// acks has the requests to acknowledge.
 	acks      operator.Queue[*request]
 	omissions *omissions
@@ -95,6 +98,7 @@ func Setup(ctx context.Context, env operator.Env, conn grpc.ClientConnInterface,
 
 // Start implements manager.Runnable.
 func (s *sender) Start(ctx context.Context) error {
+	s.term = s.readTerm(ctx)
 	if s.demand.devices.TaintRules.Await(ctx) != nil { // the manager waits only for its own caches
 		return nil
 	}
@@ -113,6 +117,9 @@ func (s *sender) Start(ctx context.Context) error {
 			s.env.Metrics.Sends.WithLabelValues(operator.Success).Inc()
 			s.outage.Succeeded()
 			pause = s.env.Config.RollUp.Debounce.Duration
+		case s.isSuperseded(ctx, err):
+			s.outage.Log.Info("Another manager has become the leader, so this one sends no more roll-ups")
+			return nil
 		case ctx.Err() == nil:
 			s.env.Metrics.Sends.WithLabelValues(operator.Error).Inc()
 			pause = s.outage.Failed(err, "the demand is sent when it is back")
@@ -168,6 +175,7 @@ func (s *sender) send(ctx context.Context) error {
 	msg.ClusterId = s.env.Config.ClusterID
 	msg.Period = durationpb.New(s.env.Config.RollUp.Period.Duration)
 	msg.Session = s.session
+	msg.Term = s.term
 	msg.Sequence = s.sequence
 	msg.Timestamp = timestamppb.New(s.env.Clock.Now())
 	ctx, traced := s.trace(ctx, included, len(msg.Needs))

@@ -42,8 +42,10 @@ func (d *dependents) describe() (sentences []string) {
 		names  []string
 		format string
 	}{
-		{d.nodes, "Nobody would terminate the machines of these Nodes: %s. Delete their pods, and wait until Drover has removed them."},
-		{d.machines, "The autoscaler has these machines without a Node in this cluster: %s. Wait until it has removed them, or forget their cluster."},
+		{d.nodes, "Nobody would terminate the machines of these Nodes: %s. Delete their pods, and wait until Drover has removed them. " +
+			"If their offering is prepaid or has keepIdleFor, idle machines stay: set its keepIdleFor to 0s."},
+		{d.machines, "The autoscaler has these machines without a Node in this cluster: %s. Wait until it has removed them, or forget their cluster. " +
+			"Idle ones stay unless their offering lets them go: see keepIdleFor."},
 		{d.unchecked, "The autoscaler's state is not in the API server, so check yourself that no machines run in: %s."},
 		{d.pods, "These pods of drover-scheduler would stay pending for ever: %s. Run `kubectl label namespace NAME drover.sh/scheduler=false --overwrite`, " +
 			"and delete them: see Go back to kube-scheduler in docs/guides/install.md."},

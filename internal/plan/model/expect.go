@@ -139,6 +139,9 @@ func (p *Placement) ExpectedOf(pl *Pool, d *Demand) (pods, nodes int32) {
 	if pods == 0 || (d.Pending == 0 && len(s.runs) > 0 && s.Doubt(pl) > DoubtUntried) {
 		return 0, 0 // no pod is evicted for a trial
 	}
+	if pl.Occupied != nil && s.Need != nil && s.Doubt(pl) > DoubtNone {
+		return 0, 0 // nor is a machine of another cluster preempted
+	}
 	switch probe, running := p.Probing(d, pl); {
 	case running:
 		return 0, 0

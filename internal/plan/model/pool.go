@@ -40,7 +40,11 @@ type Pool struct {
 }
 
 // Occupants are the pods of other clusters on the nodes of a pool. Only pods above their priority may get the nodes.
-type Occupants struct{ Priority int32 }
+type Occupants struct {
+	Priority int32
+	// Idle: the machines have no pods.
+	Idle bool
+}
 
 // AppendLabels appends the layers of a node's labels. Later ones override earlier ones.
 func (pl *Pool) AppendLabels(layers []map[string]string) []map[string]string {

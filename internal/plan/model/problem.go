@@ -15,6 +15,8 @@ type Problem struct {
 	Space *ResourceSpace
 	// NodePrice is added to the cost of each node.
 	NodePrice float64
+	// CorePrice is the price of a cheap core. Defaults are multiples of it.
+	CorePrice float64
 	// IgnoresPlans, PreferenceShare and Growth are those of plan.Cluster.
 	IgnoresPlans    bool
 	PreferenceShare float64

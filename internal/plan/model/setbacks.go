@@ -11,8 +11,8 @@ const (
 
 // Setback is a plan.Setback without its need and its pool.
 type Setback struct {
-	Pods                    int32
-	Closed, HostPort, Watch bool
+	Pods             int32
+	Closed, HostPort bool
 }
 
 // Setbacks are those of one demand.

@@ -41,7 +41,7 @@ func (p *Placement) TierFor(h *Host, l Load) int {
 	}
 	w := d.DomainsOf(h, d.DomainKeys...)
 	for pl := range p.LaunchablePools(l) {
-		if pl.Tier > tier && p.RoomOnNew(pl.Shape, d, ForEmptyNode) > 0 && w.Allows(pl.Shape) {
+		if pl.Tier > tier && pl.Occupied == nil && p.RoomOnNew(pl.Shape, d, ForEmptyNode) > 0 && w.Allows(pl.Shape) {
 			tier = pl.Tier
 		}
 	}

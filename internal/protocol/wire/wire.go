@@ -161,15 +161,25 @@ func DaemonFromProto(in *pb.DaemonOverhead) (podneeds.Daemon, error) {
 // SnapshotToProto converts a roll-up. The caller sets the sender and the time.
 func SnapshotToProto(s podneeds.Snapshot) *pb.ClusterCapacityNeeds {
 	return &pb.ClusterCapacityNeeds{Needs: each(s.Needs, NeedToProto), Daemons: each(s.Daemons, DaemonToProto),
-		Quotas: each(s.Quotas, quotaToProto), UntriedNodes: s.UntriedNodes}
+		Quotas: each(s.Quotas, quotaToProto)}
+}
+
+// SetAttempts adds the scheduler's attempts to a roll-up.
+func SetAttempts(out *pb.ClusterCapacityNeeds, attempts podneeds.Attempts) {
+	out.Attempts = &pb.SchedulingAttempts{Machines: attempts.Machines, Needs: make(map[string]*pb.SchedulingAttempt, len(attempts.Needs))}
+	out.UntriedNodes = int32(len(attempts.Machines))
+	for id, a := range attempts.Needs {
+		out.Attempts.Needs[id] = &pb.SchedulingAttempt{Untried: a.Untried, Outdated: a.Outdated}
+		out.UntriedNodes = min(out.UntriedNodes, a.Untried)
+	}
 }
 
 // SnapshotFromProto is the inverse of SnapshotToProto. It adds up rows with the same ID, as a sender may split a row. An
 // error names the row, for example needs[3].count.
 func SnapshotFromProto(in *pb.ClusterCapacityNeeds) (podneeds.Snapshot, error) {
-	s := podneeds.Snapshot{UntriedNodes: in.GetUntriedNodes()}
-	if s.UntriedNodes < 0 {
-		return podneeds.Snapshot{}, fmt.Errorf("untried_nodes: %d: must not be negative", s.UntriedNodes)
+	var s podneeds.Snapshot
+	if n := in.GetUntriedNodes(); n < 0 {
+		return podneeds.Snapshot{}, fmt.Errorf("untried_nodes: %d: must not be negative", n)
 	}
 	at := map[string]int{}
 	split := map[int]bool{}

@@ -34,6 +34,8 @@ const (
 	Leaving Reason = "Leaving"
 	// Group means that a rule of the machine's node group, such as a NodePool, keeps it. The message names both.
 	Group Reason = "Group"
+	// Idle means that the machine has no pods, and that its offering keeps it. The message is that offering.
+	Idle Reason = "Idle"
 	// Unused means that a node for the machine's pods got none.
 	Unused Reason = "Unused"
 	// NoSuccessor means that the machine has a Ready pod of a workload whose evicted pod was not replaced. The message is that workload.

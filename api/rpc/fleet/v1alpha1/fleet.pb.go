@@ -137,7 +137,7 @@ type ClusterCapacityNeeds struct {
 	IgnoresPlans bool `protobuf:"varint,10,opt,name=ignores_plans,json=ignoresPlans,proto3" json:"ignores_plans,omitempty"`
 	// Limits on the cluster's nodes, those included that are not the autoscaler's.
 	Quotas []*CapacityQuota `protobuf:"bytes,11,rep,name=quotas,proto3" json:"quotas,omitempty"`
-	// How many nodes were added since the scheduler last tried a pending pod. 0 if the sender cannot tell.
+	// How many nodes were added since the scheduler last tried a pending pod. 0 if the sender cannot tell. `attempts` says it for each need.
 	UntriedNodes int32 `protobuf:"varint,12,opt,name=untried_nodes,json=untriedNodes,proto3" json:"untried_nodes,omitempty"`
 	// The state of the Nodes. If it is set, no machine is terminated without a drain unless it is listed as absent or not Ready.
 	Nodes *NodeStates `protobuf:"bytes,13,opt,name=nodes,proto3" json:"nodes,omitempty"`
@@ -151,7 +151,11 @@ type ClusterCapacityNeeds struct {
 	// when no successor is missing.
 	Successors *Successors `protobuf:"bytes,17,opt,name=successors,proto3" json:"successors,omitempty"`
 	// Free room on nodes that are not the autoscaler's, sorted by id. At most 256. A saving may move running pods there.
-	StaticRoom    []*StaticNode `protobuf:"bytes,18,rep,name=static_room,json=staticRoom,proto3" json:"static_room,omitempty"`
+	StaticRoom []*StaticNode `protobuf:"bytes,18,rep,name=static_room,json=staticRoom,proto3" json:"static_room,omitempty"`
+	// On which machines the pending pods have failed. A sender that knows it always sets it, and it then overrides untried_nodes.
+	Attempts *SchedulingAttempts `protobuf:"bytes,19,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	// How often the leader of the cluster's managers had changed when the sender became the leader. Not set without leader election.
+	Term          *LeaderTerm `protobuf:"bytes,20,opt,name=term,proto3" json:"term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -298,6 +302,183 @@ func (x *ClusterCapacityNeeds) GetStaticRoom() []*StaticNode {
 	return nil
 }
 
+func (x *ClusterCapacityNeeds) GetAttempts() *SchedulingAttempts {
+	if x != nil {
+		return x.Attempts
+	}
+	return nil
+}
+
+func (x *ClusterCapacityNeeds) GetTerm() *LeaderTerm {
+	if x != nil {
+		return x.Term
+	}
+	return nil
+}
+
+// LeaderTerm orders the leaders of one Lease. A sender with fewer transitions than another one is no longer the leader.
+type LeaderTerm struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The UID of the Lease. The terms of different Leases have no order.
+	LeaseUid      string `protobuf:"bytes,1,opt,name=lease_uid,json=leaseUid,proto3" json:"lease_uid,omitempty"`
+	Transitions   int32  `protobuf:"varint,2,opt,name=transitions,proto3" json:"transitions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaderTerm) Reset() {
+	*x = LeaderTerm{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaderTerm) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaderTerm) ProtoMessage() {}
+
+func (x *LeaderTerm) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaderTerm.ProtoReflect.Descriptor instead.
+func (*LeaderTerm) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *LeaderTerm) GetLeaseUid() string {
+	if x != nil {
+		return x.LeaseUid
+	}
+	return ""
+}
+
+func (x *LeaderTerm) GetTransitions() int32 {
+	if x != nil {
+		return x.Transitions
+	}
+	return 0
+}
+
+// SchedulingAttempts has the scheduler's last attempt for each need with pending pods.
+type SchedulingAttempts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The machines whose Nodes have last become usable, the newest first.
+	Machines []string `protobuf:"bytes,1,rep,name=machines,proto3" json:"machines,omitempty"`
+	// By need id. A need is left out if none of its pods has failed, or if one has a scheduler error, such as a failed binding.
+	Needs         map[string]*SchedulingAttempt `protobuf:"bytes,2,rep,name=needs,proto3" json:"needs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulingAttempts) Reset() {
+	*x = SchedulingAttempts{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulingAttempts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulingAttempts) ProtoMessage() {}
+
+func (x *SchedulingAttempts) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulingAttempts.ProtoReflect.Descriptor instead.
+func (*SchedulingAttempts) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *SchedulingAttempts) GetMachines() []string {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *SchedulingAttempts) GetNeeds() map[string]*SchedulingAttempt {
+	if x != nil {
+		return x.Needs
+	}
+	return nil
+}
+
+type SchedulingAttempt struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many of the first `machines` the attempt may have missed. It has seen all other machines that have a Node.
+	Untried int32 `protobuf:"varint,1,opt,name=untried,proto3" json:"untried,omitempty"`
+	// Its message counts fewer usable Nodes than there are, so a working scheduler will write another one.
+	Outdated      bool `protobuf:"varint,2,opt,name=outdated,proto3" json:"outdated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SchedulingAttempt) Reset() {
+	*x = SchedulingAttempt{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SchedulingAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SchedulingAttempt) ProtoMessage() {}
+
+func (x *SchedulingAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SchedulingAttempt.ProtoReflect.Descriptor instead.
+func (*SchedulingAttempt) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *SchedulingAttempt) GetUntried() int32 {
+	if x != nil {
+		return x.Untried
+	}
+	return 0
+}
+
+func (x *SchedulingAttempt) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
+}
+
 // StaticNode is a Ready node without a cordon that is not the autoscaler's.
 type StaticNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -316,7 +497,7 @@ type StaticNode struct {
 
 func (x *StaticNode) Reset() {
 	*x = StaticNode{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -328,7 +509,7 @@ func (x *StaticNode) String() string {
 func (*StaticNode) ProtoMessage() {}
 
 func (x *StaticNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -341,7 +522,7 @@ func (x *StaticNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaticNode.ProtoReflect.Descriptor instead.
 func (*StaticNode) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StaticNode) GetId() string {
@@ -405,7 +586,7 @@ type Successors struct {
 
 func (x *Successors) Reset() {
 	*x = Successors{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -417,7 +598,7 @@ func (x *Successors) String() string {
 func (*Successors) ProtoMessage() {}
 
 func (x *Successors) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -430,7 +611,7 @@ func (x *Successors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Successors.ProtoReflect.Descriptor instead.
 func (*Successors) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Successors) GetAwaited() []*AwaitedWorkload {
@@ -512,7 +693,7 @@ type AwaitedWorkload struct {
 
 func (x *AwaitedWorkload) Reset() {
 	*x = AwaitedWorkload{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -524,7 +705,7 @@ func (x *AwaitedWorkload) String() string {
 func (*AwaitedWorkload) ProtoMessage() {}
 
 func (x *AwaitedWorkload) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -537,7 +718,7 @@ func (x *AwaitedWorkload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedWorkload.ProtoReflect.Descriptor instead.
 func (*AwaitedWorkload) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AwaitedWorkload) GetNamespace() string {
@@ -627,7 +808,7 @@ type ClusterDevices struct {
 
 func (x *ClusterDevices) Reset() {
 	*x = ClusterDevices{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -639,7 +820,7 @@ func (x *ClusterDevices) String() string {
 func (*ClusterDevices) ProtoMessage() {}
 
 func (x *ClusterDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -652,7 +833,7 @@ func (x *ClusterDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDevices.ProtoReflect.Descriptor instead.
 func (*ClusterDevices) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ClusterDevices) GetSupplies() []*DeviceSupply {
@@ -708,7 +889,7 @@ type DeviceSupply struct {
 
 func (x *DeviceSupply) Reset() {
 	*x = DeviceSupply{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +901,7 @@ func (x *DeviceSupply) String() string {
 func (*DeviceSupply) ProtoMessage() {}
 
 func (x *DeviceSupply) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +914,7 @@ func (x *DeviceSupply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceSupply.ProtoReflect.Descriptor instead.
 func (*DeviceSupply) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DeviceSupply) GetTemplate() *DeviceTemplate {
@@ -804,7 +985,7 @@ type DeviceLimit struct {
 
 func (x *DeviceLimit) Reset() {
 	*x = DeviceLimit{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +997,7 @@ func (x *DeviceLimit) String() string {
 func (*DeviceLimit) ProtoMessage() {}
 
 func (x *DeviceLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +1010,7 @@ func (x *DeviceLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLimit.ProtoReflect.Descriptor instead.
 func (*DeviceLimit) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeviceLimit) GetCapacity() int64 {
@@ -860,7 +1041,7 @@ type DeviceClass struct {
 
 func (x *DeviceClass) Reset() {
 	*x = DeviceClass{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -872,7 +1053,7 @@ func (x *DeviceClass) String() string {
 func (*DeviceClass) ProtoMessage() {}
 
 func (x *DeviceClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -885,7 +1066,7 @@ func (x *DeviceClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceClass.ProtoReflect.Descriptor instead.
 func (*DeviceClass) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeviceClass) GetResource() string {
@@ -924,7 +1105,7 @@ type DeviceTemplate struct {
 
 func (x *DeviceTemplate) Reset() {
 	*x = DeviceTemplate{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -936,7 +1117,7 @@ func (x *DeviceTemplate) String() string {
 func (*DeviceTemplate) ProtoMessage() {}
 
 func (x *DeviceTemplate) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -949,7 +1130,7 @@ func (x *DeviceTemplate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceTemplate.ProtoReflect.Descriptor instead.
 func (*DeviceTemplate) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeviceTemplate) GetId() string {
@@ -988,7 +1169,7 @@ type DeviceClaims struct {
 
 func (x *DeviceClaims) Reset() {
 	*x = DeviceClaims{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1000,7 +1181,7 @@ func (x *DeviceClaims) String() string {
 func (*DeviceClaims) ProtoMessage() {}
 
 func (x *DeviceClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1013,7 +1194,7 @@ func (x *DeviceClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceClaims.ProtoReflect.Descriptor instead.
 func (*DeviceClaims) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeviceClaims) GetId() string {
@@ -1048,6 +1229,7 @@ type NodeStates struct {
 	// How many Nodes belong to the autoscaler's provider.
 	Managed int32 `protobuf:"varint,4,opt,name=managed,proto3" json:"managed,omitempty"`
 	// Like untried_nodes, but it counts the Nodes whose taints the pending pods tolerate, from the moment that they do.
+	// A sender that sets ClusterCapacityNeeds.attempts leaves it out.
 	Untried int32 `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
 	// If it is set, a termination that was delayed is made only while its machine is listed as absent, not Ready or drained.
 	Ready *ReadyNodes `protobuf:"bytes,6,opt,name=ready,proto3" json:"ready,omitempty"`
@@ -1059,7 +1241,7 @@ type NodeStates struct {
 
 func (x *NodeStates) Reset() {
 	*x = NodeStates{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +1253,7 @@ func (x *NodeStates) String() string {
 func (*NodeStates) ProtoMessage() {}
 
 func (x *NodeStates) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +1266,7 @@ func (x *NodeStates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStates.ProtoReflect.Descriptor instead.
 func (*NodeStates) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *NodeStates) GetAbsent() []string {
@@ -1149,7 +1331,7 @@ type KeptNodes struct {
 
 func (x *KeptNodes) Reset() {
 	*x = KeptNodes{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1161,7 +1343,7 @@ func (x *KeptNodes) String() string {
 func (*KeptNodes) ProtoMessage() {}
 
 func (x *KeptNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1174,7 +1356,7 @@ func (x *KeptNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptNodes.ProtoReflect.Descriptor instead.
 func (*KeptNodes) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *KeptNodes) GetVolumeHosts() []*VolumeHost {
@@ -1205,7 +1387,7 @@ type VolumeHost struct {
 
 func (x *VolumeHost) Reset() {
 	*x = VolumeHost{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1217,7 +1399,7 @@ func (x *VolumeHost) String() string {
 func (*VolumeHost) ProtoMessage() {}
 
 func (x *VolumeHost) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1230,7 +1412,7 @@ func (x *VolumeHost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeHost.ProtoReflect.Descriptor instead.
 func (*VolumeHost) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *VolumeHost) GetName() string {
@@ -1275,7 +1457,7 @@ type ReadyNodes struct {
 
 func (x *ReadyNodes) Reset() {
 	*x = ReadyNodes{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1469,7 @@ func (x *ReadyNodes) String() string {
 func (*ReadyNodes) ProtoMessage() {}
 
 func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1482,7 @@ func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyNodes.ProtoReflect.Descriptor instead.
 func (*ReadyNodes) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadyNodes) GetDrained() []string {
@@ -1367,7 +1549,7 @@ type UnmatchedNode struct {
 
 func (x *UnmatchedNode) Reset() {
 	*x = UnmatchedNode{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1379,7 +1561,7 @@ func (x *UnmatchedNode) String() string {
 func (*UnmatchedNode) ProtoMessage() {}
 
 func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1392,7 +1574,7 @@ func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmatchedNode.ProtoReflect.Descriptor instead.
 func (*UnmatchedNode) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UnmatchedNode) GetName() string {
@@ -1455,7 +1637,7 @@ type CapacityQuota struct {
 
 func (x *CapacityQuota) Reset() {
 	*x = CapacityQuota{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1467,7 +1649,7 @@ func (x *CapacityQuota) String() string {
 func (*CapacityQuota) ProtoMessage() {}
 
 func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1480,7 +1662,7 @@ func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityQuota.ProtoReflect.Descriptor instead.
 func (*CapacityQuota) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CapacityQuota) GetName() string {
@@ -1550,7 +1732,7 @@ type MachinePods struct {
 
 func (x *MachinePods) Reset() {
 	*x = MachinePods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1744,7 @@ func (x *MachinePods) String() string {
 func (*MachinePods) ProtoMessage() {}
 
 func (x *MachinePods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1757,7 @@ func (x *MachinePods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinePods.ProtoReflect.Descriptor instead.
 func (*MachinePods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MachinePods) GetMachine() string {
@@ -1710,7 +1892,7 @@ type CapacityNeed struct {
 
 func (x *CapacityNeed) Reset() {
 	*x = CapacityNeed{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1904,7 @@ func (x *CapacityNeed) String() string {
 func (*CapacityNeed) ProtoMessage() {}
 
 func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1917,7 @@ func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityNeed.ProtoReflect.Descriptor instead.
 func (*CapacityNeed) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CapacityNeed) GetRequirements() []*NodeSelectorRequirement {
@@ -1911,7 +2093,7 @@ type PodTerm struct {
 
 func (x *PodTerm) Reset() {
 	*x = PodTerm{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2105,7 @@ func (x *PodTerm) String() string {
 func (*PodTerm) ProtoMessage() {}
 
 func (x *PodTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2118,7 @@ func (x *PodTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodTerm.ProtoReflect.Descriptor instead.
 func (*PodTerm) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PodTerm) GetTopologyKey() string {
@@ -1965,7 +2147,7 @@ type Exclusion struct {
 
 func (x *Exclusion) Reset() {
 	*x = Exclusion{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1977,7 +2159,7 @@ func (x *Exclusion) String() string {
 func (*Exclusion) ProtoMessage() {}
 
 func (x *Exclusion) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1990,7 +2172,7 @@ func (x *Exclusion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exclusion.ProtoReflect.Descriptor instead.
 func (*Exclusion) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Exclusion) GetOfferings() []string {
@@ -2019,7 +2201,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2031,7 +2213,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2044,7 +2226,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Membership) GetSet() string {
@@ -2079,7 +2261,7 @@ type TermPods struct {
 
 func (x *TermPods) Reset() {
 	*x = TermPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2273,7 @@ func (x *TermPods) String() string {
 func (*TermPods) ProtoMessage() {}
 
 func (x *TermPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2286,7 @@ func (x *TermPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermPods.ProtoReflect.Descriptor instead.
 func (*TermPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TermPods) GetTerm() *PodTerm {
@@ -2131,7 +2313,7 @@ type Domains struct {
 
 func (x *Domains) Reset() {
 	*x = Domains{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2143,7 +2325,7 @@ func (x *Domains) String() string {
 func (*Domains) ProtoMessage() {}
 
 func (x *Domains) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2156,7 +2338,7 @@ func (x *Domains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domains.ProtoReflect.Descriptor instead.
 func (*Domains) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Domains) GetTopologyKey() string {
@@ -2184,7 +2366,7 @@ type DomainPods struct {
 
 func (x *DomainPods) Reset() {
 	*x = DomainPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2196,7 +2378,7 @@ func (x *DomainPods) String() string {
 func (*DomainPods) ProtoMessage() {}
 
 func (x *DomainPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2209,7 +2391,7 @@ func (x *DomainPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainPods.ProtoReflect.Descriptor instead.
 func (*DomainPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DomainPods) GetTopologyKey() string {
@@ -2245,7 +2427,7 @@ type TopologySpread struct {
 
 func (x *TopologySpread) Reset() {
 	*x = TopologySpread{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2439,7 @@ func (x *TopologySpread) String() string {
 func (*TopologySpread) ProtoMessage() {}
 
 func (x *TopologySpread) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2452,7 @@ func (x *TopologySpread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologySpread.ProtoReflect.Descriptor instead.
 func (*TopologySpread) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *TopologySpread) GetTopologyKey() string {
@@ -2333,7 +2515,7 @@ type NodeSelectorRequirement struct {
 
 func (x *NodeSelectorRequirement) Reset() {
 	*x = NodeSelectorRequirement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2345,7 +2527,7 @@ func (x *NodeSelectorRequirement) String() string {
 func (*NodeSelectorRequirement) ProtoMessage() {}
 
 func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2358,7 +2540,7 @@ func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelectorRequirement.ProtoReflect.Descriptor instead.
 func (*NodeSelectorRequirement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NodeSelectorRequirement) GetKey() string {
@@ -2393,7 +2575,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2405,7 +2587,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2418,7 +2600,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Acknowledgement) GetAcknowledged() bool {
@@ -2444,7 +2626,7 @@ type RequirementSet struct {
 
 func (x *RequirementSet) Reset() {
 	*x = RequirementSet{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2638,7 @@ func (x *RequirementSet) String() string {
 func (*RequirementSet) ProtoMessage() {}
 
 func (x *RequirementSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2651,7 @@ func (x *RequirementSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementSet.ProtoReflect.Descriptor instead.
 func (*RequirementSet) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RequirementSet) GetRequirements() []*NodeSelectorRequirement {
@@ -2491,7 +2673,7 @@ type Toleration struct {
 
 func (x *Toleration) Reset() {
 	*x = Toleration{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2503,7 +2685,7 @@ func (x *Toleration) String() string {
 func (*Toleration) ProtoMessage() {}
 
 func (x *Toleration) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2516,7 +2698,7 @@ func (x *Toleration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Toleration.ProtoReflect.Descriptor instead.
 func (*Toleration) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Toleration) GetKey() string {
@@ -2558,7 +2740,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +2752,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +2765,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Taint) GetKey() string {
@@ -2618,7 +2800,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2630,7 +2812,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2643,7 +2825,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Group) GetName() string {
@@ -2671,7 +2853,7 @@ type AntiAffinity struct {
 
 func (x *AntiAffinity) Reset() {
 	*x = AntiAffinity{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2683,7 +2865,7 @@ func (x *AntiAffinity) String() string {
 func (*AntiAffinity) ProtoMessage() {}
 
 func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2696,7 +2878,7 @@ func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AntiAffinity.ProtoReflect.Descriptor instead.
 func (*AntiAffinity) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AntiAffinity) GetTopologyKey() string {
@@ -2735,7 +2917,7 @@ type DaemonOverhead struct {
 
 func (x *DaemonOverhead) Reset() {
 	*x = DaemonOverhead{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +2929,7 @@ func (x *DaemonOverhead) String() string {
 func (*DaemonOverhead) ProtoMessage() {}
 
 func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +2942,7 @@ func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaemonOverhead.ProtoReflect.Descriptor instead.
 func (*DaemonOverhead) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *DaemonOverhead) GetNodeAffinity() []*RequirementSet {
@@ -2837,7 +3019,7 @@ type PendingDaemon struct {
 
 func (x *PendingDaemon) Reset() {
 	*x = PendingDaemon{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +3031,7 @@ func (x *PendingDaemon) String() string {
 func (*PendingDaemon) ProtoMessage() {}
 
 func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2862,7 +3044,7 @@ func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingDaemon.ProtoReflect.Descriptor instead.
 func (*PendingDaemon) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PendingDaemon) GetResources() map[string]string {
@@ -2909,7 +3091,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2921,7 +3103,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2934,7 +3116,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SubscribeRequest) GetClusterId() string {
@@ -2989,7 +3171,7 @@ type FeedState struct {
 
 func (x *FeedState) Reset() {
 	*x = FeedState{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3001,7 +3183,7 @@ func (x *FeedState) String() string {
 func (*FeedState) ProtoMessage() {}
 
 func (x *FeedState) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3014,7 +3196,7 @@ func (x *FeedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedState.ProtoReflect.Descriptor instead.
 func (*FeedState) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FeedState) GetClusterId() string {
@@ -3172,7 +3354,7 @@ type RetiringMachine struct {
 
 func (x *RetiringMachine) Reset() {
 	*x = RetiringMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3184,7 +3366,7 @@ func (x *RetiringMachine) String() string {
 func (*RetiringMachine) ProtoMessage() {}
 
 func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3197,7 +3379,7 @@ func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetiringMachine.ProtoReflect.Descriptor instead.
 func (*RetiringMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RetiringMachine) GetId() string {
@@ -3239,7 +3421,7 @@ type StayingMachine struct {
 
 func (x *StayingMachine) Reset() {
 	*x = StayingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3251,7 +3433,7 @@ func (x *StayingMachine) String() string {
 func (*StayingMachine) ProtoMessage() {}
 
 func (x *StayingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3264,7 +3446,7 @@ func (x *StayingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StayingMachine.ProtoReflect.Descriptor instead.
 func (*StayingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *StayingMachine) GetId() string {
@@ -3307,7 +3489,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3501,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3514,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -3386,7 +3568,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3398,7 +3580,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3411,7 +3593,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -3534,7 +3716,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3546,7 +3728,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3559,7 +3741,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Offering) GetName() string {
@@ -3676,7 +3858,7 @@ type OfferingLimit struct {
 
 func (x *OfferingLimit) Reset() {
 	*x = OfferingLimit{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3688,7 +3870,7 @@ func (x *OfferingLimit) String() string {
 func (*OfferingLimit) ProtoMessage() {}
 
 func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3701,7 +3883,7 @@ func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferingLimit.ProtoReflect.Descriptor instead.
 func (*OfferingLimit) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OfferingLimit) GetName() string {
@@ -3783,7 +3965,7 @@ type Reclaim struct {
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3795,7 +3977,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3808,7 +3990,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Reclaim) GetId() string {
@@ -3932,7 +4114,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3944,7 +4126,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3957,7 +4139,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -4040,7 +4222,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4052,7 +4234,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4065,7 +4247,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -4101,7 +4283,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4113,7 +4295,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4126,7 +4308,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -4187,7 +4369,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4199,7 +4381,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4212,7 +4394,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -4234,7 +4416,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04rest\x18\x03 \x01(\v2,.fleet.lucy.sh.v1alpha1.ClusterCapacityNeedsR\x04rest\x12\x14\n" +
 	"\x05needs\x18\x04 \x03(\fR\x05needs\x12=\n" +
 	"\achanged\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.MachinePodsR\achanged\x12\x18\n" +
-	"\aremoved\x18\x06 \x03(\tR\aremoved\"\xc6\x06\n" +
+	"\aremoved\x18\x06 \x03(\tR\aremoved\"\xc6\a\n" +
 	"\x14ClusterCapacityNeeds\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x128\n" +
@@ -4257,7 +4439,23 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"successors\x18\x11 \x01(\v2\".fleet.lucy.sh.v1alpha1.SuccessorsR\n" +
 	"successors\x12C\n" +
 	"\vstatic_room\x18\x12 \x03(\v2\".fleet.lucy.sh.v1alpha1.StaticNodeR\n" +
-	"staticRoom\"\xeb\x02\n" +
+	"staticRoom\x12F\n" +
+	"\battempts\x18\x13 \x01(\v2*.fleet.lucy.sh.v1alpha1.SchedulingAttemptsR\battempts\x126\n" +
+	"\x04term\x18\x14 \x01(\v2\".fleet.lucy.sh.v1alpha1.LeaderTermR\x04term\"K\n" +
+	"\n" +
+	"LeaderTerm\x12\x1b\n" +
+	"\tlease_uid\x18\x01 \x01(\tR\bleaseUid\x12 \n" +
+	"\vtransitions\x18\x02 \x01(\x05R\vtransitions\"\xe2\x01\n" +
+	"\x12SchedulingAttempts\x12\x1a\n" +
+	"\bmachines\x18\x01 \x03(\tR\bmachines\x12K\n" +
+	"\x05needs\x18\x02 \x03(\v25.fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntryR\x05needs\x1ac\n" +
+	"\n" +
+	"NeedsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12?\n" +
+	"\x05value\x18\x02 \x01(\v2).fleet.lucy.sh.v1alpha1.SchedulingAttemptR\x05value:\x028\x01\"I\n" +
+	"\x11SchedulingAttempt\x12\x18\n" +
+	"\auntried\x18\x01 \x01(\x05R\auntried\x12\x1a\n" +
+	"\boutdated\x18\x02 \x01(\bR\boutdated\"\xeb\x02\n" +
 	"\n" +
 	"StaticNode\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12F\n" +
@@ -4694,195 +4892,203 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*RollUpChange)(nil),            // 0: fleet.lucy.sh.v1alpha1.RollUpChange
 	(*ClusterCapacityNeeds)(nil),    // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	(*StaticNode)(nil),              // 2: fleet.lucy.sh.v1alpha1.StaticNode
-	(*Successors)(nil),              // 3: fleet.lucy.sh.v1alpha1.Successors
-	(*AwaitedWorkload)(nil),         // 4: fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	(*ClusterDevices)(nil),          // 5: fleet.lucy.sh.v1alpha1.ClusterDevices
-	(*DeviceSupply)(nil),            // 6: fleet.lucy.sh.v1alpha1.DeviceSupply
-	(*DeviceLimit)(nil),             // 7: fleet.lucy.sh.v1alpha1.DeviceLimit
-	(*DeviceClass)(nil),             // 8: fleet.lucy.sh.v1alpha1.DeviceClass
-	(*DeviceTemplate)(nil),          // 9: fleet.lucy.sh.v1alpha1.DeviceTemplate
-	(*DeviceClaims)(nil),            // 10: fleet.lucy.sh.v1alpha1.DeviceClaims
-	(*NodeStates)(nil),              // 11: fleet.lucy.sh.v1alpha1.NodeStates
-	(*KeptNodes)(nil),               // 12: fleet.lucy.sh.v1alpha1.KeptNodes
-	(*VolumeHost)(nil),              // 13: fleet.lucy.sh.v1alpha1.VolumeHost
-	(*ReadyNodes)(nil),              // 14: fleet.lucy.sh.v1alpha1.ReadyNodes
-	(*UnmatchedNode)(nil),           // 15: fleet.lucy.sh.v1alpha1.UnmatchedNode
-	(*CapacityQuota)(nil),           // 16: fleet.lucy.sh.v1alpha1.CapacityQuota
-	(*MachinePods)(nil),             // 17: fleet.lucy.sh.v1alpha1.MachinePods
-	(*CapacityNeed)(nil),            // 18: fleet.lucy.sh.v1alpha1.CapacityNeed
-	(*PodTerm)(nil),                 // 19: fleet.lucy.sh.v1alpha1.PodTerm
-	(*Exclusion)(nil),               // 20: fleet.lucy.sh.v1alpha1.Exclusion
-	(*Membership)(nil),              // 21: fleet.lucy.sh.v1alpha1.Membership
-	(*TermPods)(nil),                // 22: fleet.lucy.sh.v1alpha1.TermPods
-	(*Domains)(nil),                 // 23: fleet.lucy.sh.v1alpha1.Domains
-	(*DomainPods)(nil),              // 24: fleet.lucy.sh.v1alpha1.DomainPods
-	(*TopologySpread)(nil),          // 25: fleet.lucy.sh.v1alpha1.TopologySpread
-	(*NodeSelectorRequirement)(nil), // 26: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	(*Acknowledgement)(nil),         // 27: fleet.lucy.sh.v1alpha1.Acknowledgement
-	(*RequirementSet)(nil),          // 28: fleet.lucy.sh.v1alpha1.RequirementSet
-	(*Toleration)(nil),              // 29: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 30: fleet.lucy.sh.v1alpha1.Taint
-	(*Group)(nil),                   // 31: fleet.lucy.sh.v1alpha1.Group
-	(*AntiAffinity)(nil),            // 32: fleet.lucy.sh.v1alpha1.AntiAffinity
-	(*DaemonOverhead)(nil),          // 33: fleet.lucy.sh.v1alpha1.DaemonOverhead
-	(*PendingDaemon)(nil),           // 34: fleet.lucy.sh.v1alpha1.PendingDaemon
-	(*SubscribeRequest)(nil),        // 35: fleet.lucy.sh.v1alpha1.SubscribeRequest
-	(*FeedState)(nil),               // 36: fleet.lucy.sh.v1alpha1.FeedState
-	(*RetiringMachine)(nil),         // 37: fleet.lucy.sh.v1alpha1.RetiringMachine
-	(*StayingMachine)(nil),          // 38: fleet.lucy.sh.v1alpha1.StayingMachine
-	(*NodeShape)(nil),               // 39: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 40: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 41: fleet.lucy.sh.v1alpha1.Offering
-	(*OfferingLimit)(nil),           // 42: fleet.lucy.sh.v1alpha1.OfferingLimit
-	(*Reclaim)(nil),                 // 43: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 44: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 45: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 46: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 47: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 48: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	nil,                             // 49: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	nil,                             // 50: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	nil,                             // 51: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	nil,                             // 52: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	nil,                             // 53: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	nil,                             // 54: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	nil,                             // 55: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	nil,                             // 56: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	nil,                             // 57: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 58: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 59: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 60: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
-	nil,                             // 61: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 62: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 63: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 64: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 65: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 66: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 67: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 68: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 69: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 70: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 71: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 72: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 73: google.protobuf.Duration
+	(*LeaderTerm)(nil),              // 2: fleet.lucy.sh.v1alpha1.LeaderTerm
+	(*SchedulingAttempts)(nil),      // 3: fleet.lucy.sh.v1alpha1.SchedulingAttempts
+	(*SchedulingAttempt)(nil),       // 4: fleet.lucy.sh.v1alpha1.SchedulingAttempt
+	(*StaticNode)(nil),              // 5: fleet.lucy.sh.v1alpha1.StaticNode
+	(*Successors)(nil),              // 6: fleet.lucy.sh.v1alpha1.Successors
+	(*AwaitedWorkload)(nil),         // 7: fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	(*ClusterDevices)(nil),          // 8: fleet.lucy.sh.v1alpha1.ClusterDevices
+	(*DeviceSupply)(nil),            // 9: fleet.lucy.sh.v1alpha1.DeviceSupply
+	(*DeviceLimit)(nil),             // 10: fleet.lucy.sh.v1alpha1.DeviceLimit
+	(*DeviceClass)(nil),             // 11: fleet.lucy.sh.v1alpha1.DeviceClass
+	(*DeviceTemplate)(nil),          // 12: fleet.lucy.sh.v1alpha1.DeviceTemplate
+	(*DeviceClaims)(nil),            // 13: fleet.lucy.sh.v1alpha1.DeviceClaims
+	(*NodeStates)(nil),              // 14: fleet.lucy.sh.v1alpha1.NodeStates
+	(*KeptNodes)(nil),               // 15: fleet.lucy.sh.v1alpha1.KeptNodes
+	(*VolumeHost)(nil),              // 16: fleet.lucy.sh.v1alpha1.VolumeHost
+	(*ReadyNodes)(nil),              // 17: fleet.lucy.sh.v1alpha1.ReadyNodes
+	(*UnmatchedNode)(nil),           // 18: fleet.lucy.sh.v1alpha1.UnmatchedNode
+	(*CapacityQuota)(nil),           // 19: fleet.lucy.sh.v1alpha1.CapacityQuota
+	(*MachinePods)(nil),             // 20: fleet.lucy.sh.v1alpha1.MachinePods
+	(*CapacityNeed)(nil),            // 21: fleet.lucy.sh.v1alpha1.CapacityNeed
+	(*PodTerm)(nil),                 // 22: fleet.lucy.sh.v1alpha1.PodTerm
+	(*Exclusion)(nil),               // 23: fleet.lucy.sh.v1alpha1.Exclusion
+	(*Membership)(nil),              // 24: fleet.lucy.sh.v1alpha1.Membership
+	(*TermPods)(nil),                // 25: fleet.lucy.sh.v1alpha1.TermPods
+	(*Domains)(nil),                 // 26: fleet.lucy.sh.v1alpha1.Domains
+	(*DomainPods)(nil),              // 27: fleet.lucy.sh.v1alpha1.DomainPods
+	(*TopologySpread)(nil),          // 28: fleet.lucy.sh.v1alpha1.TopologySpread
+	(*NodeSelectorRequirement)(nil), // 29: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*Acknowledgement)(nil),         // 30: fleet.lucy.sh.v1alpha1.Acknowledgement
+	(*RequirementSet)(nil),          // 31: fleet.lucy.sh.v1alpha1.RequirementSet
+	(*Toleration)(nil),              // 32: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 33: fleet.lucy.sh.v1alpha1.Taint
+	(*Group)(nil),                   // 34: fleet.lucy.sh.v1alpha1.Group
+	(*AntiAffinity)(nil),            // 35: fleet.lucy.sh.v1alpha1.AntiAffinity
+	(*DaemonOverhead)(nil),          // 36: fleet.lucy.sh.v1alpha1.DaemonOverhead
+	(*PendingDaemon)(nil),           // 37: fleet.lucy.sh.v1alpha1.PendingDaemon
+	(*SubscribeRequest)(nil),        // 38: fleet.lucy.sh.v1alpha1.SubscribeRequest
+	(*FeedState)(nil),               // 39: fleet.lucy.sh.v1alpha1.FeedState
+	(*RetiringMachine)(nil),         // 40: fleet.lucy.sh.v1alpha1.RetiringMachine
+	(*StayingMachine)(nil),          // 41: fleet.lucy.sh.v1alpha1.StayingMachine
+	(*NodeShape)(nil),               // 42: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 43: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 44: fleet.lucy.sh.v1alpha1.Offering
+	(*OfferingLimit)(nil),           // 45: fleet.lucy.sh.v1alpha1.OfferingLimit
+	(*Reclaim)(nil),                 // 46: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 47: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 48: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 49: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 50: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 51: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	nil,                             // 52: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	nil,                             // 53: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	nil,                             // 57: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	nil,                             // 58: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	nil,                             // 59: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	nil,                             // 60: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	nil,                             // 61: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 62: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 63: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 64: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	nil,                             // 65: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 66: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 67: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 69: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 70: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 71: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 72: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 73: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 74: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 75: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 76: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 77: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	1,   // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	17,  // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	72,  // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
-	18,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
-	33,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
-	17,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	16,  // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
-	11,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	73,  // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
-	5,   // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
-	3,   // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
-	2,   // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
-	48,  // 12: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	30,  // 13: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	49,  // 14: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	4,   // 15: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	50,  // 16: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	51,  // 17: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	72,  // 18: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
-	72,  // 19: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
-	6,   // 20: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	8,   // 21: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
-	9,   // 22: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	52,  // 23: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	7,   // 24: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
-	53,  // 25: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	6,   // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	6,   // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	54,  // 28: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	55,  // 29: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	14,  // 30: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
-	12,  // 31: fleet.lucy.sh.v1alpha1.NodeStates.kept:type_name -> fleet.lucy.sh.v1alpha1.KeptNodes
-	13,  // 32: fleet.lucy.sh.v1alpha1.KeptNodes.volume_hosts:type_name -> fleet.lucy.sh.v1alpha1.VolumeHost
-	15,  // 33: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
-	56,  // 34: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	72,  // 35: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
-	26,  // 36: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	57,  // 37: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	58,  // 38: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	59,  // 39: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	60,  // 40: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
-	26,  // 41: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	61,  // 42: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	25,  // 43: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	29,  // 44: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	31,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	32,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	28,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	24,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	28,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	19,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	19,  // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	20,  // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
-	21,  // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
-	22,  // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
-	23,  // 55: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	28,  // 56: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	10,  // 57: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
-	26,  // 58: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	19,  // 59: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	62,  // 60: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	63,  // 61: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	26,  // 62: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	28,  // 63: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	29,  // 64: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	64,  // 65: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	32,  // 66: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	19,  // 67: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	34,  // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	65,  // 69: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	32,  // 70: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	72,  // 71: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	39,  // 72: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	40,  // 73: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	41,  // 74: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	43,  // 75: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	44,  // 76: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	37,  // 77: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	38,  // 78: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	9,   // 79: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	4,   // 80: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	72,  // 81: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	66,  // 82: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	67,  // 83: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	30,  // 84: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	68,  // 85: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	72,  // 86: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	72,  // 87: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	69,  // 88: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	72,  // 89: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	26,  // 90: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	73,  // 91: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	42,  // 92: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
-	17,  // 93: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	46,  // 94: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	70,  // 95: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	71,  // 96: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	72,  // 97: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
-	1,   // 98: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	0,   // 99: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	35,  // 100: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	45,  // 101: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	27,  // 102: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	27,  // 103: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	36,  // 104: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	47,  // 105: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	102, // [102:106] is the sub-list for method output_type
-	98,  // [98:102] is the sub-list for method input_type
-	98,  // [98:98] is the sub-list for extension type_name
-	98,  // [98:98] is the sub-list for extension extendee
-	0,   // [0:98] is the sub-list for field type_name
+	20,  // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	76,  // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	21,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
+	36,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
+	20,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	19,  // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
+	14,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
+	77,  // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	8,   // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
+	6,   // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
+	5,   // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
+	3,   // 12: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.attempts:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts
+	2,   // 13: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.term:type_name -> fleet.lucy.sh.v1alpha1.LeaderTerm
+	51,  // 14: fleet.lucy.sh.v1alpha1.SchedulingAttempts.needs:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	52,  // 15: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	33,  // 16: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	53,  // 17: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	7,   // 18: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	54,  // 19: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	55,  // 20: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	76,  // 21: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
+	76,  // 22: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
+	9,   // 23: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	11,  // 24: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
+	12,  // 25: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	56,  // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	10,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
+	57,  // 28: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	9,   // 29: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	9,   // 30: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	58,  // 31: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	59,  // 32: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	17,  // 33: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
+	15,  // 34: fleet.lucy.sh.v1alpha1.NodeStates.kept:type_name -> fleet.lucy.sh.v1alpha1.KeptNodes
+	16,  // 35: fleet.lucy.sh.v1alpha1.KeptNodes.volume_hosts:type_name -> fleet.lucy.sh.v1alpha1.VolumeHost
+	18,  // 36: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
+	60,  // 37: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	76,  // 38: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
+	29,  // 39: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	61,  // 40: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	62,  // 41: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	63,  // 42: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	64,  // 43: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	29,  // 44: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	65,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	28,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	32,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	34,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	35,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	31,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	27,  // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	31,  // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	22,  // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	22,  // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	23,  // 55: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
+	24,  // 56: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	25,  // 57: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	26,  // 58: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	31,  // 59: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	13,  // 60: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
+	29,  // 61: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	22,  // 62: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	66,  // 63: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	67,  // 64: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	29,  // 65: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	31,  // 66: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	32,  // 67: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	68,  // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	35,  // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	22,  // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	37,  // 71: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	69,  // 72: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	35,  // 73: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	76,  // 74: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	42,  // 75: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	43,  // 76: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	44,  // 77: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	46,  // 78: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	47,  // 79: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	40,  // 80: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	41,  // 81: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	12,  // 82: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	7,   // 83: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	76,  // 84: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	70,  // 85: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	71,  // 86: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	33,  // 87: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	72,  // 88: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	76,  // 89: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	76,  // 90: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	73,  // 91: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	76,  // 92: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	29,  // 93: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	77,  // 94: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	45,  // 95: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
+	20,  // 96: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	49,  // 97: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	74,  // 98: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	75,  // 99: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	4,   // 100: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry.value:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempt
+	76,  // 101: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
+	1,   // 102: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	0,   // 103: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	38,  // 104: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	48,  // 105: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	30,  // 106: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	30,  // 107: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	39,  // 108: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	50,  // 109: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	106, // [106:110] is the sub-list for method output_type
+	102, // [102:106] is the sub-list for method input_type
+	102, // [102:102] is the sub-list for extension type_name
+	102, // [102:102] is the sub-list for extension extendee
+	0,   // [0:102] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -4890,15 +5096,15 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 	if File_fleet_v1alpha1_fleet_proto != nil {
 		return
 	}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[17].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[43].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[20].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[46].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   72,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -795,7 +795,9 @@ type Offering struct {
 	Prepaid bool `protobuf:"varint,16,opt,name=prepaid,proto3" json:"prepaid,omitempty"`
 	// When the provider ends all machines of the offering. In the last 30 minutes none is launched, and they are replaced. In the last 10,
 	// those that are left are drained. Default: never.
-	EndsAt        *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"`
+	EndsAt *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"`
+	// How long a machine without pods stays, unless another cluster wants it. Default: without a limit if it is prepaid, and otherwise not at all.
+	KeepIdleFor   *durationpb.Duration `protobuf:"bytes,18,opt,name=keep_idle_for,json=keepIdleFor,proto3" json:"keep_idle_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -945,6 +947,13 @@ func (x *Offering) GetPrepaid() bool {
 func (x *Offering) GetEndsAt() *timestamppb.Timestamp {
 	if x != nil {
 		return x.EndsAt
+	}
+	return nil
+}
+
+func (x *Offering) GetKeepIdleFor() *durationpb.Duration {
+	if x != nil {
+		return x.KeepIdleFor
 	}
 	return nil
 }
@@ -1196,7 +1205,7 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\x10OfferingsRequest\"\x87\x01\n" +
 	"\x11OfferingsResponse\x12@\n" +
 	"\tofferings\x18\x01 \x03(\v2\".drover.provider.v1alpha1.OfferingR\tofferings\x120\n" +
-	"\x14offerings_file_error\x18\x02 \x01(\tR\x12offeringsFileError\"\xbf\a\n" +
+	"\x14offerings_file_error\x18\x02 \x01(\tR\x12offeringsFileError\"\xfe\a\n" +
 	"\bOffering\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rinstance_type\x18\x02 \x01(\tR\finstanceType\x12F\n" +
@@ -1215,7 +1224,8 @@ const file_provider_v1alpha1_provider_proto_rawDesc = "" +
 	"\bclusters\x18\x0e \x03(\tR\bclusters\x12\x18\n" +
 	"\adevices\x18\x0f \x01(\tR\adevices\x12\x18\n" +
 	"\aprepaid\x18\x10 \x01(\bR\aprepaid\x123\n" +
-	"\aends_at\x18\x11 \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x1a9\n" +
+	"\aends_at\x18\x11 \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x12=\n" +
+	"\rkeep_idle_for\x18\x12 \x01(\v2\x19.google.protobuf.DurationR\vkeepIdleFor\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -1306,24 +1316,25 @@ var file_provider_v1alpha1_provider_proto_depIdxs = []int32{
 	14, // 12: drover.provider.v1alpha1.Offering.domains:type_name -> drover.provider.v1alpha1.Domain
 	21, // 13: drover.provider.v1alpha1.Offering.templates:type_name -> drover.provider.v1alpha1.Offering.TemplatesEntry
 	23, // 14: drover.provider.v1alpha1.Offering.ends_at:type_name -> google.protobuf.Timestamp
-	22, // 15: drover.provider.v1alpha1.Domain.labels:type_name -> drover.provider.v1alpha1.Domain.LabelsEntry
-	4,  // 16: drover.provider.v1alpha1.Provider.Launch:input_type -> drover.provider.v1alpha1.LaunchRequest
-	6,  // 17: drover.provider.v1alpha1.Provider.Terminate:input_type -> drover.provider.v1alpha1.TerminateRequest
-	8,  // 18: drover.provider.v1alpha1.Provider.List:input_type -> drover.provider.v1alpha1.ListRequest
-	11, // 19: drover.provider.v1alpha1.Provider.Offerings:input_type -> drover.provider.v1alpha1.OfferingsRequest
-	15, // 20: drover.provider.v1alpha1.Provider.Watch:input_type -> drover.provider.v1alpha1.WatchRequest
-	0,  // 21: drover.provider.v1alpha1.Clusters.Forget:input_type -> drover.provider.v1alpha1.ForgetRequest
-	5,  // 22: drover.provider.v1alpha1.Provider.Launch:output_type -> drover.provider.v1alpha1.LaunchResponse
-	7,  // 23: drover.provider.v1alpha1.Provider.Terminate:output_type -> drover.provider.v1alpha1.TerminateResponse
-	9,  // 24: drover.provider.v1alpha1.Provider.List:output_type -> drover.provider.v1alpha1.ListResponse
-	12, // 25: drover.provider.v1alpha1.Provider.Offerings:output_type -> drover.provider.v1alpha1.OfferingsResponse
-	16, // 26: drover.provider.v1alpha1.Provider.Watch:output_type -> drover.provider.v1alpha1.Event
-	1,  // 27: drover.provider.v1alpha1.Clusters.Forget:output_type -> drover.provider.v1alpha1.ForgetResponse
-	22, // [22:28] is the sub-list for method output_type
-	16, // [16:22] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	24, // 15: drover.provider.v1alpha1.Offering.keep_idle_for:type_name -> google.protobuf.Duration
+	22, // 16: drover.provider.v1alpha1.Domain.labels:type_name -> drover.provider.v1alpha1.Domain.LabelsEntry
+	4,  // 17: drover.provider.v1alpha1.Provider.Launch:input_type -> drover.provider.v1alpha1.LaunchRequest
+	6,  // 18: drover.provider.v1alpha1.Provider.Terminate:input_type -> drover.provider.v1alpha1.TerminateRequest
+	8,  // 19: drover.provider.v1alpha1.Provider.List:input_type -> drover.provider.v1alpha1.ListRequest
+	11, // 20: drover.provider.v1alpha1.Provider.Offerings:input_type -> drover.provider.v1alpha1.OfferingsRequest
+	15, // 21: drover.provider.v1alpha1.Provider.Watch:input_type -> drover.provider.v1alpha1.WatchRequest
+	0,  // 22: drover.provider.v1alpha1.Clusters.Forget:input_type -> drover.provider.v1alpha1.ForgetRequest
+	5,  // 23: drover.provider.v1alpha1.Provider.Launch:output_type -> drover.provider.v1alpha1.LaunchResponse
+	7,  // 24: drover.provider.v1alpha1.Provider.Terminate:output_type -> drover.provider.v1alpha1.TerminateResponse
+	9,  // 25: drover.provider.v1alpha1.Provider.List:output_type -> drover.provider.v1alpha1.ListResponse
+	12, // 26: drover.provider.v1alpha1.Provider.Offerings:output_type -> drover.provider.v1alpha1.OfferingsResponse
+	16, // 27: drover.provider.v1alpha1.Provider.Watch:output_type -> drover.provider.v1alpha1.Event
+	1,  // 28: drover.provider.v1alpha1.Clusters.Forget:output_type -> drover.provider.v1alpha1.ForgetResponse
+	23, // [23:29] is the sub-list for method output_type
+	17, // [17:23] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_provider_v1alpha1_provider_proto_init() }

@@ -70,7 +70,6 @@ func (s *Setbacks) Current(now time.Time) (out []plan.Setback) {
 		if isSearch(b) {
 			next.Closed = !b.Until.IsZero()
 			next.HostPort = s.RequeueIfBefore(now, b.PortUntil)
-			next.Watch = !next.HostPort && s.RequeueIfBefore(now, s.stalls.possibleUntil(b.Need, s.demand))
 		}
 		if (b.Pods == 0 && searching[b.Need]) || s.RequeueIfBefore(now, b.Until) {
 			out = append(out, next)

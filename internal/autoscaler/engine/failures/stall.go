@@ -7,7 +7,7 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
 )
 
-// stalls notices a stall afterwards, if the roll-up has not shown it or it took longer than a new machine waits: a scheduler that continues binds
+// stalls notices a stall afterwards, if it took longer than a machine waits for an attempt: a scheduler that continues binds
 // the pods to machines that it had left unused. It is not stored: after a restart, what a stall has taught ends with its time limit.
 type stalls struct {
 	// last has the last miss of each need that has had pending pods ever since.
@@ -46,12 +46,4 @@ func (s *stalls) ended(d *rollups.Demand, machines *machine.Index) (needs []stri
 		}
 	}
 	return needs
-}
-
-// possibleUntil returns until when a machine is kept on which the scheduler can show that it had stalled; zero if it has bound a pod since.
-func (s *stalls) possibleUntil(need string, d *rollups.Demand) time.Time {
-	if r, known := s.last[need]; known && !d.BoundAt.After(r.at) {
-		return r.at.Add(retryFirst)
-	}
-	return time.Time{}
 }

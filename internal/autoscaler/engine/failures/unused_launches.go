@@ -44,20 +44,26 @@ type UnusedLaunchBudget struct {
 	// needs has the launches for the pending pods of each need, and sources those for the pods of each machine.
 	needs, sources map[string]*series
 	missed         missedPools
+	late           lateLaunches
 }
 
 // NewUnusedLaunchBudget returns the state of a cluster with its whole budget.
 func NewUnusedLaunchBudget(s *scope.Scope, d *rollups.Demand, machines *machine.Index) *UnusedLaunchBudget {
 	return &UnusedLaunchBudget{Scope: s, demand: d, machines: machines, launches: map[string]*launch{}, counted: map[string]time.Time{},
-		needs: map[string]*series{}, sources: map[string]*series{}}
+		needs: map[string]*series{}, sources: map[string]*series{}, late: lateLaunches{needs: map[string]*lateSeries{}}}
 }
 
 // launch is what a machine was launched for. Its series may have ended since.
 type launch struct {
+	machine        *machine.Machine
 	needs, sources map[string]*series
 	// pending has the pending pods of its needs at the launch.
 	pending       map[string]int32
 	trial, unused bool
+	// forSinglePods: some of these pods belong to no gang.
+	forSinglePods bool
+	// seenEmpty: a survey has shown its Node without pods.
+	seenEmpty bool
 }
 
 // series is the launches for one purpose since the last one that was of use.
@@ -99,11 +105,12 @@ func (u *UnusedLaunchBudget) Launched(machines []*machine.Machine) {
 		return !m.AwaitsReplacement() && !m.Allotment.Leaving
 	})
 	for _, m := range machines {
-		l := &launch{needs: map[string]*series{}, sources: map[string]*series{}, pending: map[string]int32{}, trial: len(m.Trial) > 0}
+		l := &launch{machine: m, needs: map[string]*series{}, sources: map[string]*series{}, pending: map[string]int32{}, trial: len(m.Trial) > 0}
 		for _, id := range slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Allotment.Pods)) {
 			if n := u.demand.Needs[id]; n != nil && n.Pending > 0 {
 				l.needs[id] = continued(u.needs, id)
 				l.pending[id] = n.Pending
+				l.forSinglePods = l.forSinglePods || !rollups.IsGang(n)
 			}
 		}
 		for _, source := range leaving {
@@ -147,6 +154,11 @@ func (u *UnusedLaunchBudget) Describe(now time.Time, in *plan.Cluster) {
 			maputil.Put(&in.Paused, id, u.demand.Needs[id].Pending)
 		}
 	}
+	for id, n := range u.demand.Needs {
+		if n.Pending > 0 && u.RequeueIfBefore(now, u.DelayedUntil(id)) {
+			maputil.Put(&in.Paused, id, n.Pending)
+		}
+	}
 	if !slices.ContainsFunc(slices.Collect(maps.Values(u.needs)), func(s *series) bool { return s.rounds > 0 }) {
 		u.missed = nil
 		return
@@ -172,13 +184,29 @@ func (u *UnusedLaunchBudget) NeedsSurvey() bool {
 // prune ends the series whose pods run, or whose machine is gone.
 func (u *UnusedLaunchBudget) prune(now time.Time) {
 	maps.DeleteFunc(u.counted, func(_ string, at time.Time) bool { return now.Sub(at) >= budgetPeriod })
-	maps.DeleteFunc(u.launches, func(id string, _ *launch) bool { return u.machines.ByID[id] == nil })
+	u.late.expire(now)
+	u.countEnded(now)
 	maps.DeleteFunc(u.sources, func(id string, _ *series) bool { return u.machines.ByID[id] == nil })
 	for id, s := range u.needs {
 		if n := u.demand.Needs[id]; n == nil || n.Pending == 0 {
 			delete(u.needs, id)
 		} else {
 			s.pending = min(s.pending, n.Pending)
+		}
+	}
+}
+
+// countEnded counts the nodes that have ended without a pod, and forgets the launches of all ended machines.
+func (u *UnusedLaunchBudget) countEnded(now time.Time) {
+	for _, id := range slices.Sorted(maps.Keys(u.launches)) {
+		l := u.launches[id]
+		if u.machines.ByID[id] != nil && l.machine.State != machine.Terminating {
+			continue
+		}
+		delete(u.launches, id)
+		if l.seenEmpty && !l.unused {
+			u.counted[id] = now
+			u.late.record(now, l)
 		}
 	}
 }
@@ -193,8 +221,13 @@ func (u *UnusedLaunchBudget) examine(now time.Time, m *machine.Machine, l *launc
 	if len(pods) > 0 && (!l.trial || len(l.needs) == 0) {
 		delete(u.launches, m.ID)
 		delete(u.counted, m.ID)
+		u.late.end(l)
 		return false
 	}
+	if m.Up() && !surveyed && settled && len(m.Allotment.Pods) > 0 {
+		l.seenEmpty = false // its pods may come and go unseen
+	}
+	l.seenEmpty = l.seenEmpty || (m.Up() && surveyed)
 	rejected := settled && len(l.needs) > 0 && (l.trial || len(l.sources) == 0)
 	givenUp := m.State == machine.Reclaiming && (l.trial || len(l.sources) > 0)
 	if l.unused || !surveyed || (!rejected && !givenUp) {
@@ -256,7 +289,26 @@ func (u *UnusedLaunchBudget) keepSources(now time.Time, l *launch, in *plan.Clus
 // PausedUntil returns until when nothing is launched for the pending pods of a need.
 func (u *UnusedLaunchBudget) PausedUntil(need string) time.Time { return u.needs[need].until() }
 
-// KeptUntil is the same for the pods of a machine.
+// DelayedUntil returns how long the pending pods of a need have to wait for a launch, because nodes for such pods have come too late. It is zero
+// within the budget.
+func (u *UnusedLaunchBudget) DelayedUntil(need string) time.Time {
+	since := u.demand.PendingSince(need)
+	if since.IsZero() || !u.isUsedUp() {
+		return time.Time{}
+	}
+	if delay := u.late.delay(need); delay > 0 {
+		return since.Add(delay)
+	}
+	return time.Time{}
+}
+
+// WasForSinglePods reports whether a machine has had no pod so far, and was launched for pending pods that need no others to start.
+func (u *UnusedLaunchBudget) WasForSinglePods(m *machine.Machine) bool {
+	l := u.launches[m.ID]
+	return l != nil && l.forSinglePods
+}
+
+// KeptUntil is PausedUntil for the pods of a machine.
 func (u *UnusedLaunchBudget) KeptUntil(m *machine.Machine) time.Time { return u.sources[m.ID].until() }
 
 func (s *series) until() time.Time {
@@ -266,11 +318,12 @@ func (s *series) until() time.Time {
 	return s.pausedUntil
 }
 
-// Slowed counts the needs that are in a pause. Beyond the budget, it also counts such machines.
+// Slowed counts the needs that are in a pause. Beyond the budget, it also counts such machines, and the needs whose launches are delayed.
 func (u *UnusedLaunchBudget) Slowed(now time.Time) (n int) {
 	counted := []map[string]*series{u.needs}
 	if u.isUsedUp() {
 		counted = append(counted, u.sources)
+		n = u.late.count()
 	}
 	for _, all := range counted {
 		for _, s := range all {

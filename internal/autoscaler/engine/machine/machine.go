@@ -85,8 +85,6 @@ type Machine struct {
 	Unplanned bool
 	// Offered: the last plan allows the cluster to select it for a reclaim.
 	Offered bool
-	// LostPod: a survey has shown that a pod has left it while pods were pending.
-	LostPod bool
 	// Closed: the feed lists the machine as closed, so that it gets no new pods.
 	Closed bool
 	// ProviderDrains is Draining of provider.Instance.
@@ -94,7 +92,7 @@ type Machine struct {
 	// Partial: the need in Awaits is withdrawn, or the rest of its launch has failed. Such a machine is never kept for longer than
 	// Policy.ConsolidationDelay.
 	Partial bool
-	// Stalled: it would be settled if the scheduler had tried a pod.
+	// Stalled: it would be settled if the pending pods that are planned there had failed on it.
 	Stalled bool
 
 	DueState Lazy[DueState]
@@ -317,3 +315,7 @@ const (
 
 // PriorityProtected is above the priorities of all pods. Replicas report a machine with it if its cluster has refused to give it up.
 const PriorityProtected = int32(math.MaxInt32)
+
+// PriorityIdle is above the priorities of all pods, too. Replicas report a machine with it that needs no preemption: it has no pods, and its cluster
+// gives it up when another one wants it.
+const PriorityIdle = PriorityProtected - 1

@@ -55,8 +55,6 @@ type Demand struct {
 	BoundAt, correctedAt time.Time
 	// dequeuedAt is like BoundAt, but only for needs with pending pods. Pods that are bound at their first attempt show no backlog.
 	dequeuedAt time.Time
-	// lag is what late bindings have shown about the scheduler's backlog.
-	lag lag
 	// pendingSince is since when each need has had pending pods without a break.
 	pendingSince map[string]time.Time
 	// IgnoresPlans is from the last roll-up with pending pods: only those say which scheduler the cluster uses.
@@ -113,10 +111,9 @@ func (d *Demand) Update(now time.Time, r *RollUp, busy bool) {
 	if !same && d.planned == nil {
 		d.planned = last.Needs
 	}
-	tried := r.UntriedNodes < last.UntriedNodes || r.UntriedUsable() < last.UntriedUsable()
 	change := compareSurveys(last.Standing, r.Standing)
 	switch {
-	case !sameSetting || !d.Reported || last.Session != r.Session || tried || !r.Nodes.SameRoom(last.Nodes):
+	case !sameSetting || !d.Reported || last.Session != r.Session || !r.Nodes.SameRoom(last.Nodes):
 		d.Wake(now)
 	case same && r.SameSurvey(last):
 	case busy:
@@ -271,6 +268,9 @@ func (d *Demand) nextCorrection() time.Time {
 func (d *Demand) PendingFor(id string) time.Duration {
 	return d.HeardAt.Sub(cmp.Or(d.pendingSince[id], d.HeardAt))
 }
+
+// PendingSince returns since when a need has had pending pods without a break. It is zero if it has none.
+func (d *Demand) PendingSince(id string) time.Time { return d.pendingSince[id] }
 
 // HasPending reports whether any pod is pending.
 func (d *Demand) HasPending() bool { return len(d.pendingSince) > 0 }

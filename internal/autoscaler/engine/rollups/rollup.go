@@ -38,8 +38,6 @@ type RollUp struct {
 	Devices *Devices
 	// StaticRoom is the free room on nodes that are not the autoscaler's. It is not stored.
 	StaticRoom []podneeds.StaticNode
-	// UntriedNodes as in podneeds.Snapshot.
-	UntriedNodes int32
 	// Message is the received message, which is stored.
 	Message *fleetpb.ClusterCapacityNeeds
 	// Trace is the span of the call with the roll-up.
@@ -47,6 +45,8 @@ type RollUp struct {
 
 	// oldestJob is OldestJob of podneeds.Survey.
 	oldestJob map[string]int64
+	// attemptPositions has the index of each machine in the list of the attempts.
+	attemptPositions map[string]int32
 	// size is the sum of Profile.Size of the needs.
 	size int
 }
@@ -69,6 +69,16 @@ func (r *RollUp) FromOtherCluster(o *RollUp) bool {
 	own := r.Message.GetClusterUid()
 	other := o.Message.GetClusterUid()
 	return own != "" && other != "" && own != other
+}
+
+// compareTerm is positive if the sender has become the leader later than that of o, and 0 if their order is unknown.
+func (r *RollUp) compareTerm(o *RollUp) int {
+	own := r.Message.GetTerm()
+	other := o.Message.GetTerm()
+	if own.GetLeaseUid() == "" || own.GetLeaseUid() != other.GetLeaseUid() {
+		return 0
+	}
+	return cmp.Compare(own.GetTransitions(), other.GetTransitions())
 }
 
 // SameNeeds reports whether two roll-ups have the same rows. It compares the counts first, as most changes are there.
@@ -98,9 +108,6 @@ func (r *RollUp) SameSurvey(o *RollUp) bool {
 		maps.Equal(r.Degraded, o.Degraded) && maps.Equal(r.Indispensable, o.Indispensable) && maps.Equal(r.oldestJob, o.oldestJob)
 }
 
-// UntriedUsable is UntriedUsableNodes of podneeds.Snapshot.
-func (r *RollUp) UntriedUsable() int32 { return r.Message.GetNodes().GetUntried() }
-
 // Pods returns the number of pods in the roll-up.
 func (r *RollUp) Pods() int64 {
 	var n int64
@@ -129,7 +136,8 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	if err := CheckClusterID(in.GetClusterId()); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(checkText("session", in.GetSession(), maxText), checkText("cluster_uid", in.GetClusterUid(), maxText)); err != nil {
+	if err := cmp.Or(checkText("session", in.GetSession(), maxText), checkText("cluster_uid", in.GetClusterUid(), maxText),
+		checkText("term.lease_uid", in.GetTerm().GetLeaseUid(), maxText)); err != nil {
 		return nil, err
 	}
 	if period := in.GetPeriod().AsDuration(); period < 0 {
@@ -158,8 +166,12 @@ func RollUpFromProto(in *fleetpb.ClusterCapacityNeeds) (*RollUp, error) {
 	if err != nil {
 		return nil, err
 	}
+	positions, err := positionsOf(in.GetAttempts())
+	if err != nil {
+		return nil, fmt.Errorf("attempts.%w", err)
+	}
 	r := &RollUp{Cluster: in.GetClusterId(), Session: in.GetSession(), Sequence: in.GetSequence(),
-		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, UntriedNodes: snapshot.UntriedNodes,
+		Needs: snapshot.Needs, Daemons: snapshot.Daemons, Quotas: snapshot.Quotas, attemptPositions: positions,
 		Standing: survey.Pods, Replicas: survey.Replicas, EvictionWeights: survey.EvictionWeights, Unprotected: survey.Unprotected, Message: in,
 		Jobs: survey.Jobs, Transient: survey.Transient, Local: survey.Local, Degraded: survey.Degraded, Indispensable: survey.Indispensable,
 		oldestJob: survey.OldestJob, Nodes: nodes, Devices: devices, StaticRoom: staticRoom}

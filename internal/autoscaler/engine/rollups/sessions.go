@@ -19,8 +19,8 @@ var errLate = errors.New("the roll-up is late")
 // maxSessions bounds the sessions of each list.
 const maxSessions = 16
 
-// Sessions decides which manager of a cluster is served. A new one is served at once, as it is usually the next leader. If the one
-// before it goes on sending, that one is served again, and the new one only when it has stopped.
+// Sessions decides which manager of a cluster is served. Of two leaders of the same Lease, it is the later one. Otherwise a new one is served
+// at once, as it is usually the next leader. If the one before it goes on sending, that one is served again, and the new one only when it has stopped.
 type Sessions struct {
 	*scope.Scope
 	// Former have been replaced, the latest last. They are stored. displaced have had to give way to a former one.
@@ -44,7 +44,7 @@ func (s *Sessions) Admit(now time.Time, r, last *RollUp, silent bool) error {
 	if r.FromOtherCluster(last) {
 		s.Contact.MovedAt = now
 	}
-	returns := slices.Contains(s.Former, r.Session)
+	returns := slices.Contains(s.Former, r.Session) && r.compareTerm(last) <= 0
 	s.Former = without(s.Former, r.Session)
 	s.displaced = without(s.displaced, r.Session)
 	delete(s.refused, r.Session)
@@ -70,6 +70,13 @@ func (s *Sessions) refusal(now time.Time, r, last *RollUp, silent bool) error {
 		}
 		return fmt.Errorf("cluster_uid: %q: %w: it is in the cluster %q; give each cluster its own clusterID",
 			r.Message.GetClusterUid(), ErrOtherSender, last.Message.GetClusterUid())
+	}
+	switch order := r.compareTerm(last); {
+	case order > 0:
+		return nil
+	case order < 0 && s.Contact.Current(now): // not for ever, as a restore of etcd can set the Lease back
+		return fmt.Errorf("term.transitions: %d: %w: it has become the leader later, with %d", r.Message.GetTerm().GetTransitions(), ErrOtherSender,
+			last.Message.GetTerm().GetTransitions())
 	}
 	// One roll-up of a replaced session may just be late. A later one shows that its sender runs.
 	sequence, refused := s.refused[r.Session]

@@ -2,7 +2,6 @@ package rollups
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
@@ -30,8 +29,8 @@ func (d *Demand) SettleTime(m *machine.Machine) time.Duration {
 	return min(max(m.ReadyAt.Sub(m.RequestedAt), d.Policy.SettleTime)/newFactor, d.Policy.SettleTime)
 }
 
-// Settling returns Settled and Reused of plan.Machine for an Active machine. untried: the scheduler has tried no pod since it was added.
-func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (settled, reused bool) {
+// Settling returns Settled and Reused of plan.Machine for an Active machine.
+func (d *Demand) Settling(now time.Time, m *machine.Machine) (settled, reused bool) {
 	since := timeutil.Latest(m.Since, m.GrownAt)
 	for need := range maputil.CommonKeys(m.Allotment.Pods, d.pendingSince) {
 		if m.Allotment.Pods[need] > d.Last.Standing[m.ID][need] {
@@ -47,7 +46,7 @@ func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (sett
 	if d.RequeueWithSlackIfBefore(now, since.Add(wait)) {
 		return false, reused
 	}
-	if untried && d.awaits(m) && (d.Last.UntriedUsable() > 0 || d.RequeueIfBefore(now, m.ReadyAt.Add(maxStall))) {
+	if d.awaitsAttempt(now, m, since) {
 		m.Stalled = true
 		return false, reused
 	}
@@ -56,9 +55,6 @@ func (d *Demand) Settling(now time.Time, m *machine.Machine, untried bool) (sett
 		m.ResumedAt = now
 	}
 	quietAt := timeutil.Earliest(timeutil.Latest(since, m.ResumedAt).Add(busyFactor*d.Policy.SettleTime), timeutil.Latest(d.dequeuedAt, m.ResumedAt).Add(correctDelay))
-	if d.awaits(m) {
-		quietAt = timeutil.Latest(quietAt, d.caughtUpAt(since))
-	}
 	return !d.RequeueWithSlackIfBefore(now, quietAt), reused
 }
 
@@ -105,24 +101,4 @@ func (d *Demand) Standing(now time.Time, all *machine.Index) map[string]map[stri
 		}
 	}
 	return survey
-}
-
-// maxStall bounds how long a new machine waits for the scheduler to try a pod, if only UntriedNodes says that it has not. That number also
-// counts nodes for which a working scheduler tries no pod. It also bounds the wait for a scheduler that lags.
-const maxStall = 10 * time.Minute
-
-// Untried returns the Ready machines that were added after the scheduler last tried or bound a pod. That they got no pod shows nothing.
-func (d *Demand) Untried(machines *machine.Index) map[*machine.Machine]bool {
-	if d.Last.UntriedNodes == 0 && d.Last.UntriedUsable() == 0 {
-		return nil
-	}
-	// The roll-up has only their number. They are the newest nodes, and those that are not Ready yet are the newest of all.
-	n := int(d.Last.UntriedNodes) - machines.Count(func(m *machine.Machine) bool { return m.State == machine.Registered })
-	ready := slices.DeleteFunc(slices.Clone(machines.Sorted()), func(m *machine.Machine) bool { return !m.Up() || !m.ReadyAt.After(d.BoundAt) })
-	slices.SortStableFunc(ready, func(a, b *machine.Machine) int { return b.ReadyAt.Compare(a.ReadyAt) })
-	untried := map[*machine.Machine]bool{}
-	for _, m := range ready[:min(max(n, int(d.Last.UntriedUsable())), len(ready))] {
-		untried[m] = true
-	}
-	return untried
 }

@@ -13,6 +13,7 @@ func (r *RollUp) WithoutSurvey() *fleetpb.ClusterCapacityNeeds {
 	out.Standing = nil
 	out.Successors = storedPart(out.GetSuccessors())
 	out.StaticRoom = nil
+	out.Attempts = nil
 	if out.GetNodes().GetReady() != nil || out.GetNodes().GetKept() != nil { // only a current roll-up is evidence
 		out.Nodes = proto.CloneOf(out.GetNodes())
 		out.Nodes.Ready = nil

@@ -1,0 +1,16 @@
+# The last free machines are Ready, and their scheduler pauses between its bindings. Another cluster with a lower priority keeps its pods.
+# expect: pending == 0
+# expect: evictions == 0
+# expect: clusters.prod.launches == 8
+until: 2h
+policy: {preemption: true}
+offerings:
+- {name: a100, cost: 32.77, allocatable: &node {cpu: "96", memory: 1Ti, nvidia.com/gpu: "8"}, domains: [{name: a, stock: 16}]}
+- {name: h100, cost: 55.04, allocatable: *node, domains: [{name: a, stock: 16}]}
+nodes: [{offering: "", launch: 20s, register: 100s}]
+clusters: [{id: prod, scheduler: drover, pods: {bind: 200ms}}, {id: research, scheduler: drover}]
+events:
+- {cluster: research, create: {name: train, kind: Job, duration: 10h, replicas: 24,
+    template: {spec: {containers: &gpus [{name: main, resources: {limits: {cpu: "8", nvidia.com/gpu: "8"}}}]}}}}
+- {at: 1h, cluster: prod, create: {name: serve, replicas: 8, template: {metadata: {labels: {app: serve}}, spec: {priority: 1000, containers: *gpus}}}}
+- {at: 3720900ms, cluster: prod, stallScheduler: 45s}
