@@ -253,7 +253,8 @@ func TestAReservationEndsWithTheHighestPriorities(t *testing.T) {
 		w.advance(15 * time.Minute)
 		left := int32(size)
 		for i, cluster := range clusters {
-			w.wantActive(cluster, int(min(wanted[i], left)))
+			idle := len(w.feed(cluster).GetStaying()) // the reservation is prepaid
+			w.wantActive(cluster, int(min(wanted[i], left))+idle)
 			left -= min(wanted[i], left)
 		}
 	}

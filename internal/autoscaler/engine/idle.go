@@ -250,6 +250,11 @@ func (k *idleMachines) usesFor(o *provider.Offering, pool inventory.Pool) (machi
 	if slices.ContainsFunc(k.machines.In(pool), needsSuccessor) {
 		machines++
 	}
+	isPending := func(n podneeds.Need) bool { return n.Pending > 0 && fitting[n.ID] }
+	if k.machines.Backoffs.Has(pool) && (machines > 0 || slices.ContainsFunc(k.demand.Last.Needs, isPending)) {
+		// Launches fail, so the stock that seems to be free is not, and no plan has a want for it.
+		machines = max(machines, 1) + k.Stock.Free(pool)
+	}
 	return machines
 }
 

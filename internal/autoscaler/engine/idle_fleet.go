@@ -92,7 +92,12 @@ func (s *idleStock) wakeHolders(now time.Time) {
 // announceOffers tells all clusters that the offered machines have changed. Their feeds count them, and their plans may find a use for them.
 func (s *idleStock) announceOffers(now time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(s.ownClusters)) {
-		s.ownClusters[id].SchedulePublish()
-		s.ownClusters[id].WakeWithin(now, time.Minute)
+		c := s.ownClusters[id]
+		c.SchedulePublish()
+		if c.verdicts.shortSince.IsZero() {
+			c.WakeWithin(now, time.Minute)
+		} else {
+			c.Wake(now)
+		}
 	}
 }
