@@ -11,7 +11,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/internal/base/decoding"
@@ -59,9 +58,9 @@ func readMarket(ctx context.Context, cluster cluster, flags *planFlags, o *objec
 		m.title = list.title
 		m.listed = list.offerings
 		m.ec2 = ec2.OwnPrices(list.offerings, zones)
-	case flags.prices == "" && len(k.classes) > 0:
+	case flags.prices == "" && len(k.Classes) > 0:
 		if err := m.scrapeLeader(ctx, cluster, pods); err != nil {
-			k.note("Karpenter's prices were not read: %v. The plan has list prices, at which spot costs as much as on-demand, and may have "+
+			k.Note("Karpenter's prices were not read: %v. The plan has list prices, at which spot costs as much as on-demand, and may have "+
 				"instance types that your region lacks. --metrics reads Karpenter's metrics from a file", err)
 		}
 	}
@@ -144,13 +143,9 @@ func zonesOf(o *objects, k *karpenterObjects) (zones []string) {
 	for _, domain := range domainsOf(all[*corev1.Node](o)) {
 		zones = append(zones, domain.Name)
 	}
-	for _, class := range k.classes {
-		subnets, _, _ := unstructured.NestedSlice(class.Object, "status", "subnets")
-		for _, subnet := range subnets {
-			fields, _ := subnet.(map[string]any)
-			if zone, _ := fields["zone"].(string); zone != "" && !slices.Contains(zones, zone) {
-				zones = append(zones, zone)
-			}
+	for _, zone := range k.SubnetZones() {
+		if !slices.Contains(zones, zone) {
+			zones = append(zones, zone)
 		}
 	}
 	if len(zones) == 0 {

@@ -121,10 +121,10 @@ func (c *command) nodePoolPrices(ctx context.Context, reader client.Reader, o *o
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case len(k.pools) == 0 && (flags.metrics != "" || len(flags.files) > 0):
+	case len(k.Pools) == 0 && (flags.metrics != "" || len(flags.files) > 0):
 		return nil, nil, errors.New("--metrics and --filename need a NodePool, and none was found in the cluster or in a file")
-	case len(k.pools) == 0:
-		return nil, k.notes, nil
+	case len(k.Pools) == 0:
+		return nil, k.Notes, nil
 	case isCloud(flags.prices) && flags.prices != "aws":
 		return nil, []string{fmt.Sprintf("With --prices %s, the plan ignores the NodePools.", flags.prices)}, nil
 	}
@@ -134,9 +134,9 @@ func (c *command) nodePoolPrices(ctx context.Context, reader client.Reader, o *o
 	}
 	list := k.prices(m)
 	if list == nil {
-		k.note("The plan ignores the NodePools, so an installation may launch other nodes")
+		k.Note("The plan ignores the NodePools, so an installation may launch other nodes")
 	} else if list.replacesAll {
-		k.note("The NodePools are only in files, so the plan may replace any node. An installation replaces only the nodes of its NodePools")
+		k.Note("The NodePools are only in files, so the plan may replace any node. An installation replaces only the nodes of its NodePools")
 	}
-	return list, k.notes, nil
+	return list, k.Notes, nil
 }

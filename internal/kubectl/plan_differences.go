@@ -51,7 +51,7 @@ func findDifferences(p *prices, search *blockerSearch) (found []Difference) {
 				found = append(found, Difference{Reason: reason, NodePools: []string{name}, Message: message})
 			}
 		}
-		t := takeover{planned: p.karpenter.pools[name], group: p.nodePools[name], nodes: nodes[name], search: search}
+		t := takeover{planned: p.karpenter.Pools[name], group: p.nodePools[name], nodes: nodes[name], search: search}
 		t.current = cmp.Or(p.karpenter.clusterPools[name], t.planned)
 		replaced := t.replacedByKarpenter()
 		add("PodsDelayDrift", t.podsDelayDrift(replaced))
