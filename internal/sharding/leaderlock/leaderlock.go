@@ -79,12 +79,27 @@ func (l *lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []b
 
 // Create implements resourcelock.Interface.
 func (l *lock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	ctx, cancel := l.untilAnswered(ctx)
+	defer cancel()
 	return l.Interface.Create(ctx, l.forOldReplicas(record))
 }
 
 // Update implements resourcelock.Interface.
 func (l *lock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	ctx, cancel := l.untilAnswered(ctx)
+	defer cancel()
 	return l.Interface.Update(ctx, l.forOldReplicas(record))
+}
+
+// untilAnswered returns a context for a write that keeps the deadline of ctx, but does not end when the process stops. The API server may
+// carry out a cancelled write. The process would then hold the Lease without knowing it, and would not release it. No replica could join
+// an empty group until the Lease expires.
+func (l *lock) untilAnswered(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline {
+		deadline = time.Now().Add(time.Duration(l.seconds) * time.Second)
+	}
+	return context.WithDeadline(context.WithoutCancel(ctx), deadline)
 }
 
 func (l *lock) forOldReplicas(record resourcelock.LeaderElectionRecord) resourcelock.LeaderElectionRecord {

@@ -1,11 +1,14 @@
 package leaderlock_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/drover-sh/drover/internal/sharding/leaderlock"
@@ -71,5 +74,48 @@ func TestAnOldReplicaWaitsLongerThanAShardedOne(t *testing.T) {
 				t.Errorf("the holder counts as an old replica: %t", isOld)
 			}
 		})
+	}
+}
+
+// A stoppingLock stops the process after the API server has carried out a write, and before the answer arrives.
+type stoppingLock struct {
+	resourcelock.Interface
+	stop func()
+}
+
+func (l stoppingLock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.answer(ctx, l.Interface.Create(ctx, record))
+}
+
+func (l stoppingLock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.answer(ctx, l.Interface.Update(ctx, record))
+}
+
+func (l stoppingLock) answer(ctx context.Context, err error) error {
+	l.stop()
+	return errors.Join(err, ctx.Err())
+}
+
+func TestAReplicaThatStopsWhileItAcquiresTheLeaseReleasesIt(t *testing.T) {
+	lease := &resourcelock.LeaseLock{
+		LeaseMeta:  metav1.ObjectMeta{Namespace: "shop", Name: "operator"},
+		Client:     fake.NewClientset().CoordinationV1(),
+		LockConfig: resourcelock.ResourceLockConfig{Identity: "pod"},
+	}
+	for _, write := range []string{"create", "update"} {
+		ctx, stop := context.WithCancel(t.Context())
+		lock := leaderlock.New(stoppingLock{Interface: lease, stop: stop}, time.Hour, &replica{hasGroup: true})
+		leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{
+			Lock: lock, LeaseDuration: time.Hour, RenewDeadline: time.Minute, RetryPeriod: time.Second, ReleaseOnCancel: true,
+			Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: func(context.Context) {}, OnStoppedLeading: func() {}},
+		})
+		stop()
+		record, _, err := lock.Get(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if record.HolderIdentity != "" {
+			t.Fatalf("after a stop during the %s, %s holds the Lease", write, record.HolderIdentity)
+		}
 	}
 }
