@@ -93,6 +93,7 @@ func (c *AutoscalerConfiguration) Validate() field.ErrorList {
 		c.TLS.validate(field.NewPath("tls")),
 		bindAddress(field.NewPath("healthProbeBindAddress"), c.HealthProbeBindAddress),
 		bindAddress(field.NewPath("metricsBindAddress"), c.MetricsBindAddress),
+		validateProfiling(c.EnableProfiling, c.MetricsBindAddress),
 		c.validateState(field.NewPath("state")),
 		c.validatePreviousState(field.NewPath("previousState")),
 		c.validateStandby(field.NewPath("standby")),

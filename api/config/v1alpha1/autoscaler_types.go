@@ -21,6 +21,8 @@ type AutoscalerConfiguration struct {
 	MetricsBindAddress     string `json:"metricsBindAddress,omitempty"`
 	// MetricsInsecure serves metrics without TLS and without authentication.
 	MetricsInsecure bool `json:"metricsInsecure,omitempty"`
+	// EnableProfiling serves Go's profiles under /debug/pprof/, at the address of the metrics and with the same protection.
+	EnableProfiling bool `json:"enableProfiling,omitempty"`
 
 	// State is a gocloud.dev/blob URL, or kubernetes://<namespace>/<name> for the API server. Machines and the last roll-ups are stored
 	// there. Default file:///var/lib/drover.

@@ -59,8 +59,16 @@ func (c *ComponentConfig) validate() field.ErrorList {
 	return slices.Concat(
 		check(field.NewPath("namespace"), c.Namespace, validation.IsDNS1123Label),
 		bindAddress(field.NewPath("metricsBindAddress"), c.MetricsBindAddress),
+		validateProfiling(c.EnableProfiling, c.MetricsBindAddress),
 		bindAddress(field.NewPath("healthProbeBindAddress"), c.HealthProbeBindAddress),
 		c.LeaderElection.validate(field.NewPath("leaderElection")))
+}
+
+func validateProfiling(enabled bool, metricsBindAddress string) field.ErrorList {
+	if enabled && metricsBindAddress == "0" {
+		return field.ErrorList{field.Invalid(field.NewPath("enableProfiling"), enabled, `needs the server of the metrics, but metricsBindAddress is "0"`)}
+	}
+	return nil
 }
 
 func (c *LeaderElectionConfig) validate(path *field.Path) field.ErrorList {

@@ -16,6 +16,8 @@ type ComponentConfig struct {
 	HealthProbeBindAddress string `json:"healthProbeBindAddress,omitempty"`
 	// MetricsInsecure serves metrics without TLS and without authentication.
 	MetricsInsecure bool `json:"metricsInsecure,omitempty"`
+	// EnableProfiling serves Go's profiles under /debug/pprof/, at the address of the metrics and with the same protection.
+	EnableProfiling bool `json:"enableProfiling,omitempty"`
 }
 
 // LeaderElectionConfig configures leader election by a Lease.

@@ -17,10 +17,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics/filters"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/component"
 )
 
 // serveMetrics serves /metrics until ctx ends. The metrics show each cluster's cost and the exact stock, so a client needs a token that the
 // API server of ownCluster authorizes. Without such a server, they are off. MetricsInsecure serves them to all clients.
+// The same applies to the profiles of EnableProfiling.
 //
 // The server of controller-runtime cannot be used here, as it serves only the global registry.
 func serveMetrics(ctx context.Context, cfg *configv1alpha1.AutoscalerConfiguration, metrics prometheus.Gatherer,
@@ -30,6 +32,11 @@ func serveMetrics(ctx context.Context, cfg *configv1alpha1.AutoscalerConfigurati
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+	if cfg.EnableProfiling {
+		for path, handler := range component.ProfileHandlers() {
+			mux.Handle(path, handler)
+		}
+	}
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	if !cfg.MetricsInsecure {
 		apiServer, err := ownCluster()

@@ -21,22 +21,25 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
+	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/component"
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
 func outsideAPod() (*rest.Config, error) { return nil, rest.ErrNotInCluster }
 
-// inAPod starts an API server that knows the tokens "scraper" and "tenant". Only the first may read metrics.
+// inAPod starts an API server that knows the tokens "scraper", "profiler" and "tenant". The first may read metrics, and the second profiles.
 func inAPod(t *testing.T) func() (*rest.Config, error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/apis/authentication.k8s.io/v1/tokenreviews", review(t, func(r *authenticationv1.TokenReview) {
-		r.Status.Authenticated = r.Spec.Token == "scraper" || r.Spec.Token == "tenant"
+		r.Status.Authenticated = r.Spec.Token == "scraper" || r.Spec.Token == "profiler" || r.Spec.Token == "tenant"
 		r.Status.User.Username = r.Spec.Token
 	}))
 	mux.HandleFunc("/apis/authorization.k8s.io/v1/subjectaccessreviews", review(t, func(r *authorizationv1.SubjectAccessReview) {
-		r.Status.Allowed = r.Spec.User == "scraper" && r.Spec.NonResourceAttributes.Path == "/metrics"
+		prefix, hasRole := map[string]string{"scraper": "/metrics", "profiler": "/debug/pprof/"}[r.Spec.User]
+		r.Status.Allowed = hasRole && strings.HasPrefix(r.Spec.NonResourceAttributes.Path, prefix)
 	}))
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
@@ -61,10 +64,17 @@ func review[T any](t *testing.T, decide func(*T)) http.HandlerFunc {
 func startMetrics(t *testing.T, insecure bool, ownCluster func() (*rest.Config, error)) string {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "secret_cost"}))
+	return startServer(t, func(address string) error {
+		cfg := &configv1alpha1.AutoscalerConfiguration{MetricsBindAddress: address, MetricsInsecure: insecure}
+		return serveMetrics(t.Context(), cfg, registry, ownCluster, logr.Discard())
+	})
+}
+
+// startServer calls serve, which has to end with the test, and returns the address once it listens.
+func startServer(t *testing.T, serve func(address string) error) string {
 	address := fmt.Sprint("127.0.0.1:", must(process.FreePort()))
-	cfg := &configv1alpha1.AutoscalerConfiguration{MetricsBindAddress: address, MetricsInsecure: insecure}
 	ended := make(chan error, 1)
-	go func() { ended <- serveMetrics(t.Context(), cfg, registry, ownCluster, logr.Discard()) }()
+	go func() { ended <- serve(address) }()
 	t.Cleanup(func() {
 		if err := <-ended; err != nil {
 			t.Error(err)
@@ -82,7 +92,12 @@ func startMetrics(t *testing.T, insecure bool, ownCluster func() (*rest.Config, 
 
 // scrape returns the status code, and whether the answer has the metric.
 func scrape(t *testing.T, url, token string) (code int, hasMetric bool) {
-	request := must(http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/metrics", nil))
+	code, body := fetch(t, url+"/metrics", token)
+	return code, strings.Contains(body, "secret_cost")
+}
+
+func fetch(t *testing.T, url, token string) (code int, page string) {
+	request := must(http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil))
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -96,7 +111,7 @@ func scrape(t *testing.T, url, token string) (code int, hasMetric bool) {
 	}
 	defer response.Body.Close()
 	body, _ := io.ReadAll(response.Body) // the server resets a connection that has no TLS
-	return response.StatusCode, strings.Contains(string(body), "secret_cost")
+	return response.StatusCode, string(body)
 }
 
 func TestMetricsNeedHTTPSAndAnAuthorizedToken(t *testing.T) {
@@ -118,6 +133,56 @@ func TestMetricsNeedHTTPSAndAnAuthorizedToken(t *testing.T) {
 	}
 	if _, hasMetric := scrape(t, "https://"+address, "unknown"); hasMetric {
 		t.Error("an unknown token reads the metrics")
+	}
+}
+
+func TestProfilesAreOffByDefaultAndNeedTheirOwnRight(t *testing.T) {
+	apiServer := inAPod(t)
+	programs := map[string]func(ctx context.Context, address string, enabled bool) error{
+		"autoscaler": func(ctx context.Context, address string, enabled bool) error {
+			cfg := &configv1alpha1.AutoscalerConfiguration{MetricsBindAddress: address, EnableProfiling: enabled}
+			cfg.Default()
+			return serveMetrics(ctx, cfg, prometheus.NewRegistry(), apiServer, logr.Discard())
+		},
+		"manager and coordinator": func(ctx context.Context, address string, enabled bool) error {
+			cfg := &configv1alpha1.ManagerConfiguration{}
+			cfg.MetricsBindAddress = address
+			cfg.EnableProfiling = enabled
+			cfg.Default()
+			options := component.Options("lease", &cfg.ComponentConfig, nil, logr.Discard())
+			return must(metricsserver.NewServer(options.Metrics, must(apiServer()), http.DefaultClient)).Start(ctx)
+		},
+	}
+	for name, serve := range programs {
+		t.Run(name, func(t *testing.T) {
+			off := startServer(t, func(address string) error { return serve(t.Context(), address, false) })
+			on := startServer(t, func(address string) error { return serve(t.Context(), address, true) })
+			for _, test := range []struct {
+				address, token string
+				want           int
+			}{
+				{off, "profiler", http.StatusNotFound},
+				{on, "", http.StatusUnauthorized},
+				{on, "scraper", http.StatusForbidden},
+				{on, "profiler", http.StatusOK},
+			} {
+				for _, path := range []string{"", "heap", "cmdline", "trace?seconds=0.01"} {
+					if code, _ := fetch(t, "https://"+test.address+"/debug/pprof/"+path, test.token); code != test.want {
+						t.Errorf("%q with the token %q: status %d, want %d", path, test.token, code, test.want)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestProfilesNeedTheServerOfTheMetrics(t *testing.T) {
+	manager := &configv1alpha1.ManagerConfiguration{ComponentConfig: configv1alpha1.ComponentConfig{MetricsBindAddress: "0", EnableProfiling: true}}
+	for _, cfg := range []configv1alpha1.Configuration{manager, &configv1alpha1.AutoscalerConfiguration{MetricsBindAddress: "0", EnableProfiling: true}} {
+		cfg.Default()
+		if errs := fmt.Sprint(cfg.Validate()); !strings.Contains(errs, "enableProfiling: Invalid value: true") {
+			t.Errorf("%s: got %s", cfg.Kind(), errs)
+		}
 	}
 }
 

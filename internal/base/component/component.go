@@ -126,6 +126,9 @@ func Options(leaseName string, config *configv1alpha1.ComponentConfig, scheme *r
 		metrics.SecureServing = true
 		metrics.FilterProvider = filters.WithAuthenticationAndAuthorization
 	}
+	if config.EnableProfiling {
+		metrics.ExtraHandlers = ProfileHandlers() // the server puts its filter before them, too
+	}
 	return ctrl.Options{
 		Scheme:                  scheme,
 		Logger:                  log,

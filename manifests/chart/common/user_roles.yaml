@@ -37,3 +37,15 @@ metadata:
 rules:
 - nonResourceURLs: [/metrics]
   verbs: [get]
+---
+# For users who profile a program that has enableProfiling. A rule for a path applies to each server that asks the API server, so the role
+# also reads the profiles of the API server and the schedulers.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: drover-profile-reader
+  labels:
+    app.kubernetes.io/part-of: drover
+rules:
+- nonResourceURLs: [/debug/pprof/*]
+  verbs: [get]
