@@ -50,6 +50,8 @@
 //
 // The command in bench/scale measures large clusters and fleets, beside the last release: `make bench-scale`.
 //
+// The command in bench/commands measures kubectl drover and the simulator at two sizes: `make bench-commands`.
+//
 // BenchmarkGangs compares Drover's MultiKueue dispatcher with Kueue's own: `make bench-gangs`.
 //
 // BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/reference/benchmarks.md explains the results.

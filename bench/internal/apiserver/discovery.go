@@ -29,13 +29,17 @@ func (s *Server) serveGroups(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, list)
 }
 
-// serveResources calls all resources namespaced. Schedulers read that field only for PodGroups.
+// clusterScoped has the kinds without a namespace that the clients of the benchmarks read.
+var clusterScoped = sets.New("Node", "Namespace", "PersistentVolume", "StorageClass", "CSINode", "DeviceClass", "ResourceSlice", "NodePool",
+	"EC2NodeClass", "ClusterQueue")
+
 func (s *Server) serveResources(w http.ResponseWriter, r *http.Request) {
 	group := groupVersionOf(r)
 	list := metav1.APIResourceList{GroupVersion: group.String()}
 	for resource, t := range s.resources {
 		if resource.GroupVersion() == group {
-			list.APIResources = append(list.APIResources, metav1.APIResource{Name: resource.Resource, Kind: t.kind.Kind, Namespaced: true})
+			list.APIResources = append(list.APIResources, metav1.APIResource{Name: resource.Resource, Kind: t.kind.Kind,
+				Namespaced: !clusterScoped.Has(t.kind.Kind)})
 		}
 	}
 	if len(list.APIResources) == 0 {

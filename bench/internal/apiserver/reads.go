@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer/streaming"
@@ -25,20 +24,7 @@ func (s *Server) listOrWatch(c *call) error {
 	if c.URL.Query().Get("watch") == "true" {
 		return s.serveWatch(c)
 	}
-	objects, version := s.List(c.table.kind)
-	var items []runtime.Object
-	for _, object := range objects {
-		if c.selects(object) {
-			items = append(items, object)
-		}
-	}
-	list := newObject(listKind(c.table.kind))
-	if err := meta.SetList(list, items); err != nil {
-		return err
-	}
-	list.(metav1.ListInterface).SetResourceVersion(version.String())
-	c.answer(http.StatusOK, list)
-	return nil
+	return s.serveList(c)
 }
 
 func (s *Server) serveWatch(c *call) error {

@@ -1,7 +1,8 @@
-// Package apiserver is an API server for the benchmarks of schedulers. It keeps its objects in memory, so a cluster with 50,000 pods
-// is there in a second. To a client it costs what the real one costs: it speaks HTTP/2, TLS and protobuf, and has lists and watches.
+// Package apiserver is an API server for the benchmarks of schedulers and commands. It keeps its objects in memory, so a cluster with
+// 50,000 pods is there in a second. To a client it costs what the real one costs: it speaks HTTP/2, TLS and protobuf, and has lists and watches.
 //
-// It has no authentication, admission, validation or defaults. It ignores selectors and limits, and deletes only pods.
+// It has no authentication, admission, validation or defaults. It compresses nothing, and deletes only pods. Only lists have selectors, and
+// each page of a list has the objects as they are then.
 //
 // Start reading at Start. store.go has the objects, and writes.go what a scheduler can change.
 package apiserver

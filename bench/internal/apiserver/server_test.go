@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 	"k8s.io/client-go/tools/clientcmd"
@@ -90,6 +92,46 @@ func TestAWatchHasEachChangeAfterItsList(t *testing.T) {
 			must(t, server.Delete(pod("b")))
 			expectEvents(t, w, "ADDED c", "MODIFIED a", "DELETED b")
 		})
+	}
+}
+
+func TestAListHasPagesAndSelectors(t *testing.T) {
+	server, config := start(t, runtime.ContentTypeProtobuf)
+	bound := builders.Pod("shop", "c").Node("first").Obj()
+	bound.Labels = map[string]string{"app": "web"}
+	must(t, server.Put(bound))
+	pods := kubernetes.NewForConfigOrDie(config).CoreV1().Pods("")
+	for want, options := range map[string]metav1.ListOptions{
+		"other/a shop/a | shop/b shop/c |": {Limit: 2},
+		"other/a shop/a shop/b shop/c |":   {Limit: 2, ResourceVersion: "0"},
+		"other/a shop/a | shop/b |":        {Limit: 2, FieldSelector: "spec.nodeName="},
+		"shop/c |":                         {LabelSelector: "app=web"},
+	} {
+		var got []string
+		for more := true; more; more = options.Continue != "" {
+			page, err := pods.List(t.Context(), options)
+			must(t, err)
+			for _, pod := range page.Items {
+				got = append(got, pod.Namespace+"/"+pod.Name)
+			}
+			got = append(got, "|")
+			options.Continue = page.Continue
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	if _, err := pods.List(t.Context(), metav1.ListOptions{FieldSelector: "spec.priority=1"}); !apierrors.IsBadRequest(err) {
+		t.Errorf("a field that the real server cannot select: got %v, want BadRequest", err)
+	}
+}
+
+func TestAListCanHaveOnlyMetadata(t *testing.T) {
+	_, config := start(t, runtime.ContentTypeProtobuf)
+	list, err := metadata.NewForConfigOrDie(config).Resource(corev1.SchemeGroupVersion.WithResource("pods")).List(t.Context(), metav1.ListOptions{Limit: 1})
+	must(t, err)
+	if len(list.Items) != 1 || list.Items[0].Namespace != "other" || list.Continue == "" {
+		t.Errorf("got %v, want the first pod and a further page", list)
 	}
 }
 

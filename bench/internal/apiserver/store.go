@@ -53,7 +53,9 @@ type table struct {
 	kind     schema.GroupVersionKind
 	resource schema.GroupVersionResource
 	objects  map[string]Object
-	changes  []Change
+	// sorted has the objects in the order of their keys. It is nil after a change.
+	sorted  []Object
+	changes []Change
 	// changed is closed and replaced at each change.
 	changed chan struct{}
 }
@@ -94,14 +96,20 @@ func (s *Store) writeEach(objects []Object, write func(*table, Object)) error {
 
 // List returns the objects of a served kind in the order of their names, and the version at which they were read.
 func (s *Store) List(kind schema.GroupVersionKind) ([]Object, Version) {
+	objects, version := s.sortedObjects(s.tables[kind])
+	return slices.Clone(objects), version
+}
+
+// sortedObjects is List without the copy, so that each page of a list does not sort all objects.
+func (s *Store) sortedObjects(t *table) ([]Object, Version) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := s.tables[kind]
-	objects := make([]Object, 0, len(t.objects))
-	for _, key := range slices.Sorted(maps.Keys(t.objects)) {
-		objects = append(objects, t.objects[key])
+	if t.sorted == nil {
+		for _, key := range slices.Sorted(maps.Keys(t.objects)) {
+			t.sorted = append(t.sorted, t.objects[key])
+		}
 	}
-	return objects, s.version
+	return t.sorted, s.version
 }
 
 // Watch yields the changes to a served kind after a version, until ctx ends. Each batch has all changes that are known at that time.
@@ -203,6 +211,7 @@ func (s *Store) remove(t *table, key string) {
 // record adds a change, and returns a copy of the object with its kind and its new version.
 func (s *Store) record(t *table, what watch.EventType, object, previous Object) Object {
 	s.version++
+	t.sorted = nil
 	object = copyForMetadata(object)
 	object.GetObjectKind().SetGroupVersionKind(t.kind)
 	object.SetResourceVersion(s.version.String())

@@ -1,0 +1,44 @@
+// Package load generates the inputs of the benchmark of commands: clusters, manifests and scenarios. It does no I/O, and the same seed
+// gives the same input. Start reading at Cluster.
+package load
+
+import (
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/drover-sh/drover/bench/internal/workloads"
+)
+
+const namespaces = 40
+
+func namespaceOf(index int) string { return fmt.Sprint("team-", index%namespaces) }
+
+// newService returns a Deployment. Two of five have a hard rule.
+func newService(random workloads.Random, index, replicas int) *appsv1.Deployment {
+	name := fmt.Sprint("app-", index)
+	milliCores := random.OneOf(100, 100, 250, 250, 500, 500, 1000, 2000)
+	pods := workloads.Template(name, milliCores, milliCores*random.OneOf(1, 2, 3)+32*random.IntN(8))
+	selector := &metav1.LabelSelector{MatchLabels: map[string]string{workloads.AppLabel: name}}
+	switch random.IntN(5) {
+	case 0:
+		terms := []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelHostname, LabelSelector: selector}}
+		pods.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: terms}}
+	case 1:
+		pods.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{
+			{MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: selector},
+		}
+	}
+	return &appsv1.Deployment{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespaceOf(index), Name: name, UID: types.UID(name)},
+		Spec:       appsv1.DeploymentSpec{Replicas: new(int32(replicas)), Selector: selector, Template: pods},
+	}
+}
+
+func newSmallService(random workloads.Random, index int) *appsv1.Deployment {
+	return newService(random, index, random.OneOf(2, 2, 3, 3, 6, 9, 12, 24))
+}
