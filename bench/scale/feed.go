@@ -11,6 +11,7 @@ import (
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
+	"github.com/drover-sh/drover/internal/protocol/delta"
 )
 
 // newNode is the Node of a launched machine.
@@ -38,7 +39,7 @@ func (m *manager) subscribe() {
 // receive reads one subscription to its end, and reports whether it had a message.
 func (m *manager) receive(ctx context.Context) (received bool) {
 	since := time.Now()
-	stream, err := m.feed.Subscribe(ctx, &fleetpb.SubscribeRequest{ClusterId: m.cluster})
+	stream, err := delta.Subscribe(ctx, m.feed, m.cluster)
 	if err != nil {
 		return false
 	}

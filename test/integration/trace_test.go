@@ -77,7 +77,7 @@ func TestAPodIsTracedFromItsFailureToItsNode(t *testing.T) {
 	waitRunning(t, ns, "web", 1)
 
 	ofPod := []string{"Send roll-up", "Wait for capacity", "Write CapacityRequest"}
-	ofRollUp := []string{"Launch machine", "Plan", "Send roll-up", "fleet.lucy.sh.v1alpha1.RollUpChanges/ApplyChange"}
+	ofRollUp := []string{"Launch machine", "Plan", "Send roll-up", "fleet.lucy.sh.v1alpha1.RollUpChanges/ApplyDelta"}
 	// The pod may be in the manager's first roll-up, which is complete.
 	ofFirst := []string{"Launch machine", "Plan", "Send roll-up", "fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler/UpdateClusterNeeds"}
 	eventually(t, "both traces are complete", func(context.Context) (bool, string) {

@@ -150,6 +150,7 @@ func (n *network) Invoke(_ context.Context, _ string, in, out any, _ ...grpc.Cal
 	answer := out.(*fleetpb.Acknowledgement)
 	answer.Acknowledged = err == nil
 	answer.AcceptsChanges = err == nil
+	answer.AcceptsDeltas = n.rand.IntN(10) > 0
 	return err
 }
 

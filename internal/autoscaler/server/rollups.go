@@ -7,7 +7,7 @@ import (
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
-	"github.com/drover-sh/drover/internal/protocol"
+	"github.com/drover-sh/drover/internal/protocol/delta"
 )
 
 // UpdateClusterNeeds implements fleetpb.InfrastructureAutoscalerServer.
@@ -29,8 +29,13 @@ type changeService struct {
 func (s changeService) ApplyChange(ctx context.Context, in *fleetpb.RollUpChange) (*fleetpb.Acknowledgement, error) {
 	local := func() error { return s.server.inbox.Change(ctx, in) }
 	return s.server.rollUp(ctx, in.GetClusterId(), local, func(ctx context.Context, owner *grpc.ClientConn) (*fleetpb.Acknowledgement, error) {
-		return fleetpb.NewRollUpChangesClient(owner).ApplyChange(ctx, in, grpc.UseCompressor(protocol.Zstd))
+		return delta.SendChange(ctx, fleetpb.NewRollUpChangesClient(owner), in)
 	})
+}
+
+// ApplyDelta implements fleetpb.RollUpChangesServer. The method exists only so that a receiver without deltas refuses them.
+func (s changeService) ApplyDelta(ctx context.Context, in *fleetpb.RollUpChange) (*fleetpb.Acknowledgement, error) {
+	return s.ApplyChange(ctx, in)
 }
 
 // rollUp answers a roll-up with local if this replica owns its cluster, and otherwise with remote.
@@ -52,5 +57,5 @@ func (s *Server) rollUp(ctx context.Context, cluster string, local func() error,
 	if err != nil {
 		return nil, statusOf(s.inbox.Log, err)
 	}
-	return &fleetpb.Acknowledgement{Acknowledged: true, AcceptsChanges: true}, nil
+	return &fleetpb.Acknowledgement{Acknowledged: true, AcceptsChanges: true, AcceptsDeltas: true}, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -25,6 +26,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
@@ -87,8 +89,13 @@ func (c *byteCounter) HandleRPC(_ context.Context, s stats.RPCStats) {
 
 // newSingle does not start the runner.
 func newSingle(t *testing.T) *single {
+	return newSingleOn(t, memblob.OpenBucket(nil), clocktesting.NewFakeClock(time.Now()))
+}
+
+// newSingleOn is newSingle for a stored state, and with a clock for the feeds.
+func newSingleOn(t *testing.T, bucket *blob.Bucket, feedClock clock.Clock) *single {
 	s := &single{}
-	state := store.New(memblob.OpenBucket(nil))
+	state := store.New(bucket)
 	clk := clocktesting.NewFakeClock(time.Now())
 	s.runner = runner.New(engine.New(scope.PolicyFrom(configv1alpha1.PolicyConfig{}), plan.Fleet, RandomID), state, state.Queue(clk),
 		fake.NewCloud(clk).Provider(), nil, clk, logr.Discard(), prometheus.NewRegistry())
@@ -96,7 +103,7 @@ func newSingle(t *testing.T) *single {
 	if err != nil {
 		t.Fatal(err)
 	}
-	service := New(s.runner, clk, 0, time.Minute, nil)
+	service := New(s.runner, feedClock, 0, time.Minute, nil)
 	listener := bufconn.Listen(1 << 20)
 	g := service.bounded()
 	service.Register(g)
@@ -147,7 +154,7 @@ func servicePod(service int) *corev1.Pod {
 }
 
 // No two pods of a service share a node, which gives the largest survey.
-func TestAClusterOf250000PodsIsAcceptedAndOnePodSendsATwentieth(t *testing.T) {
+func TestAClusterOf250000PodsIsAcceptedAndOnePodSendsAtMost2kB(t *testing.T) {
 	const (
 		nodes    = 10_000
 		services = 5_000
@@ -202,9 +209,8 @@ func TestAClusterOf250000PodsIsAcceptedAndOnePodSendsATwentieth(t *testing.T) {
 	complete := send()
 	bind(*servicePod(7))
 	changed := send()
-	t.Logf("complete: %d bytes, one pod: %d bytes", complete, changed)
-	if changed > complete/20 {
-		t.Error("one pod sends more than a twentieth")
+	if changed > 2000 {
+		t.Errorf("one pod sends %d bytes, and the complete roll-up has %d", changed, complete)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// keepaliveTime is after how long without a message the client pings the server. The autoscaler repeats its state more often.
+	// keepaliveTime is after how long without a message the client pings the server. The autoscaler sends heartbeats more often.
 	keepaliveTime = 15 * time.Second
 	// keepaliveTimeout is how long the client waits for the response before it reconnects.
 	keepaliveTimeout = 5 * time.Second

@@ -21,10 +21,12 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/manager/operator"
+	"github.com/drover-sh/drover/internal/protocol/delta"
 )
 
 // Feed subscribes to the autoscaler and keeps the last state received. Each state is complete and replaces the previous one. States that
-// arrive late or twice are ignored: their sequence number is not higher than the last one of the session.
+// arrive late or twice are ignored: their sequence number is not higher than the last one of the session. A heartbeat counts as a
+// new state with the same content, as listeners act on its age.
 type Feed struct {
 	clusterID string
 	client    fleetpb.CapacityFeedClient
@@ -57,7 +59,7 @@ type Change struct {
 const (
 	// maxSessions bounds the sessions that are remembered. Each autoscaler process has its own.
 	maxSessions = 16
-	// maxSilence is the longest time without a message before the feed reconnects. The autoscaler repeats its state more often.
+	// maxSilence is the longest time without a message before the feed reconnects. The autoscaler sends heartbeats more often.
 	maxSilence = 2 * time.Minute
 )
 
@@ -102,7 +104,7 @@ func (f *Feed) Start(ctx context.Context) error {
 func (f *Feed) follow(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stream, err := f.client.Subscribe(ctx, &fleetpb.SubscribeRequest{ClusterId: f.clusterID})
+	stream, err := delta.Subscribe(ctx, f.client, f.clusterID)
 	if err != nil {
 		return fmt.Errorf("subscribing: %w", err)
 	}

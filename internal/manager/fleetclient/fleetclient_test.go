@@ -274,6 +274,41 @@ func TestASilentFeedReconnects(t *testing.T) {
 	})
 }
 
+// scriptedFeed is a fake client with one stream.
+type scriptedFeed struct {
+	fleetpb.CapacityFeedClient
+	fleetpb.CapacityFeed_SubscribeClient
+	next func() *fleetpb.FeedState
+}
+
+func (f *scriptedFeed) Subscribe(context.Context, *fleetpb.SubscribeRequest, ...grpc.CallOption) (fleetpb.CapacityFeed_SubscribeClient, error) {
+	return f, nil
+}
+
+func (f *scriptedFeed) Recv() (*fleetpb.FeedState, error) { return f.next(), nil }
+
+// Drains and retiring nodes end when the state gets old.
+func TestAHeartbeatRenewsTheStateThatItRepeats(t *testing.T) {
+	f, clk, changes := newFeedTest(t)
+	messages := []*fleetpb.FeedState{
+		{ClusterId: testCluster, Session: "a", Sequence: 1, Survey: true},
+		{ClusterId: testCluster, Session: "a", Sequence: 2, Repeats: new(uint64(1))},
+		{ClusterId: testCluster, Session: "a", Sequence: 4, Repeats: new(uint64(3))},
+	}
+	f.client = &scriptedFeed{next: func() (m *fleetpb.FeedState) {
+		clk.Step(10 * time.Second)
+		m, messages = messages[0], messages[1:]
+		return m
+	}}
+	if err := f.follow(t.Context()); !strings.Contains(err.Error(), "repeats: 3") || len(changes) != 2 {
+		t.Fatalf("got %v after %d states, want an error for the heartbeat without its state", err, len(changes))
+	}
+	first := <-changes
+	if second := <-changes; !second.Survey || second.ReceivedAt.Sub(first.ReceivedAt) != 10*time.Second {
+		t.Errorf("the heartbeat has given %+v", second.State)
+	}
+}
+
 func TestListenersGetThePreviousStateOfTheSameSession(t *testing.T) {
 	f, _, changes := newFeedTest(t)
 	for i, step := range []struct {

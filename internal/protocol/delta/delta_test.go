@@ -3,6 +3,7 @@ package delta
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/protocol"
 )
 
-var accepted = &fleetpb.Acknowledgement{Acknowledged: true, AcceptsChanges: true}
+var accepted = &fleetpb.Acknowledgement{Acknowledged: true, AcceptsChanges: true, AcceptsDeltas: true}
 
 // rollUp has one row, and a machine with one of its pods for each name.
 func rollUp(sequence uint64, machines ...string) *fleetpb.ClusterCapacityNeeds {
@@ -153,15 +154,18 @@ func TestOnlyARollUpWithTheSameContentIsARepetition(t *testing.T) {
 func TestAnInvalidChangeIsRefusedWithItsField(t *testing.T) {
 	type change = fleetpb.RollUpChange
 	for want, edit := range map[string]func(*change){
-		`rest.session: ""`:          func(c *change) { c.Rest = nil },
-		"base: 2: ":                 func(c *change) { c.Base = 2 },
-		"rest.needs: 1 ":            func(c *change) { c.Rest.Needs = rollUp(1).Needs },
-		"rest.standing: 1 ":         func(c *change) { c.Rest.Standing = rollUp(1, "a").Standing },
-		"needs: 10241 ":             func(c *change) { c.Needs = make([][]byte, protocol.MaxRows+1) },
-		`needs[0]: "\xff"`:          func(c *change) { c.Needs[0] = []byte{0xff} },
-		`changed[1].machine: "b"`:   func(c *change) { c.Changed = rollUp(1, "b", "b").Standing },
-		`removed[1]: "x"`:           func(c *change) { c.Removed = []string{"y", "x"} },
-		`changed[0].machine: "b": `: func(c *change) { c.Removed = []string{"b"} },
+		`rest.session: ""`:                func(c *change) { c.Rest = nil },
+		"base: 2: ":                       func(c *change) { c.Base = 2 },
+		"rest.needs: 1 ":                  func(c *change) { c.Rest.Needs = rollUp(1).Needs },
+		"rest.standing: 1 ":               func(c *change) { c.Rest.Standing = rollUp(1, "a").Standing },
+		"needs: 10241 ":                   func(c *change) { c.Needs = make([][]byte, protocol.MaxRows+1) },
+		`needs[0]: "\xff"`:                func(c *change) { c.Needs = [][]byte{{0xff}} },
+		`needs[0].id: "web"`:              func(c *change) { c.Needs, _ = encodeRows(rollUp(1).Needs) },
+		"delta.unchanged_fields[0]: 9: ":  func(c *change) { c.Delta.UnchangedFields = []int32{9} },
+		"delta.unchanged_fields[1]: 10: ": func(c *change) { c.Delta.UnchangedFields = []int32{999, 10}; c.Rest.IgnoresPlans = true },
+		`changed[1].machine: "b"`:         func(c *change) { c.Changed = rollUp(1, "b", "b").Standing },
+		`removed[1]: "x"`:                 func(c *change) { c.Removed = []string{"y", "x"} },
+		`changed[0].machine: "b": `:       func(c *change) { c.Removed = []string{"b"} },
 	} {
 		c := after(rollUp(1, "a")).Encode(rollUp(2, "a", "b"))
 		edit(c)
@@ -196,6 +200,109 @@ func TestChangesCannotAddUpToMoreThanTheLimits(t *testing.T) {
 	err = errors.Join(add(0), add(99, "01"))
 	if err != nil {
 		t.Errorf("a machine that replaces another: %v", err)
+	}
+}
+
+func TestRowsAndFieldsCannotAddUpToMoreThanAMessage(t *testing.T) {
+	values := []*fleetpb.NodeSelectorRequirement{{Values: make([]string, protocol.MaxElements/2)}}
+	text := []*fleetpb.NodeSelectorRequirement{{Values: slices.Repeat([]string{strings.Repeat("x", protocol.MaxText)}, protocol.MaxMessage/protocol.MaxText/2)}}
+	var manyRows []*fleetpb.CapacityNeed
+	for i := range protocol.MaxRows {
+		manyRows = append(manyRows, &fleetpb.CapacityNeed{Id: fmt.Sprintf("a%05d", i)})
+	}
+	type needs = fleetpb.ClusterCapacityNeeds
+	for _, test := range []struct {
+		first *needs
+		added []*fleetpb.NodeSelectorRequirement
+		want  string
+	}{
+		{&needs{Needs: manyRows}, nil, "needs: 10241 entries"},
+		{&needs{Needs: []*fleetpb.CapacityNeed{{Id: "a", Requirements: values}}}, values, "needs: 500002 list items"},
+		{&needs{Quotas: []*fleetpb.CapacityQuota{{Requirements: values}}}, values, "needs: 500003 list items"},
+		{&needs{Needs: []*fleetpb.CapacityNeed{{Id: "a", Requirements: text}}}, text, "bytes with the other fields"},
+	} {
+		test.first.Session = "s"
+		next := ShallowCopy(test.first)
+		next.Sequence = 1
+		next.Needs = append(slices.Clip(next.Needs), &fleetpb.CapacityNeed{Id: "b", Requirements: test.added})
+		c := after(test.first).Encode(next)
+		if _, err := received(t, test.first).Apply(c); len(c.GetNeeds()) != 1 || err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("got %v for a change of %d rows, want %s", err, len(c.GetNeeds()), test.want)
+		}
+	}
+}
+
+// fill sets all fields of a message.
+func fill(m protoreflect.Message) {
+	for i := range m.Descriptor().Fields().Len() {
+		field := m.Descriptor().Fields().Get(i)
+		switch {
+		case field.IsMap():
+			m.Mutable(field).Map().Set(valueOf(field.MapKey(), protoreflect.Value{}).MapKey(), valueOf(field.MapValue(), m.NewField(field).Map().NewValue()))
+		case field.IsList():
+			m.Mutable(field).List().Append(valueOf(field, m.NewField(field).List().NewElement()))
+		default:
+			m.Set(field, valueOf(field, m.NewField(field)))
+		}
+	}
+}
+
+// valueOf returns a value that is not the default. A message stays empty.
+func valueOf(field protoreflect.FieldDescriptor, empty protoreflect.Value) protoreflect.Value {
+	values := map[protoreflect.Kind]any{protoreflect.StringKind: "a", protoreflect.BoolKind: true, protoreflect.Int32Kind: int32(1),
+		protoreflect.Int64Kind: int64(1), protoreflect.Uint64Kind: uint64(1), protoreflect.Fixed64Kind: uint64(1), protoreflect.DoubleKind: 1.0}
+	if field.Message() != nil {
+		return empty
+	}
+	return protoreflect.ValueOf(values[field.Kind()])
+}
+
+// filled has a value in each field, and in each field of its row.
+func filled(sequence uint64) *fleetpb.ClusterCapacityNeeds {
+	m := &fleetpb.ClusterCapacityNeeds{}
+	fill(m.ProtoReflect())
+	fill(m.Needs[0].ProtoReflect())
+	m.Sequence = sequence
+	return m
+}
+
+func TestEachFieldOfARollUpAndOfARowIsAChange(t *testing.T) {
+	type needs = fleetpb.ClusterCapacityNeeds
+	for _, part := range []func(*needs) proto.Message{func(m *needs) proto.Message { return m }, func(m *needs) proto.Message { return m.Needs[0] }} {
+		part(filled(1)).ProtoReflect().Range(func(field protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
+			if name := field.Name(); name == "cluster_id" || name == "session" || name == "sequence" {
+				return true
+			}
+			sent := []*needs{filled(1), filled(2), filled(3)}
+			part(sent[1]).ProtoReflect().Clear(field)
+			for i, next := range sent[1:] {
+				got, err := received(t, sent[i]).Apply(after(sent[i]).Encode(next))
+				if err != nil || !proto.Equal(got.Message, next) {
+					t.Errorf("%s, roll-up %d: got %v, %v", field.FullName(), next.GetSequence(), got.Message, err)
+				}
+			}
+			return true
+		})
+	}
+}
+
+func TestAnUnchangedRollUpIsAnEmptyDelta(t *testing.T) {
+	c := after(filled(1)).Encode(filled(2))
+	if !proto.Equal(c.GetRest(), &fleetpb.ClusterCapacityNeeds{Session: "a", Sequence: 2}) || len(c.GetNeeds())+len(c.GetChanged()) > 0 {
+		t.Errorf("got %v", c)
+	}
+	last := received(t, filled(1))
+	if got, err := last.Apply(c); err != nil || !got.Repeats(last) {
+		t.Errorf("got %v, %v, want a repetition", got.Message, err)
+	}
+}
+
+func TestAReceiverWithoutDeltasGetsAllRowsAndFields(t *testing.T) {
+	e := after(filled(1))
+	e.Encode(filled(2))
+	e.Answered(&fleetpb.Acknowledgement{Acknowledged: true, AcceptsChanges: true})
+	if c := e.Encode(filled(3)); c.GetDelta() != nil || len(c.GetNeeds()) != 1 || len(c.GetRest().GetDaemons()) != 1 {
+		t.Errorf("got %v", c)
 	}
 }
 

@@ -27,7 +27,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// RollUpChange is a complete roll-up, except that it has only the changes of `standing`.
+// RollUpChange is a complete roll-up, except that it has only the changes of `standing`. With `delta`, the same applies to the other fields.
 type RollUpChange struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -36,12 +36,14 @@ type RollUpChange struct {
 	Base uint64 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
 	// The roll-up without `cluster_id`, `needs` and `standing`. It must have a session.
 	Rest *ClusterCapacityNeeds `protobuf:"bytes,3,opt,name=rest,proto3" json:"rest,omitempty"`
-	// All rows, each an encoded CapacityNeed. The receiver need not decode a row that has the same bytes as before.
+	// All rows, or with `delta` the changed ones. Each is an encoded CapacityNeed. The receiver need not decode a row that has the same bytes as before.
 	Needs [][]byte `protobuf:"bytes,4,rep,name=needs,proto3" json:"needs,omitempty"`
 	// `changed` and `removed` name each machine whose entry of `standing` was added, changed or removed in any roll-up after `base`.
 	// `changed` has those with an entry in this roll-up, and `removed` has the others. Both are sorted by machine.
-	Changed       []*MachinePods `protobuf:"bytes,5,rep,name=changed,proto3" json:"changed,omitempty"`
-	Removed       []string       `protobuf:"bytes,6,rep,name=removed,proto3" json:"removed,omitempty"`
+	Changed []*MachinePods `protobuf:"bytes,5,rep,name=changed,proto3" json:"changed,omitempty"`
+	Removed []string       `protobuf:"bytes,6,rep,name=removed,proto3" json:"removed,omitempty"`
+	// Only in ApplyDelta.
+	Delta         *RollUpDelta `protobuf:"bytes,7,opt,name=delta,proto3" json:"delta,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -118,6 +120,71 @@ func (x *RollUpChange) GetRemoved() []string {
 	return nil
 }
 
+func (x *RollUpChange) GetDelta() *RollUpDelta {
+	if x != nil {
+		return x.Delta
+	}
+	return nil
+}
+
+// RollUpDelta says which rows and fields the receiver keeps. The rows of both roll-ups have to be sorted by priority, highest first, and
+// then by id.
+type RollUpDelta struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of each row that was added, changed or removed in any roll-up after `base`. The receiver drops its rows with these ids, and
+	// adds those of RollUpChange.needs.
+	OutdatedNeeds []string `protobuf:"bytes,1,rep,name=outdated_needs,json=outdatedNeeds,proto3" json:"outdated_needs,omitempty"`
+	// The numbers of fields of ClusterCapacityNeeds that have had the same value since `base`, and that `rest` leaves out.
+	// They must not be those of `cluster_id`, `needs`, `session`, `sequence` or `standing`.
+	UnchangedFields []int32 `protobuf:"varint,2,rep,packed,name=unchanged_fields,json=unchangedFields,proto3" json:"unchanged_fields,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *RollUpDelta) Reset() {
+	*x = RollUpDelta{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollUpDelta) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollUpDelta) ProtoMessage() {}
+
+func (x *RollUpDelta) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollUpDelta.ProtoReflect.Descriptor instead.
+func (*RollUpDelta) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RollUpDelta) GetOutdatedNeeds() []string {
+	if x != nil {
+		return x.OutdatedNeeds
+	}
+	return nil
+}
+
+func (x *RollUpDelta) GetUnchangedFields() []int32 {
+	if x != nil {
+		return x.UnchangedFields
+	}
+	return nil
+}
+
 type ClusterCapacityNeeds struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -162,7 +229,7 @@ type ClusterCapacityNeeds struct {
 
 func (x *ClusterCapacityNeeds) Reset() {
 	*x = ClusterCapacityNeeds{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -174,7 +241,7 @@ func (x *ClusterCapacityNeeds) String() string {
 func (*ClusterCapacityNeeds) ProtoMessage() {}
 
 func (x *ClusterCapacityNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[1]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -187,7 +254,7 @@ func (x *ClusterCapacityNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterCapacityNeeds.ProtoReflect.Descriptor instead.
 func (*ClusterCapacityNeeds) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{1}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ClusterCapacityNeeds) GetClusterId() string {
@@ -328,7 +395,7 @@ type LeaderTerm struct {
 
 func (x *LeaderTerm) Reset() {
 	*x = LeaderTerm{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -340,7 +407,7 @@ func (x *LeaderTerm) String() string {
 func (*LeaderTerm) ProtoMessage() {}
 
 func (x *LeaderTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[2]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -353,7 +420,7 @@ func (x *LeaderTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderTerm.ProtoReflect.Descriptor instead.
 func (*LeaderTerm) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{2}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *LeaderTerm) GetLeaseUid() string {
@@ -383,7 +450,7 @@ type SchedulingAttempts struct {
 
 func (x *SchedulingAttempts) Reset() {
 	*x = SchedulingAttempts{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -395,7 +462,7 @@ func (x *SchedulingAttempts) String() string {
 func (*SchedulingAttempts) ProtoMessage() {}
 
 func (x *SchedulingAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[3]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -408,7 +475,7 @@ func (x *SchedulingAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulingAttempts.ProtoReflect.Descriptor instead.
 func (*SchedulingAttempts) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{3}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SchedulingAttempts) GetMachines() []string {
@@ -437,7 +504,7 @@ type SchedulingAttempt struct {
 
 func (x *SchedulingAttempt) Reset() {
 	*x = SchedulingAttempt{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +516,7 @@ func (x *SchedulingAttempt) String() string {
 func (*SchedulingAttempt) ProtoMessage() {}
 
 func (x *SchedulingAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[4]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +529,7 @@ func (x *SchedulingAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulingAttempt.ProtoReflect.Descriptor instead.
 func (*SchedulingAttempt) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{4}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SchedulingAttempt) GetUntried() int32 {
@@ -497,7 +564,7 @@ type StaticNode struct {
 
 func (x *StaticNode) Reset() {
 	*x = StaticNode{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -509,7 +576,7 @@ func (x *StaticNode) String() string {
 func (*StaticNode) ProtoMessage() {}
 
 func (x *StaticNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[5]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -522,7 +589,7 @@ func (x *StaticNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaticNode.ProtoReflect.Descriptor instead.
 func (*StaticNode) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{5}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StaticNode) GetId() string {
@@ -586,7 +653,7 @@ type Successors struct {
 
 func (x *Successors) Reset() {
 	*x = Successors{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -598,7 +665,7 @@ func (x *Successors) String() string {
 func (*Successors) ProtoMessage() {}
 
 func (x *Successors) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[6]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -611,7 +678,7 @@ func (x *Successors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Successors.ProtoReflect.Descriptor instead.
 func (*Successors) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{6}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Successors) GetAwaited() []*AwaitedWorkload {
@@ -693,7 +760,7 @@ type AwaitedWorkload struct {
 
 func (x *AwaitedWorkload) Reset() {
 	*x = AwaitedWorkload{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -705,7 +772,7 @@ func (x *AwaitedWorkload) String() string {
 func (*AwaitedWorkload) ProtoMessage() {}
 
 func (x *AwaitedWorkload) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[7]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -718,7 +785,7 @@ func (x *AwaitedWorkload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedWorkload.ProtoReflect.Descriptor instead.
 func (*AwaitedWorkload) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{7}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AwaitedWorkload) GetNamespace() string {
@@ -808,7 +875,7 @@ type ClusterDevices struct {
 
 func (x *ClusterDevices) Reset() {
 	*x = ClusterDevices{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +887,7 @@ func (x *ClusterDevices) String() string {
 func (*ClusterDevices) ProtoMessage() {}
 
 func (x *ClusterDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[8]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +900,7 @@ func (x *ClusterDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterDevices.ProtoReflect.Descriptor instead.
 func (*ClusterDevices) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{8}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ClusterDevices) GetSupplies() []*DeviceSupply {
@@ -889,7 +956,7 @@ type DeviceSupply struct {
 
 func (x *DeviceSupply) Reset() {
 	*x = DeviceSupply{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +968,7 @@ func (x *DeviceSupply) String() string {
 func (*DeviceSupply) ProtoMessage() {}
 
 func (x *DeviceSupply) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[9]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,7 +981,7 @@ func (x *DeviceSupply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceSupply.ProtoReflect.Descriptor instead.
 func (*DeviceSupply) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{9}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeviceSupply) GetTemplate() *DeviceTemplate {
@@ -985,7 +1052,7 @@ type DeviceLimit struct {
 
 func (x *DeviceLimit) Reset() {
 	*x = DeviceLimit{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -997,7 +1064,7 @@ func (x *DeviceLimit) String() string {
 func (*DeviceLimit) ProtoMessage() {}
 
 func (x *DeviceLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[10]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1010,7 +1077,7 @@ func (x *DeviceLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLimit.ProtoReflect.Descriptor instead.
 func (*DeviceLimit) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{10}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeviceLimit) GetCapacity() int64 {
@@ -1041,7 +1108,7 @@ type DeviceClass struct {
 
 func (x *DeviceClass) Reset() {
 	*x = DeviceClass{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1120,7 @@ func (x *DeviceClass) String() string {
 func (*DeviceClass) ProtoMessage() {}
 
 func (x *DeviceClass) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[11]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1133,7 @@ func (x *DeviceClass) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceClass.ProtoReflect.Descriptor instead.
 func (*DeviceClass) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{11}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeviceClass) GetResource() string {
@@ -1105,7 +1172,7 @@ type DeviceTemplate struct {
 
 func (x *DeviceTemplate) Reset() {
 	*x = DeviceTemplate{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1184,7 @@ func (x *DeviceTemplate) String() string {
 func (*DeviceTemplate) ProtoMessage() {}
 
 func (x *DeviceTemplate) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[12]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1197,7 @@ func (x *DeviceTemplate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceTemplate.ProtoReflect.Descriptor instead.
 func (*DeviceTemplate) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{12}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeviceTemplate) GetId() string {
@@ -1169,7 +1236,7 @@ type DeviceClaims struct {
 
 func (x *DeviceClaims) Reset() {
 	*x = DeviceClaims{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1181,7 +1248,7 @@ func (x *DeviceClaims) String() string {
 func (*DeviceClaims) ProtoMessage() {}
 
 func (x *DeviceClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[13]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1194,7 +1261,7 @@ func (x *DeviceClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceClaims.ProtoReflect.Descriptor instead.
 func (*DeviceClaims) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{13}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeviceClaims) GetId() string {
@@ -1241,7 +1308,7 @@ type NodeStates struct {
 
 func (x *NodeStates) Reset() {
 	*x = NodeStates{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1320,7 @@ func (x *NodeStates) String() string {
 func (*NodeStates) ProtoMessage() {}
 
 func (x *NodeStates) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[14]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1333,7 @@ func (x *NodeStates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStates.ProtoReflect.Descriptor instead.
 func (*NodeStates) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{14}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *NodeStates) GetAbsent() []string {
@@ -1331,7 +1398,7 @@ type KeptNodes struct {
 
 func (x *KeptNodes) Reset() {
 	*x = KeptNodes{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1410,7 @@ func (x *KeptNodes) String() string {
 func (*KeptNodes) ProtoMessage() {}
 
 func (x *KeptNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[15]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1423,7 @@ func (x *KeptNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptNodes.ProtoReflect.Descriptor instead.
 func (*KeptNodes) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{15}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *KeptNodes) GetVolumeHosts() []*VolumeHost {
@@ -1387,7 +1454,7 @@ type VolumeHost struct {
 
 func (x *VolumeHost) Reset() {
 	*x = VolumeHost{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1399,7 +1466,7 @@ func (x *VolumeHost) String() string {
 func (*VolumeHost) ProtoMessage() {}
 
 func (x *VolumeHost) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[16]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1412,7 +1479,7 @@ func (x *VolumeHost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeHost.ProtoReflect.Descriptor instead.
 func (*VolumeHost) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{16}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *VolumeHost) GetName() string {
@@ -1457,7 +1524,7 @@ type ReadyNodes struct {
 
 func (x *ReadyNodes) Reset() {
 	*x = ReadyNodes{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1536,7 @@ func (x *ReadyNodes) String() string {
 func (*ReadyNodes) ProtoMessage() {}
 
 func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[17]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1549,7 @@ func (x *ReadyNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyNodes.ProtoReflect.Descriptor instead.
 func (*ReadyNodes) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{17}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReadyNodes) GetDrained() []string {
@@ -1549,7 +1616,7 @@ type UnmatchedNode struct {
 
 func (x *UnmatchedNode) Reset() {
 	*x = UnmatchedNode{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1561,7 +1628,7 @@ func (x *UnmatchedNode) String() string {
 func (*UnmatchedNode) ProtoMessage() {}
 
 func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[18]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1574,7 +1641,7 @@ func (x *UnmatchedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmatchedNode.ProtoReflect.Descriptor instead.
 func (*UnmatchedNode) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{18}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UnmatchedNode) GetName() string {
@@ -1637,7 +1704,7 @@ type CapacityQuota struct {
 
 func (x *CapacityQuota) Reset() {
 	*x = CapacityQuota{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1716,7 @@ func (x *CapacityQuota) String() string {
 func (*CapacityQuota) ProtoMessage() {}
 
 func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[19]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1729,7 @@ func (x *CapacityQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityQuota.ProtoReflect.Descriptor instead.
 func (*CapacityQuota) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{19}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CapacityQuota) GetName() string {
@@ -1732,7 +1799,7 @@ type MachinePods struct {
 
 func (x *MachinePods) Reset() {
 	*x = MachinePods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1744,7 +1811,7 @@ func (x *MachinePods) String() string {
 func (*MachinePods) ProtoMessage() {}
 
 func (x *MachinePods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[20]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1757,7 +1824,7 @@ func (x *MachinePods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachinePods.ProtoReflect.Descriptor instead.
 func (*MachinePods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{20}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MachinePods) GetMachine() string {
@@ -1892,7 +1959,7 @@ type CapacityNeed struct {
 
 func (x *CapacityNeed) Reset() {
 	*x = CapacityNeed{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +1971,7 @@ func (x *CapacityNeed) String() string {
 func (*CapacityNeed) ProtoMessage() {}
 
 func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[21]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +1984,7 @@ func (x *CapacityNeed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityNeed.ProtoReflect.Descriptor instead.
 func (*CapacityNeed) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{21}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CapacityNeed) GetRequirements() []*NodeSelectorRequirement {
@@ -2093,7 +2160,7 @@ type PodTerm struct {
 
 func (x *PodTerm) Reset() {
 	*x = PodTerm{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2105,7 +2172,7 @@ func (x *PodTerm) String() string {
 func (*PodTerm) ProtoMessage() {}
 
 func (x *PodTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[22]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2118,7 +2185,7 @@ func (x *PodTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodTerm.ProtoReflect.Descriptor instead.
 func (*PodTerm) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{22}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PodTerm) GetTopologyKey() string {
@@ -2147,7 +2214,7 @@ type Exclusion struct {
 
 func (x *Exclusion) Reset() {
 	*x = Exclusion{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2159,7 +2226,7 @@ func (x *Exclusion) String() string {
 func (*Exclusion) ProtoMessage() {}
 
 func (x *Exclusion) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2172,7 +2239,7 @@ func (x *Exclusion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exclusion.ProtoReflect.Descriptor instead.
 func (*Exclusion) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Exclusion) GetOfferings() []string {
@@ -2201,7 +2268,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2213,7 +2280,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2226,7 +2293,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Membership) GetSet() string {
@@ -2261,7 +2328,7 @@ type TermPods struct {
 
 func (x *TermPods) Reset() {
 	*x = TermPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2273,7 +2340,7 @@ func (x *TermPods) String() string {
 func (*TermPods) ProtoMessage() {}
 
 func (x *TermPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2286,7 +2353,7 @@ func (x *TermPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermPods.ProtoReflect.Descriptor instead.
 func (*TermPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TermPods) GetTerm() *PodTerm {
@@ -2313,7 +2380,7 @@ type Domains struct {
 
 func (x *Domains) Reset() {
 	*x = Domains{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2325,7 +2392,7 @@ func (x *Domains) String() string {
 func (*Domains) ProtoMessage() {}
 
 func (x *Domains) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2338,7 +2405,7 @@ func (x *Domains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domains.ProtoReflect.Descriptor instead.
 func (*Domains) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Domains) GetTopologyKey() string {
@@ -2366,7 +2433,7 @@ type DomainPods struct {
 
 func (x *DomainPods) Reset() {
 	*x = DomainPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2378,7 +2445,7 @@ func (x *DomainPods) String() string {
 func (*DomainPods) ProtoMessage() {}
 
 func (x *DomainPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2391,7 +2458,7 @@ func (x *DomainPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainPods.ProtoReflect.Descriptor instead.
 func (*DomainPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DomainPods) GetTopologyKey() string {
@@ -2427,7 +2494,7 @@ type TopologySpread struct {
 
 func (x *TopologySpread) Reset() {
 	*x = TopologySpread{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2439,7 +2506,7 @@ func (x *TopologySpread) String() string {
 func (*TopologySpread) ProtoMessage() {}
 
 func (x *TopologySpread) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2452,7 +2519,7 @@ func (x *TopologySpread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologySpread.ProtoReflect.Descriptor instead.
 func (*TopologySpread) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TopologySpread) GetTopologyKey() string {
@@ -2515,7 +2582,7 @@ type NodeSelectorRequirement struct {
 
 func (x *NodeSelectorRequirement) Reset() {
 	*x = NodeSelectorRequirement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2527,7 +2594,7 @@ func (x *NodeSelectorRequirement) String() string {
 func (*NodeSelectorRequirement) ProtoMessage() {}
 
 func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2540,7 +2607,7 @@ func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelectorRequirement.ProtoReflect.Descriptor instead.
 func (*NodeSelectorRequirement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *NodeSelectorRequirement) GetKey() string {
@@ -2569,13 +2636,15 @@ type Acknowledgement struct {
 	Acknowledged bool                   `protobuf:"varint,1,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
 	// The next roll-up may be a RollUpChange with this one as its base. The call may be compressed with zstd.
 	AcceptsChanges bool `protobuf:"varint,6,opt,name=accepts_changes,json=acceptsChanges,proto3" json:"accepts_changes,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// With accepts_changes: the receiver also has ApplyDelta.
+	AcceptsDeltas bool `protobuf:"varint,7,opt,name=accepts_deltas,json=acceptsDeltas,proto3" json:"accepts_deltas,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2587,7 +2656,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2600,7 +2669,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Acknowledgement) GetAcknowledged() bool {
@@ -2617,6 +2686,13 @@ func (x *Acknowledgement) GetAcceptsChanges() bool {
 	return false
 }
 
+func (x *Acknowledgement) GetAcceptsDeltas() bool {
+	if x != nil {
+		return x.AcceptsDeltas
+	}
+	return false
+}
+
 type RequirementSet struct {
 	state         protoimpl.MessageState     `protogen:"open.v1"`
 	Requirements  []*NodeSelectorRequirement `protobuf:"bytes,1,rep,name=requirements,proto3" json:"requirements,omitempty"`
@@ -2626,7 +2702,7 @@ type RequirementSet struct {
 
 func (x *RequirementSet) Reset() {
 	*x = RequirementSet{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2714,7 @@ func (x *RequirementSet) String() string {
 func (*RequirementSet) ProtoMessage() {}
 
 func (x *RequirementSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +2727,7 @@ func (x *RequirementSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementSet.ProtoReflect.Descriptor instead.
 func (*RequirementSet) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RequirementSet) GetRequirements() []*NodeSelectorRequirement {
@@ -2673,7 +2749,7 @@ type Toleration struct {
 
 func (x *Toleration) Reset() {
 	*x = Toleration{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2761,7 @@ func (x *Toleration) String() string {
 func (*Toleration) ProtoMessage() {}
 
 func (x *Toleration) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2774,7 @@ func (x *Toleration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Toleration.ProtoReflect.Descriptor instead.
 func (*Toleration) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Toleration) GetKey() string {
@@ -2740,7 +2816,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2752,7 +2828,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2765,7 +2841,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Taint) GetKey() string {
@@ -2800,7 +2876,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2888,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2901,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Group) GetName() string {
@@ -2853,7 +2929,7 @@ type AntiAffinity struct {
 
 func (x *AntiAffinity) Reset() {
 	*x = AntiAffinity{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +2941,7 @@ func (x *AntiAffinity) String() string {
 func (*AntiAffinity) ProtoMessage() {}
 
 func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +2954,7 @@ func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AntiAffinity.ProtoReflect.Descriptor instead.
 func (*AntiAffinity) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AntiAffinity) GetTopologyKey() string {
@@ -2917,7 +2993,7 @@ type DaemonOverhead struct {
 
 func (x *DaemonOverhead) Reset() {
 	*x = DaemonOverhead{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2929,7 +3005,7 @@ func (x *DaemonOverhead) String() string {
 func (*DaemonOverhead) ProtoMessage() {}
 
 func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2942,7 +3018,7 @@ func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaemonOverhead.ProtoReflect.Descriptor instead.
 func (*DaemonOverhead) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DaemonOverhead) GetNodeAffinity() []*RequirementSet {
@@ -3019,7 +3095,7 @@ type PendingDaemon struct {
 
 func (x *PendingDaemon) Reset() {
 	*x = PendingDaemon{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3031,7 +3107,7 @@ func (x *PendingDaemon) String() string {
 func (*PendingDaemon) ProtoMessage() {}
 
 func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3044,7 +3120,7 @@ func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingDaemon.ProtoReflect.Descriptor instead.
 func (*PendingDaemon) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PendingDaemon) GetResources() map[string]string {
@@ -3083,15 +3159,17 @@ func (x *PendingDaemon) GetKept() []string {
 }
 
 type SubscribeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The subscriber knows FeedState.repeats.
+	AcceptsHeartbeats bool `protobuf:"varint,2,opt,name=accepts_heartbeats,json=acceptsHeartbeats,proto3" json:"accepts_heartbeats,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3103,7 +3181,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3116,7 +3194,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SubscribeRequest) GetClusterId() string {
@@ -3124,6 +3202,13 @@ func (x *SubscribeRequest) GetClusterId() string {
 		return x.ClusterId
 	}
 	return ""
+}
+
+func (x *SubscribeRequest) GetAcceptsHeartbeats() bool {
+	if x != nil {
+		return x.AcceptsHeartbeats
+	}
+	return false
 }
 
 type FeedState struct {
@@ -3164,14 +3249,17 @@ type FeedState struct {
 	// provider_error with the provider's own text, which may have secrets. The cluster shows it only in Drover's namespace. May be empty.
 	PrivateProviderError string `protobuf:"bytes,18,opt,name=private_provider_error,json=privateProviderError,proto3" json:"private_provider_error,omitempty"`
 	// The files that the autoscaler ignores because they have become invalid, for people. The cluster shows it only in Drover's namespace.
-	IgnoredFiles  string `protobuf:"bytes,19,opt,name=ignored_files,json=ignoredFiles,proto3" json:"ignored_files,omitempty"`
+	IgnoredFiles string `protobuf:"bytes,19,opt,name=ignored_files,json=ignoredFiles,proto3" json:"ignored_files,omitempty"`
+	// If it is set, the message is a heartbeat, and has only the first four fields besides. It stands for the last complete state of the same
+	// stream, which had this sequence. A subscriber that lacks that state subscribes again.
+	Repeats       *uint64 `protobuf:"varint,21,opt,name=repeats,proto3,oneof" json:"repeats,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FeedState) Reset() {
 	*x = FeedState{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3183,7 +3271,7 @@ func (x *FeedState) String() string {
 func (*FeedState) ProtoMessage() {}
 
 func (x *FeedState) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3196,7 +3284,7 @@ func (x *FeedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedState.ProtoReflect.Descriptor instead.
 func (*FeedState) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FeedState) GetClusterId() string {
@@ -3339,6 +3427,13 @@ func (x *FeedState) GetIgnoredFiles() string {
 	return ""
 }
 
+func (x *FeedState) GetRepeats() uint64 {
+	if x != nil && x.Repeats != nil {
+		return *x.Repeats
+	}
+	return 0
+}
+
 // RetiringMachine is a machine that the cluster does not need: it has no pods, or they fit on other machines. New pods should go there only
 // if they fit nowhere else, and workloads that shrink should lose their pods there first. Nothing is evicted for it.
 type RetiringMachine struct {
@@ -3354,7 +3449,7 @@ type RetiringMachine struct {
 
 func (x *RetiringMachine) Reset() {
 	*x = RetiringMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3366,7 +3461,7 @@ func (x *RetiringMachine) String() string {
 func (*RetiringMachine) ProtoMessage() {}
 
 func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3379,7 +3474,7 @@ func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetiringMachine.ProtoReflect.Descriptor instead.
 func (*RetiringMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RetiringMachine) GetId() string {
@@ -3421,7 +3516,7 @@ type StayingMachine struct {
 
 func (x *StayingMachine) Reset() {
 	*x = StayingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3433,7 +3528,7 @@ func (x *StayingMachine) String() string {
 func (*StayingMachine) ProtoMessage() {}
 
 func (x *StayingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3446,7 +3541,7 @@ func (x *StayingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StayingMachine.ProtoReflect.Descriptor instead.
 func (*StayingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StayingMachine) GetId() string {
@@ -3489,7 +3584,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3501,7 +3596,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3514,7 +3609,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -3568,7 +3663,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +3675,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +3688,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -3716,7 +3811,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3728,7 +3823,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3741,7 +3836,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Offering) GetName() string {
@@ -3858,7 +3953,7 @@ type OfferingLimit struct {
 
 func (x *OfferingLimit) Reset() {
 	*x = OfferingLimit{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3870,7 +3965,7 @@ func (x *OfferingLimit) String() string {
 func (*OfferingLimit) ProtoMessage() {}
 
 func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3883,7 +3978,7 @@ func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferingLimit.ProtoReflect.Descriptor instead.
 func (*OfferingLimit) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *OfferingLimit) GetName() string {
@@ -3965,7 +4060,7 @@ type Reclaim struct {
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4072,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4085,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Reclaim) GetId() string {
@@ -4114,7 +4209,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4126,7 +4221,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4139,7 +4234,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -4222,7 +4317,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4234,7 +4329,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4247,7 +4342,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{48}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -4283,7 +4378,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4295,7 +4390,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4308,7 +4403,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{49}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -4369,7 +4464,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4381,7 +4476,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4394,7 +4489,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{50}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -4408,7 +4503,7 @@ var File_fleet_v1alpha1_fleet_proto protoreflect.FileDescriptor
 
 const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\n" +
-	"\x1afleet/v1alpha1/fleet.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf2\x01\n" +
+	"\x1afleet/v1alpha1/fleet.proto\x12\x16fleet.lucy.sh.v1alpha1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xad\x02\n" +
 	"\fRollUpChange\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -4416,7 +4511,11 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04rest\x18\x03 \x01(\v2,.fleet.lucy.sh.v1alpha1.ClusterCapacityNeedsR\x04rest\x12\x14\n" +
 	"\x05needs\x18\x04 \x03(\fR\x05needs\x12=\n" +
 	"\achanged\x18\x05 \x03(\v2#.fleet.lucy.sh.v1alpha1.MachinePodsR\achanged\x12\x18\n" +
-	"\aremoved\x18\x06 \x03(\tR\aremoved\"\xc6\a\n" +
+	"\aremoved\x18\x06 \x03(\tR\aremoved\x129\n" +
+	"\x05delta\x18\a \x01(\v2#.fleet.lucy.sh.v1alpha1.RollUpDeltaR\x05delta\"_\n" +
+	"\vRollUpDelta\x12%\n" +
+	"\x0eoutdated_needs\x18\x01 \x03(\tR\routdatedNeeds\x12)\n" +
+	"\x10unchanged_fields\x18\x02 \x03(\x05R\x0funchangedFields\"\xc6\a\n" +
 	"\x14ClusterCapacityNeeds\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x128\n" +
@@ -4681,10 +4780,11 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x17NodeSelectorRequirement\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
-	"\x06values\x18\x03 \x03(\tR\x06values\"^\n" +
+	"\x06values\x18\x03 \x03(\tR\x06values\"\x85\x01\n" +
 	"\x0fAcknowledgement\x12\"\n" +
 	"\facknowledged\x18\x01 \x01(\bR\facknowledged\x12'\n" +
-	"\x0faccepts_changes\x18\x06 \x01(\bR\x0eacceptsChanges\"e\n" +
+	"\x0faccepts_changes\x18\x06 \x01(\bR\x0eacceptsChanges\x12%\n" +
+	"\x0eaccepts_deltas\x18\a \x01(\bR\racceptsDeltas\"e\n" +
 	"\x0eRequirementSet\x12S\n" +
 	"\frequirements\x18\x01 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\"h\n" +
 	"\n" +
@@ -4723,10 +4823,11 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04kept\x18\x05 \x03(\tR\x04kept\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"1\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"`\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xdb\a\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12-\n" +
+	"\x12accepts_heartbeats\x18\x02 \x01(\bR\x11acceptsHeartbeats\"\x86\b\n" +
 	"\tFeedState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -4749,7 +4850,10 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\aawaited\x18\x14 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\x12%\n" +
 	"\x0eprovider_error\x18\x11 \x01(\tR\rproviderError\x124\n" +
 	"\x16private_provider_error\x18\x12 \x01(\tR\x14privateProviderError\x12#\n" +
-	"\rignored_files\x18\x13 \x01(\tR\fignoredFiles\"p\n" +
+	"\rignored_files\x18\x13 \x01(\tR\fignoredFiles\x12\x1d\n" +
+	"\arepeats\x18\x15 \x01(\x04H\x00R\arepeats\x88\x01\x01B\n" +
+	"\n" +
+	"\b_repeats\"p\n" +
 	"\x0fRetiringMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x0fsaving_per_hour\x18\x02 \x01(\x01R\rsavingPerHour\x12%\n" +
@@ -4873,9 +4977,11 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x10MachineReportAck\x12\"\n" +
 	"\facknowledged\x18\x01 \x01(\bR\facknowledged2\x87\x01\n" +
 	"\x18InfrastructureAutoscaler\x12k\n" +
-	"\x12UpdateClusterNeeds\x12,.fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds\x1a'.fleet.lucy.sh.v1alpha1.Acknowledgement2m\n" +
+	"\x12UpdateClusterNeeds\x12,.fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds\x1a'.fleet.lucy.sh.v1alpha1.Acknowledgement2\xca\x01\n" +
 	"\rRollUpChanges\x12\\\n" +
-	"\vApplyChange\x12$.fleet.lucy.sh.v1alpha1.RollUpChange\x1a'.fleet.lucy.sh.v1alpha1.Acknowledgement2\xcd\x01\n" +
+	"\vApplyChange\x12$.fleet.lucy.sh.v1alpha1.RollUpChange\x1a'.fleet.lucy.sh.v1alpha1.Acknowledgement\x12[\n" +
+	"\n" +
+	"ApplyDelta\x12$.fleet.lucy.sh.v1alpha1.RollUpChange\x1a'.fleet.lucy.sh.v1alpha1.Acknowledgement2\xcd\x01\n" +
 	"\fCapacityFeed\x12Z\n" +
 	"\tSubscribe\x12(.fleet.lucy.sh.v1alpha1.SubscribeRequest\x1a!.fleet.lucy.sh.v1alpha1.FeedState0\x01\x12a\n" +
 	"\x0eReportMachines\x12%.fleet.lucy.sh.v1alpha1.MachineReport\x1a(.fleet.lucy.sh.v1alpha1.MachineReportAckBBZ@github.com/drover-sh/drover/api/rpc/fleet/v1alpha1;fleetv1alpha1b\x06proto3"
@@ -4892,203 +4998,207 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*RollUpChange)(nil),            // 0: fleet.lucy.sh.v1alpha1.RollUpChange
-	(*ClusterCapacityNeeds)(nil),    // 1: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	(*LeaderTerm)(nil),              // 2: fleet.lucy.sh.v1alpha1.LeaderTerm
-	(*SchedulingAttempts)(nil),      // 3: fleet.lucy.sh.v1alpha1.SchedulingAttempts
-	(*SchedulingAttempt)(nil),       // 4: fleet.lucy.sh.v1alpha1.SchedulingAttempt
-	(*StaticNode)(nil),              // 5: fleet.lucy.sh.v1alpha1.StaticNode
-	(*Successors)(nil),              // 6: fleet.lucy.sh.v1alpha1.Successors
-	(*AwaitedWorkload)(nil),         // 7: fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	(*ClusterDevices)(nil),          // 8: fleet.lucy.sh.v1alpha1.ClusterDevices
-	(*DeviceSupply)(nil),            // 9: fleet.lucy.sh.v1alpha1.DeviceSupply
-	(*DeviceLimit)(nil),             // 10: fleet.lucy.sh.v1alpha1.DeviceLimit
-	(*DeviceClass)(nil),             // 11: fleet.lucy.sh.v1alpha1.DeviceClass
-	(*DeviceTemplate)(nil),          // 12: fleet.lucy.sh.v1alpha1.DeviceTemplate
-	(*DeviceClaims)(nil),            // 13: fleet.lucy.sh.v1alpha1.DeviceClaims
-	(*NodeStates)(nil),              // 14: fleet.lucy.sh.v1alpha1.NodeStates
-	(*KeptNodes)(nil),               // 15: fleet.lucy.sh.v1alpha1.KeptNodes
-	(*VolumeHost)(nil),              // 16: fleet.lucy.sh.v1alpha1.VolumeHost
-	(*ReadyNodes)(nil),              // 17: fleet.lucy.sh.v1alpha1.ReadyNodes
-	(*UnmatchedNode)(nil),           // 18: fleet.lucy.sh.v1alpha1.UnmatchedNode
-	(*CapacityQuota)(nil),           // 19: fleet.lucy.sh.v1alpha1.CapacityQuota
-	(*MachinePods)(nil),             // 20: fleet.lucy.sh.v1alpha1.MachinePods
-	(*CapacityNeed)(nil),            // 21: fleet.lucy.sh.v1alpha1.CapacityNeed
-	(*PodTerm)(nil),                 // 22: fleet.lucy.sh.v1alpha1.PodTerm
-	(*Exclusion)(nil),               // 23: fleet.lucy.sh.v1alpha1.Exclusion
-	(*Membership)(nil),              // 24: fleet.lucy.sh.v1alpha1.Membership
-	(*TermPods)(nil),                // 25: fleet.lucy.sh.v1alpha1.TermPods
-	(*Domains)(nil),                 // 26: fleet.lucy.sh.v1alpha1.Domains
-	(*DomainPods)(nil),              // 27: fleet.lucy.sh.v1alpha1.DomainPods
-	(*TopologySpread)(nil),          // 28: fleet.lucy.sh.v1alpha1.TopologySpread
-	(*NodeSelectorRequirement)(nil), // 29: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	(*Acknowledgement)(nil),         // 30: fleet.lucy.sh.v1alpha1.Acknowledgement
-	(*RequirementSet)(nil),          // 31: fleet.lucy.sh.v1alpha1.RequirementSet
-	(*Toleration)(nil),              // 32: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 33: fleet.lucy.sh.v1alpha1.Taint
-	(*Group)(nil),                   // 34: fleet.lucy.sh.v1alpha1.Group
-	(*AntiAffinity)(nil),            // 35: fleet.lucy.sh.v1alpha1.AntiAffinity
-	(*DaemonOverhead)(nil),          // 36: fleet.lucy.sh.v1alpha1.DaemonOverhead
-	(*PendingDaemon)(nil),           // 37: fleet.lucy.sh.v1alpha1.PendingDaemon
-	(*SubscribeRequest)(nil),        // 38: fleet.lucy.sh.v1alpha1.SubscribeRequest
-	(*FeedState)(nil),               // 39: fleet.lucy.sh.v1alpha1.FeedState
-	(*RetiringMachine)(nil),         // 40: fleet.lucy.sh.v1alpha1.RetiringMachine
-	(*StayingMachine)(nil),          // 41: fleet.lucy.sh.v1alpha1.StayingMachine
-	(*NodeShape)(nil),               // 42: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 43: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 44: fleet.lucy.sh.v1alpha1.Offering
-	(*OfferingLimit)(nil),           // 45: fleet.lucy.sh.v1alpha1.OfferingLimit
-	(*Reclaim)(nil),                 // 46: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 47: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 48: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 49: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 50: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 51: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
-	nil,                             // 52: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	nil,                             // 53: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	nil,                             // 54: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	nil,                             // 55: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	nil,                             // 56: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	nil,                             // 57: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	nil,                             // 58: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	nil,                             // 59: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	nil,                             // 60: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	nil,                             // 61: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 62: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 63: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 64: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
-	nil,                             // 65: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 66: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 67: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 69: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 70: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 71: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 72: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 73: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 74: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 75: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 76: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 77: google.protobuf.Duration
+	(*RollUpDelta)(nil),             // 1: fleet.lucy.sh.v1alpha1.RollUpDelta
+	(*ClusterCapacityNeeds)(nil),    // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	(*LeaderTerm)(nil),              // 3: fleet.lucy.sh.v1alpha1.LeaderTerm
+	(*SchedulingAttempts)(nil),      // 4: fleet.lucy.sh.v1alpha1.SchedulingAttempts
+	(*SchedulingAttempt)(nil),       // 5: fleet.lucy.sh.v1alpha1.SchedulingAttempt
+	(*StaticNode)(nil),              // 6: fleet.lucy.sh.v1alpha1.StaticNode
+	(*Successors)(nil),              // 7: fleet.lucy.sh.v1alpha1.Successors
+	(*AwaitedWorkload)(nil),         // 8: fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	(*ClusterDevices)(nil),          // 9: fleet.lucy.sh.v1alpha1.ClusterDevices
+	(*DeviceSupply)(nil),            // 10: fleet.lucy.sh.v1alpha1.DeviceSupply
+	(*DeviceLimit)(nil),             // 11: fleet.lucy.sh.v1alpha1.DeviceLimit
+	(*DeviceClass)(nil),             // 12: fleet.lucy.sh.v1alpha1.DeviceClass
+	(*DeviceTemplate)(nil),          // 13: fleet.lucy.sh.v1alpha1.DeviceTemplate
+	(*DeviceClaims)(nil),            // 14: fleet.lucy.sh.v1alpha1.DeviceClaims
+	(*NodeStates)(nil),              // 15: fleet.lucy.sh.v1alpha1.NodeStates
+	(*KeptNodes)(nil),               // 16: fleet.lucy.sh.v1alpha1.KeptNodes
+	(*VolumeHost)(nil),              // 17: fleet.lucy.sh.v1alpha1.VolumeHost
+	(*ReadyNodes)(nil),              // 18: fleet.lucy.sh.v1alpha1.ReadyNodes
+	(*UnmatchedNode)(nil),           // 19: fleet.lucy.sh.v1alpha1.UnmatchedNode
+	(*CapacityQuota)(nil),           // 20: fleet.lucy.sh.v1alpha1.CapacityQuota
+	(*MachinePods)(nil),             // 21: fleet.lucy.sh.v1alpha1.MachinePods
+	(*CapacityNeed)(nil),            // 22: fleet.lucy.sh.v1alpha1.CapacityNeed
+	(*PodTerm)(nil),                 // 23: fleet.lucy.sh.v1alpha1.PodTerm
+	(*Exclusion)(nil),               // 24: fleet.lucy.sh.v1alpha1.Exclusion
+	(*Membership)(nil),              // 25: fleet.lucy.sh.v1alpha1.Membership
+	(*TermPods)(nil),                // 26: fleet.lucy.sh.v1alpha1.TermPods
+	(*Domains)(nil),                 // 27: fleet.lucy.sh.v1alpha1.Domains
+	(*DomainPods)(nil),              // 28: fleet.lucy.sh.v1alpha1.DomainPods
+	(*TopologySpread)(nil),          // 29: fleet.lucy.sh.v1alpha1.TopologySpread
+	(*NodeSelectorRequirement)(nil), // 30: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*Acknowledgement)(nil),         // 31: fleet.lucy.sh.v1alpha1.Acknowledgement
+	(*RequirementSet)(nil),          // 32: fleet.lucy.sh.v1alpha1.RequirementSet
+	(*Toleration)(nil),              // 33: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 34: fleet.lucy.sh.v1alpha1.Taint
+	(*Group)(nil),                   // 35: fleet.lucy.sh.v1alpha1.Group
+	(*AntiAffinity)(nil),            // 36: fleet.lucy.sh.v1alpha1.AntiAffinity
+	(*DaemonOverhead)(nil),          // 37: fleet.lucy.sh.v1alpha1.DaemonOverhead
+	(*PendingDaemon)(nil),           // 38: fleet.lucy.sh.v1alpha1.PendingDaemon
+	(*SubscribeRequest)(nil),        // 39: fleet.lucy.sh.v1alpha1.SubscribeRequest
+	(*FeedState)(nil),               // 40: fleet.lucy.sh.v1alpha1.FeedState
+	(*RetiringMachine)(nil),         // 41: fleet.lucy.sh.v1alpha1.RetiringMachine
+	(*StayingMachine)(nil),          // 42: fleet.lucy.sh.v1alpha1.StayingMachine
+	(*NodeShape)(nil),               // 43: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 44: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 45: fleet.lucy.sh.v1alpha1.Offering
+	(*OfferingLimit)(nil),           // 46: fleet.lucy.sh.v1alpha1.OfferingLimit
+	(*Reclaim)(nil),                 // 47: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 48: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 49: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 50: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 51: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 52: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	nil,                             // 53: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	nil,                             // 57: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	nil,                             // 58: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	nil,                             // 59: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	nil,                             // 60: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	nil,                             // 61: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	nil,                             // 62: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 63: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 64: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 65: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	nil,                             // 66: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 67: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 68: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 70: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 71: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 72: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 73: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 74: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 75: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 76: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 77: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 78: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
-	1,   // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	20,  // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	76,  // 2: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
-	21,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
-	36,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
-	20,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	19,  // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
-	14,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	77,  // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
-	8,   // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
-	6,   // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
-	5,   // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
-	3,   // 12: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.attempts:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts
-	2,   // 13: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.term:type_name -> fleet.lucy.sh.v1alpha1.LeaderTerm
-	51,  // 14: fleet.lucy.sh.v1alpha1.SchedulingAttempts.needs:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
-	52,  // 15: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	33,  // 16: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	53,  // 17: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	7,   // 18: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	54,  // 19: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	55,  // 20: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	76,  // 21: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
-	76,  // 22: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
-	9,   // 23: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	11,  // 24: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
-	12,  // 25: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	56,  // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	10,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
-	57,  // 28: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	9,   // 29: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	9,   // 30: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	58,  // 31: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	59,  // 32: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	17,  // 33: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
-	15,  // 34: fleet.lucy.sh.v1alpha1.NodeStates.kept:type_name -> fleet.lucy.sh.v1alpha1.KeptNodes
-	16,  // 35: fleet.lucy.sh.v1alpha1.KeptNodes.volume_hosts:type_name -> fleet.lucy.sh.v1alpha1.VolumeHost
-	18,  // 36: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
-	60,  // 37: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	76,  // 38: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
-	29,  // 39: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	61,  // 40: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	62,  // 41: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	63,  // 42: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	64,  // 43: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
-	29,  // 44: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	65,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	28,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	32,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	34,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	35,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	31,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	27,  // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	31,  // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	22,  // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	22,  // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	23,  // 55: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
-	24,  // 56: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
-	25,  // 57: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
-	26,  // 58: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	31,  // 59: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	13,  // 60: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
-	29,  // 61: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	22,  // 62: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	66,  // 63: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	67,  // 64: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	29,  // 65: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	31,  // 66: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	32,  // 67: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	68,  // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	35,  // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	22,  // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	37,  // 71: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	69,  // 72: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	35,  // 73: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	76,  // 74: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	42,  // 75: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	43,  // 76: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	44,  // 77: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	46,  // 78: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	47,  // 79: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	40,  // 80: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	41,  // 81: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	12,  // 82: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	7,   // 83: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	76,  // 84: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	70,  // 85: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	71,  // 86: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	33,  // 87: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	72,  // 88: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	76,  // 89: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	76,  // 90: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	73,  // 91: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	76,  // 92: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	29,  // 93: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	77,  // 94: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	45,  // 95: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
-	20,  // 96: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	49,  // 97: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	74,  // 98: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	75,  // 99: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	4,   // 100: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry.value:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempt
-	76,  // 101: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
-	1,   // 102: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	0,   // 103: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	38,  // 104: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	48,  // 105: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	30,  // 106: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	30,  // 107: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	39,  // 108: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	50,  // 109: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	106, // [106:110] is the sub-list for method output_type
-	102, // [102:106] is the sub-list for method input_type
-	102, // [102:102] is the sub-list for extension type_name
-	102, // [102:102] is the sub-list for extension extendee
-	0,   // [0:102] is the sub-list for field type_name
+	2,   // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	21,  // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	1,   // 2: fleet.lucy.sh.v1alpha1.RollUpChange.delta:type_name -> fleet.lucy.sh.v1alpha1.RollUpDelta
+	77,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	22,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
+	37,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
+	21,  // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	20,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
+	15,  // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
+	78,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	9,   // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
+	7,   // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
+	6,   // 12: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
+	4,   // 13: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.attempts:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts
+	3,   // 14: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.term:type_name -> fleet.lucy.sh.v1alpha1.LeaderTerm
+	52,  // 15: fleet.lucy.sh.v1alpha1.SchedulingAttempts.needs:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	53,  // 16: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	34,  // 17: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	54,  // 18: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	8,   // 19: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	55,  // 20: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	56,  // 21: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	77,  // 22: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
+	77,  // 23: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
+	10,  // 24: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	12,  // 25: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
+	13,  // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	57,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	11,  // 28: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
+	58,  // 29: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	10,  // 30: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	10,  // 31: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
+	59,  // 32: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	60,  // 33: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	18,  // 34: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
+	16,  // 35: fleet.lucy.sh.v1alpha1.NodeStates.kept:type_name -> fleet.lucy.sh.v1alpha1.KeptNodes
+	17,  // 36: fleet.lucy.sh.v1alpha1.KeptNodes.volume_hosts:type_name -> fleet.lucy.sh.v1alpha1.VolumeHost
+	19,  // 37: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
+	61,  // 38: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	77,  // 39: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
+	30,  // 40: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	62,  // 41: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	63,  // 42: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	64,  // 43: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	65,  // 44: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	30,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	66,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	29,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	33,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	35,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	36,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	32,  // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	28,  // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	32,  // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	23,  // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	23,  // 55: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	24,  // 56: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
+	25,  // 57: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	26,  // 58: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	27,  // 59: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	32,  // 60: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	14,  // 61: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
+	30,  // 62: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	23,  // 63: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	67,  // 64: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	68,  // 65: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	30,  // 66: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	32,  // 67: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	33,  // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	69,  // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	36,  // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	23,  // 71: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	38,  // 72: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	70,  // 73: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	36,  // 74: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	77,  // 75: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	43,  // 76: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	44,  // 77: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	45,  // 78: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	47,  // 79: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	48,  // 80: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	41,  // 81: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	42,  // 82: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	13,  // 83: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	8,   // 84: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	77,  // 85: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	71,  // 86: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	72,  // 87: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	34,  // 88: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	73,  // 89: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	77,  // 90: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	77,  // 91: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	74,  // 92: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	77,  // 93: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	30,  // 94: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	78,  // 95: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	46,  // 96: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
+	21,  // 97: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	50,  // 98: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	75,  // 99: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	76,  // 100: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	5,   // 101: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry.value:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempt
+	77,  // 102: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
+	2,   // 103: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	0,   // 104: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	0,   // 105: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	39,  // 106: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	49,  // 107: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	31,  // 108: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	31,  // 109: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	31,  // 110: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	40,  // 111: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	51,  // 112: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	108, // [108:113] is the sub-list for method output_type
+	103, // [103:108] is the sub-list for method input_type
+	103, // [103:103] is the sub-list for extension type_name
+	103, // [103:103] is the sub-list for extension extendee
+	0,   // [0:103] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -5096,15 +5206,16 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 	if File_fleet_v1alpha1_fleet_proto != nil {
 		return
 	}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[20].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[46].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[21].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[40].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[47].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   76,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -137,18 +137,21 @@ var InfrastructureAutoscaler_ServiceDesc = grpc.ServiceDesc{
 
 const (
 	RollUpChanges_ApplyChange_FullMethodName = "/fleet.lucy.sh.v1alpha1.RollUpChanges/ApplyChange"
+	RollUpChanges_ApplyDelta_FullMethodName  = "/fleet.lucy.sh.v1alpha1.RollUpChanges/ApplyDelta"
 )
 
 // RollUpChangesClient is the client API for RollUpChanges service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// RollUpChanges receives roll-ups without the part of `standing` that the receiver has already. It is a service of its own, so that a
-// receiver which does not know it answers UNIMPLEMENTED, and cannot take a part of `standing` for the whole.
+// RollUpChanges receives roll-ups without the parts that the receiver has already. It is a service of its own, so that a
+// receiver which does not know it answers UNIMPLEMENTED, and cannot take a part for the whole.
 type RollUpChangesClient interface {
 	// ApplyChange has the effect and the errors of UpdateClusterNeeds with the complete roll-up. It has no effect and fails with ABORTED
 	// if the receiver lacks the base. After any error, the sender may send the complete roll-up with the same sequence.
 	ApplyChange(ctx context.Context, in *RollUpChange, opts ...grpc.CallOption) (*Acknowledgement, error)
+	// ApplyDelta is ApplyChange for a change with `delta`. A receiver that does not know that field would take the changed rows for all rows.
+	ApplyDelta(ctx context.Context, in *RollUpChange, opts ...grpc.CallOption) (*Acknowledgement, error)
 }
 
 type rollUpChangesClient struct {
@@ -169,16 +172,28 @@ func (c *rollUpChangesClient) ApplyChange(ctx context.Context, in *RollUpChange,
 	return out, nil
 }
 
+func (c *rollUpChangesClient) ApplyDelta(ctx context.Context, in *RollUpChange, opts ...grpc.CallOption) (*Acknowledgement, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Acknowledgement)
+	err := c.cc.Invoke(ctx, RollUpChanges_ApplyDelta_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // RollUpChangesServer is the server API for RollUpChanges service.
 // All implementations must embed UnimplementedRollUpChangesServer
 // for forward compatibility.
 //
-// RollUpChanges receives roll-ups without the part of `standing` that the receiver has already. It is a service of its own, so that a
-// receiver which does not know it answers UNIMPLEMENTED, and cannot take a part of `standing` for the whole.
+// RollUpChanges receives roll-ups without the parts that the receiver has already. It is a service of its own, so that a
+// receiver which does not know it answers UNIMPLEMENTED, and cannot take a part for the whole.
 type RollUpChangesServer interface {
 	// ApplyChange has the effect and the errors of UpdateClusterNeeds with the complete roll-up. It has no effect and fails with ABORTED
 	// if the receiver lacks the base. After any error, the sender may send the complete roll-up with the same sequence.
 	ApplyChange(context.Context, *RollUpChange) (*Acknowledgement, error)
+	// ApplyDelta is ApplyChange for a change with `delta`. A receiver that does not know that field would take the changed rows for all rows.
+	ApplyDelta(context.Context, *RollUpChange) (*Acknowledgement, error)
 	mustEmbedUnimplementedRollUpChangesServer()
 }
 
@@ -191,6 +206,9 @@ type UnimplementedRollUpChangesServer struct{}
 
 func (UnimplementedRollUpChangesServer) ApplyChange(context.Context, *RollUpChange) (*Acknowledgement, error) {
 	return nil, status.Error(codes.Unimplemented, "method ApplyChange not implemented")
+}
+func (UnimplementedRollUpChangesServer) ApplyDelta(context.Context, *RollUpChange) (*Acknowledgement, error) {
+	return nil, status.Error(codes.Unimplemented, "method ApplyDelta not implemented")
 }
 func (UnimplementedRollUpChangesServer) mustEmbedUnimplementedRollUpChangesServer() {}
 func (UnimplementedRollUpChangesServer) testEmbeddedByValue()                       {}
@@ -231,6 +249,24 @@ func _RollUpChanges_ApplyChange_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RollUpChanges_ApplyDelta_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RollUpChange)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RollUpChangesServer).ApplyDelta(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RollUpChanges_ApplyDelta_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RollUpChangesServer).ApplyDelta(ctx, req.(*RollUpChange))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // RollUpChanges_ServiceDesc is the grpc.ServiceDesc for RollUpChanges service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -241,6 +277,10 @@ var RollUpChanges_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ApplyChange",
 			Handler:    _RollUpChanges_ApplyChange_Handler,
+		},
+		{
+			MethodName: "ApplyDelta",
+			Handler:    _RollUpChanges_ApplyDelta_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
@@ -260,6 +300,7 @@ const (
 type CapacityFeedClient interface {
 	// Subscribe streams the whole state of a cluster as the autoscaler sees it: once at once, then on every change
 	// (debounced) and on a period. Every message is a full replacement, so that a lost, doubled or late one does no harm.
+	// A subscriber that accepts heartbeats may get one in place of a state that has not changed.
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FeedState], error)
 	// ReportMachines tells what the cluster saw of machines: a node that registered, became ready, is being drained, is
 	// drained, or is gone. Idempotent; the operator repeats it until it is acknowledged.
@@ -312,6 +353,7 @@ func (c *capacityFeedClient) ReportMachines(ctx context.Context, in *MachineRepo
 type CapacityFeedServer interface {
 	// Subscribe streams the whole state of a cluster as the autoscaler sees it: once at once, then on every change
 	// (debounced) and on a period. Every message is a full replacement, so that a lost, doubled or late one does no harm.
+	// A subscriber that accepts heartbeats may get one in place of a state that has not changed.
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[FeedState]) error
 	// ReportMachines tells what the cluster saw of machines: a node that registered, became ready, is being drained, is
 	// drained, or is gone. Idempotent; the operator repeats it until it is acknowledged.

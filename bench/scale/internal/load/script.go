@@ -18,7 +18,7 @@ import (
 // Script is a series of roll-ups of one cluster, and the machines that it has at the start. It is immutable.
 //
 // Its rows, and the survey of machines that do not change, are already encoded: they are the unknown fields of otherwise empty messages.
-// So they cost the sender only a copy, and the receiver gets the same bytes.
+// So they cost the sender only a copy, and the receiver gets the same messages.
 type Script struct {
 	Machines []files.Machine
 	// Pods is the number of pods at the start.
@@ -67,8 +67,10 @@ func (s *sharedParts) replaceRows(rows []*fleetpb.CapacityNeed) {
 	for i, row := range rows {
 		data := encode(row)
 		if s.rows[string(data)] == nil {
-			encoded := &fleetpb.CapacityNeed{}
-			encoded.ProtoReflect().SetUnknown(data)
+			encoded := &fleetpb.CapacityNeed{Id: row.Id, Priority: row.Priority} // the sender needs their order
+			row.Id = ""
+			row.Priority = 0
+			encoded.ProtoReflect().SetUnknown(encode(row))
 			s.rows[string(data)] = encoded
 		}
 		rows[i] = s.rows[string(data)]
