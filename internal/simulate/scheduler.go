@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -34,6 +35,7 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/scheduling"
+	"github.com/drover-sh/drover/internal/scheduling/podindex"
 	"github.com/drover-sh/drover/manifests"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
@@ -46,8 +48,10 @@ type scheduler struct {
 	framework framework.Framework
 	cache     internalcache.Cache
 	snapshot  *internalcache.Snapshot
-	logger    klog.Logger
-	random    *rand.Rand
+	// index spares the plugins for spreads and affinity a scan of all pods. It changes no result, so kube-scheduler has it, too.
+	index  *podindex.Cluster
+	logger klog.Logger
+	random *rand.Rand
 	// percentage of the nodes that have to be feasible for the search to end; 0: it depends on their number, as in kube-scheduler.
 	percentage int
 	// next is the node at which the search for the next pod starts.
@@ -102,10 +106,12 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 		return nil, fmt.Errorf("reading the configuration of scheduler %s: %w", name, err)
 	}
 	registry := plugins.NewInTreeRegistry()
+	maps.Copy(registry, podindex.Registry())
 	profile := &config.Profiles[0]
+	podindex.Enable(profile)
 	all := &profile.Plugins.MultiPoint
 	all.Enabled = slices.DeleteFunc(all.Enabled, func(p schedulerconfig.Plugin) bool { return p.Name == defaultpreemption.Name })
-	s := &scheduler{cache: newCache(ctx), snapshot: internalcache.NewEmptySnapshot(), random: random,
+	s := &scheduler{cache: newCache(ctx), snapshot: internalcache.NewEmptySnapshot(), index: podindex.NewCluster(), random: random,
 		logger: klog.FromContext(ctx), percentage: int(ptr.Deref(cmp.Or(profile.PercentageOfNodesToScore, config.PercentageOfNodesToScore), 0))}
 	tracker, err := resourceslicetracker.StartTracker(ctx, o.trackerOptions())
 	if err != nil {
@@ -207,6 +213,7 @@ func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev
 	if err := cmp.Or(updateErr, err); err != nil {
 		return nil, nil, err
 	}
+	s.index.Sync(state, nodes)
 	statuses := framework.NewDefaultNodeToStatus()
 	only, status, _ := s.framework.RunPreFilterPlugins(ctx, state, pod)
 	if !status.IsSuccess() {
