@@ -5,16 +5,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/base/inputs"
+	"github.com/drover-sh/drover/internal/base/progress"
 	"github.com/drover-sh/drover/internal/base/terminal"
 	"github.com/drover-sh/drover/internal/simulate"
 )
@@ -28,6 +27,7 @@ func newSimulate() *cobra.Command {
 		Short: "Shows the nodes that would be launched for your manifests, or for a scenario",
 		Long: `Runs the autoscaler with simulated clusters in virtual time, and prints the nodes, their price, and why pods cannot run.
 The input is Kubernetes objects in YAML or JSON, or a scenario. Unknown kinds and fields are errors.
+If the input has NodePools of Karpenter, only their nodes are launched.
 It needs no cluster and no configuration. docs/guides/simulate.md describes the input.`,
 		Example: `  helm template shop my-chart | drover-autoscaler simulate -f -
   kubectl get all,pdb,pvc,storageclasses,namespaces,nodes -A -o json | drover-autoscaler simulate -f -
@@ -43,9 +43,7 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			if err != nil {
 				return err
 			}
-			for _, remark := range in.remarks {
-				terminal.NewPrinter(cmd.ErrOrStderr()).Println(remark)
-			}
+			defer printRemarks(cmd.ErrOrStderr(), in.remarks) // the answer comes first
 			out := cmd.OutOrStdout()
 			if output == "scenario" {
 				return writeScenario(out, in.text)
@@ -60,7 +58,7 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			case output == "html":
 				return result.WriteHTML(terminal.NewWriter(out), titleOf(flags.lastFile()))
 			case in.converted:
-				printAnswer(out, *result)
+				result.PrintPrice(out, in.adviceForPending())
 			default:
 				result.Print(out)
 			}
@@ -99,63 +97,33 @@ func writeJSON(out io.Writer, result *simulate.Result, unresolved []string) erro
 	return err
 }
 
-// hoursPerMonth is the number that the large clouds use.
-const hoursPerMonth = 730
-
-// printAnswer prints the result for Kubernetes objects. It leaves out the decisions, which would push the nodes and pending pods off the screen.
-func printAnswer(to io.Writer, result simulate.Result) {
+func printRemarks(to io.Writer, remarks []string) {
 	out := terminal.NewPrinter(to)
-	result.Timeline = nil
-	out.Println()
-	result.Print(to)
-	nodes := "nodes"
-	if result.Nodes == 1 {
-		nodes = "node"
+	if len(remarks) > 0 {
+		out.Println()
 	}
-	out.Printf("\nDrover would run %d %s for %.2f an hour, or %.0f a month. ", result.Nodes, nodes, result.CostPerHour, result.CostPerHour*hoursPerMonth)
-	if result.Pending == 0 {
-		out.Println("No pod is pending.")
-		return
+	for _, remark := range remarks {
+		out.Println(remark)
 	}
-	out.Println("The pending pods are not in that price.")
-	out.Println("If they need other nodes, choose a cloud with --prices, or print the scenario with -o scenario and change its offerings.")
+}
+
+func (in *input) adviceForPending() string {
+	if in.scenario.Karpenter != nil {
+		return "If they need other nodes, change or add a NodePool."
+	}
+	return "If they need other nodes, choose a cloud with --prices, or print the scenario with -o scenario and change its offerings."
 }
 
 // simulateWithProgress runs a scenario, and shows its progress if out is a terminal.
 func simulateWithProgress(ctx context.Context, scenario *simulate.Scenario, out io.Writer) (*simulate.Result, error) {
-	if file, ok := out.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) {
-		return simulate.Run(ctx, scenario)
+	line := progress.Start(out)
+	defer line.Stop()
+	total := scenario.Until.Duration
+	show := func(simulated time.Duration) {
+		line.Show("simulated %s of %s (%.0f%%)", simulated.Truncate(time.Second), total, 100*simulated.Seconds()/total.Seconds())
 	}
-	line := &progressLine{out: out, total: scenario.Until.Duration, started: time.Now()}
-	defer line.clear()
-	show := func(simulated time.Duration) { line.show(time.Now(), simulated) }
+	show(0)
 	return simulate.RunWithOptions(ctx, scenario, simulate.Options{Progress: show})
-}
-
-// progressLine is a line on a terminal that is written again each second. A run of less than a second shows nothing.
-type progressLine struct {
-	out     io.Writer
-	total   time.Duration
-	started time.Time
-	// shown is the age of the run in the line, in whole seconds.
-	shown time.Duration
-}
-
-// eraseLine moves the cursor of a terminal to the start of its line, and erases the line.
-const eraseLine = "\r\x1b[K"
-
-func (p *progressLine) show(now time.Time, simulated time.Duration) {
-	if age := now.Sub(p.started).Truncate(time.Second); age > p.shown {
-		p.shown = age
-		terminal.NewPrinter(p.out).Printf(eraseLine+"simulated %s of %s (%.0f%%) in %s", simulated.Truncate(time.Second), p.total,
-			100*simulated.Seconds()/p.total.Seconds(), age)
-	}
-}
-
-func (p *progressLine) clear() {
-	if p.shown > 0 {
-		terminal.NewPrinter(p.out).Printf(eraseLine)
-	}
 }
 
 // titleOf names a scenario on its page. It leaves out the directory, as the page may be passed on.

@@ -3,31 +3,12 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 )
-
-func TestTheProgressLineChangesOnceASecondAndIsErased(t *testing.T) {
-	var out strings.Builder
-	line := &progressLine{out: &out, total: 10 * time.Hour}
-	line.show(line.started.Add(900*time.Millisecond), time.Minute)
-	line.clear()
-	if out.Len() > 0 {
-		t.Errorf("a short run shows %q", out.String())
-	}
-	line.show(line.started.Add(1100*time.Millisecond), time.Hour)
-	line.show(line.started.Add(1900*time.Millisecond), 2*time.Hour)
-	line.show(line.started.Add(2*time.Second), 5*time.Hour)
-	line.clear()
-	want := eraseLine + "simulated 1h0m0s of 10h0m0s (10%) in 1s" + eraseLine + "simulated 5h0m0s of 10h0m0s (50%) in 2s" + eraseLine
-	if out.String() != want {
-		t.Errorf("got %q, want %q", out.String(), want)
-	}
-}
 
 func TestTheOutputIsTextJSONOrHTML(t *testing.T) {
 	const scenario = `{until: 1m, offerings: [{name: small, allocatable: {cpu: "2"}, domains: [{name: a, stock: 1}]}], clusters: [{id: a}]}`
 	for output, want := range map[string]string{
-		"": "CLUSTER ", "json": `{"pending":0,`, "html": "<!DOCTYPE html>", "svg": `--output: "svg": must be json, html, scenario or empty`,
+		"": "At the end, Drover would run 0 nodes ", "json": `{"pending":0,`, "html": "<!DOCTYPE html>", "svg": `--output: "svg": must be json, html, scenario or empty`,
 	} {
 		var out strings.Builder
 		command := newSimulate()
@@ -41,4 +22,40 @@ func TestTheOutputIsTextJSONOrHTML(t *testing.T) {
 			t.Errorf("-o %s: got %.80q, want it to begin with %q", output, out.String(), want)
 		}
 	}
+}
+
+func TestTheAnswerComesFirstAndNoColumnIsAllZero(t *testing.T) {
+	var out strings.Builder
+	command := newSimulate()
+	command.SetArgs([]string{"-f", "-"})
+	command.SetIn(strings.NewReader(sixCores("") + nodePool("base", "m5.2xlarge", "", "") + nodeClass("", "subnets: [{zone: a}]")))
+	command.SetOut(&out)
+	command.SetErr(&out)
+	if err := command.ExecuteContext(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	const want = `Drover would run 1 node for 0.38 an hour, or 280 a month. No pod is pending.
+
+Nodes by offering:
+  1  base-m5-2xlarge-on-demand
+
+Nodes by zone:
+  1  a
+
+CLUSTER  NODES  COST/H  BOUND/H  PEAK  LAUNCHES  TOTAL COST  P50 TO BOUND  MAX
+main     1      0.38    0.29     1     1         0.76        60s           60s
+
+CLUSTER  TOTAL BOUND  POD DAYS
+main     0.58         0.50
+
+Workloads: 1 Deployment.
+`
+	if !strings.HasPrefix(out.String(), want) {
+		t.Errorf("got\n%s\nwant it to begin with\n%s", &out, want)
+	}
+}
+
+func TestAColumnStaysIfOneClusterHasAFigure(t *testing.T) {
+	out, _ := simulated(t, `{until: 1m, offerings: [], clusters: [{id: a}, {id: b}], events: [{cluster: b, create: {name: web, `+templateWith(small)+`}}]}`)
+	checkContains(t, out, "1 pod is pending", "\nCLUSTER  PENDING\na        0\nb        1\nall      1\n")
 }

@@ -51,14 +51,11 @@ type machine struct {
 }
 
 func newCloud(scenario *Scenario, agenda *agenda, ledger *ledger, clusters map[string]*cluster) (*cloud, error) {
-	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: behavioursOf(scenario), hidden: fakestock.From(scenario.Offerings),
+	cl := &cloud{agenda: agenda, ledger: ledger, clusters: clusters, behaviours: behavioursOf(scenario), hidden: fakestock.From(scenario.named()),
 		machines: map[string]*machine{}, running: map[pool]int32{}, expireAfter: scope.PolicyFrom(scenario.Policy).ExpireAfter}
-	for i := range scenario.Offerings {
-		o, err := provider.OfferingFrom(&scenario.Offerings[i])
-		if err != nil {
-			return nil, err
-		}
-		cl.offerings = append(cl.offerings, o)
+	var err error
+	if cl.offerings, err = scenario.offered(); err != nil {
+		return nil, err
 	}
 	ledger.setPrices(cl.offerings)
 	return cl, nil
@@ -74,6 +71,9 @@ func (cl *cloud) sell(e *Event) {
 	o.Template = cmp.Or(e.Template, o.Template)
 	o.Domains = slices.Clone(o.Domains)
 	for i := range o.Domains {
+		if e.Cost != nil {
+			o.Domains[i].Cost = 0 // the domains of a NodePool's offering have their own
+		}
 		if stock, changed := e.Stock[o.Domains[i].Name]; changed {
 			o.Domains[i].Available = stock
 		}

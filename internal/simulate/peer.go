@@ -38,6 +38,9 @@ func checkForPeer(scenario *Scenario) error {
 	if len(scenario.Clusters) != 1 || scenario.Clusters[0].Scheduler == schedulerDrover {
 		return errors.New("another autoscaler needs one cluster with kube-scheduler")
 	}
+	if scenario.Karpenter != nil {
+		return errors.New("karpenter: another autoscaler gets no NodePools")
+	}
 	for i, e := range scenario.Events {
 		if e.Create == nil && e.Scale == nil && e.Rollout == nil && e.Delete == nil {
 			return fmt.Errorf("events[%d]: with another autoscaler, an event can only change a workload", i)

@@ -1,16 +1,6 @@
 package simulate
 
-import (
-	"fmt"
-	"io"
-	"maps"
-	"slices"
-	"strings"
-	"text/tabwriter"
-
-	"github.com/drover-sh/drover/internal/base/terminal"
-	"github.com/drover-sh/drover/internal/simulate/page"
-)
+import "github.com/drover-sh/drover/internal/simulate/page"
 
 // Result is the result of a simulation.
 type Result struct {
@@ -92,83 +82,4 @@ type Decision struct {
 	Cluster string `json:"cluster,omitempty"`
 	What    string `json:"what"`
 	Why     string `json:"why"`
-}
-
-// Print writes the result as text.
-func (r *Result) Print(to io.Writer) {
-	out := terminal.NewPrinter(to)
-	r.table(to, "PENDING\tNODES\tEMPTY\tCOST/H\tBOUND/H\tPEAK\tLAUNCHES\tFAILED\tRECLAIMS\tEVICTIONS\tTOTAL COST\tP50 TO BOUND\tMAX", func(f Figures) terminal.Text {
-		return terminal.Sprintf("%d\t%d\t%d\t%.2f\t%.2f\t%d\t%d\t%d\t%d\t%d\t%.2f\t%s\t%s", f.Pending, f.Nodes, f.EmptyNodes, f.CostPerHour,
-			f.BoundPerHour, f.PeakNodes, f.Launches, f.FailedLaunches, f.Reclaims, f.Evictions, f.CostTotal, f.TimeToBound.P50, f.TimeToBound.Max)
-	})
-	out.Println()
-	r.table(to, "TOTAL BOUND\tPOD DAYS\tJOB EVICTIONS\tLOST WORK\tOUTAGE\tSHORT-LIVED NODES\tEXCESS EVICTIONS\tNODES KILLED\tCONCENTRATED", func(f Figures) terminal.Text {
-		return terminal.Sprintf("%.2f\t%.2f\t%d\t%.2f\t%.0fs\t%d\t%d\t%d\t%d", f.BoundTotal, f.PodDays, f.EvictionsOfJobs, f.LostWork, f.OutageSeconds, f.ShortLivedNodes,
-			f.ExcessEvictions, f.NodesKilled, f.ConcentratedWorkloads)
-	})
-	for _, counts := range []struct {
-		title string
-		of    map[string]int
-		parts map[string]map[string]int
-	}{
-		{title: "Nodes by offering", of: r.Offerings, parts: nil},
-		{title: "Nodes by zone", of: r.Zones, parts: nil},
-		{title: "Pending", of: r.PendingReasons, parts: r.pendingOwners},
-	} {
-		for i, name := range slices.Sorted(maps.Keys(counts.of)) {
-			if i == 0 {
-				out.Printf("\n%s:\n", counts.title)
-			}
-			out.Printf("  %d  %s\n", counts.of[name], name)
-			for _, part := range slices.Sorted(maps.Keys(counts.parts[name])) {
-				out.Printf("       %d of %s\n", counts.parts[name][part], part)
-			}
-		}
-	}
-	for i, node := range slices.Sorted(maps.Keys(r.keptNodes)) {
-		if i == 0 {
-			out.Printf("\nNodes that stay for a local volume:\n")
-		}
-		out.Printf("  %s  claim %s\n", node, r.keptNodes[node])
-	}
-	if len(r.Timeline) == 0 {
-		return
-	}
-	out.Printf("\nDecisions:\n")
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
-	columns := terminal.NewPrinter(w)
-	for i := 0; i < len(r.Timeline); {
-		// Equal decisions for several machines at the same time share a line.
-		d := r.Timeline[i]
-		n := 1
-		for i+n < len(r.Timeline) && r.Timeline[i+n].like(d) {
-			n++
-		}
-		what := d.What
-		if n > 1 {
-			what = fmt.Sprintf("%s and %d more", what, n-1)
-		}
-		columns.Printf("  %s\t%s\t%s\t%s\n", d.Time, d.Cluster, what, d.Why)
-		i += n
-	}
-	_ = w.Flush()
-}
-
-// table writes a row for each cluster, and one for all if there are several.
-func (r *Result) table(to io.Writer, titles terminal.Text, row func(Figures) terminal.Text) {
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
-	columns := terminal.NewPrinter(w)
-	columns.Printf("CLUSTER\t%s\n", titles)
-	for _, id := range slices.Sorted(maps.Keys(r.Clusters)) {
-		columns.Printf("%s\t%s\n", id, row(r.Clusters[id]))
-	}
-	if len(r.Clusters) > 1 {
-		columns.Printf("all\t%s\n", row(r.Figures))
-	}
-	_ = w.Flush()
-}
-
-func (d Decision) like(other Decision) bool {
-	state := func(d Decision) string { _, state, _ := strings.Cut(d.What, ": "); return state }
-	return d.Time == other.Time && d.Cluster == other.Cluster && d.Why == other.Why && state(d) == state(other)
 }

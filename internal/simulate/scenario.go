@@ -26,6 +26,8 @@ type Scenario struct {
 	// Offerings as in the offerings file of the kwok provider. The node's amount of a DeviceClass's resource is published in
 	// a ResourceSlice, by a driver with the name of the class.
 	Offerings []configv1alpha1.Offering `json:"offerings"`
+	// Karpenter has NodePools, which choose from the offerings.
+	Karpenter *Karpenter `json:"karpenter,omitempty"`
 	// Nodes defines the behaviour of nodes.
 	Nodes    []NodeBehaviour `json:"nodes,omitempty"`
 	Clusters []Cluster       `json:"clusters"`
@@ -219,7 +221,16 @@ func Parse(data []byte) (*Scenario, error) {
 	for i := range s.Clusters {
 		s.Clusters[i].Scheduler = cmp.Or(s.Clusters[i].Scheduler, schedulerStock)
 	}
-	errs := append(offerings.Validate(), s.Policy.Validate(field.NewPath("policy"))...)
+	errs := offerings.Validate()
+	if s.Karpenter != nil {
+		if len(errs) == 0 {
+			errs = s.Karpenter.resolve(field.NewPath("karpenter"), s.Offerings)
+		}
+		if len(errs) > 0 { // the rest may name offerings, which are not known now
+			return &s, errs.ToAggregate()
+		}
+	}
+	errs = append(errs, s.Policy.Validate(field.NewPath("policy"))...)
 	errs = append(errs, s.checkPolicy()...)
 	return &s, append(errs, s.validate()...).ToAggregate()
 }

@@ -46,8 +46,9 @@ func (s *Scenario) validate() field.ErrorList {
 	v := &validator{offerings: map[string]*configv1alpha1.Offering{}, workloads: map[[2]string]*Workload{}, names: map[[2]string]bool{}}
 	until := s.Until.Duration
 	v.require(until > 0 && until <= maxUntil, field.NewPath("until"), until.String(), "must be positive and at most "+maxUntil.String())
-	for i := range s.Offerings {
-		v.offerings[s.Offerings[i].Name] = &s.Offerings[i]
+	offerings := s.named()
+	for i := range offerings {
+		v.offerings[offerings[i].Name] = &offerings[i]
 	}
 	for i := range s.Nodes {
 		v.nodeBehaviour(field.NewPath("nodes").Index(i), &s.Nodes[i])

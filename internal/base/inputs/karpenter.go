@@ -10,6 +10,8 @@ import (
 	"github.com/robfig/cron/v3"
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
 // valueRules has the rules for the paths below spec, by "apiVersion kind". Most are those of Karpenter's CRDs.
@@ -53,6 +55,9 @@ var (
 func checkLimits(path *field.Path, value any) (errs field.ErrorList) {
 	limits, _ := value.(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		if name == fleetv1alpha1.AnnotationTakenOver { // the autoscaler has written it, and the file is a dump
+			continue
+		}
 		errs = append(errs, limitName(path.Key(name), name)...)
 		if strings.HasPrefix(fmt.Sprint(limits[name]), "-") {
 			errs = append(errs, field.Invalid(path.Key(name), limits[name], "must not be negative"))

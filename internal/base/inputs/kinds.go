@@ -47,12 +47,12 @@ var (
 	BuiltIn = sync.OnceValue(builtIn)
 	// WithKarpenter returns BuiltIn and the kinds of Karpenter.
 	WithKarpenter = sync.OnceValue(func() *Kinds { return builtIn().withOutlines("karpenter.yaml") })
-	// WithWorkloads returns BuiltIn and the custom resources whose pods the simulator reads.
+	// WithWorkloads returns BuiltIn and the custom resources that the simulator reads: those with pods, and those of Karpenter.
 	WithWorkloads = sync.OnceValue(withWorkloads)
 )
 
 func withWorkloads() *Kinds {
-	k := builtIn().withOutlines("workloads.yaml")
+	k := builtIn().withOutlines("workloads.yaml").withOutlines("karpenter.yaml")
 	k.used = sets.New("CronJob", "DaemonSet", "Deployment", "DeviceClass", "HorizontalPodAutoscaler", "PodDisruptionBudget", "PriorityClass",
 		"ReplicaSet", "ResourceClaim", "ResourceClaimTemplate", "RuntimeClass", "StatefulSet", "StorageClass")
 	return k

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -71,10 +72,11 @@ type Objects struct {
 	// namespace is for the objects that name none.
 	namespace string
 	byKey     map[key]metav1.Object
+	karpenter map[key]*karpenterObject
 	positions map[key]string
-	// others and custom count the built-in objects and the custom resources that are not read, by kind.
-	others, custom map[string]int
-	remarks        remarks
+	// These count the objects that are not read, by kind: those of Kueue, the custom resources that may have pods, and all others.
+	kueue, custom, others map[string]int
+	remarks               remarks
 }
 
 // Is reports whether a file starts with a scenario, and not with a Kubernetes object.
@@ -89,7 +91,7 @@ func Is(file *decoding.Manifests) bool {
 // Read decodes the objects of files that package inputs has checked. Objects without a namespace get the given one.
 func Read(files []*decoding.Manifests, namespace string) (*Objects, error) {
 	in := &Objects{files: files, namespace: namespace, byKey: map[key]metav1.Object{}, positions: map[key]string{},
-		others: map[string]int{}, custom: map[string]int{}, remarks: remarks{}}
+		karpenter: map[key]*karpenterObject{}, kueue: map[string]int{}, others: map[string]int{}, custom: map[string]int{}, remarks: remarks{}}
 	if !slices.ContainsFunc(files, func(file *decoding.Manifests) bool { return len(file.Objects) > 0 }) {
 		return nil, fmt.Errorf("the input is empty: %w", in.missingWorkload())
 	}
@@ -114,13 +116,20 @@ func (in *Objects) missingWorkload() error {
 
 func (in *Objects) read(o decoding.Object) error {
 	kind := qualified(o.APIVersion, o.Kind)
+	group := o.GroupVersionKind().Group
 	var err error
 	switch {
 	case namespaced[kind] != nil || global[kind] != nil:
 		err = in.decode(o, kind)
 	case customKinds[kind].podSets != nil:
 		err = in.decodeCustom(o, kind)
-	case kind != o.Kind:
+	case karpenterFields[o.GroupVersionKind()] != nil:
+		err = in.decodeKarpenter(o)
+	case group == groupKarpenter && (o.Kind == kindNodePool || o.Kind == "Provisioner"):
+		in.remarks.add("Warning: NodePools and Provisioners are ignored unless they have the apiVersion karpenter.sh/v1", o.Kind+" of "+o.APIVersion)
+	case group == groupKueue:
+		in.kueue[o.Kind]++
+	case kind != o.Kind && !strings.HasPrefix(group, "karpenter."):
 		in.custom[o.Kind]++
 	default:
 		in.others[o.Kind]++
@@ -157,12 +166,21 @@ func (in *Objects) add(o metav1.Object, position string) error {
 		o.SetNamespace("")
 	}
 	k := keyOf(o)
-	if in.byKey[k] != nil {
+	in.place(k, position)
+	in.byKey[k] = o
+	return nil
+}
+
+// place records where an object is in the input.
+func (in *Objects) place(k key, position string) {
+	if _, seen := in.positions[k]; seen {
 		in.remarks.add("Of objects that appear twice, the last one counts", k.String())
 	}
-	in.byKey[k] = o
 	in.positions[k] = position
-	return nil
+}
+
+func sortedKeys[T any](byKey map[key]T) []key {
+	return slices.SortedFunc(maps.Keys(byKey), func(a, b key) int { return cmp.Compare(a.String(), b.String()) })
 }
 
 // Nodes returns the Nodes among the objects.

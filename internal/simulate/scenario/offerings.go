@@ -39,12 +39,13 @@ var (
 type Prices struct {
 	Title     string
 	Offerings []configv1alpha1.Offering
-	// BuiltIn lists are adapted to the zones, architectures and node pools of the input. A user's own list is taken as it is.
-	BuiltIn bool
+	// Cloud names a built-in list, which is adapted to the zones, architectures and node pools of the input. It is empty for a user's own list,
+	// which is taken as it is.
+	Cloud string
 }
 
 func (c *converter) offerings(prices Prices, workloads []*workload) (offerings []configv1alpha1.Offering) {
-	if !prices.BuiltIn {
+	if prices.Cloud == "" {
 		return prices.Offerings
 	}
 	required := requiredLabels(workloads)
@@ -95,11 +96,7 @@ func hardwareLabels(o *configv1alpha1.Offering) labels.Set {
 
 // domains returns the zones that the input names. Unless its Nodes show all zones, those of the list fill them up.
 func (c *converter) domains(named labelValues, listed []configv1alpha1.OfferingDomain) (domains []configv1alpha1.OfferingDomain) {
-	zones := sets.New[string]()
-	for _, node := range c.Nodes() {
-		zones.Insert(node.Labels[corev1.LabelTopologyZone])
-	}
-	zones.Delete("")
+	zones := c.nodeZones()
 	if len(zones) == 0 {
 		zones = named[corev1.LabelTopologyZone].Clone().Delete("")
 		for _, d := range listed {
@@ -115,6 +112,14 @@ func (c *converter) domains(named labelValues, listed []configv1alpha1.OfferingD
 		domains = append(domains, configv1alpha1.OfferingDomain{Name: zone, Stock: listed[0].Stock})
 	}
 	return domains
+}
+
+func (c *converter) nodeZones() sets.Set[string] {
+	zones := sets.New[string]()
+	for _, node := range c.Nodes() {
+		zones.Insert(node.Labels[corev1.LabelTopologyZone])
+	}
+	return zones.Delete("")
 }
 
 // labelValues has values of node labels, by their standard key.

@@ -35,6 +35,20 @@ func (c *converter) keepOthers() {
 	}
 }
 
+// remarkOnKueue says that queues have no effect, if the input has objects of Kueue or names a queue.
+func (c *converter) remarkOnKueue() {
+	const sentence = "Kueue's queues, quotas and flavors are ignored, so all workloads start at once"
+	if len(c.kueue) > 0 {
+		c.remarks.addCounts(sentence, c.kueue)
+		return
+	}
+	for k, o := range c.byKey {
+		if o.GetLabels()[labelKueueQueue] != "" {
+			c.remarks.add(sentence, k.String())
+		}
+	}
+}
+
 func deviceClaimOf(in resourcev1.DeviceClaim) fields {
 	return fields{"spec": fields{"devices": resourcev1.DeviceClaim{Requests: in.Requests, Constraints: in.Constraints}}}
 }

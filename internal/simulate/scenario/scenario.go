@@ -70,6 +70,7 @@ func Convert(in *Objects, prices Prices) (*File, error) {
 	c.defaultClasses.storage = defaultStorageClass(in)
 	c.remarks.addCounts("Other kinds are ignored", in.others)
 	c.remarks.addCounts("Warning: custom resources may have pods that are not in the input", in.custom)
+	c.remarkOnKueue()
 	workloads := c.workloads()
 	if c.tooManyPods != nil {
 		return nil, c.tooManyPods
@@ -95,10 +96,21 @@ func Convert(in *Objects, prices Prices) (*File, error) {
 		c.remarks.add("No workload has replicas, and DaemonSets alone get no node")
 	}
 	c.keepOthers()
-	offerings := c.offerings(prices, workloads)
-	f := &File{origins: map[string]string{}, Unresolved: c.unresolved.lines()}
-	f.Remarks = append([]string{"Workloads: " + counted(kindsOf(workloads)) + ".", "Prices: " + prices.Title + "."}, c.remarks.lines()...)
-	return f, f.write(offerings, c.clusterAndEvents(workloads, f.origins))
+	f := &File{origins: map[string]string{}, Remarks: []string{"Workloads: " + counted(kindsOf(workloads)) + "."}}
+	rest := c.clusterAndEvents(workloads, f.origins)
+	var offerings []configv1alpha1.Offering
+	karpenter := c.nodePools(prices, workloads, f.origins)
+	if karpenter != nil {
+		f.Remarks = append(f.Remarks, "NodePools: "+strings.Join(c.nodePoolNames(), ", ")+". No other node is launched.")
+	}
+	if karpenter == nil || prices.Cloud == "" { // otherwise the simulator takes the table of EC2, which has more instance types
+		offerings = c.offerings(prices, workloads)
+		f.Remarks = append(f.Remarks, "Prices: "+prices.Title+".")
+	}
+	maps.Copy(c.remarks, c.unresolved)
+	f.Remarks = append(f.Remarks, c.remarks.lines()...)
+	f.Unresolved = c.unresolved.lines()
+	return f, f.write(offerings, karpenter, rest)
 }
 
 // kindsOf counts the owners of the workloads. An owner whose pods differ has several.
@@ -134,7 +146,7 @@ func (c *converter) clusterAndEvents(workloads []*workload, origins map[string]s
 		origins[fmt.Sprintf("events[%d].create", len(events))] = c.origin(w.source)
 		events = append(events, fields{"at": cmp.Or(w.start, "0s"), "cluster": clusterID, "create": w})
 	}
-	for i, k := range slices.SortedFunc(maps.Keys(c.kept), func(a, b key) int { return cmp.Compare(a.String(), b.String()) }) {
+	for i, k := range sortedKeys(c.kept) {
 		origins[fmt.Sprintf("clusters[0].objects[%d]", i)] = c.origin(k)
 		objects = append(objects, c.kept[k])
 	}
@@ -143,14 +155,17 @@ func (c *converter) clusterAndEvents(workloads []*workload, origins map[string]s
 }
 
 // write gives each offering one line. The events come last, so that a user can append more.
-func (f *File) write(offerings []configv1alpha1.Offering, clusterAndEvents fields) error {
+func (f *File) write(offerings []configv1alpha1.Offering, karpenter, clusterAndEvents fields) error {
 	var out bytes.Buffer
 	for i, remark := range f.Remarks {
 		// A line break in a name would end the comment.
 		f.Remarks[i] = strings.Join(strings.FieldsFunc(remark, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 		fmt.Fprintln(&out, "#", f.Remarks[i])
 	}
-	fmt.Fprintf(&out, "until: %s\nnodes:\n- {offering: \"\", launch: 40s, register: 20s}\nofferings:\n", until)
+	fmt.Fprintf(&out, "until: %s\nnodes:\n- {offering: \"\", launch: 40s, register: 20s}\n", until)
+	if len(offerings) > 0 {
+		fmt.Fprintln(&out, "offerings:")
+	}
 	for _, o := range offerings {
 		line, err := json.Marshal(o)
 		if err != nil {
@@ -158,11 +173,18 @@ func (f *File) write(offerings []configv1alpha1.Offering, clusterAndEvents field
 		}
 		fmt.Fprintf(&out, "- %s\n", terminal.JSON(line))
 	}
-	rest, err := terminal.MarshalYAML(clusterAndEvents)
-	if err != nil {
-		return fmt.Errorf("writing the scenario: %w", err)
+	sections := []fields{clusterAndEvents}
+	if karpenter != nil {
+		sections = slices.Insert(sections, 0, fields{"karpenter": karpenter})
 	}
-	f.YAML = append(out.Bytes(), rest...)
+	for _, section := range sections {
+		text, err := terminal.MarshalYAML(section)
+		if err != nil {
+			return fmt.Errorf("writing the scenario: %w", err)
+		}
+		out.Write(text)
+	}
+	f.YAML = out.Bytes()
 	return nil
 }
 

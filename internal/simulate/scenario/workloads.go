@@ -25,7 +25,8 @@ const (
 	kindCronJob     = "CronJob"
 
 	annotationHook  = "helm.sh/hook"
-	labelKueueQueue = "kueue.x-k8s.io/queue-name"
+	groupKueue      = "kueue.x-k8s.io"
+	labelKueueQueue = groupKueue + "/queue-name"
 
 	finishedJobs  = "Finished Jobs"
 	suspendedJobs = "Suspended Jobs"
