@@ -136,3 +136,29 @@ func TestIdleMachinesDoNotCountForTheGuaranteeOfTheirCluster(t *testing.T) {
 	w.want("west", states{machine.Active: 2})
 	w.wantLaunches(6)
 }
+
+func TestAWantedMachineDoesNotWaitForTheDelayOfRemovals(t *testing.T) {
+	policy := testPolicy()
+	policy.ConsolidationDelay = 10 * time.Minute
+	w := newWorld(t, policy, prepaidStock(1), cpu4(byZone{"a": 9}))
+	w.leaveIdle("east", 1)
+	w.demand("west", nodes(0, 1, false))
+	w.advance(3 * time.Minute)
+	w.want("west", states{machine.Active: 1})
+	w.wantOf("cpu4", 0)
+}
+
+func TestIdleMachinesStayForAGangOfTheirOwnCluster(t *testing.T) {
+	w := newWorld(t, testPolicy(), prepaidStock(4))
+	w.operator("east").surveys = true
+	w.demand("east", nodes(1, 4, false))
+	w.advance(2 * time.Minute)
+	for jobs := int32(3); jobs > 0; jobs-- {
+		w.demand("east", nodes(1, jobs, false), nodes(0, 4, true))
+		w.advance(10 * time.Minute)
+	}
+	w.demand("east", nodes(0, 4, true))
+	w.advance(2 * time.Minute)
+	w.want("east", states{machine.Active: 4})
+	w.wantLaunches(4)
+}

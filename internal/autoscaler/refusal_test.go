@@ -1,6 +1,7 @@
 package autoscaler
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"testing"
@@ -223,6 +224,10 @@ func TestATrialNeedsAFailedAttemptOfItsOwnPodsOrTenMinutes(t *testing.T) {
 		"its message counts too few nodes":       {attempt("web", true, true), never},
 		"an earlier manager sees no stall":       {func(*picky, *fleetpb.ClusterCapacityNeeds) {}, atOnce},
 		"an earlier manager sees a stall":        {func(_ *picky, m *fleetpb.ClusterCapacityNeeds) { m.UntriedNodes = 2 }, afterMaxStall},
+		"an earlier manager is sure of a stall": {func(_ *picky, m *fleetpb.ClusterCapacityNeeds) {
+			m.Nodes = cmp.Or(m.Nodes, &fleetpb.NodeStates{})
+			m.Nodes.Untried = 2
+		}, never},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPicky(t)

@@ -114,3 +114,41 @@ func TestBeyondTheBudgetALaunchWaitsForPodsThatOutlastABoot(t *testing.T) {
 		})
 	}
 }
+
+// useUpTheBudget lets tasks give up before their nodes are Ready, until their launches are delayed. A task needs 16 nodes.
+func useUpTheBudget(t *testing.T, task podneeds.Need) *world {
+	w := newPicky(t).world
+	o := w.operator("east")
+	o.silent = false
+	o.surveys = true
+	for range 3 {
+		w.runTask(task, 20*time.Second)
+	}
+	w.wantLaunches(32)
+	return w
+}
+
+// runTask reports a task that is deleted after some time, and waits until its nodes are gone.
+func (w *world) runTask(task podneeds.Need, deletedAfter time.Duration) {
+	w.demand("east", task)
+	w.advance(deletedAfter)
+	w.demand("east")
+	w.advance(40 * time.Minute)
+}
+
+func TestTheDelayOfLateLaunches(t *testing.T) {
+	t.Run("applies to gangs", func(t *testing.T) { useUpTheBudget(t, nodes(0, 32, true)) })
+	t.Run("does not apply to a larger burst", func(t *testing.T) {
+		w := useUpTheBudget(t, nodes(0, 32, false))
+		w.demand("east", nodes(0, 34, false))
+		w.advance(20 * time.Second)
+		w.wantLaunches(32 + 17)
+	})
+	t.Run("ends if it has made a launch late", func(t *testing.T) {
+		w := useUpTheBudget(t, nodes(0, 32, false))
+		w.runTask(nodes(0, 32, false), 80*time.Second)
+		w.demand("east", nodes(0, 32, false))
+		w.advance(20 * time.Second)
+		w.wantLaunches(32 + 2*16)
+	})
+}

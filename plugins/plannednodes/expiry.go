@@ -98,6 +98,13 @@ func (t *planTracker) awaitAttempts(m *machine, now time.Time) {
 	}
 }
 
+// awaitBinding restarts the plan's timeout after the binding of a planned pod has failed.
+func (t *planTracker) awaitBinding(m *machine, now time.Time) {
+	if !m.expired && now.Before(m.firstReadyAt.Add(maxStall)) {
+		m.expiresAt = timeutil.Latest(m.expiresAt, now.Add(t.reservationTime))
+	}
+}
+
 // countOpenPlaces returns how many planned pods the machine is still missing, and whether any pending pod could be one of them.
 func (t *planTracker) countOpenPlaces(m *machine) (openPlaces int, anyPodPending bool) {
 	for profile, places := range m.places {

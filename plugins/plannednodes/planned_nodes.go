@@ -219,5 +219,5 @@ func (p *PlannedNodes) Reserve(_ context.Context, _ fwk.CycleState, pod *corev1.
 
 // Unreserve undoes Reserve, so that another pod can use the planned room.
 func (p *PlannedNodes) Unreserve(_ context.Context, _ fwk.CycleState, pod *corev1.Pod, _ string) {
-	p.plans.unassume(pod.UID)
+	p.plans.unassume(pod.UID, p.clock.Now())
 }

@@ -339,10 +339,13 @@ func (t *planTracker) unassignFromNode(p *trackedPod) {
 }
 
 // unassume makes an assumed pod pending again.
-func (t *planTracker) unassume(uid types.UID) {
+func (t *planTracker) unassume(uid types.UID, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p := t.pods[uid]; p != nil && p.assumed {
+		if p.takenFrom != nil && !p.need.isGroup { // a gang is also unreserved while it is incomplete
+			t.awaitBinding(p.takenFrom.machine, now)
+		}
 		t.unassignFromNode(p)
 		t.addPending(p)
 		if p.need.isGroup && !p.need.inGroupCycle {

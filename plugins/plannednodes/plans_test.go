@@ -120,7 +120,7 @@ func TestPods(t *testing.T) {
 			plans.startAttempt(first.Obj().UID, noNode)
 			plans.assume(first.Obj().UID, "a")
 			plans.startAttempt(second.Obj().UID, noNode)
-			plans.unassume(first.Obj().UID)
+			plans.unassume(first.Obj().UID, time.Time{})
 			if retried := plans.release(w.clock.Now()); len(retried) > 0 {
 				t.Errorf("%s is activated at once", retried[0].Name)
 			}
@@ -544,6 +544,25 @@ func TestAPodThatAnotherPluginHoldsDelaysNoRetry(t *testing.T) {
 	if with, without := retries("pod-1"), retries(); with < without {
 		t.Errorf("a pod was tried %d times beside a gated pod, and %d times otherwise", with, without)
 	}
+}
+
+func TestAPlanOutlastsFailedBindings(t *testing.T) {
+	w := newWorld()
+	planned := cpuPod("the-planned", "7")
+	w.announce("a", planned, 1)
+	w.node("a", "7")
+	w.plugin.setPod(nil, planned.Obj())
+	w.create(cpuPod("small", "1"))
+	for range 6 {
+		w.plugin.Reserve(t.Context(), nil, planned.Obj(), "a")
+		w.plugin.Unreserve(t.Context(), nil, planned.Obj(), "a")
+		w.wait(reservation / 2)
+	}
+	if w.count("a") > 0 {
+		t.Fatal("another pod has taken the planned resources")
+	}
+	w.wait(maxStall)
+	expect(t, w, "small", "a")
 }
 
 // The pod may have changed between Reserve and Unreserve.

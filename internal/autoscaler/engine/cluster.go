@@ -149,6 +149,7 @@ func (c *cluster) addRemovalParts(now time.Time, searchSchedule *scaledown.Sched
 	c.unmanagedPods = unmanaged.New(s, c.demand, index)
 	c.surplus = &surplus{
 		Scope:         s,
+		idle:          c.idle,
 		flapping:      c.flapping,
 		idleRetention: c.idleRetention,
 		machines:      c.machines,

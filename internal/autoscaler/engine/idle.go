@@ -22,7 +22,7 @@ import (
 )
 
 // idleMachines keeps the empty machines of offerings that have KeepIdleFor or are prepaid. Other clusters count on these machines as on free
-// stock, so a machine is released as soon as one of them wants it. It is then removed like any surplus machine.
+// stock, so a machine is released as soon as one of them wants it. It is then removed after wantedDelay.
 //
 // The state is not stored, so after a restart KeepIdleFor begins again.
 type idleMachines struct {
@@ -41,8 +41,8 @@ type idleMachines struct {
 type idleFleet interface {
 	// idleElsewhere counts the machines that other clusters than this one offer, by source.
 	idleElsewhere(cluster string) map[inventory.Pool]int32
-	// wanted returns how many machines of a source the clusters would launch if it had stock.
-	wanted(source inventory.Pool) int32
+	// wanted returns how many machines of a source the clusters would launch if it had stock. The holder could have so many at once.
+	wanted(source inventory.Pool, holder string, withinReach int32) int32
 }
 
 // idleMachine is the state of a machine without pods.
@@ -52,12 +52,15 @@ type idleMachine struct {
 	until time.Time
 	// releasedAt is since when it is no longer kept. It is zero while it is kept.
 	releasedAt time.Time
-	// offered: other clusters may count on it.
-	offered bool
+	// offered: other clusters may count on it. isWanted: a cluster waits for its stock.
+	offered, isWanted bool
 }
 
 // handOverTime is how long other clusters count on a released machine. If it has not ended by then, their pods get other offerings.
 const handOverTime = 5 * time.Minute
+
+// wantedDelay is how long a machine has to be wanted before it is removed. The wants of another replica's clusters can be some seconds old.
+const wantedDelay = 2 * freeMachineHoldTime
 
 // keepsIdle reports whether the offering has a rule for its idle machines. A node group has rules of its own. o may be nil.
 func keepsIdle(o *provider.Offering) bool {
@@ -89,7 +92,9 @@ func (k *idleMachines) update(now time.Time, p *plan.Plan, dispatched bool) {
 	}
 	obstacles := k.findObstacles(p, dispatched)
 	for source, machines := range bySource {
-		k.release(now, machines, k.fleet.wanted(source)-k.Stock.Free(source), obstacles)
+		free := k.Stock.Free(source)
+		wanted := k.fleet.wanted(source, k.ID, free+int32(len(machines)))
+		k.release(now, machines, wanted-free, obstacles)
 	}
 	k.offer(now, p.Reclaims)
 	for i := range p.Reclaims {
@@ -132,7 +137,8 @@ func (k *idleMachines) release(now time.Time, machines []*machine.Machine, wante
 	})
 	for i, m := range machines {
 		state := k.all[m]
-		if goes[m] || i < int(wanted) {
+		state.isWanted = i < int(wanted)
+		if goes[m] || state.isWanted {
 			state.releasedAt = timeutil.Earliest(state.releasedAt, now)
 		} else {
 			state.releasedAt = time.Time{}
@@ -158,6 +164,12 @@ func (k *idleMachines) offer(now time.Time, reclaims []plan.ReclaimSet) {
 func (k *idleMachines) keeps(m *machine.Machine) bool {
 	state := k.all[m]
 	return state != nil && state.releasedAt.IsZero()
+}
+
+// isWanted reports whether a cluster waits for the stock of an idle machine. m may be nil.
+func (k *idleMachines) isWanted(m *machine.Machine) bool {
+	state := k.all[m]
+	return state != nil && state.isWanted
 }
 
 // offers reports whether other clusters may count on the stock of a machine.
@@ -246,6 +258,8 @@ func (k *idleMachines) usesFor(o *provider.Offering, pool inventory.Pool) (machi
 		own := k.Offering(m.Offering)
 		return own != nil && !own.Prepaid && k.demand.NeedOf(m.Allotment.Pods, fits) != nil
 	}))
+	// The pods may be unable to move. So it asks for one more than it is starting: a machine that is given up in vain costs its cluster a boot.
+	machines = min(machines, 1+countStarting(k.machines.In(pool)))
 	needsSuccessor := func(m *machine.Machine) bool { return m.Due() || m.AwaitsReplacement() }
 	if slices.ContainsFunc(k.machines.In(pool), needsSuccessor) {
 		machines++
@@ -256,6 +270,15 @@ func (k *idleMachines) usesFor(o *provider.Offering, pool inventory.Pool) (machi
 		machines = max(machines, 1) + k.Stock.Free(pool)
 	}
 	return machines
+}
+
+func countStarting(machines []*machine.Machine) (n int32) {
+	for _, m := range machines {
+		if m.InFlight() {
+			n++
+		}
+	}
+	return n
 }
 
 // idleObstacles finds the idle machines that may keep pods of their own cluster, or a dispatcher's workloads, from starting.

@@ -36,22 +36,23 @@ func (s *idleStock) idleElsewhere(cluster string) map[inventory.Pool]int32 {
 	return counts
 }
 
-// wanted also counts the holder's own wants. They show that its idle machines do not suit its pods, while new ones would.
-func (s *idleStock) wanted(source inventory.Pool) int32 {
+// wanted also counts the holder's own wants, as they show that its idle machines do not suit its pods. A gang that needs more machines than are
+// within reach shows nothing of that kind.
+func (s *idleStock) wanted(source inventory.Pool, holder string, withinReach int32) int32 {
 	var machines int64
-	add := func(wants []plan.Want) {
+	add := func(cluster string, wants []plan.Want) {
 		for _, w := range wants {
-			if poolOfWant(w) == source {
+			if poolOfWant(w) == source && (cluster != holder || w.AtOnce <= withinReach) {
 				machines += int64(w.Machines)
 			}
 		}
 	}
-	for _, c := range s.ownClusters {
-		add(c.verdicts.wants)
-		add(c.idle.useful)
+	for id, c := range s.ownClusters {
+		add(id, c.verdicts.wants)
+		add(id, c.idle.useful)
 	}
-	for _, peer := range s.peerClusters {
-		add(peer.Wants)
+	for id, peer := range s.peerClusters {
+		add(id, peer.Wants)
 	}
 	return int32(min(machines, math.MaxInt32))
 }

@@ -39,8 +39,8 @@ func markPartial(demand *rollups.Demand, machines *lifecycle.Machines, unused *f
 		}
 		// Mark the machine only if its need no longer waits, or a launch in its pool has failed. Otherwise the nodes may not suit the pods,
 		// and a machine that was removed early would only be launched again.
-		// Single pods that have given up could have used the machine, and so can the next ones.
-		needNoLongerWaits := !waiting[m.Awaits] && !unused.WasForSinglePods(m)
+		// Pods that have given up could have used the machine, and so can the next ones.
+		needNoLongerWaits := !waiting[m.Awaits] && !unused.WasForPendingPods(m)
 		m.Partial = needNoLongerWaits || machines.Backoffs.Has(m.Pool())
 	}
 }

@@ -26,6 +26,7 @@ type surplus struct {
 	reclaims      *reclaims
 	brakes        *brakes
 	reservations  *reservations
+	idle          *idleMachines
 	// surplusSince lists, for each pool, the times at which its machines became surplus, oldest first. The delay before a removal is measured
 	// from these times. They are not tied to particular machines, so the delay does not restart if a later plan picks other machines of the
 	// pool.
@@ -94,9 +95,10 @@ func (s *surplus) countIdle(set plan.ReclaimSet) (idle int) {
 }
 
 // computeDelayEnds returns when each surplus machine of a pool may be removed. startTimes lists when each machine began to wait, oldest first.
-// A wait normally lasts for the pool's delay, with three exceptions:
+// A wait normally lasts for the pool's delay, with four exceptions:
 //
-//   - Machines from an incomplete launch wait only for Policy.ConsolidationDelay. They get the oldest start times.
+//   - Machines that were kept idle wait at most for wantedDelay if a cluster wants their stock. They come first.
+//   - Machines from an incomplete launch wait only for Policy.ConsolidationDelay. They come next.
 //   - If the pool is likely to be needed again soon, some machines are retained for longer. They get the newest start times.
 //   - Machines that a reservation needs wait at least until it ends. They also get the newest start times.
 func (s *surplus) computeDelayEnds(now time.Time, pool inventory.Pool, set plan.ReclaimSet, startTimes []time.Time) []time.Time {
@@ -106,9 +108,12 @@ func (s *surplus) computeDelayEnds(now time.Time, pool inventory.Pool, set plan.
 		// the retained machine might be one that has pods.
 		retained = 0
 	}
-	partial := 0
+	var wanted, partial int
 	for _, id := range set.Surplus {
-		if m := s.machines.ByID[id]; m != nil && m.Partial {
+		switch m := s.machines.ByID[id]; {
+		case s.idle.isWanted(m):
+			wanted++
+		case m != nil && m.Partial:
 			partial++
 		}
 	}
@@ -118,9 +123,12 @@ func (s *surplus) computeDelayEnds(now time.Time, pool inventory.Pool, set plan.
 	ends := make([]time.Time, len(startTimes))
 	for i, start := range startTimes {
 		delay := s.flapping.Delay(pool)
-		if i < partial {
+		switch {
+		case i < wanted:
+			delay = min(s.Policy.ConsolidationDelay, wantedDelay)
+		case i < wanted+partial:
 			delay = s.Policy.ConsolidationDelay
-		} else if i >= firstRetained {
+		case i >= firstRetained:
 			delay = max(delay, longerDelay)
 		}
 		ends[i] = start.Add(delay)

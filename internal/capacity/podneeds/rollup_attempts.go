@@ -35,7 +35,7 @@ type attempt struct {
 	isError bool
 	// seenAt is the value of openNodes.clock when the message has changed.
 	seenAt uint64
-	// hasCount: the message has the form of kube-scheduler. usable is then how many nodes it counts that had no cordon or untolerated taint.
+	// hasCount: the message has kube-scheduler's reasons for all nodes. usable is then how many nodes it counts that had no cordon or untolerated taint.
 	hasCount bool
 	usable   int32
 	// missed is how many nodes that were usable at seenAt the message does not count. It is negative if the scheduler was ahead.
@@ -75,14 +75,20 @@ var restrictedNodes = regexp.MustCompile(`(\d+) node\(s\) (?:were unschedulable|
 // noNodesMessage is the message of kube-scheduler for a cluster without nodes.
 const noNodesMessage = "no nodes available to schedule pods"
 
+// skippedNodes is in the reason for the nodes that are not in the result of a PreFilter plugin.
+const skippedNodes = "didn't satisfy plugin(s)"
+
 // usableIn returns how many nodes a message counts that had no cordon and no untolerated taint.
 func usableIn(message string) (usable int32, hasCount bool) {
 	head := noNode.FindStringSubmatch(message)
 	if head == nil {
 		return 0, message == noNodesMessage
 	}
+	reasons, _, _ := strings.Cut(message[len(head[0]):], ". ") // the texts of PostFilter plugins follow
+	if !counted.MatchString(reasons) || strings.Contains(reasons, skippedNodes) {
+		return 0, false // a PreFilter plugin has kept the filters from some nodes, so their taints are not counted
+	}
 	usable = count(head[1])
-	reasons, _, _ := strings.Cut(message, ". ") // the texts of PostFilter plugins follow
 	for _, match := range restrictedNodes.FindAllStringSubmatch(reasons, -1) {
 		usable -= count(match[1])
 	}

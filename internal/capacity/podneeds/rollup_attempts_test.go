@@ -1,6 +1,7 @@
 package podneeds_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,7 +73,7 @@ func (s attemptStory) play(event string) {
 		s.pod(name, corev1.PodReasonUnschedulable, strings.Join(words[2:], " "))
 	case "fails":
 		s.pod(name, corev1.PodReasonUnschedulable, fmt.Sprintf("0/%s nodes are available: %s. preemption: 9 node(s) had untolerated taint(s).",
-			words[2], strings.Join(words[3:], " ")))
+			words[2], cmp.Or(strings.Join(words[3:], " "), words[2]+" Insufficient cpu")))
 	}
 }
 
@@ -110,9 +111,11 @@ func TestAnAttemptHasSeenTheNodesThatWereUsableBeforeIt(t *testing.T) {
 		"a tolerated taint ends":              {"node a tolerated; fails web 2; node a", ""},
 		"its device has come later":           {"node a; fails web 2; node a gpu", "a"},
 		"the pod changes, but no message":     {"node a; fails web 2; node a gpu; fails web 2", "a"},
-		"it has failed with the device":       {"node a; fails web 2; node a gpu; fails web 2 for another reason", ""},
+		"it has failed with the device":       {"node a; fails web 2; node a gpu; fails web 2 2 Too many pods", ""},
 		"a message without a count is older":  {"says web no room; says web2 no room; node a", "a"},
 		"a message without a count is newer":  {"node a; says web no room", ""},
+		"a plugin has skipped a booting node": {"node a starting; fails web 2 2 node(s) didn't satisfy plugin(s) [Racks]; node a", "a"},
+		"a plugin has rejected all nodes":     {"node a starting; fails web 2 the quota is used up; node a", "a"},
 		"the cluster had no nodes":            {"remove old; says web no nodes available to schedule pods; error web2; says web2 none; node a", "a outdated"},
 	} {
 		t.Run(name, func(t *testing.T) {

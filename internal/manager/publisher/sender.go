@@ -110,6 +110,9 @@ func (s *sender) Start(ctx context.Context) error {
 	s.demand.signal()
 	pause := s.env.Config.RollUp.Debounce.Duration
 	for s.await(ctx, pause) {
+		if s.term == nil {
+			s.term = s.readTerm(ctx)
+		}
 		switch err := s.send(ctx); {
 		case errors.Is(err, errRecounted):
 			s.demand.signal()

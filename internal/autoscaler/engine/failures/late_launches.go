@@ -23,6 +23,8 @@ type lateSeries struct {
 	endedAt time.Time
 	// launchTime is how long the last machine took to become Ready.
 	launchTime time.Duration
+	// pods is the most pending pods that a need has had at one of the launches.
+	pods int32
 }
 
 func (s *lateSeries) add(now time.Time, l *launch) {
@@ -31,11 +33,18 @@ func (s *lateSeries) add(now time.Time, l *launch) {
 		s.endedAt = now
 		s.launchTime = l.machine.ReadyAt.Sub(l.machine.RequestedAt)
 	}
+	for _, pods := range l.pending {
+		s.pods = max(s.pods, pods)
+	}
 }
 
 // record takes the launch of a node that has ended without a pod.
 func (a *lateLaunches) record(now time.Time, l *launch) {
-	if l.trial || !l.forSinglePods {
+	if l.trial || len(l.pending) == 0 || l.ranElsewhere {
+		return
+	}
+	if l.delayed {
+		a.end(l) // its pods have waited for long enough, so the delay has made it late
 		return
 	}
 	a.cluster.add(now, l)
@@ -47,7 +56,7 @@ func (a *lateLaunches) record(now time.Time, l *launch) {
 	}
 }
 
-// end takes the launch of a node that has got a pod.
+// end takes a launch whose pods could wait for their node.
 func (a *lateLaunches) end(l *launch) {
 	a.cluster = lateSeries{}
 	for id := range l.pending {
@@ -63,21 +72,21 @@ func (a *lateLaunches) expire(now time.Time) {
 	}
 }
 
-// delay returns how long the pods of a need have to be pending before a node is launched for them.
-func (a *lateLaunches) delay(need string) time.Duration {
+// delaying returns the series that delays the launches for a need, or nil.
+func (a *lateLaunches) delaying(need string) *lateSeries {
 	if s := a.needs[need]; s != nil && s.rounds >= lateRounds {
-		return s.launchTime
+		return s
 	}
 	if a.cluster.rounds >= leastBudget {
-		return a.cluster.launchTime
+		return &a.cluster
 	}
-	return 0
+	return nil
 }
 
 // count returns how many needs have a delay.
 func (a *lateLaunches) count() (n int) {
 	for id := range a.needs {
-		if a.delay(id) > 0 {
+		if a.delaying(id) != nil {
 			n++
 		}
 	}

@@ -57,11 +57,11 @@ func NewUnusedLaunchBudget(s *scope.Scope, d *rollups.Demand, machines *machine.
 type launch struct {
 	machine        *machine.Machine
 	needs, sources map[string]*series
-	// pending has the pending pods of its needs at the launch.
-	pending       map[string]int32
-	trial, unused bool
-	// forSinglePods: some of these pods belong to no gang.
-	forSinglePods bool
+	// pending and running have the pods of its needs at the launch.
+	pending, running map[string]int32
+	trial, unused    bool
+	// delayed: the launch has waited because earlier ones were late. ranElsewhere: pending pods of its needs have got other nodes since.
+	delayed, ranElsewhere bool
 	// seenEmpty: a survey has shown its Node without pods.
 	seenEmpty bool
 }
@@ -105,12 +105,13 @@ func (u *UnusedLaunchBudget) Launched(machines []*machine.Machine) {
 		return !m.AwaitsReplacement() && !m.Allotment.Leaving
 	})
 	for _, m := range machines {
-		l := &launch{machine: m, needs: map[string]*series{}, sources: map[string]*series{}, pending: map[string]int32{}, trial: len(m.Trial) > 0}
+		l := &launch{machine: m, needs: map[string]*series{}, sources: map[string]*series{}, trial: len(m.Trial) > 0}
 		for _, id := range slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Allotment.Pods)) {
 			if n := u.demand.Needs[id]; n != nil && n.Pending > 0 {
 				l.needs[id] = continued(u.needs, id)
-				l.pending[id] = n.Pending
-				l.forSinglePods = l.forSinglePods || !rollups.IsGang(n)
+				maputil.Put(&l.pending, id, n.Pending)
+				maputil.Put(&l.running, id, u.demand.Running(id))
+				l.delayed = l.delayed || !u.DelayedUntil(id).IsZero()
 			}
 		}
 		for _, source := range leaving {
@@ -224,6 +225,9 @@ func (u *UnusedLaunchBudget) examine(now time.Time, m *machine.Machine, l *launc
 		u.late.end(l)
 		return false
 	}
+	for id, pods := range l.running {
+		l.ranElsewhere = l.ranElsewhere || u.demand.Running(id) > pods
+	}
 	if m.Up() && !surveyed && settled && len(m.Allotment.Pods) > 0 {
 		l.seenEmpty = false // its pods may come and go unseen
 	}
@@ -290,22 +294,22 @@ func (u *UnusedLaunchBudget) keepSources(now time.Time, l *launch, in *plan.Clus
 func (u *UnusedLaunchBudget) PausedUntil(need string) time.Time { return u.needs[need].until() }
 
 // DelayedUntil returns how long the pending pods of a need have to wait for a launch, because nodes for such pods have come too late. It is zero
-// within the budget.
+// within the budget, and for a larger burst than the earlier ones.
 func (u *UnusedLaunchBudget) DelayedUntil(need string) time.Time {
 	since := u.demand.PendingSince(need)
 	if since.IsZero() || !u.isUsedUp() {
 		return time.Time{}
 	}
-	if delay := u.late.delay(need); delay > 0 {
-		return since.Add(delay)
+	if s := u.late.delaying(need); s != nil && u.demand.Needs[need].Pending <= s.pods {
+		return since.Add(s.launchTime)
 	}
 	return time.Time{}
 }
 
-// WasForSinglePods reports whether a machine has had no pod so far, and was launched for pending pods that need no others to start.
-func (u *UnusedLaunchBudget) WasForSinglePods(m *machine.Machine) bool {
+// WasForPendingPods reports whether a machine has had no pod so far, and was launched for pods that existed.
+func (u *UnusedLaunchBudget) WasForPendingPods(m *machine.Machine) bool {
 	l := u.launches[m.ID]
-	return l != nil && l.forSinglePods
+	return l != nil && len(l.pending) > 0
 }
 
 // KeptUntil is PausedUntil for the pods of a machine.

@@ -42,7 +42,8 @@ func positionsOf(in *fleetpb.SchedulingAttempts) (map[string]int32, error) {
 func (r *RollUp) attemptOn(machineID, need string) (failed, expected bool) {
 	attempts := r.Message.GetAttempts()
 	if attempts == nil { // the sender has only counts for the whole cluster
-		return r.Message.GetUntriedNodes() == 0 && r.Message.GetNodes().GetUntried() == 0, false
+		expected = r.Message.GetNodes().GetUntried() > 0
+		return r.Message.GetUntriedNodes() == 0 && !expected, expected
 	}
 	attempt := attempts.GetNeeds()[need]
 	if attempt == nil {
