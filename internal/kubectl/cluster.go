@@ -57,7 +57,7 @@ func (s *server) reader() (client.Reader, error) {
 	}
 	config.QPS = -1
 	c, err := client.New(config, client.Options{Scheme: scheme})
-	return &eventFilter{Reader: c}, err
+	return pagedReader{Reader: &eventFilter{Reader: c}}, err
 }
 
 func (s *server) mapper() (meta.RESTMapper, error) { return s.flags.ToRESTMapper() }

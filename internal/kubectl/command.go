@@ -1,6 +1,6 @@
 // Package kubectl is the plugin `kubectl drover`. It only reads objects: plan compares the nodes of any cluster with those that Drover would launch,
 // why explains why a pod is pending or a node stays, status shows cost, demand and machines, and queue lists the workloads of Kueue.
-// Start reading at Command, then makePlan, newClusterSnapshot and explainNode.
+// Start reading at Command, then makePlan, whyOf and newClusterSnapshot.
 package kubectl
 
 import (
@@ -82,63 +82,6 @@ func pricesCommand() *cobra.Command {
 			return err
 		},
 	}
-}
-
-func (c *command) why() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "why POD|WORKLOAD|CAPACITYREQUEST|node/NAME",
-		Short: "Explains why a pod is pending, or why a node exists and what would free it",
-		Example: `  kubectl drover why web-5f7d-x2x9z -n shop
-  kubectl drover why deploy/web -n shop
-  kubectl drover why job/train -n ml
-  kubectl drover why node/ip-10-0-1-17`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.completeWhy,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			namespace, _, err := c.flags.ToRawKubeConfigLoader().Namespace()
-			if err != nil {
-				return err
-			}
-			reader, err := c.cluster.reader()
-			if err != nil {
-				return err
-			}
-			mapper, err := c.cluster.mapper()
-			if err != nil {
-				return err
-			}
-			read := func() (*objects, error) { return readForNamespace(cmd.Context(), reader, namespace) }
-			explain := func(s *clusterSnapshot) (*Why, error) {
-				t := parseTarget(args[0], mapper)
-				if err := s.readCreators(cmd.Context(), reader, namespace, t); err != nil {
-					return nil, err
-				}
-				s.readOtherNodePools(cmd.Context(), reader)
-				return s.explain(namespace, t)
-			}
-			if name, isNode := nodeNamed(args[0]); isNode {
-				read = func() (*objects, error) { return readForNode(cmd.Context(), reader) }
-				explain = func(s *clusterSnapshot) (*Why, error) { return explainNode(s, name) }
-			}
-			o, err := read()
-			if err != nil {
-				return err
-			}
-			snapshot := newClusterSnapshot(o, c.clock)
-			w, err := explain(snapshot)
-			if err != nil {
-				return err
-			}
-			w.addQueueSettings(cmd.Context(), reader)
-			w.addProviderError(snapshot.providerError())
-			w.addOutages(cmd.Context(), reader)
-			w.addStartFailure(cmd.Context(), reader)
-			w.addRights(o)
-			return c.print(cmd.OutOrStdout(), w)
-		},
-	}
-	cmd.Flags().StringVarP(c.flags.Namespace, "namespace", "n", "", "namespace of the pod, workload or CapacityRequest; empty: that of the context")
-	return cmd
 }
 
 // completeWhy lists pending pods and their workloads, or the nodes after "node/".

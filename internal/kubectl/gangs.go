@@ -19,6 +19,7 @@ import (
 
 // readGangs lists the kinds that the gangs of the pods depend on. An error becomes a warning about these pods.
 func (o *objects) readGangs(ctx context.Context, reader client.Reader) {
+	o.gangs = gangs.NewTracker()
 	each(o, func(pod *corev1.Pod) { o.gangs.SetPod(pod) })
 	if slices.ContainsFunc(all[*corev1.Pod](o), func(pod *corev1.Pod) bool { return pod.Spec.SchedulingGroup != nil }) {
 		for _, kind := range gangs.NativeKinds() {
@@ -58,6 +59,7 @@ func (o *objects) listGangKind(ctx context.Context, reader client.Reader, kind g
 
 // explainGang reports whether the pod's PodGroup keeps it out of the roll-up. The pod may be nil.
 func (s *clusterSnapshot) explainGang(w *Why, pod *corev1.Pod) bool {
+	s.wantGang(pod)
 	if warning := s.gangResult.Warnings[pod]; warning != "" {
 		w.add("gang", "Warning: %s.", warning)
 	}
@@ -68,8 +70,16 @@ func (s *clusterSnapshot) explainGang(w *Why, pod *corev1.Pod) bool {
 	return held
 }
 
+// wantGang is for a pod that may be nil. The pods of all namespaces use the quotas of queues and the room of static nodes, on which a gang depends.
+func (s *clusterSnapshot) wantGang(pod *corev1.Pod) {
+	if pod != nil && gangs.HasGroup(pod) {
+		s.wantAllDemand()
+	}
+}
+
 // gangStops reports whether a pod's PodGroup explains why it has no request. Schedulers do not try a pod whose PodGroup or queue is missing.
 func (s *clusterSnapshot) gangStops(pod *corev1.Pod, tried bool) bool {
+	s.wantGang(pod)
 	return s.gangResult.Held[pod].Cause == gangs.Refused || (!tried && s.gangResult.Warnings[pod] != "")
 }
 

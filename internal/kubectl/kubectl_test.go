@@ -81,7 +81,10 @@ func TestTranscripts(t *testing.T) {
 func readerOf(t *testing.T, objects []client.Object) client.Reader {
 	t.Helper()
 	typeOf := func(event client.Object) []string { return []string{event.(*corev1.Event).Type} }
-	return fake.NewClientBuilder().WithScheme(scheme(t)).WithObjects(objects...).WithIndex(&corev1.Event{}, "type", typeOf).Build()
+	nodeOf := func(pod client.Object) []string { return []string{pod.(*corev1.Pod).Spec.NodeName} }
+	nameOf := func(request client.Object) []string { return []string{request.GetName()} }
+	return fake.NewClientBuilder().WithScheme(scheme(t)).WithObjects(objects...).WithIndex(&corev1.Event{}, "type", typeOf).
+		WithIndex(&corev1.Pod{}, "spec.nodeName", nodeOf).WithIndex(&fleetv1alpha1.CapacityRequest{}, "metadata.name", nameOf).Build()
 }
 
 func scheme(t *testing.T) *runtime.Scheme {
@@ -140,8 +143,21 @@ func (c *testCluster) List(ctx context.Context, list client.ObjectList, opts ...
 	return c.Reader.List(ctx, list, opts...)
 }
 
-// run returns the output of the plugin, or its error.
+// run returns the output of the plugin, or its error. The answer of why has to be the same in a large cluster, of which it reads only parts.
 func (c *testCluster) run(args ...string) string {
+	out := runIn(c, args...)
+	if len(args) == 0 || args[0] != "why" {
+		return out
+	}
+	if inLarge := runIn(&largeCluster{testCluster: c}, args...); namespaceNote.ReplaceAllString(inLarge, "") != out {
+		return "the answer differs in a large cluster:\n" + strings.ToUpper(out+inLarge) // in capitals, so that no test finds what it wants
+	}
+	return out
+}
+
+var namespaceNote = regexp.MustCompile(`\. These numbers are for namespace [a-z-]+`)
+
+func runIn(c cluster, args ...string) string {
 	cmd := newCommand(genericclioptions.NewConfigFlags(true), c, clocktesting.NewFakePassiveClock(now))
 	var out bytes.Buffer
 	cmd.SetOut(&out)

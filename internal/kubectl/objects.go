@@ -1,12 +1,15 @@
 package kubectl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"sort"
 	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
@@ -16,8 +19,10 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -33,6 +38,10 @@ import (
 // objects are copies of a cluster's objects. They implement client.Reader, which demand.Judge uses.
 type objects struct {
 	found map[reflect.Type]map[client.ObjectKey]client.Object
+	// order has the results of sorted.
+	order map[reflect.Type][]client.Object
+	// partial has the kinds that the command why reads in parts.
+	partial map[reflect.Type]*partialKind
 	// unread has the errors of kinds that could not be read.
 	unread map[reflect.Type]error
 	// unreadElsewhere has the errors of kinds that could be read only in namespace.
@@ -84,22 +93,41 @@ func readKinds(ctx context.Context, reader client.Reader, kinds []client.ObjectL
 		return nil, err
 	}
 	for i, list := range kinds {
-		kind := kindOf(list)
 		if errs[i] != nil {
-			o.unread[kind] = errs[i]
-			continue
+			o.unread[kindOf(list)] = errs[i]
+		} else if err := o.addList(list); err != nil {
+			return nil, err
 		}
-		found := map[client.ObjectKey]client.Object{}
-		if err := meta.EachListItem(list, func(item runtime.Object) error {
-			object := item.(client.Object)
-			found[client.ObjectKeyFromObject(object)] = object
-			return nil
-		}); err != nil {
-			return nil, fmt.Errorf("listing %s: %w", nameOf(kind), err)
-		}
-		o.found[kind] = found
 	}
 	return o, o.readTaintRules(ctx, reader)
+}
+
+// addList adds the items of a list, without copying them.
+func (o *objects) addList(list client.ObjectList) error {
+	kind := kindOf(list)
+	found := o.found[kind]
+	if len(found) == 0 {
+		found = make(map[client.ObjectKey]client.Object, meta.LenList(list))
+	}
+	o.setKind(kind, found)
+	err := meta.EachListItem(list, func(item runtime.Object) error {
+		object := item.(client.Object)
+		found[client.ObjectKeyFromObject(object)] = object
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("listing %s: %w", nameOf(kind), err)
+	}
+	return nil
+}
+
+// setKind replaces all objects of a kind.
+func (o *objects) setKind(kind reflect.Type, found map[client.ObjectKey]client.Object) {
+	if found == nil {
+		found = map[client.ObjectKey]client.Object{} // nil stands for a kind that was not read
+	}
+	o.found[kind] = found
+	delete(o.order, kind)
 }
 
 // readTaintRules lists the DeviceTaintRules, if there are DeviceClasses.
@@ -128,14 +156,18 @@ func (o *objects) readGroups(ctx context.Context, reader client.Reader) (err err
 
 // withPods returns a copy in which each pod is replaced by the result of change.
 func (o *objects) withPods(change func(*corev1.Pod) *corev1.Pod) *objects {
-	pods := map[client.ObjectKey]client.Object{}
-	for _, pod := range all[*corev1.Pod](o) {
-		pods[client.ObjectKeyFromObject(pod)] = change(pod)
-	}
 	changed := *o
 	changed.found = maps.Clone(o.found)
-	changed.found[reflect.TypeFor[*corev1.Pod]()] = pods
+	changed.order = maps.Clone(o.order)
+	replaceEach(&changed, change)
 	return &changed
+}
+
+// replaceEach replaces each object of a kind by the result of change.
+func replaceEach[T client.Object](o *objects, change func(T) T) {
+	found := map[client.ObjectKey]client.Object{}
+	each(o, func(object T) { found[client.ObjectKeyFromObject(object)] = change(object) })
+	o.setKind(reflect.TypeFor[T](), found)
 }
 
 func isRequired(list client.ObjectList) bool {
@@ -185,26 +217,54 @@ func (o *objects) forbidden() (names []string) {
 	return names
 }
 
-// sorted returns the objects of a kind, sorted by namespace and name. They are not copies, and must not be changed.
+// sorted returns the objects of a kind, sorted by namespace and name. Neither they nor the slice may be changed.
 func (o *objects) sorted(kind reflect.Type) []client.Object {
-	return slices.SortedFunc(maps.Values(o.found[kind]), func(a, b client.Object) int {
-		return strings.Compare(a.GetNamespace()+"/"+a.GetName(), b.GetNamespace()+"/"+b.GetName())
-	})
+	if sorted, known := o.order[kind]; known {
+		return sorted
+	}
+	type entry struct {
+		key    string
+		object client.Object
+	}
+	entries := make([]entry, 0, len(o.found[kind]))
+	for _, object := range o.found[kind] {
+		entries = append(entries, entry{key: object.GetNamespace() + "/" + object.GetName(), object: object})
+	}
+	slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.key, b.key) })
+	sorted := make([]client.Object, len(entries))
+	for i, e := range entries {
+		sorted[i] = e.object
+	}
+	if o.order == nil {
+		o.order = map[reflect.Type][]client.Object{}
+	}
+	o.order[kind] = sorted
+	return sorted
 }
 
-// all returns the result of objects.sorted as a typed slice.
-func all[T client.Object](o *objects) []T {
-	found := o.sorted(reflect.TypeFor[T]())
+// sortedIn is sorted for one namespace.
+func (o *objects) sortedIn(kind reflect.Type, namespace string) []client.Object {
+	o.want(kind, inNamespace(namespace))
+	sorted := o.sorted(kind)
+	first := sort.Search(len(sorted), func(i int) bool { return sorted[i].GetNamespace()+"/" >= namespace+"/" })
+	rest := sorted[first:]
+	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].GetNamespace() != namespace })]
+}
+
+// all returns the result of objects.sorted as a new, typed slice.
+func all[T client.Object](o *objects) []T { return typed[T](o.sorted(reflect.TypeFor[T]())) }
+
+// allIn is all for one namespace.
+func allIn[T client.Object](o *objects, namespace string) []T {
+	return typed[T](o.sortedIn(reflect.TypeFor[T](), namespace))
+}
+
+func typed[T client.Object](found []client.Object) []T {
 	out := make([]T, len(found))
 	for i, object := range found {
 		out[i] = object.(T)
 	}
 	return out
-}
-
-// allIn is all for one namespace.
-func allIn[T client.Object](o *objects, namespace string) []T {
-	return slices.DeleteFunc(all[T](o), func(object T) bool { return object.GetNamespace() != namespace })
 }
 
 // each calls do with all objects of a kind.
@@ -228,12 +288,34 @@ func (o *objects) newRollup() *podneeds.Rollup {
 	return rollup
 }
 
+// newJudge returns a judge that does not copy the offerings, the DeviceClasses or the pods of a namespace for each pod.
+func (o *objects) newJudge(clock clock.PassiveClock) *demand.Judge {
+	judge := read.Judge(o, metav1.NamespaceAll)
+	judge.Clock = clock
+	judge.Templates = sync.OnceValue(judge.Templates)
+	judge.Devices.Classes = sync.OnceValues(judge.Devices.Classes)
+	judge.Pods = func(namespace string) ([]*corev1.Pod, error) {
+		return allIn[*corev1.Pod](o, namespace), o.listError(reflect.TypeFor[*corev1.Pod](), namespace)
+	}
+	judge.Devices.Pods = judge.Pods
+	return judge
+}
+
+// listError returns why the objects of a kind in a namespace are unknown, or nil.
+func (o *objects) listError(kind reflect.Type, namespace string) error {
+	if namespace == o.namespace {
+		return o.unread[kind]
+	}
+	return cmp.Or(o.unread[kind], o.unreadElsewhere[kind])
+}
+
 // Get implements client.Reader.
 func (o *objects) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	kind := reflect.TypeOf(into)
 	if err := o.unread[kind]; err != nil {
 		return fmt.Errorf("%s were not read: %s", nameOf(kind), err.Error()) // not %w: the caller would take it for "not found"
 	}
+	o.want(kind, inNamespace(key.Namespace))
 	found := o.found[kind][key]
 	if found == nil {
 		return apierrors.NewNotFound(schema.GroupResource{Resource: nameOf(kind)}, key.Name)
@@ -245,19 +327,20 @@ func (o *objects) Get(_ context.Context, key client.ObjectKey, into client.Objec
 // List implements client.Reader. It supports only the option InNamespace.
 func (o *objects) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
 	kind := kindOf(into)
-	if err := o.unread[kind]; err != nil {
-		return err
-	}
 	var options client.ListOptions
 	options.ApplyOptions(opts)
-	if err := o.unreadElsewhere[kind]; err != nil && options.Namespace != o.namespace {
+	if err := o.listError(kind, options.Namespace); err != nil {
 		return err
 	}
+	o.want(kind, inNamespace(options.Namespace))
+	found := o.sorted(kind)
+	if options.Namespace != "" {
+		found = o.sortedIn(kind, options.Namespace)
+	}
 	items := reflect.ValueOf(into).Elem().FieldByName("Items")
-	for key, object := range o.found[kind] {
-		if options.Namespace == "" || options.Namespace == key.Namespace {
-			items.Set(reflect.Append(items, reflect.ValueOf(object).Elem()))
-		}
+	items.Set(reflect.MakeSlice(items.Type(), len(found), len(found)))
+	for i, object := range found {
+		items.Index(i).Set(reflect.ValueOf(object).Elem())
 	}
 	return nil
 }

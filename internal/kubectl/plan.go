@@ -15,7 +15,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/clock"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -176,12 +175,9 @@ func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
 	}
 	pb.judge.Clock = clock.RealClock{}
 	pb.judge.Groups = o.groups
-	for _, node := range all[*corev1.Node](o) {
-		// Pods with affinity to each other can move together if all nodes are the autoscaler's.
-		node = asMachine(node, node.Name)
-		o.found[kindOf(&corev1.NodeList{})][client.ObjectKeyFromObject(node)] = node
-		pb.nodes = append(pb.nodes, node)
-	}
+	// Pods with affinity to each other can move together if all nodes are the autoscaler's.
+	replaceEach(o, func(node *corev1.Node) *corev1.Node { return asMachine(node, node.Name) })
+	pb.nodes = all[*corev1.Node](o)
 	inNamespace := map[string][]*corev1.Pod{}
 	pb.judge.Pods = func(namespace string) ([]*corev1.Pod, error) { return inNamespace[namespace], nil }
 	pb.judge.Devices.Pods = pb.judge.Pods

@@ -22,7 +22,6 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/demand"
 	"github.com/drover-sh/drover/internal/demand/gangs"
-	"github.com/drover-sh/drover/internal/demand/read"
 )
 
 // droverKinds are the kinds that the commands why and status read.
@@ -49,13 +48,14 @@ func (s *Status) doesWithout(kind string) bool {
 // clusterSnapshot has the roll-up of a cluster, as Drover's manager sends it, and the autoscaler's response.
 type clusterSnapshot struct {
 	*objects
+	now     time.Time
+	judge   *demand.Judge
+	devices *clusterDevices
+	// The fields from rollup to slowed are empty before countDemand.
+	rollup *podneeds.Rollup
+	needs  []podneeds.Need
 	// standalone is the result of isStandalone.
 	standalone bool
-	now        time.Time
-	judge      *demand.Judge
-	devices    *clusterDevices
-	rollup     *podneeds.Rollup
-	needs      []podneeds.Need
 	// gangResult has the pods that their PodGroups keep out of the roll-up.
 	gangResult gangs.Result
 	// workloads, and the reason why the autoscaler has too few nodes, by need.
@@ -69,10 +69,30 @@ type clusterSnapshot struct {
 }
 
 func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
-	s := &clusterSnapshot{objects: o, standalone: o.isStandalone(), now: clock.Now(), judge: read.Judge(o, metav1.NamespaceAll), rollup: o.newRollup(),
-		workloads: map[string][]string{}, short: map[string]string{}, upcoming: all[*fleetv1alpha1.UpcomingNode](o)}
-	s.judge.Clock = clock
-	s.devices = devicesOf(o)
+	s := newUncountedSnapshot(o, clock)
+	s.countDemand()
+	return s
+}
+
+// newUncountedSnapshot is for an answer that may need no roll-up.
+func newUncountedSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
+	s := &clusterSnapshot{objects: o, now: clock.Now(), judge: o.newJudge(clock), devices: devicesOf(o), upcoming: all[*fleetv1alpha1.UpcomingNode](o)}
+	slices.SortStableFunc(s.upcoming, func(a, b *fleetv1alpha1.UpcomingNode) int {
+		return cmp.Compare(readyTime(a).Unix(), readyTime(b).Unix())
+	})
+	return s
+}
+
+// countDemand makes the roll-up, unless it exists.
+func (s *clusterSnapshot) countDemand() {
+	if s.rollup != nil {
+		return
+	}
+	o := s.objects
+	s.standalone = o.isStandalone()
+	s.workloads = map[string][]string{}
+	s.short = map[string]string{}
+	s.rollup = o.newRollup()
 	each(o, s.rollup.UpsertNode)
 	for _, pod := range all[*corev1.Pod](o) {
 		_ = s.rollup.UpsertPod(s.judge.Devices.WithDevices(pod))
@@ -96,10 +116,13 @@ func newClusterSnapshot(o *objects, clock clock.PassiveClock) *clusterSnapshot {
 		s.addWorkload(s.needOfRequest(request), request.Namespace+"/"+name)
 	}
 	s.readVerdicts()
-	slices.SortStableFunc(s.upcoming, func(a, b *fleetv1alpha1.UpcomingNode) int {
-		return cmp.Compare(readyTime(a).Unix(), readyTime(b).Unix())
-	})
-	return s
+}
+
+// workloadsOf returns the workloads of a need in all namespaces.
+func (s *clusterSnapshot) workloadsOf(need string) []string {
+	s.wantAllDemand()
+	s.countDemand()
+	return s.workloads[need]
 }
 
 // readyTime returns when the node is expected to be Ready. Without an estimate it is far in the future.
@@ -140,7 +163,7 @@ func (s *clusterSnapshot) addWorkload(need, workload string) {
 func (s *clusterSnapshot) readVerdicts() {
 	last := map[string]*corev1.Event{}
 	for _, event := range all[*corev1.Event](s.objects) {
-		if event.InvolvedObject.Kind != "CapacityRequest" || (event.Reason != "CapacityShort" && event.Reason != "CapacityFound") {
+		if !isVerdict(event) {
 			continue
 		}
 		need := s.rollup.NeedOfRequest(types.NamespacedName{Namespace: event.InvolvedObject.Namespace, Name: event.InvolvedObject.Name})
@@ -157,6 +180,20 @@ func (s *clusterSnapshot) readVerdicts() {
 			s.slowed = append(s.slowed, need)
 		}
 	}
+}
+
+func isVerdict(event *corev1.Event) bool {
+	return event.InvolvedObject.Kind == "CapacityRequest" && (event.Reason == "CapacityShort" || event.Reason == "CapacityFound")
+}
+
+// shortfallOf returns why the autoscaler has too few nodes for a need, or "". The request with the event may be in any namespace.
+func (s *clusterSnapshot) shortfallOf(need string) string {
+	for _, event := range all[*corev1.Event](s.objects) {
+		if isVerdict(event) {
+			want[*fleetv1alpha1.CapacityRequest](s.objects, named(event.InvolvedObject.Namespace, event.InvolvedObject.Name))
+		}
+	}
+	return s.short[need]
 }
 
 func timeOf(event *corev1.Event) time.Time {

@@ -133,8 +133,9 @@ func (o *objects) isStandalone() bool {
 	if len(all[*fleetv1alpha1.AvailableCapacity](o)) > 0 {
 		return false
 	}
+	want[*corev1.Pod](o, selection{app: managerName})
 	for _, pod := range o.found[reflect.TypeFor[*corev1.Pod]()] {
-		if pod.GetAnnotations()[annotationStandalone] == "true" && pod.GetLabels()["app.kubernetes.io/name"] == managerName {
+		if pod.GetAnnotations()[annotationStandalone] == "true" && pod.GetLabels()[labelApp] == managerName {
 			return true
 		}
 	}

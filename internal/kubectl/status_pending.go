@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -59,7 +58,6 @@ type waitFinder struct {
 
 // addPending puts each pending pod into a shortfall, or among the other pending pods.
 func (s *clusterSnapshot) addPending(out *Status) {
-	s.indexForJudge()
 	finder := waitFinder{clusterSnapshot: s, volumes: s.forEvictions(), schedulers: s.knownSchedulers()}
 	short := map[wait][]string{}
 	others := map[PendingPods]int{}
@@ -88,15 +86,6 @@ func (s *clusterSnapshot) addPending(out *Status) {
 	slices.SortFunc(out.Pending, func(a, b PendingPods) int {
 		return cmp.Or(cmp.Compare(b.Pods, a.Pods), cmp.Compare(a.Workload, b.Workload), cmp.Compare(a.Reason, b.Reason))
 	})
-}
-
-// indexForJudge keeps the judge from copying all offerings, and all pods of a namespace, for each pod.
-func (s *clusterSnapshot) indexForJudge() {
-	inNamespace := map[string][]*corev1.Pod{}
-	each(s.objects, func(pod *corev1.Pod) { inNamespace[pod.Namespace] = append(inNamespace[pod.Namespace], pod) })
-	s.judge.Pods = func(namespace string) ([]*corev1.Pod, error) { return inNamespace[namespace], nil }
-	s.judge.Devices.Pods = s.judge.Pods
-	s.judge.Templates = sync.OnceValue(s.judge.Templates)
 }
 
 // waitOf returns no reason for a pod that is not pending.

@@ -328,12 +328,15 @@ func (s *clusterSnapshot) explainRequest(w *Why, request *fleetv1alpha1.Capacity
 	} else if !hasPodOwner(request) {
 		pending = "This request has no pod, and counts as one"
 	}
+	if !s.countsAllDemand() {
+		pending += ". These numbers are for namespace " + request.Namespace
+	}
 	w.add("roll-up", "Row %s has %s %s%s. %s.", need.ID, count(int(need.Count), "pod that needs", "pods that need"),
 		resourcesText(need.Profile.Resources), each, pending)
 	machines, pods := s.machines(need.ID)
 	learning, _ := s.machines(devices.LearnPrefix + need.ID)
 	failure := s.failedRollUpAfter(request.CreationTimestamp.Time)
-	switch short := s.short[need.ID]; {
+	switch short := s.shortfallOf(need.ID); {
 	case len(learning) > 0:
 		w.add("verdict", "One node is launched to learn whether its devices match the ResourceClaims of these pods. Further nodes follow if they do.")
 		machines = learning

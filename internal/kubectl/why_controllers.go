@@ -25,28 +25,27 @@ type creators struct {
 	failures []*corev1.Event
 }
 
-// readCreators sets s.creators for a namespace, unless the target is a pod.
-func (s *clusterSnapshot) readCreators(ctx context.Context, reader client.Reader, namespace string, t target) error {
-	if find[*corev1.Pod](s.objects, namespace, t.name) != nil && t.matches(reference{kind: podKind, name: t.name}) {
-		return nil
+// readCreators returns those of a namespace, unless the target is a pod.
+func (o *objects) readCreators(ctx context.Context, reader client.Reader, namespace string, t target) (creators, error) {
+	if find[*corev1.Pod](o, namespace, t.name) != nil && t.matches(reference{kind: podKind, name: t.name}) {
+		return creators{}, nil
 	}
-	o, err := readObjects(ctx, reader, controllerKinds(), client.InNamespace(namespace))
+	found, err := readObjects(ctx, reader, controllerKinds(), client.InNamespace(namespace))
 	if err != nil {
-		return err
+		return creators{}, err
 	}
-	maps.Copy(s.unread, o.unread)
-	c := creators{controllers: controllersOf(o)}
+	maps.Copy(o.unread, found.unread)
+	c := creators{controllers: controllersOf(found)}
 	var warnings corev1.EventList
 	_ = reader.List(ctx, &warnings, client.InNamespace(namespace), client.MatchingFields{"type": corev1.EventTypeWarning}) // conditions may suffice
 	for _, event := range read.Pointers(warnings.Items) {
-		isStale := len(o.unread) == 0 && c.isAboutDeleted(event)
+		isStale := len(found.unread) == 0 && c.isAboutDeleted(event)
 		if isFailedCreation(event) && !isStale {
 			c.failures = append(c.failures, event)
 		}
 	}
 	slices.SortStableFunc(c.failures, func(a, b *corev1.Event) int { return timeOf(b).Compare(timeOf(a)) })
-	s.creators = c
-	return nil
+	return c, nil
 }
 
 // isFailedCreation accepts FailedCreate of Kubernetes, and the reasons of operators, such as FailedToCreateWorkerPod and JobCreationFailed.

@@ -24,6 +24,7 @@ func (s *clusterSnapshot) explainDaemon(w *Why, pod *corev1.Pod, d podneeds.Deci
 			return
 		}
 	}
+	want[*corev1.Pod](s.objects, onNode(name))
 	for _, other := range all[*corev1.Pod](s.objects) {
 		if name == "" || other.Spec.NodeName != name || isPerNode(other) || podneeds.IsTerminal(other) {
 			continue

@@ -84,7 +84,7 @@ func (a *nodeAnswer) explainLearning(un *fleetv1alpha1.UpcomingNode) {
 	for id := range un.Spec.Plan {
 		if need, found := strings.CutPrefix(id, devices.LearnPrefix); found {
 			learns = true
-			workloads = append(workloads, a.cluster.workloads[need]...)
+			workloads = append(workloads, a.cluster.workloadsOf(need)...)
 		}
 	}
 	if !learns {

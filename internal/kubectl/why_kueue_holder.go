@@ -24,6 +24,8 @@ func (s *clusterSnapshot) explainHolder(w *Why, waiting []*kueue.Workload) {
 		readable := all[*kueue.Workload](s.objects)
 		if i := slices.IndexFunc(readable, func(other *kueue.Workload) bool { return string(other.UID) == uid }); i >= 0 {
 			s.addHolder(w, readable[i])
+		} else {
+			want[*kueue.Workload](s.objects, selection{})
 		}
 		return
 	}

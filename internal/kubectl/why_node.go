@@ -125,7 +125,7 @@ func (a *nodeAnswer) explainLaunch(un *fleetv1alpha1.UpcomingNode) {
 	for need, n := range un.Spec.Plan {
 		if !strings.HasPrefix(need, devices.LearnPrefix) {
 			pods += int(n)
-			workloads = append(workloads, a.cluster.workloads[need]...)
+			workloads = append(workloads, a.cluster.workloadsOf(need)...)
 		}
 	}
 	a.explainLearning(un)
@@ -146,6 +146,7 @@ func (a *nodeAnswer) priceText(machine string, labels map[string]string) string 
 
 // explainMachine explains a Node that Drover has launched.
 func (a *nodeAnswer) explainMachine(machine string) {
+	want[*corev1.Pod](a.cluster.objects, onNode(a.node.Name))
 	as := ""
 	if machine != "" { // the manager sets the label soon after the Node has registered
 		as = " as machine " + machine
@@ -204,6 +205,7 @@ func (a *nodeAnswer) explainUse(machine string) {
 		a.add("pods", "It is empty: a drain would have no pod to evict.")
 		return
 	}
+	a.cluster.wantAllPods() // for their workloads, and for the room on other nodes
 	a.add("pods", "It runs %s, of %s.", count(len(a.pods), "pod", "pods"), firstOf(slices.Compact(slices.Sorted(slices.Values(workloads))), 3))
 	var shares []string
 	room := capacity.ResourcesOf(a.cluster.devices.addTo(a.node).Status.Allocatable)

@@ -31,7 +31,7 @@ type podRule func(*corev1.Pod) (why, remedy string)
 type podRules struct {
 	now     time.Time
 	cluster eviction.Cluster
-	budgets []*policyv1.PodDisruptionBudget
+	budgets func(namespace string) []*policyv1.PodDisruptionBudget
 	// serving counts the Ready pods of each workload.
 	serving map[eviction.Workload]int
 	// pods has the pods of each workload that have not terminated.
@@ -42,7 +42,10 @@ type podRules struct {
 }
 
 func newPodRules(o *objects, now time.Time) *podRules {
-	r := &podRules{now: now, budgets: all[*policyv1.PodDisruptionBudget](o), serving: map[eviction.Workload]int{}}
+	r := &podRules{now: now, serving: map[eviction.Workload]int{}}
+	r.budgets = func(namespace string) []*policyv1.PodDisruptionBudget {
+		return allIn[*policyv1.PodDisruptionBudget](o, namespace)
+	}
 	r.pods = map[eviction.Workload][]*corev1.Pod{}
 	r.claims = sharedClaimsOf(all[*corev1.Pod](o))
 	r.cluster = o.forEvictions()
@@ -140,8 +143,8 @@ func (r *podRules) localVolume(pod *corev1.Pod) (why, remedy string) {
 
 func (r *podRules) budget(pod *corev1.Pod) (why, remedy string) {
 	var selecting []*policyv1.PodDisruptionBudget
-	for _, b := range r.budgets {
-		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil && b.Namespace == pod.Namespace && selector.Matches(labels.Set(pod.Labels)) {
+	for _, b := range r.budgets(pod.Namespace) {
+		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil && selector.Matches(labels.Set(pod.Labels)) {
 			selecting = append(selecting, b)
 		}
 	}

@@ -9,7 +9,7 @@ const remedyLocalClaim = "If you do not need the data of the local volume, delet
 
 // localClaim returns a claim that keeps the node, as namespace/name. It is empty if there is none.
 func (a *nodeAnswer) localClaim() string {
-	return newPodRules(a.cluster.objects, a.cluster.now).cluster.LocalClaims().On(a.node)
+	return a.cluster.forEvictions().LocalClaims().On(a.node)
 }
 
 // explainNotReady says whether a node that is not Ready is repaired.

@@ -139,13 +139,14 @@ func (a *nodeAnswer) explainKeepers() (kept bool) {
 		a.add("keeps", "It has the local volume of the claim %s.", claim)
 		a.remedy(remedyLocalClaim)
 	}
+	want[*corev1.Pod](a.cluster.objects, onNode(""))
+	rules := newPodRules(a.cluster.objects, a.cluster.now)
 	for _, pod := range all[*corev1.Pod](a.cluster.objects) {
-		if claim, node := a.cluster.forEvictions().Provisioning(pod); node == a.node.Name {
+		if claim, node := rules.cluster.Provisioning(pod); node == a.node.Name {
 			kept = true
 			a.add("keeps", "Pod %s waits here for the volume of its claim %s.", podName(pod), claim)
 		}
 	}
-	rules := newPodRules(a.cluster.objects, a.cluster.now)
 	for _, pod := range a.pods {
 		for _, rule := range []podRule{rules.protection, rules.workload, rules.localVolume, rules.sharedClaim, rules.budget, rules.admission} {
 			if why, remedy := rule(pod); why != "" {

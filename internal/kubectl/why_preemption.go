@@ -17,7 +17,11 @@ func (s *clusterSnapshot) explainPreemption(w *Why, pod *corev1.Pod) (waits bool
 		return false
 	}
 	node := pod.Status.NominatedNodeName
-	others := slices.DeleteFunc(slices.Clone(all[*corev1.Pod](s.objects)), func(other *corev1.Pod) bool { return other.Spec.NodeName != node })
+	if node == "" {
+		return false
+	}
+	want[*corev1.Pod](s.objects, onNode(node))
+	others := slices.DeleteFunc(all[*corev1.Pod](s.objects), func(other *corev1.Pod) bool { return other.Spec.NodeName != node })
 	left := preemption.WaitEnd(pod, others).Sub(s.now)
 	if left <= 0 {
 		return false

@@ -47,6 +47,7 @@ func (s *clusterSnapshot) explainRoom(w *Why, need *podneeds.Need) {
 		w.add("verdict", "You may not see whether a ready node has room for it.")
 		return
 	}
+	s.wantAllPods()
 	podsOn := map[string][]*corev1.Pod{}
 	for _, pod := range all[*corev1.Pod](s.objects) {
 		podsOn[pod.Spec.NodeName] = append(podsOn[pod.Spec.NodeName], pod)

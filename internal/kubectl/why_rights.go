@@ -16,21 +16,11 @@ import (
 
 // This file reads the objects for the command why, as far as the rights of the user go.
 
-// readForNode reads what explains a node. It requires the nodes and pods of the whole cluster.
-func readForNode(ctx context.Context, reader client.Reader) (*objects, error) {
-	o, err := readObjects(ctx, reader, nodeKinds())
-	if err != nil {
-		return nil, err
-	}
-	o.readGangs(ctx, reader)
-	return o, nil
-}
-
 // readForNamespace reads what explains the pods and workloads of a namespace. A kind that the user may not list in the whole cluster is
 // listed in that namespace. Only the pods of the namespace are required.
 func readForNamespace(ctx context.Context, reader client.Reader, namespace string) (*objects, error) {
 	nothing := func(client.ObjectList) bool { return false }
-	o, err := readKinds(ctx, reader, append(droverKinds(), &kueue.WorkloadList{}), nothing)
+	o, err := readSmallKinds(ctx, reader, append(droverKinds(), &kueue.WorkloadList{}), nothing)
 	if err != nil {
 		return nil, err
 	}
@@ -48,16 +38,23 @@ func readForNamespace(ctx context.Context, reader client.Reader, namespace strin
 	o.namespace = namespace
 	o.unreadElsewhere = map[reflect.Type]error{}
 	for kind, found := range own.found {
-		o.found[kind] = found
+		o.setKind(kind, found)
 		o.unreadElsewhere[kind] = o.unread[kind]
 		delete(o.unread, kind)
 	}
 	o.readNamespace(ctx, reader, namespace)
-	if !seesAll[*corev1.Pod](o) {
-		reader = local
+	for kind := range o.partial {
+		o.want(kind, inNamespace(namespace))
 	}
-	o.readGangs(ctx, reader)
-	return o, nil
+	return o, o.readWanted(ctx, reader)
+}
+
+// readerOfGangs lists in one namespace if the user may read only its pods.
+func (o *objects) readerOfGangs(reader client.Reader) client.Reader {
+	if seesAll[*corev1.Pod](o) {
+		return reader
+	}
+	return &namespaceReader{Reader: reader, namespace: o.namespace}
 }
 
 // readNamespace reads one Namespace. The answers only have fewer details without it, so an error is ignored.
@@ -65,7 +62,7 @@ func (o *objects) readNamespace(ctx context.Context, reader client.Reader, name 
 	key := client.ObjectKey{Name: name}
 	namespace := &corev1.Namespace{}
 	if err := reader.Get(ctx, key, namespace); err == nil {
-		o.found[reflect.TypeFor[*corev1.Namespace]()] = map[client.ObjectKey]client.Object{key: namespace}
+		o.setKind(reflect.TypeFor[*corev1.Namespace](), map[client.ObjectKey]client.Object{key: namespace})
 	}
 }
 
@@ -89,7 +86,7 @@ func (r *namespaceReader) List(ctx context.Context, list client.ObjectList, opts
 	return r.Reader.List(ctx, list, append(slices.Clone(opts), client.InNamespace(r.namespace))...)
 }
 
-// seesAll reports whether the objects of a kind were read in the whole cluster.
+// seesAll reports whether the user may list a kind in the whole cluster.
 func seesAll[T client.Object](o *objects) bool {
 	kind := reflect.TypeFor[T]()
 	return o.unread[kind] == nil && o.unreadElsewhere[kind] == nil

@@ -45,6 +45,7 @@ func (s *clusterSnapshot) explainUntried(w *Why, pod *corev1.Pod, d podneeds.Dec
 	name := schedulerOf(pod)
 	known := s.knownSchedulers()
 	if !known.Has(name) && seesAll[*corev1.Pod](s.objects) {
+		want[*corev1.Pod](s.objects, selection{})
 		w.add("remedy", "Check spec.schedulerName: no pod shows that a scheduler named %q runs. Other names are %s.", name, firstOf(sets.List(known), maxRows))
 		return
 	}

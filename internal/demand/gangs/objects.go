@@ -44,6 +44,12 @@ func (k Key) String() string {
 	return fmt.Sprintf("%s %s of %s", k.Kind.Name, k.Name, k.Kind.Resource.Group)
 }
 
+// HasGroup reports whether the pod names a PodGroup that a Tracker reads.
+func HasGroup(pod *corev1.Pod) bool {
+	_, found := groupOf(pod)
+	return found
+}
+
 // groupOf returns the pod's PodGroup.
 func groupOf(pod *corev1.Pod) (key Key, found bool) {
 	volcano, kai := pending.BatchGroupNames(pod)
