@@ -83,34 +83,6 @@ func (s *clusterSnapshot) gangStops(pod *corev1.Pod, tried bool) bool {
 	return s.gangResult.Held[pod].Cause == gangs.Refused || (!tried && s.gangResult.Warnings[pod] != "")
 }
 
-// countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.
-func (pb *planBuilder) countPods() {
-	pb.workloads = map[string]map[string]bool{}
-	pb.waiting = map[string]int32{}
-	result := pb.objects.gangs.Apply(pb.rollup)
-	for _, pod := range all[*corev1.Pod](pb.objects) {
-		key := client.ObjectKeyFromObject(pod)
-		if !pb.rollup.DemandOf(key).Requested {
-			continue
-		}
-		if warning := result.Warnings[pod]; warning != "" {
-			pb.noteOnce("Warning: " + warning + ".")
-		}
-		if hold, held := result.Held[pod]; held {
-			pb.addUnplaced(1, []string{workloadOf(pod)}, hold.Message)
-			continue
-		}
-		id, _ := pb.rollup.NeedOf(key)
-		if pb.workloads[id] == nil {
-			pb.workloads[id] = map[string]bool{}
-		}
-		pb.workloads[id][workloadOf(pod)] = true
-		if pod.Spec.NodeName == "" {
-			pb.waiting[id]++
-		}
-	}
-}
-
 func (pb *planBuilder) noteOnce(note string) {
 	if !slices.Contains(pb.Notes, note) {
 		pb.Notes = append(pb.Notes, note)

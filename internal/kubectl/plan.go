@@ -2,30 +2,23 @@ package kubectl
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/utils/clock"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 	"github.com/drover-sh/drover/capacity"
-	"github.com/drover-sh/drover/internal/capacity/eviction"
 	"github.com/drover-sh/drover/internal/capacity/fit"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
-	"github.com/drover-sh/drover/internal/demand"
-	"github.com/drover-sh/drover/internal/demand/podgroups"
-	"github.com/drover-sh/drover/internal/demand/read"
 	"github.com/drover-sh/drover/internal/plan"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 )
@@ -114,19 +107,13 @@ type Unplaced struct {
 	Reason    string   `json:"reason"`
 }
 
-// planBuilder builds a Plan from the objects of a cluster and a price list.
+// planBuilder builds a Plan from a cluster and a price list.
 type planBuilder struct {
 	Plan
-	objects *objects
-	prices  *prices
-	judge   *demand.Judge
-	devices *clusterDevices
-	nodes   []*corev1.Node
-	pods    map[string][]*corev1.Pod // by node
-	members map[string]int32         // of gangs, by podgroups.KeyOf
-	kept    map[string]string        // reason, by node
-	// schedulers is the result of knownSchedulers.
-	schedulers sets.Set[string]
+	*plannedCluster
+	*demandCount
+	prices *prices
+	kept   map[string]string // reason, by node
 	// architectures are those of new nodes.
 	architectures architectures
 	// typeDevices are the devices of new nodes.
@@ -134,77 +121,55 @@ type planBuilder struct {
 	// unmanaged is the result of unmanagedNodes.
 	unmanaged map[string]string
 	// extra are the requirements of a pod that depend on the nodes of other pods.
-	extra  map[*corev1.Pod][]capacity.Requirement
-	rollup *podneeds.Rollup
-	// workloads and waiting are the workloads and the number of pending pods, by need.
-	workloads map[string]map[string]bool
-	waiting   map[string]int32
+	extra map[*corev1.Pod][]capacity.Requirement
 	// served are the needs for whose pods the plan has enough nodes.
 	served map[string]bool
 }
 
-// makePlan plans with all instance types. For comparison, it plans again with on-demand prices for spot, without the blockers, with spreads that
-// honour taints, and with the instance types of the cluster's nodes.
-func makePlan(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
-	made := planFrom(o, p, blocked, now)
+// makePlan plans with all instance types. For comparison, it plans again with on-demand prices for spot, with the instance types of the
+// cluster's nodes, without the blockers, and with spreads that honour taints.
+func makePlan(c *plannedCluster, p *prices, blocked blockers) *Plan {
+	c.progress.Show("planning for %d nodes", len(c.nodes))
+	made := planFrom(c, p, blocked)
 	made.SavingPerHour = claimedSaving(made.Now.Total.CostPerHour, made.Drover.Total.CostPerHour, made.emptyPerHour)
 	if slices.ContainsFunc(made.Drover.Nodes, func(g NodeGroup) bool { return g.Kept == keptSpot }) {
+		c.progress.Show("planning again, with on-demand prices for spot nodes")
 		assumed := *p
 		assumed.spotAsOnDemand = true
-		if fleet := planFrom(o, &assumed, blocked, now).Drover; fleet.Total.CostPerHour != made.Drover.Total.CostPerHour {
+		if fleet := planFrom(c, &assumed, blocked).Drover; fleet.Total.CostPerHour != made.Drover.Total.CostPerHour {
 			made.SpotAsOnDemand = &fleet
 		}
 	}
-	if len(made.Blockers) > 0 {
-		made.WithoutBlockers = &planFrom(o, p, nil, now).Drover
-	}
-	made.noteHostSpreads(o, func(changed *objects) *Plan { return planFrom(changed, p, blocked, now) })
-	if own := p.typesOf(all[*corev1.Node](o)); len(own.types) > 0 {
-		same := planFrom(o, own, blocked, now)
+	if own := p.typesOf(c.nodes); len(own.types) > 0 {
+		c.progress.Show("planning again, with the instance types of the present nodes")
+		same := planFrom(c, own, blocked)
 		made.SameTypes = &SameTypes{Fleet: same.Drover, Waiting: same.Waiting}
 	}
+	if len(made.Blockers) > 0 {
+		c.progress.Show("planning again, without what keeps nodes")
+		made.WithoutBlockers = &planFrom(c, p, nil).Drover
+	}
+	made.noteHostSpreads(c, p, blocked)
 	return made
 }
 
 // planFrom first plans as if the pods were pending, except on nodes that are kept. That also shows for which pods there is no new node.
 // Then it plans from the present nodes, unless none has a price by which the planner could judge a saving.
-func planFrom(o *objects, p *prices, blocked blockers, now time.Time) *Plan {
-	pb := &planBuilder{
-		objects: o, prices: p, judge: read.Judge(o, metav1.NamespaceAll),
-		pods: map[string][]*corev1.Pod{}, members: map[string]int32{}, kept: map[string]string{}, extra: map[*corev1.Pod][]capacity.Requirement{},
-	}
-	pb.judge.Clock = clock.RealClock{}
-	pb.judge.Groups = o.groups
-	// Pods with affinity to each other can move together if all nodes are the autoscaler's.
-	replaceEach(o, func(node *corev1.Node) *corev1.Node { return asMachine(node, node.Name) })
-	pb.nodes = all[*corev1.Node](o)
-	inNamespace := map[string][]*corev1.Pod{}
-	pb.judge.Pods = func(namespace string) ([]*corev1.Pod, error) { return inNamespace[namespace], nil }
-	pb.judge.Devices.Pods = pb.judge.Pods
-	for _, pod := range all[*corev1.Pod](o) {
-		inNamespace[pod.Namespace] = append(inNamespace[pod.Namespace], pod)
-		if !podneeds.IsTerminal(pod) && pod.DeletionTimestamp == nil {
-			pb.pods[pod.Spec.NodeName] = append(pb.pods[pod.Spec.NodeName], pod)
-			pb.members[podgroups.KeyOf(pod)]++
-		}
-	}
-	pb.schedulers = o.knownSchedulers()
+func planFrom(c *plannedCluster, p *prices, blocked blockers) *Plan {
+	pb := &planBuilder{plannedCluster: c, prices: p, kept: map[string]string{}, extra: map[*corev1.Pod][]capacity.Requirement{}}
 	pb.architectures = architecturesOf(pb.nodes, pb.pods[""], p)
-	pb.devices = devicesOf(o)
 	pb.typeDevices = newTypeDevices(p, pb.nodes, pb.devices)
 	pb.unmanaged = unmanagedNodes(pb.nodes, p)
 	pb.findKept(blocked)
 	var offered []capacity.Offering
 	for again := true; again; again = pb.keepUnserved() {
 		pb.Plan = Plan{Prices: p.title, Needs: []PlanNeed{}, Now: Fleet{Nodes: []NodeGroup{}}, Drover: Fleet{Nodes: []NodeGroup{}}}
-		pb.rollup = o.newRollup()
-		pb.rollUp()
-		pb.countPods()
+		pb.count(asIfPending, func(node string) bool { return pb.kept[node] != "" })
 		offered = pb.repack()
 	}
 	if slices.ContainsFunc(pb.nodes, func(node *corev1.Node) bool { return p.find(node) != nil }) {
 		repacked := pb.Plan
-		pb.planFromPresent(offered, now)
+		pb.planFromPresent(offered)
 		if repacked.Drover.Total.CostPerHour < pb.Drover.Total.CostPerHour && repacked.Waiting >= pb.Waiting {
 			pb.Repacked = &repacked.Drover
 		}
@@ -250,7 +215,7 @@ func (pb *planBuilder) addCurrentNodes(arriving map[string]plan.Allotment, needs
 
 func (pb *planBuilder) groupOf(node *corev1.Node) NodeGroup {
 	group := NodeGroup{InstanceType: instanceTypeOf(node.Labels), Nodes: 1, Kept: pb.kept[node.Name], CostPerHour: pb.priceOf(node),
-		allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: fit.Cluster{}.Node(node, pb.pods[node.Name]).Free}
+		allocatable: capacity.ResourcesOf(node.Status.Allocatable), free: pb.freeRoomOf(node)}
 	if pb.prices.nodePools != nil {
 		group.NodePool = node.Labels[nodepool.LabelNodePool]
 		group.CapacityType = capacityTypeOf(node)
@@ -305,26 +270,6 @@ func (g *NodeGroup) isLittleUsed() bool {
 // round removes rounding errors of sums.
 func round(x float64) float64 { return math.Round(x*1e6) / 1e6 }
 
-// rollUp adds the nodes and the pods to the roll-up.
-func (pb *planBuilder) rollUp() {
-	for _, node := range pb.nodes {
-		if pb.kept[node.Name] != "" {
-			pb.rollup.UpsertNode(asStatic(node)) // so that its pods are no demand
-		}
-	}
-	for _, node := range slices.Concat(pb.nodes, []*corev1.Node{{}}) { // the last one is for pending pods
-		for _, pod := range pb.pods[node.Name] {
-			if isPerNode(pod) || pb.kept[node.Name] != "" {
-				_ = pb.rollup.UpsertPod(pod)
-				continue
-			}
-			if err := pb.addPod(pod, node); err != nil {
-				pb.addUnplaced(1, []string{workloadOf(pod)}, err.Error())
-			}
-		}
-	}
-}
-
 // asStatic returns a copy of the node that is not the autoscaler's.
 func asStatic(node *corev1.Node) *corev1.Node {
 	static := *node
@@ -342,40 +287,6 @@ func asMachine(node *corev1.Node, name string) *corev1.Node {
 	return &machine
 }
 
-// addPod adds a pod for which the plan needs room. The node is empty if the pod is pending.
-func (pb *planBuilder) addPod(pod *corev1.Pod, node *corev1.Node) error {
-	extra := pb.extra[pod]
-	if pod.Spec.NodeName == "" {
-		d := decidePending(pb.judge, pod)
-		if !d.Request {
-			if !d.Silent {
-				pb.addUnplaced(1, []string{workloadOf(pod)}, d.Message)
-			}
-			return nil
-		}
-		if !pb.schedulers.Has(schedulerOf(pod)) {
-			return errors.New(misnamedScheduler(pod))
-		}
-		extra = slices.Concat(d.ExtraRequirements, pb.architectures.requirementsOf(pod))
-	}
-	if pb.devices.lacksClaim(pod) {
-		return errors.New("their ResourceClaims were not read, so their devices are unknown")
-	}
-	free := unbound(pod)
-	profile := pb.judge.Profile(free).WithRequirements(extra...).WithRequirements(pb.sameHardware(pod, node)...)
-	if eviction.MayBeResized(pod) {
-		template := pb.objects.forEvictions().RolloutOf(eviction.WorkloadOf(pod)).Template
-		profile.Resources = eviction.Resize(profile.Resources, profile.Resources, podneeds.RequestsOf(cmp.Or(template, &pod.Spec)))
-	}
-	g := profile.Group
-	members := pb.members[podgroups.KeyOf(pod)]
-	if pod.Spec.NodeName == "" && g != nil && members < g.MinCount {
-		pb.addUnplaced(1, []string{workloadOf(pod)}, fmt.Sprintf("the gang %s starts with %d pods, and has %d", g.Name, g.MinCount, members))
-		return nil
-	}
-	return cmp.Or(pb.rollup.UpsertPod(free), pb.rollup.UpsertRequest(demand.RequestFor(free, profile)))
-}
-
 // Labels with the model of a node's GPUs, as NVIDIA's feature discovery and Karpenter set them.
 const (
 	gpuModel = "nvidia.com/gpu.product"
@@ -390,7 +301,7 @@ func (pb *planBuilder) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []
 		}
 	}
 	same(corev1.LabelArchStable, node.Labels[corev1.LabelArchStable])
-	if pod.Spec.NodeName == "" || !pb.usesDevice(pod) {
+	if pod.Spec.NodeName == "" || !pb.factsOf(pod).usesDevice {
 		return reqs
 	}
 	switch t := pb.prices.find(node); {
@@ -402,10 +313,6 @@ func (pb *planBuilder) sameHardware(pod *corev1.Pod, node *corev1.Node) (reqs []
 		reqs = append(reqs, capacity.Requirement{Key: corev1.LabelInstanceTypeStable, Operator: capacity.OperatorIn, Values: pb.typesLike(node)})
 	}
 	return reqs
-}
-
-func (pb *planBuilder) usesDevice(pod *corev1.Pod) bool {
-	return hasDevice(podneeds.RequestsOf(&pb.judge.Devices.WithDevices(pod).Spec))
 }
 
 func hasDevice(r capacity.Resources) bool {
@@ -432,17 +339,6 @@ func ownerOf(pod *corev1.Pod) (kind, name string) {
 		return "Deployment", strings.TrimSuffix(owner.Name, "-"+hash)
 	}
 	return owner.Kind, owner.Name
-}
-
-func (pb *planBuilder) addUnplaced(pods int32, workloads []string, reason string) {
-	i := slices.IndexFunc(pb.Unplaced, func(u Unplaced) bool { return u.Reason == reason })
-	if i < 0 {
-		i = len(pb.Unplaced)
-		pb.Unplaced = append(pb.Unplaced, Unplaced{Reason: reason})
-	}
-	u := &pb.Unplaced[i]
-	u.Pods += pods
-	u.Workloads = slices.Compact(slices.Sorted(slices.Values(slices.Concat(u.Workloads, workloads))))
 }
 
 // repack plans new nodes for the pods of the roll-up, and returns the offerings.
@@ -537,7 +433,7 @@ func (pb *planBuilder) addVerdicts(verdicts []plan.Verdict, answers *deviceAnswe
 		pb.Waiting += max(0, pb.waiting[v.NeedID]-v.Short)
 		if v.Short > 0 {
 			profile := needs[v.NeedID].Profile
-			pb.addUnplaced(v.Short, pb.workloadsOf(v.NeedID), answers.explain(v.Reason, &profile))
+			pb.Unplaced = withUnplaced(pb.Unplaced, v.Short, pb.workloadsOf(v.NeedID), answers.explain(v.Reason, &profile))
 		}
 	}
 }

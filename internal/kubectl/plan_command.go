@@ -13,6 +13,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/inputs"
+	"github.com/drover-sh/drover/internal/base/progress"
 )
 
 // planFlags select the instance types and prices of a plan.
@@ -37,8 +38,10 @@ It works without Drover in the cluster, and changes nothing.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			flags.reader.Stdin = cmd.InOrStdin()
-			flags.reader.Stderr = cmd.ErrOrStderr()
-			p, err := c.planOf(cmd.Context(), &flags)
+			line := progress.Start(cmd.ErrOrStderr())
+			flags.reader.Stderr = line.Above(cmd.ErrOrStderr())
+			p, err := c.planOf(cmd.Context(), &flags, line)
+			line.Stop()
 			if err != nil {
 				return err
 			}
@@ -63,7 +66,8 @@ func planKinds() []client.ObjectList {
 	return append(coreKinds(), moveKinds()...)
 }
 
-func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
+func (c *command) planOf(ctx context.Context, flags *planFlags, line *progress.Line) (*Plan, error) {
+	line.Show("reading the cluster")
 	reader, err := c.cluster.reader()
 	if err != nil {
 		return nil, err
@@ -76,6 +80,7 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 		return nil, err
 	}
 	o.readGangs(ctx, reader)
+	line.Show("reading the prices")
 	list, notes, err := c.nodePoolPrices(ctx, reader, o, flags)
 	if err != nil {
 		return nil, err
@@ -94,9 +99,12 @@ func (c *command) planOf(ctx context.Context, flags *planFlags) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	line.Show("finding what keeps nodes")
 	search := newBlockerSearch(o, unmanagedNodes(all[*corev1.Node](o), list), c.clock.Now())
-	p := makePlan(o, list, search.assumingLabel().blockers(), c.clock.Now())
-	p.noteAssumedLabel(search, list, c.clock.Now())
+	blocked := search.assumingLabel().blockers()
+	planned := newPlannedCluster(o, c.clock.Now(), line)
+	p := makePlan(planned, list, blocked)
+	p.noteAssumedLabel(planned, list, search)
 	p.Differences = findDifferences(list, search)
 	p.Notes = slices.Concat(notes, listNotes, list.doubts(), p.Notes)
 	return p, nil

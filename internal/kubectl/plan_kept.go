@@ -88,8 +88,10 @@ func (pb *planBuilder) tied(pod *corev1.Pod) bool {
 	if isPerNode(pod) {
 		return false
 	}
-	d := pb.judge.Decide(unbound(pod), nil)
-	pb.extra[pod] = d.ExtraRequirements
+	d := pb.decideIfPending(pod)
+	if len(d.ExtraRequirements) > 0 {
+		pb.extra[pod] = d.ExtraRequirements
+	}
 	return d.Reason == podneeds.ReasonTiedToNode || d.Reason == podneeds.ReasonTiedToPods
 }
 
@@ -137,17 +139,16 @@ func (pb *planBuilder) keptMachines(daemons fit.Cluster) (machines []plan.Machin
 	daemons.Daemons = slices.DeleteFunc(slices.Clone(daemons.Daemons), func(d fit.Daemon) bool { return d.Expected })
 	for _, node := range pb.nodes {
 		if pb.takesPods(node) {
-			machines = append(machines, machineBeside(node, pb.pods[node.Name], daemons))
+			machines = append(machines, machineWith(node, pb.freeRoomOf(node), daemons))
 		}
 	}
 	return machines
 }
 
-// machineBeside returns a machine with the room that some pods leave of a node. They include those of DaemonSets.
-func machineBeside(node *corev1.Node, pods []*corev1.Pod, daemons fit.Cluster) plan.Machine {
+// machineWith returns a machine with the room that some pods leave free on a node. They include those of DaemonSets.
+func machineWith(node *corev1.Node, free capacity.Resources, daemons fit.Cluster) plan.Machine {
 	allocatable := capacity.ResourcesOf(node.Status.Allocatable)
 	empty := daemons.New(node.Name, node.Labels, node.Spec.Taints, allocatable)
-	free := fit.Cluster{}.Node(node, pods).Free
 	room := capacity.Resources{}
 	for name, amount := range allocatable {
 		forDaemons := amount - empty.Free[name] // the planner subtracts this again

@@ -4,10 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
 // addNotes explains limitations of the figures.
@@ -15,7 +11,7 @@ func (pb *planBuilder) addNotes() {
 	var bare, spot, devices int
 	var unpriced []string
 	for _, pod := range pb.pods[""] {
-		if pb.usesDevice(pod) {
+		if pb.factsOf(pod).usesDevice {
 			devices++
 		}
 	}
@@ -31,7 +27,7 @@ func (pb *planBuilder) addNotes() {
 			spot++
 		}
 		for _, pod := range pb.pods[node.Name] {
-			if r := podneeds.RequestsOf(&pod.Spec); !isPerNode(pod) && (r[corev1.ResourceCPU] == 0 || r[corev1.ResourceMemory] == 0) {
+			if !isPerNode(pod) && pb.factsOf(pod).lacksRequest {
 				bare++
 			}
 		}

@@ -2,8 +2,8 @@ package kubectl
 
 import (
 	"cmp"
+	"maps"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -33,7 +33,6 @@ const (
 // present plans from the present nodes.
 type present struct {
 	*planBuilder
-	now     time.Time
 	offered []capacity.Offering
 	// roles, and the names of the offerings that nodes would have, are by node.
 	roles    map[string]role
@@ -41,8 +40,8 @@ type present struct {
 }
 
 // planFromPresent replaces Drover, Waiting and Unplaced by what an installation reaches.
-func (pb *planBuilder) planFromPresent(offered []capacity.Offering, now time.Time) {
-	p := &present{planBuilder: pb, now: now, offered: offered, roles: map[string]role{}, offering: map[string]string{}}
+func (pb *planBuilder) planFromPresent(offered []capacity.Offering) {
+	p := &present{planBuilder: pb, offered: offered, roles: map[string]role{}, offering: map[string]string{}}
 	for _, node := range pb.nodes {
 		p.offering[node.Name] = p.offeringOf(node)
 		p.roles[node.Name] = p.roleOf(node)
@@ -104,35 +103,14 @@ func (p *present) roleOf(node *corev1.Node) role {
 	return roleMachine
 }
 
-// rollUp computes the demand of all pods, except those of static nodes.
-func (p *present) rollUp() {
-	p.Unplaced = nil
-	p.rollup = managerRollup(p.objects, p.judge.Devices, func(node string) bool { return p.roles[node] == roleStatic })
-	for _, node := range slices.Concat(p.nodes, []*corev1.Node{{}}) { // the last one is for pending pods
-		for _, pod := range p.pods[node.Name] {
-			if isPerNode(pod) || p.roles[node.Name] == roleStatic {
-				continue
-			}
-			err := p.addPod(pod, node)
-			switch {
-			case err != nil && node.Name == "":
-				p.addUnplaced(1, []string{workloadOf(pod)}, err.Error())
-			case node.Name != "":
-				_ = p.rollup.UpsertPod(p.judge.Devices.WithDevices(pod)) // an invalid pod keeps its node
-			}
-		}
-	}
-	p.countPods()
-}
-
 // start returns the cluster before its first plan.
 func (p *present) start() *steps {
-	p.rollUp()
+	p.count(onPresentNodes, func(node string) bool { return p.roles[node] == roleStatic })
 	snapshot := p.rollup.Snapshot()
 	survey := p.rollup.SurveyAt(p.now)
 	in, daemons := p.plannerInput(&snapshot)
 	in.IgnoresPlans = p.ignoresPlans()
-	in.Standing = survey.Pods
+	in.Standing = maps.Clone(survey.Pods)
 	in.Replicas = survey.Replicas
 	in.EvictionWeights = survey.EvictionWeights
 	s := &steps{planBuilder: p.planBuilder, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
@@ -142,7 +120,10 @@ func (p *present) start() *steps {
 			s.static = append(s.static, node)
 			continue
 		}
-		delete(in.Standing[node.Name], "") // the blockers decide which nodes are kept
+		if pods := in.Standing[node.Name]; pods[""] > 0 { // the blockers decide which nodes are kept
+			in.Standing[node.Name] = maps.Clone(pods) // other plans share the survey
+			delete(in.Standing[node.Name], "")
+		}
 		m := p.machineOf(node, daemons)
 		m.Allotment.Pods = in.Standing[node.Name]
 		if p.roles[node.Name] == roleDrifted {
@@ -178,7 +159,7 @@ func (p *present) machineOf(node *corev1.Node, daemons fit.Cluster) plan.Machine
 		}
 	}
 	perNode := slices.DeleteFunc(slices.Clone(p.pods[node.Name]), func(pod *corev1.Pod) bool { return !isPerNode(pod) })
-	m := machineBeside(&lasting, perNode, daemons)
+	m := machineWith(&lasting, fit.Cluster{}.Node(&lasting, perNode).Free, daemons)
 	for _, key := range []string{gpuName, gpuModel} { // for sameHardware
 		if model := p.prices.find(node).Labels[key]; model != "" && m.Labels[key] == "" {
 			m.Labels = with(m.Labels, key, model)

@@ -14,12 +14,13 @@ import (
 const leastDifference = 0.01
 
 // noteHostSpreads plans again as if all hard spreads by host name honoured taints, and adds a note if that costs less and serves as many pods.
-func (p *Plan) noteHostSpreads(o *objects, replan func(*objects) *Plan) {
-	pods := slices.DeleteFunc(all[*corev1.Pod](o), func(pod *corev1.Pod) bool { return !drain.CountsDrainedNodes(pod) })
+func (p *Plan) noteHostSpreads(c *plannedCluster, list *prices, blocked blockers) {
+	pods := slices.DeleteFunc(all[*corev1.Pod](c.objects), func(pod *corev1.Pod) bool { return !drain.CountsDrainedNodes(pod) })
 	if len(pods) == 0 {
 		return
 	}
-	honouring := replan(o.withPods(honouredTaints.relax))
+	c.progress.Show("planning again, with spreads that honor taints")
+	honouring := planFrom(c.relaxed(honouredTaints), list, blocked)
 	cost := honouring.Drover.Total.CostPerHour
 	if round(p.Drover.Total.CostPerHour-cost) < leastDifference || honouring.Waiting < p.Waiting {
 		return

@@ -4,11 +4,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/demand"
-	"github.com/drover-sh/drover/internal/demand/read"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
@@ -20,7 +19,7 @@ type moveSurvey struct {
 }
 
 func surveyMoves(o *objects, unmanaged map[string]string, now time.Time) moveSurvey {
-	devices := read.Judge(o, metav1.NamespaceAll).Devices
+	devices := o.newJudge(clock.RealClock{}).Devices
 	rollup := managerRollup(o, devices, func(node string) bool { return unmanaged[node] != "" })
 	o.gangs.Apply(rollup)
 	rollup.Snapshot() // a pod that this leaves out keeps its node, too

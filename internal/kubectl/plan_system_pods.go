@@ -3,7 +3,6 @@ package kubectl
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,12 +29,13 @@ func (s *blockerSearch) needsLabel() bool {
 }
 
 // noteAssumedLabel says that the plan assumes the label, and what it would cost without it.
-func (p *Plan) noteAssumedLabel(search *blockerSearch, list *prices, now time.Time) {
+func (p *Plan) noteAssumedLabel(c *plannedCluster, list *prices, search *blockerSearch) {
 	if !search.needsLabel() {
 		return
 	}
 	note := "The plan assumes that Drover may move the pods of kube-system: run kubectl label namespace kube-system " + labelAllowEviction + "=true."
-	cost := planFrom(search.objects, list, search.blockers(), now).Drover.Total.CostPerHour
+	c.progress.Show("planning again, without moving the pods of kube-system")
+	cost := planFrom(c, list, search.blockers()).Drover.Total.CostPerHour
 	if round(cost-p.Drover.Total.CostPerHour) >= leastDifference {
 		note += fmt.Sprintf(" Without that label, the planned cost is %.2f.", cost)
 	}

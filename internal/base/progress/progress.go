@@ -23,6 +23,8 @@ type Line struct {
 	mu     sync.Mutex
 	format terminal.Text
 	args   []any
+	// isVisible: the terminal shows the line.
+	isVisible bool
 }
 
 // Start returns nil if out is no terminal that can erase a line. Call Stop before anything else is printed.
@@ -68,29 +70,58 @@ func (l *Line) Stop() {
 	}
 }
 
+// Above returns a writer for whole lines, such as warnings, that erases the line first. out is the argument of Start.
+func (l *Line) Above(out io.Writer) io.Writer {
+	if l == nil {
+		return out
+	}
+	return writerAbove{line: l, out: out}
+}
+
+type writerAbove struct {
+	line *Line
+	out  io.Writer
+}
+
+// Write implements io.Writer.
+func (w writerAbove) Write(data []byte) (int, error) {
+	w.line.mu.Lock()
+	defer w.line.mu.Unlock()
+	w.line.erase(terminal.NewPrinter(w.out))
+	return w.out.Write(data)
+}
+
 func (l *Line) draw(out terminal.Printer, width func() int, stopping <-chan struct{}) {
 	started := time.Now()
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	isVisible := false
 	for {
 		select {
 		case <-ticker.C:
-			out.Printf(eraseLine+"%s", cut(l.text(time.Since(started)), width()))
-			isVisible = true
+			l.write(out, time.Since(started), width())
 		case <-stopping:
-			if isVisible {
-				out.Printf(eraseLine)
-			}
+			l.mu.Lock()
+			l.erase(out)
+			l.mu.Unlock()
 			return
 		}
 	}
 }
 
-func (l *Line) text(age time.Duration) string {
+func (l *Line) write(out terminal.Printer, age time.Duration, width int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return string(terminal.Sprintf("[%s] %s", age.Truncate(time.Second), terminal.Sprintf(l.format, l.args...)))
+	text := terminal.Sprintf("[%s] %s", age.Truncate(time.Second), terminal.Sprintf(l.format, l.args...))
+	out.Printf(eraseLine+"%s", cut(string(text), width))
+	l.isVisible = true
+}
+
+// erase needs the mutex.
+func (l *Line) erase(out terminal.Printer) {
+	if l.isVisible {
+		out.Printf(eraseLine)
+	}
+	l.isVisible = false
 }
 
 // cut keeps a text from wrapping, as only the last row of the terminal is erased.

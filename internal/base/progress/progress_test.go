@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,6 +35,20 @@ func TestTheLineIsWrittenEachSecondAndErasedAtTheEnd(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAWarningDoesNotMixWithTheLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		line := start(&out, func() int { return 0 })
+		line.Show("reading")
+		<-time.After(1500 * time.Millisecond)
+		fmt.Fprintln(line.Above(&out), "Warning")
+		line.Stop()
+		if want := eraseLine + "[1s] reading" + eraseLine + "Warning\n"; out.String() != want {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	})
 }
 
 func TestAFileGetsNoProgress(t *testing.T) {
