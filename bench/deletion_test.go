@@ -42,7 +42,7 @@ const (
 //	make control-plane binaries && go test -run '^$' -bench Deletion -benchtime 1x -timeout 60m ./bench
 //
 // DROVER_BENCH_DELETION_PODS changes the number of pods, and DROVER_BENCH_DELETION_QPS the rate limit of kube-controller-manager.
-// docs/reference/benchmarks.md has the results.
+// docs/benchmarks.md has the results.
 func BenchmarkDeletion(b *testing.B) {
 	root, err := controlplane.RepositoryRoot()
 	if err != nil {

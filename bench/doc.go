@@ -54,7 +54,7 @@
 //
 // BenchmarkGangs compares Drover's MultiKueue dispatcher with Kueue's own: `make bench-gangs`.
 //
-// BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/reference/benchmarks.md explains the results.
+// BenchmarkPeers compares Drover with Karpenter and takes hours: `make bench-peers`. docs/benchmarks.md explains the results.
 //
 // The environment variables DROVER_BENCH_OBJECTS, _ROUNDS, _SECONDS, _BUDGET and _CAP change the size of the sharding benchmarks.
 // DROVER_BENCH_PROFILES names a directory for CPU profiles.

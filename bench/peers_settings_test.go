@@ -20,7 +20,7 @@ type peerSettings struct {
 	managerMetrics string
 }
 
-// thriftyPolicy is that of "Lower the bill" in docs/guides/operations.md.
+// thriftyPolicy is that of "Lower the bill" in docs/operations.md.
 func thriftyPolicy() *configv1alpha1.PolicyConfig {
 	return &configv1alpha1.PolicyConfig{
 		ConsolidationDelay: &metav1.Duration{Duration: 10 * time.Second},

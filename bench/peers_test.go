@@ -41,7 +41,7 @@ var peerZones = []string{"test-zone-a", "test-zone-b", "test-zone-c"}
 // has its own control plane, one after the other. Only the nodes are simulated. `make bench-peers` builds Karpenter and runs the
 // benchmark. It has a part for each of peerCases, one for each burst of pods, one with rules between pods, and one for each load with
 // churn (churn/plain and churn/rules), whose sides run at the same time. The part "simulated" runs those loads only in the simulator.
-// docs/reference/benchmarks.md explains the results.
+// docs/benchmarks.md explains the results.
 //
 // Environment variables:
 //

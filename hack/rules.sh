@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Shows that TestDroverDoesNoHarm finds a violation of each rule of docs/reference/safety.md when the rule's enforcement is removed. For guards that random
+# Shows that TestDroverDoesNoHarm finds a violation of each rule of docs/safety.md when the rule's enforcement is removed. For guards that random
 # clusters seldom need, another test fails instead. It changes no file: the compiler gets an overlay.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -132,7 +132,7 @@ func TestKarpenterBesideDrover(t *testing.T) {
 	})
 	run("delete", "deployment", "gpu")
 
-	// Migrate the node pool to Drover and back, as in docs/guides/migrate.md.
+	// Migrate the node pool to Drover and back, as in docs/migrate.md.
 	move := func(scheduler, nodes string) {
 		run("patch", "deployment", "stock", "--patch", fmt.Sprintf(`{"spec":{"template":{"spec":{"schedulerName":%q}}}}`, scheduler))
 		await("the pods move to nodes of "+nodes, func(pods map[string][]string, _ map[string]int) bool {

@@ -10,7 +10,7 @@
 // A Queue adds keys. A Dispatcher passes due keys to a Reconciler: a function, or a stateless gRPC service (Remote). A Resync adds all keys
 // once per period, evenly distributed.
 //
-// docs/guides/queue.md has an example and the guarantees; docs/design/entries-have-new-names.md has the reasons for this layout:
+// docs/queue.md has an example and the guarantees; docs/design/entries-have-new-names.md has the reasons for this layout:
 //
 //	due/<priority>/<time>/<attempts>-<key>-<id>   an entry: a queued key, in the order of processing
 //	queued/<key>                                  the marker of a key: the name of its entry

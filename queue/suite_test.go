@@ -490,7 +490,7 @@ func TestDispatchersShareAQueue(t *testing.T) {
 	})
 }
 
-// The numbers are in docs/guides/queue.md.
+// The numbers are in docs/queue.md.
 func TestRequestsPerKey(t *testing.T) {
 	storage, err := blobstore.Open(t.Context(), "mem://")
 	if err != nil {

@@ -1,5 +1,5 @@
 // Command commands measures the CPU time and the peak memory of the commands that people type, at a usual size and at ten times that.
-// It prints a Markdown table. `make bench-commands` builds and runs it, and docs/reference/benchmarks.md explains the results.
+// It prints a Markdown table. `make bench-commands` builds and runs it, and docs/benchmarks.md explains the results.
 // It needs Linux, talks only to the loopback interface, and ends by itself.
 //
 // Start reading at parts.

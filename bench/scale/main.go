@@ -1,5 +1,5 @@
 // Command scale measures what large clusters, and many of them, cost the autoscaler: in the work tree, and in the last release. It prints
-// Markdown tables. `make bench-scale` builds and runs it, and docs/reference/benchmarks.md explains the results. It needs Linux, talks only
+// Markdown tables. `make bench-scale` builds and runs it, and docs/benchmarks.md explains the results. It needs Linux, talks only
 // to the loopback interface, and ends by itself.
 //
 // Start reading at parts. server.go runs an autoscaler, and manager.go plays one cluster for it.

@@ -21,7 +21,7 @@ func newForget(flags *stateFlags) *cobra.Command {
 		Use:   "forget --cluster ID",
 		Short: "Forgets a cluster that has left the fleet, and frees its stock",
 		Long: `Prints the cluster's machines, and deletes its state. No machine is terminated: end them yourself. A running autoscaler follows
-within policy.surveyPeriod, and a stopped one at its next start. See docs/guides/fleet.md#remove-a-cluster.`,
+within policy.surveyPeriod, and a stopped one at its next start. See docs/fleet.md#remove-a-cluster.`,
 		Args: cobra.NoArgs,
 		RunE: flags.run("forgot", func(cmd *cobra.Command, state *store.Maintenance) ([]string, error) {
 			return options.forget(cmd, state, flags.clusters)

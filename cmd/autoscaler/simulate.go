@@ -28,7 +28,7 @@ func newSimulate() *cobra.Command {
 		Long: `Runs the autoscaler with simulated clusters in virtual time, and prints the nodes, their price, and why pods cannot run.
 The input is Kubernetes objects in YAML or JSON, or a scenario. Unknown kinds and fields are errors.
 If the input has NodePools of Karpenter, only their nodes are launched.
-It needs no cluster and no configuration. docs/guides/simulate.md describes the input.`,
+It needs no cluster and no configuration. docs/estimate.md describes the input.`,
 		Example: `  helm template shop my-chart | drover-autoscaler simulate -f -
   kubectl get all,pdb,pvc,storageclasses,namespaces,nodes -A -o json | drover-autoscaler simulate -f -
   drover-autoscaler simulate -f manifests.yaml -o scenario > scenario.yaml`,

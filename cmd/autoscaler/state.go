@@ -19,7 +19,7 @@ func newState() *cobra.Command {
 		Use:   "state",
 		Short: "Backs up, restores and repairs the stored state, and forgets clusters",
 		Long: `Works with a directory, a bucket and the API server, whether the autoscaler runs or not. Run it in the autoscaler's pod with
-kubectl exec, without -t. See docs/guides/operations.md#backups.`,
+kubectl exec, without -t. See docs/operations.md#backups.`,
 		Args: cobra.NoArgs, // a misspelt command must not succeed, and write the help into a backup
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

@@ -6,7 +6,7 @@
 //	mgr, err := sharded.NewManager(config, options) // was ctrl.NewManager
 //
 // The environment variable DROVER_WATCH_GROUP names the WatchGroup. Kinds that are not in that group use the standard cache of
-// controller-runtime. Before you install a controller, go through the checklist in docs/guides/sharded-controller.md.
+// controller-runtime. Before you install a controller, go through the checklist in docs/sharded-controller.md.
 //
 // What changes for a reconciler:
 //

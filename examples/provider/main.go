@@ -1,6 +1,6 @@
 // Command provider is a complete provider to start from. Its machines are entries in a file. Call your infrastructure in
 // pool.work, and in pool.List to find machines that have died.
-// provider.proto has the rules for a provider, and docs/guides/providers.md has a test.
+// provider.proto has the rules for a provider, and docs/providers.md has a test.
 package main
 
 import (

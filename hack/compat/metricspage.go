@@ -13,8 +13,8 @@ const metricsIntro = `# Metrics
 <!-- Do not edit: make generate writes this page from the definitions in the Go source. -->
 
 Each program serves its metrics at ` + "`/metrics`" + `, beside the metrics of its libraries, such as kube-scheduler and controller-runtime.
-A metric with labels can be missing until it has a value. [Operations](../guides/operations.md#watch-it) shows how to scrape them,
-and [alerts](../alerts.md) what to do about them.
+A metric with labels can be missing until it has a value. [Operations](operations.md#watch-it) shows how to scrape them,
+and [alerts](alerts.md) what to do about them.
 `
 
 // metricSection is a part of the page: the metrics whose names have a prefix.

@@ -13,7 +13,7 @@ import (
 
 func main() {
 	dir := flag.String("crds", "manifests/chart/crd", "directory with one CRD in each file")
-	file := flag.String("file", "docs/reference/crds.md", "the page to write")
+	file := flag.String("file", "docs/crds.md", "the page to write")
 	flag.Parse()
 	if err := write(*dir, *file); err != nil {
 		fmt.Fprintf(os.Stderr, "crdreference: writing %s: %v\n", *file, err)

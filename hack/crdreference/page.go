@@ -15,8 +15,8 @@ const intro = `# Custom resources
 
 <!-- Do not edit: make generate writes this page from the CRDs, whose texts are the comments in api/. -->
 
-[The concepts](../concepts.md#the-three-objects) show examples. In a cluster, ` + "`kubectl explain capacityrequest.spec`" + ` prints the same texts.
-A *required* field has to be set if its parent is set. [The CRDs](../../manifests/chart/crd) also have the patterns of valid names.
+[The concepts](concepts.md#the-three-objects) show examples. In a cluster, ` + "`kubectl explain capacityrequest.spec`" + ` prints the same texts.
+A *required* field has to be set if its parent is set. [The CRDs](../manifests/chart/crd) also have the patterns of valid names.
 `
 
 // page has an overview, and a table of all fields for each version of each CRD.

@@ -34,7 +34,7 @@ unpack() {
 	done
 }
 
-# simulate runs the first example of docs/guides/simulate.md.
+# simulate runs the first example of docs/estimate.md.
 simulate() {
 	drover-autoscaler simulate -f "$root/playground/stories/packing.yaml" > "$work/simulation.txt"
 	grep -F 'No pod is pending.' "$work/simulation.txt"

@@ -89,7 +89,7 @@ func TestWithoutAProviderThePlanIsOnlyShown(t *testing.T) {
 			if strings.Contains(v.Reason, "lacks") != strings.Contains(test.plan, "lacks") || strings.Contains(v.Reason, "on their way") {
 				t.Errorf("the verdict %q has a lack that the plan does not have", v.Reason)
 			}
-			for _, step := range []string{"no provider", "docs/guides/providers.md", "kwok.enabled=true"} {
+			for _, step := range []string{"no provider", "docs/providers.md", "kwok.enabled=true"} {
 				if !strings.Contains(v.Reason, step) || !strings.Contains(feed.ProviderError, step) {
 					t.Errorf("the verdict %q or the error %q lacks %q", v.Reason, feed.ProviderError, step)
 				}

@@ -233,9 +233,9 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 	return objects
 }
 
-// TestDocumentedOutput checks that the output in docs/reference/kubectl.md is in the transcripts.
+// TestDocumentedOutput checks that the output in docs/kubectl.md is in the transcripts.
 func TestDocumentedOutput(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/kubectl.md")
+	page, err := os.ReadFile("../../docs/kubectl.md")
 	if err != nil {
 		t.Fatal(err)
 	}

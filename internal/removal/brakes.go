@@ -70,7 +70,7 @@ type Removal struct {
 	Forced bool
 }
 
-// brakes has the brakes of each removal. docs/reference/removal.md shows the same table.
+// brakes has the brakes of each removal. docs/node-removal.md shows the same table.
 var brakes = map[Removal][]Brake{
 	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, LocalVolume, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
 	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, LocalVolume, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},

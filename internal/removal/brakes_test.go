@@ -10,7 +10,7 @@ import (
 )
 
 func TestTheDocsShowTheTableOfBrakes(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/removal.md")
+	page, err := os.ReadFile("../../docs/node-removal.md")
 	if err != nil {
 		t.Fatal(err)
 	}

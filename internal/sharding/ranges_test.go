@@ -173,7 +173,7 @@ func TestUIDsSpreadAndSerialNamesDoNot(t *testing.T) {
 	r := HashRanges{V: 1000, Key: ShardByNamespace}
 	for i := range 9 {
 		if a, b := r.Of(fmt.Sprintf("tenant-%d", i)), r.Of(fmt.Sprintf("tenant-%d", i+1)); a != b {
-			t.Errorf("tenant-%d is in Virtual Node %d and tenant-%d in %d: docs/reference/sharding.md says that they share one", i, a, i+1, b)
+			t.Errorf("tenant-%d is in Virtual Node %d and tenant-%d in %d: docs/sharding-reference.md says that they share one", i, a, i+1, b)
 		}
 	}
 }

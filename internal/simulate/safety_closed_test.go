@@ -57,7 +57,7 @@ func (o *observer) checkClosures() {
 	if len(closed) > 0 {
 		log.anyAt = now
 	}
-	if len(closed) == 0 || o.c.faults.has(managerDown) { // docs/reference/safety.md has that limit
+	if len(closed) == 0 || o.c.faults.has(managerDown) { // docs/safety.md has that limit
 		log.justifiedAt = now
 		log.waited = nil
 		return

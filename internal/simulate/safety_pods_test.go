@@ -102,7 +102,7 @@ func (o *observer) placesOf(p *pod) []*node {
 	return slices.DeleteFunc(o.c.sortedNodes(), func(n *node) bool { return !o.takes(n, &successor) })
 }
 
-// placesAfterDrain is placesOf without the pod's node, if it is the last one of its workload there. docs/reference/safety.md has this exception for savings.
+// placesAfterDrain is placesOf without the pod's node, if it is the last one of its workload there. docs/safety.md has this exception for savings.
 func (o *observer) placesAfterDrain(p *pod) []*node {
 	if slices.ContainsFunc(p.node.pods, func(other *pod) bool { return other != p && other.workload == p.workload && runs(other) }) {
 		return nil

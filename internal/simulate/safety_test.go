@@ -11,7 +11,7 @@ var safety = property{name: "safety", generate: randomFaultyCluster, judge: judg
 // faultyClusters is how many clusters TestDroverDoesNoHarm tries by default.
 var faultyClusters = 48
 
-// TestDroverDoesNoHarm checks the rules of docs/reference/safety.md in random clusters with random faults.
+// TestDroverDoesNoHarm checks the rules of docs/safety.md in random clusters with random faults.
 func TestDroverDoesNoHarm(t *testing.T) {
 	t.Parallel()
 	safety.check(t, faultyClusters)

@@ -1,4 +1,4 @@
-# docs/reference/chart-values.md lists all values with their defaults.
+# docs/chart-values.md lists all values with their defaults.
 
 # Namespace of all components. The chart creates it, unless the release itself is in it (helm install -n). It stays after an uninstall.
 namespace: fleet-system
@@ -14,13 +14,13 @@ image:
 pod: {}
 
 # Each component has `resources` of its container, and `config`: fields of its configuration file that override config/<component>.yaml in
-# the chart. docs/reference/configuration.md has all fields.
+# the chart. docs/configuration.md has all fields.
 scheduler:
-  enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/reference/versions.md
+  enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/versions.md
   # Sends new pods to drover-scheduler, without a change to their manifests: None, LabelledNamespaces (with drover.sh/scheduler=true), or
-  # AllNamespaces (except those with drover.sh/scheduler=false). See docs/guides/install.md.
+  # AllNamespaces (except those with drover.sh/scheduler=false). See docs/install.md.
   defaultFor: None
-  bindingWebhook: true # refuses a binding of another scheduler if the room is taken: see docs/guides/install.md
+  bindingWebhook: true # refuses a binding of another scheduler if the room is taken: see docs/install.md
   allowVersionSkew: false # installs it before 1.36, too, although Kubernetes does not support a scheduler that is newer than the API server
   version: Auto # of Kubernetes that it is built for: 1.36 or 1.37. Auto follows the cluster, but keeps 1.36 for Coscheduling
   featureGates: {} # such as DRAWorkloadResourceClaims: true. Those for PodGroups and DeviceTaintRules are on if the cluster has their API
@@ -28,30 +28,30 @@ scheduler:
   resources: {}
   config: {}
 
-# Adds the plugin Coscheduling to the scheduler, for gangs with the PodGroups of scheduler-plugins: see docs/guides/groups.md.
+# Adds the plugin Coscheduling to the scheduler, for gangs with the PodGroups of scheduler-plugins: see docs/gangs.md.
 coscheduling:
   enabled: false
 
-# Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/guides/vnaffinity.md.
+# Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/vnaffinity.md.
 vnaffinity:
   enabled: false
 
 manager:
   enabled: true
   replicas: 2
-  sharded: false # all replicas are active; requires the coordinator, see docs/guides/sharding.md
+  sharded: false # all replicas are active; requires the coordinator, see docs/sharding.md
   resources: {}
   config: {}
   # If the autoscaler runs in another cluster:
   # config: {autoscaler: {address: "autoscaler.fleet.example:9443"}}
 
-# Turns on the manager's controllers for Kueue. They start when Kueue is installed: see docs/guides/kueue.md.
+# Turns on the manager's controllers for Kueue. They start when Kueue is installed: see docs/kueue.md.
 kueue:
   enabled: false
   # Installs only these controllers, for a cluster with fixed nodes: no scheduler, no autoscaler and no certificates. It implies `enabled`, and
   # overrides scheduler.enabled and autoscaler.enabled.
   standalone: false
-  # Runs the MultiKueue dispatcher in this cluster, which is the MultiKueue manager: see docs/guides/multikueue.md. It implies `enabled`. The
+  # Runs the MultiKueue dispatcher in this cluster, which is the MultiKueue manager: see docs/multikueue.md. It implies `enabled`. The
   # dispatcher is named after clusterID, has the certificate in the Secret drover-dispatcher-tls, and gets its right from an autoscaler of this release.
   dispatcher: false
 
@@ -60,9 +60,9 @@ autoscaler:
   enabled: true
   replicas: 1 # 0 stops it
   standby: true # a second pod that takes over; shards have none
-  sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/guides/fleet.md
+  sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/fleet.md
   credentials: "" # a Secret with environment variables for the bucket, such as AWS_ACCESS_KEY_ID
-  # For access to the bucket without keys: see docs/guides/install.md.
+  # For access to the bucket without keys: see docs/install.md.
   serviceAccount:
     annotations: {} # such as eks.amazonaws.com/role-arn
   podLabels: {} # such as azure.workload.identity/use
@@ -74,11 +74,11 @@ autoscaler:
 # Without one of the next four providers, Drover launches nothing.
 
 # Launches simulated nodes, on which no container runs. Only pods that tolerate the taint drover.sh/simulated are placed there. The nodes become
-# Ready while kwok runs: see docs/guides/install.md. Without autoscaler.offerings, they have the example offerings.
+# Ready while kwok runs: see docs/install.md. Without autoscaler.offerings, they have the example offerings.
 kwok:
   enabled: false
 
-# Launches nodes with the cluster's Karpenter: see docs/guides/providers.md.
+# Launches nodes with the cluster's Karpenter: see docs/providers.md.
 karpenter:
   enabled: false
   # Takes over NodePools, for the pods of all schedulers. Drover's own pods then stay off the nodes of NodePools, unless you set
@@ -92,7 +92,7 @@ karpenter:
     vmMemoryOverheadPercent: 0.075
     reservedENIs: 0
     instanceTypes: [] # only for clouds other than AWS, in the form of autoscaler.offerings
-  # Further clusters of this autoscaler, such as {id: east}: see docs/guides/karpenter-fleet.md. The Secret drover-clusters has their kubeconfigs.
+  # Further clusters of this autoscaler, such as {id: east}: see docs/karpenter-fleet.md. The Secret drover-clusters has their kubeconfigs.
   clusters: []
   reservations: {} # the sizes of the capacity reservations that their NodePools share, such as cr-0123456789abcdef0: 32
   metricsService: karpenter # Karpenter's Service in the further clusters
@@ -105,17 +105,17 @@ karpenter:
   # that no pod fits both an offering and a NodePool.
   fence: true
 
-# Launches nodes as Machines of Cluster API. The autoscaler runs in the management cluster: see docs/guides/providers.md.
+# Launches nodes as Machines of Cluster API. The autoscaler runs in the management cluster: see docs/providers.md.
 clusterapi:
   enabled: false
   clusters: [] # such as {id: east, namespace: default, name: east-1}, with namespace and name of the Cluster object
 
-# Launches nodes with a provider that runs elsewhere, such as drover-provider-command: see docs/guides/own-machines.md. That has the offerings.
+# Launches nodes with a provider that runs elsewhere, such as drover-provider-command: see docs/own-machines.md. That has the offerings.
 grpc:
   address: "" # host:port
   caConfigMap: "" # a ConfigMap whose key ca.crt has the CA of the provider's certificate; empty: Drover's own CA
 
-# Assigns objects to the replicas of sharded controllers: see docs/guides/sharding.md.
+# Assigns objects to the replicas of sharded controllers: see docs/sharding.md.
 coordinator:
   enabled: false
   replicas: 2
@@ -146,7 +146,7 @@ dashboards:
   enabled: false
   labels: {grafana_dashboard: "1"} # that the sidecar selects
 
-# OpenTelemetry traces of pods that wait for capacity: see docs/guides/operations.md.
+# OpenTelemetry traces of pods that wait for capacity: see docs/operations.md.
 tracing:
   endpoint: "" # host:port of a collector that takes OTLP over gRPC; empty: no traces
   samplingRatePerMillion: 10000 # of the pods: 1%

@@ -1,4 +1,4 @@
-# Values for a cluster that has another autoscaler: see docs/guides/migrate.md. Drover launches nodes only for pods of drover-scheduler, and these
+# Values for a cluster that has another autoscaler: see docs/migrate.md. Drover launches nodes only for pods of drover-scheduler, and these
 # nodes have a label and a taint that no node pool of the other autoscaler has.
 manager:
   config:

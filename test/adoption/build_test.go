@@ -19,7 +19,7 @@ import (
 // An edit replaces a text that must be in the file exactly once.
 type edit struct{ file, old, new string }
 
-// oneLine returns the change that docs/guides/sharded-controller.md asks for, with its import.
+// oneLine returns the change that docs/sharded-controller.md asks for, with its import.
 func oneLine(file string) []edit {
 	const imported = `ctrl "sigs.k8s.io/controller-runtime"`
 	return []edit{

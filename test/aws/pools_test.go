@@ -15,7 +15,7 @@ import (
 // follow runs the commands in a section of the guide for EKS.
 func (b *bench) follow(section string) {
 	b.t.Helper()
-	commands, err := pages.Commands(filepath.Join(b.root, "docs/guides/eks.md"), section, "kubectl", "helm")
+	commands, err := pages.Commands(filepath.Join(b.root, "docs/karpenter.md"), section, "kubectl", "helm")
 	b.check(err)
 	b.check(unless(len(commands) > 0, "the section %q has no commands", section))
 	for _, c := range commands {

@@ -25,7 +25,7 @@ func TestEveryTaintOfDroverIsToleratedOrExcludedFromTheDescheduler(t *testing.T)
 	for _, match := range regexp.MustCompile(`'([^']+/[^']+)': '(?:NoSchedule|PreferNoSchedule|NoExecute)'`).FindAllSubmatch(policy, -1) {
 		want = append(want, string(match[1]))
 	}
-	got := excludedTaints(t, filepath.Join(root, "docs/guides/descheduler.md"))
+	got := excludedTaints(t, filepath.Join(root, "docs/descheduler.md"))
 	var pod corev1.Pod
 	eviction.AddDrainTolerations(&pod)
 	for _, toleration := range pod.Spec.Tolerations {

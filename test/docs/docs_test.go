@@ -92,16 +92,44 @@ func TestLinks(t *testing.T) {
 			if path != "" {
 				target = filepath.Join(root, filepath.Dir(page), path)
 			}
-			info, err := os.Stat(target)
-			if err != nil {
+			if err := checkTarget(target, anchor); err != nil {
 				t.Errorf("%s: link %s: %v", page, match[1], err)
-				continue
 			}
-			if anchor == "" || info.IsDir() {
-				continue
-			}
-			if text, err = os.ReadFile(target); err != nil || !anchors(string(text))[anchor] {
-				t.Errorf("%s: link %s: no such heading (%v)", page, match[1], err)
+		}
+	}
+}
+
+// checkTarget returns an error unless a file or directory exists. A page also has to have the heading, if one is given.
+func checkTarget(path, anchor string) error {
+	info, err := os.Stat(path)
+	if err != nil || anchor == "" || info.IsDir() {
+		return err
+	}
+	text, err := os.ReadFile(path)
+	if err == nil && !anchors(string(text))[anchor] {
+		return errors.New("no such heading")
+	}
+	return err
+}
+
+// pathIntoDocs matches the path of a page from the root of the repository, with its anchor.
+var pathIntoDocs = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+
+func TestCodeAlertsAndTheChartNamePagesThatExist(t *testing.T) {
+	root, _ := pagesOf(t)
+	// Stored fixtures have the texts of their release, and the tests of hack/affected make up their files.
+	list := exec.CommandContext(t.Context(), "git", "grep", "--untracked", "-I", "-n", "docs/", "--", ":!*.md", ":!test/stored/testdata",
+		":!hack/affected/graph_test.go")
+	list.Dir = root
+	lines, err := list.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(lines)) {
+		file, _, _ := strings.Cut(line, ":")
+		for _, match := range pathIntoDocs.FindAllStringSubmatch(line, -1) {
+			if err := checkTarget(filepath.Join(root, match[1]), match[2]); err != nil {
+				t.Errorf("%s names %s: %v", file, match[0], err)
 			}
 		}
 	}
@@ -334,10 +362,10 @@ func TestYAMLDecodes(t *testing.T) {
 	}
 }
 
-// TestQueueExample builds the program of docs/guides/queue.md and runs it twice.
+// TestQueueExample builds the program of docs/queue.md and runs it twice.
 func TestQueueExample(t *testing.T) {
 	root, _ := pagesOf(t)
-	page, err := os.ReadFile(filepath.Join(root, "docs/guides/queue.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs/queue.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

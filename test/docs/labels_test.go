@@ -36,16 +36,16 @@ var otherNames = map[string]string{
 
 func TestThePageOfLabelsHasExactlyTheKeysOfTheCode(t *testing.T) {
 	root, _ := pagesOf(t)
-	documented := documentedKeys(t, filepath.Join(root, "docs/reference/labels.md"))
+	documented := documentedKeys(t, filepath.Join(root, "docs/labels.md"))
 	used := keysOfProduct(t, os.DirFS(root))
 	for key, file := range used {
 		if !documented[key] && otherNames[key] == "" {
-			t.Errorf("%s has %s: add it to docs/reference/labels.md, or to otherNames", file, key)
+			t.Errorf("%s has %s: add it to docs/labels.md, or to otherNames", file, key)
 		}
 	}
 	for key := range documented {
 		if used[key] == "" {
-			t.Errorf("docs/reference/labels.md has %s, which the code does not use", key)
+			t.Errorf("docs/labels.md has %s, which the code does not use", key)
 		}
 	}
 	for name, what := range otherNames {

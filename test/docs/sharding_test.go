@@ -10,7 +10,7 @@ import (
 // The library cannot see what a program keeps in memory, or the clients that it builds by itself.
 func TestTheShardingGuideWarnsBeforeTheInstall(t *testing.T) {
 	root, _ := pagesOf(t)
-	text, err := os.ReadFile(filepath.Join(root, "docs/guides/sharded-controller.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs/sharded-controller.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

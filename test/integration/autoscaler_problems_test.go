@@ -41,7 +41,7 @@ func TestWithoutAProviderStatusAndWhyNameTheNextStep(t *testing.T) {
 	ns := namespace(t, "no-provider")
 	staticNode(t, "small", "cpu", "1")
 	pod(t, ns, "web", requests("cpu", "2"))
-	steps := []string{"it has no provider", "docs/guides/providers.md", "kwok.enabled=true"}
+	steps := []string{"it has no provider", "docs/providers.md", "kwok.enabled=true"}
 	expectParts(t, []string{"why", "web", "-n", ns}, append(steps, "With a provider, it would launch these nodes: 1 of cpu-16")...)
 	expectParts(t, []string{"status"}, append(steps, "The autoscaler reports that it has no provider")...)
 	var upcoming fleetv1alpha1.UpcomingNodeList

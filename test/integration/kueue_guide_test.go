@@ -18,7 +18,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
-const kueueGuide = "docs/guides/kueue.md"
+const kueueGuide = "docs/kueue.md"
 
 // TestKueueGuide runs the guide's files with the chart's configuration and offerings. No pod names a scheduler.
 func TestKueueGuide(t *testing.T) {

@@ -254,7 +254,7 @@ func TestKueueStates(t *testing.T) {
 		// The API stores whole seconds.
 		if held := evicted.Sub(retried); held < (delay-1)*time.Second {
 			t.Errorf("quota was released %s after a Retry with a delay of %d s: this Kueue does what its API says, and the check "+
-				"could use the state Retry (see internal/kueue/workloads/requeue.go and docs/guides/kueue.md)", held, delay)
+				"could use the state Retry (see internal/kueue/workloads/requeue.go and docs/kueue.md)", held, delay)
 		}
 	})
 }

@@ -234,7 +234,7 @@ func TestKueueStaysOnAFlavor(t *testing.T) {
 		return true, ""
 	})
 	if flavor != "reserved" {
-		t.Errorf("Kueue moved on to flavor %s by itself after two retries: this test, and the advice in docs/guides/kueue.md, are out of date", flavor)
+		t.Errorf("Kueue moved on to flavor %s by itself after two retries: this test, and the advice in docs/kueue.md, are out of date", flavor)
 	}
 	// Without quota for the first flavor, Kueue uses the second.
 	var cq kueue.ClusterQueue

@@ -35,7 +35,7 @@ func newInstallation(t *testing.T) {
 	})
 	waitNodes(t, 0)
 
-	helm(t, append(documentedHelm(t, "docs/guides/install.md", "Try it with simulated nodes"), "--timeout=3m")...)
+	helm(t, append(documentedHelm(t, "docs/install.md", "Try it with simulated nodes"), "--timeout=3m")...)
 	simulated := waitRunning(t, shop, "large", 1)[0].Spec.NodeName
 	must(t, "rollout", "restart", "-n", shop, "deployment/shop")
 	must(t, "rollout", "status", "-n", shop, "deployment/shop", "--timeout=3m")

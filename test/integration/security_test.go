@@ -558,7 +558,7 @@ func TestSecuritySchedulerWritesRequestsOfPodsOnly(t *testing.T) {
 
 // The quotas in the documentation are valid.
 func TestSecurityDocumentedQuotas(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(env.root, "docs/reference/security.md"))
+	text, err := os.ReadFile(filepath.Join(env.root, "docs/security.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -120,7 +120,7 @@ type sampleCluster struct {
 	members map[string]*process.Process
 }
 
-// startSample installs the objects as described in docs/guides/sharded-controller.md, and starts no program.
+// startSample installs the objects as described in docs/sharded-controller.md, and starts no program.
 func startSample(t *testing.T, ns string) *sampleCluster {
 	t.Helper()
 	s := &sampleCluster{t: t, ns: namespace(t, ns), program: sample(t), members: map[string]*process.Process{}}

@@ -152,11 +152,11 @@ func (r *release) upgrade(t *testing.T) {
 // The released programs continue with the state that today's have stored.
 func (r *release) rollBack(t *testing.T) {
 	rollBack := func() {
-		helm(t, append(documentedHelm(t, "docs/guides/operations.md", "Stop reclaiming nodes"), "--wait", "--timeout=3m")...)
-		args := documentedHelm(t, "docs/guides/upgrade.md", "Rollback")
+		helm(t, append(documentedHelm(t, "docs/operations.md", "Stop reclaiming nodes"), "--wait", "--timeout=3m")...)
+		args := documentedHelm(t, "docs/upgrade.md", "Rollback")
 		args[slices.Index(args, "REVISION")] = "1"
 		helm(t, args...) // the autoscaler is not Ready until its state is moved back
-		for _, command := range commandsOf(t, "docs/guides/upgrade.md", "Roll back to a volume claim") {
+		for _, command := range commandsOf(t, "docs/upgrade.md", "Roll back to a volume claim") {
 			command.Args[slices.Index(command.Args, "OLD_CHART")] = r.chart
 			helm(t, command.Args[1:]...)
 		}
@@ -170,7 +170,7 @@ func (r *release) upgradeAgain(t *testing.T) {
 
 func upgradeAsDocumented(t *testing.T) {
 	t.Helper()
-	helm(t, append(documentedHelm(t, "docs/guides/upgrade.md", "Upgrade"), withKWOK, "--set", "image.tag="+currentTag, "--wait", "--timeout=3m")...)
+	helm(t, append(documentedHelm(t, "docs/upgrade.md", "Upgrade"), withKWOK, "--set", "image.tag="+currentTag, "--wait", "--timeout=3m")...)
 }
 
 // documentedHelm returns the arguments of the first `helm upgrade` or `helm rollback` in a section of the docs.

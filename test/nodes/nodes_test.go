@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/process"
 )
 
-// TestKubeletsFromZero is the story of docs/guides/own-machines.md.
+// TestKubeletsFromZero is the story of docs/own-machines.md.
 func TestKubeletsFromZero(t *testing.T) {
 	useCluster(t)
 	say("The cluster has no workers. Install Drover, and start a provider whose machines are containers.")

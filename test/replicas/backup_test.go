@@ -34,7 +34,7 @@ func damageRecord(t *testing.T, f *autoscalers.Fleet, state string, m *manager) 
 	})
 }
 
-// The steps are those of "Backups" in docs/guides/operations.md, with the chart's rights. No replica restarts.
+// The steps are those of "Backups" in docs/operations.md, with the chart's rights. No replica restarts.
 func TestABackupIsRestoredWhileTheAutoscalerRuns(t *testing.T) {
 	for name, start := range map[string]func(f *autoscalers.Fleet, dir string) (state string){
 		"a directory": func(f *autoscalers.Fleet, dir string) string {

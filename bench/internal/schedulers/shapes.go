@@ -17,7 +17,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
-// Shape is a kind of load. docs/reference/benchmarks.md describes each.
+// Shape is a kind of load. docs/benchmarks.md describes each.
 type Shape struct {
 	// Name is not a part of another shape's name, so that it selects only this one.
 	Name    string

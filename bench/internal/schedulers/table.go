@@ -51,7 +51,7 @@ func (r Row) Sides() []SideName {
 	return slices.DeleteFunc([]SideName{Drover, Default, Tuned, Earlier}, func(side SideName) bool { return len(r.Results[side]) == 0 })
 }
 
-// Table returns the rows as Markdown, for docs/reference/benchmarks.md. It needs at least one.
+// Table returns the rows as Markdown, for docs/benchmarks.md. It needs at least one.
 func Table(rows []Row) string {
 	sides := rows[0].Sides()
 	peers := sides[1:]

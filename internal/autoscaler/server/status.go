@@ -23,7 +23,7 @@ var (
 	errMoving          = status.Error(codes.Unavailable, engine.ErrNotOwned.Error())
 	errStopping        = status.Error(codes.Unavailable, runner.ErrStopping.Error())
 	errTooManyClusters = status.Error(codes.Unavailable, engine.ErrTooManyClusters.Error())
-	errHeld            = status.Error(codes.Unavailable, engine.ErrHeld.Error()+seeLog+". For a damaged state, see docs/guides/operations.md#backups")
+	errHeld            = status.Error(codes.Unavailable, engine.ErrHeld.Error()+seeLog+". For a damaged state, see docs/operations.md#backups")
 	errState           = status.Error(codes.Unavailable, "the autoscaler cannot read or store its state"+seeLog)
 	errOtherReplica    = status.Error(codes.Unavailable, "the call cannot be forwarded to the replica that owns the cluster"+seeLog)
 )

@@ -97,7 +97,7 @@ func isDamage(err error) bool {
 
 // damageError has the advice before the cause, as the condition of a CapacityRequest cuts off a long text.
 func damageError(o stored, err error) error {
-	return fmt.Errorf(`state object %s cannot be read, restore or remove it with "drover-autoscaler state" (docs/guides/operations.md#backups): %w`,
+	return fmt.Errorf(`state object %s cannot be read, restore or remove it with "drover-autoscaler state" (docs/operations.md#backups): %w`,
 		o.key(), err)
 }
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// Size is a limit in bytes. docs/reference/manifests.md states the limits.
+// Size is a limit in bytes. docs/manifests.md states the limits.
 type Size int64
 
 const (

@@ -45,7 +45,7 @@ func TestProgramsThatUsersCopyCompileInAnotherModule(t *testing.T) {
 		add(name, strings.ReplaceAll(textOf(t, root, name), modulePath+"/examples/", ownModule+"/examples/"))
 	}
 	add("scheduler/main.go", textOf(t, root, "cmd/scheduler/main.go"))
-	add("withplugin/main.go", programIn(t, root, "docs/reference/configuration.md"))
+	add("withplugin/main.go", programIn(t, root, "docs/configuration.md"))
 	add("myplugin/plugin.go", ownPlugin)
 
 	// Drover's requirements keep the versions of all modules, so their packages are in the build cache.

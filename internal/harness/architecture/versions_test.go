@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestVersionsPageIsUpToDate compares docs/reference/versions.md with go.mod, with the control plane that the tests use, and with the versions of `make test-next`.
+// TestVersionsPageIsUpToDate compares docs/versions.md with go.mod, with the control plane that the tests use, and with the versions of `make test-next`.
 func TestVersionsPageIsUpToDate(t *testing.T) {
 	root := repositoryRoot(t)
 	read := func(name string) string {
@@ -18,7 +18,7 @@ func TestVersionsPageIsUpToDate(t *testing.T) {
 		}
 		return string(data)
 	}
-	page := read("docs/reference/versions.md")
+	page := read("docs/versions.md")
 	for name, module := range map[string]string{
 		"Kubernetes": "k8s.io/kubernetes", "Kueue": "sigs.k8s.io/kueue", "controller-runtime": "sigs.k8s.io/controller-runtime",
 	} {

@@ -79,7 +79,7 @@ func (c *Cluster) StartKueue(ctx context.Context) (err error) {
 // StopKueue stops Kueue. Its webhooks stay, so that the cluster accepts no Workload and no Job.
 func (c *Cluster) StopKueue() error { return c.kueue.Stop() }
 
-// join makes the cluster a worker, with the steps of docs/guides/multikueue.md.
+// join makes the cluster a worker, with the steps of docs/multikueue.md.
 func (c *Cluster) join(ctx context.Context, manager *Cluster) error {
 	if err := c.kubectl(ctx, "apply", "-f", Manifests+"worker-access.yaml"); err != nil {
 		return err

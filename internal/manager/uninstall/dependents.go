@@ -48,7 +48,7 @@ func (d *dependents) describe() (sentences []string) {
 			"Idle ones stay unless their offering lets them go: see keepIdleFor."},
 		{d.unchecked, "The autoscaler's state is not in the API server, so check yourself that no machines run in: %s."},
 		{d.pods, "These pods of drover-scheduler would stay pending for ever: %s. Run `kubectl label namespace NAME drover.sh/scheduler=false --overwrite`, " +
-			"and delete them: see Go back to kube-scheduler in docs/guides/install.md."},
+			"and delete them: see Go back to kube-scheduler in docs/install.md."},
 		{d.watchGroups, "These WatchGroups need the coordinator: %s. Turn sharding off in their controllers, and delete them."},
 		{d.queues, "These ClusterQueues would admit no workload: %s. Remove the AdmissionCheck from them."},
 	} {

@@ -24,7 +24,7 @@ var (
 const Withheld = "only administrators see the error, with kubectl drover status or in the autoscaler's log"
 
 // NextSteps follows the statement that there is no provider, in the provider's error and in verdicts.
-const NextSteps = ". For real nodes, set up a provider: see docs/guides/providers.md. For simulated nodes, set the chart's value kwok.enabled=true"
+const NextSteps = ". For real nodes, set up a provider: see docs/providers.md. For simulated nodes, set the chart's value kwok.enabled=true"
 
 // GroupFailed is why a machine is outdated if another member of its group could not be launched.
 const GroupFailed = "the launch of its group has failed"

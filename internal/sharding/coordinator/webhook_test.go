@@ -98,7 +98,7 @@ func TestAllFormsOfTheSameWatchGroupsGiveTheSameWebhook(t *testing.T) {
 	}
 }
 
-// This is the command in docs/reference/sharding.md. After the last WatchGroup is deleted, the configuration has no rules.
+// This is the command in docs/sharding-reference.md. After the last WatchGroup is deleted, the configuration has no rules.
 func TestKubectlAppliesTheWebhook(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: needs an API server")

@@ -15,7 +15,7 @@ rules:
   verbs: [get, list, watch]
 ---
 # For users who may create CapacityRequests without pods, which launch nodes and are not limited by quotas of pods. Bind it in a namespace with
-# a ResourceQuota on count/capacityrequests.fleet.lucy.sh: see docs/reference/security.md.
+# a ResourceQuota on count/capacityrequests.fleet.lucy.sh: see docs/security.md.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -47,7 +47,7 @@ NodePools, except the names, and then their own. */}}
 {{- if ne $values.nodeClass.name "default" }}{{ $_ := set $ofAutoscaler "nodeClass.name" $values.nodeClass.name }}{{ end }}
 {{- range $name, $value := $ofAutoscaler }}
 {{- if $value }}
-{{- fail (printf "karpenter.%s: %s: has no effect where autoscaler.enabled is false: set it where the autoscaler runs, see docs/guides/karpenter-fleet.md" $name (toJson $value)) }}
+{{- fail (printf "karpenter.%s: %s: has no effect where autoscaler.enabled is false: set it where the autoscaler runs, see docs/karpenter-fleet.md" $name (toJson $value)) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -21,7 +21,7 @@
 {{- $values := .Values }}
 {{- $readsFile := or $values.clusterapi.enabled (and $values.karpenter.enabled (not (include "drover.nodePools" .))) }}
 {{- if and $values.autoscaler.enabled $readsFile (not $values.autoscaler.offerings) }}
-{{- fail "autoscaler.offerings: required with clusterapi.enabled, and with karpenter.enabled unless karpenter.nodePools.enabled is true: the kinds of nodes to launch, see docs/guides/providers.md" }}
+{{- fail "autoscaler.offerings: required with clusterapi.enabled, and with karpenter.enabled unless karpenter.nodePools.enabled is true: the kinds of nodes to launch, see docs/providers.md" }}
 {{- end }}
 {{- range $path, $offerings := dict "autoscaler.offerings" $values.autoscaler.offerings "karpenter.nodePools.instanceTypes" $values.karpenter.nodePools.instanceTypes }}
 {{- include "drover.check.uniqueNames" (list $path $offerings) }}

@@ -17,10 +17,10 @@ type defaults map[string]any
 
 func forEachPage(t *testing.T, check func(t *testing.T, documented page, source defaults)) {
 	t.Run("configuration", func(t *testing.T) {
-		check(t, readPage(t, "../../../docs/reference/configuration.md"), configurationDefaults())
+		check(t, readPage(t, "../../../docs/configuration.md"), configurationDefaults())
 	})
 	t.Run("chart-values", func(t *testing.T) {
-		check(t, readPage(t, "../../../docs/reference/chart-values.md"), chartDefaults(t))
+		check(t, readPage(t, "../../../docs/chart-values.md"), chartDefaults(t))
 	})
 }
 

@@ -1,4 +1,4 @@
-# What docs/guides/sharded-controller.md asks for: the kinds that KubeRay's three controllers reconcile and own.
+# What docs/sharded-controller.md asks for: the kinds that KubeRay's three controllers reconcile and own.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

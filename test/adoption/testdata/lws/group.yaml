@@ -1,4 +1,4 @@
-# What docs/guides/sharding.md and docs/guides/sharded-controller.md ask for: all that LeaderWorkerSet writes.
+# What docs/sharding.md and docs/sharded-controller.md ask for: all that LeaderWorkerSet writes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
