@@ -14,13 +14,13 @@ import (
 // TestEveryProgramPrintsItsVersion runs the programs that `make binaries` has built.
 func TestEveryProgramPrintsItsVersion(t *testing.T) {
 	root, _ := pagesOf(t)
-	page, err := os.ReadFile(filepath.Join(root, "docs/versions.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs/install.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	kubernetes := regexp.MustCompile(`\| Kubernetes \| ([\d.]+) \|`).FindSubmatch(page)
 	if kubernetes == nil {
-		t.Fatal("docs/versions.md has no version of Kubernetes")
+		t.Fatal("docs/install.md has no version of Kubernetes")
 	}
 	commit := `[0-9a-f]{40,}(-dirty)?`
 	if _, err := os.Stat(filepath.Join(root, ".git")); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
-// oldestMinor is that of the oldest Kubernetes in docs/versions.md.
+// oldestMinor is that of the oldest Kubernetes in docs/install.md.
 const oldestMinor = 34
 
 // isRemoved reports whether no supported Kubernetes serves a type of k8s.io/api.

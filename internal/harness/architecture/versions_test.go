@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestVersionsPageIsUpToDate compares docs/versions.md with go.mod, with the control plane that the tests use, and with the versions of `make test-next`.
+// TestVersionsPageIsUpToDate compares docs/install.md with go.mod and with the control plane that the tests use, and CONTRIBUTING.md with the
+// versions of `make test-next`.
 func TestVersionsPageIsUpToDate(t *testing.T) {
 	root := repositoryRoot(t)
 	read := func(name string) string {
@@ -18,7 +19,7 @@ func TestVersionsPageIsUpToDate(t *testing.T) {
 		}
 		return string(data)
 	}
-	page := read("docs/versions.md")
+	page := read("docs/install.md")
 	for name, module := range map[string]string{
 		"Kubernetes": "k8s.io/kubernetes", "Kueue": "sigs.k8s.io/kueue", "controller-runtime": "sigs.k8s.io/controller-runtime",
 	} {
@@ -33,8 +34,8 @@ func TestVersionsPageIsUpToDate(t *testing.T) {
 		}
 	}
 	next := strings.TrimSpace(read("hack/next"))
-	if !strings.Contains(page, "hack/kubernetes.sh "+next+" build") {
-		t.Errorf("the page does not build for the versions in hack/next, %q", next)
+	if !strings.Contains(read("CONTRIBUTING.md"), "hack/kubernetes.sh "+next+" build") {
+		t.Errorf("CONTRIBUTING.md does not build for the versions in hack/next, %q", next)
 	}
 	if minor := regexp.MustCompile(`^1\.\d+`).FindString(next); !strings.Contains(read("manifests/chart/templates/_scheduler.tpl"), "\n"+minor+"\n") {
 		t.Errorf("the chart never chooses the scheduler for %s, which is in hack/next", minor)

@@ -109,9 +109,9 @@ it would stay pending without it. */}}
 {{- $behind := sub (semver $cluster).Minor (semver $version).Minor -}}
 {{- if not .Values.scheduler.enabled -}}
 {{- else if gt $behind 1 -}}
-drover-scheduler {{ $version }} supports Kubernetes {{ $version }} and the next version, and this is {{ $cluster }}. See docs/versions.md.
+drover-scheduler {{ $version }} supports Kubernetes {{ $version }} and the next version, and this is {{ $cluster }}. See docs/install.md.
 {{- else if and (eq $behind 1) (eq $version "1.36") -}}
-drover-scheduler stays at 1.36{{ if include "drover.coscheduling" . }} for Coscheduling{{ end }}, so it ignores the PodGroups and DeviceTaintRules of Kubernetes {{ $cluster }}. See docs/versions.md.
+drover-scheduler stays at 1.36{{ if include "drover.coscheduling" . }} for Coscheduling{{ end }}, so it ignores the PodGroups and DeviceTaintRules of Kubernetes {{ $cluster }}. See docs/install.md.
 {{- else if and ($apis.Has "scheduling.k8s.io/v1beta1/CompositePodGroup") (not ($apis.Has "scheduling.k8s.io/v1alpha3/CompositePodGroup")) -}}
 drover-scheduler {{ $version }} ignores CompositePodGroups unless the cluster also serves scheduling.k8s.io/v1alpha3.
 {{- end -}}
