@@ -33,7 +33,7 @@ const (
 //
 //	make control-plane binaries && go test -run '^$' -bench Memory -benchtime 1x -timeout 60m ./bench
 //
-// DROVER_BENCH_MEMORY_PODS changes the numbers of running pods. docs/fleet.md has the results.
+// DROVER_BENCH_MEMORY_PODS changes the numbers of running pods. docs/benchmarks.md has the results.
 func BenchmarkMemory(b *testing.B) {
 	root, err := controlplane.RepositoryRoot()
 	if err != nil {

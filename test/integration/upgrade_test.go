@@ -152,7 +152,7 @@ func (r *release) upgrade(t *testing.T) {
 // The released programs continue with the state that today's have stored.
 func (r *release) rollBack(t *testing.T) {
 	rollBack := func() {
-		helm(t, append(documentedHelm(t, "docs/operations.md", "Stop reclaiming nodes"), "--wait", "--timeout=3m")...)
+		helm(t, append(documentedHelm(t, "docs/operations.md", "Stop removing nodes"), "--wait", "--timeout=3m")...)
 		args := documentedHelm(t, "docs/upgrade.md", "Rollback")
 		args[slices.Index(args, "REVISION")] = "1"
 		helm(t, args...) // the autoscaler is not Ready until its state is moved back

@@ -128,7 +128,7 @@ func checkForwarding(t *testing.T, f *autoscalers.Fleet) {
 	}
 }
 
-// The steps are those of "Add a standby" and "Remove the standby" in docs/upgrade.md. Each but the last leaves launches that only the
+// The steps are those of "Move the state" in docs/operations.md, there and back. Each but the last leaves launches that only the
 // state knows, and the managers are away at the next start. So an autoscaler that has lost the state would not make these launches.
 func TestTheStateMovesToTheAPIServerAndBack(t *testing.T) {
 	const clusters = 2

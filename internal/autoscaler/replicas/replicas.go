@@ -1,6 +1,10 @@
 // Package replicas decides which replica of the autoscaler owns a cluster. With sharding, the replicas are members of a WatchGroup without
 // resources: the hash of a cluster's id is its Virtual Node. With a standby, the holder of a Lease owns all clusters.
 //
+// A standby only forwards calls, and loads the state when it is elected. A takeover is then a restart, which has to be safe anyway: a machine is
+// stored before it is launched, and the new leader's first save locks the old one out. The cost is that a takeover includes the start of the
+// provider. Shards are not the default, as they need the coordinator, and two active replicas could judge a NodePool differently.
+//
 // Start reading at Join.
 package replicas
 

@@ -11,6 +11,8 @@ import (
 )
 
 // At a start, the engine gets only summaries of large clusters. Each of them is loaded at its first call, and the others one by one.
+// So clusters with pending pods come first. Faster decoding alone would leave each pod waiting for all records. The store cannot give the order,
+// as pods become pending during the outage. Until a cluster is loaded, it gets no feed, dispatchers cannot use it, and its metrics show no machines.
 
 // loads has the clusters that are not loaded yet.
 type loads struct {

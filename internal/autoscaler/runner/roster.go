@@ -12,8 +12,9 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/store"
 )
 
-// This file is the autoscaler's part of "drover-autoscaler state forget", which reaches it only through the store. docs/design/forgetting.md has
-// the reasons.
+// This file is the autoscaler's part of "drover-autoscaler state forget", which reaches it only through the store. So the command works in the same
+// way with a stopped autoscaler, a standby and several replicas, and needs no certificate. For that, each replica writes one object and lists one
+// folder in each policy.surveyPeriod. Other replicas free the stock later: when no replica has reported the cluster for 15 s, and it has no record.
 
 // roster is the state of UpdateRoster.
 type roster struct {

@@ -12,7 +12,11 @@ import (
 	"github.com/drover-sh/drover/internal/base/blobstore"
 )
 
-// Maintenance backs up, restores and repairs a state, whether an autoscaler uses it or not. docs/design/backups.md has the reasons.
+// Maintenance backs up, restores and repairs a state, whether an autoscaler uses it or not.
+//
+// The image has no shell, and a stopped pod gives no access to its volume. So a restore has to work beside the running process. It saves each object
+// with the next version number, and needs no lock, as the numbers already keep two writers apart. To the autoscaler that looks like a takeover:
+// its next save fails, and it loads the cluster again. In a backup, a record and its roll-up may be from different moments, as after a crash.
 type Maintenance struct{ store *Store }
 
 // OpenMaintenance opens the state at a URL. It does not lock a directory, and refuses a state that a move has left incomplete.

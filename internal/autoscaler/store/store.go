@@ -1,7 +1,32 @@
 // Package store saves the state of the autoscaler in a directory or in object storage. It never decides what to save.
 //
-// Start reading at Store, then Store.write and Store.commit. docs/design/stored-changes.md has the reasons for the stored forms.
-// The commands of an operator, which run beside the autoscaler, begin at Maintenance.
+// Start reading at Store, then Store.write and Store.commit. The commands of an operator, which run beside the autoscaler, begin at Maintenance.
+//
+// # Objects
+//
+//	v1/machines/<cluster>.json    the record: the cluster's machines with their plans, and the removals of its nodes
+//	v1/rollups/<cluster>.json     the cluster's last roll-up, without its survey. So after a restart, plans wait for the next survey
+//	<cluster>/base-….json         in these two folders: the base of a large record or roll-up
+//	v1/replicas/<replica>.json    with sharding: the stock that a replica uses
+//	v1/contacts/<replica>.json    when each cluster has last reported
+//	v1/forgotten/<cluster>.json   the mark of a forgotten cluster, until the autoscaler and its provider have followed
+//	queue/                        the queue of provider calls. With a standby it is in memory, and the next leader derives the calls from the records
+//	drover-move-in-progress       in the target of a move that is not complete: the URL of the source
+//	drover-moved-to               in the source of a move: the URL of the target. It keeps a rollback from starting with an old state
+//
+// In a bucket and in the API server, a record or roll-up is named <cluster>/<number of the save>.json: see names.go.
+//
+// # A large state is stored as changes to a base
+//
+// From 256 KiB on, a record and a roll-up are each two objects. The base is a complete JSON text, with a line for each machine or need. The object
+// under the usual name lists the lines that are still valid, and has the text of all others. Each save replaces that object. Once the saves have
+// written as many bytes as the base has, the store writes a new base.
+//
+// So one write still decides what the state is, and a crash leaves no mixture. A log of changes, or a part for each machine, would take many
+// requests. The cost is that each save repeats the changes since the base, so its size grows with the square root of the cluster's size.
+// With 5,000 machines and a state of 4.7 MB, the change of one pod stores 101 KB on average, new bases included:
+//
+//	go test ./internal/autoscaler/store -run '^$' -bench OnePod -benchtime 400x
 package store
 
 import (

@@ -1,6 +1,10 @@
 // Package kubeblob is a driver of gocloud.dev/blob that stores objects in the Kubernetes API server, as StateObjects. It registers the URL
 // kubernetes://<namespace>/<name>. The parameter kubeconfig names a file; without it, the cluster is that of the pod.
 //
+// The objects have a kind of their own, because RBAC cannot restrict list or create to some names. With Secrets, the autoscaler could read the
+// CA's key. With ConfigMaps, it could change all configurations. Content that does not fit into one object is in parts, which are written first, so
+// one request changes the whole content.
+//
 // Creations and replacements are atomic, and reads and lists are consistent. It has no cache, and stores no attributes: sizes are zero in
 // lists. Start reading at form.go, then objects.go.
 package kubeblob
