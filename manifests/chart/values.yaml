@@ -16,11 +16,11 @@ pod: {}
 # Each component has `resources` of its container, and `config`: fields of its configuration file that override config/<component>.yaml in
 # the chart. docs/configuration.md has all fields.
 scheduler:
-  enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/versions.md
+  enabled: true # before Kubernetes 1.36 it is left out, and Drover serves the pods of the cluster's kube-scheduler: see docs/install.md
   # Sends new pods to drover-scheduler, without a change to their manifests: None, LabelledNamespaces (with drover.sh/scheduler=true), or
-  # AllNamespaces (except those with drover.sh/scheduler=false). See docs/install.md.
+  # AllNamespaces (except those with drover.sh/scheduler=false). See docs/scheduling.md.
   defaultFor: None
-  bindingWebhook: true # refuses a binding of another scheduler if the room is taken: see docs/install.md
+  bindingWebhook: true # refuses a binding of another scheduler if the room is taken: see docs/scheduling.md
   allowVersionSkew: false # installs it before 1.36, too, although Kubernetes does not support a scheduler that is newer than the API server
   version: Auto # of Kubernetes that it is built for: 1.36 or 1.37. Auto follows the cluster, but keeps 1.36 for Coscheduling
   featureGates: {} # such as DRAWorkloadResourceClaims: true. Those for PodGroups and DeviceTaintRules are on if the cluster has their API
@@ -32,14 +32,14 @@ scheduler:
 coscheduling:
   enabled: false
 
-# Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/vnaffinity.md.
+# Adds two profiles to the scheduler, which place pods by Virtual Nodes: see docs/sharding-reference.md.
 vnaffinity:
   enabled: false
 
 manager:
   enabled: true
   replicas: 2
-  sharded: false # all replicas are active; requires the coordinator, see docs/sharding.md
+  sharded: false # all replicas are active; requires the coordinator, see docs/operations.md
   resources: {}
   config: {}
   # If the autoscaler runs in another cluster:
@@ -60,9 +60,9 @@ autoscaler:
   enabled: true
   replicas: 1 # 0 stops it
   standby: true # a second pod that takes over; shards have none
-  sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/fleet.md
+  sharded: false # several replicas share the clusters; requires the coordinator and a bucket, see docs/operations.md
   credentials: "" # a Secret with environment variables for the bucket, such as AWS_ACCESS_KEY_ID
-  # For access to the bucket without keys: see docs/install.md.
+  # For access to the bucket without keys: see docs/operations.md.
   serviceAccount:
     annotations: {} # such as eks.amazonaws.com/role-arn
   podLabels: {} # such as azure.workload.identity/use
@@ -115,7 +115,7 @@ grpc:
   address: "" # host:port
   caConfigMap: "" # a ConfigMap whose key ca.crt has the CA of the provider's certificate; empty: Drover's own CA
 
-# Assigns objects to the replicas of sharded controllers: see docs/sharding.md.
+# Assigns objects to the replicas of sharded controllers: see docs/sharded-controller.md.
 coordinator:
   enabled: false
   replicas: 2
