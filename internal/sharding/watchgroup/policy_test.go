@@ -59,7 +59,7 @@ func TestLabelsAreNotEditedByHand(t *testing.T) {
 	if got := read(e.get(o)); got != want {
 		t.Errorf("it carries %v, want %v", got, want)
 	}
-	// The policies protect only what the coordinator may patch, so an administrator can remove labels as docs/sharding.md describes.
+	// The policies protect only what the coordinator may patch, so an administrator can remove labels as docs/sharded-controller.md describes.
 	if err := e.c.Delete(t.Context(), &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "test-family"}}); err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-# What the coordinator of WatchGroups may do with the sample's objects: step 2 of "Install" in docs/sharded-controller.md.
+# What the coordinator of WatchGroups may do with the sample's objects: step 3 of "Install" in docs/sharded-controller.md.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# What docs/sharding.md and docs/sharded-controller.md ask for. Pods are in the group because JobSet has a controller of them.
+# What docs/sharded-controller.md asks for. Pods are in the group because JobSet has a controller of them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# What docs/sharding.md and docs/sharded-controller.md ask for: all that LeaderWorkerSet writes.
+# What docs/sharded-controller.md asks for: all that LeaderWorkerSet writes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
