@@ -35,7 +35,7 @@ import (
 //
 // Only the owner gives an object away, so the object has one owner at every moment. An owner that runs an older Drover version without
 // transfers keeps the object. The request is stored in the object, so that the next owner can continue the transfer after a crash.
-// See docs/design/sharding-labels.md.
+// If the new owner changed the labels, the old one could still be working on the object. An adoption costs three more writes and about ten reads.
 
 const (
 	// fieldManager is the name under which the writes of transfers appear in managedFields.

@@ -7,6 +7,26 @@
 //   - Objects handles pods that have a Virtual Node label or a hash key. It schedules them near the member that owns the Virtual Node, or into a
 //     domain chosen by hashing the Virtual Node.
 //
+// Members counts Virtual Nodes and not pods, because counting pods is wrong with weights, and after a crash or a scale-up. Pods of another revision
+// only break ties: if they counted fully, a hard limit could block a rolling update. So a canary and the stable revision together may be uneven by
+// one member.
+//
+// # In a profile
+//
+// The weight 20 outweighs the default plugins in most clusters. The hard limit does not depend on the weight. Set percentageOfNodesToScore to 100,
+// or the scheduler may miss the best domain in a cluster with more than 100 nodes. If both roles apply to a pod, it is placed as a member.
+// kube-scheduler can still batch pods without a role that fill a node each, if PodTopologySpread has defaultingType: List.
+//
+// # Figures
+//
+// In a simulation with 5,000 pods, 500 keys and 12 racks, 93% to 100% of the pods ran in the rack of their key, depending on their order:
+//
+//	go test -run 'CacheLocality|OrdersOfArrival' -v ./plugins/vnaffinity
+//
+// The plugin does not measurably slow down pods without a role (within about 5%, on 500 nodes and two Xeon cores):
+//
+//	go test -run '^$' -bench Affinity -benchtime 1x -timeout 30m ./bench/...
+//
 // # Extension points
 //
 //   - PreFilter, AddPod, RemovePod and Filter enforce the limits of the Members role. Pods that are not members skip them.

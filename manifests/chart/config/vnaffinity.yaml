@@ -29,7 +29,7 @@
     score:
       enabled:
       - name: VNAffinity
-        weight: 20 # usually more than all other plugins together: see docs/vnaffinity.md
+        weight: 20 # usually more than all other plugins together
   pluginConfig:
   - name: CapacityRequest
     args:

@@ -3,7 +3,7 @@
 #
 # It applies to resources that the coordinator may patch, which are those of the WatchGroups: see object_role.yaml.
 #
-# The chart omits it before Kubernetes 1.36, which introduces this kind: see docs/sharding.md.
+# The chart omits it before Kubernetes 1.36, which introduces this kind: see docs/sharding-reference.md.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata:
