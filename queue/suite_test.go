@@ -490,7 +490,7 @@ func TestDispatchersShareAQueue(t *testing.T) {
 	})
 }
 
-// The numbers are in docs/queue.md.
+// The numbers are in the package comment.
 func TestRequestsPerKey(t *testing.T) {
 	storage, err := blobstore.Open(t.Context(), "mem://")
 	if err != nil {

@@ -2,7 +2,6 @@
 package docs
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -359,45 +358,5 @@ func TestYAMLDecodes(t *testing.T) {
 	}
 	if seen < 10 {
 		t.Errorf("%d objects, want 10 or more", seen)
-	}
-}
-
-// TestQueueExample builds the program of docs/queue.md and runs it twice.
-func TestQueueExample(t *testing.T) {
-	root, _ := pagesOf(t)
-	page, err := os.ReadFile(filepath.Join(root, "docs/queue.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, program, _ := strings.Cut(string(page), "```go\n")
-	program, _, found := strings.Cut(program, "```")
-	if lines := strings.Count(program, "\n"); !found || lines >= 40 {
-		t.Errorf("the example has %d lines, want less than 40", lines)
-	}
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	build := exec.Command("go", "build", "-o", filepath.Join(dir, "photos"), filepath.Join(dir, "main.go"))
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for _, photo := range []string{"first.jpg", "second.jpg"} {
-		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "photos"), "file://"+dir+"/queue", photo)
-		output, err := cmd.StdoutPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		line, err := bufio.NewReader(output).ReadString('\n')
-		if want := "resizing " + photo + "\n"; err != nil || line != want {
-			t.Errorf("printed %q, %v, want %q", line, err, want)
-		}
-		if err := errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Wait()); err != nil {
-			t.Errorf("after an interrupt: %v", err)
-		}
 	}
 }
