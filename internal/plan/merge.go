@@ -9,6 +9,19 @@ import (
 	"github.com/drover-sh/drover/internal/plan/packers"
 )
 
+// Pods that arrive one service at a time get nodes that are just large enough, and a merge later replaces these by one set of nodes. Larger nodes
+// from the start would cost more, as the planner cannot tell when new services will stop coming. Pods move only once, so an early merge would leave
+// out the later machines for good. So if a tenth of the machines are new, and at least three, consolidation waits until the cluster stops growing,
+// for at most 15 minutes.
+//
+// A merge launches all its nodes first, so it has further limits:
+//
+//   - A spot node gets at most two thirds of all pods, and of the pods of each need, unless a node had more before. So if no spot type lies between
+//     the small nodes and one that holds all pods, there may be no merge.
+//   - It leaves out nodes for which a scheduled budget of 0 begins within 30 minutes. In a window of less than an hour, it uses the first half.
+//
+// If the demand falls during a merge, the new nodes are too large for an hour. If it keeps falling and returning, a merge rarely pays.
+
 const (
 	// maxRepacked and maxRegrouped bound the machines that one merge replaces, as the old and the new ones are paid for at the same time. Later
 	// merges take the others. Pods with rules run on smaller machines.

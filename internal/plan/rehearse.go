@@ -13,6 +13,9 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
+// The rehearsal makes the planner give up savings that need an exact packing. It is skipped if many pods move, or if the cluster is large: at 5,000
+// nodes, from 11 pods on. A misplaced pod then keeps a node until a later consolidation.
+
 const (
 	// maxRehearsed is the most pods of a consolidation that is rehearsed. With more, some run nearly always fails, although a
 	// misplaced pod keeps only one of many machines. Smaller steps would cost more, and move pods twice.

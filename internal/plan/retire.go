@@ -10,6 +10,9 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
+// A saving is compared only with the nodes that it removes. With a share of the cluster's cost, one GPU node would protect any waste beside it. If
+// the pods of an underused machine never end, it costs about the price of their evictions before it is drained.
+
 const (
 	// evictionHours is the default price of an eviction, in hours of one core.
 	evictionHours = 1

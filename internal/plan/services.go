@@ -7,6 +7,14 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
+// Most charts have no spread, and rely on the scheduler's default. So a saving leaves each service on two nodes. Services with equal pods share a
+// row of the roll-up, and a row for each service would change the IDs of needs and make each plan slower. The survey therefore lists up to four
+// machines of each such service, under a hash of its name. It then grows with the services, and not with their pods.
+//
+// The planner may keep the four listed replicas apart although others would do. A service with a pod on a static node is not listed, so the manager
+// may refuse the last drain of a saving. Until two nodes of a service stay, a retiring one gets no taint if new pods would otherwise have room on
+// only one node.
+
 // moveReplicas gives free room to the replicas of a vacated host whose service would otherwise have a single host. It returns how many
 // pods of each demand it has placed. It launches nothing: a replica without such room may still get a node that other pods need.
 func (m *mover) moveReplicas(from *model.Host, loads []model.Load) (placed map[*model.Demand]int32) {

@@ -6,6 +6,22 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
+// Static nodes are paid for. But the scheduler has already refused them for each pending pod, so no launch may depend on them. Their hosts are in a
+// list of their own, which only the code for savings reads. The manager reports the 64 with most free room among those with the same labels and
+// taints, and adds the needs that each refuses. A change of that room causes no roll-up, so a consolidation may begin one rollUp.period later. If a
+// drain is refused all the same, that machine's savings use no static room for ten minutes after the pause.
+//
+// The manager leaves out reserved nodes, and the survey counts a pod that fits on one as a pod that stays. These rules were rejected:
+//
+//   - Reserving only the peak of the last day. A restart forgets it, and a service cannot grow beyond it.
+//   - Only planning no pod on a reserved node. A merge still fills the node, as the scheduler prefers it.
+//   - Evicting no pod that fits on any reserved node. Nearly all savings stop. So the rule ends where ordinary pods use a quarter of the node, or
+//     the machines have ten times its unused room. Both limits are estimates, as no object says how far a workload will grow.
+//   - A steering taint. The manager may not change a node that Drover does not manage.
+//
+// test/filters checks that the drain and the scheduler's filters accept each planned move. Two differences remain. A drain reserves room for a
+// DaemonSet pod that is not created yet. It also leaves a cordoned node out of a spread that honors taints, even if the pod tolerates the cordon.
+
 // The functions in this file use the free room of static nodes. Only the pods of a machine that a saving vacates get places there. Such a pod
 // is no demand once it has moved, so these places are part of no Allotment, and each plan finds them again.
 

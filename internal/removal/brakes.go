@@ -2,6 +2,33 @@
 // read it. The package does not evaluate brakes: the side that has their state does.
 //
 // The packages in its subfolders decide how a node is drained or retires, and say why one stays.
+//
+// # Which brake applies to which cause
+//
+// The autoscaler applies the brakes down to Refusal, and the manager the others. No eviction violates a PodDisruptionBudget.
+//
+//	| brake        | Surplus | Consolidated | Replaced | Replaced, forced | Preempted | Interrupted | Interrupted, forced | Renewed |
+//	| Disabled     | x       | x            | x        | x                | x         | x           | x                   | x       |
+//	| Hold         | x       | x            | x        | x                | x         |             |                     | x       |
+//	| Silence      |         |              | x        | x                | x         |             |                     | x       |
+//	| Delay        | x       | x            |          |                  |           |             |                     |         |
+//	| Rate         | x       | x            |          |                  | x         |             |                     |         |
+//	| Budget       | x       | x            | x        |                  | x         |             |                     | x       |
+//	| Replacements |         |              | x        | x                |           |             |                     | x       |
+//	| NoStock      |         |              | x        |                  |           |             |                     | x       |
+//	| Refusal      | x       | x            | x        |                  | x         | x           | x                   | x       |
+//	| FailedDrain  | x       | x            | x        |                  | x         | x           |                     | x       |
+//	| Room         | x       | x            | x        |                  |           | x           |                     |         |
+//	| Priority     |         |              |          |                  | x         |             |                     |         |
+//	| LocalVolume  | x       | x            | x        | x                | x         |             |                     | x       |
+//	| Protection   | x       | x            | x        | x                | x         | x           |                     | x       |
+//	| Concurrency  | x       | x            | x        |                  | x         | x           |                     | x       |
+//	| WholeNode    | x       | x            | x        |                  | x         | x           |                     | x       |
+//	| Successor    | x       | x            | x        |                  |           |             |                     |         |
+//	| Stay         | x       | x            |          |                  |           |             |                     |         |
+//	| Rollout      | x       | x            | x        |                  |           |             |                     |         |
+//	| Failures     | x       | x            | x        |                  |           |             |                     | x       |
+//	| Admission    | x       | x            | x        |                  |           |             |                     | x       |
 package removal
 
 import (
@@ -29,15 +56,17 @@ const (
 	Budget
 	// Replacements: replacement.maxNodes.
 	Replacements
-	// NoStock: a replacement was recently given up, as there was no other place for the pods.
+	// NoStock: a replacement was recently given up, as there was no other place for the pods. For ten minutes, it holds the nodes of the
+	// same NodePool. Nodes without a NodePool count as one.
 	NoStock
-	// Refusal: the manager has recently refused to drain the node.
+	// Refusal: the manager has recently refused to drain the node. It lasts for keptBackoff, and at most 7.5 seconds for an interrupted node.
 	Refusal
 )
 
 // Brakes of the manager.
 const (
-	// FailedDrain: the node has recently returned to service, as it could not be drained.
+	// FailedDrain: the node has recently returned to service, as it could not be drained. It lasts for reclaim.retryPeriod, or for
+	// drainDeadline if the drain has failed.
 	FailedDrain Brake = Refusal + 1 + iota
 	// Room: the node's pods have to fit on other nodes, and no pending pod may need the node.
 	Room
@@ -70,7 +99,7 @@ type Removal struct {
 	Forced bool
 }
 
-// brakes has the brakes of each removal. docs/node-removal.md shows the same table.
+// brakes has the brakes of each removal. The package comment shows the same table, and docs/node-removal.md a summary.
 var brakes = map[Removal][]Brake{
 	{Cause: capacity.RemovalSurplus}:                   {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, LocalVolume, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},
 	{Cause: capacity.RemovalConsolidated}:              {Disabled, Hold, Delay, Rate, Budget, Refusal, FailedDrain, Room, LocalVolume, Protection, Concurrency, WholeNode, Successor, Stay, Rollout, Failures, Admission},

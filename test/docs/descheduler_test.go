@@ -11,7 +11,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/drover-sh/drover/internal/capacity/eviction"
-	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
 // Only the manager taints nodes with running pods, and its admission policy has all taints that it may set.
@@ -25,7 +24,7 @@ func TestEveryTaintOfDroverIsToleratedOrExcludedFromTheDescheduler(t *testing.T)
 	for _, match := range regexp.MustCompile(`'([^']+/[^']+)': '(?:NoSchedule|PreferNoSchedule|NoExecute)'`).FindAllSubmatch(policy, -1) {
 		want = append(want, string(match[1]))
 	}
-	got := excludedTaints(t, filepath.Join(root, "docs/descheduler.md"))
+	got := excludedTaints(t, filepath.Join(root, "manifests/examples/descheduler-values.yaml"))
 	var pod corev1.Pod
 	eviction.AddDrainTolerations(&pod)
 	for _, toleration := range pod.Spec.Tolerations {
@@ -34,15 +33,15 @@ func TestEveryTaintOfDroverIsToleratedOrExcludedFromTheDescheduler(t *testing.T)
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
-		t.Errorf("pods tolerate or the guide excludes %q, want %q", got, want)
+		t.Errorf("pods tolerate or the values exclude %q, want %q", got, want)
 	}
 }
 
-// excludedTaints reads the values for the descheduler's chart from the first block of a page.
-func excludedTaints(t *testing.T, page string) (keys []string) {
-	blocks, err := pages.Blocks(page)
-	if err != nil || len(blocks) == 0 {
-		t.Fatalf("%d blocks: %v", len(blocks), err)
+// excludedTaints reads the values for the descheduler's chart.
+func excludedTaints(t *testing.T, file string) (keys []string) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
 	}
 	type plugin struct {
 		Name string
@@ -53,7 +52,7 @@ func excludedTaints(t *testing.T, page string) (keys []string) {
 			Profiles []struct{ PluginConfig []plugin }
 		}
 	}
-	if err := yaml.Unmarshal([]byte(blocks[0].Text), &values); err != nil {
+	if err := yaml.Unmarshal(text, &values); err != nil {
 		t.Fatal(err)
 	}
 	for _, profile := range values.DeschedulerPolicy.Profiles {

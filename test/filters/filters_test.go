@@ -1,5 +1,5 @@
 // Package filters compares internal/capacity/fit and the planner with the filter plugins of kube-scheduler, in small random clusters.
-// docs/design/one-fit-check.md lists where they may differ.
+// differences_test.go lists where they may differ.
 //
 // Start reading at TestFitAgreesWithTheFilters and TestThePlannerAgreesWithTheFilters.
 package filters

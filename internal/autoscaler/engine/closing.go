@@ -15,6 +15,18 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
+// The autoscaler chooses the nodes to close, as it has the budgets. These alternatives are worse:
+//
+//   - Closing every node that has to go. A node with a protected service never goes, so its room would be paid for twice.
+//   - A cordon. Operators such as CloudNativePG react to it, and a user's cordon cannot be told from Drover's.
+//   - A soft taint. No other node is launched, so the next Job lands there.
+//   - One budget for closed and draining nodes. One long Job would stop all replacements of a small cluster.
+//
+// Beside a long Job, closing an oversized node only adds the price of the nodes for the next Jobs. So such a node is closed only while its oldest
+// Job is younger than 1.5 times the longest Job measured there. Rules that use a fixed time or cost were dearer in scenario 625 or 633. Jobs are
+// measured only while the autoscaler gets surveys, so not while all nodes are well used. If the Jobs of a peak are short and the later ones take an
+// hour, the node stays for about two hours. After a restart, the node stays open until its oldest Job has ended.
+
 const (
 	// closingTurn is the longest time that a machine may stay closed to new pods. This period is called the machine's turn. It begins when the
 	// machine is first closed, and the machine has to be reopened when it ends.

@@ -3,6 +3,13 @@
 // anti-affinity in both directions. Affinity to other pods and topology spread constraints are separate checks.
 //
 // For speed, package plan compares vectors instead. TestFits checks this package, the scheduler and the planner with the same table.
+//
+// Drains, the room on static nodes and Kueue's part all ask here, because separate calculations disagree on DaemonSets, host ports of sidecars, and
+// anti-affinity over zones. test/filters compares this package and the planner with the scheduler's filters, for pods without volumes and claims.
+// Its differences_test.go lists where they may differ.
+//
+// Most rules between pods need the labels of pods, so only drains and static room check them. For Kueue, only the anti-affinity of pods with the
+// same term counts. A namespaceSelector with other labels than the name is left to the scheduler.
 package fit
 
 import (

@@ -2,6 +2,10 @@ package model
 
 import "maps"
 
+// The time of a search grows with the pods that it tries to move. A search with only a limit on its effort would never reach the last machines. So
+// in a large cluster a plan examines some machines, the least used first, and the next plan goes on from there. A restart begins again. Above
+// 200,000 pairs of a node and a service, the CPU time grows with the square of the cluster's size.
+
 // shrunkShare is the part of its pods that an examined machine has to lose to be examined again in the same lap.
 const shrunkShare = 0.2
 

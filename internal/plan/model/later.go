@@ -9,6 +9,9 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
+// The cheapest node for one pod is small, and often has cores without memory or the reverse. A price for the shape of the whole node does not lower
+// the bill further than the worth of its room does. No node is launched for room alone, and no pod is evicted to gain room.
+
 // A node stays longer than the pods for which it was launched. While the demand grows, its free room is therefore worth something: it saves a
 // later launch. Launches and savings both compare nodes by their cost less that worth, so that neither undoes the other.
 
