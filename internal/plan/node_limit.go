@@ -8,6 +8,9 @@ import (
 	"github.com/drover-sh/drover/internal/plan/packers"
 )
 
+// Launched machines are not enlarged. Launching first would exceed the limit, and draining first would evict pods that have no place. With
+// kube-scheduler, 15% of each node stay free if the limit leaves too few nodes for a second launch.
+
 // Nodes are chosen by price, which may spend a limit on the number of machines on small ones. The methods in this file take larger nodes
 // in place of those that the plan adds, for pods that such a limit leaves without a place.
 

@@ -8,6 +8,15 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
+// The planner applies spread, affinity and anti-affinity itself, and never sees a label of a pod: a selector is a named set, and the roll-up says
+// where its pods run. Only a pod's own rules are part of its profile. Otherwise the scheduler plugin and the manager would have to agree on all
+// selectors of the cluster to name a row. Later pods and nodes change what a rule counts, so each plan verifies the places of pending pods again,
+// except those of a gang with a minimum.
+//
+// If an anti-affinity by host name selects only some pods of a row, the planner keeps away from all of them. By zone, it plans for pending pods
+// only if the rule selects all of these. With two spreads by domain, the last pods may need a combination of domains that is full. PlannedNodes
+// therefore chooses their domains.
+
 // maxDeals bounds how often the pods of a demand are dealt again because nodes were added for them.
 const maxDeals = 32
 

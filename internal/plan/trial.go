@@ -11,6 +11,11 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
+// kube-scheduler cannot be asked which nodes would do. Trying one pool after the other would break the guarantee of docs/scheduling.md. A trial
+// preempts no machine of another cluster, unless such pods already run in its pool and none has failed. A trial may wait for kube-scheduler's
+// periodic retry, up to five minutes, if the rejecting plugin calls a new node useless. If an older node seemed to have room first, the guarantee
+// needs a launch time of one and a half times policy.settleTime.
+
 // A search for a pool goes in rounds. The pending pods get places on new nodes of the least doubtful pool, as usual. Beside these,
 // nodes without planned pods are launched in pools with other traits. The scheduler uses whichever it accepts, and the rest is
 // reclaimed. All these nodes are trials. The first round has room for all pods in each pool, as far as the budget

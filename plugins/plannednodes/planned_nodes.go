@@ -34,6 +34,22 @@
 // activates pods itself: see planTracker.release.
 //
 // Start reading at PlannedNodes.PreFilter, and then planTracker.
+//
+// # Why one failed pod stands for equivalent pods
+//
+// Otherwise each new node makes the scheduler retry thousands of waiting pods, and all other pods wait behind them. Equal profiles are not enough:
+// a running pod may avoid one of two such pods, or only one of them may preempt. Equal owners are too strict: a thousand Jobs from one template
+// would all be retried. For the same reason, a label counts only if a selector reads it.
+//
+// The plugin has to know what the filters read, so it holds no pod back in a scheduler with other filters. Pods with a PersistentVolumeClaim each
+// are all retried. The pods of two ReplicaSets are equivalent only if they have spread constraints, because the scheduler's default constraints
+// count the pods of each separately.
+//
+// # Why an unmovable pod is kept off a large retiring node
+//
+// Such a pod keeps its node until it ends. Only the scheduler knows the pod, and only the planner knows prices, stock and limits. So the plugin
+// makes the pod wait, and the planner launches a cheaper node or lets the large one stop retiring. The same applies to the pod of a StatefulSet.
+// There is no rule by price for GPU nodes: it would lose as much as it saves, as spare cores are often free.
 package plannednodes
 
 import (

@@ -15,6 +15,14 @@
 // Enable it in multiPoint. List it in postFilter too, which puts it before DefaultPreemption.
 //
 // Start reading at sharedNodes.Filter, and then sharedNodes.PostFilter.
+//
+// # Why the webhook cannot replace the plugin
+//
+// The webhook may be off or unreachable, victims may stop slowly, and a pod on another node can take the room by an anti-affinity or a spread. Each
+// further preemption would end in the same way, and evict pods without end. So the plugin checks the outcome. It runs the filters on the victims'
+// node without the stopping pods, and then also without the pods that other schedulers have bound since the preemption, on any node. The room
+// counts as taken if only the second run succeeds. The pod's condition PodScheduled records that, because the scheduler writes it anyway when it
+// clears the nomination. A new leader reads it there.
 package sharednodes
 
 import (

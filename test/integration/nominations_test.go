@@ -39,7 +39,7 @@ func TestKubeSchedulerFollowsThePlan(t *testing.T) {
 	waitRequests(t, ns, 201)
 
 	seen := record(t)
-	// A running kube-scheduler clears the nomination while the node is missing, and then races with the manager: see docs/nominations.md.
+	// A running kube-scheduler clears the nomination while the node is missing, and then races with the manager: see docs/scheduling.md.
 	f.takeDown(kubeScheduler)
 	f.setOfferings(t, defaultOfferings)
 	waitSchedulable(t, 3)

@@ -8,11 +8,11 @@ import (
 	"github.com/drover-sh/drover/internal/harness/pages"
 )
 
-// TestKubeletsWithTheDefaultScheduler follows "Send pods to drover-scheduler" in docs/install.md. It installs and uninstalls its own
+// TestKubeletsWithTheDefaultScheduler follows "Send pods to drover-scheduler" in docs/scheduling.md. It installs and uninstalls its own
 // release, so it has to run before the tests that share one.
 func TestKubeletsWithTheDefaultScheduler(t *testing.T) {
 	useCluster(t)
-	goBack, err := pages.Commands("docs/install.md", "Go back to kube-scheduler", "kubectl")
+	goBack, err := pages.Commands("docs/scheduling.md", "Go back to kube-scheduler", "kubectl")
 	if err != nil || len(goBack) != 3 {
 		t.Fatalf("the guide has %d commands, want one that labels a namespace, one that lists pods and one that deletes them (%v)", len(goBack), err)
 	}

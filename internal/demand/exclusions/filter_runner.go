@@ -4,6 +4,17 @@
 // It never writes an object, and never calls extenders. The plugin CapacityRequest and the simulator write its answers into requests.
 //
 // Start reading at FilterRunner.Ask.
+//
+// # Why, and at what cost
+//
+// The planner cannot know every rule. Without an answer it needs trials, which cost money and time. The calls take up to 2% of the scheduler's
+// time, so pods that differ only by their name, index or claim share an answer. Pods with exclusions are retried every 30 seconds, as no event
+// announces that a filter would accept a new node.
+//
+//   - Extenders, node names from a PreFilter plugin, and pod groups in PodGroupPostFilter are not asked. Nor are the filters for attach limits,
+//     storage capacity and declared features, which need a real node.
+//   - A filter that fails is ignored. So is one that rejects all templates, and the pod then gets the event NewNodesRejected.
+//   - Above 8,192 templates, the labels with the most values are left out. So are exclusions that do not fit into a request.
 package exclusions
 
 import (

@@ -1,5 +1,10 @@
 // Package nomination decides which pending pods are nominated for the nodes that were launched for them. It never reads or writes an
 // object: the manager and the simulator do. Start reading at Changes.
+//
+// Only pods whose place others could take are nominated, and at most 50 at a time, as more would slow kube-scheduler down. One node gets at most
+// maxSkew of the pods that a required spread counts, because more would block each other. A nomination from a preemption is never overwritten.
+// kube-scheduler clears a nomination after a failed attempt, so it is written again when the node exists. A plan leaves out pods that prefer a
+// spread over zones, unless some of them are pending. So the scheduler's scores place the successors of evicted pods.
 package nomination
 
 import (

@@ -10,7 +10,11 @@ import (
 )
 
 // A plan first launches nodes for one demand at a time. With rules between pods, that gives each pod a small node. The step in this file replaces
-// those nodes by a set that all demands share. See docs/design/sets-of-nodes.md.
+// those nodes by a set that all demands share.
+//
+// DaemonSets take much of a small node, and the linear program knows no rule by host name. kube-scheduler does not read plans, so for its pods 2%
+// of each node stay free. A required spread by host name gets at most maxSkew pods on a node, although the scheduler allows more once every node
+// has one. kube-scheduler puts pods with a soft spread on the nodes that are Ready first.
 
 const (
 	// podsPerBatch is about how many pods one search packs. Its time grows with the square of this number.
