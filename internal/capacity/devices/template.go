@@ -1,5 +1,14 @@
 // Package devices has the forms in which Drover passes on DRA devices and claims. It evaluates no claim and does no I/O: package allocation
 // asks Kubernetes' allocator, and package amounts turns the answers into the planner's input. Start reading at Pack.
+//
+// # Why the manager asks the allocator
+//
+// A tenant writes the CEL expressions of a claim. One autoscaler serves many clusters, and must not run them. So the manager lets the allocator
+// fill an empty node for each kind of claim, and the autoscaler gets only numbers. A claim counts with the least that it can take: a pod that is
+// left over shows that error, but nothing would show a node too many.
+//
+// A new template takes a feed and a roll-up before claims can use it. One answer may take 50,000 steps of the allocator and a CEL cost of
+// 5,000,000.
 package devices
 
 import (
