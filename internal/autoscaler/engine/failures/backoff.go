@@ -4,6 +4,43 @@
 // Setbacks and UnusedLaunchBudget for nodes that get no pods, Interruptions for spot pools, and Flapping for reclaims that were in vain.
 // NodeHealth says whether the
 // cluster's reports prove that a Node is down.
+//
+// # Only a current report ends a machine
+//
+// A timer alone would end working nodes while the manager, the link or the autoscaler is down, and a stored decision may be from an old backup. So
+// a deadline ends a machine only if a later roll-up lists its Node as absent or not Ready. Each call to the provider is checked when it is made: a
+// delayed launch needs a current plan, and a delayed termination a later roll-up. No machine is terminated that an unmatched Ready Node could
+// belong to. The cost is that a broken machine is paid for until its cluster reports again, and that each restart begins the deadlines again.
+//
+// A StatefulSet's pod runs twice if the Node of a living machine is deleted. So a Node is deleted only if provider and kubelet both show the end.
+//
+// # A failure counts for a zone, an offering and a pool
+//
+// The planner treats all three as very expensive. With only a pause for each pool, the next cheapest pool would be in the same dead zone. A ban
+// would not serve pods whose volumes are there. One failure does not show its cause, so a good offering may be avoided with a bad zone. Each
+// cluster learns by itself.
+//
+// # Proof that pods have failed on a node
+//
+// A node without pods shows nothing while the scheduler is down or slow, or while its bindings fail. So the manager reports for each need which
+// nodes the last attempt has seen, from the condition PodScheduled. The need's newest message decides:
+//
+//   - "0/N nodes are available", written since the node became usable for the pods, starts trials.
+//   - If it counts fewer usable nodes than the cluster has, the autoscaler waits for the next message, without a limit.
+//   - If it is older than the node, or than a resource of the node that the pods request, the autoscaler waits for up to ten minutes. It also does
+//     so if a pod of the need has a SchedulerError, as after a failed binding.
+//
+// Trials also wait while the scheduler is binding other pods that have waited, for up to five times policy.settleTime. The manager does not see a
+// binding that hangs without an error, nor when a DRA driver publishes a node's devices. A stall at such a moment can start trials.
+//
+// Two causes need no trial. A pod whose volume is being provisioned counts as bound to the node that its claim names. The attach limit of each
+// instance type is read from the CSINodes, but only for the driver with most claims.
+//
+// # Pods that are gone before their node is Ready
+//
+// Beyond the budget for unused nodes, and after two such nodes in a row, the next launch for that need waits until its pods have been pending for
+// one launch time. After 32 in a row, that applies to all needs. A larger burst than the earlier ones does not wait. The delay ends with the first
+// pod that outlasts it.
 package failures
 
 import (
