@@ -8,7 +8,7 @@
 // This package does the I/O: it watches objects, reads a snapshot from the cache, and writes the results. The decisions are made in
 // internal/kueue/pass, whose function Decide takes the snapshot and returns the actions to carry out. One such round is called a pass.
 //
-// Start reading at Controller.Reconcile, or at docs/design/a-workload-in-the-check.md.
+// Start reading at Controller.Reconcile. The package comment of internal/kueue/pass follows a workload through the code.
 //
 // The package never admits workloads: Kueue does that when all checks are Ready. It never launches nodes itself. It never writes the check's
 // state to a workload that is evicted, is finished, or has no quota. An AvailableCapacity does not reserve anything: only this controller knows

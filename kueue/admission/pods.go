@@ -54,6 +54,7 @@ func (c *CheckedPods) addIndex(ctx context.Context) error {
 }
 
 // isChecked looks for the pod's workload. The pod's annotations alone prove nothing, as they stay in a copy of its job.
+// The pods of a checked workload get nodes whatever their scheduler is: a promise for which nobody launches would block the stock.
 func isChecked(ctx context.Context, cache client.Reader, pod *corev1.Pod) (bool, error) {
 	if fence.HasApplied(&pod.Spec) {
 		return false, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
 
-// The roll-up counts a booked pod in each of its states: docs/design/bookings-become-pods.md.
+// The roll-up counts a booked pod in each of its states: see the package comment.
 func TestRollupCountsABookedPodOnce(t *testing.T) {
 	pr := request("train", 1)
 	b := book(pr, gpus("8"))

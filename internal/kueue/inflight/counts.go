@@ -3,6 +3,11 @@
 //
 // For a launch, the positions in the feed decide: start reading at Launches.Compare. waits.go has the one timer for objects without a common
 // order, and the rule for machines that return to the stock. The package does no I/O.
+//
+// The manager numbers the messages of the feed, and writes that position to UpcomingNodes and AvailableCapacity. The check and the quota
+// subtract the launches that are newer than a count. A timer would not do: the objects of one message arrive in any order, so it would be too
+// short on a loaded API server, and would delay each admission on an idle one. In return, each message with a launch causes a write of the
+// count. After a restart, the check assumes that the manager's clock is not ahead of the API server's.
 package inflight
 
 import (

@@ -4,4 +4,14 @@
 // A Snapshot lasts for one pass. It starts with the free room of the nodes, and each workload adds a Hold in its turn. The Ledger has
 // what outlasts a pass: stock that was promised or has just been used, while the count of its AvailableCapacity still includes it.
 // Start reading at Snapshot.Add.
+//
+// # One ledger on one replica
+//
+// Any workload may use any node. If each check had a key of its own in a sharded manager, two replicas could promise the same node. So the
+// pass runs on the owner of one key. Promises are stored in Workloads and ProvisioningRequests, and a new owner waits until its cache shows
+// them. That is why the manager requires handoff: Exclusive. The costs are:
+//
+//   - If another offering than the promised one is launched, or after a handoff, the stock stays promised until the pods have nodes.
+//   - After a restart between a gang's eviction and its new quota, another workload may take its nodes.
+//   - A process that is suspended just before a write may promise capacity without its Lease.
 package ledger

@@ -31,6 +31,9 @@ const (
 //
 // Kueue never changes an admission. So a workload moves by losing its quota, with an annotation that allows only the flavors that have
 // capacity. Until Kueue has assigned these, each pass keeps their capacity for it before it serves other workloads.
+//
+// With several resource groups, it considers up to 64 combinations of flavors. Pod sets that can use the same flavors move together.
+// A workload may also move to collect in another flavor, or to try a launch there. Others that get its old quota meanwhile get its nodes, too.
 type fallback struct {
 	scale
 	schedule *schedule

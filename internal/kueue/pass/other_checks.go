@@ -25,6 +25,9 @@ import (
 //
 // One that awaits another check, such as an approval, comes last in the order, and gets no launch. The other check may itself wait for this
 // one. So this one is Ready meanwhile if capacity is left over, and becomes Pending again before any other workload gets that capacity.
+//
+// Kueue resets an approval with the quota. So an approved workload backs off only if it is larger than the known stock. It may still move to
+// another flavor.
 
 const reasonOtherCheck = workloads.ReasonOtherCheck
 

@@ -2,7 +2,32 @@
 // promised twice. A pass takes a Snapshot and returns actions. It does no I/O and reads no clock: package admission does both.
 //
 // Package assess says what a workload can get, package phase what follows from that, and package ledger what is taken. Start reading at
-// Decide, then at turn.examine. docs/design/a-workload-in-the-check.md follows a workload through the code.
+// Decide, then at turn.examine.
+//
+// # A workload's way through the code
+//
+// A gang needs four nodes. The stock has one machine, and other jobs run on three nodes. Each step begins with the gang's phase.
+//
+//  1. New: Kueue has reserved quota (queue.go).
+//  2. Waiting: one machine is too few, and no other flavor has more. Smaller jobs may still get it (assess/attempt.go, fallback.go).
+//  3. Collecting: after five minutes, the gang keeps the machine, and each node that becomes free (collect/collect.go).
+//  4. Launching: the jobs have ended. The gang writes four CapacityRequests, and one node is launched (provision.go).
+//  5. Passed: the node is Ready, and Kueue admits the gang. Its pods take over the requests (status.go).
+//
+// After a restart, the pass reads its state from the CapacityRequests, and from the workload's conditions (stored.go) and annotations
+// (packages promisemark, flavorfallback and workloads).
+//
+// # A pass keeps what it has read, and no decision
+//
+// Each pass gives every waiting workload its turn. A decision depends on the time, and on all that earlier workloads have taken. Nearly
+// every event would make a kept decision invalid, and a stale one could promise capacity twice.
+//
+// Two things make a turn cheap. The pod sets of a workload are kept until the workload changes, or an object that was looked up for it
+// (readings.go, inputs.go). And workloads of the same shape share an assessment, until one of them takes capacity or the pass ends
+// (assess/shape.go). Workloads with a required spread, with anti-affinity to their own pods, or with stages share no assessment.
+// A seeded test compares the writes with those of a pass that reuses nothing.
+//
+// So a pass is still linear in the waiting workloads, and the manager keeps the pod sets of each in memory.
 package pass
 
 import (

@@ -1,5 +1,5 @@
 // Package phase has the phases of a workload at the admission check and the ProvisioningRequest class, and the table of their transitions.
-// Package pass finds the events, and acts on the phase. docs/design/a-workload-in-the-check.md follows a workload through both.
+// Package pass finds the events, and acts on the phase. Its package comment follows a workload through both.
 //
 // To see why a workload waits, find its phase below by the reason of its condition fleet.lucy.sh/CapacityChosen. Then read the rows of
 // the table that start from that phase. timeout (10m), launchTimeout (10m) and collectAfter (5m) are fields of the CapacityCheckConfig.

@@ -1,6 +1,10 @@
 // Package timeline computes when pods find room if all running pods last as long as they may. The admission check and the dispatcher show
 // that time to a waiting workload, and lend its idle machines until then. The package does no I/O, and takes no capacity: package ledger does.
 //
+// A workload is shown a start only while it holds or collects its machines: a time that later jobs can break is of no use for planning.
+// Jobs usually end before their limits, so a gang might have started sooner without lending. The check guesses where earlier workloads will
+// run. If one gets another rack, a later one may start after its time. The dispatcher's times are too late for nodes that jobs share.
+//
 // Start reading at Timeline.Earliest, then at Estimate.
 package timeline
 
