@@ -98,7 +98,8 @@ func (g *generator) offerings() {
 		g.types = append(g.types, name)
 		offer(name, name, cores, gib, cost, "labels: {capacity-type: on-demand}")
 		if g.spot && (len(g.types) == 1 || g.chance(50)) {
-			offer("spot-"+name, name, cores, gib, cost*0.4, "labels: {capacity-type: spot}")
+			spotShare := []float64{0.45, 0.3, 0.25, 0.6, 0.4, 0.2}[i] // made up: on a cloud, discounts differ by type
+			offer("spot-"+name, name, cores, gib, cost*spotShare, "labels: {capacity-type: spot}")
 		}
 	}
 	if g.dedicated {

@@ -32,6 +32,7 @@ type settings struct {
 	NoDevicePlugin bool
 	MemoryOverhead float64
 	BootTime       time.Duration
+	NoSpotRole     bool
 	NewTypes       map[string]string
 }
 

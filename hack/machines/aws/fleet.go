@@ -94,6 +94,9 @@ func (c *cloud) refusal(s settings, o candidate) string {
 		}
 		return "ReservationCapacityExceeded"
 	}
+	if s.NoSpotRole && o.CapacityType == v1.CapacityTypeSpot {
+		return "AuthFailure.ServiceLinkedRoleCreationNotPermitted"
+	}
 	cpus := *c.types[o.Type].VCpuInfo.DefaultVCpus
 	for _, l := range c.state.running() {
 		if l.CapacityType == o.CapacityType {

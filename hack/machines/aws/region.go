@@ -54,11 +54,22 @@ func (c *cloud) addNetwork() {
 		SecurityGroups: []ec2types.SecurityGroup{{GroupId: new("sg-1"), GroupName: new("nodes"), Tags: discovery}}})
 }
 
-// price returns the price in the settings. Without one, on-demand has the list price, and spot costs 40%, 41% and 42% of it, by zone.
+// spotPercents are made-up spot prices in the first zone, in percent of the list price. As on AWS they differ by type, and bare metal and
+// accelerators have the deepest discounts.
+var spotPercents = map[string]int{
+	"m5.metal": 12, "inf2.xlarge": 7, "inf2.24xlarge": 10, "trn1.2xlarge": 9, "g4ad.16xlarge": 14, "g4dn.8xlarge": 19,
+	"m6idn.32xlarge": 27, "c6g.large": 33, "m5.xlarge": 44, "t4g.small": 48, "t4g.medium": 45, "t4g.xlarge": 36, "m7i-flex.large": 52, "t3.large": 58,
+}
+
+// usualSpotPercent applies to the other types.
+const usualSpotPercent = 40
+
+// price returns the price in the settings. Without one, on-demand has the list price, and spot costs one point more in each further zone.
 func (s settings) price(p pool) float64 {
 	list, _ := listPrices.OnDemandPrice(ec2types.InstanceType(p.Type))
 	if p.CapacityType == v1.CapacityTypeSpot {
-		return lo.ValueOr(s.Prices, p.String(), list*float64(40+slices.Index(zones, p.Zone))/100)
+		percent := lo.ValueOr(spotPercents, p.Type, usualSpotPercent) + slices.Index(zones, p.Zone)
+		return lo.ValueOr(s.Prices, p.String(), list*float64(percent)/100)
 	}
 	return lo.ValueOr(s.Prices, p.Type, list)
 }

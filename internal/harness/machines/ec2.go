@@ -22,7 +22,9 @@ type EC2 struct {
 	Quota map[string]int
 	// Throttled makes all launches fail with RequestLimitExceeded.
 	Throttled bool
-	// Prices of spot by Pool.String, and of on-demand by instance type. Default: the list price, and for spot 40%, 41% and 42% of it, by zone.
+	// NoSpotRole makes all spot launches fail, as in an account without the service-linked role for spot.
+	NoSpotRole bool
+	// Prices of spot by Pool.String, and of on-demand by instance type. Default: the list price, and for spot 7% to 60% of it, by type and zone.
 	Prices       map[string]float64
 	Reservations []Reservation
 	// Neighbours are the StateFiles of other clusters. Their instances use the same reservations.
