@@ -41,12 +41,16 @@ type Request struct {
 	Group string
 	// Template is that of the offering when the machine was planned.
 	Template string
-	// Alternatives are offerings that the provider may launch instead, in the same domain. They are Interchangeable with Offering. A repeated
-	// request may lack them.
+	// Alternatives are offerings that the provider may launch instead. They are Interchangeable with Offering. OtherDomains are further domains
+	// in which it may launch any of these offerings. A repeated request may lack both.
 	Alternatives []string `json:",omitempty"`
+	OtherDomains []string `json:"-"`
 	// FromDrivers are the resources in Allocatable that a DRA driver may provide in this cluster. The Node then never reports them, so a
 	// provider must not wait for them. They are not stored, and a repeated request may have others.
 	FromDrivers []corev1.ResourceName `json:"-"`
+	// Unrequested are the devices in Allocatable that no planned pod requests. The cluster may have no plugin for them, so a provider must not
+	// wait for them either. They are not stored.
+	Unrequested []corev1.ResourceName `json:"-"`
 }
 
 // EventType is what has happened to a machine.
@@ -83,8 +87,8 @@ type Event struct {
 	ProviderID, NodeName string
 	// Message is why a launch has failed. Only administrators see it, like the errors of calls.
 	Message string
-	// Offering is set in the event Launched if the machine is one of the request's alternatives.
-	Offering string
+	// Offering is set in the event Launched if the machine is one of the request's alternatives, and Domain if it is in one of its other domains.
+	Offering, Domain string
 	// Quota may be set in the event LaunchFailed if the cause is a quota on cores, such as that of a region. Launches then pause in all
 	// domains, for the offerings that share the quota and have at least as many cores.
 	Quota *Quota
@@ -97,11 +101,13 @@ type Event struct {
 type Quota struct {
 	// Requirements select the offerings. Without any, all share it. Prepaid offerings never do.
 	Requirements []capacity.Requirement
+	// RefusedFor is set if the provider refuses these offerings at any size, as for a missing permission. Launches pause for at least so long.
+	RefusedFor time.Duration
 }
 
 // Instance is a machine that exists or is being launched.
 type Instance struct {
-	// Request has the offering that was launched, if that is one of the alternatives.
+	// Request has the offering and the domain that were launched, if the provider has chosen others than planned.
 	Request
 	// Launched is false while the machine is being launched.
 	Launched bool

@@ -203,10 +203,11 @@ func (c consolidation) moveWithinLimits(plan *Plan, sources model.Step) (found f
 // repackNewNodes replaces the nodes that the moves have added by cheaper ones.
 func (c consolidation) repackNewNodes() {
 	more := alternatives.MinValuesCost(c.Placement, c.AddedHosts()...)
+	keepsSaving := alternatives.KeepsSaving(c.Placement, slices.Clone(c.AddedHosts())...)
 	c.Improve(model.Revision{
 		Pack:   func() bool { return packers.Repack(c.Placement, model.SpareRoom) },
 		Better: func(model.Outcome) bool { return alternatives.MinValuesCost(c.Placement, c.AddedHosts()...) <= more },
-		Guards: []model.Guard{c.KeepsAllWidths(), c.KeepsServices, c.KeepsSpotLimits(), passesRehearsal(c.Placement, 0)},
+		Guards: []model.Guard{c.KeepsAllWidths(), c.KeepsServices, c.KeepsSpotLimits(), keepsSaving, passesRehearsal(c.Placement, 0)},
 	})
 }
 

@@ -64,19 +64,28 @@ func checkPlan(in input, p decision) error {
 			if l.Cluster != c.ID {
 				continue
 			}
-			as := func(name string) carrier {
+			as := func(name, domain string) carrier {
 				o := offerings[name]
-				all := maps.Clone(labels[name+"/"+l.Domain])
+				all := maps.Clone(labels[name+"/"+domain])
 				maps.Copy(all, l.Labels)
 				return carrier{fmt.Sprintf("launch %d", i), name, plan.MachineInFlight, all, o.Taints, o.Allocatable, l.Allotment.Pods, nil}
 			}
-			carriers = append(carriers, as(l.Offering))
-			for _, name := range l.Alternatives {
-				if name == l.Offering || offerings[name].Interchangeable != offerings[l.Offering].Interchangeable || slices.Contains(c.Avoided[name], l.Domain) {
-					return fmt.Errorf("%s is no alternative to %s in %s", name, l.Offering, l.Domain)
-				}
-				if err := checkRoom(c, p, []carrier{as(name)}); err != nil {
-					return fmt.Errorf("alternative %s: %w", name, err)
+			carriers = append(carriers, as(l.Offering, l.Domain))
+			if slices.Contains(l.Alternatives, l.Offering) || slices.Contains(l.OtherDomains, l.Domain) {
+				return fmt.Errorf("%s in %s is its own alternative", l.Offering, l.Domain)
+			}
+			for _, name := range append([]string{l.Offering}, l.Alternatives...) {
+				for _, domain := range append([]string{l.Domain}, l.OtherDomains...) {
+					if name == l.Offering && domain == l.Domain {
+						continue
+					}
+					avoided := slices.Contains(c.Avoided[name], domain) && !slices.Contains(c.Avoided[l.Offering], l.Domain)
+					if offerings[name].Interchangeable != offerings[l.Offering].Interchangeable || labels[name+"/"+domain] == nil || avoided {
+						return fmt.Errorf("%s in %s is no alternative to %s in %s", name, domain, l.Offering, l.Domain)
+					}
+					if err := checkRoom(c, p, []carrier{as(name, domain)}); err != nil {
+						return fmt.Errorf("alternative %s in %s: %w", name, domain, err)
+					}
 				}
 			}
 		}

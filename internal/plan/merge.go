@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/drover-sh/drover/internal/plan/alternatives"
 	"github.com/drover-sh/drover/internal/plan/model"
 	"github.com/drover-sh/drover/internal/plan/packers"
 )
@@ -49,7 +50,8 @@ func (c consolidation) mergers(most int32) (found []merger) {
 func merge(found []merger, rehearse bool) bool {
 	return slices.ContainsFunc(found, func(m merger) bool {
 		r := m.revision()
-		r.Guards = []model.Guard{leavesHalfOfLimits(m.p), m.p.KeepsAllWidths(), m.p.KeepsServices, m.p.KeepsAllowedPlaces()}
+		r.Guards = []model.Guard{leavesHalfOfLimits(m.p), m.p.KeepsAllWidths(), m.p.KeepsServices, m.p.KeepsAllowedPlaces(),
+			alternatives.KeepsSaving(m.p, m.replaced...)}
 		if rehearse {
 			r.Guards = append(r.Guards, passesRehearsal(m.p, m.saving/2))
 		}

@@ -56,11 +56,12 @@ func (m *mover) vacate(from *model.Host, launch bool, guards ...model.Guard) boo
 		return false
 	}
 	loads := slices.SortedFunc(slices.Values(from.Loads), model.ByDemand)
+	always := []model.Guard{alternatives.KeepsSpotApart(m.Placement, from, loads), m.KeepsWidths(loads), m.KeepsServices, alternatives.KeepsSaving(m.Placement, from)}
 	return m.Improve(model.Revision{
 		Removes: []*model.Host{from},
 		Pack:    func() bool { return m.moveAll(from, loads, launch) },
 		Better:  m.pays(from, m.PriceFor(from.Cost, from.Shape, loads...)),
-		Guards:  append([]model.Guard{alternatives.KeepsSpotApart(m.Placement, from, loads), m.KeepsWidths(loads), m.KeepsServices}, guards...),
+		Guards:  append(always, guards...),
 	})
 }
 
@@ -151,6 +152,7 @@ func (m *mover) vacateWithSpareNodes(from *model.Host, n int, guards ...model.Gu
 		}
 		return true
 	}
+	guards = append([]model.Guard{alternatives.KeepsSaving(m.Placement, from)}, guards...)
 	return m.Improve(model.Revision{Pack: pack, Better: m.pays(from, from.Cost), Guards: guards})
 }
 
@@ -257,7 +259,7 @@ func (m *mover) exchange(from *model.Host, guards ...model.Guard) bool {
 	if from.Has((*model.Demand).JoinsByHost) { // the pods that they need may have left
 		guards = append([]model.Guard{m.KeepsRulesBetweenPods()}, guards...)
 	}
-	guards = append([]model.Guard{m.KeepsServices}, guards...)
+	guards = append([]model.Guard{m.KeepsServices, alternatives.KeepsSaving(m.Placement, from)}, guards...)
 	limit := from.Cost - leastSavingOf(from)
 	pack := func() bool {
 		pl := cheaperPool(m.Placement, from, limit)

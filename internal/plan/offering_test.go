@@ -108,7 +108,7 @@ func (f *fleet) reviewed() *fleet {
 func actions(f *fleet, p decision) string {
 	counts := map[string]int{}
 	for _, l := range p.Launches {
-		text := strings.Join(append([]string{l.Offering}, l.Alternatives...), "|") + "/" + l.Domain
+		text := strings.Join(append([]string{l.Offering}, l.Alternatives...), "|") + "/" + strings.Join(append([]string{l.Domain}, l.OtherDomains...), "|")
 		for _, key := range sorted(l.Labels) {
 			text += " " + key + "=" + l.Labels[key]
 		}

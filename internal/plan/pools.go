@@ -75,6 +75,7 @@ func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vect
 		pl.MachineTier = pl.Tier
 		if failures := p.in.failures(pl); failures > 0 {
 			pl.Cost *= failingFactor * float64(failures)
+			pl.Failing = true
 			pl.Tier = 0
 		}
 	}

@@ -54,6 +54,7 @@ func (p *planner) launchOf(h *model.Host, o *alternatives.Offer) Launch {
 		}
 	}
 	launch.Alternatives = o.Names()
+	launch.OtherDomains = o.OtherDomains()
 	return launch
 }
 

@@ -29,13 +29,14 @@ func (f *fleet) minValues(n int32) *fleet {
 	return f
 }
 
-func TestAlternativesHoldThePodsAtAboutThePrice(t *testing.T) {
+func TestAlternativesHoldThePods(t *testing.T) {
 	web := podsOf("web", 1, 4)
 	market := func(n podneeds.Need) *fleet {
-		return fleetOf(n, spot("x", 4, 1), spot("y", 8, 1.15), spot("z", 4, 1.1), spot("small", 2, 1), spot("dear", 4, 1.3), zonal("on-demand", 4, 1.1))
+		return fleetOf(n, spot("x", 4, 1), spot("y", 8, 1.15), spot("z", 4, 1.1), spot("small", 2, 1), spot("dear", 4, 1.3), zonal("on-demand", 4, 1.25))
 	}
 	actionCases{
 		"the cheapest first": {market(web), "1 x|z|y/a"},
+		"only spot":          {market(selecting(web, "type", "x", "dear")), "1 x|dear/a"},
 		"selector":           {market(selecting(web, "type", "x", "y")), "1 x|y/a"},
 		"spread by type":     {market(spreadBy("type", web)), "1 x/a"},
 		"avoided":            {market(web).avoiding("z"), "1 x|y/a"},
@@ -54,9 +55,14 @@ func TestAlternativesHoldThePodsAtAboutThePrice(t *testing.T) {
 }
 
 func TestLaunchesMeetMinValuesIfTheyCan(t *testing.T) {
+	onDemand := func(name string, cost float64) capacity.Offering {
+		o := spot(name, 4, cost)
+		o.Spot = false
+		return o
+	}
 	web := podsOf("web", 1, 4)
 	actionCases{
-		"dearer types":             {fleetOf(web, spot("x", 4, 1), spot("y", 4, 2), spot("z", 4, 3)).minValues(2), "1 x|y/a"},
+		"dearer types":             {fleetOf(web, onDemand("x", 1), onDemand("y", 2), onDemand("z", 3)).minValues(2), "1 x|y/a"},
 		"another zone":             {fleetOf(web, spot("x", 4, 1, 1.1), spot("y", 4, 2, 2)).minValues(2).avoiding("y"), "1 x|y/b"},
 		"smaller nodes":            {fleetOf(podsOf("web", 2, 4), spot("x", 4, 1), spot("y", 8, 1.5)).minValues(2), "2 x|y/a"},
 		"smaller nodes stay":       {fleetOf(podsOf("web", 2, 4), spot("x", 4, 1), spot("y", 8, 1.1)).minValues(2).running("x", 1, 1), ""},
@@ -71,25 +77,45 @@ func TestLaunchesMeetMinValuesIfTheyCan(t *testing.T) {
 }
 
 func TestAWorkloadIsNotInOneSpotPool(t *testing.T) {
+	fixed := func(name string, cpu int64, costs ...float64) capacity.Offering {
+		o := spot(name, cpu, costs...)
+		o.Interchangeable = "" // the provider has no choice
+		return o
+	}
 	web := podsOf("web", 4, 4)
 	actionCases{
-		"another zone":            {fleetOf(web, spot("x", 4, 1, 1.1), spot("y", 4, 1.05, 1.2)), "2 x|y/a, 2 x|y/b"},
-		"other types in one zone": {fleetOf(podsOf("web", 2, 4), spot("w", 4, 1), spot("x", 4, 1.05), spot("y", 4, 1.1), spot("z", 4, 1.15)), "1 w|z/a, 1 x|y/a"},
-		"too dear":                {fleetOf(web, spot("x", 4, 1, 1.3)), "4 x/a"},
-		"machines count":          {fleetOf(podsOf("web", 2, 4), spot("x", 4, 1, 1.1)).running("x", 1), "1 x/b"},
-		"gang":                    {fleetOf(gangIn("", web), spot("x", 4, 1, 1.1)), "4 x/a"},
-		"small change of prices":  {fleetOf(web, spot("x", 4, 1), spot("y", 4, 1.4)).running("x", 1, 1).running("y", 1, 1), ""},
-		"large change of prices":  {fleetOf(web, spot("x", 4, 1, 1.1), spot("y", 4, 3)).running("y", 1, 1, 1, 1), "2 x/a, 2 x/b, 4 y leaves"},
-		"free room":               {fleetOf(podsOf("web", 7, 1), spot("x", 4, 1), spot("y", 4, 1.1)).running("x", 3, 3).running("y", 1), "1 x leaves"},
+		"another zone":           {fleetOf(web, fixed("x", 4, 1, 1.1), fixed("y", 4, 1.05, 1.2)), "2 x/a, 2 x/b"},
+		"too dear":               {fleetOf(web, fixed("x", 4, 1, 1.3)), "4 x/a"},
+		"machines count":         {fleetOf(podsOf("web", 2, 4), fixed("x", 4, 1, 1.1)).running("x", 1), "1 x/b"},
+		"gang":                   {fleetOf(gangIn("", web), fixed("x", 4, 1, 1.1)), "4 x/a"},
+		"small change of prices": {fleetOf(web, fixed("x", 4, 1), fixed("y", 4, 1.4)).running("x", 1, 1).running("y", 1, 1), ""},
+		"large change of prices": {fleetOf(web, fixed("x", 4, 1, 1.1), fixed("y", 4, 3)).running("y", 1, 1, 1, 1), "2 x/a, 2 x/b, 4 y leaves"},
+		"free room":              {fleetOf(podsOf("web", 7, 1), fixed("x", 4, 1), fixed("y", 4, 1.1)).running("x", 3, 3).running("y", 1), "1 x leaves"},
 	}.run(t)
 }
 
-// inARegion returns a cluster whose pods run on the nodes of their first plan. pick chooses among the offerings of a launch.
+func TestTheLaunchesOfAWorkloadShareNoTypeIfThereAreEnough(t *testing.T) {
+	f := fleetOf(podsOf("web", 2, 4))
+	for i := range 40 {
+		f.offerings = append(f.offerings, spot(fmt.Sprint("t", i), 4, 1+float64(i)/1000, 1.05))
+	}
+	offered := map[string]int{}
+	for _, l := range makePlan(f.input()).Launches {
+		for _, name := range append([]string{l.Offering}, l.Alternatives...) {
+			offered[name]++
+		}
+	}
+	want(t, "offered types", len(offered), 40)
+	want(t, "most launches with one type", slices.Max(slices.Collect(maps.Values(offered))), 1)
+}
+
+// inARegion returns a cluster whose pods run on the nodes of their first plan. pick chooses among the offerings and domains of a launch.
 func inARegion(mix comparison.Mix, pick func([]string) string) *fleet {
 	f := &fleet{offerings: comparison.Region().Offerings(), clusters: []plan.Cluster{*mix.Cluster()}}
 	p := makePlan(f.input())
 	for i, l := range p.Launches {
 		p.Launches[i].Offering = pick(append([]string{l.Offering}, l.Alternatives...))
+		p.Launches[i].Domain = pick(append([]string{l.Domain}, l.OtherDomains...))
 	}
 	f.apply(p)
 	for i := range f.clusters[0].Needs {
@@ -101,9 +127,16 @@ func inARegion(mix comparison.Mix, pick func([]string) string) *fleet {
 func TestNoMachineIsReplacedBecauseItIsTheDearestAlternative(t *testing.T) {
 	for _, mix := range comparison.RegionMixes() {
 		f := inARegion(mix, func(names []string) string { return names[len(names)-1] })
-		launches := makePlan(f.input()).Launches
-		if len(launches) > 1 { // one may get the pods that do not fit in free room
-			t.Errorf("%s: %d launches", mix.Name, len(launches))
+		p := makePlan(f.input())
+		launches := p.Launches
+		leaving := 0
+		for _, a := range p.Allotments {
+			if a.Leaving {
+				leaving++
+			}
+		}
+		if len(launches) > 1 && len(launches) >= leaving { // one may get the pods that do not fit in free room, and several are a merge
+			t.Errorf("%s: %d launches for %d machines", mix.Name, len(launches), leaving)
 		}
 		for _, l := range launches {
 			for _, m := range f.clusters[0].Machines {
@@ -133,6 +166,9 @@ func TestConsolidationEndsWhicheverAlternativeIsLaunched(t *testing.T) {
 			for i, l := range p.Launches {
 				if n := len(l.Alternatives); n > 0 {
 					p.Launches[i].Offering = l.Alternatives[n-1]
+				}
+				if len(l.OtherDomains) > 0 {
+					p.Launches[i].Domain = l.OtherDomains[0]
 				}
 			}
 			f.apply(p)

@@ -241,9 +241,12 @@ type Launch struct {
 	Trial []string
 	// Labels are the values of the offering's Choices, where they differ from its labels.
 	Labels map[string]string
-	// Alternatives are Interchangeable offerings whose nodes in the same domain also hold the pods, at about the same price. The cheapest is first.
-	// Dearer ones are included as far as MinValues needs them. If there are too few, the machine is launched anyway.
+	// Alternatives are Interchangeable offerings whose nodes also hold the pods, at about the same price. The cheapest is first.
+	// Dearer ones are included as far as MinValues needs them, and for spot until there are 15 offerings. If there are too few, the machine is
+	// launched anyway.
 	Alternatives []string
+	// OtherDomains are further domains in which the provider may launch Offering or any of the Alternatives.
+	OtherDomains []string
 }
 
 // ReclaimSet asks the cluster to reclaim Count of the Candidates, which are machines of one offering in one domain.

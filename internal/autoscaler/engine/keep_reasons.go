@@ -155,8 +155,8 @@ func (k *keepReasons) firstBrake(now time.Time, m *machine.Machine, facts brakeF
 	switch {
 	case k.brakes.disabledReason() != "":
 		return keepreason.Stay{Reason: keepreason.Disabled, Message: k.brakes.disabledReason()}, true
-	case m.Unready(now) && m.NoRepair != "":
-		return groupReason("it is not repaired: " + m.NoRepair), true
+	case m.Unready(now) && m.Downtime.Get().NoRepair != "":
+		return groupReason("it is not repaired: " + m.Downtime.Get().NoRepair), true
 	case m.Unready(now) && !k.brakes.groups.allowsRepair(now, m.NodeGroup):
 		return groupReason("the budgets of " + m.GroupName() + " allow no repair now"), true
 	case facts.retiring && k.brakes.holdReason != "":

@@ -60,6 +60,7 @@ func (l launcher) applyAllotments(now time.Time, p *plan.Plan) {
 		l.ScheduleSave()
 		if m.InFlight() { // the feed shows the planned pods of machines that are not Ready yet
 			l.expectRequestedResources(m)
+			l.recordWantedDevices(m)
 			l.SchedulePublish()
 		}
 	}
@@ -85,6 +86,16 @@ func (l launcher) expectRequestedResources(m *machine.Machine) {
 		requestsIt := func(n *podneeds.Need) bool { return n.Profile.Resources[name] > 0 }
 		if awaited[name] != amount && l.demand.NeedOf(m.Allotment.Pods, requestsIt) != nil {
 			m.Learned = m.Learned.Add(capacity.Resources{name: amount})
+		}
+	}
+}
+
+// recordWantedDevices adds the devices that the pods of a starting machine request to Machine.Wanted.
+func (l launcher) recordWantedDevices(m *machine.Machine) {
+	for name := range m.KnownAllocatable() {
+		isNew := inventory.IsDevice(name) && !slices.Contains(m.Wanted.Get().Devices, name)
+		if isNew && l.requestsResource(m, name) {
+			m.Wanted.Edit().Devices = append(m.Wanted.Get().Devices, name)
 		}
 	}
 }
@@ -217,6 +228,7 @@ func (l launcher) newMachine(now time.Time, o *capacity.Offering, launch plan.La
 			Offering:     o.Name,
 			Domain:       launch.Domain,
 			Alternatives: launch.Alternatives,
+			OtherDomains: launch.OtherDomains,
 			Labels:       inventory.LabelsIn(o, launch.Domain),
 			Allocatable:  o.Allocatable,
 			Taints:       slices.Clone(o.Taints),
@@ -228,19 +240,19 @@ func (l launcher) newMachine(now time.Time, o *capacity.Offering, launch plan.La
 		m.Trace = &span
 	}
 	if currentOffering := l.Offering(o.Name); currentOffering != nil {
-		isRequested := func(name corev1.ResourceName) bool { return l.requestsResource(launch, name) }
+		isRequested := func(name corev1.ResourceName) bool { return l.requestsResource(m, name) }
 		m.Template = currentOffering.TemplateFor(l.ID)
 		m.Allocatable = inventory.WithoutUnrequested(m.Allocatable, currentOffering, isRequested)
 		m.Learned = inventory.WithoutUnrequested(m.Learned, currentOffering, isRequested)
 	}
+	l.recordWantedDevices(m)
 	return m
 }
 
-// requestsResource reports whether any pod that is planned on the new machine requests a resource. If the machine is a trial, the needs that
+// requestsResource reports whether any pod that is planned on a machine requests a resource. If the machine is a trial, the needs that
 // it is a trial for count too.
-func (l launcher) requestsResource(launch plan.Launch, name corev1.ResourceName) bool {
-	needIDs := slices.AppendSeq(slices.Clone(launch.Trial), maps.Keys(launch.Allotment.Pods))
-	return slices.ContainsFunc(needIDs, func(id string) bool {
+func (l launcher) requestsResource(m *machine.Machine, name corev1.ResourceName) bool {
+	return slices.ContainsFunc(m.NeedIDs(), func(id string) bool {
 		need := l.demand.Needs[id]
 		return need != nil && need.Profile.Resources[name] > 0
 	})

@@ -133,15 +133,21 @@ func ofEntry(entry configv1alpha1.Limit, field string, value float64, limit plan
 	return limit
 }
 
-// alternativesOf returns the offerings that the provider may launch instead of a machine's planned offering. It returns nil once the machine
-// is launched. Until then, limits assume the worst case among these offerings.
-func alternativesOf(machines *lifecycle.Machines, m *machine.Machine) (alternatives []*provider.Offering) {
-	if m.State != machine.Requested {
+// alternative is an offering in a domain.
+type alternative struct {
+	*provider.Offering
+	domain string
+}
+
+// alternativesOf returns the pools that the provider may launch instead of a machine's planned pool. It returns nil once the machine
+// is launched. Until then, limits assume the worst case among these pools.
+func alternativesOf(machines *lifecycle.Machines, m *machine.Machine) (alternatives []alternative) {
+	if m.State != machine.Requested || len(m.Alternatives)+len(m.OtherDomains) == 0 {
 		return nil
 	}
-	for _, name := range m.Alternatives {
-		if o := machines.Offering(name); o != nil {
-			alternatives = append(alternatives, o)
+	for _, at := range m.OfferedPools()[1:] {
+		if o := machines.Offering(at.Offering); o != nil {
+			alternatives = append(alternatives, alternative{Offering: o, domain: at.Domain})
 		}
 	}
 	return alternatives
@@ -159,17 +165,21 @@ func policyUsageOf(machines *lifecycle.Machines, m *machine.Machine, limitedOffe
 		if limitedOffering == "" || limitedOffering == o.Name {
 			count = 1
 			millicores = max(millicores, float64(o.Allocatable[corev1.ResourceCPU]))
-			cost = max(cost, inventory.CostIn(&o.Offering, m.Domain))
+			cost = max(cost, inventory.CostIn(&o.Offering.Offering, o.domain))
 		}
 	}
 	return count, millicores, cost
 }
 
-// wouldMatchAs reports whether a machine would meet the requirements if the provider launched it from the alternative offering o. It uses the
-// offering's value of a label if that value is fixed, and the machine's value otherwise.
-func wouldMatchAs(m *machine.Machine, o *provider.Offering, requirements []capacity.Requirement) bool {
+// wouldMatchAs reports whether a machine would meet the requirements if the provider launched it from the alternative a. It uses the
+// domain's or the offering's value of a label if that value is fixed, and the machine's value otherwise.
+func wouldMatchAs(m *machine.Machine, a alternative, requirements []capacity.Requirement) bool {
+	o := &a.Offering.Offering
 	for _, r := range requirements {
-		nodeLabels := nodelabels.Source(&o.Offering, r.Key)
+		nodeLabels := inventory.DomainOf(o, a.domain).Labels
+		if _, domainHasLabel := nodeLabels[r.Key]; !domainHasLabel {
+			nodeLabels = nodelabels.Source(o, r.Key)
+		}
 		_, offeringHasLabel := nodeLabels[r.Key]
 		isChosenAtLaunch := slices.ContainsFunc(o.Choices, func(choice capacity.Requirement) bool { return choice.Key == r.Key })
 		if !offeringHasLabel || isChosenAtLaunch {
@@ -191,7 +201,7 @@ func quotaUsed(machines *lifecycle.Machines, quota podneeds.Quota, name corev1.R
 			largest = quotaUsageOf(m.Allocatable, m.Learned, machines.Offering(m.Offering), name, unit)
 		}
 		for _, o := range alternativesOf(machines, m) {
-			amount := quotaUsageOf(o.Allocatable, nil, o, name, unit)
+			amount := quotaUsageOf(o.Allocatable, nil, o.Offering, name, unit)
 			if amount > largest && wouldMatchAs(m, o, quota.Requirements) {
 				largest = amount
 			}

@@ -39,7 +39,7 @@ func (r *repairs) run(now time.Time) {
 	unready := slices.DeleteFunc(slices.Clone(r.machines.Sorted()), func(m *machine.Machine) bool { return !m.Unready(now) })
 	anyNodeIsReady := r.machines.Count((*machine.Machine).Up) > len(unready)
 	// Ignore the Nodes that the provider excludes from repairs. They stay not Ready, and would make each later failure look like an outage.
-	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.NoRepair != "" })
+	unready = slices.DeleteFunc(unready, func(m *machine.Machine) bool { return m.Downtime.Get().NoRepair != "" })
 	repairable := slices.DeleteFunc(slices.Clone(unready), r.brakes.demand.ForbidsRepair)
 	maxRepairs, _ := r.brakes.maxReplacements()
 	r.updateOutage(r.countFailed(unready, repairable), maxRepairs)

@@ -41,7 +41,7 @@ func (r *retiring) set(now time.Time, planned []plan.Retiring) {
 		if m != nil {
 			m.Retiring = &r.all[len(r.all)-1]
 			// Also delay the taint if a workload with a topology spread has just disappeared and may come back. See rememberSpreads.
-			m.Retiring.Untainted = entry.Untainted || r.RequeueIfBefore(now, m.SpreadsUntil)
+			m.Retiring.Untainted = entry.Untainted || r.RequeueIfBefore(now, m.Pauses.Get().SpreadsUntil)
 		}
 	}
 	if !slices.Equal(previous, r.all) {
@@ -104,7 +104,7 @@ func (r *retiring) rememberSpreads(now time.Time, previousNeeds []podneeds.Need,
 		for _, m := range r.machines.Sorted() {
 			isTainted := m.Retiring != nil && !m.Retiring.Untainted
 			if !isTainted || m.Allotment.Pods[need.ID] > 0 {
-				m.SpreadsUntil = now.Add(spreadTaintDelay)
+				m.Pauses.Edit().SpreadsUntil = now.Add(spreadTaintDelay)
 			}
 		}
 	}

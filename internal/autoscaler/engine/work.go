@@ -177,6 +177,7 @@ func (o outbox) Launch(cluster, offering, domain string) Call {
 		if m.InFlight() && groupIsReady {
 			request := m.Request
 			request.FromDrivers = c.devices.FromDrivers(m)
+			request.Unrequested = c.devices.Unrequested(m)
 			request.Taints = taintsToLaunch(m, c.Offering(m.Offering))
 			call.Requests = append(call.Requests, request)
 		}

@@ -7,17 +7,23 @@ import (
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
-// addMinValues adds the cheapest alternatives with further values of the labels in MinValues. Dear and crowded pools come last.
+// addMinValues adds the cheapest alternatives with further values of the labels in MinValues. Dear and crowded pools come later, and
+// more specialized ones last.
 func (o *Offer) addMinValues() {
 	least := o.pools[0].Offering.MinValues
+	passes := []func(*model.Pool) bool{
+		func(pl *model.Pool) bool { return !o.moreSpecialized(pl) && !o.dear(pl) && !o.crowded(pl) },
+		func(pl *model.Pool) bool { return !o.moreSpecialized(pl) },
+		o.moreSpecialized,
+	}
 	for _, key := range mathutil.SortedKeys(least) {
 		values := o.values(key)
-		for _, anyPool := range []bool{false, true} {
+		for _, takes := range passes {
 			for _, pl := range o.rest {
 				if len(values) >= int(least[key]) || len(o.pools) == maxOffered {
 					break
 				}
-				if !o.needed.Within(pl.Shape.Capacity) || (!anyPool && (o.dear(pl) || o.crowded(pl))) {
+				if !o.needed.Within(pl.Shape.Capacity) || !takes(pl) {
 					continue
 				}
 				if v, has := pl.Label(key); has && !values[v] && o.add(pl) {
@@ -59,8 +65,7 @@ func priceWithMinValues(p *model.Placement, pl *model.Pool, h *model.Host) float
 	if len(pl.Offering.MinValues) == 0 {
 		return pl.Price
 	}
-	o := newOffer(p, pl, h, slices.Clone(p.Left))
-	o.addMinValues()
+	o := newOffer(p, pl, h, slices.Clone(p.Left), nil)
 	if o.Lacking() != "" {
 		return mathutil.MaxCost
 	}
@@ -112,6 +117,9 @@ func addWithMinValues(p *model.Placement, old *model.Host, loads []model.Load) b
 	needed := draft.Needed()
 	for _, d := range old.Pool.Offering.Domains {
 		for _, pl := range p.Relatives(p.Offered(model.PoolName{OfferingName: old.Pool.OfferingName, Domain: d.Name})) {
+			if pl.Avoided || pl.Tier != old.Tier {
+				continue
+			}
 			if pl.Price > (1+alternativePremium)*old.Pool.Price || (best != nil && model.CheapestFirst(pl, best) > 0) {
 				break
 			}

@@ -19,7 +19,8 @@ const (
 // pools would only add to their risk.
 type exposure []exposed
 
-// exposed has the number of a demand's nodes, and that of its spot nodes by Pool.Index and by zone.
+// exposed has the number of a demand's nodes, and that of its spot nodes by Pool.Index and by zone. A launch counts in each pool that
+// it may get.
 type exposed struct {
 	nodes          int32
 	inPool, inZone map[int]int32
@@ -27,6 +28,21 @@ type exposed struct {
 
 // half is how many of the nodes may be in one pool.
 func (e *exposed) half() int32 { return (e.nodes + 1) / 2 }
+
+// most returns the highest number of nodes in one of the pools.
+func (e *exposed) most(pools []*model.Pool) (nodes int32) {
+	for _, pl := range pools {
+		nodes = max(nodes, e.inPool[pl.Index])
+	}
+	return nodes
+}
+
+// add counts n nodes that may be in any of the pools.
+func (e *exposed) add(pools []*model.Pool, n int32) {
+	for _, pl := range pools {
+		e.inPool[pl.Index] += n
+	}
+}
 
 func newExposure(p *model.Placement) exposure {
 	all := make(exposure, len(p.Demands))
@@ -39,7 +55,7 @@ func newExposure(p *model.Placement) exposure {
 		}
 	}
 	for _, h := range p.Hosts {
-		all.count(h, 1)
+		all.count(p, h, 1)
 	}
 	return all
 }
@@ -54,21 +70,22 @@ func (all exposure) of(h *model.Host) (list []*exposed) {
 	return list
 }
 
-func (all exposure) count(h *model.Host, n int32) {
+func (all exposure) count(p *model.Placement, h *model.Host, n int32) {
 	for _, e := range all.of(h) {
 		e.nodes += n
 		if h.Spot() {
-			e.inPool[h.Pool.Index] += n
+			e.add(possiblePools(p, h, h.Pool), n)
 			e.inZone[h.Pool.Zone] += n
 		}
 	}
 }
 
-// crowding is higher the more of the demands would have over half of their nodes in the pool with one more node there. The zone counts, too,
+// crowding is higher the more of the demands would have over half of their nodes in one pool if h were planned in pl. The zone counts, too,
 // as the provider may choose the same alternative for all launches in a zone.
-func crowding(demands []*exposed, pl *model.Pool) (n int) {
+func crowding(p *model.Placement, demands []*exposed, h *model.Host, pl *model.Pool) (n int) {
+	pools := possiblePools(p, h, pl)
 	for _, e := range demands {
-		if e.inPool[pl.Index] > e.nodes/2 {
+		if e.most(pools) > e.nodes/2 {
 			n += 2
 		}
 		if e.inZone[pl.Zone] > e.nodes/2 {
@@ -107,14 +124,14 @@ func leaveCrowdedPools(p *model.Placement, anyZone bool) (changed bool) {
 		if !mayChangePool(h) {
 			continue
 		}
-		exposure.count(h, -1)
-		if demands := exposure.of(h); crowding(demands, h.Pool) > 0 {
+		exposure.count(p, h, -1)
+		if demands := exposure.of(h); crowding(p, demands, h, h.Pool) > 0 {
 			worst := (1 + spreadPremium + mathutil.Tiny) * priceWithMinValues(p, h.Pool, h)
 			choose := func() *model.Pool { return leastCrowded(p, h, demands, pools, anyZone, worst) }
 			changed = p.Improve(p.ChangingPool(i, choose)) || changed
 		}
 		model.Assign(p, &p.Hosts[i].Spread, true)
-		exposure.count(p.Hosts[i], 1)
+		exposure.count(p, p.Hosts[i], 1)
 	}
 	return changed
 }
@@ -122,14 +139,17 @@ func leaveCrowdedPools(p *model.Placement, anyZone bool) (changed bool) {
 // leastCrowded returns the least crowded pool for h within the premium, and of these the cheapest; nil if none is less crowded than its own.
 // demands do not count h. worst is the most that the node may cost because of MinValues.
 func leastCrowded(p *model.Placement, h *model.Host, demands []*exposed, pools []*model.Pool, anyZone bool, worst float64) (best *model.Pool) {
-	least := crowding(demands, h.Pool)
+	least := crowding(p, demands, h, h.Pool)
 	needed := h.Needed()
 	limit := (1 + spreadPremium + mathutil.Tiny) * h.Pool.Price
+	if h.MaxPrice > 0 {
+		limit = min(limit, h.MaxPrice)
+	}
 	for _, pl := range pools {
 		if pl.Price > limit || pl.Tier != h.Tier || (!anyZone && pl.Zone != h.Zone) || !needed.Within(pl.Shape.Capacity) {
 			continue
 		}
-		n := crowding(demands, pl)
+		n := crowding(p, demands, h, pl)
 		if n > least || (n == least && (best == nil || pl.Price >= best.Price)) {
 			continue
 		}

@@ -76,6 +76,8 @@ type Marks struct {
 	Chosen bool
 	// ForLater is the free room for which the offering was selected.
 	ForLater Vector
+	// MaxPrice is the most that the provider's choice for an added node may cost, so that the saving that launches it remains; 0 for other nodes.
+	MaxPrice float64
 	// Spread: the pass that spreads spot nodes has decided about its pool.
 	Spread bool
 	// Shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.

@@ -235,6 +235,7 @@ func (p *Placement) Substitute(i int, pl *Pool) bool {
 	p.setListed(old, false)
 	h.Keeps = old.Keeps
 	h.ForLater = old.ForLater
+	h.MaxPrice = old.MaxPrice
 	h.entry.serial = old.entry.serial
 	Assign(p, &p.Hosts[i], h)
 	p.PlaceLoads(h, p.Empty(old))

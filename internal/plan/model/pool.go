@@ -20,6 +20,8 @@ type Pool struct {
 	// Price is what a node is billed. Cost compares new nodes: it includes Problem.NodePrice, and is higher if the pool is avoided or occupied.
 	Price, Cost      float64
 	Avoided, Prepaid bool
+	// Failing: its machines have not become Ready lately.
+	Failing bool
 	// Closed: the cluster may launch no nodes there now.
 	Closed bool
 	// Named: its nodes have the label offeringKey.
@@ -99,6 +101,19 @@ func (p *Problem) Offered(name PoolName) (found *Pool) {
 		found = p.AllPools[i]
 	}
 	return found
+}
+
+// Siblings returns the pools of a pool's offering in all its domains. The caller must not modify the result.
+func (p *Problem) Siblings(of *Pool) []*Pool {
+	first := of.Index
+	for first > 0 && p.AllPools[first-1].Offering == of.Offering {
+		first--
+	}
+	end := of.Index + 1
+	for end < len(p.AllPools) && p.AllPools[end].Offering == of.Offering {
+		end++
+	}
+	return p.AllPools[first:end]
 }
 
 // setShapes sets the shapes of all pools.

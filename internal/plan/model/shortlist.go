@@ -120,21 +120,22 @@ func (p *Problem) AcceptingPools(demands ...*Demand) iter.Seq[*Pool] {
 // family identifies the pools that the provider can launch in place of each other.
 type family struct {
 	interchangeable, domain string
-	tier                    int
+	weight                  int32
+	prepaid                 bool
 	menu                    *Menu
 }
 
 func familyOf(pl *Pool) family {
-	return family{interchangeable: pl.Offering.Interchangeable, domain: pl.Domain, tier: pl.Tier, menu: pl.Menu}
+	return family{interchangeable: pl.Offering.Interchangeable, domain: pl.Domain, weight: pl.Offering.Weight, prepaid: pl.Prepaid, menu: pl.Menu}
 }
 
-// Relatives returns the pools of a pool's family that are not avoided, the cheapest first.
+// Relatives returns the pools of a pool's family, the cheapest first.
 func (p *Problem) Relatives(of *Pool) []*Pool {
 	f := familyOf(of)
 	list, known := p.families[f]
 	if !known && f.interchangeable != "" {
 		for _, pl := range p.AllPools {
-			if !pl.Avoided && pl.Occupied == nil && familyOf(pl) == f {
+			if pl.Occupied == nil && familyOf(pl) == f {
 				list = append(list, pl)
 			}
 		}

@@ -1,35 +1,51 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
 
 // CoresOf returns the CPU of the resources, in cores.
 func CoresOf(r capacity.Resources) float64 { return float64(r[corev1.ResourceCPU]) / 1000 }
 
-// SetTiers numbers the pools from 0 by their weight. Of the same weight, prepaid pools have a higher tier than others. A node is launched
-// in the highest tier that has one for the pods, and prices decide only within a tier. It returns the number of tiers, which is at least 1.
+// standing has what decides the tier of a pool.
+type standing struct {
+	weight         int32
+	prepaid        bool
+	specialization int32
+}
+
+func standingOf(pl *Pool) standing {
+	if pl.Prepaid {
+		return standing{weight: pl.Offering.Weight, prepaid: true}
+	}
+	return standing{weight: pl.Offering.Weight, specialization: pl.Offering.Specialization}
+}
+
+// compare sorts the lowest tier first.
+func (a standing) compare(b standing) int {
+	return cmp.Or(cmp.Compare(a.weight, b.weight), mathutil.TrueFirst(b.prepaid, a.prepaid), cmp.Compare(b.specialization, a.specialization))
+}
+
+// SetTiers numbers the pools from 0 by their weight. Of the same weight, prepaid pools have the highest tier, and the others follow, the
+// least specialized first. A node is launched in the highest tier that has one for the pods, and prices decide only within a tier. It returns the number of
+// tiers, which is at least 1.
 func SetTiers(pools []*Pool) int {
-	order := func(pl *Pool) int64 {
-		if pl.Prepaid {
-			return 2*int64(pl.Offering.Weight) + 1
-		}
-		return 2 * int64(pl.Offering.Weight)
-	}
-	var orders []int64
+	var tiers []standing
 	for _, pl := range pools {
-		if i, known := slices.BinarySearch(orders, order(pl)); !known {
-			orders = slices.Insert(orders, i, order(pl))
+		if i, known := slices.BinarySearchFunc(tiers, standingOf(pl), standing.compare); !known {
+			tiers = slices.Insert(tiers, i, standingOf(pl))
 		}
 	}
 	for _, pl := range pools {
-		pl.Tier, _ = slices.BinarySearch(orders, order(pl))
+		pl.Tier, _ = slices.BinarySearchFunc(tiers, standingOf(pl), standing.compare)
 	}
-	return max(1, len(orders))
+	return max(1, len(tiers))
 }
 
 // TierFor returns the tier of a new node that takes over a load of h: the highest one with a node for such pods, and at least that of h.

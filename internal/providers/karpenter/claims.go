@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +23,8 @@ import (
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/providers/karpenter/ec2"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 	"github.com/drover-sh/drover/internal/providers/objects"
 )
@@ -48,7 +51,7 @@ var pinned = []string{corev1.LabelTopologyZone, labelCapacityType, corev1.LabelA
 
 // devices are the resources of devices that Karpenter knows. If a NodeClaim requested others, such as those of a custom
 // device plugin, no instance type would fit. EFA interfaces are attached only on request.
-var devices = []string{"nvidia.com/gpu", "amd.com/gpu", "aws.amazon.com/neuron", "aws.amazon.com/neuroncore", "habana.ai/gaudi", resourceEFA}
+var devices = append([]corev1.ResourceName{resourceEFA}, ec2.Accelerators...)
 
 const resourceEFA = "vpc.amazonaws.com/efa"
 
@@ -63,16 +66,7 @@ func (k *claims) Offerings(context.Context) ([]provider.Offering, error) {
 // create completes a NodeClaim with what the request selects, and creates it.
 func (k *claims) create(ctx context.Context, request provider.Request, class configv1alpha1.NodeClassReference, meta metav1.ObjectMeta, spec map[string]any,
 	dryRun ...string) error {
-	options := []map[string]string{request.Labels}
-	for _, name := range request.Alternatives {
-		if o := k.current.Load().byName[name]; o != nil {
-			labels := labelsIn(o, request.Domain)
-			for _, choice := range o.Choices {
-				labels[choice.Key] = request.Labels[choice.Key]
-			}
-			options = append(options, labels)
-		}
-	}
+	options := k.options(&request, class)
 	wanted, _ := spec["requirements"].([]any)
 	for _, key := range append([]string{corev1.LabelInstanceTypeStable}, pinned...) {
 		var values []any
@@ -90,16 +84,8 @@ func (k *claims) create(ctx context.Context, request provider.Request, class con
 			wanted = append(wanted, map[string]any{"key": key, "operator": string(corev1.NodeSelectorOpIn), "values": values})
 		}
 	}
-	// Karpenter rejects instance types with less than is requested. Only the number of devices is exact; the others may be
-	// less than the offering's because of system reservations.
-	requests := map[string]any{}
-	for name, amount := range request.Allocatable.Strings() {
-		if slices.Contains(devices, name) && !withoutRequest(&request, name) {
-			requests[name] = amount
-		}
-	}
 	spec["requirements"] = wanted
-	spec["resources"] = map[string]any{"requests": requests}
+	spec["resources"] = map[string]any{"requests": k.deviceRequests(&request)}
 	spec["nodeClassRef"] = map[string]any{"group": class.Group, "kind": class.Kind, "name": class.Name}
 
 	// On AWS, labels are part of the launch template. If they included the machine's ID, there would be a launch template for each machine.
@@ -115,10 +101,78 @@ func (k *claims) create(ctx context.Context, request provider.Request, class con
 	return err
 }
 
+// alternatives returns those of a request that are still offered.
+func (k *claims) alternatives(request *provider.Request) (offerings []*provider.Offering) {
+	for _, name := range request.Alternatives {
+		if o := k.current.Load().byName[name]; o != nil {
+			offerings = append(offerings, o)
+		}
+	}
+	return offerings
+}
+
+// options returns labels of the nodes from which the cloud may choose: those of the planned node, of each alternative, and of each other domain.
+func (k *claims) options(request *provider.Request, class configv1alpha1.NodeClassReference) []map[string]string {
+	options := []map[string]string{request.Labels}
+	for _, o := range k.alternatives(request) {
+		labels := labelsIn(o, request.Domain)
+		for _, choice := range o.Choices {
+			labels[choice.Key] = request.Labels[choice.Key]
+		}
+		options = append(options, labels)
+	}
+	for _, domain := range request.OtherDomains {
+		o := k.current.Load().byName[request.Offering]
+		if o == nil || !differOnlyInZone(o, request.Domain, domain, class) {
+			continue
+		}
+		labels := maps.Clone(request.Labels)
+		labels[corev1.LabelTopologyZone] = labelsIn(o, domain)[corev1.LabelTopologyZone]
+		options = append(options, labels)
+	}
+	return options
+}
+
+// differOnlyInZone reports whether the cloud sets all labels in which two domains differ. A NodeClaim has one value for each other label.
+func differOnlyInZone(o *provider.Offering, a, b string, class configv1alpha1.NodeClassReference) bool {
+	own := func(domain string) map[string]string {
+		labels := labelsIn(o, domain)
+		maps.DeleteFunc(labels, func(key, _ string) bool { return nodepool.WellKnown(key, class) })
+		return labels
+	}
+	return maps.Equal(own(a), own(b))
+}
+
+// deviceRequests returns the resources that a NodeClaim requests. Karpenter rejects instance types with less than is requested. Only the number
+// of devices is exact; the other resources may be less than the offering's because of system reservations.
+func (k *claims) deviceRequests(request *provider.Request) map[string]any {
+	least := capacity.Resources{}
+	for _, name := range devices {
+		if request.Allocatable[name] == 0 || withoutRequest(request, name) {
+			continue
+		}
+		least[name] = request.Allocatable[name]
+		for _, o := range k.alternatives(request) {
+			if amount := o.Allocatable[name]; amount > 0 {
+				least[name] = min(least[name], amount)
+			}
+		}
+	}
+	requests := map[string]any{}
+	for name, amount := range least.Strings() {
+		requests[name] = amount
+	}
+	return requests
+}
+
 // withoutRequest reports whether a NodeClaim must not request a device. Karpenter initializes a node only after it has reported all that is
-// requested, and it does not report the devices of DRA drivers. EFA has to be requested anyway, or the machine would have none.
-func withoutRequest(request *provider.Request, device string) bool {
-	return device != resourceEFA && slices.Contains(request.FromDrivers, corev1.ResourceName(device))
+// requested. It does not report the devices of DRA drivers, and a device that no pod requests may have no plugin. EFA has to be requested also
+// with a DRA driver, or the machine would have none.
+func withoutRequest(request *provider.Request, device corev1.ResourceName) bool {
+	if device == resourceEFA && slices.Contains(request.FromDrivers, device) {
+		return false
+	}
+	return slices.Contains(request.FromDrivers, device) || slices.Contains(request.Unrequested, device)
 }
 
 // temporary matches errors of a cloud's API that say nothing about its stock. Karpenter repeats the launch.

@@ -19,20 +19,23 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
-func TestANodeClaimRequestsNoGPUsOfADRADriver(t *testing.T) {
+func TestANodeClaimRequestsNoDevicesThatItsNodeMayNotReport(t *testing.T) {
 	both := []corev1.ResourceName{"nvidia.com/gpu", resourceEFA}
-	for _, test := range []struct{ fromDrivers, want []corev1.ResourceName }{
-		{nil, both},
-		{both, []corev1.ResourceName{resourceEFA}},
+	for _, test := range []struct{ fromDrivers, unrequested, want []corev1.ResourceName }{
+		{nil, nil, both},
+		{both, nil, both[1:]},
+		{nil, both[:1], both[1:]},
+		{nil, both, nil},
 	} {
 		client := fake.NewSimpleDynamicClient(runtime.NewScheme())
 		k := &standalone{claims: &claims{client: client, config: &configv1alpha1.KarpenterProvider{}}}
-		request := provider.Request{Allocatable: capacity.Resources{"cpu": 4000, "nvidia.com/gpu": 1, resourceEFA: 1}, FromDrivers: test.fromDrivers}
+		request := provider.Request{Allocatable: capacity.Resources{"cpu": 4000, "nvidia.com/gpu": 1, resourceEFA: 1}, FromDrivers: test.fromDrivers,
+			Unrequested: test.unrequested}
 		must(t, k.Create(t.Context(), request, metav1.ObjectMeta{Name: "m-1"}))
 		claim, err := client.Resource(nodeClaims).Get(t.Context(), "m-1", metav1.GetOptions{})
 		must(t, err)
 		if got := slices.Sorted(maps.Keys(amounts(claim.Object, "spec", "resources", "requests"))); !slices.Equal(got, test.want) {
-			t.Errorf("with %v from drivers it requests %v, want %v", test.fromDrivers, got, test.want)
+			t.Errorf("with %v from drivers and %v unrequested it requests %v, want %v", test.fromDrivers, test.unrequested, got, test.want)
 		}
 	}
 }
@@ -57,5 +60,15 @@ offerings:
 		if len(offerings) != 1 || len(offerings[0].Devices) != 1 {
 			t.Errorf("%s: got %+v, want an offering with devices", name, offerings)
 		}
+	}
+}
+
+func TestANodeClaimRequestsNoMoreGPUsThanAnAlternativeHas(t *testing.T) {
+	k := &claims{}
+	small := provider.Offering{Offering: capacity.Offering{Name: "small", Allocatable: capacity.Resources{"nvidia.com/gpu": 1}}}
+	k.current.Store(newInventory([]provider.Offering{small}, func(*provider.Offering) string { return "" }))
+	request := provider.Request{Allocatable: capacity.Resources{"nvidia.com/gpu": 4}, Alternatives: []string{"small"}}
+	if got := k.deviceRequests(&request); got["nvidia.com/gpu"] != "1" {
+		t.Errorf("it requests %v, want one GPU", got)
 	}
 }

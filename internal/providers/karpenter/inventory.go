@@ -70,15 +70,24 @@ func labelsIn(o *provider.Offering, domain string) map[string]string {
 	return labels
 }
 
-// takeOn changes an instance to the offering that its NodeClaim has. The cloud may have chosen one of the alternatives, and a machine
+// takeOn changes an instance to the offering and the zone that its NodeClaim has. The cloud may have chosen others than planned, and a machine
 // becomes on-demand when its reservation ends.
 func (v *inventory) takeOn(family string, claim *unstructured.Unstructured, instance *provider.Instance) {
 	labels := claim.GetLabels()
 	launched := launchOf(family, labels)
-	if v.byName[instance.Offering] != nil && launched == launchOf(family, instance.Labels) {
+	zone := labels[corev1.LabelTopologyZone]
+	plannedZone := instance.Labels[corev1.LabelTopologyZone]
+	moved := zone != "" && plannedZone != "" && zone != plannedZone
+	o := v.byName[instance.Offering]
+	switch {
+	case o == nil || launched != launchOf(family, instance.Labels):
+		o = v.offeringOf(launched)
+	case !moved:
 		return
 	}
-	o := v.offeringOf(launched)
+	if moved {
+		instance.Domain = domainIn(o, zone)
+	}
 	if o == nil {
 		return
 	}
@@ -92,4 +101,17 @@ func (v *inventory) takeOn(family string, claim *unstructured.Unstructured, inst
 	instance.Allocatable = allocatable
 	instance.Labels = labelsIn(o, instance.Domain)
 	maps.Copy(instance.Labels, labels)
+}
+
+// domainIn returns the domain of an offering in a zone. If the offering is nil or no longer has that zone, it returns the zone's name.
+func domainIn(o *provider.Offering, zone string) string {
+	if o == nil {
+		return zone
+	}
+	for _, d := range o.Domains {
+		if d.Labels[corev1.LabelTopologyZone] == zone {
+			return d.Name
+		}
+	}
+	return zone
 }

@@ -19,6 +19,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/internal/providers/karpenter/ec2"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepoollease"
 	"github.com/drover-sh/drover/internal/providers/objects"
@@ -34,7 +35,7 @@ var (
 )
 
 const (
-	groupAWS          = "karpenter.k8s.aws"
+	groupAWS          = ec2.Group
 	capacityReserved  = "reserved"
 	labelCapacityType = nodepool.LabelCapacityType
 	labelNodePool     = nodepool.LabelNodePool

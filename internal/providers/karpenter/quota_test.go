@@ -21,6 +21,8 @@ func TestAQuotaCoversOnlyTheTypesThatShareIt(t *testing.T) {
 		{"VcpuLimitExceeded", kind("p", "on-demand"), kind("g", "on-demand"), false},
 		{"VcpuLimitExceeded", kind("", "on-demand"), kind("", "on-demand"), false},
 		{"MaxSpotInstanceCountExceeded", kind("p", "spot"), kind("p", "spot"), true},
+		{"AuthFailure.ServiceLinkedRoleCreationNotPermitted", kind("m", "spot"), kind("g", "spot"), true},
+		{"AuthFailure.ServiceLinkedRoleCreationNotPermitted", kind("m", "spot"), kind("m", "on-demand"), false},
 		{"InsufficientInstanceCapacity", kind("m", "spot"), kind("m", "spot"), false},
 	} {
 		quota := (&claims{}).Quota(provider.Request{Labels: c.failed}, c.failure)

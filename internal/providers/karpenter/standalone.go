@@ -116,6 +116,7 @@ func (k *standalone) refresh() (err error) {
 		templates[o.Name] = o.Template
 		o.StockUnknown = true // Karpenter does not report any
 		o.OnRequest, o.AlsoUnrequested = ec2.OnRequest(o.Allocatable)
+		o.Specialization = ec2.Specialization(&o)
 		o.Spot = o.Labels[labelCapacityType] == "spot"
 		o.Prepaid = o.Prepaid || o.Labels[labelCapacityType] == capacityReserved
 		o.EndsAt = cmp.Or(k.ends[o.Labels[labelReservation]], o.EndsAt)

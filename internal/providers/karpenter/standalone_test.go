@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -18,6 +19,7 @@ import (
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
+	"github.com/drover-sh/drover/capacity"
 )
 
 func must(t *testing.T, err error) {
@@ -69,6 +71,30 @@ func TestASpotClaimHasItsAlternativesAndEFAButNoGracePeriod(t *testing.T) {
 	k.Describe(claim, &instance)
 	if instance.Offering != "two" {
 		t.Errorf("m6.large was launched, but the offering is %s", instance.Offering)
+	}
+}
+
+func TestASpotClaimHasItsOtherZonesAndTakesOnTheOneThatWasLaunched(t *testing.T) {
+	const zone = corev1.LabelTopologyZone
+	k, err := onAWS(t, "name: one, instanceType: m5.large, labels: {karpenter.sh/capacity-type: spot}")
+	must(t, err)
+	one := k.current.Load().byName["one"]
+	one.Domains = []capacity.Domain{
+		{Name: "first", Labels: map[string]string{zone: "a"}},
+		{Name: "second", Labels: map[string]string{zone: "b"}},
+		{Name: "with-own-label", Labels: map[string]string{zone: "c", "rack": "1"}},
+	}
+	instance := provider.Instance{Request: provider.Request{Offering: "one", Domain: "first", Labels: labelsIn(one, "first"), OtherDomains: []string{"second", "with-own-label"}}}
+	must(t, k.Create(t.Context(), instance.Request, metav1.ObjectMeta{Name: "m"}))
+	claim, err := k.client.Resource(nodeClaims).Get(t.Context(), "m", metav1.GetOptions{})
+	must(t, err)
+	if spec := fmt.Sprint(claim.Object["spec"]); !strings.Contains(spec, "values:[a b]") {
+		t.Errorf("the spec is %s, want the zones a and b", spec)
+	}
+	claim.SetLabels(labelsIn(one, "second"))
+	k.Describe(claim, &instance)
+	if instance.Offering != "one" || instance.Domain != "second" || instance.Labels[zone] != "b" {
+		t.Errorf("zone b was launched, but the instance is %+v", instance)
 	}
 }
 

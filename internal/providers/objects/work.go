@@ -95,6 +95,9 @@ func (p *Provider) launched(m *machine) {
 	if instance.Offering != m.Offering {
 		event.Offering = instance.Offering
 	}
+	if instance.Domain != m.Domain {
+		event.Domain = instance.Domain
+	}
 	p.send(m, event)
 	if m.found || m.outdated != instance.Outdated {
 		p.mu.Lock()

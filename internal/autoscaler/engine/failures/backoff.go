@@ -44,6 +44,8 @@ type Backoff struct {
 	// failedAt is the last failure that extended the pause.
 	failedAt time.Time
 	pause    time.Duration
+	// onlyOffered: the launches that have failed had the pool only as an alternative.
+	onlyOffered bool
 }
 
 func (b *Backoff) until() time.Time { return b.failedAt.Add(b.pause) }
@@ -70,12 +72,34 @@ func (q *quotaBackoff) counts(o *provider.Offering) bool {
 	return o != nil && !o.Prepaid && !slices.ContainsFunc(q.Requirements, fails)
 }
 
+func (q *quotaBackoff) cause() string {
+	if q.RefusedFor > 0 {
+		return "the provider refuses all machines of this kind"
+	}
+	return "a quota of the provider is used up"
+}
+
 // Fail records a failed launch.
 func (s Backoffs) Fail(now time.Time, m *machine.Machine, message string) {
-	if s.of[m.Pool()] == nil {
-		s.of[m.Pool()] = &Backoff{}
+	s.pauseOf(m.Pool()).extend(now, &s.Policy, m, message)
+	s.of[m.Pool()].onlyOffered = false
+}
+
+// FailAlternatives records that the provider has also refused the other pools from which it could choose. The next plan would otherwise offer
+// the same pools again, once for each of them.
+func (s Backoffs) FailAlternatives(now time.Time, m *machine.Machine, message string) {
+	for _, at := range m.OfferedPools() {
+		if at != m.Pool() {
+			s.pauseOf(at).extend(now, &s.Policy, m, message)
+		}
 	}
-	s.of[m.Pool()].extend(now, &s.Policy, m, message)
+}
+
+func (s Backoffs) pauseOf(at inventory.Pool) *Backoff {
+	if s.of[at] == nil {
+		s.of[at] = &Backoff{onlyOffered: true}
+	}
+	return s.of[at]
 }
 
 // FailLate records that machines like m have not become Ready so many times in a row. Their launches have ended the earlier pauses.
@@ -93,14 +117,19 @@ func (s Backoffs) Exceed(now time.Time, m *machine.Machine, quota provider.Quota
 	if o := s.Offering(m.Offering); o != nil {
 		size = inventory.CapacityOf(o, corev1.ResourceCPU)
 	}
+	if quota.RefusedFor > 0 {
+		size = 0
+	}
 	if s.quotas[key] == nil {
-		s.quotas[key] = &quotaBackoff{Quota: quota}
+		s.quotas[key] = &quotaBackoff{}
 	}
 	q := s.quotas[key]
+	q.Quota = quota
 	if size < q.millicores || !m.RequestedAt.Before(q.until()) {
 		q.millicores = size
 	}
 	q.extend(now, &s.Policy, m, message)
+	q.pause = max(q.pause, quota.RefusedFor)
 }
 
 // Launched ends the pauses for quotas that a machine has shown to have room again.
@@ -169,10 +198,10 @@ func (s Backoffs) Closed(now time.Time) map[string][]string {
 	return out
 }
 
-// byZone counts the pools in which launches have failed lately.
+// byZone counts the pools in which launches have failed lately. A launch counts only for its planned pool.
 func (s Backoffs) byZone() (pools map[string]int) {
-	for at := range s.of {
-		if o := s.Offering(at.Offering); o != nil {
+	for at, b := range s.of {
+		if o := s.Offering(at.Offering); o != nil && !b.onlyOffered {
 			zone := inventory.ZoneIn(&o.Offering, inventory.DomainOf(&o.Offering, at.Domain))
 			maputil.Put(&pools, zone, pools[zone]+1)
 		}
@@ -191,7 +220,7 @@ func (s Backoffs) Describe(now time.Time, offering string, usable func(Area) boo
 			return (offering == "" || o.Name == offering) && q.counts(&o) && usable(Area{Pool: inventory.Pool{Offering: o.Name}})
 		}
 		if now.Before(q.until()) && slices.ContainsFunc(s.Stock.Offerings, affects) {
-			return text("a quota of the provider is used up", &q.Backoff)
+			return text(q.cause(), &q.Backoff)
 		}
 	}
 	paused := slices.DeleteFunc(inventory.SortedPools(s.of), func(at inventory.Pool) bool { return !now.Before(s.of[at].until()) || !usable(Area{Pool: at}) })

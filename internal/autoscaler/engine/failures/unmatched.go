@@ -74,7 +74,8 @@ func names(node *fleetpb.UnmatchedNode, m *machine.Machine) bool {
 // resembles reports whether neither the age nor the labels of a Node rule out a machine. The age of one that was found may be unknown.
 func (e NodeHealth) resembles(node *fleetpb.UnmatchedNode, m *machine.Machine) bool {
 	older := !m.Found && node.GetCreationTime().AsTime().Before(m.RequestedAt.Add(-clockSkew))
-	if older || e.contradicts(m, corev1.LabelTopologyZone, node.GetZone()) {
+	elsewhere := len(m.OtherDomains) == 0 && e.contradicts(m, corev1.LabelTopologyZone, node.GetZone())
+	if older || elsewhere {
 		return false
 	}
 	return len(m.Alternatives) > 0 || !e.contradicts(m, corev1.LabelInstanceTypeStable, node.GetInstanceType())

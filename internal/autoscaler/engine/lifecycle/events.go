@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -132,7 +133,7 @@ func (s *Machines) Event(now time.Time, m *machine.Machine, e provider.Event) {
 		s.ScheduleSaveAndPublish()
 	case e.Type == provider.Launched:
 		s.launched(now, m, e.ProviderID, e.NodeName)
-		s.become(now, m, e.Offering)
+		s.become(now, m, inventory.Pool{Offering: cmp.Or(e.Offering, m.Offering), Domain: cmp.Or(e.Domain, m.Domain)})
 	case e.Type == provider.LaunchFailed && m.State == machine.Requested:
 		s.refused(now, m, e)
 	case e.Type == provider.LaunchFailed && m.State == machine.Terminating:
@@ -158,6 +159,8 @@ func (s *Machines) refused(now time.Time, m *machine.Machine, e provider.Event) 
 	s.Backoffs.Fail(now, m, providerevent.Withheld)
 	if e.Quota != nil {
 		s.Backoffs.Exceed(now, m, *e.Quota, providerevent.Withheld)
+	} else {
+		s.Backoffs.FailAlternatives(now, m, providerevent.Withheld)
 	}
 	s.fail(now, m, machine.LaunchFailed+e.Message)
 	s.release(now, m)
@@ -182,13 +185,17 @@ func (s *Machines) abandon(now time.Time, m *machine.Machine) {
 	s.Leave(now, m, capacity.RemovalReplaced, "it is replaced: "+m.ReplacedText())
 }
 
-// become moves a machine to the offering that the provider has launched. It keeps the labels that were chosen for its pods.
-func (s *Machines) become(now time.Time, m *machine.Machine, name string) {
-	o := s.Offering(name)
-	if o == nil || name == m.Offering || (!m.InFlight() && m.State != machine.Active) {
+// become moves a machine to the pool that the provider has launched. It keeps the labels that were chosen for its pods. The next plan finds
+// other places for the pods that do not suit that pool.
+func (s *Machines) become(now time.Time, m *machine.Machine, at inventory.Pool) {
+	o := s.Offering(at.Offering)
+	if o == nil || at == m.Pool() || (!m.InFlight() && m.State != machine.Active) {
 		return
 	}
-	labels := inventory.LabelsIn(&o.Offering, m.Domain)
+	if at.Domain != m.Domain && inventory.DomainOf(&o.Offering, at.Domain).Name == "" {
+		return // its labels there are unknown
+	}
+	labels := inventory.LabelsIn(&o.Offering, at.Domain)
 	planned := map[string]string{}
 	if last := s.Offering(m.Offering); last != nil {
 		planned = inventory.LabelsIn(&last.Offering, m.Domain)
@@ -201,15 +208,20 @@ func (s *Machines) become(now time.Time, m *machine.Machine, name string) {
 		return (labels[key] != "" || planned[key] != "") && !slices.ContainsFunc(o.Choices, func(r capacity.Requirement) bool { return r.Key == key })
 	})
 	maps.Copy(labels, own)
-	s.Remark(m, "the provider has made it a machine of "+name)
+	s.Remark(m, "the provider has made it a machine of "+at.Offering+" in "+at.Domain)
 	s.Drop(now, m)
-	m.Offering = name
+	sameOffering := m.Offering == at.Offering
+	m.Offering = at.Offering
+	m.Domain = at.Domain
 	m.Labels = labels
 	m.Cost = inventory.CostIn(&o.Offering, m.Domain)
-	m.Allocatable = inventory.WithoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
+	if !sameOffering {
+		m.Allocatable = inventory.WithoutUnrequested(o.Allocatable, o, func(r corev1.ResourceName) bool { return m.Allocatable[r] > 0 })
+	}
+	if m.InFlight() && !sameOffering {
+		m.Learned = nil // it is from nodes of the other offering
+	}
 	if m.InFlight() {
-		// Both were learned from nodes of the other offering.
-		m.Learned = nil
 		m.NodeLabels = s.Corrections.LabelsIn(m.Pool())
 	}
 	m.SetNodeLabels(m.NodeLabels) // they are merged with the new Labels
@@ -235,6 +247,7 @@ func (s *Machines) launched(now time.Time, m *machine.Machine, providerID, nodeN
 	if m.State == machine.Requested {
 		m.Message = ""
 		m.Alternatives = nil
+		m.OtherDomains = nil
 		s.advance(now, m, machine.Launched, "the provider has launched it")
 	}
 }

@@ -96,7 +96,7 @@ func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *
 		return
 	}
 	s.launched(now, m, instance.ProviderID, instance.NodeName)
-	s.become(now, m, instance.Offering)
+	s.become(now, m, inventory.Pool{Offering: instance.Offering, Domain: instance.Domain})
 	if instance.Interrupted {
 		s.interrupted(now, m, instance.Draining)
 	}
@@ -107,8 +107,8 @@ func (s *Machines) follow(now, started time.Time, m *machine.Machine, instance *
 	if m.Outdated != outdated || m.Grace.Granted != instance.HasGracePeriod || m.Grace.AwaitsList() {
 		s.Wake(now)
 	}
-	if m.NoRepair != instance.NoRepair {
-		m.NoRepair = instance.NoRepair
+	if m.Downtime.Get().NoRepair != instance.NoRepair {
+		m.Downtime.Edit().NoRepair = instance.NoRepair
 		s.Wake(now)
 	}
 	if m.Outdated == "" {

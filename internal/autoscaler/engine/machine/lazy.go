@@ -36,6 +36,8 @@ type Pauses struct {
 	RefusedPreemption bool
 	// PostponedAt is when its replacement was last cancelled because its pods had no other place.
 	PostponedAt time.Time
+	// SpreadsUntil is until when it gets no taint, because a spread has needed it.
+	SpreadsUntil time.Time
 }
 
 // Downtime is when the Node of a machine has not been Ready.
@@ -44,4 +46,6 @@ type Downtime struct {
 	UnreadySince, UnreadyAt time.Time
 	// OutageSince is UnreadySince if too many Nodes were not Ready at once. It is zero again when the Node is Ready.
 	OutageSince time.Time
+	// NoRepair is that of provider.Instance.
+	NoRepair string
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -99,6 +100,7 @@ type Machine struct {
 	Closure  Lazy[Closure]
 	Pauses   Lazy[Pauses]
 	Downtime Lazy[Downtime]
+	Wanted   Lazy[Wanted]
 	Departure
 	provider.Request
 
@@ -124,8 +126,6 @@ type Machine struct {
 	Unmatched *LastSeenNode
 	// OutdatedAt is when the provider's list first had it as outdated.
 	OutdatedAt time.Time
-	// SpreadsUntil is until when it gets no taint, because a spread has needed it.
-	SpreadsUntil time.Time
 
 	// NodeGroup is its node group; nil if it has none. Since QuietSince, the survey has shown QuietPods on a member.
 	NodeGroup  *provider.NodeGroup
@@ -134,8 +134,6 @@ type Machine struct {
 	// Outdated is that of provider.Instance.
 	Outdated string
 	Grace    Grace
-	// NoRepair is that of provider.Instance.
-	NoRepair string
 	// Awaits is the need for which it was launched, until it has pods of a need that is served.
 	Awaits string
 	// Reservation is the one from which it was launched, if any.
@@ -155,6 +153,10 @@ type Machine struct {
 	// Trace is that of the roll-up for which it was requested; nil if there is none.
 	Trace *trace.SpanContext
 }
+
+// Wanted has the devices that planned pods have requested while the machine was on its way. They stay awaited if these pods end: the next
+// such pod would otherwise be expected on a node whose driver is still starting, and get a second node. It is not stored.
+type Wanted struct{ Devices []corev1.ResourceName }
 
 // LastSeenNode is the name of a Node, and when a roll-up had it.
 type LastSeenNode struct {
@@ -187,6 +189,16 @@ type knownResources struct{ allocatable, learned, all capacity.Resources }
 // Pool returns the pool whose stock it uses.
 func (m *Machine) Pool() inventory.Pool {
 	return inventory.Pool{Offering: m.Offering, Domain: m.Domain}
+}
+
+// OfferedPools returns the pools from which the provider may choose, the planned one first.
+func (m *Machine) OfferedPools() (pools []inventory.Pool) {
+	for _, offering := range slices.Concat([]string{m.Offering}, m.Alternatives) {
+		for _, domain := range slices.Concat([]string{m.Domain}, m.OtherDomains) {
+			pools = append(pools, inventory.Pool{Offering: offering, Domain: domain})
+		}
+	}
+	return pools
 }
 
 // GroupName is empty for a machine without a node group.
@@ -266,6 +278,11 @@ func (m *Machine) KnownLabels() map[string]string {
 func (m *Machine) SetNodeLabels(own map[string]string) {
 	m.NodeLabels = own
 	m.allLabels = nil
+}
+
+// NeedIDs returns the needs that are planned on the machine, and those for which it is a trial, in any order.
+func (m *Machine) NeedIDs() []string {
+	return slices.AppendSeq(slices.Clone(m.Trial), maps.Keys(m.Allotment.Pods))
 }
 
 // PlannedPods returns how many pods are planned on the machine.

@@ -19,13 +19,20 @@ import (
 const maxShapeResources = 15
 
 // Awaited returns the resources of a machine on its way. The manager waits for all devices among them. So they include the classes that
-// the planned pods use, and lack an extended resource that a DRA driver provides under another name.
+// the planned pods use. They lack the unrequested devices, and an extended resource that a DRA driver provides under another name.
 func (s *DeviceTemplates) Awaited(m *machine.Machine) capacity.Resources {
 	reported := s.demand.Last.Devices
-	if reported == nil {
+	unrequested := s.Unrequested(m)
+	if reported == nil && len(unrequested) == 0 {
 		return m.KnownAllocatable()
 	}
 	size := m.KnownAllocatable().Clone()
+	for _, name := range unrequested {
+		delete(size, name)
+	}
+	if reported == nil {
+		return size
+	}
 	supply := s.offered(m.Offering)
 	var used []corev1.ResourceName
 	var classes []devices.Class // those that the node is expected to have
@@ -52,6 +59,25 @@ func (s *DeviceTemplates) Awaited(m *machine.Machine) capacity.Resources {
 		}
 	}
 	return size
+}
+
+// Unrequested returns the devices of a machine on its way that no pod has requested there, sorted. The cluster may have no plugin for them.
+func (s *DeviceTemplates) Unrequested(m *machine.Machine) (names []corev1.ResourceName) {
+	for name := range m.KnownAllocatable() {
+		if inventory.IsDevice(name) && !slices.Contains(m.Wanted.Get().Devices, name) && !s.mayRequest(m, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// mayRequest reports whether a pod that is planned or tried on the machine requests a device, or is unknown, as before the first roll-up.
+func (s *DeviceTemplates) mayRequest(m *machine.Machine, device corev1.ResourceName) bool {
+	return slices.ContainsFunc(m.NeedIDs(), func(id string) bool {
+		n := cmp.Or(s.demand.Needs[id], s.demand.Needs[learnedFor(id)])
+		return n == nil || n.Profile.Resources[device] > 0
+	})
 }
 
 // FromDrivers returns the resources of a machine that stand for a DeviceClass in use.

@@ -14,9 +14,12 @@ import (
 	"github.com/drover-sh/drover/capacity"
 )
 
+// Group is the API group of EC2NodeClasses.
+const Group = "karpenter.k8s.aws"
+
 // Labels and resources of Karpenter and AWS.
 const (
-	prefix            = "karpenter.k8s.aws/"
+	prefix            = Group + "/"
 	labelCapacityType = "karpenter.sh/capacity-type"
 	labelHypervisor   = prefix + "instance-hypervisor"
 	labelTenancy      = prefix + "instance-tenancy"
@@ -129,7 +132,7 @@ func estimate(name string, cpus int64) instanceType {
 	return t
 }
 
-func (t *instanceType) metal() bool       { return strings.Contains(t.name, ".metal") }
+func (t *instanceType) metal() bool       { return isMetal(t.name) }
 func (t *instanceType) accelerated() bool { return acceleratedName.MatchString(t.name) }
 
 // labels returns a new map with the labels that the type has in every node class.

@@ -14,6 +14,7 @@ import (
 	"github.com/drover-sh/drover/autoscaler/provider"
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/nodelabels"
+	"github.com/drover-sh/drover/internal/providers/karpenter/ec2"
 )
 
 // Offerings returns what the NodePool can launch. types are the offerings of its node class, and are not modified.
@@ -84,6 +85,7 @@ func (p *Pool) offering(o provider.Offering) (_ provider.Offering, allowed bool)
 	o.Labels = labels
 	o.Taints = p.taints
 	o.Weight = p.weight
+	o.Specialization = ec2.Specialization(&o)
 	o.NodeGroup = &p.group
 	o.Template = "" // Karpenter reports drift for each NodeClaim
 	o.Spot = capacityType == "spot"
@@ -93,7 +95,9 @@ func (p *Pool) offering(o provider.Offering) (_ provider.Offering, allowed bool)
 	if o.Spot || (len(p.minValues) > 0 && !o.Prepaid) {
 		o.Interchangeable = p.Name + "/" + capacityType
 		o.MinValues = p.minValues
+		o.SkipsSoldOut = p.Class.Group == ec2.Group // on other clouds, the stock is a limit in the user's file
 	}
+	o.NeedsCheaperTypes = o.Spot
 	highest := 0.0
 	for _, d := range o.Domains {
 		highest = max(highest, cmp.Or(d.Cost, o.Cost))

@@ -96,7 +96,7 @@ func TestAnOfferingHasTheRulesOfItsPool(t *testing.T) {
 				"karpenter.sh/registered": "true", "karpenter.sh/initialized": "true"},
 			Taints:          []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}},
 			Choices:         []capacity.Requirement{{Key: "team", Operator: capacity.OperatorExists}},
-			Interchangeable: "p/spot", MinValues: map[string]int32{corev1.LabelInstanceTypeStable: 2}},
+			Interchangeable: "p/spot", SkipsSoldOut: true, NeedsCheaperTypes: true, MinValues: map[string]int32{corev1.LabelInstanceTypeStable: 2}},
 		NodeGroup: &provider.NodeGroup{Name: "NodePool p", Requirements: []capacity.Requirement{equals(LabelNodePool, "p")},
 			Limits: capacity.Resources{"cpu": 100_000, "nvidia.com/gpu": 0}, OnlyEmpty: true, ConsolidateAfter: 5 * time.Minute,
 			Budgets: []provider.Budget{{DisruptionBudget: configv1alpha1.DisruptionBudget{Nodes: intstr.FromInt32(3)}},

@@ -1,0 +1,100 @@
+package alternatives
+
+import (
+	"slices"
+
+	"github.com/drover-sh/drover/internal/plan/mathutil"
+	"github.com/drover-sh/drover/internal/plan/model"
+)
+
+// The functions in this file bound what the provider's choice may cost.
+
+// priceLimit returns the most that the provider's choice may cost. A spot node should not cost more than a node on demand that the pods could
+// get, and the node of a saving has to keep that saving.
+func (o *Offer) priceLimit() float64 {
+	planned := o.pools[0]
+	limit := withPremium(planned.Price)
+	if planned.Offering.Spot {
+		limit = max(limit, o.priceOnDemand())
+	}
+	if o.host.MaxPrice > 0 {
+		limit = min(limit, o.host.MaxPrice)
+	}
+	return max(limit, planned.Price)
+}
+
+// priceOnDemand returns the lowest price of a node for the pods that is not spot, in the planned tier; MaxCost if there is none.
+func (o *Offer) priceOnDemand() float64 {
+	least := float64(mathutil.MaxCost)
+	for pl := range o.p.LaunchablePools(o.host.Loads...) {
+		if pl.Price >= least || pl.Offering.Spot || pl.Tier != o.host.Tier || pl.Occupied != nil || pl.Failing {
+			continue
+		}
+		if o.needed.Within(pl.Shape.Capacity) && o.suits(pl) {
+			least = pl.Price
+		}
+	}
+	return least
+}
+
+// KeepsSaving guards a saving that empties some of the hosts, and sets MaxPrice of the nodes that it launches. Whatever the provider chooses,
+// these then cost less than the nodes that they replace, so savings do not repeat.
+//
+// Unless the saving merges nodes into fewer ones, it replaces a spot node only if each spot launch can offer minSpotOffered offerings within
+// that price, as Karpenter does. With fewer, the pods would move to the cheapest pools, which the cloud has avoided at the first launch.
+func KeepsSaving(p *model.Placement, hosts ...*model.Host) model.Guard {
+	return func(result model.Outcome) bool {
+		launched := result.Launched()
+		if !slices.ContainsFunc(launched, func(h *model.Host) bool { return h.Pool.Offering.Interchangeable != "" }) {
+			return true
+		}
+		replaced := slices.DeleteFunc(slices.Clone(hosts), func(h *model.Host) bool { return h.Pods > 0 })
+		if !slices.ContainsFunc(replaced, func(h *model.Host) bool { return !h.Added() || h.MaxPrice > 0 }) {
+			return true // these launches are for pending pods
+		}
+		factor := (highestPrice(p, replaced) - highestPrice(p, result.Reused())) / plannedPrice(launched) * (1 - leastSaved)
+		for _, h := range launched {
+			model.Assign(p, &h.MaxPrice, max(1, factor)*h.Pool.Price)
+		}
+		if len(launched) < len(replaced) {
+			return true
+		}
+		always := slices.ContainsFunc(replaced, func(h *model.Host) bool { return h.Spot() && h.Pool.Offering.NeedsCheaperTypes })
+		tooNarrow := func(h *model.Host) bool {
+			return h.Spot() && !offersEnough(p, h, h.MaxPrice) && (always || offersEnough(p, h, 0))
+		}
+		return !slices.ContainsFunc(replaced, (*model.Host).Spot) || !slices.ContainsFunc(launched, tooNarrow)
+	}
+}
+
+// leastSaved is the part of the price that a saving keeps with the dearest alternative. It only excludes equal prices.
+const leastSaved = 1e-6
+
+// highestPrice returns the sum of what the hosts cost, or may cost if a saving launches them.
+func highestPrice(p *model.Placement, hosts []*model.Host) (sum float64) {
+	for _, h := range hosts {
+		if h.Added() {
+			sum += max(h.MaxPrice, h.Pool.Price)
+		} else {
+			sum += h.Cost - p.NodePrice
+		}
+	}
+	return sum
+}
+
+func plannedPrice(added []*model.Host) (sum float64) {
+	for _, h := range added {
+		sum += h.Pool.Price
+	}
+	return sum
+}
+
+// offersEnough reports whether the launch of a saving's node would have minSpotOffered offerings with this value of MaxPrice.
+func offersEnough(p *model.Placement, h *model.Host, maxPrice float64) bool {
+	draft := h.DraftIn(h.Pool)
+	draft.MaxPrice = maxPrice
+	draft.Keeps = 1 // as it gets moved pods, it needs spare room
+	o := newOffer(p, h.Pool, draft, slices.Clone(p.Left), nil)
+	complete([]*Offer{o})
+	return len(o.pools) >= minSpotOffered
+}
