@@ -177,7 +177,7 @@ func (c *changingCluster) edit() {
 	}
 }
 
-// Each state that the manager gets is the one that the autoscaler had when it sent the message. After a lost state, the next heartbeat
+// Each state that the manager gets is the one that the autoscaler had when it sent the message. After a lost message, the next one
 // makes the manager subscribe again.
 func TestBothSidesAgreeOnTheFeedAfterAnyFault(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
@@ -207,7 +207,7 @@ func TestBothSidesAgreeOnTheFeedAfterAnyFault(t *testing.T) {
 			seen["gap"]++
 			f.subscribe()
 		default:
-			seen[fmt.Sprint("heartbeat: ", f.delivered.Repeats != nil)]++
+			seen[fmt.Sprint("heartbeat: ", f.delivered.Terminating == nil)]++
 			f.check(state)
 		}
 	}
@@ -256,7 +256,8 @@ func (f *faultyFeed) restart() {
 }
 
 func (f *faultyFeed) publish(machine string) {
-	f.latest = &fleetpb.FeedState{ClusterId: "east", Terminating: []string{machine}}
+	f.latest = &fleetpb.FeedState{ClusterId: "east", Terminating: []string{machine}, Survey: f.rand.IntN(2) == 0,
+		Verdicts: slices.Repeat([]*fleetpb.Verdict{{Met: f.rand.Int32N(2)}}, f.rand.IntN(3))}
 	f.autoscaler.runner.Hub.Publish(f.latest)
 }
 
@@ -304,18 +305,18 @@ func (f *faultyFeed) Recv() (*fleetpb.FeedState, error) {
 	return f.delivered, nil
 }
 
-func TestOnlyASubscriberThatAcceptsHeartbeatsGetsThem(t *testing.T) {
+func TestOnlyASubscriberThatAcceptsDeltasGetsHeartbeats(t *testing.T) {
 	for _, accepts := range []bool{false, true} {
 		ticking := tickingClock{ticks: make(chan time.Time), elapsed: &atomic.Int64{}}
 		s := newSingleOn(t, memblob.OpenBucket(nil), ticking)
 		s.runner.Hub.Subscribe("east")
 		s.runner.Hub.Publish(&fleetpb.FeedState{ClusterId: "east", Survey: true})
-		stream := must(fleetpb.NewCapacityFeedClient(s.conn).Subscribe(t.Context(), &fleetpb.SubscribeRequest{ClusterId: "east", AcceptsHeartbeats: accepts}))
+		stream := must(fleetpb.NewCapacityFeedClient(s.conn).Subscribe(t.Context(), &fleetpb.SubscribeRequest{ClusterId: "east", AcceptsDeltas: accepts}))
 		first := must(stream.Recv())
 		ticking.ticks <- time.Time{}
 		second := must(stream.Recv())
-		if !first.GetSurvey() || second.GetSurvey() == accepts || (second.Repeats != nil) != accepts || second.GetSequence() <= first.GetSequence() {
-			t.Errorf("accepts heartbeats: %t; got %v, and then %v", accepts, first, second)
+		if !first.GetSurvey() || second.GetSurvey() == accepts || (second.Delta != nil) != accepts || second.GetSequence() <= first.GetSequence() {
+			t.Errorf("accepts deltas: %t; got %v, and then %v", accepts, first, second)
 		}
 	}
 }

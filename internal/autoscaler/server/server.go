@@ -82,7 +82,7 @@ func (s *Server) ReportMachines(ctx context.Context, in *fleetpb.MachineReport) 
 }
 
 // Subscribe implements fleetpb.CapacityFeedServer. It sends the feed after a change, delayed by debounce unless it is the first, and
-// after each period without one. For an unchanged feed it sends a heartbeat, if the subscriber accepts that.
+// after each period without one. That is only a heartbeat if the subscriber accepts deltas.
 func (s *Server) Subscribe(in *fleetpb.SubscribeRequest, stream grpc.ServerStreamingServer[fleetpb.FeedState]) error {
 	ctx := stream.Context()
 	cluster := in.GetClusterId()
@@ -102,7 +102,7 @@ func (s *Server) Subscribe(in *fleetpb.SubscribeRequest, stream grpc.ServerStrea
 	changed := sub.Changed
 	due := s.clock.After(s.period)
 	debounce := time.Duration(0)
-	beats := heartbeats{accepted: in.GetAcceptsHeartbeats()}
+	send := s.sendsTo(stream, in.GetAcceptsDeltas())
 	for {
 		select {
 		case <-ctx.Done():
@@ -124,13 +124,25 @@ func (s *Server) Subscribe(in *fleetpb.SubscribeRequest, stream grpc.ServerStrea
 			return statusOf(s.inbox.Log, engine.ErrNotOwned)
 		}
 		if state := s.inbox.Hub.Take(sub); state != nil {
-			if err := stream.Send(beats.shorten(state, s.message(state))); err != nil {
+			if err := send(state); err != nil {
 				return err
 			}
 		}
 		changed = sub.Changed
 		due = s.clock.After(s.period)
 		debounce = s.debounce
+	}
+}
+
+// sendsTo returns the function that sends the states of a stream.
+func (s *Server) sendsTo(stream grpc.ServerStreamingServer[fleetpb.FeedState], acceptsDeltas bool) func(*fleetpb.FeedState) error {
+	var encoder delta.FeedEncoder
+	return func(state *fleetpb.FeedState) error {
+		m := s.message(state)
+		if acceptsDeltas {
+			m = encoder.Encode(m)
+		}
+		return stream.Send(m)
 	}
 }
 
@@ -141,22 +153,4 @@ func (s *Server) message(state *fleetpb.FeedState) *fleetpb.FeedState {
 	m.Sequence = uint64(s.clock.Since(s.started))
 	m.Timestamp = timestamppb.New(s.clock.Now())
 	return m
-}
-
-// heartbeats has what one stream has sent.
-type heartbeats struct {
-	accepted bool
-	// state is the last one that was sent complete, with the sequence.
-	state    *fleetpb.FeedState
-	sequence uint64
-}
-
-// shorten returns the message for a state of the hub, or a heartbeat in its place. The hub keeps its pointer while the state is equal.
-func (h *heartbeats) shorten(state, message *fleetpb.FeedState) *fleetpb.FeedState {
-	if h.accepted && state == h.state {
-		return delta.Heartbeat(message, h.sequence)
-	}
-	h.state = state
-	h.sequence = message.GetSequence()
-	return message
 }

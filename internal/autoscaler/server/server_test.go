@@ -129,7 +129,7 @@ func TestTheWholeStateIsSent(t *testing.T) {
 	clk.Step(time.Second)
 	sent := s.message(state).ProtoReflect()
 	for i := range sent.Descriptor().Fields().Len() {
-		if field := sent.Descriptor().Fields().Get(i); !sent.Has(field) && field.Name() != "repeats" {
+		if field := sent.Descriptor().Fields().Get(i); !sent.Has(field) && field.Name() != "delta" {
 			t.Errorf("%s is not sent", field.Name())
 		}
 	}

@@ -292,15 +292,15 @@ func TestAHeartbeatRenewsTheStateThatItRepeats(t *testing.T) {
 	f, clk, changes := newFeedTest(t)
 	messages := []*fleetpb.FeedState{
 		{ClusterId: testCluster, Session: "a", Sequence: 1, Survey: true},
-		{ClusterId: testCluster, Session: "a", Sequence: 2, Repeats: new(uint64(1))},
-		{ClusterId: testCluster, Session: "a", Sequence: 4, Repeats: new(uint64(3))},
+		{ClusterId: testCluster, Session: "a", Sequence: 2, Delta: &fleetpb.FeedDelta{Base: 1, UnchangedFields: []int32{11}}},
+		{ClusterId: testCluster, Session: "a", Sequence: 4, Delta: &fleetpb.FeedDelta{Base: 3}},
 	}
 	f.client = &scriptedFeed{next: func() (m *fleetpb.FeedState) {
 		clk.Step(10 * time.Second)
 		m, messages = messages[0], messages[1:]
 		return m
 	}}
-	if err := f.follow(t.Context()); !strings.Contains(err.Error(), "repeats: 3") || len(changes) != 2 {
+	if err := f.follow(t.Context()); !strings.Contains(err.Error(), "delta.base: 3") || len(changes) != 2 {
 		t.Fatalf("got %v after %d states, want an error for the heartbeat without its state", err, len(changes))
 	}
 	first := <-changes

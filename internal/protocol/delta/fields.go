@@ -2,59 +2,81 @@ package delta
 
 import (
 	"fmt"
+	"slices"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetpb "github.com/drover-sh/drover/api/rpc/fleet/v1alpha1"
 )
 
-// A delta has each of the other fields of a roll-up completely or not at all. This file finds them by reflection, so a new one needs no code.
-
-var rollUpFields = (*fleetpb.ClusterCapacityNeeds)(nil).ProtoReflect().Descriptor().Fields()
-
-// mayBeLeftOut reports whether a field may be in RollUpDelta.UnchangedFields.
-func mayBeLeftOut(field protoreflect.FieldDescriptor) bool {
-	switch field.Name() {
-	case "cluster_id", "needs", "session", "sequence", "standing":
-		return false
-	default:
-		return true
-	}
+// omissible are the fields of a message that a delta has completely or not at all. They are found by reflection, so a new one needs no code.
+type omissible struct {
+	all protoreflect.FieldDescriptors
+	// except are the other fields.
+	except []protoreflect.Name
 }
 
-// changedFields returns the fields that may be left out, but differ between two roll-ups.
-func changedFields(before, after protoreflect.Message) (changed []protoreflect.FieldNumber) {
-	for i := range rollUpFields.Len() {
-		field := rollUpFields.Get(i)
-		if mayBeLeftOut(field) && (before.Has(field) != after.Has(field) || !before.Get(field).Equal(after.Get(field))) {
-			changed = append(changed, field.Number())
+var (
+	rollUpFields = fieldsOf(&fleetpb.ClusterCapacityNeeds{}, "cluster_id", "session", "sequence", "needs", "standing")
+	feedFields   = fieldsOf(&fleetpb.FeedState{}, "cluster_id", "session", "sequence", "delta")
+)
+
+func fieldsOf(m proto.Message, except ...protoreflect.Name) omissible {
+	return omissible{all: m.ProtoReflect().Descriptor().Fields(), except: except}
+}
+
+func (o omissible) has(field protoreflect.FieldDescriptor) bool {
+	return !slices.Contains(o.except, field.Name())
+}
+
+// changed returns the numbers of the fields that differ between two messages.
+func (o omissible) changed(before, after protoreflect.Message) (numbers []int32) {
+	for i := range o.all.Len() {
+		field := o.all.Get(i)
+		if o.has(field) && (before.Has(field) != after.Has(field) || !sameValue(field, before.Get(field), after.Get(field))) {
+			numbers = append(numbers, int32(field.Number()))
 		}
 	}
-	return changed
+	return numbers
 }
 
-// leaveOutFields clears the fields of rest that have not changed, and returns their numbers.
-func leaveOutFields(rest protoreflect.Message, changed func(protoreflect.FieldNumber) bool) (unchanged []int32) {
-	for i := range rollUpFields.Len() {
-		field := rollUpFields.Get(i)
-		if mayBeLeftOut(field) && rest.Has(field) && !changed(field.Number()) {
-			rest.Clear(field)
-			unchanged = append(unchanged, int32(field.Number()))
+// sameValue is Value.Equal. That would read all messages of two lists, also if the lists share them.
+func sameValue(field protoreflect.FieldDescriptor, a, b protoreflect.Value) bool {
+	if !field.IsList() || field.Message() == nil || a.List().Len() != b.List().Len() {
+		return a.Equal(b)
+	}
+	for i := range a.List().Len() {
+		if !proto.Equal(a.List().Get(i).Message().Interface(), b.List().Get(i).Message().Interface()) {
+			return false
+		}
+	}
+	return true
+}
+
+// leaveOut clears the fields of m that have not changed, and returns their numbers.
+func (o omissible) leaveOut(m protoreflect.Message, changed sets.Set[int32]) (unchanged []int32) {
+	for i := range o.all.Len() {
+		field := o.all.Get(i)
+		if number := int32(field.Number()); o.has(field) && m.Has(field) && !changed.Has(number) {
+			m.Clear(field)
+			unchanged = append(unchanged, number)
 		}
 	}
 	return unchanged
 }
 
-// keepFields gives next the values that the unchanged fields have in last.
-func keepFields(last, next protoreflect.Message, unchanged []int32) error {
+// restore gives next the values that the unchanged fields have in last.
+func (o omissible) restore(last, next protoreflect.Message, unchanged []int32) error {
 	for i, number := range unchanged {
-		field := rollUpFields.ByNumber(protoreflect.FieldNumber(number))
+		field := o.all.ByNumber(protoreflect.FieldNumber(number))
 		switch {
 		case field == nil: // the sender is of a later version
-		case !mayBeLeftOut(field):
+		case !o.has(field):
 			return fmt.Errorf("delta.unchanged_fields[%d]: %d: must not be the number of %s", i, number, field.Name())
 		case next.Has(field):
-			return fmt.Errorf("delta.unchanged_fields[%d]: %d: must not be listed twice, or be set in rest", i, number)
+			return fmt.Errorf("delta.unchanged_fields[%d]: %d: must not be listed twice, or have a value", i, number)
 		case last.Has(field):
 			next.Set(field, last.Get(field))
 		}

@@ -3161,10 +3161,10 @@ func (x *PendingDaemon) GetKept() []string {
 type SubscribeRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The subscriber knows FeedState.repeats.
-	AcceptsHeartbeats bool `protobuf:"varint,2,opt,name=accepts_heartbeats,json=acceptsHeartbeats,proto3" json:"accepts_heartbeats,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The subscriber knows FeedState.delta.
+	AcceptsDeltas bool `protobuf:"varint,2,opt,name=accepts_deltas,json=acceptsDeltas,proto3" json:"accepts_deltas,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubscribeRequest) Reset() {
@@ -3204,9 +3204,9 @@ func (x *SubscribeRequest) GetClusterId() string {
 	return ""
 }
 
-func (x *SubscribeRequest) GetAcceptsHeartbeats() bool {
+func (x *SubscribeRequest) GetAcceptsDeltas() bool {
 	if x != nil {
-		return x.AcceptsHeartbeats
+		return x.AcceptsDeltas
 	}
 	return false
 }
@@ -3250,9 +3250,8 @@ type FeedState struct {
 	PrivateProviderError string `protobuf:"bytes,18,opt,name=private_provider_error,json=privateProviderError,proto3" json:"private_provider_error,omitempty"`
 	// The files that the autoscaler ignores because they have become invalid, for people. The cluster shows it only in Drover's namespace.
 	IgnoredFiles string `protobuf:"bytes,19,opt,name=ignored_files,json=ignoredFiles,proto3" json:"ignored_files,omitempty"`
-	// If it is set, the message is a heartbeat, and has only the first four fields besides. It stands for the last complete state of the same
-	// stream, which had this sequence. A subscriber that lacks that state subscribes again.
-	Repeats       *uint64 `protobuf:"varint,21,opt,name=repeats,proto3,oneof" json:"repeats,omitempty"`
+	// Set if the message leaves out fields that have not changed. A heartbeat leaves out all but the first four.
+	Delta         *FeedDelta `protobuf:"bytes,21,opt,name=delta,proto3" json:"delta,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3427,11 +3426,66 @@ func (x *FeedState) GetIgnoredFiles() string {
 	return ""
 }
 
-func (x *FeedState) GetRepeats() uint64 {
-	if x != nil && x.Repeats != nil {
-		return *x.Repeats
+func (x *FeedState) GetDelta() *FeedDelta {
+	if x != nil {
+		return x.Delta
+	}
+	return nil
+}
+
+// FeedDelta says which fields a state takes from the previous state of the same stream.
+type FeedDelta struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sequence of that state. A subscriber that lacks it subscribes again.
+	Base uint64 `protobuf:"varint,1,opt,name=base,proto3" json:"base,omitempty"`
+	// The numbers of fields of FeedState. They must not be those of `cluster_id`, `session`, `sequence` or `delta`.
+	UnchangedFields []int32 `protobuf:"varint,2,rep,packed,name=unchanged_fields,json=unchangedFields,proto3" json:"unchanged_fields,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *FeedDelta) Reset() {
+	*x = FeedDelta{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FeedDelta) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FeedDelta) ProtoMessage() {}
+
+func (x *FeedDelta) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FeedDelta.ProtoReflect.Descriptor instead.
+func (*FeedDelta) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *FeedDelta) GetBase() uint64 {
+	if x != nil {
+		return x.Base
 	}
 	return 0
+}
+
+func (x *FeedDelta) GetUnchangedFields() []int32 {
+	if x != nil {
+		return x.UnchangedFields
+	}
+	return nil
 }
 
 // RetiringMachine is a machine that the cluster does not need: it has no pods, or they fit on other machines. New pods should go there only
@@ -3449,7 +3503,7 @@ type RetiringMachine struct {
 
 func (x *RetiringMachine) Reset() {
 	*x = RetiringMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3461,7 +3515,7 @@ func (x *RetiringMachine) String() string {
 func (*RetiringMachine) ProtoMessage() {}
 
 func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3474,7 +3528,7 @@ func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetiringMachine.ProtoReflect.Descriptor instead.
 func (*RetiringMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RetiringMachine) GetId() string {
@@ -3516,7 +3570,7 @@ type StayingMachine struct {
 
 func (x *StayingMachine) Reset() {
 	*x = StayingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3528,7 +3582,7 @@ func (x *StayingMachine) String() string {
 func (*StayingMachine) ProtoMessage() {}
 
 func (x *StayingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3541,7 +3595,7 @@ func (x *StayingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StayingMachine.ProtoReflect.Descriptor instead.
 func (*StayingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StayingMachine) GetId() string {
@@ -3584,7 +3638,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3596,7 +3650,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3609,7 +3663,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -3663,7 +3717,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +3729,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +3742,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -3811,7 +3865,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3823,7 +3877,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3836,7 +3890,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Offering) GetName() string {
@@ -3953,7 +4007,7 @@ type OfferingLimit struct {
 
 func (x *OfferingLimit) Reset() {
 	*x = OfferingLimit{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3965,7 +4019,7 @@ func (x *OfferingLimit) String() string {
 func (*OfferingLimit) ProtoMessage() {}
 
 func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3978,7 +4032,7 @@ func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferingLimit.ProtoReflect.Descriptor instead.
 func (*OfferingLimit) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *OfferingLimit) GetName() string {
@@ -4060,7 +4114,7 @@ type Reclaim struct {
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4072,7 +4126,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4085,7 +4139,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Reclaim) GetId() string {
@@ -4209,7 +4263,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4221,7 +4275,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4234,7 +4288,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{48}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -4317,7 +4371,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4329,7 +4383,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4342,7 +4396,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{49}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -4378,7 +4432,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4390,7 +4444,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4403,7 +4457,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{50}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -4464,7 +4518,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4476,7 +4530,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4489,7 +4543,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{51}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -4823,11 +4877,11 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x04kept\x18\x05 \x03(\tR\x04kept\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"`\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"X\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12-\n" +
-	"\x12accepts_heartbeats\x18\x02 \x01(\bR\x11acceptsHeartbeats\"\x86\b\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
+	"\x0eaccepts_deltas\x18\x02 \x01(\bR\racceptsDeltas\"\x94\b\n" +
 	"\tFeedState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -4850,10 +4904,11 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\aawaited\x18\x14 \x03(\v2'.fleet.lucy.sh.v1alpha1.AwaitedWorkloadR\aawaited\x12%\n" +
 	"\x0eprovider_error\x18\x11 \x01(\tR\rproviderError\x124\n" +
 	"\x16private_provider_error\x18\x12 \x01(\tR\x14privateProviderError\x12#\n" +
-	"\rignored_files\x18\x13 \x01(\tR\fignoredFiles\x12\x1d\n" +
-	"\arepeats\x18\x15 \x01(\x04H\x00R\arepeats\x88\x01\x01B\n" +
-	"\n" +
-	"\b_repeats\"p\n" +
+	"\rignored_files\x18\x13 \x01(\tR\fignoredFiles\x127\n" +
+	"\x05delta\x18\x15 \x01(\v2!.fleet.lucy.sh.v1alpha1.FeedDeltaR\x05delta\"J\n" +
+	"\tFeedDelta\x12\x12\n" +
+	"\x04base\x18\x01 \x01(\x04R\x04base\x12)\n" +
+	"\x10unchanged_fields\x18\x02 \x03(\x05R\x0funchangedFields\"p\n" +
 	"\x0fRetiringMachine\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12&\n" +
 	"\x0fsaving_per_hour\x18\x02 \x01(\x01R\rsavingPerHour\x12%\n" +
@@ -4998,7 +5053,7 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*RollUpChange)(nil),            // 0: fleet.lucy.sh.v1alpha1.RollUpChange
 	(*RollUpDelta)(nil),             // 1: fleet.lucy.sh.v1alpha1.RollUpDelta
@@ -5041,93 +5096,94 @@ var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*PendingDaemon)(nil),           // 38: fleet.lucy.sh.v1alpha1.PendingDaemon
 	(*SubscribeRequest)(nil),        // 39: fleet.lucy.sh.v1alpha1.SubscribeRequest
 	(*FeedState)(nil),               // 40: fleet.lucy.sh.v1alpha1.FeedState
-	(*RetiringMachine)(nil),         // 41: fleet.lucy.sh.v1alpha1.RetiringMachine
-	(*StayingMachine)(nil),          // 42: fleet.lucy.sh.v1alpha1.StayingMachine
-	(*NodeShape)(nil),               // 43: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 44: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 45: fleet.lucy.sh.v1alpha1.Offering
-	(*OfferingLimit)(nil),           // 46: fleet.lucy.sh.v1alpha1.OfferingLimit
-	(*Reclaim)(nil),                 // 47: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 48: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 49: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 50: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 51: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 52: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
-	nil,                             // 53: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	nil,                             // 54: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	nil,                             // 55: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	nil,                             // 56: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	nil,                             // 57: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	nil,                             // 58: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	nil,                             // 59: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	nil,                             // 60: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	nil,                             // 61: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	nil,                             // 62: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 63: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 64: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 65: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
-	nil,                             // 66: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 67: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 68: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 70: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 71: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 72: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 73: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 74: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 75: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 76: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 77: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 78: google.protobuf.Duration
+	(*FeedDelta)(nil),               // 41: fleet.lucy.sh.v1alpha1.FeedDelta
+	(*RetiringMachine)(nil),         // 42: fleet.lucy.sh.v1alpha1.RetiringMachine
+	(*StayingMachine)(nil),          // 43: fleet.lucy.sh.v1alpha1.StayingMachine
+	(*NodeShape)(nil),               // 44: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 45: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 46: fleet.lucy.sh.v1alpha1.Offering
+	(*OfferingLimit)(nil),           // 47: fleet.lucy.sh.v1alpha1.OfferingLimit
+	(*Reclaim)(nil),                 // 48: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 49: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 50: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 51: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 52: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 53: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	nil,                             // 57: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	nil,                             // 58: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	nil,                             // 59: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	nil,                             // 60: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	nil,                             // 61: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	nil,                             // 62: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	nil,                             // 63: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 64: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 65: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 66: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	nil,                             // 67: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 68: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 69: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 71: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 72: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 73: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 74: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 75: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 76: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 77: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 78: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 79: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	2,   // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
 	21,  // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
 	1,   // 2: fleet.lucy.sh.v1alpha1.RollUpChange.delta:type_name -> fleet.lucy.sh.v1alpha1.RollUpDelta
-	77,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	78,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
 	22,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
 	37,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
 	21,  // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
 	20,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
 	15,  // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	78,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	79,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
 	9,   // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
 	7,   // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
 	6,   // 12: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
 	4,   // 13: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.attempts:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts
 	3,   // 14: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.term:type_name -> fleet.lucy.sh.v1alpha1.LeaderTerm
-	52,  // 15: fleet.lucy.sh.v1alpha1.SchedulingAttempts.needs:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
-	53,  // 16: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	53,  // 15: fleet.lucy.sh.v1alpha1.SchedulingAttempts.needs:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	54,  // 16: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
 	34,  // 17: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	54,  // 18: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	55,  // 18: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
 	8,   // 19: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	55,  // 20: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	56,  // 21: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	77,  // 22: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
-	77,  // 23: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
+	56,  // 20: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	57,  // 21: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	78,  // 22: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
+	78,  // 23: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
 	10,  // 24: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
 	12,  // 25: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
 	13,  // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	57,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	58,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
 	11,  // 28: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
-	58,  // 29: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	59,  // 29: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
 	10,  // 30: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
 	10,  // 31: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	59,  // 32: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	60,  // 33: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	60,  // 32: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	61,  // 33: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
 	18,  // 34: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
 	16,  // 35: fleet.lucy.sh.v1alpha1.NodeStates.kept:type_name -> fleet.lucy.sh.v1alpha1.KeptNodes
 	17,  // 36: fleet.lucy.sh.v1alpha1.KeptNodes.volume_hosts:type_name -> fleet.lucy.sh.v1alpha1.VolumeHost
 	19,  // 37: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
-	61,  // 38: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	77,  // 39: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
+	62,  // 38: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	78,  // 39: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
 	30,  // 40: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	62,  // 41: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	63,  // 42: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	64,  // 43: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	65,  // 44: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	63,  // 41: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	64,  // 42: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	65,  // 43: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	66,  // 44: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
 	30,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	66,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	67,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
 	29,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
 	33,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
 	35,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
@@ -5145,60 +5201,61 @@ var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	14,  // 61: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
 	30,  // 62: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
 	23,  // 63: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	67,  // 64: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	68,  // 65: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	68,  // 64: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	69,  // 65: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
 	30,  // 66: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
 	32,  // 67: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
 	33,  // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	69,  // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	70,  // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
 	36,  // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
 	23,  // 71: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
 	38,  // 72: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	70,  // 73: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	71,  // 73: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
 	36,  // 74: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	77,  // 75: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	43,  // 76: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	44,  // 77: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	45,  // 78: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	47,  // 79: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	48,  // 80: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	41,  // 81: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	42,  // 82: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	78,  // 75: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	44,  // 76: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	45,  // 77: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	46,  // 78: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	48,  // 79: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	49,  // 80: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	42,  // 81: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	43,  // 82: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
 	13,  // 83: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
 	8,   // 84: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	77,  // 85: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	71,  // 86: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	72,  // 87: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	34,  // 88: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	73,  // 89: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	77,  // 90: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	77,  // 91: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	74,  // 92: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	77,  // 93: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	30,  // 94: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	78,  // 95: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	46,  // 96: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
-	21,  // 97: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	50,  // 98: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	75,  // 99: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	76,  // 100: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	5,   // 101: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry.value:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempt
-	77,  // 102: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
-	2,   // 103: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	0,   // 104: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	0,   // 105: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	39,  // 106: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	49,  // 107: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	31,  // 108: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	31,  // 109: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	31,  // 110: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	40,  // 111: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	51,  // 112: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	108, // [108:113] is the sub-list for method output_type
-	103, // [103:108] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	41,  // 85: fleet.lucy.sh.v1alpha1.FeedState.delta:type_name -> fleet.lucy.sh.v1alpha1.FeedDelta
+	78,  // 86: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	72,  // 87: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	73,  // 88: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	34,  // 89: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	74,  // 90: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	78,  // 91: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	78,  // 92: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	75,  // 93: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	78,  // 94: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	30,  // 95: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	79,  // 96: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	47,  // 97: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
+	21,  // 98: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	51,  // 99: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	76,  // 100: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	77,  // 101: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	5,   // 102: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry.value:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempt
+	78,  // 103: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
+	2,   // 104: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	0,   // 105: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	0,   // 106: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	39,  // 107: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	50,  // 108: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	31,  // 109: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	31,  // 110: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	31,  // 111: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	40,  // 112: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	52,  // 113: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	109, // [109:114] is the sub-list for method output_type
+	104, // [104:109] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -5207,15 +5264,14 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 		return
 	}
 	file_fleet_v1alpha1_fleet_proto_msgTypes[21].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[40].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[47].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[48].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   77,
+			NumMessages:   78,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -300,7 +300,7 @@ const (
 type CapacityFeedClient interface {
 	// Subscribe streams the whole state of a cluster as the autoscaler sees it: once at once, then on every change
 	// (debounced) and on a period. Every message is a full replacement, so that a lost, doubled or late one does no harm.
-	// A subscriber that accepts heartbeats may get one in place of a state that has not changed.
+	// For a subscriber that accepts deltas, a message may leave out the fields that have not changed.
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FeedState], error)
 	// ReportMachines tells what the cluster saw of machines: a node that registered, became ready, is being drained, is
 	// drained, or is gone. Idempotent; the operator repeats it until it is acknowledged.
@@ -353,7 +353,7 @@ func (c *capacityFeedClient) ReportMachines(ctx context.Context, in *MachineRepo
 type CapacityFeedServer interface {
 	// Subscribe streams the whole state of a cluster as the autoscaler sees it: once at once, then on every change
 	// (debounced) and on a period. Every message is a full replacement, so that a lost, doubled or late one does no harm.
-	// A subscriber that accepts heartbeats may get one in place of a state that has not changed.
+	// For a subscriber that accepts deltas, a message may leave out the fields that have not changed.
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[FeedState]) error
 	// ReportMachines tells what the cluster saw of machines: a node that registered, became ready, is being drained, is
 	// drained, or is gone. Idempotent; the operator repeats it until it is acknowledged.
