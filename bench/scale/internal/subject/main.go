@@ -51,12 +51,17 @@ func serve(path string) error {
 		State: "file://" + in.State, Policy: in.Policy}
 	config.TLS.Insecure = true
 	config.Default()
+	// The autoscaler reads its configuration every few seconds. The file at path has all machines, so reading that would count as its work.
+	configFile := path + ".config"
+	if err := files.Write(configFile, config); err != nil {
+		return err
+	}
 	http.HandleFunc("/heap", serveHeap)
 	debug := &http.Server{Addr: in.DebugAddress}
 	group, ctx := errgroup.WithContext(context.Background())
 	context.AfterFunc(ctx, func() { _ = debug.Close() })
 	group.Go(debug.ListenAndServe)
-	group.Go(func() error { return server.Serve(ctx, config, path, cloud, nil, klog.Background()) })
+	group.Go(func() error { return server.Serve(ctx, config, configFile, cloud, nil, klog.Background()) })
 	return group.Wait()
 }
 
