@@ -24,8 +24,8 @@ func IsLarge(c *plan.Cluster) bool { return max(len(c.Needs), len(c.Machines)) >
 // MaxDue is the maximum number of clusters in one call of Begin or Finish. It is small because the engine is locked during these calls.
 const MaxDue = 16
 
-// replanPeriod is the longest time between two plans for a cluster. A cluster is planned even if nothing has changed in it, because cheaper
-// machines may have become available.
+// replanPeriod is the longest time between two passes for a cluster. Even if nothing has changed in it, cheaper machines may have become
+// available. The planner is called only if the pass finds such a change: see reusablePlans.
 const replanPeriod = 10 * time.Minute
 
 // Batches calls the function begin until no more clusters are due, and groups the clusters into batches. A cluster gets a batch of its own if

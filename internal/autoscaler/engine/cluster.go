@@ -63,6 +63,8 @@ type cluster struct {
 	planInput *plan.Cluster
 	// memory is the planner's cache from the last plan that was applied. It makes the next plan faster.
 	memory plan.Memory
+	// reusable has the plans that need not be made again.
+	reusable reusablePlans
 	// halted is nil in normal operation. Otherwise it says why the engine plans, launches, terminates and stores nothing for the cluster: the
 	// stored state is unreadable or not loaded yet, or the cluster is moving to another replica.
 	halted error

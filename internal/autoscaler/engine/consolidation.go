@@ -70,6 +70,9 @@ func (c *consolidationSchedule) addToPlanInput(now time.Time, in *plan.Cluster, 
 	if c.skipsSearch(now, in) {
 		in.Review.Skip = true
 		in.Consolidate = false
+		for i := range in.Machines {
+			in.Machines[i].SavingLasts = 0 // only a search reads it, and it would make each input differ from the last one
+		}
 		return
 	}
 	mergeIsDue := hasFoundSaving || now.Sub(c.mergeSearchedAt) >= mergePeriod

@@ -11,6 +11,7 @@
 // Shared types and helpers:
 //
 //   - batch.go: which clusters are planned together, and how often
+//   - reuse.go: the plans that are used again while their input is the same
 //   - files.go: the files that the autoscaler reloads
 //   - removals.go: the kinds of removals
 //   - budget.go: the size and the schedule of a disruption budget

@@ -39,6 +39,9 @@ const tombstoneLife = 10 * time.Minute
 
 // Begin returns the planner's input for the clusters that are due now. The second result is true if further clusters are due, in which case
 // Begin should be called again. The caller makes the plans, and passes them to Finish. The engine may get other inputs in between.
+//
+// A cluster is left out if only a timer has made it due, its input has not changed, and its last plan had no actions. Begin carries out that
+// plan again.
 func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 	e.searchSteps.PassBegins(now, e.PassDue())
 	maps.DeleteFunc(e.shared.Tombstones, func(_ string, at time.Time) bool { return now.Sub(at) >= tombstoneLife })
@@ -57,7 +60,21 @@ func (e *Engine) Begin(now time.Time) (b Batch, more bool) {
 		in.Rivals = waitingClusters
 	}
 	b.Offerings = stock.Remaining()
-	return b, len(e.shared.PlanQueue.Due) > 0
+	more = len(e.shared.PlanQueue.Due) > 0
+	b.Clusters = e.finishUnchanged(now, b)
+	return b, more
+}
+
+// finishUnchanged carries out the plans that are known already, and returns the other clusters of the batch.
+func (e *Engine) finishUnchanged(now time.Time, b Batch) (others []*plan.Cluster) {
+	for _, in := range b.Clusters {
+		if p, known := e.clusters[in.ID].reusable.find(b.Offerings, in); known {
+			e.Finish(now, Batch{Offerings: b.Offerings, Clusters: []*plan.Cluster{in}}, []plan.Plan{p})
+		} else {
+			others = append(others, in)
+		}
+	}
+	return others
 }
 
 // applyStockTimers runs the stock timers that have expired. Stock.PublishAt triggers feeds with the changed stock. Stock.ChangesAt triggers
@@ -169,6 +186,7 @@ func (e *Engine) Finish(now time.Time, b Batch, plans []plan.Plan) {
 		p := &plans[i]
 		planAgain := c.QueueEntry.Phase == scope.Outdated
 		c.endPlan()
+		c.reusable.record(b.Offerings, in, p)
 		switch {
 		case c.halted != nil:
 			continue

@@ -66,6 +66,7 @@ func (c *cluster) buildPlanInput(now time.Time) *plan.Cluster {
 // applyChangedNeeds carries state over from the needs of the last plan to the current needs, whose IDs may be different.
 func (c *cluster) applyChangedNeeds(now time.Time) {
 	previous := c.demand.TakePlanned()
+	c.reusable.hasCause = c.QueueEntry.Woken || previous != nil
 	c.retiring.rememberSpreads(now, previous, c.demand.Needs)
 	c.setbacks.Inherit(previous)
 	migrateAllotments(previous, c.demand.Last.Needs, c.machines)
