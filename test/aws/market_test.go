@@ -71,7 +71,8 @@ func TestSpotAndPrices(t *testing.T) {
 	})
 	runPoolCases(b, []poolCase{
 		{"EC2 chooses among the types that hold the pods", "choice", "spot", "t4g.small, t3.large, m5.large, m5.metal", spotAlternatives},
-		{"a workload does not sit in one pool", "diverse", "spot", "c6g.large", spotDiversity},
+		{"EC2 chooses among the zones that the pods allow", "zones", "spot", "c6g.large", spotZones},
+		{"bare metal and accelerators come last", "special", "spot", "m5.xlarge, m5.metal, inf2.xlarge, m6idn.32xlarge", specialHardware},
 		{"an interrupted pool is avoided", "interrupted", "spot", "t4g.medium", spotInterruption},
 		{"prices follow a new leader", "prices", "on-demand", "t4g.xlarge, m5.xlarge", pricesOfNewLeader},
 	})
@@ -99,11 +100,38 @@ func spotAlternatives(b *bench, pool string) {
 	}
 }
 
-func spotDiversity(b *bench, pool string) {
-	b.deploy(6, alone(pool))
-	all := b.awaitLaunches(pool, 6)
-	if !slices.ContainsFunc(all, func(l machines.Launch) bool { return l.Pool != all[0].Pool }) {
-		b.t.Errorf("all nodes are in %s, although other zones cost at most 5%% more", all[0].Pool)
+// spotZones makes the cheapest zone scarce, so that EC2 chooses another one than planned.
+func spotZones(b *bench, pool string) {
+	b.changeEC2(func(e *machines.EC2) { e.Stock = map[string]int{spotPool("c6g.large", zoneA): 5} })
+	before := len(b.launches())
+	b.deploy(1, alone(pool))
+	l := b.awaitLaunches(pool, 1)[0]
+	if len(l.Overrides) != 3 || l.Zone != zoneB {
+		b.t.Fatalf("got %s, want that EC2 prefers %s among three zones", l, zoneB)
+	}
+	// If the plan still had the node in the first zone, it would launch a node for the first of these pods, and none for the second.
+	for name, zone := range map[string]string{"same-zone": zoneB, "planned-zone": zoneA} {
+		b.deploy(1, app(name, "cpu", "100m").NodeSelector(poolLabel, pool).NodeSelector(corev1.LabelTopologyZone, zone))
+		b.awaitRunning(name, 1)
+	}
+	if all := b.launches()[before:]; len(all) != 2 || len(all[1].Overrides) != 1 {
+		b.t.Errorf("got the launches %v, want one more, which offers only %s", all, zoneA)
+	}
+}
+
+// specialHardware has pods for which inf2.xlarge and m5.metal are the cheapest types.
+func specialHardware(b *bench, pool string) {
+	for name, cpu := range map[string]string{"small": "3", "large": "80"} {
+		b.deploy(1, app(name, "cpu", cpu).HostPort(80).NodeSelector(poolLabel, pool))
+		l := b.awaitLaunches(name, 1)[0]
+		if slices.ContainsFunc(l.Overrides, func(p machines.Pool) bool { return p.Type == "m5.metal" || p.Type == "inf2.xlarge" }) {
+			b.t.Errorf("got %s, want neither bare metal nor an accelerator", l)
+		}
+	}
+	b.deploy(1, app("selecting", "cpu", "1").NodeSelector(poolLabel, pool).NodeSelector(corev1.LabelInstanceTypeStable, "inf2.xlarge"))
+	l := b.awaitLaunches("selecting", 1)[0]
+	if requests := b.kubectl("get", "nodeclaim", l.NodeClaim, "-o=jsonpath={.spec.resources.requests}"); strings.Contains(requests, "neuron") {
+		b.t.Errorf("the NodeClaim requests %s, although its pod requests no device", requests)
 	}
 }
 

@@ -2,6 +2,7 @@ package aws
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,6 +76,7 @@ func TestRefusalsAndMaintenance(t *testing.T) {
 		{"another zone is used after a stock-out", "scarce", "on-demand", "m5.xlarge", stockOut},
 		{"on-demand is used beyond the quota for spot", "quota", "spot, on-demand", "m5.large, t3.large, m7i-flex.large", spotQuota},
 		{"a protected pod outlasts the notice of a maintenance", "training", "on-demand", "c6g.large, t4g.small", maintenance},
+		{"on-demand is used without the role for spot", "roleless", "spot, on-demand", "t4g.medium, t4g.xlarge", noSpotRole},
 	})
 }
 
@@ -145,6 +147,22 @@ func spotQuota(b *bench, pool string) {
 	// The quota is that of the region. The success of the other launch may cause one more attempt.
 	if refused := slices.DeleteFunc(b.launches()[before:], func(l machines.Launch) bool { return l.Error == "" }); len(refused) > 2 {
 		b.t.Errorf("the quota was tried pool by pool: %v", refused)
+	}
+}
+
+// noSpotRole has to be the last case with spot on its cluster, as spot is then refused for three minutes.
+func noSpotRole(b *bench, pool string) {
+	b.changeEC2(func(e *machines.EC2) {
+		e.Quota = nil
+		e.NoSpotRole = true
+	})
+	refusals := func() int {
+		return len(strings.Fields(b.kubectl("get", "events", "--field-selector=reason=InsufficientCapacityError", "-o=name")))
+	}
+	before := refusals()
+	b.deploy(1, alone(pool))
+	if l := b.awaitLaunches(pool, 1)[0]; l.CapacityType != "on-demand" || refusals() > before+1 {
+		b.t.Errorf("got %s after %d refusals, want an instance on demand after one", l, refusals()-before)
 	}
 }
 
