@@ -21,7 +21,8 @@ import (
 
 // Difference is something that changes for some NodePools when Drover takes them over.
 type Difference struct {
-	// Reason is PodsDelayDrift, LimitDelaysDrift, NodeProtection, ArgoCD or Flux.
+	// Reason is PodsDelayDrift, LimitDelaysDrift, NodeProtection, ArgoCD or Flux. For the choice of nodes, it is NodeSizes, SpotLaunches,
+	// SpotConsolidation, CapacityTypes, OnDemandLaunches, EqualWeights, MinValues or Preferences.
 	Reason    string   `json:"reason"`
 	NodePools []string `json:"nodePools"`
 	Message   string   `json:"message"`
@@ -34,6 +35,11 @@ type takeover struct {
 	group            *provider.NodeGroup
 	nodes            []*corev1.Node
 	search           *blockerSearch
+	pool             *nodepool.Pool
+	// sharesWeight: another NodePool has its weight.
+	sharesWeight bool
+	// pending are the cluster's pods without a node.
+	pending []*corev1.Pod
 }
 
 // findDifferences returns the differences from Karpenter that apply to the NodePools. Those with the same message share an entry.
@@ -43,6 +49,12 @@ func findDifferences(p *prices, search *blockerSearch) (found []Difference) {
 		pool := node.Labels[nodepool.LabelNodePool]
 		nodes[pool] = append(nodes[pool], node)
 	}
+	var pending []*corev1.Pod
+	for _, pod := range all[*corev1.Pod](search.objects) {
+		if pod.Spec.NodeName == "" {
+			pending = append(pending, pod)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(p.nodePools)) {
 		add := func(reason, message string) {
 			if at := slices.IndexFunc(found, func(d Difference) bool { return d.Message == message }); at >= 0 {
@@ -51,7 +63,8 @@ func findDifferences(p *prices, search *blockerSearch) (found []Difference) {
 				found = append(found, Difference{Reason: reason, NodePools: []string{name}, Message: message})
 			}
 		}
-		t := takeover{planned: p.karpenter.Pools[name], group: p.nodePools[name], nodes: nodes[name], search: search}
+		t := takeover{planned: p.karpenter.Pools[name], group: p.nodePools[name], nodes: nodes[name], search: search,
+			pool: p.parsed[name], sharesWeight: sharesWeight(p.parsed[name], p.parsed), pending: pending}
 		t.current = cmp.Or(p.karpenter.clusterPools[name], t.planned)
 		replaced := t.replacedByKarpenter()
 		add("PodsDelayDrift", t.podsDelayDrift(replaced))
@@ -59,6 +72,11 @@ func findDifferences(p *prices, search *blockerSearch) (found []Difference) {
 		add("NodeProtection", t.nodeProtection())
 		add("ArgoCD", argoCDAdvice(t.current))
 		add("Flux", fluxAdvice(t.current))
+		for _, d := range choiceDifferences {
+			if d.applies(&t) {
+				add(d.reason, d.message)
+			}
+		}
 	}
 	return found
 }

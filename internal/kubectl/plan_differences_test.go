@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -57,11 +58,51 @@ func TestPlanTellsTheDifferencesThatApply(t *testing.T) {
 				args = append(args, poolFile(t, tc.file))
 			}
 			got := clusterOf(t, append(tc.objects, yamlNode("a", tc.node))...).plan(t, args...).Differences
+			got = slices.DeleteFunc(got, isAboutChoices)
 			if tc.want == "" && len(got) > 0 {
 				t.Errorf("the differences are %v, want none", got)
 			}
 			if tc.want != "" && (len(got) != 1 || !strings.Contains(got[0].Message, tc.want)) {
 				t.Errorf("the differences are %v, want one with %q", got, tc.want)
+			}
+		})
+	}
+}
+
+func isAboutChoices(d Difference) bool {
+	return slices.ContainsFunc(choiceDifferences, func(c choiceDifference) bool { return c.reason == d.Reason })
+}
+
+func TestPlanTellsHowTheChoiceOfNodesDiffers(t *testing.T) {
+	only := func(capacityType, spec string) string {
+		return strings.Replace(yamlPool("", spec), "requirements: [", "requirements: [{key: karpenter.sh/capacity-type, operator: In, values: ["+capacityType+"]}, ", 1)
+	}
+	onDemand := only("on-demand", "")
+	const softSpread = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}]"
+	for name, tc := range map[string]struct {
+		objects []string
+		file    string
+		want    string
+	}{
+		"on demand":       {objects: []string{onDemand}, want: "NodeSizes OnDemandLaunches"},
+		"spot":            {objects: []string{only("spot", "")}, want: "NodeSizes SpotLaunches SpotConsolidation"},
+		"spot, WhenEmpty": {objects: []string{only("spot", "disruption: {consolidationPolicy: WhenEmpty}")}, want: "NodeSizes SpotLaunches"},
+		"both":            {objects: []string{yamlPool("", "")}, want: "NodeSizes SpotLaunches SpotConsolidation CapacityTypes OnDemandLaunches"},
+		"equal weights":   {objects: []string{onDemand}, file: strings.Replace(onDemand, "name: p,", "name: q,", 1), want: "NodeSizes OnDemandLaunches EqualWeights"},
+		"other weights":   {objects: []string{onDemand}, file: strings.Replace(only("on-demand", "weight: 5"), "name: p,", "name: q,", 1), want: "NodeSizes OnDemandLaunches"},
+		"minValues":       {objects: []string{strings.Replace(onDemand, "[m5]", "[m5, m6i], minValues: 2", 1)}, want: "NodeSizes OnDemandLaunches MinValues"},
+		"a soft spread":   {objects: []string{onDemand, yamlPod("w", "a", "ReplicaSet", "", softSpread)}, want: "NodeSizes OnDemandLaunches Preferences"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var args, got []string
+			if tc.file != "" {
+				args = append(args, poolFile(t, tc.file))
+			}
+			for _, d := range clusterOf(t, append(tc.objects, yamlNode("a", ""))...).plan(t, args...).Differences {
+				got = append(got, d.Reason)
+			}
+			if strings.Join(got, " ") != tc.want {
+				t.Errorf("the differences are %v, want %s", got, tc.want)
 			}
 		})
 	}

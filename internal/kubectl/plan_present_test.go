@@ -89,12 +89,19 @@ func TestPlanKeepsAReservedNodeAtListPrices(t *testing.T) {
 
 func TestPlanClaimsASavingOnSpotOnlyAtItsPrice(t *testing.T) {
 	var metrics string
-	for name, price := range map[string]float64{"m5.4xlarge": 0.3, "m5.large": 0.04, "m6a.large": 0.04} {
+	// One spot node replaces another only if 15 types are cheaper.
+	families := strings.Fields("m5 m5a m5d m5n m6a m6i m7a m7i r5 r5a r5d r5n r6a r6i r7a")
+	prices := map[string]float64{"m5.4xlarge": 0.3}
+	for _, family := range families {
+		prices[family+".large"] = 0.04
+	}
+	for name, price := range prices {
 		const line = `karpenter_cloudprovider_instance_type_offering_%s{instance_type=%q,capacity_type="spot",zone="us-east-1a"} %v` + "\n"
 		metrics += fmt.Sprintf(line, "available", name, 1) + fmt.Sprintf(line, "price_estimate", name, price)
 	}
 	withMetrics := strings.Replace(poolFile(t, metrics), "--filename", "--metrics", 1)
-	for _, pool := range []string{yamlPool("", ""), poolOfM6a("")} {
+	broad := strings.Replace(yamlPool("", ""), "[m5]", "["+strings.Join(families, ", ")+"]", 1)
+	for _, pool := range []string{broad, poolOfM6a("")} {
 		c := clusterOf(t, pool, nodeSoldAs("spot"), yamlPod("w", "a", "ReplicaSet", "", ""))
 		for _, flag := range []string{"--prices=aws", "--prices="} { // no Karpenter answers
 			wantLines(t, c.run("plan", flag), keptSpot, "not a month", "if spot nodes cost as much", ".large (p, ")

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unique"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/autoscaler/provider"
@@ -93,7 +94,7 @@ func (p *Pool) offering(o provider.Offering) (_ provider.Offering, allowed bool)
 	o.StockUnknown = true
 	o.Atomic = true
 	if o.Spot || (len(p.minValues) > 0 && !o.Prepaid) {
-		o.Interchangeable = p.Name + "/" + capacityType
+		o.Interchangeable = unique.Make(p.Name + "/" + capacityType).Value() // thousands of offerings share it
 		o.MinValues = p.minValues
 		o.SkipsSoldOut = p.Class.Group == ec2.Group // on other clouds, the stock is a limit in the user's file
 	}

@@ -190,3 +190,20 @@ func (p *Pool) note(format string, args ...any) {
 func ClassLabel(class configv1alpha1.NodeClassReference) string {
 	return class.Group + "/" + strings.ToLower(class.Kind)
 }
+
+// Weight returns spec.weight.
+func (p *Pool) Weight() int32 { return p.weight }
+
+// HasMinValues reports whether a requirement has minValues that Drover follows.
+func (p *Pool) HasMinValues() bool { return len(p.minValues) > 0 }
+
+// AllowsCapacityType reports whether the requirements allow a capacity type, such as spot.
+func (p *Pool) AllowsCapacityType(capacityType string) bool {
+	labels := map[string]string{LabelCapacityType: capacityType}
+	for _, r := range p.requirements {
+		if r.Key == LabelCapacityType && !r.Matches(labels) {
+			return false
+		}
+	}
+	return true
+}
