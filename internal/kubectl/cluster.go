@@ -56,7 +56,7 @@ func (s *server) reader() (client.Reader, error) {
 		return nil, err
 	}
 	config.QPS = -1
-	c, err := client.New(config, client.Options{Scheme: scheme})
+	c, err := newListClient(config, scheme)
 	return pagedReader{Reader: &eventFilter{Reader: c}}, err
 }
 

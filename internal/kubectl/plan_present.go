@@ -2,7 +2,6 @@ package kubectl
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -110,7 +109,7 @@ func (p *present) start() *steps {
 	survey := p.rollup.SurveyAt(p.now)
 	in, daemons := p.plannerInput(&snapshot)
 	in.IgnoresPlans = p.ignoresPlans()
-	in.Standing = maps.Clone(survey.Pods)
+	in.Standing = survey.Pods
 	in.Replicas = survey.Replicas
 	in.EvictionWeights = survey.EvictionWeights
 	s := &steps{planBuilder: p.planBuilder, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
@@ -120,10 +119,7 @@ func (p *present) start() *steps {
 			s.static = append(s.static, node)
 			continue
 		}
-		if pods := in.Standing[node.Name]; pods[""] > 0 { // the blockers decide which nodes are kept
-			in.Standing[node.Name] = maps.Clone(pods) // other plans share the survey
-			delete(in.Standing[node.Name], "")
-		}
+		delete(in.Standing[node.Name], "") // the blockers decide which nodes are kept
 		m := p.machineOf(node, daemons)
 		m.Allotment.Pods = in.Standing[node.Name]
 		if p.roles[node.Name] == roleDrifted {
