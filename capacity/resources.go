@@ -136,5 +136,11 @@ func (r Resources) Lacking(in Resources) []corev1.ResourceName {
 
 // Clone returns a copy without zero amounts. It is never nil.
 func (r Resources) Clone() Resources {
-	return r.Add(nil)
+	clone := make(Resources, len(r))
+	for name, v := range r {
+		if v != 0 {
+			clone[name] = v
+		}
+	}
+	return clone
 }

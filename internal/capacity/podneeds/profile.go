@@ -249,9 +249,9 @@ func compareAntiAffinity(a, b AntiAffinity) int {
 }
 
 func canonicalTerms(in []PodTerm) []PodTerm {
-	return slices.Compact(slices.SortedFunc(slices.Values(in), func(a, b PodTerm) int {
-		return compareAntiAffinity(AntiAffinity(a), AntiAffinity(b))
-	}))
+	out := append([]PodTerm(nil), in...) // nil if empty
+	slices.SortFunc(out, func(a, b PodTerm) int { return compareAntiAffinity(AntiAffinity(a), AntiAffinity(b)) })
+	return slices.Compact(out)
 }
 
 func canonicalExclusions(in []Exclusion) (out []Exclusion) {

@@ -16,6 +16,9 @@ import (
 // without a request counts as the request, as it will in the pods.
 func RequestsOf(spec *corev1.PodSpec) capacity.Resources {
 	spec = withDefaultRequests(spec)
+	if len(spec.Containers) == 1 && len(spec.InitContainers) == 0 && spec.Resources == nil && len(spec.Overhead) == 0 {
+		return capacity.ResourcesOf(spec.Containers[0].Resources.Requests) // there is nothing to add up
+	}
 	if slices.ContainsFunc(requestLists(spec), hasHuge) {
 		spec = spec.DeepCopy()
 		for _, list := range requestLists(spec) {

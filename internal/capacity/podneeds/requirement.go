@@ -73,7 +73,9 @@ func canonicalRequirement(r capacity.Requirement) capacity.Requirement {
 
 // sortedUnique returns a copy, or nil if there are no values.
 func sortedUnique(values []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(values)))
+	out := append([]string(nil), values...)
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // intersect expects sorted values.

@@ -234,15 +234,20 @@ func (r *Rollup) release(w *row) {
 
 // entryOf returns the entry of a key, and creates it if there is none.
 func entryOf[K comparable, V any](entries map[K]*V, key K, empty V) *V {
-	if entries[key] == nil {
-		entries[key] = &empty
+	entry := entries[key]
+	if entry == nil {
+		entry = new(empty) // not &empty, which would allocate in each call
+		entries[key] = entry
 	}
-	return entries[key]
+	return entry
 }
 
 func (r *Rollup) ownerOf(id objectID) *owner { return entryOf(r.byUID, id, owner{id: id}) }
 
 func (r *Rollup) node(name string) *node {
+	if n := r.nodes[name]; n != nil {
+		return n
+	}
 	return entryOf(r.nodes, name, node{name: name, pods: map[types.NamespacedName]*pod{}})
 }
 

@@ -184,5 +184,7 @@ func (c clause) needsNamespaceLabels() bool {
 }
 
 func sortedUnique(values []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(values)))
+	out := append([]string(nil), values...)
+	slices.Sort(out)
+	return slices.Compact(out)
 }
