@@ -166,8 +166,9 @@ func (c consolidation) moveWithinLimits(plan *Plan, sources model.Step) (found f
 	allowed := c.in.Consolidate && !c.in.Held && (!limited || moves > 0)
 	step := c.stepLeft()
 	needsSteps := c.stepCheck(step)
+	gains := singleGains{}
 	whole := func() bool {
-		plan.Wasteful, found.exhaustive = c.search(anyNumber)
+		plan.Wasteful, found.exhaustive = c.search(anyNumber, gains)
 		if plan.Wasteful {
 			found.vacated = sources.Taken()
 			maps.DeleteFunc(found.vacated, func(h *model.Host, _ bool) bool { return !h.Leaving })
@@ -195,7 +196,7 @@ func (c consolidation) moveWithinLimits(plan *Plan, sources model.Step) (found f
 	found.exhaustive = false
 	if found.moved {
 		c.Effort = effortFor(sources, maxSearch)
-		c.search(c.allowanceFor(found.savings, moves))
+		c.search(c.allowanceFor(found.savings, moves), gains)
 	}
 	return found
 }

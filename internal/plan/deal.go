@@ -20,6 +20,8 @@ type dealer struct {
 	byHost   *model.Skew
 	cells    []*cell
 	byName   map[string]*cell
+	// byClass is a cache of cell.
+	byClass map[*model.Class]*cell
 	// thrifty: new nodes are launched in the cheapest cells, even if these are further domains.
 	thrifty bool
 	// promises is how many more pods may be promised to new nodes.
@@ -35,6 +37,8 @@ type cell struct {
 	next  int
 	// queue has the further hosts. They are added to hosts when they are needed.
 	queue model.Queue
+	// offered: it has a pool for the pods that is free, and has not failed.
+	offered bool
 	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. tier and cost compare cells.
 	stock, promised int32
 	cost            float64
@@ -52,7 +56,8 @@ func (c *cell) hasNext() bool {
 
 // newDealer returns a dealer for the hosts within w for which use returns true.
 func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) bool) *dealer {
-	k := &dealer{placer: p, demand: d, within: w, byDomain: p.NewSkews(d), byName: map[string]*cell{}, promises: math.MaxInt32}
+	k := &dealer{placer: p, demand: d, within: w, byDomain: p.NewSkews(d), byName: map[string]*cell{}, byClass: map[*model.Class]*cell{},
+		promises: math.MaxInt32}
 	if d.HostSpread != nil {
 		k.byHost = k.byDomain[len(d.Spreads)]
 		k.byDomain = k.byDomain[:len(d.Spreads)]
@@ -66,6 +71,15 @@ func newDealer(p *placer, d *model.Demand, w model.Where, use func(*model.Host) 
 }
 
 func (k *dealer) cell(sh *model.Shape) *cell {
+	c := k.byClass[sh.Class]
+	if c == nil {
+		c = k.cellByLabels(sh)
+		k.byClass[sh.Class] = c
+	}
+	return c
+}
+
+func (k *dealer) cellByLabels(sh *model.Shape) *cell {
 	name := make([]byte, 0, 64) // most cells exist, and this allocates nothing for them
 	for _, s := range k.byDomain {
 		name = append(append(name, sh.Labels[s.Key]...), 0)
@@ -107,10 +121,6 @@ func (k *dealer) offerPools(want int32, thrifty bool) {
 	for _, s := range k.byDomain {
 		share = mathutil.CeilDiv(share, max(2, s.MinDomains))
 	}
-	offered := make([]map[string]bool, len(k.byDomain))
-	for i := range offered {
-		offered[i] = map[string]bool{}
-	}
 	for _, o := range k.options {
 		c := k.cell(o.pool.Shape)
 		cost := o.cost * float64(mathutil.CeilDiv(share, o.per))
@@ -120,15 +130,13 @@ func (k *dealer) offerPools(want int32, thrifty bool) {
 			c.crowding = k.InZone[o.pool.Zone]
 		}
 		c.stock = mathutil.Saturate(int64(c.stock) + int64(o.per)*int64(k.Launchable(o.pool)))
-		for i, v := range c.values {
-			offered[i][v] = offered[i][v] || (o.pool.Occupied == nil && k.in.failures(o.pool) == 0)
-		}
+		c.offered = c.offered || (o.pool.Occupied == nil && k.in.failures(o.pool) == 0)
 	}
 	for i, s := range k.byDomain {
 		all := maps.Clone(s.Pods)
-		for v, free := range offered[i] {
-			if free {
-				all[v] += 0
+		for _, c := range k.cells {
+			if c.offered {
+				all[c.values[i]] += 0
 			}
 		}
 		if k.Geographic[s.Key] {

@@ -82,13 +82,14 @@ func (p *placer) choose(d *model.Demand, want int32, w model.Where, limit int32)
 // listOptions sets the options, each with the cost of one node.
 func (p *placer) listOptions(d *model.Demand, want int32, w model.Where, limit int32) {
 	p.options = p.options[:0]
+	clear(p.classRoom)
 	for pl := range p.LaunchablePools(model.Load{Demand: d}) {
 		sh := pl.Shape
 		stock := p.Launchable(pl)
-		if pl.Tier < w.Tier || !pl.Open(d.Profile.Priority) || !w.Allows(sh) {
+		if pl.Tier < w.Tier || !pl.Open(d.Profile.Priority) {
 			continue
 		}
-		room := p.RoomOnNew(sh, d, model.ForEmptyNode|model.BetweenPods)
+		room := p.roomOnNewWithin(sh, d, w)
 		if room == 0 {
 			continue
 		}
@@ -104,6 +105,21 @@ func (p *placer) listOptions(d *model.Demand, want int32, w model.Where, limit i
 		}
 		p.options = append(p.options, o)
 	}
+}
+
+// roomOnNewWithin returns how many pods of d a new node may get. Only its resources differ among the many shapes of a class.
+func (p *placer) roomOnNewWithin(sh *model.Shape, d *model.Demand, w model.Where) int32 {
+	most, known := p.classRoom[sh.Class]
+	if !known {
+		if w.Allows(sh) {
+			most = p.RoomOnNew(sh, d, (model.ForEmptyNode|model.BetweenPods)&^model.CheckResources)
+		}
+		p.classRoom[sh.Class] = most
+	}
+	if most == 0 {
+		return 0
+	}
+	return min(most, model.FitCount(sh.Room, d))
 }
 
 // listRests sets the rests: the options for which no other one holds as many pods at the same cost or less.

@@ -119,7 +119,7 @@ func (c consolidation) regrouped(most int32, always bool) (found []merger) {
 		if len(set) < 2 || (!always && !packers.NeedsRegrouping(p, set)) {
 			return found
 		}
-		paying, twins := regroup(p, set)
+		paying, twins := regroup(p, set, &c.searches)
 		found = append(found, paying...)
 		sources = slices.DeleteFunc(sources, func(h model.Ranked) bool { return slices.Contains(twins, h.Host) })
 		size = len(set) / 2
@@ -130,8 +130,8 @@ func (c consolidation) regrouped(most int32, always bool) (found []merger) {
 }
 
 // regroup returns the merges of a set that pay, and the machines without which it may gain more.
-func regroup(p *model.Placement, set []*model.Host) (paying []merger, twins []*model.Host) {
-	for _, drafts := range packers.RegroupMachines(p, set, model.TotalPods(set) <= maxRehearsed) {
+func regroup(p *model.Placement, set []*model.Host, known *packers.Searches) (paying []merger, twins []*model.Host) {
+	for _, drafts := range packers.RegroupMachines(p, set, model.TotalPods(set) <= maxRehearsed, known) {
 		m := merger{p: p, replaced: set, hosts: drafts, ruled: packers.HasRules(p, set)}
 		own := m.twins()
 		share := model.TotalCost(own) / model.TotalCost(drafts)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 	"github.com/drover-sh/drover/internal/plan/model"
+	"github.com/drover-sh/drover/internal/plan/packers"
 )
 
 // placer is a placement together with the input of Make. It places pods of one demand at a time.
@@ -21,6 +22,10 @@ type placer struct {
 	enlarging model.Budget
 	// staticRoom is a cache of staticRoomFor.
 	staticRoom map[*model.Demand]int32
+	// classRoom is a buffer of listOptions.
+	classRoom map[*model.Class]int32
+	// searches are those for merges. The search within the limits on moves asks about the same machines as that for the whole saving.
+	searches packers.Searches
 }
 
 // reason is why a need is short, and the offering that almost fits. Each is empty if it is not known.
@@ -32,7 +37,7 @@ type reason struct {
 
 func newPlacer(p *model.Placement, in *Cluster, evictionPrice float64) *placer {
 	return &placer{Placement: p, in: in, evictionPrice: evictionPrice, reasons: make([]reason, len(p.Demands)),
-		enlarging: model.Budget{Effort: model.MaxEffort / 2}, staticRoom: map[*model.Demand]int32{}}
+		enlarging: model.Budget{Effort: model.MaxEffort / 2}, staticRoom: map[*model.Demand]int32{}, classRoom: map[*model.Class]int32{}}
 }
 
 // machineOf returns the input for a host that exists or is on its way.

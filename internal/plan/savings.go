@@ -28,6 +28,16 @@ type walk struct {
 	// rehearsed: each move is rehearsed together with those before it.
 	rehearsed bool
 	merges    []merger
+	gains     singleGains
+}
+
+// singleGains has what vacating any number of machines gains, for walks that start from the same placement.
+type singleGains map[vacating]float64
+
+// vacating is what else that gain depends on.
+type vacating struct {
+	rehearsed bool
+	effort    int
 }
 
 // run makes the first of the savings that pays.
@@ -45,14 +55,24 @@ func (w *walk) mergeIfBest() bool {
 	if len(w.merges) == 0 {
 		return false
 	}
+	gain := w.singleGain()
+	better := slices.DeleteFunc(slices.Clone(w.merges), func(m merger) bool { return m.gain <= mergeFirstFactor*gain })
+	return merge(better, w.rehearsed)
+}
+
+func (w *walk) singleGain() float64 {
+	key := vacating{rehearsed: w.rehearsed, effort: w.Effort}
+	if gain, known := w.gains[key]; known {
+		return gain
+	}
 	whole := walk{consolidation: w.consolidation, allowance: anyNumber, rehearsed: w.rehearsed}
 	gain := w.priceWithTolls()
 	w.Suppose(func() {
 		w.WithOwnEffort(w.Effort, func() { whole.vacateSingly() })
 		gain -= w.priceWithTolls()
 	})
-	better := slices.DeleteFunc(slices.Clone(w.merges), func(m merger) bool { return m.gain <= mergeFirstFactor*gain })
-	return merge(better, w.rehearsed)
+	w.gains[key] = gain
+	return gain
 }
 
 func (w *walk) mergeAny() bool { return merge(w.merges, w.rehearsed) }

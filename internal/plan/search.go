@@ -24,17 +24,17 @@ var anyNumber = allowance{most: math.MaxInt32}
 
 // search moves the pods off machines, and reports whether that saves anything. Each move pays for itself. If the scheduler may
 // fail to place the pods, it starts again with a rehearsal of each move, which may leave out machines: then complete is false.
-func (c consolidation) search(a allowance) (saves, complete bool) {
+func (c consolidation) search(a allowance, gains singleGains) (saves, complete bool) {
 	before := c.price()
 	enough := func() bool { return mathutil.CompareCosts(c.price(), before) < 0 }
 	pass := func() bool {
-		walk{consolidation: c, allowance: a}.run()
+		walk{consolidation: c, allowance: a, gains: gains}.run()
 		return true
 	}
 	rehearsed := passesRehearsal(c.Placement, 0)
 	complete = c.Improve(model.Revision{Pack: pass, Guards: []model.Guard{func(o model.Outcome) bool { return !enough() || rehearsed(o) }}})
 	if !complete {
-		walk{consolidation: c, allowance: a, rehearsed: true}.run()
+		walk{consolidation: c, allowance: a, rehearsed: true, gains: gains}.run()
 	}
 	return enough(), complete
 }

@@ -129,6 +129,9 @@ func (p *Placement) expectedOn(h *Host, d *Demand) int32 {
 // ExpectedOf returns how many pods of d a new node of the pool may get at most, and how many such nodes may be added at once.
 func (p *Placement) ExpectedOf(pl *Pool, d *Demand) (pods, nodes int32) {
 	s := &p.TallyOf(d).Setbacks
+	if !s.Doubts() && s.Paused == 0 && len(s.runs) == 0 && len(pl.Shape.ports) == 0 {
+		return math.MaxInt32, math.MaxInt32 // the usual case, which searches ask about for each pool
+	}
 	pods = int32(math.MaxInt32)
 	if b := s.Pools[pl.PoolName]; b != nil && (b.Pods > 0 || b.Closed) {
 		pods = max(b.Pods, 0)

@@ -17,12 +17,47 @@ type dealer struct {
 	inZone [][]int32
 	// reached is Result.Level of the last deal.
 	reached Level
+	// requests are those of each lot, and amounts those of each type. Most of a search's time goes into rate, which reads them.
+	requests [][]request
+	amounts  [][]amount
+}
+
+// request is what a pod needs of a resource. It is not 0.
+type request struct {
+	resource int
+	amount   int64
+}
+
+// amount is what a node has of a resource.
+type amount struct {
+	room float64
+	// spare stays free on a node with several pods.
+	spare int64
+}
+
+func newDealer(p *Problem, level Level, effort int) dealer {
+	d := dealer{Problem: p, level: level, effort: effort, requests: make([][]request, len(p.Lots)), amounts: make([][]amount, len(p.Types))}
+	for i := range p.Lots {
+		for r, needed := range p.Lots[i].Request {
+			if needed != 0 {
+				d.requests[i] = append(d.requests[i], request{resource: r, amount: needed})
+			}
+		}
+	}
+	for i := range p.Types {
+		d.amounts[i] = make([]amount, len(p.Types[i].Room))
+		for r, room := range p.Types[i].Room {
+			d.amounts[i][r] = amount{room: float64(room), spare: max(0, int64(p.Spare*float64(room)))}
+		}
+	}
+	return d
 }
 
 // bin is a node during a deal.
 type bin struct {
 	Node
 	zone   int
+	size   []amount
 	free   []int64
 	counts []int32
 	// emptiness is that for the current lot.
@@ -54,31 +89,33 @@ func (d *dealer) deal(types []int, open opener) bool {
 func (d *dealer) dealLot(index int, open opener) bool {
 	lot := &d.Lots[index]
 	d.effort -= len(d.bins)
-	for i := range d.bins {
-		d.rate(&d.bins[i], lot)
-	}
-	for range lot.Pods {
+	d.rate(d.bins, index)
+	for left := lot.Pods; left > 0; left-- {
 		d.effort -= len(d.bins)
 		if d.effort <= 0 {
 			return false
 		}
-		b := d.choose(lot)
-		for b == nil {
+		at := d.choose(lot)
+		for at < 0 {
 			next, found := open(lot)
 			if !found {
 				return false
 			}
-			d.rate(d.add(next), lot)
-			b = d.choose(lot)
+			d.add(next)
+			d.rate(d.bins[len(d.bins)-1:], index)
+			at = d.choose(lot)
 		}
-		d.put(b, index)
-		d.rate(b, lot)
+		d.put(&d.bins[at], index)
+		if left > 1 {
+			d.rate(d.bins[at:at+1], index)
+		}
 	}
 	return true
 }
 
-// choose returns the emptiest of the nodes that meet most caps; nil if none admits the pod.
-func (d *dealer) choose(lot *Lot) (best *bin) {
+// choose returns the index of the emptiest of the nodes that meet most caps; -1 if none admits the pod.
+func (d *dealer) choose(lot *Lot) int {
+	best := -1
 	level := d.level
 	emptiness := 0.0
 	for i := range d.bins {
@@ -87,12 +124,12 @@ func (d *dealer) choose(lot *Lot) (best *bin) {
 			continue
 		}
 		if met := d.levelAt(lot, b.zone, b.counts); met > level || (met == level && b.emptiness > emptiness) {
-			best = b
+			best = i
 			level = met
 			emptiness = b.emptiness
 		}
 	}
-	if best != nil {
+	if best >= 0 {
 		d.reached = min(d.reached, level)
 	}
 	return best
@@ -113,32 +150,37 @@ func (d *dealer) levelAt(lot *Lot, zone int, onNode []int32) Level {
 	return level
 }
 
-// rate sets a node's emptiness: how many of the lot's pods it has room for, or, as kube-scheduler sees it, 1 and the part that would stay free.
-// It is 0 if no pod fits.
-func (d *dealer) rate(b *bin, lot *Lot) {
-	b.emptiness = 0
-	if !lot.Accepts[b.Type] {
-		return
+// rate sets the emptiness of nodes for a lot.
+func (d *dealer) rate(bins []bin, index int) {
+	accepts := d.Lots[index].Accepts
+	requests := d.requests[index]
+	for i := range bins {
+		b := &bins[i]
+		b.emptiness = 0
+		if accepts[b.Type] {
+			b.emptiness = b.emptinessFor(requests, d.Unguided)
+		}
 	}
+}
+
+// emptinessFor returns for how many pods a node has room, or, as kube-scheduler sees it, 1 and the part that would stay free. It is 0 if no pod fits.
+func (b *bin) emptinessFor(requests []request, unguided bool) float64 {
 	least := math.MaxFloat64
-	for r, request := range lot.Request {
-		if request == 0 {
-			continue
+	for _, r := range requests {
+		left := b.free[r.resource] - r.amount
+		size := b.size[r.resource]
+		if left < size.spare && (left < 0 || len(b.Lots) > 0) {
+			return 0
 		}
-		left := float64(b.free[r] - request)
-		room := float64(d.Types[b.Type].Room[r])
-		if left < 0 || (len(b.Lots) > 0 && left < d.Spare*room && left < math.Floor(d.Spare*room)) {
-			return
+		unit := size.room
+		if !unguided {
+			unit = float64(r.amount)
 		}
-		unit := float64(request)
-		if d.Unguided {
-			unit = room
-		}
-		if left < least*unit {
-			least = left / unit
+		if float64(left) < least*unit {
+			least = float64(left) / unit
 		}
 	}
-	b.emptiness = 1 + least
+	return 1 + least
 }
 
 func (d *dealer) put(b *bin, index int) {
@@ -164,14 +206,14 @@ func (d *dealer) reset(types []int) {
 	}
 }
 
-func (d *dealer) add(t int) *bin {
+func (d *dealer) add(t int) {
 	d.bins = slices.Grow(d.bins, 1)[:len(d.bins)+1]
 	b := &d.bins[len(d.bins)-1]
 	b.Node = Node{Type: t, Lots: b.Lots[:0]}
+	b.size = d.amounts[t]
 	b.zone = d.Types[t].Zone
 	b.free = append(b.free[:0], d.Types[t].Room...)
 	b.counts = append(b.counts[:0], make([]int32, d.Counters)...)
-	return b
 }
 
 // result returns the nodes that got pods in the last deal.

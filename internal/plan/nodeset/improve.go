@@ -22,10 +22,12 @@ type search struct {
 	random  mathutil.RandomSequence
 	// lacking is a buffer for lack.
 	lacking []int64
+	// proposed is a buffer for neighbour.
+	proposed []int
 }
 
 func newSearch(p *Problem, level Level, effort int) *search {
-	s := &search{dealer: dealer{Problem: p, level: level, effort: effort}, needs: needsOf(p)}
+	s := &search{dealer: newDealer(p, level, effort), needs: needsOf(p)}
 	s.lacking = make([]int64, len(s.needs.total))
 	s.typesIn = make([][]int, len(p.NodesInZone))
 	for i, t := range p.Types {
@@ -70,7 +72,11 @@ func (s *search) improve(best *Result, effort int) *Result {
 
 // neighbour replaces a few of the nodes by others in their zones. It reports whether that set costs less, and has what the pods need.
 func (s *search) neighbour(r *Result) ([]int, bool) {
-	types := r.types()
+	s.proposed = slices.Grow(s.proposed[:0], len(r.Nodes)+maxRemoved)
+	types := s.proposed
+	for i := range r.Nodes {
+		types = append(types, r.Nodes[i].Type)
+	}
 	s.effort -= 2 * len(types)
 	zones := make([]int, 0, maxRemoved)
 	limit := 0.0
@@ -118,14 +124,6 @@ func (s *search) draw(zone int, limit float64) (drawn int, found bool) {
 		}
 	}
 	return drawn, candidates > 0
-}
-
-func (r *Result) types() []int {
-	types := make([]int, len(r.Nodes))
-	for i, n := range r.Nodes {
-		types[i] = n.Type
-	}
-	return types
 }
 
 // hash identifies a set of nodes. A collision only leaves out a candidate.

@@ -28,6 +28,8 @@ type batch struct {
 	counters []*model.PodSet
 	// wishes are the levels of the caps that the hosts do not meet, sorted.
 	wishes []nodeset.Level
+	// known may be nil.
+	known *Searches
 }
 
 // lot is the pods of a demand that stay in the same domains. So the search needs to know no hard rule by domain.
@@ -137,7 +139,7 @@ func (b *batch) accepts(l *lot, pl *model.Pool) bool {
 
 // search returns nodes with the batch's pods that are not part of the plan, and the level that they reach; nil if it finds none.
 func (b *batch) search(level nodeset.Level, effort int) (drafts []*model.Host, reached nodeset.Level) {
-	result, spent := nodeset.Search(&b.input, level, min(effort, b.Effort))
+	result, spent := b.known.Search(&b.input, level, min(effort, b.Effort))
 	b.Spend(spent)
 	if result == nil {
 		return nil, level

@@ -71,11 +71,15 @@ func NeedsRegrouping(p *model.Placement, machines []*model.Host) bool {
 	return kindsOfPods(machines) > fewDemands || HasRules(p, machines) || len(p.ServicesWithin(machines)) > 0
 }
 
+// Searches has the results of earlier calls of RegroupMachines.
+type Searches = nodeset.Cache
+
 // RegroupMachines returns sets of new nodes for the pods of the machines, which are not part of the plan. The drains decide in which order the
 // pods arrive, so each node keeps some room free. If the pods are few, that has to be more. A scheduler that ignores plans then also gets
 // sets that hold them in many orders, as a rehearsal often refuses the cheapest.
-func RegroupMachines(p *model.Placement, machines []*model.Host, few bool) (sets [][]*model.Host) {
+func RegroupMachines(p *model.Placement, machines []*model.Host, few bool, known *Searches) (sets [][]*model.Host) {
 	b := newBatch(p, machines)
+	b.known = known
 	search := func(spare float64, shuffles int) {
 		b.input.Spare = spare
 		b.input.Shuffles = shuffles
