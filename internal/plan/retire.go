@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/internal/plan/alternatives"
 	"github.com/drover-sh/drover/internal/plan/incremental"
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 	"github.com/drover-sh/drover/internal/plan/model"
@@ -93,7 +94,11 @@ func isOversized(p *placer, h *model.Host) bool {
 		factor = staysOversizedFactor
 	}
 	limit := p.NodePrice + (h.Cost-p.NodePrice)/factor*(1+mathutil.Tiny)
-	return h.Worth() <= limit && cheapestPool(p.Placement, h, limit) != nil
+	if h.Worth() > limit {
+		return false
+	}
+	pl := cheapestPool(p.Placement, h, limit)
+	return pl != nil && alternatives.MayExchange(p.Placement, h, pl)
 }
 
 func wasOversized(p *placer, h *model.Host) bool {

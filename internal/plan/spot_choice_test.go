@@ -137,3 +137,15 @@ func TestOneSpotNodeOfANodePoolIsReplacedOnlyWithFifteenCheaperTypes(t *testing.
 		})
 	}
 }
+
+// An oversized node is closed to new Jobs, so their launch would replace it.
+func TestASpotNodeOfANodePoolIsOversizedOnlyWithFifteenCheaperTypes(t *testing.T) {
+	for cheaper, oversized := range map[int]bool{14: false, 15: true} {
+		offerings := append(spotTypes(cheaper, 4, 1), ofNodePool(spot("large", 64, 20, 20)))
+		f := fleetOf(podsOf("job", 1, 4), offerings...).running("large", 1)
+		c := &f.clusters[0]
+		c.Standing[c.Machines[0].ID][""] = 1 // the pod must not move
+		retiring := plan.Make(f.offerings, c).Retiring
+		want(t, fmt.Sprint("oversized with ", cheaper), len(retiring) == 1 && retiring[0].Oversized, oversized)
+	}
+}

@@ -59,12 +59,27 @@ func KeepsSaving(p *model.Placement, hosts ...*model.Host) model.Guard {
 		if len(launched) < len(replaced) {
 			return true
 		}
-		always := slices.ContainsFunc(replaced, func(h *model.Host) bool { return h.Spot() && h.Pool.Offering.NeedsCheaperTypes })
-		tooNarrow := func(h *model.Host) bool {
-			return h.Spot() && !offersEnough(p, h, h.MaxPrice) && (always || offersEnough(p, h, 0))
-		}
-		return !slices.ContainsFunc(replaced, (*model.Host).Spot) || !slices.ContainsFunc(launched, tooNarrow)
+		return !slices.ContainsFunc(launched, func(h *model.Host) bool { return offersTooFew(p, h, replaced...) })
 	}
+}
+
+// MayExchange reports whether the rule of KeepsSaving allows one node of the pool in place of a machine.
+func MayExchange(p *model.Placement, machine *model.Host, pl *model.Pool) bool {
+	if pl.Offering.Interchangeable == "" {
+		return true
+	}
+	successor := machine.DraftIn(pl)
+	successor.MaxPrice = highestPrice(p, []*model.Host{machine}) * (1 - leastSaved)
+	return !offersTooFew(p, successor, machine)
+}
+
+// offersTooFew reports whether a spot node replaces spot nodes although too few offerings are within its MaxPrice.
+func offersTooFew(p *model.Placement, h *model.Host, replaced ...*model.Host) bool {
+	if !h.Spot() || !slices.ContainsFunc(replaced, (*model.Host).Spot) || offersEnough(p, h, h.MaxPrice) {
+		return false
+	}
+	always := slices.ContainsFunc(replaced, func(old *model.Host) bool { return old.Spot() && old.Pool.Offering.NeedsCheaperTypes })
+	return always || offersEnough(p, h, 0)
 }
 
 // leastSaved is the part of the price that a saving keeps with the dearest alternative. It only excludes equal prices.
