@@ -45,3 +45,15 @@ func addReported(o *capacity.Offering, reported map[string]map[string]string) {
 		maps.DeleteFunc(o.Domains[i].Labels, func(key, _ string) bool { _, has := common[key]; return has })
 	}
 }
+
+// withoutUnconfirmed returns the layers of a pool's labels without Cluster.UnconfirmedLabels.
+func (c *Cluster) withoutUnconfirmed(layers []map[string]string) []map[string]string {
+	if len(c.UnconfirmedLabels) == 0 {
+		return layers
+	}
+	labels := model.MergeLabels(layers)
+	for _, key := range c.UnconfirmedLabels {
+		delete(labels, key)
+	}
+	return []map[string]string{labels}
+}

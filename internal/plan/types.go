@@ -85,6 +85,8 @@ type Cluster struct {
 	Allocatable map[string]capacity.Resources
 	// Labels are added to those of the offerings, by offering and domain.
 	Labels map[string]map[string]map[string]string
+	// UnconfirmedLabels are keys of Labels that are expected only of new nodes. A machine does not get them from its offering.
+	UnconfirmedLabels []string
 	// Closed lists the domains in which no machines may be launched now, by offering.
 	Closed map[string][]string
 	// Avoided lists the domains in which machines were interrupted lately, by offering. Others are launched if they cost less than twice as much.

@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,6 +65,16 @@ func parseNode(text string) (capacity.Resources, labels.Set) {
 	return resources, set
 }
 
+// parsePod is parseNode for the requests and the node selector of a pod.
+func parsePod(text string, rules []capacity.Requirement) podneeds.Profile {
+	resources, set := parseNode(text)
+	p := podneeds.Profile{Resources: resources, Requirements: rules}
+	for key, value := range set {
+		p.Requirements = append(p.Requirements, oneOf(key, value))
+	}
+	return p
+}
+
 // report adds a Ready machine for each part of the text. A part begins with the zone.
 func (r *correctionRig) report(text string) {
 	for node := range strings.SplitSeq(text, ", ") {
@@ -103,11 +114,7 @@ func (r *correctionRig) restart() {
 // launchesFor returns the zones of the machines that are launched for a pod. The feed has to agree.
 func (r *correctionRig) launchesFor(pod string, rules ...capacity.Requirement) (zones string) {
 	r.t.Helper()
-	resources, set := parseNode(pod)
-	p := podneeds.Profile{Resources: resources, Requirements: rules}
-	for key, value := range set {
-		p.Requirements = append(p.Requirements, oneOf(key, value))
-	}
+	p := parsePod(pod, rules)
 	offered := anyTakes(templatesIn(r.t, r.Feed(r.now, "east")), p)
 	r.send(r.now, &rollups.RollUp{Cluster: "east", Needs: []podneeds.Need{{ID: "n", Profile: p, Count: 1, Pending: 1}}})
 	r.passAfter(time.Second)
@@ -116,7 +123,7 @@ func (r *correctionRig) launchesFor(pod string, rules ...capacity.Requirement) (
 		shape := feed.Shapes[m.Shape]
 		upcoming := labels.Merge(shape.Labels, m.Labels)
 		zones += upcoming[corev1.LabelTopologyZone]
-		if !p.MatchesLabels(upcoming) || (shape.Resources["x/efa"] != "") != (resources["x/efa"] > 0) {
+		if !p.MatchesLabels(upcoming) || (shape.Resources["x/efa"] != "") != (p.Resources["x/efa"] > 0) {
 			r.t.Errorf("the upcoming node has %v and %v", upcoming, shape.Resources)
 		}
 	}
@@ -185,9 +192,82 @@ func TestAMachineIsPlannedWithTheLabelsOfItsNode(t *testing.T) {
 	r := newCorrectionRig(t)
 	r.report("a, a disk=ssd")
 	r.restart()
-	r.launchesFor("cpu:1 disk=ssd")
+	r.pend("cpu:1 disk=ssd", 1)
 	if r.east().Sorted()[1].Allotment.Pods["n"] != 1 {
 		t.Errorf("the pod is not planned on the node with the label: %v", r.Feed(r.now, "east").Verdicts)
+	}
+}
+
+// pend sends a roll-up with pending pods, and reports whether the feed has offered a node for them.
+func (r *correctionRig) pend(pod string, count int32, rules ...capacity.Requirement) (offered bool) {
+	p := parsePod(pod, rules)
+	offered = anyTakes(templatesIn(r.t, r.Feed(r.now, "east")), p)
+	r.send(r.now, &rollups.RollUp{Cluster: "east", Needs: []podneeds.Need{{ID: "n", Profile: p, Count: count, Pending: count}}})
+	r.passAfter(time.Second)
+	r.passAfter(time.Second)
+	return offered
+}
+
+// starting returns the machines that are not Ready yet.
+func (r *correctionRig) starting() []*machine.Machine {
+	return slices.DeleteFunc(slices.Clone(r.east().Sorted()), func(m *machine.Machine) bool { return !m.InFlight() })
+}
+
+// becomeReady reports the Nodes of these machines, with the resources and labels in the text.
+func (r *correctionRig) becomeReady(node string) {
+	resources, set := parseNode("cpu:4 x/gpu:8 " + node)
+	for _, m := range r.starting() {
+		r.Report(r.now, "east", []rollups.Observation{{ID: m.ID, State: rollups.ObservedReady, Allocatable: resources, Labels: labels.Merge(m.Labels, set)}})
+	}
+	r.passAfter(time.Second)
+}
+
+// The running node is too small for the pods.
+func TestOneNodeJustifiesOneLaunchThatConfirmsOrEndsTheCorrection(t *testing.T) {
+	for _, shown := range []string{"x/fuse:20", "disk=ssd"} {
+		for _, confirmed := range []bool{true, false} {
+			t.Run(fmt.Sprint(shown, " confirmed ", confirmed), func(t *testing.T) {
+				r := newCorrectionRig(t)
+				r.report("b cpu:1 " + shown)
+				if !r.pend("cpu:3 "+shown, 5) {
+					t.Error("the feed offers no node, so the pods would get no request")
+				}
+				first := r.starting()
+				if len(first) != 1 || (shown == "disk=ssd" && first[0].Domain != "b") {
+					t.Fatalf("%d launches, want one beside the node", len(first))
+				}
+				want := 0
+				if confirmed {
+					r.becomeReady(shown)
+					want = 4
+				} else {
+					r.becomeReady("")
+					r.Event(r.now, provider.Event{Type: provider.Terminated, Ref: first[0].Ref})
+					r.passAfter(time.Minute)
+				}
+				r.pend("cpu:3 "+shown, 5)
+				if got := len(r.starting()); got != want {
+					t.Errorf("%d further launches, want %d", got, want)
+				}
+			})
+		}
+	}
+}
+
+func TestWhatOneNodeShowsChangesNothingForOtherPods(t *testing.T) {
+	r := newCorrectionRig(t)
+	r.report("a cpu:1 disk=ssd x/fuse:20")
+	offered := r.pend("cpu:3", 10, capacity.Requirement{Key: "disk", Operator: capacity.OperatorDoesNotExist})
+	if got := len(r.starting()); !offered || got != 10 {
+		t.Errorf("the feed offers a node: %t; %d launches, want 10", offered, got)
+	}
+}
+
+func TestANewerNodeWithoutALabelPreventsTheAttempt(t *testing.T) {
+	r := newCorrectionRig(t)
+	r.report("a cpu:1 disk=ssd, a")
+	if r.pend("cpu:3 disk=ssd", 1) || len(r.starting()) > 0 {
+		t.Errorf("a node is offered, or %d are launched", len(r.starting()))
 	}
 }
 

@@ -51,6 +51,7 @@ func (c *cluster) buildPlanInput(now time.Time) *plan.Cluster {
 	c.describeMachines(now, in)
 	c.unusedLaunches.Describe(now, in)
 	c.unmanagedPods.LeaveOut(now, in)
+	c.machines.Corrections.TryUnconfirmed(in, c.demand.Last)
 	c.replacer.daemons.Describe(in)
 	c.groups.addToPlanInput(now, in)
 	c.idle.addToPlanInput(in)

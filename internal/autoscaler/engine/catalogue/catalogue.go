@@ -84,11 +84,11 @@ func (c *Catalogue) Outline(s *nodetemplate.Corrections, common *CommonOutlines,
 	}
 	o := &s.Stock.Offerings[index]
 	cache := &common.outlines
-	if _, corrected := s.ByOffering[o.Name]; corrected {
+	if s.Differs(o.Name) {
 		cache = &c.outlines
 	}
 	if _, known := (*cache)[index]; !known {
-		maputil.Put(cache, index, outlineOf(s.Apply(*o)))
+		maputil.Put(cache, index, outlineOf(s.Possible(*o)...))
 	}
 	return (*cache)[index]
 }
@@ -102,9 +102,9 @@ func (c *Catalogue) summarize(s *nodetemplate.Corrections, usable []int) {
 		usable = slices.DeleteFunc(usable, func(i int) bool { return !unknown(i) })
 	}
 	for key, members := range groupOfferings(all, usable) {
-		corrected := make([]provider.Offering, len(members))
-		for j, i := range members {
-			corrected[j] = s.Apply(all[i])
+		corrected := make([]provider.Offering, 0, len(members))
+		for _, i := range members {
+			corrected = append(corrected, s.Possible(all[i])...)
 		}
 		// No offering has a dot in its name.
 		c.summaries = append(c.summaries, Summary{

@@ -40,7 +40,12 @@ type Corrections struct {
 	// ByOffering is replaced, and never modified. seenAt is when each of these offerings last had a node, or the last restart.
 	ByOffering map[string]checkpoint.Correction
 	seenAt     map[string]time.Time
-	// Version counts the changes of ByOffering.
+	// latest has the ID of the machine whose Node has last shown something new, and unconfirmed what only that Node shows, by offering.
+	latest      map[string]string
+	unconfirmed map[string]unconfirmed
+	// tried has the unconfirmed labels that the last plan has counted on.
+	tried map[inventory.Pool]map[string]string
+	// Version counts the changes of ByOffering and of unconfirmed.
 	Version int
 	// The next update is due at dueAt, or when the stock has another version than stockVersion.
 	dueAt        time.Time
@@ -64,7 +69,10 @@ func (s *Corrections) Report(m *machine.Machine, o rollups.Observation) (changed
 	}
 	if own := unforeseenLabels(m, o.Labels); len(o.Labels) > 0 && !maps.Equal(own, m.NodeLabels) {
 		m.SetNodeLabels(own)
-		return true
+		changed = true
+	}
+	if changed || m.InFlight() {
+		maputil.Put(&s.latest, m.Offering, m.ID)
 	}
 	return changed
 }
@@ -79,6 +87,7 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 	of := map[string][]*machine.Machine{}
 	next := map[string]checkpoint.Correction{}
 	seenAt := map[string]time.Time{}
+	var shown map[string]unconfirmed
 	for name := range s.ByOffering {
 		of[name] = nil
 	}
@@ -94,7 +103,11 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 			seen = now
 		}
 		if o := s.Offering(name); o != nil { // else it may come back, as after a restart of the provider
-			c = revised(c, now, o, o.TemplateFor(s.ID), own)
+			var all samples
+			c, all = revised(c, now, o, o.TemplateFor(s.ID), own)
+			if u, found := all.unconfirmedIn(s.latest[name], new(applied(c, *o))); found {
+				maputil.Put(&shown, name, u)
+			}
 			if now.Sub(seen) >= DeviceRetry {
 				maps.DeleteFunc(c.Allocatable, func(r corev1.ResourceName, n int64) bool { return inventory.IsDevice(r) && n < o.Allocatable[r] })
 			}
@@ -109,6 +122,12 @@ func (s *Corrections) Update(now time.Time, machines []*machine.Machine) {
 		delete(next, name)
 	}
 	s.seenAt = seenAt
+	maps.DeleteFunc(s.latest, func(name, _ string) bool { return len(of[name]) == 0 })
+	if !reflect.DeepEqual(shown, s.unconfirmed) {
+		s.unconfirmed = shown
+		s.Version++
+		s.SchedulePublish()
+	}
 	if len(next)+len(s.ByOffering) > 0 && !reflect.DeepEqual(next, s.ByOffering) {
 		s.Set(next)
 		s.ScheduleSaveAndPublish()
@@ -122,8 +141,8 @@ func (s *Corrections) Set(byOffering map[string]checkpoint.Correction) {
 	s.dueAt = time.Time{}
 }
 
-// revised returns the correction after a look at the offering's machines.
-func revised(c checkpoint.Correction, now time.Time, o *provider.Offering, template string, machines []*machine.Machine) checkpoint.Correction {
+// revised returns the correction after a look at the offering's machines, and those of them that count.
+func revised(c checkpoint.Correction, now time.Time, o *provider.Offering, template string, machines []*machine.Machine) (checkpoint.Correction, samples) {
 	expanded := *o
 	expanded.Offering = nodelabels.Expand(o.Offering)
 	o = &expanded
@@ -146,13 +165,16 @@ func revised(c checkpoint.Correction, now time.Time, o *provider.Offering, templ
 			maputil.Put(&next.DomainLabels, d.Name, own)
 		}
 	}
-	return next
+	return next, all
 }
 
 // LabelsIn returns the corrected labels of a pool; nil if there are none.
 func (s *Corrections) LabelsIn(at inventory.Pool) map[string]string {
-	c := s.ByOffering[at.Offering]
-	if own := c.DomainLabels[at.Domain]; own != nil {
+	return labelsIn(s.ByOffering[at.Offering], at.Domain)
+}
+
+func labelsIn(c checkpoint.Correction, domain string) map[string]string {
+	if own := c.DomainLabels[domain]; own != nil {
 		return labels.Merge(c.Labels, own)
 	}
 	return c.Labels
@@ -165,6 +187,10 @@ func (s *Corrections) Apply(o provider.Offering) provider.Offering {
 	if !corrected {
 		return o
 	}
+	return applied(c, o)
+}
+
+func applied(c checkpoint.Correction, o provider.Offering) provider.Offering {
 	o.Offering = nodelabels.Expand(o.Offering)
 	allocatable := capacity.Resources{}
 	maps.Copy(allocatable, o.Allocatable)
@@ -176,7 +202,7 @@ func (s *Corrections) Apply(o provider.Offering) provider.Offering {
 		delete(o.Labels, key)
 	}
 	for i, d := range o.Domains {
-		o.Domains[i].Labels = labels.Merge(d.Labels, s.LabelsIn(inventory.Pool{Offering: o.Name, Domain: d.Name}))
+		o.Domains[i].Labels = labels.Merge(d.Labels, labelsIn(c, d.Name))
 	}
 	return o
 }
@@ -225,6 +251,9 @@ func (s *Corrections) Expected(r *rollups.RollUp) iter.Seq[provider.Offering] {
 // some providers make the Node from that.
 func (s *Corrections) Expect(m *machine.Machine) {
 	m.SetNodeLabels(s.LabelsIn(m.Pool()))
+	if tried := s.tried[m.Pool()]; tried != nil {
+		m.SetNodeLabels(labels.Merge(m.NodeLabels, tried))
+	}
 	if m.Learned[storage] > 0 && m.Allocatable[storage] == 0 && s.ByOffering[m.Offering].Allocatable[storage] == 0 {
 		m.Allocatable = m.Allocatable.Add(capacity.Resources{storage: m.Learned[storage]})
 	}
