@@ -355,6 +355,7 @@ func (pb *planBuilder) repack() []capacity.Offering {
 	}
 	slices.Sort(pb.Notes)
 
+	snapshot.Daemons = append(snapshot.Daemons, pb.staticPods()...)
 	offered := pb.offerings(&snapshot)
 	in, daemons := pb.plannerInput(&snapshot)
 	in.Machines = pb.keptMachines(daemons)
@@ -378,9 +379,6 @@ func needsByID(list []podneeds.Need) map[string]podneeds.Need {
 
 // plannerInput returns the demand with the chart's default settings, and what runs on each node.
 func (pb *planBuilder) plannerInput(snapshot *podneeds.Snapshot) (*plan.Cluster, fit.Cluster) {
-	snapshot.Daemons = append(snapshot.Daemons, podneeds.Daemon{Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
-		Resources: pb.staticPods()})
-
 	var daemons fit.Cluster
 	for _, d := range snapshot.Daemons {
 		daemons.Daemons = append(daemons.Daemons, fit.Daemon{Daemon: d})
@@ -448,26 +446,21 @@ func requestsOf(allotment plan.Allotment, needs map[string]podneeds.Need) (reque
 	return requests
 }
 
-// staticPods returns the requests of static pods that all example nodes have, such as kube-proxy on GKE. New nodes will have them, too.
-func (pb *planBuilder) staticPods() (least capacity.Resources) {
+// staticPods returns the static pods of the example nodes, such as kube-proxy on GKE. New nodes will have them, too.
+func (pb *planBuilder) staticPods() []podneeds.Daemon {
+	examples := podneeds.NewRollup()
 	for _, node := range pb.nodes {
 		if !pb.isExample(node) {
 			continue
 		}
-		requests := capacity.Resources{}
+		examples.UpsertNode(asMachine(node, node.Name))
 		for _, pod := range pb.pods[node.Name] {
 			if podneeds.IsMirrorPod(pod) {
-				requests = requests.Add(podneeds.RequestsOf(&pod.Spec))
+				_ = examples.UpsertPod(pod) // a mirror pod has no profile that could be invalid
 			}
 		}
-		if least == nil {
-			least = requests
-		}
-		for name, amount := range least {
-			least[name] = min(amount, requests[name])
-		}
 	}
-	return least
+	return examples.Snapshot().Daemons
 }
 
 func (pb *planBuilder) workloadsOf(need string) []string {

@@ -110,6 +110,9 @@ func (d *demandCount) rollUpPending(c *plannedCluster) {
 	demands := d.input.demands // in the order of these loops
 	for _, node := range slices.Concat(c.nodes, []*corev1.Node{{}}) {
 		for _, pod := range c.pods[node.Name] {
+			if podneeds.IsMirrorPod(pod) {
+				continue // planBuilder.staticPods reads those of all example nodes
+			}
 			if len(demands) == 0 || demands[0].pod != pod {
 				_ = d.rollup.UpsertPod(pod)
 				continue

@@ -141,7 +141,7 @@ func (c roomCheck) refused(podsOn map[string][]*corev1.Pod) map[string]noRoom {
 	s := c.cluster
 	nodes := all[*corev1.Node](s.objects)
 	in := fit.Cluster{Daemons: fit.DaemonsOf(values[appsv1.DaemonSet](s.objects), len(nodes)), Devices: s.devices.free(s.judge.Devices.Claim)}.
-		WithVolumes(values[corev1.PersistentVolume](s.objects), values[storagev1.CSINode](s.objects))
+		WithVolumes(values[corev1.PersistentVolume](s.objects), values[storagev1.CSINode](s.objects)).WithFeatures(nodes)
 	cluster := s.forEvictions()
 	claims := cluster.LocalClaims()
 	var hosts, candidates []*drain.Host

@@ -1,5 +1,5 @@
 // Package fit checks whether a pod fits on a node: an existing one, one on its way, or one that could be launched. Like the
-// scheduler's filters, it compares resources, devices, the number of pods, attachable volumes, taints, labels, host ports and
+// scheduler's filters, it compares resources, devices, the number of pods, attachable volumes, taints, labels, declared features, host ports and
 // anti-affinity in both directions. Affinity to other pods and topology spread constraints are separate checks.
 //
 // For speed, package plan compares vectors instead. TestFits checks this package, the scheduler and the planner with the same table.
@@ -16,6 +16,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
@@ -27,6 +28,8 @@ type Pod struct {
 	podneeds.Profile
 	// Volumes are the pod's volumes that a CSI driver attaches to the node.
 	Volumes []Volume
+	// features are those that the node has to declare.
+	features []string
 	// who is nil unless Cluster.Pod has read the pod. Then only the AntiAffinity of the profile applies.
 	who *identity
 }
@@ -42,10 +45,10 @@ type Daemon struct {
 
 // DaemonsOf returns the DaemonSets that run on at least half of the nodes with their current template. It ignores the
 // others, as a node may have no room for their requests, or a quota may refuse their pods.
-func DaemonsOf(sets []appsv1.DaemonSet, nodes int) []Daemon {
+func DaemonsOf(all []appsv1.DaemonSet, nodes int) []Daemon {
 	var out []Daemon
-	for i := range sets {
-		ds := &sets[i]
+	for i := range all {
+		ds := &all[i]
 		running := int(ds.Status.UpdatedNumberScheduled - ds.Status.NumberUnavailable)
 		if ds.DeletionTimestamp == nil && running > 0 && 2*running >= nodes {
 			out = append(out, Daemon{UID: ds.UID, Daemon: podneeds.DaemonOf(ds)})
@@ -61,6 +64,18 @@ type Cluster struct {
 	Devices func(node *corev1.Node, pods []*corev1.Pod) Devices
 	volumes map[string]Volume   // by claim, as namespace/name
 	limits  map[[2]string]int64 // how many volumes a node attaches, by node and driver
+	// features are those that any node declares.
+	features sets.Set[string]
+}
+
+// WithFeatures returns the cluster with the declared features of its nodes. Without it they are ignored. So is a feature that no node
+// declares, as the feature gate NodeDeclaredFeatures may be off.
+func (c Cluster) WithFeatures(nodes []*corev1.Node) Cluster {
+	c.features = sets.New[string]()
+	for _, node := range nodes {
+		c.features.Insert(node.Status.DeclaredFeatures...)
+	}
+	return c
 }
 
 // WithVolumes returns the cluster with its volumes and the nodes' limits for them. Without it volumes are ignored.
@@ -86,6 +101,9 @@ func (c Cluster) WithVolumes(volumes []corev1.PersistentVolume, nodes []storagev
 func (c Cluster) Pod(pod *corev1.Pod) Pod {
 	p := Pod{Profile: podneeds.ProfileOfPod(pod), Volumes: c.volumesOf(pod), who: identityOf(pod)}
 	p.AntiAffinity = podneeds.AntiAffinityOf(pod)
+	if len(c.features) > 0 {
+		p.features = slices.DeleteFunc(podneeds.FeaturesOf(&pod.Spec), func(name string) bool { return !c.features.Has(name) })
+	}
 	return p
 }
 
@@ -109,6 +127,9 @@ type Node struct {
 	Free capacity.Resources
 	// Devices decides about the requests that it covers, in place of Free. It may be nil.
 	Devices Devices
+	// exists: it was read from a Node, which declares the features. A new node is expected to have all features.
+	exists   bool
+	features []string
 	// pods counts pods with anti-affinity by topology key, domain and set, and pods with a volume by driver, node and handle.
 	pods   map[[3]string]int64
 	limits map[[2]string]int64 // of the cluster
@@ -151,6 +172,8 @@ func (c Cluster) Node(node *corev1.Node, pods []*corev1.Pod) Node {
 	labels := map[string]string{metav1.ObjectNameField: node.Name} // node affinity may require it
 	maps.Copy(labels, node.Labels)
 	n := c.New(node.Name, labels, node.Spec.Taints, allocatable)
+	n.exists = true
+	n.features = node.Status.DeclaredFeatures
 	for _, pod := range pods {
 		who := identityOf(pod)
 		who.terminating = pod.DeletionTimestamp != nil
@@ -201,6 +224,8 @@ func (n *Node) Fits(p *Pod) (pods int32, why string) {
 		return 0, "have taints that it does not tolerate"
 	case !p.MatchesLabels(n.Labels):
 		return 0, "do not match its node selector or affinity"
+	case n.exists && slices.ContainsFunc(p.features, func(name string) bool { return !slices.Contains(n.features, name) }):
+		return 0, "do not declare a feature that it needs"
 	}
 	for _, a := range p.AntiAffinity {
 		domain, ok := n.domain(a.TopologyKey)

@@ -56,6 +56,7 @@ type Rollup struct {
 	// headroomPods counts the replicas of headroom by namespace.
 	headroomPods counter[string]
 	daemons      daemons
+	mirrorPods   mirrorPods
 	sets         *podSets
 	views        views
 	attempts     attempts
@@ -65,6 +66,8 @@ type Rollup struct {
 	provisioning provisioning
 	preemptions  preemptions
 	pinning      pinning
+	// features has the pods that need declared features of their node.
+	features map[*pod][]string
 	// surveyEpoch changes with everything that may affect the survey of any node.
 	surveyEpoch uint64
 	// podsWithRules is the count of all rows that have a hard rule between pods.
@@ -228,6 +231,8 @@ func NewRollup() *Rollup {
 		provisioning: provisioning{chosen: map[types.NamespacedName]string{}, users: podsBy[types.NamespacedName]{}},
 		bookings:     bookings{held: counter[bookingID]{}, pods: map[bookingID]sets.Set[*pod]{}},
 		attempts:     newAttempts(),
+		mirrorPods:   mirrorPods{sizes: map[*pod]string{}},
+		features:     map[*pod][]string{},
 		rows:         map[string]*row{},
 		requests:     map[types.NamespacedName]*request{},
 		pods:         map[types.NamespacedName]*pod{},
@@ -362,6 +367,8 @@ func (r *Rollup) UpsertPod(p *corev1.Pod) error {
 	if known.row == nil && known.daemon == nil && p.Spec.NodeName != "" {
 		known.takes = new(takenBy(p))
 	}
+	r.mirrorPods.set(known, IsMirrorPod(p))
+	r.setFeatures(known, FeaturesOf(&p.Spec))
 	known.attempt = r.attempts.of(p, known)
 	r.running.remove(known)
 	known.created = p.CreationTimestamp.Unix()
@@ -396,6 +403,8 @@ func (r *Rollup) DeletePod(key types.NamespacedName) {
 	delete(r.pods, key)
 	r.daemons.remove(p.daemon, p.node)
 	r.daemons.changePending(r.daemons.pending.delete(key))
+	r.mirrorPods.set(p, false)
+	r.setFeatures(p, nil)
 	r.sets.remove(p)
 	r.count(&p.counted, contribution{})
 	r.list(&p.listed, listing{})

@@ -23,6 +23,8 @@ type census struct {
 	members map[*row][]Membership
 	// daemons has the DaemonSets that are sent.
 	daemons map[objectID]*Daemon
+	// lacking is the result of Rollup.lackingFeatures.
+	lacking map[*row][]string
 	// counts has the results of remaining, which needs share.
 	counts map[question]map[string]int32
 }
@@ -37,16 +39,16 @@ type question struct {
 }
 
 // takeCensus completes the needs and DaemonSets of a snapshot. They belong to the rows and daemonSets with the same index.
-func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*daemonSet) {
+func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*daemonSet, lacking map[*row][]string) {
 	c := census{sets: x, views: v, members: map[*row][]Membership{}, daemons: map[objectID]*Daemon{},
-		counts: map[question]map[string]int32{}}
+		counts: map[question]map[string]int32{}, lacking: lacking}
 	defer v.dropUnused()
 	var needs []*Need
 	var described []*row
 	var all [][]Membership
 	costs := setCosts{}
 	for i, w := range rows {
-		if w.hasRules || len(w.shares) > 0 {
+		if w.hasRules || len(w.shares)+len(lacking[w]) > 0 {
 			in := c.memberships(w)
 			needs = append(needs, &s.Needs[i])
 			described = append(described, w)
@@ -268,6 +270,7 @@ func (c *census) member(w *row, set string) (m Membership, sent bool) {
 
 // barred returns Need.Barred. Without pending pods, a rule has to select all pods of the row.
 func (c *census) barred(w *row, memberships []Membership) (out map[string][]string) {
+	put(&out, corev1.LabelHostname, c.lacking[w])
 	for _, m := range memberships {
 		set := c.sets.byID[m.Set]
 		if set == nil || m.Pending < w.pending || (w.pending == 0 && m.Pods < w.count) {

@@ -175,8 +175,9 @@ func (d *daemons) seeNamespace(name string, labels map[string]string) {
 	d.changePending(TrustsDaemonSets(labels) != TrustsDaemonSets(d.sets.namespaces[name]))
 }
 
-// rows returns what new nodes reserve for DaemonSets, sorted by name, within the share of each namespace. of has the DaemonSet of each row.
-func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet, omitted int) {
+// rows returns what new nodes reserve for DaemonSets, sorted by name, and then the rows for static pods, within the share of each
+// namespace. of has the DaemonSet of each of the former.
+func (d *daemons) rows(nodes map[string]*node, static []Daemon) (out []Daemon, of []*daemonSet, omitted int) {
 	pending := d.pending.bySet()
 	var rows []Daemon
 	var all []*daemonSet
@@ -189,10 +190,16 @@ func (d *daemons) rows(nodes map[string]*node) (out []Daemon, of []*daemonSet, o
 			entries = append(entries, entry{size: row.Size(), namespaces: []string{key.Namespace}})
 		}
 	}
+	for _, row := range static {
+		rows = append(rows, row)
+		entries = append(entries, entry{size: row.Size(), namespaces: []string{metav1.NamespaceSystem}})
+	}
 	limitPending(rows, entries)
 	for i, keep := range withinShares(entries, MaxDaemonsSize) {
 		if keep {
 			out = append(out, rows[i])
+		}
+		if keep && i < len(all) {
 			of = append(of, all[i])
 		}
 	}

@@ -3,6 +3,7 @@ package podneeds
 import (
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -23,6 +24,8 @@ type node struct {
 	labels      map[string]string
 	taints      []corev1.Taint
 	allocatable corev1.ResourceList
+	features    []string // its status.declaredFeatures
+	created     time.Time
 	pods        map[types.NamespacedName]*pod
 	// survey is its part of the last SurveyAt. It is nil after a change of the node or its pods.
 	survey *nodeSurvey
@@ -44,11 +47,19 @@ func (n *node) lost() bool { return n.managed() && !n.known }
 
 func (n *node) static() bool { return n.known && !n.managed() }
 
-// UpsertNode adds or updates a node. Of the status, it reads only the allocatable resources and the condition Ready.
+// UpsertNode adds or updates a node. Of the status, it reads only the allocatable resources, the declared features and the condition Ready.
 func (r *Rollup) UpsertNode(n *corev1.Node) {
 	known := r.node(n.Name)
 	known.allocatable = n.Status.Allocatable
-	known.ready = IsReady(n) && n.DeletionTimestamp == nil
+	if ready := IsReady(n) && n.DeletionTimestamp == nil; ready != known.ready {
+		known.ready = ready
+		r.mirrorPods.invalidate()
+	}
+	if len(r.features) > 0 && (!slices.Equal(known.features, n.Status.DeclaredFeatures) || !known.created.Equal(n.CreationTimestamp.Time)) {
+		r.version++
+	}
+	known.features = n.Status.DeclaredFeatures
+	known.created = n.CreationTimestamp.Time
 	known.invalidate()
 	if protected := DoNotDrainReason(n) != ""; protected != known.doNotDrain {
 		known.doNotDrain = protected
@@ -108,7 +119,10 @@ func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints [
 	if changed && (static || n.static()) {
 		clear(r.views.byID)
 	}
-	if changed && (r.NeedsSurvey() || len(r.sets.byID) > 0) {
+	if changed {
+		r.mirrorPods.invalidate()
+	}
+	if changed && (r.NeedsSurvey() || len(r.sets.byID)+len(r.features) > 0) {
 		r.version++
 	}
 }

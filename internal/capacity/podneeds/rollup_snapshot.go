@@ -50,13 +50,13 @@ func (r *Rollup) PendingOf(schedulers []string) (n int32) {
 
 // Version changes whenever a Snapshot or the Attempts would change, or the terms on which a running pod may be evicted. Sometimes it changes without that.
 func (r *Rollup) Version() uint64 {
-	return r.version + r.daemons.version + r.sets.version + r.attempts.version + r.evictions.version
+	return r.version + r.daemons.version + r.mirrorPods.version + r.sets.version + r.attempts.version + r.evictions.version
 }
 
 // Snapshot returns the rows with a count. It shares the profiles' slices and maps with the roll-up, which never changes them.
 func (r *Rollup) Snapshot() Snapshot {
 	r.sizeShrunkPods()
-	daemons, daemonSets, omitted := r.daemons.rows(r.nodes)
+	daemons, daemonSets, omitted := r.daemons.rows(r.nodes, r.staticPodRows())
 	s := Snapshot{Daemons: daemons}
 	s.exceed("daemons", omitted, "DaemonSets are omitted", MaxDaemonsSize)
 	var rows, sent []*row
@@ -93,7 +93,7 @@ func (r *Rollup) Snapshot() Snapshot {
 			s.Omitted[ns]++
 		}
 	}
-	takeCensus(r.sets, &r.views, &s, sent, daemonSets)
+	takeCensus(r.sets, &r.views, &s, sent, daemonSets, r.lackingFeatures())
 	slices.SortFunc(s.Needs, func(a, b Need) int {
 		return cmp.Or(cmp.Compare(b.Profile.Priority, a.Profile.Priority), cmp.Compare(a.ID, b.ID))
 	})

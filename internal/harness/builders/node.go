@@ -75,6 +75,12 @@ func (b *NodeBuilder) ProviderID(id string) *NodeBuilder {
 	return b
 }
 
+// Declares sets status.declaredFeatures.
+func (b *NodeBuilder) Declares(features ...string) *NodeBuilder {
+	b.node.Status.DeclaredFeatures = features
+	return b
+}
+
 // Unschedulable cordons the node.
 func (b *NodeBuilder) Unschedulable() *NodeBuilder {
 	b.node.Spec.Unschedulable = true

@@ -293,6 +293,12 @@ func (b *PodBuilder) ForNode(name string) *PodBuilder {
 		MatchFields: []corev1.NodeSelectorRequirement{NodeExpr(metav1.ObjectNameField, corev1.NodeSelectorOpIn, name)}})
 }
 
+// RestartsAllContainers adds a restart rule for which the node has to declare the feature RestartAllContainersOnContainerExits.
+func (b *PodBuilder) RestartsAllContainers() *PodBuilder {
+	b.pod.Spec.Containers[0].RestartPolicyRules = []corev1.ContainerRestartRule{{Action: corev1.ContainerRestartRuleActionRestartAllContainers}}
+	return b
+}
+
 // Mirror makes the pod the mirror of a static pod.
 func (b *PodBuilder) Mirror() *PodBuilder {
 	return b.Annotation(corev1.MirrorPodAnnotationKey, "mirror")

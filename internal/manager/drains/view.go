@@ -171,7 +171,8 @@ func (v *view) Fit() fit.Cluster {
 	for _, list := range []client.ObjectList{&daemons, &volumes, &limits} {
 		v.list(list)
 	}
-	return fit.Cluster{Daemons: fit.DaemonsOf(daemons.Items, len(v.Nodes())), Devices: v.freeDevices()}.WithVolumes(volumes.Items, limits.Items)
+	return fit.Cluster{Daemons: fit.DaemonsOf(daemons.Items, len(v.Nodes())), Devices: v.freeDevices()}.
+		WithVolumes(volumes.Items, limits.Items).WithFeatures(v.Nodes())
 }
 
 // freeDevices returns a function for fit.Cluster.Devices; nil in a cluster without DeviceClasses.

@@ -69,7 +69,8 @@ func strip(obj any) (any, error) {
 		stripPod(o)
 	case *corev1.Node:
 		// Images and volumes make up most of a real node.
-		o.Status = corev1.NodeStatus{Capacity: o.Status.Capacity, Allocatable: o.Status.Allocatable, Conditions: o.Status.Conditions}
+		o.Status = corev1.NodeStatus{Capacity: o.Status.Capacity, Allocatable: o.Status.Allocatable, Conditions: o.Status.Conditions,
+			DeclaredFeatures: o.Status.DeclaredFeatures}
 	case *appsv1.DaemonSet:
 		template := &o.Spec.Template.Spec
 		template.Containers = stripContainers(template.Containers)
@@ -147,12 +148,13 @@ func stripPod(pod *corev1.Pod) {
 	status.HostIPs = nil
 }
 
-// stripContainers keeps the resources and host ports of containers, and whether they are sidecars. It returns a copy, as an informer
-// may transform a pod again after shareFields.
+// stripContainers keeps the resources and host ports of containers, whether they are sidecars, and their restart rules, which may need a
+// declared feature. It returns a copy, as an informer may transform a pod again after shareFields.
 func stripContainers(containers []corev1.Container) []corev1.Container {
 	containers = slices.Clone(containers)
 	for i, c := range containers {
-		containers[i] = corev1.Container{Name: c.Name, Resources: c.Resources, Ports: c.Ports, RestartPolicy: c.RestartPolicy}
+		containers[i] = corev1.Container{Name: c.Name, Resources: c.Resources, Ports: c.Ports, RestartPolicy: c.RestartPolicy,
+			RestartPolicyRules: c.RestartPolicyRules}
 	}
 	return containers
 }
