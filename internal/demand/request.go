@@ -55,6 +55,9 @@ func mergeSpec(spec *fleetv1alpha1.CapacityRequestSpec, desired fleetv1alpha1.Ca
 	spec.AntiAffinity = desired.AntiAffinity
 	spec.Joins = desired.Joins
 	spec.Avoids = desired.Avoids
+	// Older Drover versions did not write these.
+	spec.OrderedTerms = desired.OrderedTerms
+	spec.LighterPreferences = desired.LighterPreferences
 	// A pod waits for a new node only once.
 	spec.PreemptAfter = cmp.Or(spec.PreemptAfter, desired.PreemptAfter)
 	if desired.PreemptAfter != nil { // the back-stop knows no waits

@@ -88,7 +88,7 @@ func keysOf(demand *podneeds.Snapshot) map[string]bool {
 	}
 	for i := range demand.Needs {
 		add(demand.Needs[i].Profile.Sets())
-		add(demand.Needs[i].Profile.Preferences)
+		add(demand.Needs[i].Profile.AllPreferences())
 	}
 	for _, d := range demand.Daemons {
 		add(d.NodeAffinity)

@@ -39,10 +39,10 @@ type cell struct {
 	queue model.Queue
 	// offered: it has a pool for the pods that is free, and has not failed.
 	offered bool
-	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. tier and cost compare cells.
+	// stock is for how many more pods nodes can be launched, and promised for how many they have to be. rank, tier and cost compare cells.
 	stock, promised int32
 	cost            float64
-	tier            int
+	rank, tier      int
 	crowding        int32
 }
 
@@ -123,8 +123,10 @@ func (k *dealer) offerPools(want int32, thrifty bool) {
 	}
 	for _, o := range k.options {
 		c := k.cell(o.pool.Shape)
-		cost := o.cost * float64(mathutil.CeilDiv(share, o.per))
-		if c.stock == 0 || o.pool.Tier > c.tier || (o.pool.Tier == c.tier && cost < c.cost) {
+		cost := k.PriceFor(o.cost, o.pool.Shape, model.Load{Demand: k.demand}) * float64(mathutil.CeilDiv(share, o.per))
+		rank := k.demand.LaunchRank(o.pool)
+		if c.stock == 0 || cmp.Or(cmp.Compare(c.rank, rank), cmp.Compare(c.tier, o.pool.Tier), cmp.Compare(cost, c.cost)) < 0 {
+			c.rank = rank
 			c.tier = o.pool.Tier
 			c.cost = cost
 			c.crowding = k.InZone[o.pool.Zone]
@@ -295,7 +297,8 @@ func (k *dealer) nextPromise() (best *cell) {
 			if k.thrifty {
 				order = cmp.Or(mathutil.CompareCosts(c.cost, best.cost), order)
 			}
-			if cmp.Or(cmp.Compare(best.tier, c.tier), order, cmp.Compare(c.crowding, best.crowding), slices.Compare(c.values, best.values)) > 0 {
+			if cmp.Or(cmp.Compare(best.rank, c.rank), cmp.Compare(best.tier, c.tier), order,
+				cmp.Compare(c.crowding, best.crowding), slices.Compare(c.values, best.values)) > 0 {
 				continue
 			}
 		}

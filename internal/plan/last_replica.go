@@ -92,7 +92,9 @@ func runningPods(h *model.Host) (pods int32) {
 	return pods
 }
 
-func (r lastReplica) mayUse(h *model.Host) bool { return h != r.other && !h.Reclaiming() }
+func (r lastReplica) mayUse(h *model.Host) bool {
+	return h != r.other && !h.Reclaiming() && keepsRank(h, r.from, r.demand)
+}
 
 func (r lastReplica) hasPlace(p *placer) bool {
 	return slices.ContainsFunc(p.HostsOf(r.demand), func(h *model.Host) bool { return r.mayUse(h) && p.Open(h, r.demand) > 0 })

@@ -37,19 +37,47 @@ func (p *placer) launch(d *model.Demand, want int32, w model.Where) (placed int3
 	return placed
 }
 
-// choose selects, in the highest tier, the pool with the lowest total cost for want pods of d: that of full nodes, and of the cheapest node for the remaining
-// pods. If costs are equal, it selects the domain with fewest pods of a soft spread constraint, then the zone with fewest nodes, then
-// the largest nodes, then the first by name. A node gets at most limit pods.
+// choose selects, in the highest rank and tier, the pool with the lowest total cost for want pods of d: that of full nodes, and of the
+// cheapest node for the remaining pods. A pool that the pods prefer may cost a little more. A node gets at most limit pods.
 func (p *placer) choose(d *model.Demand, want int32, w model.Where, limit int32) (best option, ok bool) {
 	if why := p.launchBlocked(d); why != "" {
 		p.reasons[d.Index].why = why
 		return best, false
 	}
 	p.listOptions(d, want, w, limit)
-	p.options = highestTier(p.leastDoubtful(d, p.options))
+	p.options = highestRank(d, p.leastDoubtful(d, p.options))
+	if len(p.options) == 0 {
+		return best, false
+	}
+	var preferred []option
+	if d.Prefers() {
+		preferred = slices.Clone(p.options)
+	}
+	p.options = highestTier(p.options)
 	p.listRests()
-	for i := range p.options {
-		o := &p.options[i]
+	p.setTotals(d, want, p.options)
+	best = slices.MinFunc(p.options, compareOptions)
+	p.setTotals(d, want, preferred)
+	if preferred = p.mostPreferred(d, preferred, best); len(preferred) > 0 {
+		p.options = preferred
+		best = slices.MinFunc(p.options, compareOptions)
+	}
+	if best.nodes > 1 {
+		alike := int32(0)
+		for _, o := range p.options {
+			if o.per == best.per && mathutil.CompareCosts(o.cost, best.cost) == 0 {
+				alike++
+			}
+		}
+		best.nodes = mathutil.CeilDiv(best.nodes, alike)
+	}
+	return best, true
+}
+
+// setTotals sets the crowding of options, and replaces the cost of one node by the cost for want pods.
+func (p *placer) setTotals(d *model.Demand, want int32, options []option) {
+	for i := range options {
+		o := &options[i]
 		o.cost *= float64(o.nodes)
 		if left := want - min(o.per, want)*o.nodes; left > 0 {
 			least := math.Inf(1)
@@ -62,21 +90,33 @@ func (p *placer) choose(d *model.Demand, want int32, w model.Where, limit int32)
 		for _, key := range d.Soft {
 			o.crowding += int64(p.TallyOf(d).Counts[key][o.pool.Shape.Labels[key]]) << 20
 		}
-		if i == 0 || cmp.Or(mathutil.CompareCosts(o.cost, best.cost), cmp.Compare(o.crowding, best.crowding),
-			cmp.Compare(best.per, o.per), cmp.Compare(o.pool.Cost, best.pool.Cost)) < 0 {
-			best = *o
-		}
 	}
-	if best.nodes > 1 {
-		alike := int32(0)
-		for _, o := range p.options {
-			if o.per == best.per && mathutil.CompareCosts(o.cost, best.cost) == 0 {
-				alike++
-			}
-		}
-		best.nodes = mathutil.CeilDiv(best.nodes, alike)
+}
+
+// compareOptions sorts by cost. If costs are equal, the domain with fewest pods of a soft spread constraint comes first, then the zone with
+// fewest nodes, then the largest nodes.
+func compareOptions(a, b option) int {
+	return cmp.Or(mathutil.CompareCosts(a.cost, b.cost), cmp.Compare(a.crowding, b.crowding), cmp.Compare(b.per, a.per), cmp.Compare(a.pool.Cost, b.pool.Cost))
+}
+
+// mostPreferred keeps the options with the highest score among those that the pods prefer to the cheapest one, and that cost at most
+// Cluster.PreferenceShare more. They may be in a lower tier if no higher one has nodes with their score, unless the cheapest one is prepaid.
+func (p *placer) mostPreferred(d *model.Demand, options []option, cheapest option) []option {
+	if len(options) == 0 {
+		return nil
 	}
-	return best, len(p.options) > 0
+	tiers := map[int]int{} // the highest one for each score
+	for _, o := range options {
+		score := o.pool.Shape.Score(d)
+		tiers[score] = max(tiers[score], o.pool.Tier)
+	}
+	options = slices.DeleteFunc(options, func(o option) bool {
+		allowed := o.pool.Cost - p.PriceFor(o.pool.Cost, o.pool.Shape, model.Load{Demand: d})
+		tooDear := o.cost-float64(o.nodes)*allowed > cheapest.cost || (cheapest.pool.Prepaid && !o.pool.Prepaid)
+		score := o.pool.Shape.Score(d)
+		return tooDear || score <= cheapest.pool.Shape.Score(d) || o.pool.Tier < tiers[score]
+	})
+	return highest(options, func(pl *model.Pool) int { return pl.Shape.Score(d) })
 }
 
 // listOptions sets the options, each with the cost of one node.
@@ -98,7 +138,7 @@ func (p *placer) listOptions(d *model.Demand, want int32, w model.Where, limit i
 		if per == 0 || nodes == 0 {
 			continue
 		}
-		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: p.PriceFor(pl.Cost, sh, model.Load{Demand: d})}
+		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: pl.Cost}
 		if slices.ContainsFunc(d.Avoids, func(r model.Rule) bool { return r.Self && r.Key != model.HostnameKey }) ||
 			slices.ContainsFunc(d.Joins, func(r model.Rule) bool { return r.Key == model.HostnameKey && r.Self }) {
 			o.nodes = 1
@@ -163,11 +203,24 @@ func (p *placer) launchBlocked(d *model.Demand) string {
 	return ""
 }
 
+// highestRank keeps the options that pods of d rank highest.
+func highestRank(d *model.Demand, options []option) []option {
+	if !d.Ranked() {
+		return options
+	}
+	return highest(options, d.LaunchRank)
+}
+
 // highestTier keeps the options of the highest tier.
 func highestTier(options []option) []option {
-	tier := 0
+	return highest(options, func(pl *model.Pool) int { return pl.Tier })
+}
+
+// highest keeps the options whose pools have the highest figure.
+func highest(options []option, figure func(*model.Pool) int) []option {
+	most := 0
 	for i := range options {
-		tier = max(tier, options[i].pool.Tier)
+		most = max(most, figure(options[i].pool))
 	}
-	return slices.DeleteFunc(options, func(o option) bool { return o.pool.Tier < tier })
+	return slices.DeleteFunc(options, func(o option) bool { return figure(o.pool) < most })
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/drover-sh/drover/internal/plan/alternatives"
+	"github.com/drover-sh/drover/internal/plan/mathutil"
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
@@ -94,7 +95,7 @@ func (m *mover) setRoomAside(from *model.Host) {
 	left := 1.0
 	for i := m.free.Next(0, d.Request); i < len(m.to) && left > 0; i = m.free.Next(i+1, d.Request) {
 		h := m.to[i].Host
-		if takesPodsOf(h, from) && h.Shape.AcceptsPods(d) {
+		if takesPodsOf(h, from, d) && h.Shape.AcceptsPods(d) {
 			part := min(left, needed.PartWithin(h.Free))
 			m.SetAside(h, part, needed)
 			m.free.Set(i, h)
@@ -177,8 +178,8 @@ func (m *mover) moveSpread(from *model.Host, l model.Load, launch bool) (rest in
 	}
 	w := l.Demand.DomainsOf(from)
 	w.Tier = from.Tier
-	k := newDealer(m.placer, l.Demand, w, func(h *model.Host) bool { return takesPodsOf(h, from) })
-	k.offerHosts(m.staticTargets(from))
+	k := newDealer(m.placer, l.Demand, w, func(h *model.Host) bool { return takesPodsOf(h, from, l.Demand) })
+	k.offerHosts(m.staticTargets(from, l.Demand))
 	counted := k.byHost != nil && !k.byHost.HonorTaints
 	if counted && k.byHost.Self && !launch {
 		return l.Pods - k.dealAsDrained(from, l.Pods)
@@ -197,12 +198,12 @@ func (m *mover) moveSpread(from *model.Host, l model.Load, launch bool) (rest in
 }
 
 // takesPodsOf reports whether moving pods to the host can save anything. An empty host would be reclaimed, so it has to be cheaper.
-// Pods do not move to a new node of a lower tier, or from a prepaid node to one that is billed.
-func takesPodsOf(h *model.Host, from *model.Host) bool {
+// Pods do not move to a node of a lower rank, to a new node of a lower tier, or from a prepaid node to one that is billed.
+func takesPodsOf(h *model.Host, from *model.Host, d *model.Demand) bool {
 	if (h.Added() && h.Tier < from.Tier) || (from.Prepaid && !h.Prepaid) {
 		return false
 	}
-	return !h.Reclaiming() && !h.Busy && (h.Pods > 0 || h.Cost < from.Cost)
+	return !h.Reclaiming() && !h.Busy && (h.Pods > 0 || h.Cost < from.Cost) && keepsRank(h, from, d)
 }
 
 // moveToFreeRoom places the load on hosts within w, the static ones first. It returns how many pods have no room.
@@ -226,7 +227,7 @@ func (m *mover) moveToFreeRoom(from *model.Host, l model.Load, w model.Where) (r
 // targets returns the hosts that may get pods of d from a host, the static ones first, while the effort lasts.
 func (m *mover) targets(from *model.Host, d *model.Demand) iter.Seq[*model.Host] {
 	return func(yield func(*model.Host) bool) {
-		for _, h := range m.staticTargets(from) {
+		for _, h := range m.staticTargets(from, d) {
 			if !m.Spend(1) || !yield(h) {
 				return
 			}
@@ -243,7 +244,7 @@ func (m *mover) targets(from *model.Host, d *model.Demand) iter.Seq[*model.Host]
 				h = m.to[i].Host
 				m.visited = append(m.visited, i)
 			}
-			if takesPodsOf(h, from) && !yield(h) {
+			if takesPodsOf(h, from, d) && !yield(h) {
 				return
 			}
 		}
@@ -286,15 +287,18 @@ func (m *mover) blocksExchange(l model.Load) bool {
 // cheaperPool returns the pool with the cheapest nodes that can run the pods of h in the same domains; nil if none costs
 // less than h and at most limit.
 func cheaperPool(p *model.Placement, h *model.Host, limit float64) *model.Pool {
-	if pl := cheapestPool(p, h, limit); pl != nil && p.PriceFor(pl.Cost, pl.Shape, h.Loads...) < p.PriceFor(h.Cost, h.Shape, h.Loads...) {
+	if pl := cheapestPool(p, h, limit); pl != nil && p.QuoteFor(pl.Cost, pl.Shape, h.Loads...).Compare(p.QuoteFor(h.Cost, h.Shape, h.Loads...)) < 0 {
 		return pl
 	}
 	return nil
 }
 
-// cheapestPool is cheaperPool, whatever h costs. The tier is at least that of h. For a machine, it is at least one that all its pods would get now.
+// cheapestPool is cheaperPool, whatever h costs. It returns the highest ranks and tier. The tier is at least that of h.
+// For a machine, both are at least what all its pods would get now.
 func cheapestPool(p *model.Placement, h *model.Host, limit float64) (best *model.Pool) {
-	least := math.Inf(1)
+	var least model.Quote
+	var shortfall int64
+	leastRanks := map[*model.Demand]int{}
 	priority := int32(math.MinInt32)
 	for _, l := range h.Loads {
 		priority = max(priority, l.Demand.Profile.Priority)
@@ -305,18 +309,25 @@ func cheapestPool(p *model.Placement, h *model.Host, limit float64) (best *model
 		tier = p.Tiers - 1
 		for _, l := range h.Loads {
 			tier = min(tier, p.TierFor(h, l))
+			if l.Demand.Ranked() {
+				leastRanks[l.Demand] = l.Demand.RankIn(p.MatchFor(h, l))
+			}
 		}
 	}
 	for pl := range p.LaunchablePools(h.Loads...) {
 		if pl.Cost > limit || pl.Tier < tier || !needed.Within(pl.Shape.Capacity) || !pl.Open(priority) {
 			continue
 		}
-		c := p.PriceFor(pl.Cost, pl.Shape, h.Loads...)
-		better := pl.Tier > tier || c < least || (c == least && pl.Zone == h.Zone && best.Zone != h.Zone)
-		if better && p.Carries(pl.Shape, h) && p.ExpectsAll(pl, h) {
+		quote := p.QuoteFor(pl.Cost, pl.Shape, h.Loads...)
+		short := model.Shortfall(pl, h.Loads...)
+		if best != nil && cmp.Or(cmp.Compare(short, shortfall), best.Tier-pl.Tier, quote.Compare(least), mathutil.TrueFirst(pl.Zone == h.Zone, best.Zone == h.Zone)) >= 0 {
+			continue
+		}
+		tooLow := func(d *model.Demand) bool { return d.Ranked() && pl.Shape.Rank(d) < leastRanks[d] }
+		if !h.Has(tooLow) && p.Carries(pl.Shape, h) && p.ExpectsAll(pl, h) {
 			best = pl
-			least = c
-			tier = pl.Tier
+			least = quote
+			shortfall = short
 		}
 	}
 	return best

@@ -76,6 +76,7 @@ func (p preparation) addPools(offerings []capacity.Offering) (largest model.Vect
 		if failures := p.in.failures(pl); failures > 0 {
 			pl.Cost *= failingFactor * float64(failures)
 			pl.Failing = true
+			pl.LastResort = true
 			pl.Tier = 0
 		}
 	}
@@ -162,6 +163,7 @@ func (p preparation) occupiedPools(dearest float64) (pools []*model.Pool) {
 			pl.Available = o.Machines
 			pl.Cost += dearest * occupiedFactor * float64(priorities)
 			if !pl.Occupied.Idle || !pl.Prepaid {
+				pl.LastResort = true
 				pl.Tier = 0
 			}
 			pools = append(pools, &pl)

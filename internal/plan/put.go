@@ -60,19 +60,29 @@ func (p *placer) put(d *model.Demand, want int32, w model.Where) int32 {
 		p.Visits -= len(p.Hosts) + len(p.Pools)
 	}
 	var n int32
-	if d.SpreadHard() {
-		n = p.putSpread(d, want, w)
-	} else {
-		n = p.fillAmong(d, want, w, model.EveryHost)
-		if w.Host == nil {
-			n += p.launch(d, want-n, w)
-		}
+	if d.Ranked() && w.Host == nil {
+		n = p.putByRank(d, want, w)
+	}
+	if n < want {
+		n += p.putAmong(d, want-n, w, model.EveryHost)
 	}
 	if n < want && w.Host == nil && d.JoinsByHost() {
 		n += p.joinAddedHosts(d, want-n, w)
 	}
 	if n < want && p.reasons[d.Index].why == "" && d.Ruled() {
 		p.reasons[d.Index].why = p.whyApart(d)
+	}
+	return n
+}
+
+// putAmong is put with only the free room of the hosts for which use returns true.
+func (p *placer) putAmong(d *model.Demand, want int32, w model.Where, use func(*model.Host) bool) int32 {
+	if d.SpreadHard() {
+		return p.putSpread(d, want, w, use)
+	}
+	n := p.fillAmong(d, want, w, use)
+	if w.Host == nil {
+		n += p.launch(d, want-n, w)
 	}
 	return n
 }
@@ -103,8 +113,11 @@ func (p *placer) fillAmong(d *model.Demand, want int32, w model.Where, use func(
 // estimate is what one way to place pods would bring.
 type estimate struct {
 	placed int32
-	// price is the cost of the new nodes. cost compares ways: it counts preferences, and subtracts nodes that were replaced by larger ones.
-	price, cost float64
+	// price is the cost of the new nodes. quote compares ways: it subtracts nodes that were replaced by larger ones.
+	price float64
+	quote model.Quote
+	// shortfall is model.Shortfall for the pods on added nodes.
+	shortfall int64
 	// lowest is the lowest tier of a new node.
 	lowest int
 	// offering is that of a host with the pods, and perNode the most pods that such a host can have.
@@ -124,9 +137,14 @@ func (p *placer) estimate(place func() int32) estimate {
 			if c.Pods != 0 {
 				e.offering = cmp.Or(e.offering, h.At().OfferingName)
 				e.perNode = max(e.perNode, p.RoomOnNew(h.Shape, c.Demand, model.ForEmptyNode))
+				e.quote.Score += int64(c.Pods) * int64(h.Shape.Score(c.Demand))
+			}
+			if c.Pods != 0 && h.Added() {
+				e.shortfall += model.Shortfall(h.Pool, c.Load)
 			}
 			if c.Bought != 0 {
-				e.cost += float64(c.Bought) * p.PriceFor(h.Cost, h.Shape, h.Loads...)
+				e.quote.Cost += float64(c.Bought) * h.Cost
+				e.quote.Reduced += float64(c.Bought) * p.PriceFor(h.Cost, h.Shape, h.Loads...)
 			}
 			if c.Bought > 0 && h.Pods > 0 {
 				e.offering = h.Pool.OfferingName

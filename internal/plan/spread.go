@@ -13,24 +13,24 @@ const maxDeals = 32
 
 // putSpread is put for pods with hard spread constraints. It deals them one by one, as the scheduler does, and adds nodes for those that are left.
 // New nodes are new domains, and become Ready together. So it deals all pods again, until it needs no more nodes.
-func (p *placer) putSpread(d *model.Demand, want int32, w model.Where) (placed int32) {
+func (p *placer) putSpread(d *model.Demand, want int32, w model.Where, use func(*model.Host) bool) (placed int32) {
 	thrifty := false
 	if slices.ContainsFunc(d.Spreads, func(s *model.Spread) bool { return !p.Geographic[s.Key] }) {
-		even := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, false) })
-		cheap := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, true) })
+		even := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, use, false) })
+		cheap := p.estimate(func() int32 { return p.dealAndLaunch(d, want, w, use, true) })
 		thrifty = cheap.placed > even.placed || (cheap.placed == even.placed && mathutil.CompareCosts(cheap.price, even.price) < 0)
 	}
-	return p.dealAndLaunch(d, want, w, thrifty)
+	return p.dealAndLaunch(d, want, w, use, thrifty)
 }
 
-func (p *placer) dealAndLaunch(d *model.Demand, want int32, w model.Where, thrifty bool) (placed int32) {
+func (p *placer) dealAndLaunch(d *model.Demand, want int32, w model.Where, use func(*model.Host) bool, thrifty bool) (placed int32) {
 	before := len(p.Hosts)
 	why := ""
 	most := want
 	for deals, done := 1, false; !done; deals++ {
 		var added []*model.Host
 		done = p.Try(func() bool {
-			k := newDealer(p, d, w, model.EveryHost)
+			k := newDealer(p, d, w, use)
 			hosts := len(p.Hosts)
 			if w.Host == nil && deals < maxDeals {
 				k.offerPools(want, thrifty)

@@ -61,13 +61,13 @@ func podsOnVacatedMachines(p *placer) map[*model.Demand]int32 {
 	return pods
 }
 
-// staticTargets returns the static nodes that may get the pods of a machine.
-func (p *placer) staticTargets(from *model.Host) (targets []*model.Host) {
+// staticTargets returns the static nodes that may get pods of d from a machine.
+func (p *placer) staticTargets(from *model.Host, d *model.Demand) (targets []*model.Host) {
 	if len(p.Static) == 0 || from.Added() || p.machineOf(from).NoStaticRoom {
 		return nil
 	}
 	for _, h := range p.Static {
-		if takesPodsOf(h, from) {
+		if takesPodsOf(h, from, d) {
 			targets = append(targets, h)
 		}
 	}

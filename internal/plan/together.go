@@ -120,15 +120,16 @@ type domainChoice struct {
 	left int64
 }
 
-// bestDomain tries every domain, and returns the one with room for most of the unit, in the highest tier, at the lowest cost.
+// bestDomain tries every domain, and returns the one with room for most of the unit, in the highest rank and tier, at the lowest cost.
 // A unit without a minimum may still grow and cannot move once it runs: if costs are equal, it gets the domain with most remaining stock.
 func (p *planner) bestDomain(u *model.Unit, domains map[string]model.Where) (best domainChoice) {
 	for i, value := range mathutil.SortedKeys(domains) {
 		t := p.measure(u, domains[value])
-		if i == 0 || cmp.Or(cmp.Compare(best.placed, t.placed), cmp.Compare(best.lowest, t.lowest), mathutil.CompareCosts(t.cost, best.cost), cmp.Compare(best.left, t.left)) < 0 {
+		if i == 0 || cmp.Or(cmp.Compare(best.placed, t.placed), cmp.Compare(t.shortfall, best.shortfall), cmp.Compare(best.lowest, t.lowest),
+			t.quote.Compare(best.quote), cmp.Compare(best.left, t.left)) < 0 {
 			best = t
 		}
-		if t.placed >= u.Total && t.cost == 0 {
+		if t.placed >= u.Total && t.quote.Cost == 0 && t.shortfall == 0 {
 			break
 		}
 	}
@@ -174,11 +175,20 @@ func (p *planner) placeOnOneHost(u *model.Unit) {
 
 // tryHosts places the unit on one existing or new host that has room for at least enough members.
 func (p *planner) tryHosts(u *model.Unit, enough int32) bool {
-	for _, h := range p.Hosts {
-		if _, ok := p.placeAtLeast(u, enough, model.Where{Host: h}, nil); ok {
-			return true
-		}
+	takes := func(h *model.Host) bool {
+		_, ok := p.placeAtLeast(u, enough, model.Where{Host: h}, nil)
+		return ok
 	}
+	first := slices.Clone(p.Hosts)
+	for _, d := range u.Demands {
+		usable := p.beforeLaunch(d, model.Where{})
+		first = slices.DeleteFunc(first, func(h *model.Host) bool { return !usable(h) })
+	}
+	return slices.ContainsFunc(first, takes) || p.launchOneHost(u, enough) || (len(first) < len(p.Hosts) && slices.ContainsFunc(p.Hosts, takes))
+}
+
+// launchOneHost is tryHosts with a new node.
+func (p *planner) launchOneHost(u *model.Unit, enough int32) bool {
 	var best *model.Pool
 	var most estimate
 	loads := make([]model.Load, len(u.Demands))
@@ -193,7 +203,7 @@ func (p *planner) tryHosts(u *model.Unit, enough int32) bool {
 		if e.placed < enough {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(most.placed, e.placed), best.Tier-pl.Tier, mathutil.CompareCosts(e.cost, most.cost)) < 0 {
+		if best == nil || cmp.Or(cmp.Compare(most.placed, e.placed), cmp.Compare(e.shortfall, most.shortfall), best.Tier-pl.Tier, e.quote.Compare(most.quote)) < 0 {
 			best = pl
 			most = e
 		}

@@ -73,7 +73,8 @@ func replaceWidth(p *placer, d *model.Demand, m *model.Machine, own *model.Host)
 
 // putApart places pods on a host that has none of their demand. own, unless it is nil, comes before a launch.
 func putApart(p *placer, d *model.Demand, pods int32, own *model.Host) {
-	for _, h := range model.FullestFirst(p.Hosts, func(h *model.Host) bool { return !h.Reclaiming() && h.PodsOf(d) == 0 }) {
+	usable := p.beforeLaunch(d, model.Where{})
+	for _, h := range model.FullestFirst(p.Hosts, func(h *model.Host) bool { return !h.Reclaiming() && h.PodsOf(d) == 0 && usable(h) }) {
 		if p.Room(h.Host, d, model.ForNewPods) > 0 && p.put(d, pods, model.Where{Host: h.Host}) > 0 {
 			return
 		}

@@ -1,6 +1,6 @@
-# 40 pods prefer on-demand nodes, which cost twice as much as spot. A preference is not worth that: the user wants spot nodes.
+# 40 pods prefer on-demand nodes, which cost twice as much as spot. The user wants on-demand nodes, and no saving that moves the pods to spot.
 # expect: pending == 0
-# expect: offerings.spot == 10
+# expect: offerings.on-demand == 10
 # expect: launches == 10
 # expect: evictions == 0
 # expect: actionsInLastHalf == 0

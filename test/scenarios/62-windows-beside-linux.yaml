@@ -1,5 +1,5 @@
-# Windows pods, amd64 pods, and pods that accept Windows or Linux on arm64 run in one cluster, with a DaemonSet for each system. Each gets
-# the cheapest node of its kind.
+# Windows pods, amd64 pods, and pods that accept Linux on any architecture or else Windows run in one cluster, with a DaemonSet for each system.
+# Each gets the cheapest node of its kind.
 # expect: pending == 0
 # expect: offerings.win-* == 1
 # expect: offerings.arm-* >= 1
@@ -43,5 +43,5 @@ events:
           kubernetes.io/arch: amd64}, containers: [{name: main, resources: {requests: {cpu: '1', memory: 1Gi}}}]}}}}
 - {at: 0s, cluster: prod, create: {name: portable, replicas: 15, template: {metadata: {labels: {app: portable}}, spec: {tolerations: *tolerations, affinity: {
           nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/os, operator: In,
-                      values: [windows]}]}, {matchExpressions: [{key: kubernetes.io/os, operator: In, values: [linux]}, {key: kubernetes.io/arch,
-                      operator: In, values: [arm64, amd64]}]}]}}}, containers: [{name: main, resources: {requests: {cpu: '1', memory: 1Gi}}}]}}}}
+                      values: [linux]}, {key: kubernetes.io/arch, operator: In, values: [arm64, amd64]}]}, {matchExpressions: [{key: kubernetes.io/os,
+                      operator: In, values: [windows]}]}]}}}, containers: [{name: main, resources: {requests: {cpu: '1', memory: 1Gi}}}]}}}}

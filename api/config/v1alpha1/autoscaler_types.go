@@ -278,7 +278,7 @@ type PolicyConfig struct {
 	// Default: the price of one core, as above, for one hour.
 	EvictionPrice *float64 `json:"evictionPrice,omitempty"`
 	// PreferenceShare is how much more a node may cost if it matches the pods' preferred node affinity. Default 0.05, which is 5%. With 0 the
-	// preference decides only between nodes of the same price.
+	// preference decides only between nodes of the same price. A preference for on-demand nodes counts at any price.
 	PreferenceShare *float64 `json:"preferenceShare,omitempty"`
 	// SecondNode starts a new service with a spread or a preferred anti-affinity by host name on at least two nodes, at any price. The chart
 	// sets it for NodePools, as Karpenter does that.

@@ -25,19 +25,31 @@ type CapacityRequestSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Requirements []NodeSelectorRequirement `json:"requirements,omitempty"`
 
-	// Alternatives are more sets of ANDed requirements. A node has to meet Requirements or one of them. A pod's required node affinity has its
-	// first nodeSelectorTerm in Requirements, and the others here.
+	// Alternatives are more sets of ANDed requirements. A node has to meet Requirements or one of them. Their order does not matter.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
 	Alternatives []RequirementSet `json:"alternatives,omitempty"`
 
+	// OrderedTerms are the terms of the pod's required node affinity in their order, if it has several. A new node meets the first one that
+	// is in stock, at any price.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	OrderedTerms []RequirementSet `json:"orderedTerms,omitempty"`
+
 	// Preferences are sets of ANDed requirements: the terms of the pod's preferred node affinity with the highest weight. A node that meets one
-	// of them is preferred if it costs little more.
+	// of them is preferred if it costs little more. A preference for on-demand nodes counts at any price.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
 	Preferences []RequirementSet `json:"preferences,omitempty"`
+
+	// LighterPreferences are the other terms of the pod's preferred node affinity. A term counts more than all lighter ones together.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	LighterPreferences []Preference `json:"lighterPreferences,omitempty"`
 
 	// Resources that the pod requests.
 	// +optional
@@ -168,6 +180,18 @@ type NodeSelectorRequirement struct {
 
 // RequirementSet is a set of ANDed requirements.
 type RequirementSet struct {
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	Requirements []NodeSelectorRequirement `json:"requirements"`
+}
+
+// Preference is a term of a preferred node affinity.
+type Preference struct {
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=100
+	Weight int32 `json:"weight"`
+
+	// Requirements are ANDed.
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	Requirements []NodeSelectorRequirement `json:"requirements"`

@@ -63,7 +63,11 @@ func migrateAllotments(previousNeeds, currentNeeds []podneeds.Need, machines *li
 // leaves out. The result does not include the current ID.
 func earlierIDs(p podneeds.Profile) []string {
 	currentID := p.ID()
-	// The third form has no field Devices. It only counts the devices of ResourceClaims.
+	// The fourth form has neither the order of required terms nor the lighter preferences.
+	p.OrderedTerms = nil
+	p.LighterPreferences = nil
+	idWithoutOrder := p.ID()
+	// The third form also has no field Devices. It only counts the devices of ResourceClaims.
 	p.Devices = nil
 	idWithoutDevices := p.ID()
 	// The second form also leaves out the selectors of spread constraints, nodeAffinityPolicy, and affinity terms that select other pods.
@@ -83,7 +87,7 @@ func earlierIDs(p podneeds.Profile) []string {
 	for i := range p.Spread {
 		p.Spread[i].HonorTaints = false
 	}
-	for _, id := range append(idsWithFewerSpreads(p), idWithoutDevices) {
+	for _, id := range append(idsWithFewerSpreads(p), idWithoutDevices, idWithoutOrder) {
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}

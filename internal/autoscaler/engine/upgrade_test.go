@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
 )
@@ -29,5 +30,16 @@ func TestEarlierIDsIncludeThoseOfEachRelease(t *testing.T) {
 	}
 	if ids := earlierIDs(podneeds.Profile{Exclusions: []podneeds.Exclusion{{Offerings: []string{"m"}}}}); len(ids) > 0 {
 		t.Errorf("a need with exclusions inherits the places of %v, which may be refused", ids)
+	}
+}
+
+func TestANeedWithAnOrderOfTermsHasItsIDWithoutOne(t *testing.T) {
+	terms := [][]capacity.Requirement{{oneOf("disk", "ssd")}, {oneOf("disk", "hdd")}}
+	released := podneeds.Profile{Requirements: terms[0], Alternatives: terms[1:], Preferences: terms[:1], Devices: &podneeds.DeviceClaims{ID: "claims"}}
+	p := released
+	p.OrderedTerms = terms
+	p.LighterPreferences = []podneeds.Preference{{Weight: 1, Requirements: terms[1]}}
+	if !slices.Contains(earlierIDs(p), released.ID()) {
+		t.Errorf("the earlier IDs %v lack %s", earlierIDs(p), released.ID())
 	}
 }

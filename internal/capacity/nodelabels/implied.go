@@ -18,7 +18,7 @@ func KeysOf(needs []podneeds.Need, daemons []podneeds.Daemon) (k Keys) {
 	for i := range needs {
 		p := &needs[i].Profile
 		k.addSets(p.Requirements)
-		k.addSets(slices.Concat(p.Alternatives, p.Preferences, needs[i].NodeAffinity)...)
+		k.addSets(slices.Concat(p.Alternatives, p.AllPreferences(), needs[i].NodeAffinity)...)
 		for _, s := range p.Spread {
 			k.add(s.TopologyKey)
 		}

@@ -92,6 +92,17 @@ func (p Profile) id() string {
 		e.Count(math.MinInt32 + 1)
 		p.Devices.encode(&e)
 	}
+	if len(p.OrderedTerms)+len(p.LighterPreferences) > 0 {
+		e.Count(math.MinInt32 + 2)
+		e.Count(len(p.OrderedTerms))
+		for _, set := range p.OrderedTerms {
+			encodeRequirements(&e, set)
+		}
+		for _, term := range p.LighterPreferences {
+			e.Number(int64(term.Weight))
+			encodeRequirements(&e, term.Requirements)
+		}
+	}
 	return e.Sum()
 }
 

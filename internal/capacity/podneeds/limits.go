@@ -101,7 +101,9 @@ func checkName(field, name string) error {
 // Check returns a *FieldError if the profile is invalid or exceeds a limit. It is much cheaper than Canonical.
 func (p Profile) Check() error {
 	if err := cmp.Or(checkRequirements(p.Requirements, true), checkSets("alternatives", p.Alternatives, maxAlternatives),
-		checkSets("preferences", p.Preferences, maxAlternatives), checkCommon(p.Resources, p.Tolerations, p.AntiAffinity),
+		checkSets("orderedTerms", p.OrderedTerms, maxAlternatives), checkSets("preferences", p.Preferences, maxAlternatives),
+		checkEach("lighterPreferences", maxAlternatives, p.LighterPreferences, (*Preference).check),
+		checkCommon(p.Resources, p.Tolerations, p.AntiAffinity),
 		checkEach("topologySpread", maxSpread, p.Spread, (*Spread).check), checkTerms("joins", p.Joins), checkTerms("avoids", p.Avoids),
 		checkEach("exclusions", maxExclusions, p.Exclusions, checkExclusion), p.Devices.check(p.Resources)); err != nil {
 		return err
@@ -244,7 +246,10 @@ const perEntry = 48
 // Size is how much of the limits the profile uses: more than its size in a message, and at least minSize.
 func (p Profile) Size() int {
 	const quantity = 20 // digits and suffix
-	n := sizeOfSets(p.Requirements) + sizeOfSets(p.Alternatives...) + sizeOfSets(p.Preferences...)
+	n := sizeOfSets(p.Requirements) + sizeOfSets(p.Alternatives...) + sizeOfSets(p.OrderedTerms...) + sizeOfSets(p.Preferences...)
+	for _, term := range p.LighterPreferences {
+		n += sizeOfSets(term.Requirements)
+	}
 	for name := range p.Resources {
 		n += perEntry + len(name) + quantity
 	}

@@ -54,6 +54,7 @@ func TestLimitsEqualTheSchema(t *testing.T) {
 	}
 	for path, want := range map[string]int64{
 		"requirements": maxRequirements, "requirements.values": maxValues, "alternatives": maxAlternatives,
+		"orderedTerms": maxAlternatives, "lighterPreferences": maxAlternatives, "lighterPreferences.requirements": maxRequirements,
 		"preferences": maxAlternatives, "preferences.requirements": maxRequirements,
 		"alternatives.requirements": maxRequirements, "alternatives.requirements.values": maxValues,
 		"topologySpread": maxSpread, "tolerations": maxTolerations, "antiAffinity": maxAntiAffinity,

@@ -25,7 +25,6 @@ func ProfileOfPod(pod *corev1.Pod) Profile {
 
 func profileOf(pod *corev1.Pod, rules *podRules) Profile {
 	p := Profile{
-		Preferences:  preferencesOf(&pod.Spec),
 		Resources:    RequestsOf(&pod.Spec),
 		Priority:     corev1helpers.PodPriority(pod),
 		Spread:       rules.spread,
@@ -37,6 +36,7 @@ func profileOf(pod *corev1.Pod, rules *podRules) Profile {
 		Devices:      deviceClaimsOf(pod),
 	}
 	p.setSets(canonicalSets(requirementSetsOf(&pod.Spec)))
+	p.setPreferences(&pod.Spec)
 	return p.Canonical()
 }
 
@@ -100,6 +100,12 @@ func profileOfRequest(spec *fleetv1alpha1.CapacityRequestSpec) Profile {
 	}
 	for _, set := range spec.Preferences {
 		p.Preferences = append(p.Preferences, requirementsFromAPI(set.Requirements))
+	}
+	for _, term := range spec.LighterPreferences {
+		p.LighterPreferences = append(p.LighterPreferences, Preference{Weight: term.Weight, Requirements: requirementsFromAPI(term.Requirements)})
+	}
+	for _, set := range spec.OrderedTerms {
+		p.OrderedTerms = append(p.OrderedTerms, requirementsFromAPI(set.Requirements))
 	}
 	for _, s := range spec.TopologySpread {
 		c := Spread{TopologyKey: s.TopologyKey, MaxSkew: s.MaxSkew, WhenUnsatisfiable: s.WhenUnsatisfiable, HonorTaints: s.HonorTaints,
@@ -168,6 +174,13 @@ func (p Profile) RequestSpec() fleetv1alpha1.CapacityRequestSpec {
 	for _, set := range p.Preferences {
 		spec.Preferences = append(spec.Preferences, fleetv1alpha1.RequirementSet{Requirements: requirementsToAPI(set)})
 	}
+	for _, term := range p.LighterPreferences {
+		lighter := fleetv1alpha1.Preference{Weight: term.Weight, Requirements: requirementsToAPI(term.Requirements)}
+		spec.LighterPreferences = append(spec.LighterPreferences, lighter)
+	}
+	for _, set := range p.OrderedTerms {
+		spec.OrderedTerms = append(spec.OrderedTerms, fleetv1alpha1.RequirementSet{Requirements: requirementsToAPI(set)})
+	}
 	for _, s := range p.Spread {
 		t := fleetv1alpha1.TopologySpread{
 			TopologyKey: s.TopologyKey, MaxSkew: s.MaxSkew, WhenUnsatisfiable: s.WhenUnsatisfiable, HonorTaints: s.HonorTaints,
@@ -213,6 +226,8 @@ func (p Profile) Canonical() Profile {
 	if len(p.Preferences) > 0 {
 		c.Preferences = canonicalSets(p.Preferences)
 	}
+	c.LighterPreferences = canonicalPreferences(p.LighterPreferences)
+	c.OrderedTerms = canonicalOrder(p.OrderedTerms)
 	c.Spread = canonicalSpread(p.Spread)
 	c.Tolerations = canonicalTolerations(p.Tolerations)
 	c.AntiAffinity = canonicalAntiAffinity(p.AntiAffinity)

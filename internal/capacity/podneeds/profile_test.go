@@ -2,6 +2,7 @@ package podneeds
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -148,6 +149,31 @@ func TestRequirementsOfAPod(t *testing.T) {
 	}
 }
 
+func TestARequestKeepsTheOrderOfTermsAndAllWeights(t *testing.T) {
+	inZone := func(name string) corev1.NodeSelectorRequirement {
+		return builders.NodeExpr(zone, corev1.NodeSelectorOpIn, name)
+	}
+	set := func(name string) []capacity.Requirement {
+		return []capacity.Requirement{{Key: zone, Operator: capacity.OperatorIn, Values: []string{name}}}
+	}
+	pod := builders.Pod("ns", "p").NodeAffinity(inZone("c")).NodeAffinity(inZone("a")).NodeAffinity(inZone("c")).
+		PrefersNodes(1, inZone("a")).PrefersNodes(9, inZone("d")).PrefersNodes(5, inZone("c")).PrefersNodes(5, inZone("b"))
+	p := ProfileOfRequest(new(ProfileOfPod(pod.Obj()).WithAnyOf(set("a"), set("c")).RequestSpec()))
+	if diff := cmp.Diff([][]capacity.Requirement{set("c"), set("a")}, p.OrderedTerms); diff != "" {
+		t.Errorf("terms (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff([][][]capacity.Requirement{{set("d")}, {set("b"), set("c")}, {set("a")}}, p.PreferencesByWeight()); diff != "" {
+		t.Errorf("preferences (-want +got):\n%s", diff)
+	}
+	if got := ProfileOfPod(builders.Pod("ns", "p").Obj()).WithAnyOf(set("b"), set("a")).OrderedTerms; got != nil {
+		t.Errorf("the zones of a volume have the order %v", got)
+	}
+	p.LighterPreferences[0].Weight = 101
+	if err := p.Check(); err == nil || !strings.Contains(err.Error(), "lighterPreferences[0].weight: 101") {
+		t.Errorf("an invalid weight: %v", err)
+	}
+}
+
 func TestPreferencesOfAPod(t *testing.T) {
 	expr := builders.NodeExpr
 	in := corev1.NodeSelectorOpIn
@@ -159,7 +185,7 @@ func TestPreferencesOfAPod(t *testing.T) {
 		want [][]capacity.Requirement
 	}{
 		"none": {pod(), nil},
-		"only terms with the highest weight": {
+		"terms with the highest weight": {
 			pod().PrefersNodes(1, expr("disk", in, "ssd")).PrefersNodes(9, expr(zone, in, "a")).PrefersNodes(5, expr(zone, in, "b")),
 			[][]capacity.Requirement{{a}},
 		},
@@ -517,6 +543,15 @@ func TestDifferentNeedsHaveDifferentIDs(t *testing.T) {
 		},
 		"preference": func(p *Profile) {
 			p.Preferences = [][]capacity.Requirement{{{Key: "x", Operator: capacity.OperatorExists}}}
+		},
+		"lighter preference": func(p *Profile) {
+			p.LighterPreferences = []Preference{{Weight: 1, Requirements: []capacity.Requirement{{Key: "x", Operator: capacity.OperatorExists}}}}
+		},
+		"order of terms": func(p *Profile) {
+			p.OrderedTerms = [][]capacity.Requirement{{{Key: "x", Operator: capacity.OperatorExists}}, {{Key: "y", Operator: capacity.OperatorExists}}}
+		},
+		"reverse order of terms": func(p *Profile) {
+			p.OrderedTerms = [][]capacity.Requirement{{{Key: "y", Operator: capacity.OperatorExists}}, {{Key: "x", Operator: capacity.OperatorExists}}}
 		},
 		"preference's key": func(p *Profile) {
 			p.Preferences = [][]capacity.Requirement{{{Key: "y", Operator: capacity.OperatorExists}}}

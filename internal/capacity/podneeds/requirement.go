@@ -132,28 +132,6 @@ func nodeAffinityOf(spec *corev1.PodSpec) corev1.NodeAffinity {
 	return *spec.Affinity.NodeAffinity
 }
 
-// preferencesOf returns the terms of the pod's preferred node affinity with the highest weight. Terms that all new nodes or
-// none of them match are left out.
-func preferencesOf(spec *corev1.PodSpec) [][]capacity.Requirement {
-	var sets [][]capacity.Requirement
-	highest := int32(1)
-	terms := nodeAffinityOf(spec).PreferredDuringSchedulingIgnoredDuringExecution
-	for i := range terms {
-		set := canonicalRequirements(requirementsOfTerm(&terms[i].Preference))
-		byName := slices.ContainsFunc(set, func(r capacity.Requirement) bool { return r.Key == fieldNodeName || r.Key == corev1.LabelHostname })
-		if terms[i].Weight < highest || len(set) == 0 || byName || checkRequirements(set, false) != nil {
-			continue
-		}
-		if terms[i].Weight > highest {
-			sets = nil
-			highest = terms[i].Weight
-		}
-		sets = append(sets, set)
-	}
-	sets = canonicalSets(sets)
-	return sets[:min(len(sets), maxAlternatives)]
-}
-
 func requirementsOfTerm(term *corev1.NodeSelectorTerm) []capacity.Requirement {
 	var reqs []capacity.Requirement
 	for _, e := range slices.Concat(term.MatchExpressions, term.MatchFields) {

@@ -163,7 +163,7 @@ func meanAndLeast(needs []*Need, name corev1.ResourceName) (mean, least int64) {
 // labelKeysOf returns the keys of the node labels on which the places of a need's pods depend.
 func labelKeysOf(n *Need) (keys []string) {
 	p := &n.Profile
-	for _, set := range slices.Concat(p.Sets(), n.NodeAffinity) {
+	for _, set := range slices.Concat(p.Sets(), p.AllPreferences(), n.NodeAffinity) {
 		for _, r := range set {
 			keys = append(keys, r.Key)
 		}

@@ -35,14 +35,20 @@ func Tolerates(tolerations []corev1.Toleration, taints []corev1.Taint) bool {
 func FirstUntolerated(tolerations []corev1.Toleration, taints []corev1.Taint) *corev1.Taint {
 	for i := range taints {
 		t := &taints[i]
-		if t.Effect == corev1.TaintEffectPreferNoSchedule {
-			continue
-		}
-		if !slices.ContainsFunc(tolerations, func(tol corev1.Toleration) bool { return tolerates(&tol, t) }) {
+		if t.Effect != corev1.TaintEffectPreferNoSchedule && !anyTolerates(tolerations, t) {
 			return t
 		}
 	}
 	return nil
+}
+
+// ToleratesSoftTaints reports whether the tolerations match every PreferNoSchedule taint.
+func ToleratesSoftTaints(tolerations []corev1.Toleration, taints []corev1.Taint) bool {
+	return !slices.ContainsFunc(taints, func(t corev1.Taint) bool { return isPreference(t) && !anyTolerates(tolerations, &t) })
+}
+
+func anyTolerates(tolerations []corev1.Toleration, taint *corev1.Taint) bool {
+	return slices.ContainsFunc(tolerations, func(tol corev1.Toleration) bool { return tolerates(&tol, taint) })
 }
 
 func tolerates(tol *corev1.Toleration, taint *corev1.Taint) bool {

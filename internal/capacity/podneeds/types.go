@@ -45,14 +45,19 @@ type Profile struct {
 	Requirements []capacity.Requirement
 	// Alternatives are further sets of ANDed requirements. A node has to meet Requirements or one of them.
 	Alternatives [][]capacity.Requirement
-	// Preferences are sets of ANDed requirements. A node that meets one of them is preferred and may cost a little more.
-	Preferences  [][]capacity.Requirement
-	Resources    capacity.Resources
-	Priority     int32
-	Spread       []Spread
-	Tolerations  []corev1.Toleration
-	AntiAffinity []AntiAffinity
-	Group        *Group
+	// OrderedTerms are the terms of the pod's required node affinity in their order, if it has several. They only rank the nodes. Requirements
+	// and Alternatives are sorted, and include the terms of volumes, whose order means nothing.
+	OrderedTerms [][]capacity.Requirement
+	// Preferences are the terms of the pod's preferred node affinity with the highest weight. LighterPreferences are the others, the
+	// heaviest first.
+	Preferences        [][]capacity.Requirement
+	LighterPreferences []Preference
+	Resources          capacity.Resources
+	Priority           int32
+	Spread             []Spread
+	Tolerations        []corev1.Toleration
+	AntiAffinity       []AntiAffinity
+	Group              *Group
 	// Joins is the required affinity: the domain of each term has to have a pod of its set. If the pods are in that set themselves, they
 	// are also a Group, and the first one may run anywhere.
 	Joins []PodTerm
@@ -62,6 +67,13 @@ type Profile struct {
 	Exclusions []Exclusion
 	// Devices are the pod's ResourceClaims; nil if it has none. They are never modified.
 	Devices *DeviceClaims
+}
+
+// Preference is a term of a preferred node affinity.
+type Preference struct {
+	Weight int32
+	// Requirements are ANDed.
+	Requirements []capacity.Requirement
 }
 
 // Need is a row of a roll-up: how many pods with one profile the cluster has to run.
@@ -82,6 +94,7 @@ type Need struct {
 	// Others counts the remaining pods for the terms of AntiAffinity, Joins and Avoids, by domain as in Elsewhere.
 	Others map[PodTerm]map[string]int32
 	// Barred has, by topology key, the domains in which a pod outside of all needs has anti-affinity to all pending pods of this need.
+	// By host name, it also has the nodes that lack a declared feature for the pods.
 	Barred map[string][]string
 	// NodeAffinity selects the nodes that the hard spread constraints count, if volumes or devices make the profile's requirements
 	// narrower than those of the pods. A node has to meet one of the sets.
@@ -110,7 +123,7 @@ type Quota struct {
 	Problem string
 }
 
-// Daemon is what a DaemonSet takes from each node that it runs on.
+// Daemon is what a DaemonSet or a static pod takes from each node that it runs on.
 type Daemon struct {
 	// NodeAffinity: a node has to meet one of the sets. Without sets it runs on every node.
 	NodeAffinity [][]capacity.Requirement

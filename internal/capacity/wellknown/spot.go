@@ -1,5 +1,12 @@
 package wellknown
 
+import (
+	"slices"
+	"strings"
+
+	"github.com/drover-sh/drover/capacity"
+)
+
 // spotLabels are the labels with which Karpenter, EKS, GKE and AKS mark nodes that the cloud may take back.
 var spotLabels = map[string]string{
 	"karpenter.sh/capacity-type":            "spot",
@@ -18,3 +25,22 @@ func IsSpot(labels map[string]string) bool {
 	}
 	return false
 }
+
+// AsksForOnDemand reports whether a requirement selects nodes that are not spot capacity. Other labels than those of the clouds count by
+// their values, such as on-demand, ON_DEMAND or Ec2Spot.
+func AsksForOnDemand(r capacity.Requirement) bool {
+	if spot, known := spotLabels[r.Key]; known {
+		return !r.Matches(map[string]string{r.Key: spot})
+	}
+	names := func(word string) bool {
+		return slices.ContainsFunc(r.Values, func(value string) bool {
+			return strings.HasSuffix(withoutSeparators.Replace(strings.ToLower(value)), word)
+		})
+	}
+	if r.Operator == capacity.OperatorNotIn {
+		return names("spot") && !names("ondemand")
+	}
+	return r.Operator == capacity.OperatorIn && names("ondemand") && !names("spot")
+}
+
+var withoutSeparators = strings.NewReplacer("-", "", "_", "")

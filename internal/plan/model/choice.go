@@ -108,7 +108,7 @@ func (m *Menu) wishes(d *Demand) [][]capacity.Requirement {
 	if u := d.Unit; u.SameHost || len(u.Same) > 0 {
 		combine(sharedRequirements(u))
 	}
-	combine(d.Profile.Preferences...)
+	combine(d.Profile.AllPreferences()...)
 	for _, r := range m.rules {
 		shared := slices.ContainsFunc(d.Unit.Same, func(s capacity.Requirement) bool { return s.Key == r.Key })
 		if len(sets) > maxSpreadChoices || (!shared && !slices.Contains(d.DomainKeys, r.Key)) {

@@ -31,6 +31,12 @@ type Demand struct {
 	// DomainKeys are the topology keys of Soft, of its rules, and of rules that count its pods, each once and without the host name.
 	DomainKeys  []string
 	SpreadRules podspread.SpreadRules
+	// ranking and scoring are its preferences for the rank and for the score.
+	ranking, scoring preferences
+	// ranks are the ranks of the machines and pools that accept its pods, sorted. It may be empty if they are all equal.
+	ranks []int
+	// byRank has its prices on nodes of each rank and higher ones, sorted by rank, if it is Ranked. Footprint is a copy of the last entry.
+	byRank []rankedFootprint
 }
 
 func newDemand(n *podneeds.Need, space *ResourceSpace, largest Vector) *Demand {
@@ -57,6 +63,7 @@ func newDemand(n *podneeds.Need, space *ResourceSpace, largest Vector) *Demand {
 	}
 	d.DomainKeys = slices.Clone(d.Soft)
 	d.SpreadRules = podspread.RulesOf(n.Profile.Spread, n.Profile.AntiAffinity)
+	d.setPreferences()
 	return d
 }
 

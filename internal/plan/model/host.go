@@ -350,7 +350,7 @@ func (n *Node) ZoneName() string { return n.Shape.zone }
 func (h *Host) Worth() float64 {
 	vacant := h.Resting.vacant
 	for _, l := range h.Loads {
-		vacant = max(vacant, float64(l.Pods)*l.Demand.vacant())
+		vacant = max(vacant, float64(l.Pods)*l.Demand.footprintOn(h).vacant())
 	}
 	return h.SharedWorth() + vacant
 }
@@ -359,7 +359,8 @@ func (h *Host) Worth() float64 {
 func (h *Host) SharedWorth() float64 {
 	sum := h.Resting.sharedWorth
 	for _, l := range h.Loads {
-		sum += float64(l.Pods) * (l.Demand.PriceOn(h) - l.Demand.vacant())
+		f := l.Demand.footprintOn(h)
+		sum += float64(l.Pods) * (f.priceIn(h.Tier) - f.vacant())
 	}
 	return sum
 }

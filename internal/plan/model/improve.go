@@ -19,7 +19,7 @@ type Revision struct {
 type Guard func(Outcome) bool
 
 // Improve makes a revision if the pods of the removed hosts get other places, the result is better and feasible, and all guards accept it.
-// Otherwise it changes nothing. A packer may call it for parts of its own work.
+// Pods get lower ranks only if more pods get a place. Otherwise it changes nothing. A packer may call it for parts of its own work.
 //
 // Removed hosts that the plan has added stay among the hosts until DropEmpty is called, so that the indexes of the others do not change.
 func (p *Placement) Improve(r Revision) bool {
@@ -34,6 +34,10 @@ func (p *Placement) Improve(r Revision) bool {
 		result := Outcome{Changes: p.Tried()}
 		// The checks take more time than the comparison.
 		if r.Better != nil && !r.Better(result) {
+			return false
+		}
+		// A node of a lower rank is better than none, but it is no way to save.
+		if result.lowersRanks() && !result.PlacesMore() {
 			return false
 		}
 		return p.feasible(result) && !slices.ContainsFunc(r.Guards, func(keeps Guard) bool { return !keeps(result) })

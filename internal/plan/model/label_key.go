@@ -40,7 +40,8 @@ func labelKeys(demands []*Demand, daemons []podneeds.Daemon) (list []*labelKey) 
 	for _, d := range demands {
 		add(d.Profile.Requirements, d.Unit.Same)
 		add(d.Profile.Alternatives...)
-		add(d.Profile.Preferences...)
+		add(d.Profile.OrderedTerms...)
+		add(d.Profile.AllPreferences()...)
 		add(d.NodeAffinity...)
 		for _, r := range d.Profile.Exclusions {
 			add(r.Requirements, []capacity.Requirement{{Key: offeringKey, Operator: capacity.OperatorIn, Values: r.Offerings}})

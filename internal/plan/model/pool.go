@@ -24,6 +24,8 @@ type Pool struct {
 	Failing bool
 	// Closed: the cluster may launch no nodes there now.
 	Closed bool
+	// LastResort: the pool is failing, or other clusters have to give up its machines. Pods that rank it higher than others do not get it first.
+	LastResort bool
 	// Named: its nodes have the label offeringKey.
 	Named bool
 	// Available is the stock before the plan.

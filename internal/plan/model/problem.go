@@ -91,9 +91,7 @@ func (p *Problem) ListPools(daemons []podneeds.Daemon, offerings int, capacityOf
 
 // Finish sets what the demands need to know about all shapes.
 func (p *Problem) Finish(shapes *Shapes) {
-	for _, d := range p.Demands {
-		shapes.dropIdlePreferences(d)
-	}
+	shapes.compareClasses(p.Demands)
 	// Expected DaemonSets make no need impossible, or a user who may create DaemonSets could keep all others from getting nodes.
 	p.IgnoresExpected = slices.ContainsFunc(p.Demands, p.excludedByExpected)
 	if p.IgnoresExpected {
@@ -104,9 +102,7 @@ func (p *Problem) Finish(shapes *Shapes) {
 			return pl.Shape.AcceptsPods(d) && FitCount(pl.Shape.Room, d) > 0 && !pl.Shape.repels(d)
 		})
 	}
-	for tier := p.Tiers - 1; tier >= 0; tier-- {
-		p.setPrices(tier)
-	}
+	p.setAllPrices()
 }
 
 // ZoneOf returns the number of the zone of nodes with these labels. Nodes without a zone share one number.
@@ -131,9 +127,36 @@ func (p *Problem) excludedByExpected(d *Demand) (excluded bool) {
 	return excluded
 }
 
+// setAllPrices sets the prices of all demands. A pod is worth more on a node of a higher rank, as it does not move to a lower one.
+func (p *Problem) setAllPrices() {
+	footprints := make([]rankedFootprint, 0, len(p.Demands))
+	for _, d := range p.Demands {
+		if !d.Ranked() {
+			footprints = append(footprints, rankedFootprint{Footprint: &d.Footprint, demand: d})
+			continue
+		}
+		for _, rank := range d.ranks {
+			d.byRank = append(d.byRank, rankedFootprint{Footprint: &Footprint{Request: d.Request}, demand: d, rank: rank})
+		}
+		footprints = append(footprints, d.byRank...)
+	}
+	for tier := p.Tiers - 1; tier >= 0; tier-- {
+		p.setPrices(tier, footprints)
+	}
+	for _, d := range p.Demands {
+		for i, f := range d.byRank {
+			if i > 0 && f.price == 0 { // no pool has such a rank
+				d.byRank = d.byRank[:i]
+				break
+			}
+			d.Footprint = *f.Footprint
+		}
+	}
+}
+
 // setPrices sets the least cost of a pod of each demand: that of a node divided by the pods that fit on it.
 // It has to be called for higher tiers first. The token price of a prepaid pool counts only while the pool has stock.
-func (p *Problem) setPrices(tier int) {
+func (p *Problem) setPrices(tier int, footprints []rankedFootprint) {
 	pools := slices.DeleteFunc(slices.Clone(p.Pools), func(pl *Pool) bool {
 		return pl.Tier != tier || pl.Occupied != nil || (pl.Prepaid && (pl.Available == 0 || !p.MayLaunch(pl, 1)))
 	})
@@ -145,14 +168,15 @@ func (p *Problem) setPrices(tier int) {
 		for n < len(rest) && rest[n].Price == rest[0].Price && slices.Equal(rest[n].Shape.Room, room) {
 			n++
 		}
-		for _, d := range p.Demands {
+		for _, f := range footprints {
+			d := f.demand
 			// Most offerings are too dear for one of the resources, which shows without slow divisions.
-			if d.price > 0 && slices.ContainsFunc(d.Dims, func(r int) bool { return cost*float64(d.Request[r]) > d.price*float64(room[r])*(1+mathutil.Tiny) }) {
+			if f.price > 0 && slices.ContainsFunc(d.Dims, func(r int) bool { return cost*float64(d.Request[r]) > f.price*float64(room[r])*(1+mathutil.Tiny) }) {
 				continue
 			}
 			usable := func(pl *Pool) bool {
 				taken, _ := pl.Shape.portUsers(d)
-				return !taken && pl.Shape.AcceptsPods(d)
+				return !taken && pl.Shape.Match(d) >= d.leastMatchOf(f.rank)
 			}
 			fitting := FitCount(room, d)
 			if fitting == 0 {
@@ -161,27 +185,18 @@ func (p *Problem) setPrices(tier int) {
 			alone := cost / float64(min(fitting, d.mostOnNode()))
 			shared := cost / float64(fitting)
 			switch {
-			case d.price > 0 && alone >= d.price && shared >= d.shared, !slices.ContainsFunc(rest[:n], usable):
-			case d.price == 0:
-				d.price = alone
-				d.shared = shared
+			case f.price > 0 && alone >= f.price && shared >= f.shared, !slices.ContainsFunc(rest[:n], usable):
+			case f.price == 0:
+				f.price = alone
+				f.shared = shared
 			default:
-				d.price = min(d.price, alone)
-				d.shared = min(d.shared, shared)
+				f.price = min(f.price, alone)
+				f.shared = min(f.shared, shared)
 			}
 		}
 		rest = rest[n:]
 	}
-	for _, d := range p.Demands {
-		d.prices = slices.Insert(d.prices, 0, d.price)
+	for _, f := range footprints {
+		f.prices = slices.Insert(f.prices, 0, f.price)
 	}
-}
-
-// PriceFor returns the cost for comparing a node with others for the same pods. If some of the pods prefer the node, the cost is reduced by
-// what the preference may cost and a little more, so that the preference decides between nodes of equal cost.
-func (p *Problem) PriceFor(cost float64, sh *Shape, loads ...Load) float64 {
-	if slices.ContainsFunc(loads, func(l Load) bool { return sh.Match(l.Demand) == Preferred }) {
-		return (p.NodePrice + (cost-p.NodePrice)/(1+p.PreferenceShare)) * (1 - 1e-6)
-	}
-	return cost
 }

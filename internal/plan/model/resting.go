@@ -1,6 +1,9 @@
 package model
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // Footprint is what a pod of a demand takes of a node, and what it is worth there.
 type Footprint struct {
@@ -12,8 +15,24 @@ type Footprint struct {
 	shared float64
 }
 
+// rankedFootprint is the footprint of a demand on nodes with at least a rank.
+type rankedFootprint struct {
+	*Footprint
+	demand *Demand
+	rank   int
+}
+
 // PriceOn returns the least cost of a pod on nodes that may replace the host.
-func (f *Footprint) PriceOn(h *Host) float64 { return f.priceIn(h.Tier) }
+func (d *Demand) PriceOn(h *Host) float64 { return d.footprintOn(h).priceIn(h.Tier) }
+
+func (d *Demand) footprintOn(h *Host) *Footprint {
+	for i, f := range slices.Backward(d.byRank) {
+		if i == 0 || f.rank <= h.Shape.Rank(d) {
+			return f.Footprint
+		}
+	}
+	return &d.Footprint
+}
 
 func (f *Footprint) priceIn(tier int) float64 { return cmp.Or(f.prices[tier], f.price) }
 

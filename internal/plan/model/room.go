@@ -74,7 +74,7 @@ func (p *Placement) Launchable(pl *Pool) int32 {
 
 // Interchangeable reports whether nothing ties pods of d to certain nodes of a domain, or limits their number on a node.
 func (p *Placement) Interchangeable(d *Demand) bool {
-	return !d.Unit.SameHost && !d.TiedToHost && len(d.Avoids) == 0 && len(p.TallyOf(d).Pools)+len(d.Profile.Preferences) == 0
+	return !d.Unit.SameHost && !d.TiedToHost && len(d.Avoids) == 0 && len(p.TallyOf(d).Pools) == 0 && !d.Prefers()
 }
 
 // Open returns how many places of d on the host have no pod yet. The survey has to be complete.

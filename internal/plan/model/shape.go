@@ -23,10 +23,11 @@ type Shape struct {
 // Class is the part of a shape that does not depend on the size of the node. Most offerings share a few classes.
 type Class struct {
 	// Labels are those of its first node. The other nodes meet the same requirements, and have the same values of topology keys.
-	Labels  map[string]string
-	Taints  []corev1.Taint
-	zone    string
-	matches []Match // a cache, by Demand.Index
+	Labels     map[string]string
+	Taints     []corev1.Taint
+	softTaints []corev1.Taint
+	zone       string
+	matches    []Match // a cache, by Demand.Index
 	// running and expected are the requests of its DaemonSets.
 	running, expected []Vector
 	// ports are the host ports of its DaemonSets, as sets of anti-affinity. The value is false if the DaemonSet is only Expected.
@@ -46,7 +47,7 @@ func (r *daemonRules) add(d *podneeds.Daemon) {
 }
 
 // Match is whether labels, taints and topology keys allow pods on a node.
-type Match int8
+type Match int32
 
 // The matches, from the worst to the best.
 const (
@@ -58,14 +59,14 @@ const (
 	Withheld
 	// Refused: the scheduler has said that it rejects such nodes. Pods that were bound before may run there.
 	Refused
+	// Accepted is the lowest match of nodes that accept the pods. Higher ones have a rank and a score: see preference.go.
 	Accepted
-	Preferred
 )
 
 // failed returns the rule that refuses the pods, if there is one.
-func (m Match) failed() Check { return failedChecks[m] }
+func (m Match) failed() Check { return failedChecks[min(m, Accepted)] }
 
-var failedChecks = [Preferred + 1]Check{
+var failedChecks = [Accepted + 1]Check{
 	LacksLabels: CheckLabels, HasTaint: CheckTaints, LacksTopologyKeys: CheckTopologyKeys, Withheld: CheckTaints, Refused: CheckExclusions,
 }
 
@@ -133,27 +134,9 @@ func (s *Shapes) ignoreExpected() {
 	}
 }
 
-// dropIdlePreferences removes the preferences of d if all nodes that accept its pods meet them, or none does. They would only keep the pods
-// from being packed with others.
-func (s *Shapes) dropIdlePreferences(d *Demand) {
-	if len(d.Profile.Preferences) == 0 {
-		return
-	}
-	found := map[Match]bool{}
-	for _, c := range s.classes {
-		found[(&Shape{Class: c}).Match(d)] = true
-	}
-	if found[Accepted] && found[Preferred] {
-		return
-	}
-	d.Profile.Preferences = nil
-	for _, c := range s.classes {
-		c.matches[d.Index] = NotComputed
-	}
-}
-
 func (s *Shapes) newClass(labels map[string]string, taints []corev1.Taint) *Class {
 	c := &Class{Labels: labels, Taints: taints, zone: labels[corev1.LabelTopologyZone], matches: make([]Match, s.demands), ports: map[string]bool{}}
+	c.softTaints = softTaintsIn(taints)
 	for _, d := range s.daemons {
 		if !d.RunsOn(labels, taints) {
 			continue
@@ -222,10 +205,8 @@ func (sh *Shape) computeMatch(d *Demand) Match {
 		*m = LacksTopologyKeys
 	case sh.refuses(d):
 		*m = Refused
-	case slices.ContainsFunc(d.Profile.Preferences, func(set []capacity.Requirement) bool { return capacity.MatchesAll(set, sh.Labels) }):
-		*m = Preferred
 	default:
-		*m = Accepted
+		*m = d.matchOfAccepted(sh.Class)
 	}
 	return sh.matches[d.Index]
 }

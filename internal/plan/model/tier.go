@@ -48,7 +48,7 @@ func SetTiers(pools []*Pool) int {
 	return max(1, len(tiers))
 }
 
-// TierFor returns the tier of a new node that takes over a load of h: the highest one with a node for such pods, and at least that of h.
+// TierFor returns the tier of a new node that takes over a load of h: the highest one with a node that suits such pods as MatchFor says, and at least that of h.
 func (p *Placement) TierFor(h *Host, l Load) int {
 	tier := h.Tier
 	d := l.Demand
@@ -56,8 +56,9 @@ func (p *Placement) TierFor(h *Host, l Load) int {
 		return tier
 	}
 	w := d.DomainsOf(h, d.DomainKeys...)
+	match := p.MatchFor(h, l)
 	for pl := range p.LaunchablePools(l) {
-		if pl.Tier > tier && pl.Occupied == nil && p.RoomOnNew(pl.Shape, d, ForEmptyNode) > 0 && w.Allows(pl.Shape) {
+		if pl.Tier > tier && pl.Occupied == nil && pl.Shape.Match(d) >= match && p.RoomOnNew(pl.Shape, d, ForEmptyNode) > 0 && w.Allows(pl.Shape) {
 			tier = pl.Tier
 		}
 	}

@@ -41,7 +41,11 @@ func wholeOfferings(p *model.Problem, tier int, c *model.Choice) (pools []*model
 
 // splitEvenly is UseOneOffering for some hosts and pools.
 func splitEvenly(p *model.Placement, hosts []*model.Host, from []*model.Pool) (changed bool) {
-	accepting := map[*model.Demand][]byte{}
+	type wish struct {
+		demand *model.Demand
+		match  model.Match
+	}
+	accepting := map[wish][]byte{}
 	groups := map[string][]*model.Host{}
 	for _, h := range hosts {
 		if h.Claimed() || h.Has(func(d *model.Demand) bool {
@@ -51,10 +55,11 @@ func splitEvenly(p *model.Placement, hosts []*model.Host, from []*model.Pool) (c
 		}
 		pools := slices.Repeat([]byte{1}, len(from)) // 1: accepts all pods
 		for _, l := range h.Loads {
-			if accepting[l.Demand] == nil {
-				accepting[l.Demand] = markAccepting(p, from, l.Demand)
+			w := wish{demand: l.Demand, match: p.MatchFor(h, l)}
+			if accepting[w] == nil {
+				accepting[w] = markAccepting(p, from, w.demand, w.match)
 			}
-			for i, accepts := range accepting[l.Demand] {
+			for i, accepts := range accepting[w] {
 				pools[i] &= accepts
 			}
 		}
@@ -66,11 +71,11 @@ func splitEvenly(p *model.Placement, hosts []*model.Host, from []*model.Pool) (c
 	return changed
 }
 
-// markAccepting returns a 1 for each pool whose nodes are free, accept pods of d and have all resources that d requests.
-func markAccepting(p *model.Placement, pools []*model.Pool, d *model.Demand) []byte {
+// markAccepting returns a 1 for each pool whose nodes are free, have at least a match for pods of d, and have all resources that d requests.
+func markAccepting(p *model.Placement, pools []*model.Pool, d *model.Demand, match model.Match) []byte {
 	marks := make([]byte, len(pools))
 	for i, pl := range pools {
-		if pl.Occupied == nil && p.RoomOnNew(pl.Shape, d, model.NodeSelection|model.CheckExclusions) > 0 && !slices.ContainsFunc(d.Dims, func(r int) bool { return pl.Shape.Room[r] <= 0 }) {
+		if pl.Occupied == nil && pl.Shape.Match(d) >= match && !slices.ContainsFunc(d.Dims, func(r int) bool { return pl.Shape.Room[r] <= 0 }) {
 			marks[i] = 1
 		}
 	}

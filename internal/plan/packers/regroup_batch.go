@@ -36,7 +36,7 @@ type batch struct {
 type lot struct {
 	model.Load
 	within model.Where
-	// match is preferred if the pods have a node that they prefer. They get such a node again.
+	// match is the least one of its new nodes, so that pods keep the nodes that they prefer.
 	match model.Match
 	// tier is that of its new nodes.
 	tier int
@@ -71,7 +71,7 @@ func (b *batch) addLots() {
 			next := lot{
 				Load:   l,
 				within: l.Demand.DomainsOf(h, b.keptKeys(l.Demand)...),
-				match:  h.Shape.Match(l.Demand),
+				match:  b.MatchFor(h, l),
 				tier:   tierOfSuccessor(b.Placement, h, l),
 			}
 			known := ofDemand[l.Demand]

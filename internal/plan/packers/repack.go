@@ -72,18 +72,19 @@ type part struct {
 	pods int32
 }
 
-// portion is the pods of a demand that have to stay in the same domains, and get nodes of the same tier.
+// portion is the pods of a demand that have to stay in the same domains, and get nodes of the same tier with at least a match.
 type portion struct {
 	demand *model.Demand
 	within model.Where
 	tier   int
+	match  model.Match
 	pods   int32
 	left   int32 // pods without a node
 }
 
 // fits reports whether a node that is not part of the plan may get one more pod of the portion.
 func (k *Packing) fits(l *portion, h *model.Host) bool {
-	return h.Tier == l.tier && k.p.Room(h, l.demand, model.ForAnyNode) > 0 && l.within.Allows(h.Shape)
+	return h.Tier == l.tier && h.Shape.Match(l.demand) >= l.match && k.p.Room(h, l.demand, model.ForAnyNode) > 0 && l.within.Allows(h.Shape)
 }
 
 // maxPortions bounds how many portions are packed together, as the time grows with the square of their number.
@@ -150,12 +151,13 @@ func (k *Packing) include(h *model.Host) {
 	for _, l := range h.Loads {
 		w := l.Demand.DomainsOf(h, l.Demand.DomainKeys...)
 		tier := tierOfSuccessor(k.p, h, l)
+		match := k.p.MatchFor(h, l)
 		i := slices.IndexFunc(k.pods, func(o *portion) bool {
-			return o.demand == l.Demand && o.tier == tier && slices.Equal(o.within.Labels, w.Labels)
+			return o.demand == l.Demand && o.tier == tier && o.match == match && slices.Equal(o.within.Labels, w.Labels)
 		})
 		if i < 0 {
 			i = len(k.pods)
-			k.pods = append(k.pods, &portion{demand: l.Demand, within: w, tier: tier})
+			k.pods = append(k.pods, &portion{demand: l.Demand, within: w, tier: tier, match: match})
 		}
 		k.pods[i].pods += l.Pods
 		k.pods[i].left += l.Pods

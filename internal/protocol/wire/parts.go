@@ -138,3 +138,11 @@ func withoutPrefix(err error, list string) error {
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), list))
 }
+
+func preferenceToProto(p podneeds.Preference) *pb.Preference {
+	return &pb.Preference{Weight: p.Weight, Requirements: requirementsToProto(p.Requirements)}
+}
+
+func preferenceFromProto(in *pb.Preference) podneeds.Preference {
+	return podneeds.Preference{Weight: in.GetWeight(), Requirements: RequirementsFromProto(in.GetRequirements())}
+}

@@ -19,23 +19,25 @@ import (
 func NeedToProto(n podneeds.Need) *pb.CapacityNeed {
 	p := n.Profile
 	out := &pb.CapacityNeed{
-		Requirements: requirementsToProto(p.WithSame().Requirements),
-		Alternatives: each(p.Alternatives, setToProto),
-		Preferences:  each(p.Preferences, setToProto),
-		Resources:    p.Resources.Strings(),
-		Priority:     p.Priority,
-		Count:        n.Count,
-		Pending:      n.Pending,
-		Headroom:     n.Headroom,
-		Volumes:      n.Volumes,
-		Spread:       each(p.Spread, spreadToProto),
-		Tolerations:  each(p.Tolerations, TolerationToProto),
-		AntiAffinity: each(p.AntiAffinity, antiAffinityToProto),
-		Id:           n.ID,
-		Joins:        each(p.Joins, termToProto),
-		Avoids:       each(p.Avoids, termToProto),
-		Exclusions:   each(p.Exclusions, exclusionToProto),
-		Devices:      deviceClaimsToProto(p.Devices),
+		Requirements:       requirementsToProto(p.WithSame().Requirements),
+		Alternatives:       each(p.Alternatives, setToProto),
+		Preferences:        each(p.Preferences, setToProto),
+		Resources:          p.Resources.Strings(),
+		Priority:           p.Priority,
+		Count:              n.Count,
+		Pending:            n.Pending,
+		Headroom:           n.Headroom,
+		Volumes:            n.Volumes,
+		Spread:             each(p.Spread, spreadToProto),
+		Tolerations:        each(p.Tolerations, TolerationToProto),
+		AntiAffinity:       each(p.AntiAffinity, antiAffinityToProto),
+		Id:                 n.ID,
+		Joins:              each(p.Joins, termToProto),
+		Avoids:             each(p.Avoids, termToProto),
+		Exclusions:         each(p.Exclusions, exclusionToProto),
+		Devices:            deviceClaimsToProto(p.Devices),
+		OrderedTerms:       each(p.OrderedTerms, setToProto),
+		LighterPreferences: each(p.LighterPreferences, preferenceToProto),
 	}
 	if p.Group != nil {
 		out.Group = &pb.Group{Name: p.Group.Name, MinCount: p.Group.MinCount}
@@ -52,17 +54,19 @@ func NeedFromProto(in *pb.CapacityNeed) (podneeds.Need, error) {
 		return none, fmt.Errorf("the row is missing")
 	}
 	p := podneeds.Profile{
-		Requirements: RequirementsFromProto(in.GetRequirements()),
-		Alternatives: each(in.GetAlternatives(), setFromProto),
-		Preferences:  each(in.GetPreferences(), setFromProto),
-		Priority:     in.GetPriority(),
-		Spread:       each(in.GetSpread(), spreadFromProto),
-		Tolerations:  each(in.GetTolerations(), tolerationFromProto),
-		AntiAffinity: each(in.GetAntiAffinity(), antiAffinityFromProto),
-		Joins:        each(in.GetJoins(), termFromProto),
-		Avoids:       each(in.GetAvoids(), termFromProto),
-		Exclusions:   each(in.GetExclusions(), exclusionFromProto),
-		Devices:      deviceClaimsFromProto(in.GetDevices()),
+		Requirements:       RequirementsFromProto(in.GetRequirements()),
+		Alternatives:       each(in.GetAlternatives(), setFromProto),
+		Preferences:        each(in.GetPreferences(), setFromProto),
+		Priority:           in.GetPriority(),
+		Spread:             each(in.GetSpread(), spreadFromProto),
+		Tolerations:        each(in.GetTolerations(), tolerationFromProto),
+		AntiAffinity:       each(in.GetAntiAffinity(), antiAffinityFromProto),
+		Joins:              each(in.GetJoins(), termFromProto),
+		Avoids:             each(in.GetAvoids(), termFromProto),
+		Exclusions:         each(in.GetExclusions(), exclusionFromProto),
+		Devices:            deviceClaimsFromProto(in.GetDevices()),
+		OrderedTerms:       each(in.GetOrderedTerms(), setFromProto),
+		LighterPreferences: each(in.GetLighterPreferences(), preferenceFromProto),
 	}
 	if g := in.GetGroup(); g != nil {
 		p.Group = &podneeds.Group{Name: g.GetName(), MinCount: g.GetMinCount()}
@@ -111,7 +115,7 @@ const maxID = 64
 // protocolNames replaces field names of a CapacityRequest by those of the protocol.
 var protocolNames = strings.NewReplacer("topologySpread", "spread", "topologyKey", "topology_key", "maxSkew", "max_skew",
 	"whenUnsatisfiable", "when_unsatisfiable", "minDomains", "min_domains", "minCount", "min_count",
-	"antiAffinity", "anti_affinity", "nodeAffinity", "node_affinity")
+	"antiAffinity", "anti_affinity", "nodeAffinity", "node_affinity", "orderedTerms", "ordered_terms", "lighterPreferences", "lighter_preferences")
 
 // named replaces the field name of a podneeds.FieldError by that of the protocol.
 func named(err error) error {

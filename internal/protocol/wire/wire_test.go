@@ -87,9 +87,13 @@ func genProfile(t *rapid.T) podneeds.Profile {
 		Requirements: genRequirements(t),
 		Alternatives: rapid.SliceOfN(rapid.Custom(genRequirements), 0, 3).Draw(t, "alternatives"),
 		Preferences:  rapid.SliceOfN(rapid.Custom(genRequirements), 0, 2).Draw(t, "preferences"),
-		Resources:    genResources(t),
-		Priority:     rapid.Int32().Draw(t, "priority"),
-		Tolerations:  genTolerations(t),
+		OrderedTerms: rapid.SliceOfN(rapid.Custom(genRequirements), 0, 3).Draw(t, "orderedTerms"),
+		LighterPreferences: rapid.SliceOfN(rapid.Custom(func(t *rapid.T) podneeds.Preference {
+			return podneeds.Preference{Weight: rapid.Int32Range(1, 100).Draw(t, "weight"), Requirements: genRequirements(t)}
+		}), 0, 2).Draw(t, "lighterPreferences"),
+		Resources:   genResources(t),
+		Priority:    rapid.Int32().Draw(t, "priority"),
+		Tolerations: genTolerations(t),
 		Spread: rapid.SliceOfN(rapid.Custom(func(t *rapid.T) podneeds.Spread {
 			return podneeds.Spread{
 				TopologyKey: rapid.SampledFrom([]string{zone, rack}).Draw(t, "key"),

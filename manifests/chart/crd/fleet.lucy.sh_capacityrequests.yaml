@@ -76,9 +76,8 @@ spec:
               needs of a node.
             properties:
               alternatives:
-                description: |-
-                  Alternatives are more sets of ANDed requirements. A node has to meet Requirements or one of them. A pod's required node affinity has its
-                  first nodeSelectorTerm in Requirements, and the others here.
+                description: Alternatives are more sets of ANDed requirements. A node
+                  has to meet Requirements or one of them. Their order does not matter.
                 items:
                   description: RequirementSet is a set of ANDed requirements.
                   properties:
@@ -336,6 +335,140 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              lighterPreferences:
+                description: LighterPreferences are the other terms of the pod's preferred
+                  node affinity. A term counts more than all lighter ones together.
+                items:
+                  description: Preference is a term of a preferred node affinity.
+                  properties:
+                    requirements:
+                      description: Requirements are ANDed.
+                      items:
+                        description: NodeSelectorRequirement is a requirement on a
+                          node label.
+                        properties:
+                          key:
+                            description: Key is the label key.
+                            maxLength: 317
+                            minLength: 1
+                            type: string
+                          operator:
+                            description: Operator is one of In, NotIn, Exists, DoesNotExist,
+                              Gt, Lt.
+                            enum:
+                            - In
+                            - NotIn
+                            - Exists
+                            - DoesNotExist
+                            - Gt
+                            - Lt
+                            type: string
+                          values:
+                            description: Values that the operator compares with the
+                              label's value.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 256
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        required:
+                        - key
+                        - operator
+                        type: object
+                        x-kubernetes-validations:
+                        - message: values must not be empty when operator is In or
+                            NotIn
+                          rule: 'self.operator in [''In'',''NotIn''] ? has(self.values)
+                            && size(self.values) > 0 : true'
+                        - message: values must be empty when operator is Exists or
+                            DoesNotExist
+                          rule: 'self.operator in [''Exists'',''DoesNotExist''] ?
+                            !has(self.values) || size(self.values) == 0 : true'
+                        - message: values must hold exactly one integer when operator
+                            is Gt or Lt
+                          rule: 'self.operator in [''Gt'',''Lt''] ? has(self.values)
+                            && size(self.values) == 1 && self.values[0].matches(''^-?[0-9]+$'')
+                            : true'
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    weight:
+                      format: int32
+                      maximum: 100
+                      minimum: 1
+                      type: integer
+                  required:
+                  - requirements
+                  - weight
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
+              orderedTerms:
+                description: |-
+                  OrderedTerms are the terms of the pod's required node affinity in their order, if it has several. A new node meets the first one that
+                  is in stock, at any price.
+                items:
+                  description: RequirementSet is a set of ANDed requirements.
+                  properties:
+                    requirements:
+                      items:
+                        description: NodeSelectorRequirement is a requirement on a
+                          node label.
+                        properties:
+                          key:
+                            description: Key is the label key.
+                            maxLength: 317
+                            minLength: 1
+                            type: string
+                          operator:
+                            description: Operator is one of In, NotIn, Exists, DoesNotExist,
+                              Gt, Lt.
+                            enum:
+                            - In
+                            - NotIn
+                            - Exists
+                            - DoesNotExist
+                            - Gt
+                            - Lt
+                            type: string
+                          values:
+                            description: Values that the operator compares with the
+                              label's value.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 256
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        required:
+                        - key
+                        - operator
+                        type: object
+                        x-kubernetes-validations:
+                        - message: values must not be empty when operator is In or
+                            NotIn
+                          rule: 'self.operator in [''In'',''NotIn''] ? has(self.values)
+                            && size(self.values) > 0 : true'
+                        - message: values must be empty when operator is Exists or
+                            DoesNotExist
+                          rule: 'self.operator in [''Exists'',''DoesNotExist''] ?
+                            !has(self.values) || size(self.values) == 0 : true'
+                        - message: values must hold exactly one integer when operator
+                            is Gt or Lt
+                          rule: 'self.operator in [''Gt'',''Lt''] ? has(self.values)
+                            && size(self.values) == 1 && self.values[0].matches(''^-?[0-9]+$'')
+                            : true'
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - requirements
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               preemptAfter:
                 description: |-
                   PreemptAfter is set by drover-scheduler if the pod waits for a new node instead of preempting pods that would lose work. The pod
@@ -345,7 +478,7 @@ spec:
               preferences:
                 description: |-
                   Preferences are sets of ANDed requirements: the terms of the pod's preferred node affinity with the highest weight. A node that meets one
-                  of them is preferred if it costs little more.
+                  of them is preferred if it costs little more. A preference for on-demand nodes counts at any price.
                 items:
                   description: RequirementSet is a set of ANDed requirements.
                   properties:

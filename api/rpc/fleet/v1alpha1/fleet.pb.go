@@ -1930,7 +1930,7 @@ type CapacityNeed struct {
 	// The remaining pods (see `sets`) that each hard spread counts, on the nodes that it counts. Domains of nodes that are not the
 	// autoscaler's are listed even without pods. For a key without a hard spread, it counts the pods for `anti_affinity`.
 	Elsewhere []*DomainPods `protobuf:"bytes,12,rep,name=elsewhere,proto3" json:"elsewhere,omitempty"`
-	// A node that meets one of the sets is preferred if it costs little more.
+	// A node that meets one of the sets is preferred if it costs little more. A preference for on-demand nodes counts at any price.
 	Preferences []*RequirementSet `protobuf:"bytes,13,rep,name=preferences,proto3" json:"preferences,omitempty"`
 	// How many of `count` are no pods, but room that is kept free for pods to come. They are never pending.
 	Headroom int32 `protobuf:"varint,14,opt,name=headroom,proto3" json:"headroom,omitempty"`
@@ -1945,16 +1945,21 @@ type CapacityNeed struct {
 	Sets []*Membership `protobuf:"bytes,18,rep,name=sets,proto3" json:"sets,omitempty"`
 	// The remaining pods for the terms of `anti_affinity`, `joins` and `avoids`.
 	Others []*TermPods `protobuf:"bytes,19,rep,name=others,proto3" json:"others,omitempty"`
-	// The domains in which a pod outside of all needs has anti-affinity to all pending pods of this need.
+	// The domains in which a pod outside of all needs has anti-affinity to all pending pods of this need. By host name, also the nodes
+	// that lack a declared feature for the pods.
 	Barred []*Domains `protobuf:"bytes,20,rep,name=barred,proto3" json:"barred,omitempty"`
 	// The nodes that the hard spreads count, if volumes or devices make `requirements` narrower than the pods' own node affinity.
 	NodeAffinity []*RequirementSet `protobuf:"bytes,21,rep,name=node_affinity,json=nodeAffinity,proto3" json:"node_affinity,omitempty"`
 	// The most persistent volumes that one of the pods has for itself. A node attaches only a limited number. It is 0 if
 	// fewer than a quarter of the pods have any.
-	Volumes       int32         `protobuf:"varint,22,opt,name=volumes,proto3" json:"volumes,omitempty"`
-	Devices       *DeviceClaims `protobuf:"bytes,23,opt,name=devices,proto3" json:"devices,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Volumes int32         `protobuf:"varint,22,opt,name=volumes,proto3" json:"volumes,omitempty"`
+	Devices *DeviceClaims `protobuf:"bytes,23,opt,name=devices,proto3" json:"devices,omitempty"`
+	// The terms of the pods' required node affinity in their order, if they have several. A new node meets the first one that is in stock.
+	OrderedTerms []*RequirementSet `protobuf:"bytes,24,rep,name=ordered_terms,json=orderedTerms,proto3" json:"ordered_terms,omitempty"`
+	// The terms of their preferred node affinity that weigh less than `preferences`.
+	LighterPreferences []*Preference `protobuf:"bytes,25,rep,name=lighter_preferences,json=lighterPreferences,proto3" json:"lighter_preferences,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *CapacityNeed) Reset() {
@@ -2148,6 +2153,73 @@ func (x *CapacityNeed) GetDevices() *DeviceClaims {
 	return nil
 }
 
+func (x *CapacityNeed) GetOrderedTerms() []*RequirementSet {
+	if x != nil {
+		return x.OrderedTerms
+	}
+	return nil
+}
+
+func (x *CapacityNeed) GetLighterPreferences() []*Preference {
+	if x != nil {
+		return x.LighterPreferences
+	}
+	return nil
+}
+
+// Preference is a term of a preferred node affinity.
+type Preference struct {
+	state         protoimpl.MessageState     `protogen:"open.v1"`
+	Weight        int32                      `protobuf:"varint,1,opt,name=weight,proto3" json:"weight,omitempty"` // 1 to 100
+	Requirements  []*NodeSelectorRequirement `protobuf:"bytes,2,rep,name=requirements,proto3" json:"requirements,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Preference) Reset() {
+	*x = Preference{}
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Preference) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Preference) ProtoMessage() {}
+
+func (x *Preference) ProtoReflect() protoreflect.Message {
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Preference.ProtoReflect.Descriptor instead.
+func (*Preference) Descriptor() ([]byte, []int) {
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Preference) GetWeight() int32 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
+}
+
+func (x *Preference) GetRequirements() []*NodeSelectorRequirement {
+	if x != nil {
+		return x.Requirements
+	}
+	return nil
+}
+
 // PodTerm is a term of affinity or anti-affinity to a set of other pods.
 type PodTerm struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -2160,7 +2232,7 @@ type PodTerm struct {
 
 func (x *PodTerm) Reset() {
 	*x = PodTerm{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2172,7 +2244,7 @@ func (x *PodTerm) String() string {
 func (*PodTerm) ProtoMessage() {}
 
 func (x *PodTerm) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[23]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2185,7 +2257,7 @@ func (x *PodTerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PodTerm.ProtoReflect.Descriptor instead.
 func (*PodTerm) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{23}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PodTerm) GetTopologyKey() string {
@@ -2214,7 +2286,7 @@ type Exclusion struct {
 
 func (x *Exclusion) Reset() {
 	*x = Exclusion{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2226,7 +2298,7 @@ func (x *Exclusion) String() string {
 func (*Exclusion) ProtoMessage() {}
 
 func (x *Exclusion) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[24]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2239,7 +2311,7 @@ func (x *Exclusion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exclusion.ProtoReflect.Descriptor instead.
 func (*Exclusion) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{24}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Exclusion) GetOfferings() []string {
@@ -2268,7 +2340,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2280,7 +2352,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[25]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2293,7 +2365,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{25}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Membership) GetSet() string {
@@ -2328,7 +2400,7 @@ type TermPods struct {
 
 func (x *TermPods) Reset() {
 	*x = TermPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2340,7 +2412,7 @@ func (x *TermPods) String() string {
 func (*TermPods) ProtoMessage() {}
 
 func (x *TermPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[26]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2353,7 +2425,7 @@ func (x *TermPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermPods.ProtoReflect.Descriptor instead.
 func (*TermPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{26}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TermPods) GetTerm() *PodTerm {
@@ -2380,7 +2452,7 @@ type Domains struct {
 
 func (x *Domains) Reset() {
 	*x = Domains{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2392,7 +2464,7 @@ func (x *Domains) String() string {
 func (*Domains) ProtoMessage() {}
 
 func (x *Domains) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[27]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2405,7 +2477,7 @@ func (x *Domains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domains.ProtoReflect.Descriptor instead.
 func (*Domains) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{27}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Domains) GetTopologyKey() string {
@@ -2433,7 +2505,7 @@ type DomainPods struct {
 
 func (x *DomainPods) Reset() {
 	*x = DomainPods{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2445,7 +2517,7 @@ func (x *DomainPods) String() string {
 func (*DomainPods) ProtoMessage() {}
 
 func (x *DomainPods) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[28]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2458,7 +2530,7 @@ func (x *DomainPods) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainPods.ProtoReflect.Descriptor instead.
 func (*DomainPods) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{28}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DomainPods) GetTopologyKey() string {
@@ -2494,7 +2566,7 @@ type TopologySpread struct {
 
 func (x *TopologySpread) Reset() {
 	*x = TopologySpread{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2578,7 @@ func (x *TopologySpread) String() string {
 func (*TopologySpread) ProtoMessage() {}
 
 func (x *TopologySpread) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[29]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2591,7 @@ func (x *TopologySpread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologySpread.ProtoReflect.Descriptor instead.
 func (*TopologySpread) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{29}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *TopologySpread) GetTopologyKey() string {
@@ -2582,7 +2654,7 @@ type NodeSelectorRequirement struct {
 
 func (x *NodeSelectorRequirement) Reset() {
 	*x = NodeSelectorRequirement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2666,7 @@ func (x *NodeSelectorRequirement) String() string {
 func (*NodeSelectorRequirement) ProtoMessage() {}
 
 func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[30]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2679,7 @@ func (x *NodeSelectorRequirement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelectorRequirement.ProtoReflect.Descriptor instead.
 func (*NodeSelectorRequirement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{30}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *NodeSelectorRequirement) GetKey() string {
@@ -2644,7 +2716,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2656,7 +2728,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[31]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2669,7 +2741,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{31}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Acknowledgement) GetAcknowledged() bool {
@@ -2702,7 +2774,7 @@ type RequirementSet struct {
 
 func (x *RequirementSet) Reset() {
 	*x = RequirementSet{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2714,7 +2786,7 @@ func (x *RequirementSet) String() string {
 func (*RequirementSet) ProtoMessage() {}
 
 func (x *RequirementSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[32]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2727,7 +2799,7 @@ func (x *RequirementSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementSet.ProtoReflect.Descriptor instead.
 func (*RequirementSet) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{32}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RequirementSet) GetRequirements() []*NodeSelectorRequirement {
@@ -2749,7 +2821,7 @@ type Toleration struct {
 
 func (x *Toleration) Reset() {
 	*x = Toleration{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +2833,7 @@ func (x *Toleration) String() string {
 func (*Toleration) ProtoMessage() {}
 
 func (x *Toleration) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[33]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +2846,7 @@ func (x *Toleration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Toleration.ProtoReflect.Descriptor instead.
 func (*Toleration) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{33}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Toleration) GetKey() string {
@@ -2816,7 +2888,7 @@ type Taint struct {
 
 func (x *Taint) Reset() {
 	*x = Taint{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2828,7 +2900,7 @@ func (x *Taint) String() string {
 func (*Taint) ProtoMessage() {}
 
 func (x *Taint) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[34]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2841,7 +2913,7 @@ func (x *Taint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Taint.ProtoReflect.Descriptor instead.
 func (*Taint) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{34}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Taint) GetKey() string {
@@ -2876,7 +2948,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +2960,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[35]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +2973,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{35}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Group) GetName() string {
@@ -2929,7 +3001,7 @@ type AntiAffinity struct {
 
 func (x *AntiAffinity) Reset() {
 	*x = AntiAffinity{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2941,7 +3013,7 @@ func (x *AntiAffinity) String() string {
 func (*AntiAffinity) ProtoMessage() {}
 
 func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[36]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2954,7 +3026,7 @@ func (x *AntiAffinity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AntiAffinity.ProtoReflect.Descriptor instead.
 func (*AntiAffinity) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{36}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AntiAffinity) GetTopologyKey() string {
@@ -2993,7 +3065,7 @@ type DaemonOverhead struct {
 
 func (x *DaemonOverhead) Reset() {
 	*x = DaemonOverhead{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3077,7 @@ func (x *DaemonOverhead) String() string {
 func (*DaemonOverhead) ProtoMessage() {}
 
 func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[37]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3090,7 @@ func (x *DaemonOverhead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaemonOverhead.ProtoReflect.Descriptor instead.
 func (*DaemonOverhead) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{37}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DaemonOverhead) GetNodeAffinity() []*RequirementSet {
@@ -3095,7 +3167,7 @@ type PendingDaemon struct {
 
 func (x *PendingDaemon) Reset() {
 	*x = PendingDaemon{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3107,7 +3179,7 @@ func (x *PendingDaemon) String() string {
 func (*PendingDaemon) ProtoMessage() {}
 
 func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[38]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3120,7 +3192,7 @@ func (x *PendingDaemon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingDaemon.ProtoReflect.Descriptor instead.
 func (*PendingDaemon) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{38}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PendingDaemon) GetResources() map[string]string {
@@ -3169,7 +3241,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3181,7 +3253,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[39]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3194,7 +3266,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{39}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SubscribeRequest) GetClusterId() string {
@@ -3258,7 +3330,7 @@ type FeedState struct {
 
 func (x *FeedState) Reset() {
 	*x = FeedState{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3270,7 +3342,7 @@ func (x *FeedState) String() string {
 func (*FeedState) ProtoMessage() {}
 
 func (x *FeedState) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[40]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3283,7 +3355,7 @@ func (x *FeedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedState.ProtoReflect.Descriptor instead.
 func (*FeedState) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{40}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FeedState) GetClusterId() string {
@@ -3446,7 +3518,7 @@ type FeedDelta struct {
 
 func (x *FeedDelta) Reset() {
 	*x = FeedDelta{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3458,7 +3530,7 @@ func (x *FeedDelta) String() string {
 func (*FeedDelta) ProtoMessage() {}
 
 func (x *FeedDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[41]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3471,7 +3543,7 @@ func (x *FeedDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedDelta.ProtoReflect.Descriptor instead.
 func (*FeedDelta) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{41}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FeedDelta) GetBase() uint64 {
@@ -3503,7 +3575,7 @@ type RetiringMachine struct {
 
 func (x *RetiringMachine) Reset() {
 	*x = RetiringMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3587,7 @@ func (x *RetiringMachine) String() string {
 func (*RetiringMachine) ProtoMessage() {}
 
 func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[42]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3600,7 @@ func (x *RetiringMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetiringMachine.ProtoReflect.Descriptor instead.
 func (*RetiringMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{42}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RetiringMachine) GetId() string {
@@ -3570,7 +3642,7 @@ type StayingMachine struct {
 
 func (x *StayingMachine) Reset() {
 	*x = StayingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3582,7 +3654,7 @@ func (x *StayingMachine) String() string {
 func (*StayingMachine) ProtoMessage() {}
 
 func (x *StayingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[43]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3595,7 +3667,7 @@ func (x *StayingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StayingMachine.ProtoReflect.Descriptor instead.
 func (*StayingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{43}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StayingMachine) GetId() string {
@@ -3638,7 +3710,7 @@ type NodeShape struct {
 
 func (x *NodeShape) Reset() {
 	*x = NodeShape{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3650,7 +3722,7 @@ func (x *NodeShape) String() string {
 func (*NodeShape) ProtoMessage() {}
 
 func (x *NodeShape) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[44]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3663,7 +3735,7 @@ func (x *NodeShape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeShape.ProtoReflect.Descriptor instead.
 func (*NodeShape) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{44}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *NodeShape) GetLabels() map[string]string {
@@ -3717,7 +3789,7 @@ type UpcomingMachine struct {
 
 func (x *UpcomingMachine) Reset() {
 	*x = UpcomingMachine{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3729,7 +3801,7 @@ func (x *UpcomingMachine) String() string {
 func (*UpcomingMachine) ProtoMessage() {}
 
 func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[45]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3742,7 +3814,7 @@ func (x *UpcomingMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpcomingMachine.ProtoReflect.Descriptor instead.
 func (*UpcomingMachine) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{45}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *UpcomingMachine) GetId() string {
@@ -3865,7 +3937,7 @@ type Offering struct {
 
 func (x *Offering) Reset() {
 	*x = Offering{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3877,7 +3949,7 @@ func (x *Offering) String() string {
 func (*Offering) ProtoMessage() {}
 
 func (x *Offering) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[46]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3890,7 +3962,7 @@ func (x *Offering) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offering.ProtoReflect.Descriptor instead.
 func (*Offering) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{46}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Offering) GetName() string {
@@ -4007,7 +4079,7 @@ type OfferingLimit struct {
 
 func (x *OfferingLimit) Reset() {
 	*x = OfferingLimit{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4019,7 +4091,7 @@ func (x *OfferingLimit) String() string {
 func (*OfferingLimit) ProtoMessage() {}
 
 func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[47]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4032,7 +4104,7 @@ func (x *OfferingLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferingLimit.ProtoReflect.Descriptor instead.
 func (*OfferingLimit) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{47}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *OfferingLimit) GetName() string {
@@ -4114,7 +4186,7 @@ type Reclaim struct {
 
 func (x *Reclaim) Reset() {
 	*x = Reclaim{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4126,7 +4198,7 @@ func (x *Reclaim) String() string {
 func (*Reclaim) ProtoMessage() {}
 
 func (x *Reclaim) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[48]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4139,7 +4211,7 @@ func (x *Reclaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reclaim.ProtoReflect.Descriptor instead.
 func (*Reclaim) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{48}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Reclaim) GetId() string {
@@ -4263,7 +4335,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4275,7 +4347,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[49]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4288,7 +4360,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{49}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Verdict) GetNeedId() string {
@@ -4371,7 +4443,7 @@ type MachineReport struct {
 
 func (x *MachineReport) Reset() {
 	*x = MachineReport{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4383,7 +4455,7 @@ func (x *MachineReport) String() string {
 func (*MachineReport) ProtoMessage() {}
 
 func (x *MachineReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[50]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4396,7 +4468,7 @@ func (x *MachineReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReport.ProtoReflect.Descriptor instead.
 func (*MachineReport) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{50}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MachineReport) GetClusterId() string {
@@ -4432,7 +4504,7 @@ type MachineObservation struct {
 
 func (x *MachineObservation) Reset() {
 	*x = MachineObservation{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4444,7 +4516,7 @@ func (x *MachineObservation) String() string {
 func (*MachineObservation) ProtoMessage() {}
 
 func (x *MachineObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[51]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4457,7 +4529,7 @@ func (x *MachineObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineObservation.ProtoReflect.Descriptor instead.
 func (*MachineObservation) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{51}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MachineObservation) GetId() string {
@@ -4518,7 +4590,7 @@ type MachineReportAck struct {
 
 func (x *MachineReportAck) Reset() {
 	*x = MachineReportAck{}
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[52]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4530,7 +4602,7 @@ func (x *MachineReportAck) String() string {
 func (*MachineReportAck) ProtoMessage() {}
 
 func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
-	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[52]
+	mi := &file_fleet_v1alpha1_fleet_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4543,7 +4615,7 @@ func (x *MachineReportAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MachineReportAck.ProtoReflect.Descriptor instead.
 func (*MachineReportAck) Descriptor() ([]byte, []int) {
-	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{52}
+	return file_fleet_v1alpha1_fleet_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *MachineReportAck) GetAcknowledged() bool {
@@ -4763,8 +4835,7 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\rReplicasEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x12\n" +
-	"\x10_eviction_weight\"\xcf\n" +
-	"\n" +
+	"\x10_eviction_weight\"\xf1\v\n" +
 	"\fCapacityNeed\x12S\n" +
 	"\frequirements\x18\x01 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\x12Q\n" +
 	"\tresources\x18\x02 \x03(\v23.fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntryR\tresources\x12\x1a\n" +
@@ -4791,10 +4862,16 @@ const file_fleet_v1alpha1_fleet_proto_rawDesc = "" +
 	"\x06barred\x18\x14 \x03(\v2\x1f.fleet.lucy.sh.v1alpha1.DomainsR\x06barred\x12K\n" +
 	"\rnode_affinity\x18\x15 \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\fnodeAffinity\x12\x18\n" +
 	"\avolumes\x18\x16 \x01(\x05R\avolumes\x12>\n" +
-	"\adevices\x18\x17 \x01(\v2$.fleet.lucy.sh.v1alpha1.DeviceClaimsR\adevices\x1a<\n" +
+	"\adevices\x18\x17 \x01(\v2$.fleet.lucy.sh.v1alpha1.DeviceClaimsR\adevices\x12K\n" +
+	"\rordered_terms\x18\x18 \x03(\v2&.fleet.lucy.sh.v1alpha1.RequirementSetR\forderedTerms\x12S\n" +
+	"\x13lighter_preferences\x18\x19 \x03(\v2\".fleet.lucy.sh.v1alpha1.PreferenceR\x12lighterPreferences\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\">\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"y\n" +
+	"\n" +
+	"Preference\x12\x16\n" +
+	"\x06weight\x18\x01 \x01(\x05R\x06weight\x12S\n" +
+	"\frequirements\x18\x02 \x03(\v2/.fleet.lucy.sh.v1alpha1.NodeSelectorRequirementR\frequirements\">\n" +
 	"\aPodTerm\x12!\n" +
 	"\ftopology_key\x18\x01 \x01(\tR\vtopologyKey\x12\x10\n" +
 	"\x03set\x18\x02 \x01(\tR\x03set\"~\n" +
@@ -5053,7 +5130,7 @@ func file_fleet_v1alpha1_fleet_proto_rawDescGZIP() []byte {
 	return file_fleet_v1alpha1_fleet_proto_rawDescData
 }
 
-var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
+var file_fleet_v1alpha1_fleet_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
 var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*RollUpChange)(nil),            // 0: fleet.lucy.sh.v1alpha1.RollUpChange
 	(*RollUpDelta)(nil),             // 1: fleet.lucy.sh.v1alpha1.RollUpDelta
@@ -5078,184 +5155,188 @@ var file_fleet_v1alpha1_fleet_proto_goTypes = []any{
 	(*CapacityQuota)(nil),           // 20: fleet.lucy.sh.v1alpha1.CapacityQuota
 	(*MachinePods)(nil),             // 21: fleet.lucy.sh.v1alpha1.MachinePods
 	(*CapacityNeed)(nil),            // 22: fleet.lucy.sh.v1alpha1.CapacityNeed
-	(*PodTerm)(nil),                 // 23: fleet.lucy.sh.v1alpha1.PodTerm
-	(*Exclusion)(nil),               // 24: fleet.lucy.sh.v1alpha1.Exclusion
-	(*Membership)(nil),              // 25: fleet.lucy.sh.v1alpha1.Membership
-	(*TermPods)(nil),                // 26: fleet.lucy.sh.v1alpha1.TermPods
-	(*Domains)(nil),                 // 27: fleet.lucy.sh.v1alpha1.Domains
-	(*DomainPods)(nil),              // 28: fleet.lucy.sh.v1alpha1.DomainPods
-	(*TopologySpread)(nil),          // 29: fleet.lucy.sh.v1alpha1.TopologySpread
-	(*NodeSelectorRequirement)(nil), // 30: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	(*Acknowledgement)(nil),         // 31: fleet.lucy.sh.v1alpha1.Acknowledgement
-	(*RequirementSet)(nil),          // 32: fleet.lucy.sh.v1alpha1.RequirementSet
-	(*Toleration)(nil),              // 33: fleet.lucy.sh.v1alpha1.Toleration
-	(*Taint)(nil),                   // 34: fleet.lucy.sh.v1alpha1.Taint
-	(*Group)(nil),                   // 35: fleet.lucy.sh.v1alpha1.Group
-	(*AntiAffinity)(nil),            // 36: fleet.lucy.sh.v1alpha1.AntiAffinity
-	(*DaemonOverhead)(nil),          // 37: fleet.lucy.sh.v1alpha1.DaemonOverhead
-	(*PendingDaemon)(nil),           // 38: fleet.lucy.sh.v1alpha1.PendingDaemon
-	(*SubscribeRequest)(nil),        // 39: fleet.lucy.sh.v1alpha1.SubscribeRequest
-	(*FeedState)(nil),               // 40: fleet.lucy.sh.v1alpha1.FeedState
-	(*FeedDelta)(nil),               // 41: fleet.lucy.sh.v1alpha1.FeedDelta
-	(*RetiringMachine)(nil),         // 42: fleet.lucy.sh.v1alpha1.RetiringMachine
-	(*StayingMachine)(nil),          // 43: fleet.lucy.sh.v1alpha1.StayingMachine
-	(*NodeShape)(nil),               // 44: fleet.lucy.sh.v1alpha1.NodeShape
-	(*UpcomingMachine)(nil),         // 45: fleet.lucy.sh.v1alpha1.UpcomingMachine
-	(*Offering)(nil),                // 46: fleet.lucy.sh.v1alpha1.Offering
-	(*OfferingLimit)(nil),           // 47: fleet.lucy.sh.v1alpha1.OfferingLimit
-	(*Reclaim)(nil),                 // 48: fleet.lucy.sh.v1alpha1.Reclaim
-	(*Verdict)(nil),                 // 49: fleet.lucy.sh.v1alpha1.Verdict
-	(*MachineReport)(nil),           // 50: fleet.lucy.sh.v1alpha1.MachineReport
-	(*MachineObservation)(nil),      // 51: fleet.lucy.sh.v1alpha1.MachineObservation
-	(*MachineReportAck)(nil),        // 52: fleet.lucy.sh.v1alpha1.MachineReportAck
-	nil,                             // 53: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
-	nil,                             // 54: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	nil,                             // 55: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
-	nil,                             // 56: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	nil,                             // 57: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	nil,                             // 58: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
-	nil,                             // 59: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
-	nil,                             // 60: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	nil,                             // 61: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
-	nil,                             // 62: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	nil,                             // 63: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	nil,                             // 64: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	nil,                             // 65: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	nil,                             // 66: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
-	nil,                             // 67: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	nil,                             // 68: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	nil,                             // 69: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	nil,                             // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	nil,                             // 71: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	nil,                             // 72: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	nil,                             // 73: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	nil,                             // 74: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	nil,                             // 75: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	nil,                             // 76: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	nil,                             // 77: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	(*timestamppb.Timestamp)(nil),   // 78: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 79: google.protobuf.Duration
+	(*Preference)(nil),              // 23: fleet.lucy.sh.v1alpha1.Preference
+	(*PodTerm)(nil),                 // 24: fleet.lucy.sh.v1alpha1.PodTerm
+	(*Exclusion)(nil),               // 25: fleet.lucy.sh.v1alpha1.Exclusion
+	(*Membership)(nil),              // 26: fleet.lucy.sh.v1alpha1.Membership
+	(*TermPods)(nil),                // 27: fleet.lucy.sh.v1alpha1.TermPods
+	(*Domains)(nil),                 // 28: fleet.lucy.sh.v1alpha1.Domains
+	(*DomainPods)(nil),              // 29: fleet.lucy.sh.v1alpha1.DomainPods
+	(*TopologySpread)(nil),          // 30: fleet.lucy.sh.v1alpha1.TopologySpread
+	(*NodeSelectorRequirement)(nil), // 31: fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	(*Acknowledgement)(nil),         // 32: fleet.lucy.sh.v1alpha1.Acknowledgement
+	(*RequirementSet)(nil),          // 33: fleet.lucy.sh.v1alpha1.RequirementSet
+	(*Toleration)(nil),              // 34: fleet.lucy.sh.v1alpha1.Toleration
+	(*Taint)(nil),                   // 35: fleet.lucy.sh.v1alpha1.Taint
+	(*Group)(nil),                   // 36: fleet.lucy.sh.v1alpha1.Group
+	(*AntiAffinity)(nil),            // 37: fleet.lucy.sh.v1alpha1.AntiAffinity
+	(*DaemonOverhead)(nil),          // 38: fleet.lucy.sh.v1alpha1.DaemonOverhead
+	(*PendingDaemon)(nil),           // 39: fleet.lucy.sh.v1alpha1.PendingDaemon
+	(*SubscribeRequest)(nil),        // 40: fleet.lucy.sh.v1alpha1.SubscribeRequest
+	(*FeedState)(nil),               // 41: fleet.lucy.sh.v1alpha1.FeedState
+	(*FeedDelta)(nil),               // 42: fleet.lucy.sh.v1alpha1.FeedDelta
+	(*RetiringMachine)(nil),         // 43: fleet.lucy.sh.v1alpha1.RetiringMachine
+	(*StayingMachine)(nil),          // 44: fleet.lucy.sh.v1alpha1.StayingMachine
+	(*NodeShape)(nil),               // 45: fleet.lucy.sh.v1alpha1.NodeShape
+	(*UpcomingMachine)(nil),         // 46: fleet.lucy.sh.v1alpha1.UpcomingMachine
+	(*Offering)(nil),                // 47: fleet.lucy.sh.v1alpha1.Offering
+	(*OfferingLimit)(nil),           // 48: fleet.lucy.sh.v1alpha1.OfferingLimit
+	(*Reclaim)(nil),                 // 49: fleet.lucy.sh.v1alpha1.Reclaim
+	(*Verdict)(nil),                 // 50: fleet.lucy.sh.v1alpha1.Verdict
+	(*MachineReport)(nil),           // 51: fleet.lucy.sh.v1alpha1.MachineReport
+	(*MachineObservation)(nil),      // 52: fleet.lucy.sh.v1alpha1.MachineObservation
+	(*MachineReportAck)(nil),        // 53: fleet.lucy.sh.v1alpha1.MachineReportAck
+	nil,                             // 54: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	nil,                             // 55: fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	nil,                             // 56: fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	nil,                             // 57: fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	nil,                             // 58: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	nil,                             // 59: fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	nil,                             // 60: fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	nil,                             // 61: fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	nil,                             // 62: fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	nil,                             // 63: fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	nil,                             // 64: fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	nil,                             // 65: fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	nil,                             // 66: fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	nil,                             // 67: fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	nil,                             // 68: fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	nil,                             // 69: fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	nil,                             // 70: fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	nil,                             // 71: fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	nil,                             // 72: fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	nil,                             // 73: fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	nil,                             // 74: fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	nil,                             // 75: fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	nil,                             // 76: fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	nil,                             // 77: fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	nil,                             // 78: fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	(*timestamppb.Timestamp)(nil),   // 79: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 80: google.protobuf.Duration
 }
 var file_fleet_v1alpha1_fleet_proto_depIdxs = []int32{
 	2,   // 0: fleet.lucy.sh.v1alpha1.RollUpChange.rest:type_name -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
 	21,  // 1: fleet.lucy.sh.v1alpha1.RollUpChange.changed:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
 	1,   // 2: fleet.lucy.sh.v1alpha1.RollUpChange.delta:type_name -> fleet.lucy.sh.v1alpha1.RollUpDelta
-	78,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
+	79,  // 3: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.timestamp:type_name -> google.protobuf.Timestamp
 	22,  // 4: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.needs:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed
-	37,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
+	38,  // 5: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.daemons:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead
 	21,  // 6: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.standing:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
 	20,  // 7: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.quotas:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota
 	15,  // 8: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.nodes:type_name -> fleet.lucy.sh.v1alpha1.NodeStates
-	79,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
+	80,  // 9: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.period:type_name -> google.protobuf.Duration
 	9,   // 10: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.devices:type_name -> fleet.lucy.sh.v1alpha1.ClusterDevices
 	7,   // 11: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.successors:type_name -> fleet.lucy.sh.v1alpha1.Successors
 	6,   // 12: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.static_room:type_name -> fleet.lucy.sh.v1alpha1.StaticNode
 	4,   // 13: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.attempts:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts
 	3,   // 14: fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds.term:type_name -> fleet.lucy.sh.v1alpha1.LeaderTerm
-	53,  // 15: fleet.lucy.sh.v1alpha1.SchedulingAttempts.needs:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
-	54,  // 16: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
-	34,  // 17: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	55,  // 18: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
+	54,  // 15: fleet.lucy.sh.v1alpha1.SchedulingAttempts.needs:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry
+	55,  // 16: fleet.lucy.sh.v1alpha1.StaticNode.labels:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.LabelsEntry
+	35,  // 17: fleet.lucy.sh.v1alpha1.StaticNode.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	56,  // 18: fleet.lucy.sh.v1alpha1.StaticNode.free:type_name -> fleet.lucy.sh.v1alpha1.StaticNode.FreeEntry
 	8,   // 19: fleet.lucy.sh.v1alpha1.Successors.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	56,  // 20: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
-	57,  // 21: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
-	78,  // 22: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
-	78,  // 23: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
+	57,  // 20: fleet.lucy.sh.v1alpha1.Successors.kept:type_name -> fleet.lucy.sh.v1alpha1.Successors.KeptEntry
+	58,  // 21: fleet.lucy.sh.v1alpha1.Successors.failing_since:type_name -> fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry
+	79,  // 22: fleet.lucy.sh.v1alpha1.AwaitedWorkload.evicted_at:type_name -> google.protobuf.Timestamp
+	79,  // 23: fleet.lucy.sh.v1alpha1.AwaitedWorkload.fails_at:type_name -> google.protobuf.Timestamp
 	10,  // 24: fleet.lucy.sh.v1alpha1.ClusterDevices.supplies:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
 	12,  // 25: fleet.lucy.sh.v1alpha1.ClusterDevices.classes:type_name -> fleet.lucy.sh.v1alpha1.DeviceClass
 	13,  // 26: fleet.lucy.sh.v1alpha1.DeviceSupply.template:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	58,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
+	59,  // 27: fleet.lucy.sh.v1alpha1.DeviceSupply.amounts:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.AmountsEntry
 	11,  // 28: fleet.lucy.sh.v1alpha1.DeviceSupply.limits:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit
-	59,  // 29: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
+	60,  // 29: fleet.lucy.sh.v1alpha1.DeviceSupply.errors:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply.ErrorsEntry
 	10,  // 30: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_new_node:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
 	10,  // 31: fleet.lucy.sh.v1alpha1.DeviceSupply.tainted_machines:type_name -> fleet.lucy.sh.v1alpha1.DeviceSupply
-	60,  // 32: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
-	61,  // 33: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
+	61,  // 32: fleet.lucy.sh.v1alpha1.DeviceLimit.uses:type_name -> fleet.lucy.sh.v1alpha1.DeviceLimit.UsesEntry
+	62,  // 33: fleet.lucy.sh.v1alpha1.DeviceClaims.counts:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims.CountsEntry
 	18,  // 34: fleet.lucy.sh.v1alpha1.NodeStates.ready:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes
 	16,  // 35: fleet.lucy.sh.v1alpha1.NodeStates.kept:type_name -> fleet.lucy.sh.v1alpha1.KeptNodes
 	17,  // 36: fleet.lucy.sh.v1alpha1.KeptNodes.volume_hosts:type_name -> fleet.lucy.sh.v1alpha1.VolumeHost
 	19,  // 37: fleet.lucy.sh.v1alpha1.ReadyNodes.unmatched:type_name -> fleet.lucy.sh.v1alpha1.UnmatchedNode
-	62,  // 38: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
-	78,  // 39: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
-	30,  // 40: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	63,  // 41: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
-	64,  // 42: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
-	65,  // 43: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
-	66,  // 44: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
-	30,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	67,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
-	29,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
-	33,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	35,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
-	36,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	32,  // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	28,  // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
-	32,  // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	23,  // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	23,  // 55: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	24,  // 56: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
-	25,  // 57: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
-	26,  // 58: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
-	27,  // 59: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
-	32,  // 60: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	63,  // 38: fleet.lucy.sh.v1alpha1.ReadyNodes.attach_limits:type_name -> fleet.lucy.sh.v1alpha1.ReadyNodes.AttachLimitsEntry
+	79,  // 39: fleet.lucy.sh.v1alpha1.UnmatchedNode.creation_time:type_name -> google.protobuf.Timestamp
+	31,  // 40: fleet.lucy.sh.v1alpha1.CapacityQuota.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	64,  // 41: fleet.lucy.sh.v1alpha1.CapacityQuota.limits:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.LimitsEntry
+	65,  // 42: fleet.lucy.sh.v1alpha1.CapacityQuota.used:type_name -> fleet.lucy.sh.v1alpha1.CapacityQuota.UsedEntry
+	66,  // 43: fleet.lucy.sh.v1alpha1.MachinePods.pods:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.PodsEntry
+	67,  // 44: fleet.lucy.sh.v1alpha1.MachinePods.replicas:type_name -> fleet.lucy.sh.v1alpha1.MachinePods.ReplicasEntry
+	31,  // 45: fleet.lucy.sh.v1alpha1.CapacityNeed.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	68,  // 46: fleet.lucy.sh.v1alpha1.CapacityNeed.resources:type_name -> fleet.lucy.sh.v1alpha1.CapacityNeed.ResourcesEntry
+	30,  // 47: fleet.lucy.sh.v1alpha1.CapacityNeed.spread:type_name -> fleet.lucy.sh.v1alpha1.TopologySpread
+	34,  // 48: fleet.lucy.sh.v1alpha1.CapacityNeed.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	36,  // 49: fleet.lucy.sh.v1alpha1.CapacityNeed.group:type_name -> fleet.lucy.sh.v1alpha1.Group
+	37,  // 50: fleet.lucy.sh.v1alpha1.CapacityNeed.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	33,  // 51: fleet.lucy.sh.v1alpha1.CapacityNeed.alternatives:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	29,  // 52: fleet.lucy.sh.v1alpha1.CapacityNeed.elsewhere:type_name -> fleet.lucy.sh.v1alpha1.DomainPods
+	33,  // 53: fleet.lucy.sh.v1alpha1.CapacityNeed.preferences:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	24,  // 54: fleet.lucy.sh.v1alpha1.CapacityNeed.joins:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	24,  // 55: fleet.lucy.sh.v1alpha1.CapacityNeed.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	25,  // 56: fleet.lucy.sh.v1alpha1.CapacityNeed.exclusions:type_name -> fleet.lucy.sh.v1alpha1.Exclusion
+	26,  // 57: fleet.lucy.sh.v1alpha1.CapacityNeed.sets:type_name -> fleet.lucy.sh.v1alpha1.Membership
+	27,  // 58: fleet.lucy.sh.v1alpha1.CapacityNeed.others:type_name -> fleet.lucy.sh.v1alpha1.TermPods
+	28,  // 59: fleet.lucy.sh.v1alpha1.CapacityNeed.barred:type_name -> fleet.lucy.sh.v1alpha1.Domains
+	33,  // 60: fleet.lucy.sh.v1alpha1.CapacityNeed.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
 	14,  // 61: fleet.lucy.sh.v1alpha1.CapacityNeed.devices:type_name -> fleet.lucy.sh.v1alpha1.DeviceClaims
-	30,  // 62: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	23,  // 63: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	68,  // 64: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
-	69,  // 65: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
-	30,  // 66: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	32,  // 67: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
-	33,  // 68: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
-	70,  // 69: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
-	36,  // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	23,  // 71: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
-	38,  // 72: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
-	71,  // 73: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
-	36,  // 74: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
-	78,  // 75: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
-	44,  // 76: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
-	45,  // 77: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
-	46,  // 78: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
-	48,  // 79: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
-	49,  // 80: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
-	42,  // 81: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
-	43,  // 82: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
-	13,  // 83: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
-	8,   // 84: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
-	41,  // 85: fleet.lucy.sh.v1alpha1.FeedState.delta:type_name -> fleet.lucy.sh.v1alpha1.FeedDelta
-	78,  // 86: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
-	72,  // 87: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
-	73,  // 88: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
-	34,  // 89: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
-	74,  // 90: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
-	78,  // 91: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
-	78,  // 92: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
-	75,  // 93: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
-	78,  // 94: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
-	30,  // 95: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
-	79,  // 96: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
-	47,  // 97: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
-	21,  // 98: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
-	51,  // 99: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
-	76,  // 100: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
-	77,  // 101: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
-	5,   // 102: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry.value:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempt
-	78,  // 103: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
-	2,   // 104: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
-	0,   // 105: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	0,   // 106: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
-	39,  // 107: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
-	50,  // 108: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
-	31,  // 109: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	31,  // 110: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	31,  // 111: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
-	40,  // 112: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
-	52,  // 113: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
-	109, // [109:114] is the sub-list for method output_type
-	104, // [104:109] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	33,  // 62: fleet.lucy.sh.v1alpha1.CapacityNeed.ordered_terms:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	23,  // 63: fleet.lucy.sh.v1alpha1.CapacityNeed.lighter_preferences:type_name -> fleet.lucy.sh.v1alpha1.Preference
+	31,  // 64: fleet.lucy.sh.v1alpha1.Preference.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	31,  // 65: fleet.lucy.sh.v1alpha1.Exclusion.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	24,  // 66: fleet.lucy.sh.v1alpha1.TermPods.term:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	69,  // 67: fleet.lucy.sh.v1alpha1.TermPods.pods:type_name -> fleet.lucy.sh.v1alpha1.TermPods.PodsEntry
+	70,  // 68: fleet.lucy.sh.v1alpha1.DomainPods.pods:type_name -> fleet.lucy.sh.v1alpha1.DomainPods.PodsEntry
+	31,  // 69: fleet.lucy.sh.v1alpha1.RequirementSet.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	33,  // 70: fleet.lucy.sh.v1alpha1.DaemonOverhead.node_affinity:type_name -> fleet.lucy.sh.v1alpha1.RequirementSet
+	34,  // 71: fleet.lucy.sh.v1alpha1.DaemonOverhead.tolerations:type_name -> fleet.lucy.sh.v1alpha1.Toleration
+	71,  // 72: fleet.lucy.sh.v1alpha1.DaemonOverhead.resources:type_name -> fleet.lucy.sh.v1alpha1.DaemonOverhead.ResourcesEntry
+	37,  // 73: fleet.lucy.sh.v1alpha1.DaemonOverhead.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	24,  // 74: fleet.lucy.sh.v1alpha1.DaemonOverhead.avoids:type_name -> fleet.lucy.sh.v1alpha1.PodTerm
+	39,  // 75: fleet.lucy.sh.v1alpha1.DaemonOverhead.pending:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon
+	72,  // 76: fleet.lucy.sh.v1alpha1.PendingDaemon.resources:type_name -> fleet.lucy.sh.v1alpha1.PendingDaemon.ResourcesEntry
+	37,  // 77: fleet.lucy.sh.v1alpha1.PendingDaemon.anti_affinity:type_name -> fleet.lucy.sh.v1alpha1.AntiAffinity
+	79,  // 78: fleet.lucy.sh.v1alpha1.FeedState.timestamp:type_name -> google.protobuf.Timestamp
+	45,  // 79: fleet.lucy.sh.v1alpha1.FeedState.shapes:type_name -> fleet.lucy.sh.v1alpha1.NodeShape
+	46,  // 80: fleet.lucy.sh.v1alpha1.FeedState.machines:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine
+	47,  // 81: fleet.lucy.sh.v1alpha1.FeedState.offerings:type_name -> fleet.lucy.sh.v1alpha1.Offering
+	49,  // 82: fleet.lucy.sh.v1alpha1.FeedState.reclaims:type_name -> fleet.lucy.sh.v1alpha1.Reclaim
+	50,  // 83: fleet.lucy.sh.v1alpha1.FeedState.verdicts:type_name -> fleet.lucy.sh.v1alpha1.Verdict
+	43,  // 84: fleet.lucy.sh.v1alpha1.FeedState.retiring:type_name -> fleet.lucy.sh.v1alpha1.RetiringMachine
+	44,  // 85: fleet.lucy.sh.v1alpha1.FeedState.staying:type_name -> fleet.lucy.sh.v1alpha1.StayingMachine
+	13,  // 86: fleet.lucy.sh.v1alpha1.FeedState.device_templates:type_name -> fleet.lucy.sh.v1alpha1.DeviceTemplate
+	8,   // 87: fleet.lucy.sh.v1alpha1.FeedState.awaited:type_name -> fleet.lucy.sh.v1alpha1.AwaitedWorkload
+	42,  // 88: fleet.lucy.sh.v1alpha1.FeedState.delta:type_name -> fleet.lucy.sh.v1alpha1.FeedDelta
+	79,  // 89: fleet.lucy.sh.v1alpha1.StayingMachine.until:type_name -> google.protobuf.Timestamp
+	73,  // 90: fleet.lucy.sh.v1alpha1.NodeShape.labels:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.LabelsEntry
+	74,  // 91: fleet.lucy.sh.v1alpha1.NodeShape.resources:type_name -> fleet.lucy.sh.v1alpha1.NodeShape.ResourcesEntry
+	35,  // 92: fleet.lucy.sh.v1alpha1.NodeShape.taints:type_name -> fleet.lucy.sh.v1alpha1.Taint
+	75,  // 93: fleet.lucy.sh.v1alpha1.UpcomingMachine.labels:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.LabelsEntry
+	79,  // 94: fleet.lucy.sh.v1alpha1.UpcomingMachine.provisioning_start_time:type_name -> google.protobuf.Timestamp
+	79,  // 95: fleet.lucy.sh.v1alpha1.UpcomingMachine.estimated_ready_time:type_name -> google.protobuf.Timestamp
+	76,  // 96: fleet.lucy.sh.v1alpha1.UpcomingMachine.plan:type_name -> fleet.lucy.sh.v1alpha1.UpcomingMachine.PlanEntry
+	79,  // 97: fleet.lucy.sh.v1alpha1.UpcomingMachine.startup_deadline:type_name -> google.protobuf.Timestamp
+	31,  // 98: fleet.lucy.sh.v1alpha1.Offering.requirements:type_name -> fleet.lucy.sh.v1alpha1.NodeSelectorRequirement
+	80,  // 99: fleet.lucy.sh.v1alpha1.Offering.estimated_provisioning_time:type_name -> google.protobuf.Duration
+	48,  // 100: fleet.lucy.sh.v1alpha1.Offering.limits:type_name -> fleet.lucy.sh.v1alpha1.OfferingLimit
+	21,  // 101: fleet.lucy.sh.v1alpha1.Reclaim.targets:type_name -> fleet.lucy.sh.v1alpha1.MachinePods
+	52,  // 102: fleet.lucy.sh.v1alpha1.MachineReport.machines:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation
+	77,  // 103: fleet.lucy.sh.v1alpha1.MachineObservation.allocatable:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.AllocatableEntry
+	78,  // 104: fleet.lucy.sh.v1alpha1.MachineObservation.labels:type_name -> fleet.lucy.sh.v1alpha1.MachineObservation.LabelsEntry
+	5,   // 105: fleet.lucy.sh.v1alpha1.SchedulingAttempts.NeedsEntry.value:type_name -> fleet.lucy.sh.v1alpha1.SchedulingAttempt
+	79,  // 106: fleet.lucy.sh.v1alpha1.Successors.FailingSinceEntry.value:type_name -> google.protobuf.Timestamp
+	2,   // 107: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:input_type -> fleet.lucy.sh.v1alpha1.ClusterCapacityNeeds
+	0,   // 108: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	0,   // 109: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:input_type -> fleet.lucy.sh.v1alpha1.RollUpChange
+	40,  // 110: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:input_type -> fleet.lucy.sh.v1alpha1.SubscribeRequest
+	51,  // 111: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:input_type -> fleet.lucy.sh.v1alpha1.MachineReport
+	32,  // 112: fleet.lucy.sh.v1alpha1.InfrastructureAutoscaler.UpdateClusterNeeds:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	32,  // 113: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyChange:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	32,  // 114: fleet.lucy.sh.v1alpha1.RollUpChanges.ApplyDelta:output_type -> fleet.lucy.sh.v1alpha1.Acknowledgement
+	41,  // 115: fleet.lucy.sh.v1alpha1.CapacityFeed.Subscribe:output_type -> fleet.lucy.sh.v1alpha1.FeedState
+	53,  // 116: fleet.lucy.sh.v1alpha1.CapacityFeed.ReportMachines:output_type -> fleet.lucy.sh.v1alpha1.MachineReportAck
+	112, // [112:117] is the sub-list for method output_type
+	107, // [107:112] is the sub-list for method input_type
+	107, // [107:107] is the sub-list for extension type_name
+	107, // [107:107] is the sub-list for extension extendee
+	0,   // [0:107] is the sub-list for field type_name
 }
 
 func init() { file_fleet_v1alpha1_fleet_proto_init() }
@@ -5264,14 +5345,14 @@ func file_fleet_v1alpha1_fleet_proto_init() {
 		return
 	}
 	file_fleet_v1alpha1_fleet_proto_msgTypes[21].OneofWrappers = []any{}
-	file_fleet_v1alpha1_fleet_proto_msgTypes[48].OneofWrappers = []any{}
+	file_fleet_v1alpha1_fleet_proto_msgTypes[49].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fleet_v1alpha1_fleet_proto_rawDesc), len(file_fleet_v1alpha1_fleet_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   78,
+			NumMessages:   79,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
