@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -61,6 +63,13 @@ func newCommand(flags *genericclioptions.ConfigFlags, cluster cluster, clock clo
 	version.AddFlag(root)
 	root.AddCommand(c.plan(), pricesCommand(), c.why(), c.status(), c.queue())
 	return root
+}
+
+// collectLessOften is for a command that keeps all pods of a cluster until it ends. Each garbage collection has to visit them.
+func collectLessOften() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(200)
+	}
 }
 
 // print writes a report in the format of --output.
@@ -135,6 +144,9 @@ func (c *command) status() *cobra.Command {
 		Short: "Shows cost, evictions, demand, machines, shortfalls, other pending pods, waiting workloads, offerings and groups",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !watch {
+				collectLessOften()
+			}
 			reader, err := c.cluster.reader()
 			if err != nil {
 				return err

@@ -181,13 +181,14 @@ func planFrom(c *plannedCluster, p *prices, blocked blockers) *Plan {
 	return &pb.Plan
 }
 
-func with(labels map[string]string, key, value string) map[string]string {
-	labels = maps.Clone(labels)
-	if labels == nil {
-		labels = map[string]string{}
+// with returns a copy of a map, with a further entry.
+func with[V any](entries map[string]V, key string, value V) map[string]V {
+	entries = maps.Clone(entries)
+	if entries == nil {
+		entries = map[string]V{}
 	}
-	labels[key] = value
-	return labels
+	entries[key] = value
+	return entries
 }
 
 // isPerNode reports whether every node has such a pod: of a DaemonSet, or a static pod.
@@ -343,7 +344,7 @@ func ownerOf(pod *corev1.Pod) (kind, name string) {
 
 // repack plans new nodes for the pods of the roll-up, and returns the offerings.
 func (pb *planBuilder) repack() []capacity.Offering {
-	snapshot := pb.rollup.Snapshot()
+	snapshot := pb.newSnapshot()
 	pb.barUsedPorts(snapshot.Needs)
 	needs := needsByID(snapshot.Needs)
 	for _, need := range snapshot.Needs {

@@ -37,6 +37,7 @@ It works without Drover in the cluster, and changes nothing.`,
   kubectl drover plan --prices my-prices.yaml -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			collectLessOften()
 			flags.reader.Stdin = cmd.InOrStdin()
 			line := progress.Start(cmd.ErrOrStderr())
 			flags.reader.Stderr = line.Above(cmd.ErrOrStderr())

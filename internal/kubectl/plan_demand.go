@@ -44,10 +44,14 @@ type demandInput struct {
 	demands []*podDemand
 }
 
-// demandCount is a roll-up, with what the plan says about its pods. A plan must not change it.
+// demandCount is the result of a roll-up. It takes far less memory than the roll-up. A plan must not change it.
 type demandCount struct {
-	input  demandInput
-	rollup *podneeds.Rollup
+	input    demandInput
+	snapshot podneeds.Snapshot
+	// survey is empty unless the pods are on their present nodes. It lacks the pods that may not move: the blockers decide which nodes are kept.
+	survey podneeds.Survey
+	// needOf has the need of each pod of the input.
+	needOf map[*corev1.Pod]string
 	// workloads and waiting are the workloads and the number of pending pods, by need.
 	workloads map[string]map[string]bool
 	waiting   map[string]int32
@@ -55,8 +59,13 @@ type demandCount struct {
 	warnings  []string
 }
 
-// maxSharedCounts bounds the memory. Most plans have two roll-ups.
-const maxSharedCounts = 4
+// newSnapshot returns a copy in which the caller may set the fields of needs, and add daemons.
+func (d *demandCount) newSnapshot() podneeds.Snapshot {
+	snapshot := d.snapshot
+	snapshot.Needs = slices.Clone(snapshot.Needs)
+	snapshot.Daemons = slices.Clip(snapshot.Daemons)
+	return snapshot
+}
 
 // count sets the plan's roll-up, and replaces its unplaced pods by those that get no request.
 func (pb *planBuilder) count(where placement, isStatic func(node string) bool) {
@@ -85,26 +94,22 @@ func (c *plannedCluster) countOf(input demandInput) *demandCount {
 			return known
 		}
 	}
-	if len(c.counts) == maxSharedCounts {
-		c.counts = slices.Delete(c.counts, 0, 1)
-	}
 	counted := &demandCount{input: input, workloads: map[string]map[string]bool{}, waiting: map[string]int32{}}
 	if input.placement == onPresentNodes {
 		counted.rollUpPresent(c)
 	} else {
 		counted.rollUpPending(c)
 	}
-	counted.countPods(c.objects)
 	c.counts = append(c.counts, counted)
 	return counted
 }
 
 // rollUpPending has only the static nodes.
 func (d *demandCount) rollUpPending(c *plannedCluster) {
-	d.rollup = c.objects.newRollup()
+	rollup := c.objects.newRollup()
 	for _, node := range c.nodes {
 		if d.input.static.Has(node.Name) {
-			d.rollup.UpsertNode(asStatic(node)) // so that its pods are no demand
+			rollup.UpsertNode(asStatic(node)) // so that its pods are no demand
 		}
 	}
 	demands := d.input.demands // in the order of these loops
@@ -114,32 +119,52 @@ func (d *demandCount) rollUpPending(c *plannedCluster) {
 				continue // planBuilder.staticPods reads those of all example nodes
 			}
 			if len(demands) == 0 || demands[0].pod != pod {
-				_ = d.rollup.UpsertPod(pod)
+				_ = rollup.UpsertPod(pod)
 				continue
 			}
-			d.addPending(demands[0])
+			d.addPending(rollup, demands[0])
 			demands = demands[1:]
 		}
 	}
+	d.countPods(rollup, c.objects)
+	d.snapshot = rollup.Snapshot()
+	d.setNeeds(func(pod client.ObjectKey) string {
+		id, _ := rollup.NeedOf(pod)
+		return id
+	})
 }
 
 func (d *demandCount) rollUpPresent(c *plannedCluster) {
-	d.rollup = managerRollup(c.objects, c.judge.Devices, d.input.static.Has)
+	rollup := managerRollup(c.objects, c.judge.Devices, d.input.static.Has)
 	for _, wanted := range d.input.demands {
 		if wanted.pod.Spec.NodeName == "" {
-			d.addPending(wanted)
+			d.addPending(rollup, wanted)
 		} else if wanted.profile != nil {
-			_ = d.rollup.UpsertRequest(demand.RequestFor(wanted.pod, *wanted.profile)) // an invalid pod keeps its node
+			_ = rollup.UpsertRequest(demand.RequestFor(wanted.pod, *wanted.profile)) // an invalid pod keeps its node
 		}
+	}
+	d.countPods(rollup, c.objects)
+	d.snapshot = rollup.Snapshot()
+	d.survey = rollup.SurveyAt(c.now)
+	for _, pods := range d.survey.Pods {
+		delete(pods, "")
+	}
+	d.setNeeds(rollup.CurrentNeedOf)
+}
+
+func (d *demandCount) setNeeds(needOf func(client.ObjectKey) string) {
+	d.needOf = make(map[*corev1.Pod]string, len(d.input.demands))
+	for _, wanted := range d.input.demands {
+		d.needOf[wanted.pod] = needOf(client.ObjectKeyFromObject(wanted.pod))
 	}
 }
 
 // addPending adds a pod as if it were pending, with its request.
-func (d *demandCount) addPending(wanted *podDemand) {
+func (d *demandCount) addPending(rollup *podneeds.Rollup, wanted *podDemand) {
 	refusal := wanted.refusal
 	if wanted.profile != nil {
 		free := unbound(wanted.pod)
-		if err := cmp.Or(d.rollup.UpsertPod(free), d.rollup.UpsertRequest(demand.RequestFor(free, *wanted.profile))); err != nil {
+		if err := cmp.Or(rollup.UpsertPod(free), rollup.UpsertRequest(demand.RequestFor(free, *wanted.profile))); err != nil {
 			refusal = err.Error()
 		}
 	}
@@ -149,11 +174,11 @@ func (d *demandCount) addPending(wanted *podDemand) {
 }
 
 // countPods applies the PodGroups to the roll-up, and then finds the need of each pod that has a request.
-func (d *demandCount) countPods(o *objects) {
-	result := o.gangs.Apply(d.rollup)
+func (d *demandCount) countPods(rollup *podneeds.Rollup, o *objects) {
+	result := o.gangs.Apply(rollup)
 	for _, pod := range all[*corev1.Pod](o) {
 		key := client.ObjectKeyFromObject(pod)
-		if !d.rollup.DemandOf(key).Requested {
+		if !rollup.DemandOf(key).Requested {
 			continue
 		}
 		if warning := result.Warnings[pod]; warning != "" && !slices.Contains(d.warnings, warning) {
@@ -163,7 +188,7 @@ func (d *demandCount) countPods(o *objects) {
 			d.unplaced = withUnplaced(d.unplaced, 1, []string{workloadOf(pod)}, hold.Message)
 			continue
 		}
-		id, _ := d.rollup.NeedOf(key)
+		id, _ := rollup.NeedOf(key)
 		if d.workloads[id] == nil {
 			d.workloads[id] = map[string]bool{}
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/fit"
@@ -99,10 +98,7 @@ func (pb *planBuilder) tied(pod *corev1.Pod) bool {
 // returns true, and the plan has to be made again.
 func (pb *planBuilder) keepUnserved() (again bool) {
 	for _, node := range pb.nodes {
-		at := slices.IndexFunc(pb.pods[node.Name], func(pod *corev1.Pod) bool {
-			need, _ := pb.rollup.NeedOf(client.ObjectKeyFromObject(pod))
-			return !isPerNode(pod) && !pb.served[need]
-		})
+		at := slices.IndexFunc(pb.pods[node.Name], func(pod *corev1.Pod) bool { return !isPerNode(pod) && !pb.served[pb.needOf[pod]] })
 		if pb.kept[node.Name] != "" || at < 0 {
 			continue
 		}
@@ -160,23 +156,26 @@ func machineWith(node *corev1.Node, free capacity.Resources, daemons fit.Cluster
 
 // barUsedPorts keeps pods off the kept nodes on which their host ports are in use. The planner knows only the ports of the pods that it places.
 func (pb *planBuilder) barUsedPorts(needs []podneeds.Need) {
+	var hosts []fit.Node
 	for _, node := range pb.nodes {
-		if !pb.takesPods(node) {
+		if pb.takesPods(node) {
+			hosts = append(hosts, pb.devices.host(node, pb.pods[node.Name], pb.judge.Devices))
+		}
+	}
+	for i := range needs {
+		need := &needs[i]
+		if len(need.Profile.AntiAffinity) == 0 { // a profile has its host ports there
 			continue
 		}
-		host := pb.devices.host(node, pb.pods[node.Name], pb.judge.Devices)
-		for i := range needs {
-			need := &needs[i]
-			if len(need.Profile.AntiAffinity) == 0 { // a profile has its host ports there
-				continue
+		pod := &fit.Pod{Profile: need.Profile}
+		barred := slices.Clip(need.Barred[corev1.LabelHostname])
+		for j := range hosts {
+			if pods, _ := hosts[j].Fits(pod); pods == 0 {
+				barred = append(barred, hosts[j].Name)
 			}
-			if pods, _ := host.Fits(&fit.Pod{Profile: need.Profile}); pods > 0 {
-				continue
-			}
-			if need.Barred == nil {
-				need.Barred = map[string][]string{}
-			}
-			need.Barred[corev1.LabelHostname] = append(need.Barred[corev1.LabelHostname], node.Name)
+		}
+		if len(barred) > 0 {
+			need.Barred = with(need.Barred, corev1.LabelHostname, barred)
 		}
 	}
 }

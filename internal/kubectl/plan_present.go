@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/fit"
@@ -105,13 +104,12 @@ func (p *present) roleOf(node *corev1.Node) role {
 // start returns the cluster before its first plan.
 func (p *present) start() *steps {
 	p.count(onPresentNodes, func(node string) bool { return p.roles[node] == roleStatic })
-	snapshot := p.rollup.Snapshot()
-	survey := p.rollup.SurveyAt(p.now)
+	snapshot := p.newSnapshot()
 	in, daemons := p.plannerInput(&snapshot)
 	in.IgnoresPlans = p.ignoresPlans()
-	in.Standing = survey.Pods
-	in.Replicas = survey.Replicas
-	in.EvictionWeights = survey.EvictionWeights
+	in.Standing = p.survey.Pods
+	in.Replicas = p.survey.Replicas
+	in.EvictionWeights = p.survey.EvictionWeights
 	s := &steps{planBuilder: p.planBuilder, in: in, offered: p.offered, daemons: daemons, needs: needsByID(snapshot.Needs),
 		launches: map[string]plan.Launch{}, before: map[string]plan.Allotment{}, drifted: map[string][]string{}}
 	for _, node := range p.nodes {
@@ -119,7 +117,6 @@ func (p *present) start() *steps {
 			s.static = append(s.static, node)
 			continue
 		}
-		delete(in.Standing[node.Name], "") // the blockers decide which nodes are kept
 		m := p.machineOf(node, daemons)
 		m.Allotment.Pods = in.Standing[node.Name]
 		if p.roles[node.Name] == roleDrifted {
@@ -186,7 +183,7 @@ func (p *present) podsByNeed(node *corev1.Node) map[string]int32 {
 	pods := map[string]int32{}
 	for _, pod := range p.pods[node.Name] {
 		if !isPerNode(pod) {
-			pods[p.rollup.CurrentNeedOf(client.ObjectKeyFromObject(pod))]++
+			pods[p.needOf[pod]]++
 		}
 	}
 	return pods
