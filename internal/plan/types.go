@@ -85,6 +85,8 @@ type Cluster struct {
 	Allocatable map[string]capacity.Resources
 	// Labels are added to those of the offerings, by offering and domain.
 	Labels map[string]map[string]map[string]string
+	// UnconfirmedLabels are keys of Labels that are expected only of new nodes. A machine does not get them from its offering.
+	UnconfirmedLabels []string
 	// Closed lists the domains in which no machines may be launched now, by offering.
 	Closed map[string][]string
 	// Avoided lists the domains in which machines were interrupted lately, by offering. Others are launched if they cost less than twice as much.
@@ -241,9 +243,12 @@ type Launch struct {
 	Trial []string
 	// Labels are the values of the offering's Choices, where they differ from its labels.
 	Labels map[string]string
-	// Alternatives are Interchangeable offerings whose nodes in the same domain also hold the pods, at about the same price. The cheapest is first.
-	// Dearer ones are included as far as MinValues needs them. If there are too few, the machine is launched anyway.
+	// Alternatives are Interchangeable offerings whose nodes also hold the pods, at about the same price. The cheapest is first.
+	// Dearer ones are included as far as MinValues needs them, and for spot until there are 15 offerings. If there are too few, the machine is
+	// launched anyway.
 	Alternatives []string
+	// OtherDomains are further domains in which the provider may launch Offering or any of the Alternatives.
+	OtherDomains []string
 }
 
 // ReclaimSet asks the cluster to reclaim Count of the Candidates, which are machines of one offering in one domain.

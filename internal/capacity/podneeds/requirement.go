@@ -73,7 +73,9 @@ func canonicalRequirement(r capacity.Requirement) capacity.Requirement {
 
 // sortedUnique returns a copy, or nil if there are no values.
 func sortedUnique(values []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(values)))
+	out := append([]string(nil), values...)
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // intersect expects sorted values.
@@ -128,28 +130,6 @@ func nodeAffinityOf(spec *corev1.PodSpec) corev1.NodeAffinity {
 		return corev1.NodeAffinity{}
 	}
 	return *spec.Affinity.NodeAffinity
-}
-
-// preferencesOf returns the terms of the pod's preferred node affinity with the highest weight. Terms that all new nodes or
-// none of them match are left out.
-func preferencesOf(spec *corev1.PodSpec) [][]capacity.Requirement {
-	var sets [][]capacity.Requirement
-	highest := int32(1)
-	terms := nodeAffinityOf(spec).PreferredDuringSchedulingIgnoredDuringExecution
-	for i := range terms {
-		set := canonicalRequirements(requirementsOfTerm(&terms[i].Preference))
-		byName := slices.ContainsFunc(set, func(r capacity.Requirement) bool { return r.Key == fieldNodeName || r.Key == corev1.LabelHostname })
-		if terms[i].Weight < highest || len(set) == 0 || byName || checkRequirements(set, false) != nil {
-			continue
-		}
-		if terms[i].Weight > highest {
-			sets = nil
-			highest = terms[i].Weight
-		}
-		sets = append(sets, set)
-	}
-	sets = canonicalSets(sets)
-	return sets[:min(len(sets), maxAlternatives)]
 }
 
 func requirementsOfTerm(term *corev1.NodeSelectorTerm) []capacity.Requirement {

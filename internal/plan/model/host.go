@@ -76,6 +76,8 @@ type Marks struct {
 	Chosen bool
 	// ForLater is the free room for which the offering was selected.
 	ForLater Vector
+	// MaxPrice is the most that the provider's choice for an added node may cost, so that the saving that launches it remains; 0 for other nodes.
+	MaxPrice float64
 	// Spread: the pass that spreads spot nodes has decided about its pool.
 	Spread bool
 	// Shrunk: pods were removed from this machine, so earlier "full" marks are no longer valid.
@@ -348,7 +350,7 @@ func (n *Node) ZoneName() string { return n.Shape.zone }
 func (h *Host) Worth() float64 {
 	vacant := h.Resting.vacant
 	for _, l := range h.Loads {
-		vacant = max(vacant, float64(l.Pods)*l.Demand.vacant())
+		vacant = max(vacant, float64(l.Pods)*l.Demand.footprintOn(h).vacant())
 	}
 	return h.SharedWorth() + vacant
 }
@@ -357,7 +359,8 @@ func (h *Host) Worth() float64 {
 func (h *Host) SharedWorth() float64 {
 	sum := h.Resting.sharedWorth
 	for _, l := range h.Loads {
-		sum += float64(l.Pods) * (l.Demand.PriceOn(h) - l.Demand.vacant())
+		f := l.Demand.footprintOn(h)
+		sum += float64(l.Pods) * (f.priceIn(h.Tier) - f.vacant())
 	}
 	return sum
 }
