@@ -318,6 +318,7 @@ func TestYAMLDecodes(t *testing.T) {
 		"AutoscalerConfiguration":  func() any { return &configv1alpha1.AutoscalerConfiguration{} },
 		"ManagerConfiguration":     func() any { return &configv1alpha1.ManagerConfiguration{} },
 		"CoordinatorConfiguration": func() any { return &configv1alpha1.CoordinatorConfiguration{} },
+		"OfferingList":             func() any { return &configv1alpha1.OfferingList{} },
 	}
 	decoder := serializer.NewCodecFactory(scheme, serializer.EnableStrict).UniversalDeserializer()
 	seen := 0

@@ -30,6 +30,10 @@ const replanPeriod = 10 * time.Minute
 
 // Batches calls the function begin until no more clusters are due, and groups the clusters into batches. A cluster gets a batch of its own if
 // it is large or has its own offerings. All other clusters share the last batch.
+//
+// Each cluster is first planned as if it had the whole stock, which is divided only if the plans together exceed it. Usually there is enough,
+// and with a single plan, each change in one cluster would delay all others. A plan is repeated if another cluster has taken stock meanwhile.
+// A large cluster gets only the rest of a limited stock.
 func Batches(begin func() (Batch, bool)) (batches []Batch) {
 	merged := Batch{}
 	for more := true; more; {

@@ -1,6 +1,9 @@
 // Package incremental finds the needs that a plan may leave out. A need rests if all of its pods run where the last plan has them, and nothing
 // about it or its machines has changed since. A plan that does not search for savings would only give these pods the same places again.
 //
+// The same passes make complete plans and partial ones, so there is no second planner for small changes. A partial plan still visits every
+// machine, and may break ties differently than a complete plan.
+//
 // It never chooses a place. Start reading at Memory.Select, then Selection.Remember.
 package incremental
 

@@ -15,6 +15,8 @@ const (
 
 // shortlist returns the pools that searches examine, in the same order. It leaves out a pool if another one in its domain accepts the same
 // pods, has at least its room, and costs no more. That one covers it.
+//
+// NodePools give thousands of pools. A fixed number of the cheapest ones would lose the only type that some pod can use.
 func shortlist(all []*Pool) []*Pool {
 	type kin struct {
 		class  *Class

@@ -8,7 +8,7 @@ import (
 )
 
 // In a large cluster, pods start and end all the time. Such a change is routine if no pod waits for the autoscaler because of it. Several of
-// them share one plan.
+// them share one plan. The cost is that an empty machine is found later. A cluster that sends no survey gets a plan for each change.
 
 const (
 	// fewestDelayed is the number of nodes from which the plan for a routine change is delayed, and delayPerNode is by how much.
