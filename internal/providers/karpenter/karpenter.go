@@ -2,6 +2,25 @@
 // with all cloud providers of Karpenter. The offerings are those of NodePools that it takes over, or those of a file.
 //
 // Start reading at pooled.Run for NodePools, at standalone.Create for a file, and at fleet for several clusters.
+//
+// # Why NodePools are taken over in place
+//
+// Pods select NodePools, so Drover's nodes are members of the user's NodePools. Karpenter has no switch that turns one NodePool off. A limit
+// on cpu or a budget of 0 would overwrite the user's, and GitOps tools would restore it. So Drover adds a limit with its own name, and an
+// annotation on each Node. Karpenter still reports drift and handles interruptions, and giving a NodePool back only removes these marks.
+//
+// Karpenter's metrics lack labels and most resources, so package ec2 has its own table of instance types. Its facts are from Karpenter's
+// provider for AWS.
+//
+// # Why each cluster has its own offerings
+//
+// In one list of offerings, each new price would cause a plan for every cluster. Clusters share a capacity reservation by its ID, which ends
+// the offering's name. A stored machine has its offering's name, so it counts even if its cluster cannot be reached.
+//
+// # Failed launches
+//
+// While EC2 throttles, a NodeClaim waits. After any other failure it is deleted at once, because it would block Karpenter. Karpenter 1.15
+// refuses a NodeClaim for a full reservation without a call to EC2, so repeating such a launch is cheap.
 package karpenter
 
 // Rights of the provider in the cluster.

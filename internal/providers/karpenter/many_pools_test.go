@@ -238,7 +238,17 @@ func TestANodeClassKeepsWhatDiffersFromOthers(t *testing.T) {
 	}
 }
 
-// The peak is that of the process, so run one case at a time.
+// The peak is that of the process, so run one case at a time:
+//
+//	go test -c ./internal/providers/karpenter
+//	GOMEMLIMIT=255MiB ./karpenter.test -test.run '^$' -test.bench ThirtyBroadNodePools/taken -test.benchtime 1x
+//
+// It has 30 NodePools with 1,346 types, as spot and on demand, in three zones. It has no API clients and no dispatcher. The NodePools share
+// the labels of an instance type, as a map for each offering would triple the heap. On two Xeon cores:
+//
+//	case                          live heap  peak resident  peak without GOMEMLIMIT
+//	taken: Drover launches        86 MiB     295 MiB        376 MiB
+//	handover: Karpenter launches  164 MiB    356 MiB        573 MiB
 func BenchmarkThirtyBroadNodePools(b *testing.B) {
 	for _, name := range []string{"taken", "daemon", "handover"} {
 		b.Run(name, func(b *testing.B) {

@@ -1,6 +1,10 @@
 // Package nodepoollease lets Karpenter launch nodes again while Drover cannot. The autoscaler renews a Lease for as long as it stores the manager's
 // roll-ups and follows the NodePools, and the manager finds no unserved pods. Both programs read the Lease, and either one removes Drover's
 // limit from the NodePools when it expires. The package sets no limit. Start reading at Lease, and at Watchdog for the manager.
+//
+// There is one Lease because the programs could undo each other's changes if each judged the other. It also covers unserved pods, as healthy
+// programs alone do not show that pods get nodes. A lack of stock does not count, as Karpenter would get no machine either. A missing
+// CapacityRequest does not count, as one namespace can cause that.
 package nodepoollease
 
 import (
