@@ -16,7 +16,7 @@ import (
 	"github.com/drover-sh/drover/internal/providers/commandprovider/ledger"
 )
 
-// This file has what commands get and print. Users' scripts depend on it: see docs/provider-command.md.
+// This file has what commands get and print. Users' scripts depend on it: see docs/own-machines.md.
 
 // exitNoStock is EX_TEMPFAIL of sysexits.h.
 const exitNoStock = 75
