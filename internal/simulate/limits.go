@@ -15,7 +15,7 @@ import (
 	"github.com/drover-sh/drover/internal/base/decoding"
 )
 
-// The limits of a scenario, for all of its clusters together. docs/manifests.md states them.
+// The limits of a scenario, for all of its clusters together. docs/scenarios.md#limits states them.
 const (
 	maxUntil       = 31 * 24 * time.Hour
 	maxClusters    = 1000

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// Size is a limit in bytes. docs/manifests.md states the limits.
+// Size is a limit in bytes. docs/scenarios.md#limits states the limits.
 type Size int64
 
 const (
