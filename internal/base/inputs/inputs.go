@@ -1,5 +1,24 @@
 // Package inputs reads the manifests that users give to commands. Like kubectl, it refuses unknown fields of known kinds, and unknown kinds of
 // known groups. It never sees the objects that a command gets from a cluster. Start reading at Reader.Manifests.
+//
+// # Forms
+//
+//   - YAML with any number of documents. Empty documents, comments and Helm's lines "Pulled:" and "Digest:" are skipped.
+//   - JSON, also several values after each other, or an array.
+//   - A List, or a typed list such as EC2NodeClassList.
+//   - UTF-8, or UTF-16 with a byte order mark, with any line endings.
+//
+// # Mistakes
+//
+// The groups of Kubernetes and of Drover are always known. A group without a dot, such as "app", is a misspelt one of these. A command may
+// also know Karpenter's groups, and those of the workloads that the simulator reads. Objects of other groups are skipped.
+//
+// Names are case-sensitive. A key that is repeated with another value is a mistake, and an unknown field in a status is none. An error
+// leaves out a value that may be a secret. The package does not apply all rules of the API server: for example, it does not compare a selector
+// with the labels of its template.
+//
+// The flag --validate never admits a mistake that can hide objects: a broken document, a missing kind or apiVersion, a missing "---" between
+// two objects, a missing dash before an item, or a list whose end is cut off.
 package inputs
 
 import (
