@@ -233,11 +233,15 @@ func (c *testCluster) decode(t *testing.T, text string) (objects []client.Object
 	return objects
 }
 
-// TestDocumentedOutput checks that the output in docs/kubectl.md is in the transcripts.
+// TestDocumentedOutput checks that the output on the plugin's pages is in the transcripts.
 func TestDocumentedOutput(t *testing.T) {
-	page, err := os.ReadFile("../../docs/kubectl.md")
-	if err != nil {
-		t.Fatal(err)
+	var pages strings.Builder
+	for _, path := range []string{"../../docs/estimate.md", "../../docs/troubleshooting.md"} {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages.Write(text)
 	}
 	var transcripts strings.Builder
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -247,9 +251,9 @@ func TestDocumentedOutput(t *testing.T) {
 		}
 		transcripts.Write(text)
 	})
-	shown := regexp.MustCompile("(?s)```text\n\\$ kubectl drover ([^\n]+)\n(.+?)\n```").FindAllStringSubmatch(string(page), -1)
+	shown := regexp.MustCompile("(?s)```text\n\\$ kubectl drover ([^\n]+)\n(.+?)\n```").FindAllStringSubmatch(pages.String(), -1)
 	if len(shown) != 7 {
-		t.Errorf("the page shows the output of %d commands, want 7", len(shown))
+		t.Errorf("the pages show the output of %d commands, want 7", len(shown))
 	}
 	for _, s := range shown {
 		if !strings.Contains(transcripts.String(), s[2]) {
