@@ -2,8 +2,23 @@
 // and it has no client, no clock and no randomness.
 //
 // Start reading at Make and its list of phases, and then at Fleet. This package has the API and the passes that choose nodes and places.
-// They work on the package model, which has the rules and can undo any change. docs/design/planner.md follows a plan from
-// input to result.
+// They work on the package model, which has the rules and can undo any change.
+//
+// # From input to result
+//
+// In the model, a need is a demand, and a machine or a new node is a host. The phases of Make change how many pods of each demand each host has.
+// They keep the last plan, place the other pods, choose a better set of new nodes, and move running pods if that pays. There are several packers,
+// as each is the cheapest for some pods. They only propose, and Improve checks each proposal. So a wrong proposal can cost money, but never a pod's
+// place.
+//
+// # Changing the planner
+//
+//   - A pass stays only if it gains 0.5% on some load, or prevents harm or evictions. hack/compare.sh shows its effect.
+//   - The same input has to give the same plan, in any order. The simulator depends on that.
+//   - Try undoes an attempt, but does not restore the order of a host's demands, which breaks ties in later passes.
+//   - A pass that runs for each demand should use the indexes PlacesOf, HostsOf and Candidates, and not read all hosts.
+//   - For a new scheduling constraint, add a Check with its case in limitOf, and a reason in verdict.go. A constraint on one node belongs in
+//     ForAnyNode, and one between nodes in BetweenPods and Verify. Keep such pods from the packers with Interchangeable and StaysAsItIs.
 package plan
 
 import (

@@ -20,6 +20,9 @@ type headroom struct {
 
 // UpsertHeadroom keeps room free for this many pods like the template, besides the pods that exist. It has the lowest priority: if pods use
 // the room, nodes are launched to replace it. It returns the ID of the need, or a *FieldError if it is invalid: nothing is kept free then.
+//
+// Headroom is planned last because the scheduler binds pods in that room at once. If the plan kept it free, the autoscaler would launch nodes for
+// pods that already run. No pod is pending when the headroom is used, so each roll-up with headroom needs a survey.
 func (r *Rollup) UpsertHeadroom(key types.NamespacedName, template *corev1.Pod, replicas int32) (need string, err error) {
 	rules := rulesOf(template)
 	p := profileOf(template, &rules)
