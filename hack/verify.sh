@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Fails if formatting, go.mod or generated files are out of date. It generates them in a copy of the repository.
-# Also fails on an incompatible change since the commit in hack/released: see docs/design/api-gate.md.
+# Also fails on an incompatible change since the commit in hack/released: see CONTRIBUTING.md#the-api-gate.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -30,7 +30,7 @@ func TestProgramsDifferFromTheChartOnlyByTheTable(t *testing.T) {
 	for name, test := range map[string]struct {
 		options   Options
 		helmFlags []string
-		// except are the settings in which these options have to differ from the chart. docs/playground.md lists them.
+		// except are the settings in which these options have to differ from the chart. doc.go lists them.
 		except []string
 	}{
 		"the chart's defaults": {options: Options{KubeScheduler: true}},

@@ -1,4 +1,4 @@
-# The changes since the release that the gate lets pass. Each is written exactly as the gate prints it: see docs/design/api-gate.md.
+# The changes since the release that the gate lets pass. Each is written exactly as the gate prints it: see CONTRIBUTING.md.
 
 # Breaks, one in each line, by the heading of their entry in CHANGELOG.md.
 breaks:

@@ -1,8 +1,31 @@
 // Command compat fails if the work tree breaks something that users of the commit in hack/released can depend on, unless accepted.yaml
 // lists the break under an entry of the changelog. It takes that commit from git on each run, and never changes the work tree outside of
-// bin/compat. Start reading at checks. docs/design/api-gate.md has the rules.
+// bin/compat. Start reading at checks. CONTRIBUTING.md says how to let a break pass.
 //
 // With -metrics-page it compares nothing, and writes the reference of the metrics that it finds in the work tree.
+//
+// It compares with a commit, because a list of all names in the repository could be regenerated together with the break.
+//
+// # What passes
+//
+//   - A type can move behind an alias, but not to another module.
+//   - A new CEL rule passes if it only adds alternatives with ||, or if one of them is !has(self.field) for a new field without a default.
+//
+// # When a package moves or goes
+//
+// The gate finds the types of files and of JSON output by the paths in json.go. If such a package moves, change its pattern there, and add the
+// release's path to movedPackages. The gate fails if the release has no type for a pattern, and it reports each type that the work tree lacks. It
+// finds metrics in all packages, and flags in all public programs. A removed package is one line. If a remaining package exposes one of its types,
+// the gate still compares that type.
+//
+// # What it cannot see
+//
+// It reads the source, so the names, labels and help texts of metrics have to be made of constants. Tests have to cover:
+//
+//   - Defaults and validation in Go code, a template that ignores a value, and the values that a flag accepts.
+//   - A metric that is not registered, the values of labels, and the metrics of libraries.
+//   - JSON that is printed from a map, or from a package outside of cmd that outputTypes does not name.
+//   - Hidden flags and subcommands, and code with the build tag of another Kubernetes version.
 package main
 
 import (
@@ -105,7 +128,7 @@ func run(root string, checks []check, out io.Writer) error {
 	}
 	if broken > 0 {
 		errs = append(errs, fmt.Errorf("incompatible changes since the release %.8s: %d. If users gain by one, write its upgrade step in %s, "+
-			"and list it under that heading in %s: see docs/design/api-gate.md", commit, broken, changelogFile, acceptedFile))
+			"and list it under that heading in %s: see CONTRIBUTING.md#the-api-gate", commit, broken, changelogFile, acceptedFile))
 	}
 	if len(errs) == 0 {
 		fmt.Fprintf(out, "compat: no incompatible change since the release %.8s, other than the %d in %s\n", commit, len(accepted), acceptedFile)

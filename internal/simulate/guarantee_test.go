@@ -30,7 +30,7 @@ var guarantee = property{name: "guarantee", generate: randomServices, judge: jud
 // serviceClusters is how many clusters TestNoPodWaitsForEver tries by default.
 var serviceClusters = 48
 
-// TestNoPodWaitsForEver checks the guarantee of docs/concepts.md in random clusters.
+// TestNoPodWaitsForEver checks the guarantee of docs/scheduling.md in random clusters.
 func TestNoPodWaitsForEver(t *testing.T) {
 	tallies := map[string]*tally{}
 	for _, v := range guarantee.check(t, serviceClusters) {

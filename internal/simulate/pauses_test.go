@@ -18,7 +18,8 @@ const (
 
 var pauses = property{name: "pauses", generate: randomBurst, judge: judgePauses}
 
-// TestAPauseOfTheSchedulerSpendsNoMoneyInVain compares each cluster with the same one without its pauses.
+// TestAPauseOfTheSchedulerSpendsNoMoneyInVain compares each cluster with the same one without its pauses. It adds up the hourly prices of the
+// machines that get no pod. It is harm if a pause adds more than one machine's price to that sum, or if the sum exceeds what trials may cost.
 func TestAPauseOfTheSchedulerSpendsNoMoneyInVain(t *testing.T) {
 	t.Parallel()
 	pauses.check(t, 32)

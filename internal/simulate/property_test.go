@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// property is a test of random clusters. docs/design/random-tests.md describes the environment variables that all of them take.
+// property is a test of random clusters. CONTRIBUTING.md describes the environment variables that all of them take.
 type property struct {
 	name     string
 	generate func(seed uint64) string

@@ -71,7 +71,7 @@ func (r record) errorsIfKnown(findings []finding) (errs []string) {
 	}
 	for _, kind := range r.kinds {
 		if !hasKind(findings, kind) {
-			errs = append(errs, fmt.Sprintf("the known fault %q is mended in this scenario: docs/design/random-tests.md#known-faults says what to do", kind))
+			errs = append(errs, fmt.Sprintf("the known fault %q is mended in this scenario: CONTRIBUTING.md#known-faults says what to do", kind))
 		}
 	}
 	for _, f := range findings {

@@ -11,7 +11,8 @@ var safety = property{name: "safety", generate: randomFaultyCluster, judge: judg
 // faultyClusters is how many clusters TestDroverDoesNoHarm tries by default.
 var faultyClusters = 48
 
-// TestDroverDoesNoHarm checks the rules of docs/safety.md in random clusters with random faults.
+// TestDroverDoesNoHarm checks the rules of docs/safety.md in random clusters with random faults. A third of the clusters have
+// local volumes without a pod. It is harm if a bound claim loses its machine, except by an interruption.
 func TestDroverDoesNoHarm(t *testing.T) {
 	t.Parallel()
 	safety.check(t, faultyClusters)
