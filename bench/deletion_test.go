@@ -42,7 +42,11 @@ const (
 //	make control-plane binaries && go test -run '^$' -bench Deletion -benchtime 1x -timeout 60m ./bench
 //
 // DROVER_BENCH_DELETION_PODS changes the number of pods, and DROVER_BENCH_DELETION_QPS the rate limit of kube-controller-manager.
-// docs/benchmarks.md has the results.
+//
+// In one run on two busy cores, the pods were gone after 133 s, and their demand within 0.1 s of that. Their requests were gone after 201 s, and
+// those that outlived their pods caused no launch. Before, during and after the deletion, Drover launched a node for a new pod in about 1 s.
+// kube-controller-manager had --kube-api-qps=500. With its default of 20, it deleted 1,000 requests in 70 s, so 10,000 would keep its garbage
+// collector busy for 12 minutes.
 func BenchmarkDeletion(b *testing.B) {
 	root, err := controlplane.RepositoryRoot()
 	if err != nil {

@@ -23,6 +23,11 @@ const (
 // BenchmarkBacklog lets 1,000 Jobs with quota wait at the check for four machines, with the real Kueue. It measures the manager's writes for
 // each job that ends, and how soon jobs of two other queues with an idle node are admitted: one with the check, and one without. It needs
 // `make binaries`, and takes about four minutes for each case.
+//
+//	go test -run '^$' -bench Backlog -benchtime 1x -timeout 60m ./bench
+//
+// It ends before the first back-off. One run on two cores had 3.6 writes for each job, and a median admission of 0.4 s in another queue. If the
+// Jobs had a maximum execution time, one run on a busy machine had 8.8 writes and 1.2 s.
 func BenchmarkBacklog(b *testing.B) {
 	for _, c := range []struct{ name, labels string }{
 		{"no-limits", ""},

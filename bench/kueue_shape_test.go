@@ -40,6 +40,10 @@ func shapeOf(i int) shapeClass {
 // BenchmarkShape runs 1,000 short Workloads without pods through six queues of a cohort, as Kueue's own performance test does, but without
 // preemption. The nodes have room for all the quota. It compares Drover's check with one that is Ready at once, and with none. It needs
 // `make binaries`.
+//
+//	go test -run '^$' -bench Shape -benchtime 1x -timeout 60m ./bench
+//
+// In one run on two busy cores, the manager used 8.4 s, 4.9 s and 3.9 s of CPU time in these three cases.
 func BenchmarkShape(b *testing.B) {
 	for b.Loop() {
 		r := startLoadRig(b)

@@ -1,4 +1,4 @@
-# The scenario of the report in docs/benchmarks.md: two services follow a day's load, and a Job runs in the afternoon.
+# The scenario of the report in docs/estimate.md: two services follow a day's load, and a Job runs in the afternoon.
 until: 12h
 offerings:
 - {name: small, allocatable: {cpu: "4", memory: 16Gi}, cost: 0.19, domains: [{name: a, stock: 100}, {name: b, stock: 100}]}

@@ -339,6 +339,19 @@ func withoutQuota(c *crowd, wl *kueue.Workload) {
 }
 
 // BenchmarkBacklog measures the CPU time of a pass in a full cluster: the first one, one without a change, and one after a single change.
+//
+//	go test -run '^$' -bench 'Backlog/./plain|Promises' -benchtime 15x ./kueue/admission
+//
+// The time includes the snapshot and the garbage collector. The cluster has 300 nodes with two running jobs each, ten queues and three flavors. The
+// waiting workloads have about 100 shapes, and time limits. A later pass is the mean of the passes with and without a change, as a garbage
+// collection may fall into either. One run on two cores of an AMD EPYC, at a load average of 16 to 21, gave:
+//
+//	waiting workloads   first pass   each later pass   kept between passes
+//	100                 0.25 s       0.22 s            5 MiB
+//	1,000               0.79 s       0.37 s            15 MiB
+//	10,000              4.5 s        0.83 s            112 MiB
+//
+// In BenchmarkPromises, which has fewer shapes and no time limits, a pass took 0.91 s.
 func BenchmarkBacklog(b *testing.B) {
 	loads := []struct {
 		name   string

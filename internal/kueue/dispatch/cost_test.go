@@ -29,6 +29,10 @@ func crowdedFleet(b *testing.B, waiting int, collect bool) *fleet {
 
 // BenchmarkPass compares the decisions about 1,000 waiting workloads with those about 100. They take turns, so that both meet the same load
 // of the machine.
+//
+//	go test -run '^$' -p 1 -bench 'BenchmarkPass$' -benchtime 30x -count 3 ./internal/kueue/dispatch
+//
+// On two cores, the larger pass took 7 to 10 times as long as the smaller one, and at most 377 ms on the clock.
 func BenchmarkPass(b *testing.B) {
 	for _, name := range []string{"wait", "collect"} {
 		b.Run(name, func(b *testing.B) {
