@@ -58,10 +58,11 @@ func (c *Cluster) restInput(translated []model.Machine) incremental.Input {
 	return in
 }
 
-// taints returns for each machine whether it retires with a taint, by Machine.Index. That depends on the spreads of resting needs, too, so it is
-// not known for a machine that begins to retire.
+// taints returns for each machine whether it retires with a taint, by Machine.Index. That depends on the spreads and ranks of resting needs, too,
+// so it is not known for a machine that begins to retire.
 func (p *planner) taints(selection *incremental.Selection) (taints []incremental.Taint, known bool) {
 	needed := neededBySpreads(p.Placement)
+	preferred := neededByRanks(p.Placement)
 	complete := selection.Complete()
 	taints = make([]incremental.Taint, len(p.Machines))
 	for _, h := range p.Hosts[:len(p.Machines)] {
@@ -69,7 +70,7 @@ func (p *planner) taints(selection *incremental.Selection) (taints []incremental
 		case !retires(h):
 		case !complete && selection.LastTaint(i) == incremental.NotRetiring:
 			return nil, false
-		case needed[h] || (!complete && selection.LastTaint(i) == incremental.Untainted):
+		case needed[h] || preferred[h] || (!complete && selection.LastTaint(i) == incremental.Untainted):
 			taints[i] = incremental.Untainted
 		default:
 			taints[i] = incremental.Tainted

@@ -57,7 +57,32 @@ func drawFleet(t *rapid.T) *fleet {
 	if rapid.Bool().Draw(t, "nodePools") {
 		drawNodePools(t, f)
 	}
+	if rapid.IntRange(0, 2).Draw(t, "ranks") == 2 {
+		drawRanks(t, f)
+	}
 	return f
+}
+
+// drawRanks adds soft taints, preferences for on-demand, and ordered terms.
+func drawRanks(t *rapid.T, f *fleet) {
+	is := func(key, value string) []capacity.Requirement {
+		return []capacity.Requirement{{Key: key, Operator: capacity.OperatorIn, Values: []string{value}}}
+	}
+	for i := range f.offerings {
+		o := &f.offerings[i]
+		o.Labels["lifecycle"] = rapid.SampledFrom([]string{"spot", "on-demand"}).Draw(t, "lifecycle")
+		if rapid.IntRange(0, 3).Draw(t, "softlyTainted") == 3 {
+			o.Taints = append(o.Taints, corev1.Taint{Key: "soft", Effect: corev1.TaintEffectPreferNoSchedule})
+		}
+	}
+	for i := range f.clusters[0].Needs {
+		switch p := &f.clusters[0].Needs[i].Profile; rapid.IntRange(0, 3).Draw(t, "wish") {
+		case 1:
+			p.LighterPreferences = []podneeds.Preference{{Weight: 2, Requirements: is("lifecycle", "on-demand")}, {Weight: 1, Requirements: is("size", "8")}}
+		case 2:
+			p.OrderedTerms = [][]capacity.Requirement{is(corev1.LabelTopologyZone, "b"), is("lifecycle", "spot")}
+		}
+	}
 }
 
 // drawNodePools adds what only the offerings of NodePools have.

@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
@@ -50,4 +51,31 @@ func (p *placer) onlyMoves(d *model.Demand) bool {
 // keepsRank reports whether pods of d rank a host at least as high as the one that they leave.
 func keepsRank(h, from *model.Host, d *model.Demand) bool {
 	return h.Shape == from.Shape || h.Shape.Rank(d) >= from.Shape.Rank(d)
+}
+
+// neededByRanks returns the retiring hosts that must get no taint, as it outweighs a preference. Further pods like theirs would go to a
+// machine of a lower rank. A host whose pods fit on others is not needed.
+func neededByRanks(p *model.Placement) (needed map[*model.Host]bool) {
+	if !slices.ContainsFunc(p.Demands, (*model.Demand).Ranked) {
+		return nil
+	}
+	machines := p.Hosts[:len(p.Machines)]
+	shapes := map[*model.Class]*model.Shape{}
+	for _, h := range machines {
+		shapes[h.Shape.Class] = h.Shape
+	}
+	for _, h := range machines {
+		outranks := func(d *model.Demand) bool {
+			for _, sh := range shapes {
+				if d.Ranked() && sh.AcceptsPods(d) && sh.Rank(d) < h.Shape.Rank(d) {
+					return true
+				}
+			}
+			return false
+		}
+		if retires(h) && !h.Fits && h.Has(outranks) {
+			maputil.Put(&needed, h, true)
+		}
+	}
+	return needed
 }

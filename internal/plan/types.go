@@ -332,7 +332,7 @@ type Retiring struct {
 	Saving, Price float64
 	// Fits: the pods fit on other machines now. Otherwise it is one of the least used machines, and some of its pods have to end first.
 	Fits bool
-	// Untainted: it must get no taint now, as pods need it for their spread, or a consolidation moves pods there.
+	// Untainted: it must get no taint now, as pods need it for their spread or their rank, or a consolidation moves pods there.
 	Untainted bool
 	// Oversized: it is large, and a node for a third of its price could be launched for its pods. It stays so up to half of its price.
 	Oversized bool

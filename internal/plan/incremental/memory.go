@@ -31,7 +31,7 @@ type Memory struct {
 // Taint is whether a machine retires, and if so, whether it gets a taint.
 type Taint int8
 
-// A spread needs an Untainted machine, although it retires.
+// A spread or a preference needs an Untainted machine, although it retires.
 const (
 	NotRetiring Taint = iota
 	Tainted
