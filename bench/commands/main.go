@@ -72,7 +72,7 @@ func (b *bench) run(names []string) (err error) {
 		if b.dir, err = os.MkdirTemp("", "commands"); err != nil {
 			return err
 		}
-		defer os.RemoveAll(b.dir)
+		defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -120,7 +120,7 @@ func (b *bench) measureOn(ctx context.Context, source *source, selected []part, 
 		}
 		if b.beside != "" {
 			if r.other, err = b.measure(ctx, filepath.Join(b.beside, source.program), args, filepath.Join(dir, p.name+".beside.out")); err != nil {
-				return err
+				log.Println(err) // an older build may lack the command, or exceed the time limit
 			}
 		}
 		log.Println(p.name, "with", in.size, "took", seconds(r.own.CPU))

@@ -11,8 +11,16 @@ import (
 // row is one part at one size.
 type row struct {
 	part, size string
-	// other is from the programs of -beside.
+	// other is from the programs of -beside. It is zero if the command has failed there.
 	own, other usage
+}
+
+// comparison returns the cells about the other build.
+func (r *row) comparison() []string {
+	if r.other.Peak == 0 {
+		return []string{"failed", "", "", ""}
+	}
+	return []string{seconds(r.other.CPU), mebibytes(r.other.Peak), ratios("%.2f, %.2f", r.own, r.other), fmt.Sprint(bytes.Equal(r.own.output, r.other.output))}
 }
 
 // table has the rows of the usual size before those of the large size.
@@ -47,8 +55,7 @@ func (t *table) String() string {
 			}
 			cells := []string{"`" + part + "`", r.size, seconds(r.own.CPU), mebibytes(r.own.Peak), growth}
 			if t.hasOther {
-				cells = append(cells, seconds(r.other.CPU), mebibytes(r.other.Peak), ratios("%.2f, %.2f", r.own, r.other),
-					fmt.Sprint(bytes.Equal(r.own.output, r.other.output)))
+				cells = append(cells, r.comparison()...)
 			}
 			fmt.Fprintf(&out, "| %s |\n", strings.Join(cells, " | "))
 		}
