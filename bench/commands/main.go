@@ -20,10 +20,11 @@ import (
 	"time"
 )
 
-// The large input is factor times the usual one. It may cost mostGrowth times as much.
 const (
-	factor     = 10
-	mostGrowth = 12
+	// factor is the ratio of the nodes of the two sizes. The ratio of their pods depends on the seed.
+	factor = 10
+	// slack is how much faster than its input a cost may grow.
+	slack = 1.2
 )
 
 // bench has the settings of a run.
@@ -123,7 +124,7 @@ func (b *bench) measureOn(ctx context.Context, source *source, selected []part, 
 				log.Println(err) // an older build may lack the command, or exceed the time limit
 			}
 		}
-		log.Println(p.name, "with", in.size, "took", seconds(r.own.CPU))
+		log.Println(p.name, "with", in.size.text, "took", seconds(r.own.CPU))
 		results.rows = append(results.rows, r)
 	}
 	return nil

@@ -54,9 +54,20 @@ type source struct {
 	open func(seed uint64, nodes int, path string) (*input, error)
 }
 
+// size describes an input.
+type size struct {
+	text string
+	// amount is what grows: pods, workloads, services, or the days of all services.
+	amount int
+}
+
+func sizeOf(amount int, format string, args ...any) size {
+	return size{text: fmt.Sprintf(format, args...), amount: amount}
+}
+
 // input is a file or a running API server.
 type input struct {
-	size string
+	size size
 	// args give it to a command.
 	args  []string
 	close func()
@@ -69,10 +80,10 @@ var (
 
 	withKueue = &source{name: "kueue", program: "kubectl-drover", open: func(seed uint64, nodes int, path string) (*input, error) {
 		objects := load.Queue(seed, 5*nodes, time.Now())
-		return serve(objects, fmt.Sprint(len(objects), " workloads"), path)
+		return serve(objects, sizeOf(len(objects), "%d workloads", len(objects)), path)
 	}}
 	manifests = &source{name: "manifests", program: "drover-autoscaler", open: func(seed uint64, nodes int, path string) (*input, error) {
-		return writeFile(load.Manifests(seed, nodes), fmt.Sprint(nodes, " services"), path)
+		return writeFile(load.Manifests(seed, nodes), sizeOf(nodes, "%d services", nodes), path)
 	}}
 	moreServices = scenarioSource("services", func(nodes int) (int, int) { return nodes / 10, 1 })
 	moreDays     = scenarioSource("days", func(nodes int) (int, int) { return 20, max(1, nodes/200) })
@@ -87,22 +98,22 @@ func clusterSource(name string, owner load.Owner) *source {
 				pods++
 			}
 		}
-		return serve(objects, fmt.Sprintf("%d nodes, %d pods", nodes, pods), path)
+		return serve(objects, sizeOf(pods, "%d nodes, %d pods", nodes, pods), path)
 	}}
 }
 
-func scenarioSource(name string, size func(nodes int) (services, days int)) *source {
+func scenarioSource(name string, extent func(nodes int) (services, days int)) *source {
 	return &source{name: name, program: "drover-autoscaler", open: func(seed uint64, nodes int, path string) (*input, error) {
-		services, days := size(nodes)
+		services, days := extent(nodes)
 		scenario, err := load.Scenario(seed, services, days)
 		if err != nil {
 			return nil, err
 		}
-		return writeFile(scenario, fmt.Sprintf("%d services, %d h", services, 24*days), path)
+		return writeFile(scenario, sizeOf(services*days, "%d services, %d h", services, 24*days), path)
 	}}
 }
 
-func writeFile(content any, size, path string) (*input, error) {
+func writeFile(content any, size size, path string) (*input, error) {
 	data, err := json.Marshal(content)
 	if err != nil {
 		return nil, err
@@ -112,7 +123,7 @@ func writeFile(content any, size, path string) (*input, error) {
 }
 
 // serve starts an API server with the objects. It has only those custom kinds of which there are objects.
-func serve(objects []client.Object, size, path string) (*input, error) {
+func serve(objects []client.Object, size size, path string) (*input, error) {
 	custom := runtime.NewScheme()
 	builder := runtime.NewSchemeBuilder(fleetv1alpha1.AddToScheme, kueue.AddToScheme)
 	if err := builder.AddToScheme(custom); err != nil {

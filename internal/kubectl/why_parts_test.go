@@ -26,7 +26,8 @@ func (c *largeCluster) List(ctx context.Context, list client.ObjectList, opts ..
 		return err
 	}
 	var options client.ListOptions
-	if options.ApplyOptions(opts); options.Limit > 0 {
+	options.ApplyOptions(opts)
+	if options.Limit > 0 {
 		list.SetContinue("more")
 		return nil
 	}
