@@ -66,7 +66,7 @@ func training(s *StoryRun) {
 	s.Apply(stories + "training.yaml")
 	s.Await("64 pods have an acknowledged request or a node", func(w *Snapshot) bool { return w.Requested() == 64 })
 	w := s.Await("a roll-up", func(w *Snapshot) bool { return w.RollUp.rows > 0 })
-	s.Step("%d CapacityRequests; the cluster's demand reaches the autoscaler as %d row, %d bytes", len(w.Requests), w.RollUp.rows, w.RollUp.bytes)
+	s.Step("%d CapacityRequests; the cluster's demand reaches the autoscaler as %d row; the last message had %d bytes", len(w.Requests), w.RollUp.rows, w.RollUp.bytes)
 	s.Kubectl("get", "capacityrequests")
 	w = s.AwaitNodes(64)
 	s.Step("64 nodes: %s", w.NodesBy(fleetv1alpha1.LabelRack))

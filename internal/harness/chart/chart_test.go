@@ -105,6 +105,22 @@ func TestNoObjectHasTheDefaultNamespaceOrClusterID(t *testing.T) {
 	}
 }
 
+func TestProfilingIsOnlyOnWhereAValueAsksForIt(t *testing.T) {
+	objects, err := Render(t.Context(), "coordinator.enabled=true,autoscaler.config.enableProfiling=true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var enabled []string
+	for _, u := range objects {
+		if u.GetKind() == "ConfigMap" && strings.Contains(fmt.Sprint(u.Object["data"]), "enableProfiling: true") {
+			enabled = append(enabled, u.GetName())
+		}
+	}
+	if !slices.Equal(enabled, []string{"drover-autoscaler-config"}) {
+		t.Errorf("profiling is on in %v", enabled)
+	}
+}
+
 func TestValuesReachTheObjects(t *testing.T) {
 	all := "coordinator.enabled=true,"
 	for _, c := range []struct {
