@@ -343,3 +343,5 @@ breaks:
 harmless:
   - change: 'flag: cmd/autoscaler state restore --max-size: default changed from 256Mi to "256Mi"'
     why: The flag takes the same quantities. Only the help now shows the default in quotes.
+  - change: 'Go: api/rpc/fleet/v1alpha1.RollUpChangesClient.ApplyDelta: added to an interface that users implement'
+    why: The generated client implements this interface. A server implements RollUpChangesServer, which has a default for new methods.

@@ -297,7 +297,8 @@ func TestAHeartbeatRenewsTheStateThatItRepeats(t *testing.T) {
 	}
 	f.client = &scriptedFeed{next: func() (m *fleetpb.FeedState) {
 		clk.Step(10 * time.Second)
-		m, messages = messages[0], messages[1:]
+		m = messages[0]
+		messages = messages[1:]
 		return m
 	}}
 	if err := f.follow(t.Context()); !strings.Contains(err.Error(), "delta.base: 3") || len(changes) != 2 {

@@ -14,7 +14,11 @@ import (
 
 // BenchmarkUnchangedRollUp counts and encodes the roll-up of 100,000 pods that do not change. Half of the services have a rule.
 func BenchmarkUnchangedRollUp(b *testing.B) {
-	const nodes, services, replicas = 3333, 2000, 50
+	const (
+		nodes    = 3333
+		services = 2000
+		replicas = 50
+	)
 	d := newDemand()
 	d.hasPods = func(*corev1.Node) bool { return true }
 	for i := range nodes {
