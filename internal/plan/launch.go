@@ -58,7 +58,8 @@ func (p *placer) choose(d *model.Demand, want int32, w model.Where, limit int32)
 	p.setTotals(d, want, p.options)
 	best = slices.MinFunc(p.options, compareOptions)
 	p.setTotals(d, want, preferred)
-	if preferred = p.mostPreferred(d, preferred, best); len(preferred) > 0 {
+	preferred = p.mostPreferred(d, preferred, best)
+	if len(preferred) > 0 {
 		p.options = preferred
 		best = slices.MinFunc(p.options, compareOptions)
 	}

@@ -320,7 +320,8 @@ func cheapestPool(p *model.Placement, h *model.Host, limit float64) (best *model
 		}
 		quote := p.QuoteFor(pl.Cost, pl.Shape, h.Loads...)
 		short := model.Shortfall(pl, h.Loads...)
-		if best != nil && cmp.Or(cmp.Compare(short, shortfall), best.Tier-pl.Tier, quote.Compare(least), mathutil.TrueFirst(pl.Zone == h.Zone, best.Zone == h.Zone)) >= 0 {
+		if best != nil && cmp.Or(cmp.Compare(short, shortfall), best.Tier-pl.Tier, quote.Compare(least),
+			mathutil.TrueFirst(pl.Zone == h.Zone, best.Zone == h.Zone)) >= 0 {
 			continue
 		}
 		tooLow := func(d *model.Demand) bool { return d.Ranked() && pl.Shape.Rank(d) < leastRanks[d] }

@@ -48,7 +48,8 @@ func SetTiers(pools []*Pool) int {
 	return max(1, len(tiers))
 }
 
-// TierFor returns the tier of a new node that takes over a load of h: the highest one with a node that suits such pods as MatchFor says, and at least that of h.
+// TierFor returns the tier of a new node that takes over a load of h: the highest one with a node that suits such pods as MatchFor says,
+// and at least that of h.
 func (p *Placement) TierFor(h *Host, l Load) int {
 	tier := h.Tier
 	d := l.Demand
