@@ -126,6 +126,10 @@ func (c Cluster) BudgetOf(pod *corev1.Pod) *policyv1.PodDisruptionBudget {
 
 // Selects reports whether a budget selects a pod of its namespace.
 func Selects(b *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
+	// A namespace may have a budget for each workload, and to parse a selector takes a hundred times as long as this check.
+	if s := b.Spec.Selector; s != nil && !labels.ValidatedSetSelector(s.MatchLabels).Matches(labels.Set(pod.Labels)) {
+		return false
+	}
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 	return err == nil && selector.Matches(labels.Set(pod.Labels))
 }

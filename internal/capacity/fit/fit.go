@@ -299,18 +299,18 @@ func (n *Node) Take(p *Pod, pods int32) {
 }
 
 // TakeEach is Take for one of each of the pods. It is faster, as it copies Free only once.
-func (n *Node) TakeEach(pods []Pod) {
+func (n *Node) TakeEach(pods []*Pod) {
 	taken := capacity.Resources{}
 	add := func(name corev1.ResourceName, amount int64) { taken[name] += min(amount, math.MaxInt64-taken[name]) }
 	n.guests = slices.Grow(n.guests, len(pods))
-	for i := range pods {
-		for name, amount := range pods[i].Resources {
+	for _, p := range pods {
+		for name, amount := range p.Resources {
 			if name != corev1.ResourcePods {
 				add(name, amount)
 			}
 		}
-		add(corev1.ResourcePods, slots(&pods[i]))
-		n.note(&pods[i], 1)
+		add(corev1.ResourcePods, slots(p))
+		n.note(p, 1)
 	}
 	n.Free = n.Free.Sub(taken)
 }

@@ -135,7 +135,7 @@ func encode(e *digest.Encoder, s labels.Selector) {
 func (s Selector) Selects(namespace string, namespaceLabels, podLabels map[string]string) bool {
 	for i := range s.clauses {
 		c := &s.clauses[i]
-		if !c.pods.Matches(labels.Set(podLabels)) || !c.covers(namespace, namespaceLabels) {
+		if !c.covers(namespace, namespaceLabels) || !c.pods.Matches(labels.Set(podLabels)) {
 			return false
 		}
 	}

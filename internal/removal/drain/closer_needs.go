@@ -135,7 +135,7 @@ func (r roomForPending) reserveRoomFor(pod Resident, waitTime time.Duration) (ho
 // placeOnFirstFit adds a pending pod to the first host where it fits. It returns false if the pod fits on no host.
 func placeOnFirstFit(hosts []*simulatedHost, pod Resident) bool {
 	for _, host := range hosts {
-		if host.fitRefusal(nil, pod) == "" {
+		if host.fitRefusal(nil, &pod) == "" {
 			host.addPod(pod)
 			return true
 		}
@@ -145,7 +145,7 @@ func placeOnFirstFit(hosts []*simulatedHost, pod Resident) bool {
 
 // fitsWithPreemption reports whether a pending pod fits on the host, either at once or after preempting all pods with a lower priority.
 func (h *simulatedHost) fitsWithPreemption(pod Resident) bool {
-	if h.fitRefusal(nil, pod) == "" {
+	if h.fitRefusal(nil, &pod) == "" {
 		return true
 	}
 	hasLowerPriority := func(other Resident) bool { return other.Priority < pod.Priority }
@@ -156,7 +156,7 @@ func (h *simulatedHost) fitsWithPreemption(pod Resident) bool {
 	for i := range victims {
 		h.node.Release(&victims[i].Pod, 1)
 	}
-	fits := h.fitRefusal(nil, pod) == ""
+	fits := h.fitRefusal(nil, &pod) == ""
 	for i := range victims {
 		h.node.Take(&victims[i].Pod, 1)
 	}

@@ -38,7 +38,7 @@ type movingPods struct {
 func (c *placeCheck) movingPodsFor(sourceHost *simulatedHost, pod Resident, wait waitOptions) *movingPods {
 	successor := pod.successor()
 	for _, group := range c.movingGroups {
-		if group.hasSameDestinationsAs(successor) {
+		if group.hasSameDestinationsAs(&successor) {
 			return group
 		}
 	}
@@ -84,12 +84,12 @@ func (c *placeCheck) findSlots(sourceHost *simulatedHost, successor Resident, wa
 	options := spread.width.Options(successor.Tolerations)
 	refusals := map[string]int{}
 	for _, host := range c.sim.hosts {
-		refusal := host.schedulerRefusal(sourceHost, successor, spread)
+		slots, refusal := host.schedulerSlots(sourceHost, &group.Resident, spread)
 		if refusal == "" {
 			refusal = group.avoidIdleVolume(host, sourceHost, &options)
 		}
 		if refusal == "" {
-			refusal = group.addSchedulableHost(host, spread.width, &options)
+			refusal = group.addSchedulableHost(host, slots, spread.width, &options)
 		}
 		if refusal != "" && host != sourceHost {
 			refusals[refusal]++
@@ -118,7 +118,7 @@ func (m *movingPods) avoidIdleVolume(host, sourceHost *simulatedHost, options *p
 //
 // If the host has usable slots or needs a taint, it is also recorded in the options. The caller uses them to check that the taints will
 // work.
-func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, options *podspread.Options) (refusal string) {
+func (m *movingPods) addSchedulableHost(host *simulatedHost, slots int32, width widthCheck, options *podspread.Options) (refusal string) {
 	isUnmanaged := host.Machine == ""
 	if width.needsSteeringTaint(host) {
 		m.nodesToTaint = append(m.nodesToTaint, host.Name)
@@ -131,7 +131,6 @@ func (m *movingPods) addSchedulableHost(host *simulatedHost, width widthCheck, o
 	if refusal := width.retiringRefusal(host); refusal != "" {
 		return refusal
 	}
-	slots, _ := host.node.Fits(&m.Pod)
 	m.slotsByHost[host] = int64(slots)
 	m.totalSlots += int64(slots)
 	options.Add(width.placeOf(host), host.Taints, isUnmanaged)
@@ -148,25 +147,27 @@ func (c *placeCheck) steeringObstacle(group *movingPods, options *podspread.Opti
 	return options.Obstacle()
 }
 
-// schedulerRefusal returns why the scheduler would not put the successor on the host now. It returns "" if the scheduler could do so.
-func (h *simulatedHost) schedulerRefusal(sourceHost *simulatedHost, successor Resident, spread *spreadCheck) string {
-	if refusal := h.fitRefusal(sourceHost, successor); refusal != "" {
-		return refusal
+// schedulerSlots returns how many such successors fit on the host, or why the scheduler would not put one there now.
+func (h *simulatedHost) schedulerSlots(sourceHost *simulatedHost, successor *Resident, spread *spreadCheck) (slots int32, refusal string) {
+	slots, refusal = h.slotsFor(sourceHost, successor)
+	if refusal != "" {
+		return 0, refusal
 	}
-	return cmp.Or(h.affinityRefusal(successor), h.terminatingPodRefusal(successor), spread.hardConstraintRefusal(h))
+	return slots, cmp.Or(h.affinityRefusal(successor), h.terminatingPodRefusal(successor), spread.hardConstraintRefusal(h))
 }
 
 // terminatingPodRefusal returns why the pod conflicts with a terminating pod on the host, or "" if it does not. The conflict is an
 // anti-affinity or a host port. It can last for the whole grace period of the terminating pod.
-func (h *Host) terminatingPodRefusal(pod Resident) string {
+func (h *Host) terminatingPodRefusal(pod *Resident) string {
 	if len(h.terminatingPods) == 0 || pod.Pending {
 		return ""
 	}
 	// Check the pod against a node that has only the terminating pods, and ignore resources.
 	node := fit.Cluster{}.New(h.Name, h.Labels, nil, nil)
 	node.TakeEach(h.terminatingPods)
-	pod.Resources = nil
-	_, refusal := node.Fits(&pod.Pod)
+	withoutRequests := pod.Pod
+	withoutRequests.Resources = nil
+	_, refusal := node.Fits(&withoutRequests)
 	return refusal
 }
 
@@ -199,7 +200,7 @@ func (s *simulation) hasHostIn(topologyKey, domain string) bool {
 }
 
 // hasSameDestinationsAs reports whether the pod can go to the same hosts as the pods of this group.
-func (m *movingPods) hasSameDestinationsAs(pod Resident) bool {
+func (m *movingPods) hasSameDestinationsAs(pod *Resident) bool {
 	isSameKindOfPod := m.ProfileID == pod.ProfileID && m.workload == pod.workload
 	if !isSameKindOfPod || m.Pending != pod.Pending {
 		return false

@@ -12,7 +12,7 @@ type simulatedHost struct {
 	*Host
 	// node tracks the host's free resources in the simulation.
 	node *fit.Node
-	// pods are the host's Residents, plus the pods that the simulation has placed there.
+	// pods are the host's Residents, plus the pods that the simulation has placed there. Never write to an element: the host may share it.
 	pods []Resident
 	// closedInSimulation is true if the host takes no pods. It starts as Host.Closed, and changes when the simulation drains or reopens the host.
 	closedInSimulation bool
@@ -48,13 +48,25 @@ func (h *simulatedHost) awaitsPlannedPod(pod Resident) bool {
 
 // fitRefusal returns why the pod does not fit on the host, or "" if it fits. sourceHost is the pod's current host, or nil if the pod is
 // pending.
-func (h *simulatedHost) fitRefusal(sourceHost *simulatedHost, pod Resident) string {
+func (h *simulatedHost) fitRefusal(sourceHost *simulatedHost, pod *Resident) string {
+	_, refusal := h.slotsFor(sourceHost, pod)
+	return refusal
+}
+
+// slotsFor returns how many such pods fit on the host. The number is valid only if there is no fitRefusal.
+func (h *simulatedHost) slotsFor(sourceHost *simulatedHost, pod *Resident) (slots int32, refusal string) {
 	if h.closedInSimulation {
-		return "are closed to pods"
+		return 0, "are closed to pods"
 	}
-	if _, refusal := h.node.Fits(&pod.Pod); refusal != "" {
-		return refusal
+	slots, refusal = h.node.Fits(&pod.Pod)
+	if refusal != "" {
+		return 0, refusal
 	}
+	return slots, h.locationRefusal(sourceHost, pod)
+}
+
+// locationRefusal returns why the pod's volumes, its group or its affinity keep it off the host, or "" if they do not.
+func (h *simulatedHost) locationRefusal(sourceHost *simulatedHost, pod *Resident) string {
 	volumesKnown := pod.profileWithVolumes != nil
 	if volumesKnown && !pod.profileWithVolumes.MatchesLabels(h.Labels) {
 		return "cannot use its volumes"
@@ -75,7 +87,7 @@ func (h *simulatedHost) fitRefusal(sourceHost *simulatedHost, pod Resident) stri
 }
 
 // affinityRefusal returns a refusal if the host does not satisfy the pod's required pod affinity. Otherwise it returns "".
-func (h *simulatedHost) affinityRefusal(pod Resident) string {
+func (h *simulatedHost) affinityRefusal(pod *Resident) string {
 	if h.node.MeetsAffinity(&pod.Pod) {
 		return ""
 	}
@@ -87,7 +99,7 @@ func (h *simulatedHost) affinityRefusal(pod Resident) string {
 //
 // A drain that saves cost must not fill an empty machine, because removing that machine would be the simpler saving. The host also has to
 // satisfy the pod's required affinity.
-func (h *simulatedHost) unplannedMoveRefusal(sourceHost *simulatedHost, pod Resident) string {
+func (h *simulatedHost) unplannedMoveRefusal(sourceHost *simulatedHost, pod *Resident) string {
 	if sourceHost == nil {
 		return ""
 	}
@@ -107,8 +119,8 @@ func (h *Host) isUnusedMachine() bool {
 
 // countProfile returns how many of the pods have the given profile.
 func countProfile(pods []Resident, profileID string) (count int) {
-	for _, pod := range pods {
-		if pod.ProfileID == profileID {
+	for i := range pods {
+		if pods[i].ProfileID == profileID {
 			count++
 		}
 	}

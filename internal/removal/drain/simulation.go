@@ -55,7 +55,7 @@ func (s *simulation) addHost(original *Host, node *fit.Node) {
 	host := &simulatedHost{
 		Host:               original,
 		node:               node,
-		pods:               slices.Clone(original.Residents),
+		pods:               slices.Clip(original.Residents),
 		closedInSimulation: original.Closed,
 		initialWidths:      workloadWidths{},
 	}
@@ -113,7 +113,7 @@ func (s *simulation) reopenDrainingHostFor(pod Resident) *simulatedHost {
 			continue
 		}
 		host.closedInSimulation = false
-		if host.fitRefusal(nil, pod) == "" {
+		if host.fitRefusal(nil, &pod) == "" {
 			return host
 		}
 		host.closedInSimulation = true
@@ -246,7 +246,7 @@ func (s *simulation) findPlannedHost(sourceHost *simulatedHost, pod Resident, sp
 	// move one after the other, so the spread must also hold after every single move.
 	mustCheckSpread := sourceHost != nil && sourceHost.hasRolloutBrake()
 	for _, host := range s.targets {
-		if !host.awaitsPlannedPod(pod) || host.fitRefusal(sourceHost, pod) != "" || host.idleVolumeRefusal(sourceHost) != "" {
+		if !host.awaitsPlannedPod(pod) || host.fitRefusal(sourceHost, &pod) != "" || host.idleVolumeRefusal(sourceHost) != "" {
 			continue
 		}
 		if !mustCheckSpread || spread.refusal(host) == "" {
@@ -268,8 +268,8 @@ func (s *simulation) findAnyHost(sourceHost *simulatedHost, pod Resident, spread
 		if host == sourceHost {
 			continue
 		}
-		refusal := cmp.Or(host.fitRefusal(sourceHost, pod), host.idleVolumeRefusal(sourceHost),
-			host.unplannedMoveRefusal(sourceHost, pod), spread.refusal(host))
+		refusal := cmp.Or(host.fitRefusal(sourceHost, &pod), host.idleVolumeRefusal(sourceHost),
+			host.unplannedMoveRefusal(sourceHost, &pod), spread.refusal(host))
 		if refusal != "" {
 			refusals[refusal]++
 			continue
