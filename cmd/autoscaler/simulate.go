@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"time"
 
@@ -39,6 +41,7 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			if !slices.Contains([]string{"", "json", "html", "scenario"}, output) {
 				return fmt.Errorf("--output: %q: must be json, html, scenario or empty", output)
 			}
+			defer runtime.KeepAlive(newBallast())
 			in, err := flags.load(inputs.Reader{Stdin: cmd.InOrStdin(), Stderr: cmd.ErrOrStderr(), Validation: validation})
 			if err != nil {
 				return err
@@ -46,7 +49,7 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			defer printRemarks(cmd.ErrOrStderr(), in.remarks) // the answer comes first
 			out := cmd.OutOrStdout()
 			if output == "scenario" {
-				return writeScenario(out, in.text)
+				return in.writeScenario(out)
 			}
 			result, err := simulateWithProgress(cmd.Context(), in.scenario, cmd.ErrOrStderr())
 			if err != nil {
@@ -76,8 +79,21 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 	return command
 }
 
-func writeScenario(out io.Writer, text []byte) error {
-	text, err := terminal.YAML(text)
+// newBallast returns memory that is never touched. While it is alive, the heap may grow by as much more between two collections. That saves a
+// fifth of the CPU time. A higher GOGC would do the same, but would multiply the memory for a large input.
+func newBallast() []byte {
+	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
+		return nil
+	}
+	return make([]byte, 256<<20)
+}
+
+func (in *input) writeScenario(out io.Writer) error {
+	text, err := in.text()
+	if err != nil {
+		return err
+	}
+	text, err = terminal.YAML(text)
 	if err != nil {
 		return err
 	}

@@ -116,7 +116,6 @@ func newCluster(ctx context.Context, in Cluster, seed uint64, agenda *agenda, re
 	if c.scheduler, err = newScheduler(ctx, in.Scheduler, c.objects, c.random, agenda); err != nil {
 		return nil, err
 	}
-	c.scheduler.refuses = c.refuses
 	c.judge = fromscheduler.JudgeOf(c.scheduler.framework)
 	c.judge.DaemonSets = c.daemons.in // as in the back-stop
 	c.newManager()
@@ -240,6 +239,9 @@ func (c *cluster) addNode(n *node) {
 	c.nodes[n.Name] = n
 	if len(n.behaviour.AttachLimits) > 0 {
 		c.objects.set(csiNodeOf(n))
+	}
+	if len(n.behaviour.Rejects) > 0 {
+		c.scheduler.refuses = c.refuses
 	}
 	c.publishListed(n)
 	c.scheduler.cache.AddNode(c.scheduler.logger, n.Node)

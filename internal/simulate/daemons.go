@@ -127,7 +127,7 @@ func (d *daemons) apply(object *appsv1.DaemonSet) {
 
 // enqueue creates a pod that the scheduler has to place on the node.
 func (d *daemons) enqueue(s *daemonSet, n *node) {
-	r := &revision{template: s.revision.template.DeepCopy()}
+	r := &revision{template: s.revision.template.DeepCopy(), requests: s.revision.requests}
 	daemonutil.AddOrUpdateDaemonPodTolerations(&r.template.Spec)
 	r.template.Spec.Affinity = daemonutil.ReplaceDaemonSetPodNodeNameNodeAffinity(r.template.Spec.Affinity, n.Name)
 	s.pods[n] = d.c.newPod(nil, r, "")

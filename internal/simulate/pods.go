@@ -101,7 +101,11 @@ func (c *cluster) change(p *pod, change func(*corev1.Pod)) {
 		c.needs[id] = p.workload.Name
 	}
 	if p.requests == nil || len(p.claims) > 0 {
-		c.count(p, podneeds.RequestsOf(&whole.Spec).Add(capacity.Resources{corev1.ResourcePods: 1}))
+		requests := p.revision.requests
+		if whole != p.Pod {
+			requests = podneeds.RequestsOf(&whole.Spec)
+		}
+		c.count(p, requests.Add(capacity.Resources{corev1.ResourcePods: 1}))
 	}
 }
 

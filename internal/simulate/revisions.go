@@ -15,13 +15,17 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/drover-sh/drover/capacity"
 	"github.com/drover-sh/drover/internal/capacity/fit"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/removal/drain"
 )
 
 // revision is a template for equal pods.
 type revision struct {
 	template *corev1.Pod
+	// requests are those of each pod, without its devices.
+	requests capacity.Resources
 	// resident describes one of the pods for a drain; nil until a drain has asked.
 	resident *drain.Resident
 	// budgetsVersion is the version of the budgets that its pods were last compared with.
@@ -52,7 +56,7 @@ func newRevision(owner client.Object, kind schema.GroupVersionKind, template *co
 	p.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(owner, kind)}
 	corev1defaults.SetObjectDefaults_Pod(p)
 	mergeLabelKeys(p)
-	return &revision{template: p}
+	return &revision{template: p, requests: podneeds.RequestsOf(&p.Spec)}
 }
 
 // mergeLabelKeys adds matchLabelKeys and mismatchLabelKeys to the selectors of a pod, like the API server. With these a pod refers only

@@ -204,14 +204,19 @@ func Parse(data []byte) (*Scenario, error) {
 	if err != nil {
 		return nil, err
 	}
+	return ParseJSON(converted)
+}
+
+// ParseJSON is Parse for one JSON object. It is much quicker.
+func ParseJSON(data []byte) (*Scenario, error) {
 	var s Scenario
-	if err := decoding.Strict(withQuotedAmounts(converted), &s); err != nil {
+	if err := decoding.Strict(withQuotedAmounts(data), &s); err != nil {
 		return nil, err
 	}
 	if err := s.checkLength(); err != nil {
 		return nil, err
 	}
-	if err := s.defaultReplicas(converted); err != nil {
+	if err := s.defaultReplicas(data); err != nil {
 		return nil, err
 	}
 	// Use the defaults and rules of the kwok provider's file.

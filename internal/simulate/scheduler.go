@@ -3,7 +3,6 @@ package simulate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -33,9 +32,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	configv1alpha1 "github.com/drover-sh/drover/api/config/v1alpha1"
-	"github.com/drover-sh/drover/internal/capacity/podneeds"
-	"github.com/drover-sh/drover/internal/scheduling"
 	"github.com/drover-sh/drover/internal/scheduling/podindex"
+	"github.com/drover-sh/drover/internal/scheduling/search"
 	"github.com/drover-sh/drover/manifests"
 	"github.com/drover-sh/drover/plugins/capacityrequest"
 	"github.com/drover-sh/drover/plugins/plannednodes"
@@ -48,14 +46,16 @@ type scheduler struct {
 	framework framework.Framework
 	cache     internalcache.Cache
 	snapshot  *internalcache.Snapshot
-	// index spares the plugins for spreads and affinity a scan of all pods. It changes no result, so kube-scheduler has it, too.
-	index  *podindex.Cluster
-	logger klog.Logger
-	random *rand.Rand
+	// plugins runs the filters and scores of the framework, less often. That changes no result, so kube-scheduler has it, too.
+	plugins *search.Runner
+	logger  klog.Logger
+	random  *rand.Rand
 	// percentage of the nodes that have to be feasible for the search to end; 0: it depends on their number, as in kube-scheduler.
 	percentage int
 	// next is the node at which the search for the next pod starts.
 	next int
+	// lists are those of the last attempt.
+	lists nodeLists
 	// devices allocates devices to claims. allocated has these claims until the pod is bound.
 	devices   devicePlugin
 	allocated []*resourcev1.ResourceClaim
@@ -69,7 +69,7 @@ type scheduler struct {
 	activated bool
 	// nominated has the pods that the manager has nominated.
 	nominated nominated
-	// refuses reports whether a node rejects the pod for a reason that no plugin knows.
+	// refuses reports whether a node rejects the pod for a reason that no plugin knows. It is nil as long as no node does.
 	refuses func(node *corev1.Node, pod *corev1.Pod) bool
 }
 
@@ -111,7 +111,7 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 	podindex.Enable(profile)
 	all := &profile.Plugins.MultiPoint
 	all.Enabled = slices.DeleteFunc(all.Enabled, func(p schedulerconfig.Plugin) bool { return p.Name == defaultpreemption.Name })
-	s := &scheduler{cache: newCache(ctx), snapshot: internalcache.NewEmptySnapshot(), index: podindex.NewCluster(), random: random,
+	s := &scheduler{cache: newCache(ctx), snapshot: internalcache.NewEmptySnapshot(), random: random,
 		logger: klog.FromContext(ctx), percentage: int(ptr.Deref(cmp.Or(profile.PercentageOfNodesToScore, config.PercentageOfNodesToScore), 0))}
 	tracker, err := resourceslicetracker.StartTracker(ctx, o.trackerOptions())
 	if err != nil {
@@ -140,6 +140,7 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 		s.planned, err = plannednodes.NewPlugin(ctx, handle, s.reservation, clock)
 		return s.planned, err
 	}
+	instances := search.RecordInstances(registry)
 	s.framework, err = frameworkruntime.NewFramework(ctx, registry, profile,
 		frameworkruntime.WithPodActivator(s),
 		frameworkruntime.WithPodNominator(&s.nominated),
@@ -155,6 +156,9 @@ func newScheduler(ctx context.Context, name string, o *objects, random *rand.Ran
 	)
 	if err != nil {
 		return nil, fmt.Errorf("creating kube-scheduler's plugins: %w", err)
+	}
+	if s.plugins, err = search.NewRunner(ctx, s.framework, profile, instances); err != nil {
+		return nil, fmt.Errorf("preparing kube-scheduler's plugins: %w", err)
 	}
 	return s, nil
 }
@@ -173,131 +177,8 @@ func (s *scheduler) lacksClaim(ctx context.Context, pod *corev1.Pod) bool {
 	return !s.devices.PreEnqueue(ctx, pod).IsSuccess()
 }
 
-// place selects a node for the pod like kube-scheduler. If there is none, it returns why each node was rejected, or nil if
-// the next attempt tries other nodes.
-func (s *scheduler) place(ctx context.Context, pod *corev1.Pod) (node string, statuses *framework.NodeToStatus, err error) {
-	state := framework.NewCycleState()
-	feasible, statuses, err := s.filter(ctx, state, pod)
-	if err != nil {
-		return "", nil, err
-	}
-	if len(feasible) == 0 {
-		if _, missing := state.Read(podneeds.NodesLeftKey); missing == nil {
-			return "", nil, nil
-		}
-		s.asking.postFilter(ctx, state, pod, statuses)
-		return "", statuses, nil
-	}
-	if node, err = s.best(ctx, state, pod, feasible); err != nil {
-		return "", nil, err
-	}
-	if s.planned != nil {
-		s.planned.Reserve(ctx, state, pod, node)
-	}
-	return node, nil, s.devices.Reserve(ctx, state, pod, node).AsError()
-}
-
 func (s *scheduler) unreserve(ctx context.Context, pod *corev1.Pod, node string) {
 	if s.planned != nil {
 		s.planned.Unreserve(ctx, nil, pod, node)
 	}
-}
-
-// errFilter ends an attempt although other nodes may be feasible, as in kube-scheduler. A selector of a claim can cause it.
-var errFilter = errors.New("a filter has failed")
-
-// filter returns as many feasible nodes as kube-scheduler looks for. If there is none, it returns why each node was rejected.
-func (s *scheduler) filter(ctx context.Context, state fwk.CycleState, pod *corev1.Pod) ([]fwk.NodeInfo, *framework.NodeToStatus, error) {
-	updateErr := s.cache.UpdateSnapshot(s.logger, s.snapshot)
-	nodes, err := s.snapshot.NodeInfos().List()
-	if err := cmp.Or(updateErr, err); err != nil {
-		return nil, nil, err
-	}
-	s.index.Sync(state, nodes)
-	statuses := framework.NewDefaultNodeToStatus()
-	only, status, _ := s.framework.RunPreFilterPlugins(ctx, state, pod)
-	if !status.IsSuccess() {
-		statuses.SetAbsentNodesStatus(status)
-		return nil, statuses, nil
-	}
-	if !only.AllNodes() {
-		statuses.SetAbsentNodesStatus(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "node(s) were left out by a plugin"))
-	}
-	var feasible, full []fwk.NodeInfo
-	var failure error
-	try := func(info fwk.NodeInfo) {
-		run := s.framework.RunFilterPlugins
-		if len(s.nominated.pods[info.Node().Name]) > 0 {
-			run = s.framework.RunFilterPluginsWithNominatedPods // it is slower
-		}
-		switch status := run(ctx, state, pod, info); {
-		case status.Code() == fwk.Error:
-			failure = fmt.Errorf("%w: %s", errFilter, status.Message())
-		case !status.IsSuccess():
-			statuses.Set(info.Node().Name, status)
-		case s.refuses(info.Node(), pod):
-			statuses.Set(info.Node().Name, rejectedByScenario())
-		default:
-			feasible = append(feasible, info)
-		}
-	}
-	if name, ok := s.nominated.nodes[pod.UID]; ok {
-		if info, err := s.snapshot.NodeInfos().Get(name); err == nil {
-			try(info)
-			if len(feasible) > 0 {
-				return feasible, statuses, nil
-			}
-		}
-	}
-	requests := podneeds.RequestsOf(&pod.Spec)
-	cpu := requests[corev1.ResourceCPU]
-	memory := requests[corev1.ResourceMemory]
-	enough := scheduling.FeasibleNodesToFind(len(nodes), s.percentage)
-	for seen := 0; seen < len(nodes) && len(feasible) < enough; seen++ {
-		info := nodes[s.next%len(nodes)]
-		s.next = (s.next + 1) % len(nodes)
-		all := info.GetAllocatable()
-		used := info.GetRequested()
-		switch {
-		case !only.AllNodes() && !only.NodeNames.Has(info.Node().Name):
-		case cpu > 0 && cpu > all.GetMilliCPU()-used.GetMilliCPU(), memory > 0 && memory > all.GetMemory()-used.GetMemory():
-			full = append(full, info)
-		default:
-			try(info)
-		}
-	}
-	// Most nodes are full. The plugins would reject them, too, but are much slower. Their reasons matter only if no node is feasible.
-	if len(feasible) == 0 {
-		for _, info := range full {
-			try(info)
-		}
-	}
-	return feasible, statuses, failure
-}
-
-// best returns one of the nodes with the highest score.
-func (s *scheduler) best(ctx context.Context, state fwk.CycleState, pod *corev1.Pod, feasible []fwk.NodeInfo) (node string, err error) {
-	if len(feasible) == 1 {
-		return feasible[0].Node().Name, nil
-	}
-	if status := s.framework.RunPreScorePlugins(ctx, state, pod, feasible); !status.IsSuccess() {
-		return "", status.AsError()
-	}
-	scores, status := s.framework.RunScorePlugins(ctx, state, pod, feasible)
-	best := int64(-1)
-	equal := 0
-	for _, score := range scores {
-		switch {
-		case score.TotalScore > best:
-			node = score.Name
-			best = score.TotalScore
-			equal = 1
-		case score.TotalScore == best:
-			equal++
-			if s.random.IntN(equal) == 0 {
-				node = score.Name
-			}
-		}
-	}
-	return node, status.AsError()
 }

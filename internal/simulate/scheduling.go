@@ -46,7 +46,7 @@ func (c *cluster) schedule(ctx context.Context) error {
 			}
 			decision, known := failed[p.revision]
 			if !known || c.scheduler.nominated.nodes[p.UID] != "" {
-				name, statuses, err := c.scheduler.place(ctx, p.Pod)
+				name, statuses, err := c.scheduler.place(ctx, p)
 				switch {
 				case errors.Is(err, errFilter):
 					c.markWaiting(p, corev1.PodReasonSchedulerError, err.Error())

@@ -36,6 +36,14 @@ func (c *Cluster) View(plugin string) *View {
 // Has reports whether the node is in the view.
 func (v *View) Has(n *Node) bool { return v.partial[n.ID].NodeInfo != nil }
 
+// Info returns the node with only the pods that can count for the plugin.
+func (v *View) Info(n *Node) fwk.NodeInfo {
+	if v.Has(n) {
+		return &v.partial[n.ID]
+	}
+	return &partialNode{NodeInfo: n.Info}
+}
+
 // Grouping groups the nodes by the labels that the plugin reads.
 func (v *View) Grouping() *Grouping { return v.cluster.grouping(v.topologyKeys, nil) }
 

@@ -25,6 +25,10 @@ func (c *cycle) score(ctx context.Context) error {
 		return status.AsError()
 	}
 
+	if c.class == nil { // the search does not handle the pod
+		return c.addRemainingScores(ctx, nil)
+	}
+
 	start := time.Now()
 	var done []string
 	hasUnknown := false
@@ -92,7 +96,11 @@ func (c *cycle) scoreForEqualNodes(ctx context.Context, s *scorer, n *podindex.N
 	if shared != nil && shared.isSet {
 		return shared.result, nil
 	}
-	score, status := s.plugin.Score(ctx, c.state, c.pod, n.Info)
+	info := n.Info
+	if view := c.cluster.View(s.name); view != nil {
+		info = view.Info(n) // a spread by host name reads each pod of the node
+	}
+	score, status := s.plugin.Score(ctx, c.state, c.pod, info)
 	shared.set(score)
 	return score, status
 }

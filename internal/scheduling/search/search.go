@@ -105,7 +105,8 @@ type cycle struct {
 	framework framework.Framework
 	state     fwk.CycleState
 	pod       *corev1.Pod
-	class     *class
+	// class is nil if no result may be reused for the pod.
+	class *class
 
 	// candidates are the nodes that the PreFilter plugins have left. narrowedBy has the plugins that have left out the others.
 	candidates []*podindex.Node

@@ -28,19 +28,24 @@ import (
 const (
 	clusterID = "main"
 	until     = "2h"
+	// nodeBehaviour is the only entry of the field nodes.
+	nodeBehaviour = `{"offering": "", "launch": "40s", "register": "20s"}`
 	// maxPods is what Kubernetes supports in one cluster.
 	maxPods = 150_000
 )
 
 // File is a scenario.
 type File struct {
-	YAML []byte
 	// Remarks say what was read, assumed and left out.
 	Remarks []string
 	// Unresolved are those of the remarks that are about references to missing objects on which the price depends.
 	Unresolved []string
 	// origins has the position, kind and name of an input object, by the path of the field that was made from it.
 	origins map[string]string
+
+	offerings []configv1alpha1.Offering
+	// sections have the fields that follow them in the file. The events come last, so that a user can append more.
+	sections []fields
 }
 
 // fields are a part of the file. The types of the simulator cannot be used here, as it depends on clients.
@@ -97,20 +102,24 @@ func Convert(in *Objects, prices Prices) (*File, error) {
 	}
 	c.keepOthers()
 	f := &File{origins: map[string]string{}, Remarks: []string{"Workloads: " + counted(kindsOf(workloads)) + "."}}
-	rest := c.clusterAndEvents(workloads, f.origins)
-	var offerings []configv1alpha1.Offering
 	karpenter := c.nodePools(prices, workloads, f.origins)
 	if karpenter != nil {
+		f.sections = append(f.sections, fields{"karpenter": karpenter})
 		f.Remarks = append(f.Remarks, "NodePools: "+strings.Join(c.nodePoolNames(), ", ")+". No other node is launched.")
 	}
 	if karpenter == nil || prices.Cloud == "" { // otherwise the simulator takes the table of EC2, which has more instance types
-		offerings = c.offerings(prices, workloads)
+		f.offerings = c.offerings(prices, workloads)
 		f.Remarks = append(f.Remarks, "Prices: "+prices.Title+".")
 	}
+	f.sections = append(f.sections, c.clusterAndEvents(workloads, f.origins))
 	maps.Copy(c.remarks, c.unresolved)
 	f.Remarks = append(f.Remarks, c.remarks.lines()...)
 	f.Unresolved = c.unresolved.lines()
-	return f, f.write(offerings, karpenter, rest)
+	for i, remark := range f.Remarks {
+		// A line break in a name would end the comment in the file.
+		f.Remarks[i] = strings.Join(strings.FieldsFunc(remark, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
+	}
+	return f, nil
 }
 
 // kindsOf counts the owners of the workloads. An owner whose pods differ has several.
@@ -154,38 +163,40 @@ func (c *converter) clusterAndEvents(workloads []*workload, origins map[string]s
 	return fields{"clusters": []fields{cluster}, "events": events}
 }
 
-// write gives each offering one line. The events come last, so that a user can append more.
-func (f *File) write(offerings []configv1alpha1.Offering, karpenter, clusterAndEvents fields) error {
-	var out bytes.Buffer
-	for i, remark := range f.Remarks {
-		// A line break in a name would end the comment.
-		f.Remarks[i] = strings.Join(strings.FieldsFunc(remark, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
-		fmt.Fprintln(&out, "#", f.Remarks[i])
+// JSON returns the scenario for the simulator.
+func (f *File) JSON() ([]byte, error) {
+	all := fields{"until": until, "nodes": []json.RawMessage{[]byte(nodeBehaviour)}, "offerings": f.offerings}
+	for _, section := range f.sections {
+		maps.Copy(all, section)
 	}
-	fmt.Fprintf(&out, "until: %s\nnodes:\n- {offering: \"\", launch: 40s, register: 20s}\n", until)
-	if len(offerings) > 0 {
+	return json.Marshal(all)
+}
+
+// YAML returns the same scenario for a user, with the remarks as comments, and one line for each offering.
+func (f *File) YAML() ([]byte, error) {
+	var out bytes.Buffer
+	for _, remark := range f.Remarks {
+		fmt.Fprintln(&out, "#", remark)
+	}
+	fmt.Fprintf(&out, "until: %s\nnodes:\n- %s\n", until, nodeBehaviour)
+	if len(f.offerings) > 0 {
 		fmt.Fprintln(&out, "offerings:")
 	}
-	for _, o := range offerings {
+	for _, o := range f.offerings {
 		line, err := json.Marshal(o)
 		if err != nil {
-			return fmt.Errorf("writing offering %s: %w", o.Name, err)
+			return nil, fmt.Errorf("writing offering %s: %w", o.Name, err)
 		}
 		fmt.Fprintf(&out, "- %s\n", terminal.JSON(line))
 	}
-	sections := []fields{clusterAndEvents}
-	if karpenter != nil {
-		sections = slices.Insert(sections, 0, fields{"karpenter": karpenter})
-	}
-	for _, section := range sections {
+	for _, section := range f.sections {
 		text, err := terminal.MarshalYAML(section)
 		if err != nil {
-			return fmt.Errorf("writing the scenario: %w", err)
+			return nil, fmt.Errorf("writing the scenario: %w", err)
 		}
 		out.Write(text)
 	}
-	f.YAML = out.Bytes()
-	return nil
+	return out.Bytes(), nil
 }
 
 // Explain rewrites the simulator's errors about the file, so that they name the objects of the input.
