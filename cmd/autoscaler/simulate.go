@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
@@ -15,6 +13,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/base/inputs"
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/progress"
 	"github.com/drover-sh/drover/internal/base/terminal"
 	"github.com/drover-sh/drover/internal/simulate"
@@ -41,7 +40,7 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 			if !slices.Contains([]string{"", "json", "html", "scenario"}, output) {
 				return fmt.Errorf("--output: %q: must be json, html, scenario or empty", output)
 			}
-			defer runtime.KeepAlive(newBallast())
+			memory.CollectLessOften()
 			in, err := flags.load(inputs.Reader{Stdin: cmd.InOrStdin(), Stderr: cmd.ErrOrStderr(), Validation: validation})
 			if err != nil {
 				return err
@@ -77,15 +76,6 @@ It needs no cluster and no configuration. docs/guides/simulate.md describes the 
 		panic(err)
 	}
 	return command
-}
-
-// newBallast returns memory that is never touched. While it is alive, the heap may grow by as much more between two collections. That saves a
-// fifth of the CPU time. A higher GOGC would do the same, but would multiply the memory for a large input.
-func newBallast() []byte {
-	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
-		return nil
-	}
-	return make([]byte, 256<<20)
 }
 
 func (in *input) writeScenario(out io.Writer) error {

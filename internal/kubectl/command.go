@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +19,7 @@ import (
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/terminal"
 	"github.com/drover-sh/drover/internal/base/version"
 )
@@ -63,13 +62,6 @@ func newCommand(flags *genericclioptions.ConfigFlags, cluster cluster, clock clo
 	version.AddFlag(root)
 	root.AddCommand(c.plan(), pricesCommand(), c.why(), c.status(), c.queue())
 	return root
-}
-
-// collectLessOften is for a command that keeps all pods of a cluster until it ends. Each garbage collection has to visit them.
-func collectLessOften() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(200)
-	}
 }
 
 // print writes a report in the format of --output.
@@ -145,7 +137,7 @@ func (c *command) status() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !watch {
-				collectLessOften()
+				memory.CollectLessOften()
 			}
 			reader, err := c.cluster.reader()
 			if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/base/inputs"
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/progress"
 )
 
@@ -37,7 +38,7 @@ It works without Drover in the cluster, and changes nothing.`,
   kubectl drover plan --prices my-prices.yaml -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			collectLessOften()
+			memory.CollectLessOften()
 			flags.reader.Stdin = cmd.InOrStdin()
 			line := progress.Start(cmd.ErrOrStderr())
 			flags.reader.Stderr = line.Above(cmd.ErrOrStderr())
