@@ -20,10 +20,11 @@ import (
 	"time"
 )
 
-// The large input is factor times the usual one. It may cost mostGrowth times as much.
 const (
-	factor     = 10
-	mostGrowth = 12
+	// factor is the ratio of the nodes of the two sizes. The ratio of their pods depends on the seed.
+	factor = 10
+	// slack is how much faster than its input a cost may grow.
+	slack = 1.2
 )
 
 // bench has the settings of a run.
@@ -72,7 +73,7 @@ func (b *bench) run(names []string) (err error) {
 		if b.dir, err = os.MkdirTemp("", "commands"); err != nil {
 			return err
 		}
-		defer os.RemoveAll(b.dir)
+		defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -120,10 +121,10 @@ func (b *bench) measureOn(ctx context.Context, source *source, selected []part, 
 		}
 		if b.beside != "" {
 			if r.other, err = b.measure(ctx, filepath.Join(b.beside, source.program), args, filepath.Join(dir, p.name+".beside.out")); err != nil {
-				return err
+				log.Println(err) // an older build may lack the command, or exceed the time limit
 			}
 		}
-		log.Println(p.name, "with", in.size, "took", seconds(r.own.CPU))
+		log.Println(p.name, "with", in.size.text, "took", seconds(r.own.CPU))
 		results.rows = append(results.rows, r)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/base/decoding"
 	"github.com/drover-sh/drover/internal/base/inputs"
+	"github.com/drover-sh/drover/internal/base/memory"
 	"github.com/drover-sh/drover/internal/base/progress"
 	"github.com/drover-sh/drover/internal/base/terminal"
 	"github.com/drover-sh/drover/internal/simulate"
@@ -39,6 +40,7 @@ It needs no cluster and no configuration. docs/estimate.md describes the input.`
 			if !slices.Contains([]string{"", "json", "html", "scenario"}, output) {
 				return fmt.Errorf("--output: %q: must be json, html, scenario or empty", output)
 			}
+			memory.CollectLessOften()
 			in, err := flags.load(inputs.Reader{Stdin: cmd.InOrStdin(), Stderr: cmd.ErrOrStderr(), Validation: validation})
 			if err != nil {
 				return err
@@ -46,7 +48,7 @@ It needs no cluster and no configuration. docs/estimate.md describes the input.`
 			defer printRemarks(cmd.ErrOrStderr(), in.remarks) // the answer comes first
 			out := cmd.OutOrStdout()
 			if output == "scenario" {
-				return writeScenario(out, in.text)
+				return in.writeScenario(out)
 			}
 			result, err := simulateWithProgress(cmd.Context(), in.scenario, cmd.ErrOrStderr())
 			if err != nil {
@@ -76,8 +78,12 @@ It needs no cluster and no configuration. docs/estimate.md describes the input.`
 	return command
 }
 
-func writeScenario(out io.Writer, text []byte) error {
-	text, err := terminal.YAML(text)
+func (in *input) writeScenario(out io.Writer) error {
+	text, err := in.text()
+	if err != nil {
+		return err
+	}
+	text, err = terminal.YAML(text)
 	if err != nil {
 		return err
 	}

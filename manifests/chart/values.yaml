@@ -92,7 +92,7 @@ karpenter:
     vmMemoryOverheadPercent: 0.075
     reservedENIs: 0
     instanceTypes: [] # only for clouds other than AWS, in the form of autoscaler.offerings
-  # Further clusters of this autoscaler, such as {id: east}: see docs/karpenter-fleet.md. The Secret drover-clusters has their kubeconfigs.
+  # Further clusters of this autoscaler, such as {id: east}: see docs/karpenter.md#several-clusters. The Secret drover-clusters has their kubeconfigs.
   clusters: []
   reservations: {} # the sizes of the capacity reservations that their NodePools share, such as cr-0123456789abcdef0: 32
   metricsService: karpenter # Karpenter's Service in the further clusters
