@@ -24,8 +24,10 @@ var choiceDifferences = []choiceDifference{
 		applies: func(*takeover) bool { return true },
 	},
 	{
-		reason:  "SpotLaunches",
-		message: "A spot launch offers the 15 cheapest types that fit, and Karpenter's up to 60. Drover avoids an interrupted pool for 30 minutes, not 3.",
+		reason: "SpotLaunches",
+		message: "A spot launch offers the 15 cheapest types that fit, and Karpenter's up to 60. " +
+			"If the NodePool allows on-demand, both leave out types that cost more than that. " +
+			"Drover avoids an interrupted pool for 30 minutes, not 3.",
 		applies: func(t *takeover) bool { return t.onAWS() && t.pool.AllowsCapacityType("spot") },
 	},
 	{

@@ -65,6 +65,18 @@ func TestASpotLaunchOffersFifteenTypesIfSoManyFit(t *testing.T) {
 	}
 }
 
+func TestOnlyItsOwnNodePoolCapsASpotLaunchAtThePriceOnDemand(t *testing.T) {
+	for onDemandIn, offered := range map[string]int{"spot": 6, "other": 15} {
+		offerings := append(spotTypes(30, 4, 1), zonal("on-demand", 4, 1.55, 1.55))
+		for _, o := range offerings {
+			o.Labels["karpenter.sh/nodepool"] = "spot"
+		}
+		offerings[30].Labels["karpenter.sh/nodepool"] = onDemandIn
+		launches := makePlan(fleetOf(podsOf("web", 1, 4), offerings...).input()).Launches
+		want(t, "offered with on-demand in the NodePool "+onDemandIn, 1+len(launches[0].Alternatives), offered)
+	}
+}
+
 func TestASpotLaunchOffersTheZonesThatItsPodsAllow(t *testing.T) {
 	const zone = corev1.LabelTopologyZone
 	web := podsOf("web", 1, 4)
@@ -123,7 +135,8 @@ func TestOneSpotNodeOfANodePoolIsReplacedOnlyWithFifteenCheaperTypes(t *testing.
 		"only 14 others exist":      {append(slices.Clone(fourteen), old), 1, 0},
 		"many nodes, one for one":   {append(slices.Clone(fourteen), old), 8, 0},
 		"a merge":                   {append(spotTypes(2, 8, 2), old), 8, 2},
-		"a merge keeps its saving":  {append(spotTypes(30, 8, 3), old), 8, 7},
+		"a merge keeps its saving":  {append(spotTypes(30, 8, 3), old), 8, 5},
+		"dearer than on demand":     {append(spotTypes(30, 4, 1), old, zonal("small", 4, 1.5, 1.5)), 1, 15},
 		"a node on demand":          {append(spotTypes(2, 4, 1), onDemand), 1, 2},
 		"a file with few offerings": {append(spotTypes(2, 4, 1), inFile), 1, 2},
 	} {

@@ -254,6 +254,51 @@ func TestOneNodeJustifiesOneLaunchThatConfirmsOrEndsTheCorrection(t *testing.T) 
 	}
 }
 
+func TestOneNodeJustifiesOnlyOneLaunchOfAnAtomicOffering(t *testing.T) {
+	r := newCorrectionRig(t)
+	r.offered.Atomic = true
+	r.SetOfferings(r.now, []provider.Offering{r.offered})
+	r.report("b cpu:1 disk=ssd")
+	r.pend("cpu:3 disk=ssd", 5)
+	if got := len(r.starting()); got != 1 {
+		t.Errorf("%d launches, want 1", got)
+	}
+}
+
+func TestANodeThatWasLaunchedForALabelWaitsForIt(t *testing.T) {
+	const pod = "cpu:3 disk=ssd"
+	for _, labelled := range []bool{true, false} {
+		r := newCorrectionRig(t)
+		r.report("b cpu:1 disk=ssd")
+		r.pend(pod, 5)
+		m := r.starting()[0]
+		r.becomeReady("")
+		wait := func(periods int) {
+			for range periods {
+				r.passAfter(30 * time.Second)
+				r.pend(pod, 5)
+			}
+		}
+		wait(8)
+		if m.State != machine.Active || m.PlannedPods() != 1 || len(r.starting()) > 0 {
+			t.Fatalf("the machine is %v with %d pods, and %d others start", m.State, m.PlannedPods(), len(r.starting()))
+		}
+		if labelled {
+			own := labels.Merge(m.Labels, labels.Set{"disk": "ssd"})
+			r.Report(r.now, "east", []rollups.Observation{{ID: m.ID, State: rollups.ObservedReady, Labels: own}})
+			r.pend(pod, 5)
+			if got := len(r.starting()); got < 4 {
+				t.Errorf("%d further launches, want one for each other pod", got)
+			}
+			continue
+		}
+		wait(3)
+		if m.PlannedPods() > 0 || len(r.starting()) > 0 {
+			t.Errorf("without the label, the machine keeps %d pods, and %d others start", m.PlannedPods(), len(r.starting()))
+		}
+	}
+}
+
 func TestWhatOneNodeShowsChangesNothingForOtherPods(t *testing.T) {
 	r := newCorrectionRig(t)
 	r.report("a cpu:1 disk=ssd x/fuse:20")

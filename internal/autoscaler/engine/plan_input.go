@@ -49,6 +49,7 @@ func (c *cluster) buildPlanInput(now time.Time) *plan.Cluster {
 	in.Allocatable, in.Labels = c.machines.Corrections.ForPlan(c.demand.Last)
 	c.describeDemand(now, in)
 	c.describeMachines(now, in)
+	c.machines.Corrections.AwaitLabels(now, in, c.machines.ByID)
 	c.unusedLaunches.Describe(now, in)
 	c.unmanagedPods.LeaveOut(now, in)
 	c.machines.Corrections.TryUnconfirmed(in, c.demand.Last)

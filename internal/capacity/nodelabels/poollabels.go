@@ -14,7 +14,7 @@ import (
 
 // hasPool reports whether labels include those that every NodePool adds.
 func hasPool(labels map[string]string) bool {
-	return labels[fleetv1alpha1.LabelProvisioned] != "" && labels["karpenter.sh/nodepool"] != ""
+	return labels[fleetv1alpha1.LabelProvisioned] != "" && NodePoolOf(labels) != ""
 }
 
 func namesZone(key string) bool {
@@ -142,3 +142,6 @@ func OfDomain(d capacity.Domain) iter.Seq2[string, string] {
 		}
 	}
 }
+
+// NodePoolOf returns the name of the NodePool of Karpenter that the labels name; empty if there is none.
+func NodePoolOf(labels map[string]string) string { return labels["karpenter.sh/nodepool"] }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
@@ -56,13 +57,22 @@ func (x *mirrorPods) invalidate() {
 	}
 }
 
-// staticPod is a static pod with the nodes that run it. Pods of the same size count as the same, as their names differ on each node.
+// maxOlderSizes bounds the sizes of one static pod that get rows besides its newest size.
+const maxOlderSizes = 3
+
+// staticPod is a static pod with its mirror pods, the one on the newest node first.
 type staticPod struct {
-	size string
-	// number tells the pods of one node with that size apart.
-	number int
-	takes  *Profile
-	nodes  []*node
+	// name is that of the mirror pods without the name of their node.
+	name    types.NamespacedName
+	mirrors []*pod
+}
+
+func nodesOf(pods []*pod) []*node {
+	nodes := make([]*node, len(pods))
+	for i, p := range pods {
+		nodes[i] = p.node
+	}
+	return nodes
 }
 
 // staticPodRows returns what new nodes reserve for static pods. The caller must not modify the result.
@@ -78,17 +88,65 @@ func (r *Rollup) staticPodRows() []Daemon {
 	x.current = true
 	x.rows = nil
 	for _, p := range atMost(maxStaticPods, x.on(examples)) {
-		row := Daemon{Resources: p.takes.Resources, AntiAffinity: p.takes.AntiAffinity, Expected: !managed || len(p.nodes) < provenPods,
-			Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}
-		onAll := len(p.nodes) == len(examples)
-		if !onAll && managed {
-			row.NodeAffinity = selectorFor(p.nodes, examples)
-		}
-		if (onAll || row.NodeAffinity != nil) && row.Check() == nil {
-			x.rows = append(x.rows, row)
+		selector, score := selectorFor(nodesOf(p.mirrors), examples.UnsortedList())
+		if score > 0 && (managed || selector == nil) {
+			x.rows = append(x.rows, x.rowsOf(p, selector)...)
 		}
 	}
+	x.rows = atMost(maxStaticPods, slices.DeleteFunc(x.rows, func(row Daemon) bool { return row.Check() != nil }))
 	return x.rows
+}
+
+// rowsOf returns the rows of a static pod for the selected nodes. These reserve its newest size, unless a label tells the nodes with another
+// size apart, as with node pools.
+func (x *mirrorPods) rowsOf(p *staticPod, selector [][]capacity.Requirement) (rows []Daemon) {
+	newest := p.mirrors[0]
+	var older []string
+	bySize := map[string][]*pod{}
+	for _, mirror := range p.mirrors {
+		size := x.sizes[mirror]
+		if bySize[size] == nil && size != x.sizes[newest] {
+			older = append(older, size)
+		}
+		bySize[size] = append(bySize[size], mirror)
+	}
+	for _, size := range atMost(maxOlderSizes, older) {
+		own, score := selectorFor(nodesOf(bySize[size]), nodesOf(p.mirrors))
+		if own == nil || int(score) < len(bySize[size]) {
+			continue
+		}
+		rule := own[0][0]
+		rows = append(rows, staticPodRow(bySize[size][0], narrowed(selector, rule)))
+		selector = narrowed(selector, opposite(rule))
+	}
+	return append(rows, staticPodRow(newest, selector))
+}
+
+// staticPodRow returns a row that is only Expected: its nodes are inferred, so it must not make a need impossible.
+func staticPodRow(mirror *pod, selector [][]capacity.Requirement) Daemon {
+	return Daemon{Resources: mirror.takes.Resources, AntiAffinity: mirror.takes.AntiAffinity, NodeAffinity: selector, Expected: true,
+		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}
+}
+
+// narrowed returns a selector of the nodes that also meet the rule.
+func narrowed(selector [][]capacity.Requirement, rule capacity.Requirement) (out [][]capacity.Requirement) {
+	if selector == nil {
+		return [][]capacity.Requirement{{rule}}
+	}
+	for _, set := range selector {
+		out = append(out, append(slices.Clone(set), rule))
+	}
+	return out
+}
+
+// opposite negates a requirement with the operator In or NotIn.
+func opposite(rule capacity.Requirement) capacity.Requirement {
+	if rule.Operator == capacity.OperatorIn {
+		rule.Operator = capacity.OperatorNotIn
+	} else {
+		rule.Operator = capacity.OperatorIn
+	}
+	return rule
 }
 
 // exampleNodes returns the Ready nodes of the autoscaler. Without any, it returns the other Ready workers.
@@ -116,27 +174,21 @@ func exampleNodes(nodes map[string]*node) (examples sets.Set[*node], managed boo
 
 // on returns the static pods of some nodes, those on most nodes first.
 func (x *mirrorPods) on(nodes sets.Set[*node]) []*staticPod {
-	type onNode struct {
-		*node
-		size string
-	}
-	type id struct {
-		size   string
-		number int
-	}
-	numbers := map[onNode]int{}
-	found := map[id]*staticPod{}
-	for p, size := range x.sizes {
-		if !nodes.Has(p.node) {
-			continue
+	found := map[types.NamespacedName]*staticPod{}
+	for p := range x.sizes {
+		if nodes.Has(p.node) {
+			name := types.NamespacedName{Namespace: p.key.Namespace, Name: strings.TrimSuffix(p.key.Name, "-"+p.node.name)}
+			static := entryOf(found, name, staticPod{name: name})
+			static.mirrors = append(static.mirrors, p)
 		}
-		at := onNode{node: p.node, size: size}
-		numbers[at]++
-		static := entryOf(found, id{size: size, number: numbers[at]}, staticPod{size: size, number: numbers[at], takes: p.takes})
-		static.nodes = append(static.nodes, p.node)
+	}
+	for _, static := range found {
+		slices.SortFunc(static.mirrors, func(a, b *pod) int {
+			return cmp.Or(b.node.created.Compare(a.node.created), cmp.Compare(b.node.name, a.node.name))
+		})
 	}
 	return slices.SortedFunc(maps.Values(found), func(a, b *staticPod) int {
-		return cmp.Or(len(b.nodes)-len(a.nodes), cmp.Compare(a.size, b.size), a.number-b.number)
+		return cmp.Or(len(b.mirrors)-len(a.mirrors), compareNames(a.name, b.name))
 	})
 }
 
@@ -163,49 +215,64 @@ func namesAPlace(key string) bool {
 		strings.Contains(key, "topology") || strings.HasPrefix(key, "failure-domain.")
 }
 
-// selectorFor returns ORed sets that select as many as possible of some nodes, and none of the other examples; nil if there are none. A row
-// that selected a node without the pod would take room from the pods that run there.
+// share is how many of some nodes have a pod.
+type share struct{ with, all int32 }
+
+// nearlyAll allows for exceptions, such as a node that has become Ready just before its mirror pod appears.
+func (s share) nearlyAll() bool { return 4*s.with >= 3*s.all }
+
+// score is what it is worth to select the nodes. A node without the pod counts against that, as the row takes room from the pods that run there.
+func (s share) score() int32 { return s.with - (s.all - s.with) }
+
+// selectorFor returns the ORed sets that best tell some nodes from the other examples, and their score. nil selects all nodes. The score is 0
+// if nothing describes the nodes, and their number if exactly they are selected.
 //
-// The label with the fewest values wins, such as that of a node pool: it also holds for instance types that have no node yet.
-func selectorFor(with []*node, examples sets.Set[*node]) (selector [][]capacity.Requirement) {
+// Of equal scores, the label with the fewest values wins, such as that of a node pool: it also holds for instance types that have no node yet.
+func selectorFor(with, examples []*node) (selector [][]capacity.Requirement, best int32) {
+	total := share{with: int32(len(with)), all: int32(len(examples))}
+	if total.nearlyAll() {
+		best = total.score()
+	}
+	if total.with == total.all {
+		return nil, best
+	}
 	own := countLabels(with)
-	all := countLabels(examples.UnsortedList())
-	var most int32
+	all := countLabels(examples)
 	var fewestValues int
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		rule, selected := requirementFor(key, own[key], all[key], int32(len(with)), int32(len(examples)))
-		order := cmp.Or(cmp.Compare(selected, most), cmp.Compare(fewestValues, len(all[key])))
-		if selected == 0 || order < 0 {
+		rule, score := requirementFor(key, own[key], all[key], total)
+		order := cmp.Or(cmp.Compare(score, best), cmp.Compare(fewestValues, len(all[key])))
+		if len(rule.Values) == 0 || order < 0 {
 			continue
 		}
 		if order > 0 {
 			selector = nil
-			most = selected
+			best = score
 			fewestValues = len(all[key])
 		}
 		selector = append(selector, []capacity.Requirement{rule})
 	}
-	return atMost(maxAlternatives, selector)
+	return atMost(maxAlternatives, selector), best
 }
 
-// requirementFor is selectorFor with one label. It also returns how many nodes the requirement selects. own counts the values of the nodes
-// with the pod, and all those of all examples. A value that no node has yet counts like most nodes.
-func requirementFor(key string, own, all counter[string], with, examples int32) (rule capacity.Requirement, selected int32) {
+// requirementFor is selectorFor with one label. own counts the values of the nodes with the pod, and all those of all examples. A value that
+// no node has yet counts like most nodes.
+func requirementFor(key string, own, all counter[string], total share) (rule capacity.Requirement, score int32) {
 	var having, lacking []string
-	unlabelled := examples
-	unlabelledWith := with
+	unlabelled := total
 	for _, value := range slices.Sorted(maps.Keys(all)) {
-		unlabelled -= all[value]
-		unlabelledWith -= own[value]
-		if own[value] == all[value] {
+		nodes := share{with: own[value], all: all[value]}
+		unlabelled.all -= nodes.all
+		unlabelled.with -= nodes.with
+		if nodes.nearlyAll() {
 			having = append(having, value)
-			selected += own[value]
+			score += nodes.score()
 		} else {
 			lacking = append(lacking, value)
 		}
 	}
-	if unlabelled == unlabelledWith && (unlabelled > 0 || 2*selected > examples) {
-		return capacity.Requirement{Key: key, Operator: capacity.OperatorNotIn, Values: lacking}, selected + unlabelled
+	if unlabelled.nearlyAll() && (unlabelled.all > 0 || 2*score > total.all) {
+		return capacity.Requirement{Key: key, Operator: capacity.OperatorNotIn, Values: lacking}, score + unlabelled.score()
 	}
-	return capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: having}, selected
+	return capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: having}, score
 }

@@ -69,6 +69,11 @@ func TestNewNodesReserveRoomForTheStaticPodsOfSimilarNodes(t *testing.T) {
 		{"another type in a pool that has it", twoPools, "pool=a type=l", 250},
 		{"a pool that lacks it", twoPools, "pool=b type=m", 0},
 		{"pools differ in its size", "pool=a 250m, pool=b 100m", "pool=b", 100},
+		{"the size in the older pool", "pool=a 250m, pool=b 100m", "pool=a", 250},
+		{"new nodes have another size", "pool=a 250m, pool=a 250m, pool=a 250m, pool=a 300m", "pool=a", 300},
+		{"a mirror pod is late", "pool=a 250m, pool=a 250m, pool=a 250m, pool=a", "pool=b", 250},
+		{"it is late in one of two pools", "pool=a 250m, pool=a 250m, pool=a 250m, pool=a, pool=b", "pool=a", 250},
+		{"a small pool lacks it", "os=l pool=a 250m, os=l pool=a 250m, os=l pool=a 250m, os=l pool=b", "os=l pool=b", 0},
 		{"nodes that lack it have a label", "250m, os=windows", "", 250},
 		{"a new node has that label", "250m, os=windows", "os=windows", 0},
 		{"most pools have it", "pool=a 250m, pool=b 250m, pool=c", "pool=d", 250},
@@ -104,7 +109,27 @@ func TestTheFirstLaunchHasRoomForStaticPods(t *testing.T) {
 		Domains: []capacity.Domain{{Name: "a", Available: 10}}}
 	c := &plan.Cluster{Needs: []podneeds.Need{{ID: "n", Profile: profile, Count: 12, Pending: 12}},
 		Daemons: withMirrorPods(t, "pool=a 250m, pool=a 250m, pool=b, pool=b").Snapshot().Daemons}
-	if got := len(plan.Make([]capacity.Offering{offering}, c).Launches); got != 4 {
-		t.Errorf("%d launches, want 4 with three pods each", got)
+	for _, daemons := range [][]podneeds.Daemon{c.Daemons, withMirrorPods(t, "pool=a 250m, pool=a 250m, pool=a 250m").Snapshot().Daemons} {
+		c.Daemons = daemons
+		if got := len(plan.Make([]capacity.Offering{offering}, c).Launches); got != 4 {
+			t.Errorf("%d launches, want 4 with three pods each", got)
+		}
+	}
+}
+
+func TestTheHostPortOfAStaticPodDoesNotKeepAPodFromAnEmptyPool(t *testing.T) {
+	r := podneeds.NewRollup()
+	for _, name := range []string{"n0", "n1", "n2"} {
+		r.UpsertNode(builders.Node(name).Ready().Machine(name).Label("pool", "a").Obj())
+		if err := r.UpsertPod(builders.Pod("kube-system", "proxy-"+name).Mirror().Requests("cpu", "100m").HostPort(443).Node(name).Obj()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ingress := podneeds.ProfileOfPod(builders.Pod("ns", "ingress").Requests("cpu", "1").HostPort(443).Obj())
+	offering := capacity.Offering{Name: "m", Cost: 1, Labels: map[string]string{"pool": "b"}, Allocatable: capacity.Resources{corev1.ResourceCPU: 4000},
+		Domains: []capacity.Domain{{Name: "a", Available: 10}}}
+	c := &plan.Cluster{Needs: []podneeds.Need{{ID: "n", Profile: ingress, Count: 1, Pending: 1}}, Daemons: r.Snapshot().Daemons}
+	if got := len(plan.Make([]capacity.Offering{offering}, c).Launches); got != 1 || len(c.Daemons) != 1 {
+		t.Errorf("%d launches with %d static pods, want one of each", got, len(c.Daemons))
 	}
 }

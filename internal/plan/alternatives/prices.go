@@ -3,34 +3,44 @@ package alternatives
 import (
 	"slices"
 
+	"github.com/drover-sh/drover/internal/capacity/nodelabels"
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 	"github.com/drover-sh/drover/internal/plan/model"
 )
 
 // The functions in this file bound what the provider's choice may cost.
 
-// priceLimit returns the most that the provider's choice may cost. A spot node should not cost more than a node on demand that the pods could
-// get, and the node of a saving has to keep that saving.
+// priceLimit returns the most that the provider's choice may cost. The node of a saving has to keep that saving. Another spot node should not
+// cost more than a node on demand that its NodePool has for the pods.
 func (o *Offer) priceLimit() float64 {
 	planned := o.pools[0]
 	limit := withPremium(planned.Price)
-	if planned.Offering.Spot {
+	switch {
+	case planned.Offering.Spot && o.host.MaxPrice > 0:
+		limit = o.host.MaxPrice
+	case planned.Offering.Spot:
 		limit = max(limit, o.priceOnDemand())
-	}
-	if o.host.MaxPrice > 0 {
+	case o.host.MaxPrice > 0:
 		limit = min(limit, o.host.MaxPrice)
 	}
 	return max(limit, planned.Price)
 }
 
-// priceOnDemand returns the lowest price of a node for the pods that is not spot, in the planned tier; MaxCost if there is none.
+// priceOnDemand returns the lowest price of a node for the pods that is not spot, in the planned tier and NodePool; MaxCost if there is none.
+// Offerings without a NodePool count as one.
 func (o *Offer) priceOnDemand() float64 {
 	least := float64(mathutil.MaxCost)
-	for pl := range o.p.LaunchablePools(o.host.Loads...) {
+	planned := o.pools[0]
+	nodePool := nodelabels.NodePoolOf(planned.Offering.Labels)
+	for _, pl := range o.p.AllPools {
 		if pl.Price >= least || pl.Offering.Spot || pl.Tier != o.host.Tier || pl.Occupied != nil || pl.Failing {
 			continue
 		}
-		if o.needed.Within(pl.Shape.Capacity) && o.suits(pl) {
+		if !o.needed.Within(pl.Shape.Capacity) || nodelabels.NodePoolOf(pl.Offering.Labels) != nodePool {
+			continue
+		}
+		pl = planned.Choice.Apply(pl)
+		if o.p.Launchable(pl) > 0 && o.suits(pl) {
 			least = pl.Price
 		}
 	}
@@ -52,11 +62,16 @@ func KeepsSaving(p *model.Placement, hosts ...*model.Host) model.Guard {
 		if !slices.ContainsFunc(replaced, func(h *model.Host) bool { return !h.Added() || h.MaxPrice > 0 }) {
 			return true // these launches are for pending pods
 		}
-		factor := (highestPrice(p, replaced) - highestPrice(p, result.Reused())) / plannedPrice(launched) * (1 - leastSaved)
+		merges := len(launched) < len(replaced)
+		saved := leastSaved
+		if merges {
+			saved = leastSavedByMerge
+		}
+		factor := (highestPrice(p, replaced) - highestPrice(p, result.Reused())) / plannedPrice(launched) * (1 - saved)
 		for _, h := range launched {
 			model.Assign(p, &h.MaxPrice, max(1, factor)*h.Pool.Price)
 		}
-		if len(launched) < len(replaced) {
+		if merges {
 			return true
 		}
 		return !slices.ContainsFunc(launched, func(h *model.Host) bool { return offersTooFew(p, h, replaced...) })
@@ -84,6 +99,9 @@ func offersTooFew(p *model.Placement, h *model.Host, replaced ...*model.Host) bo
 
 // leastSaved is the part of the price that a saving keeps with the dearest alternative. It only excludes equal prices.
 const leastSaved = 1e-6
+
+// leastSavedByMerge is the same for a merge. It need not have minSpotOffered cheaper offerings, so the dearest one has to be worth the evictions.
+const leastSavedByMerge = 0.1
 
 // highestPrice returns the sum of what the hosts cost, or may cost if a saving launches them.
 func highestPrice(p *model.Placement, hosts []*model.Host) (sum float64) {

@@ -45,6 +45,8 @@ type Corrections struct {
 	unconfirmed map[string]unconfirmed
 	// tried has the unconfirmed labels that the last plan has counted on.
 	tried map[inventory.Pool]map[string]string
+	// awaited has the tried labels of the machines that were launched with some, by machine ID. It is not stored.
+	awaited map[string]map[string]string
 	// Version counts the changes of ByOffering and of unconfirmed.
 	Version int
 	// The next update is due at dueAt, or when the stock has another version than stockVersion.
@@ -253,6 +255,7 @@ func (s *Corrections) Expect(m *machine.Machine) {
 	m.SetNodeLabels(s.LabelsIn(m.Pool()))
 	if tried := s.tried[m.Pool()]; tried != nil {
 		m.SetNodeLabels(labels.Merge(m.NodeLabels, tried))
+		maputil.Put(&s.awaited, m.ID, tried)
 	}
 	if m.Learned[storage] > 0 && m.Allocatable[storage] == 0 && s.ByOffering[m.Offering].Allocatable[storage] == 0 {
 		m.Allocatable = m.Allocatable.Add(capacity.Resources{storage: m.Learned[storage]})

@@ -3,6 +3,7 @@ package nodetemplate
 import (
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -132,7 +133,8 @@ func (s *Corrections) TryUnconfirmed(in *plan.Cluster, r *rollups.RollUp) {
 			continue
 		}
 		s.assume(in, at, used)
-		if !s.Offering(at.Offering).Atomic { // the provider cannot launch a part of such a group
+		isIndivisible := s.Offering(at.Offering).Atomic && rollups.IsGang(&n)
+		if !isIndivisible {
 			in.Needs = slices.Clone(in.Needs)
 			in.Needs[i] = withOnePending(n)
 		}
@@ -194,6 +196,28 @@ func (s *Corrections) assume(in *plan.Cluster, at inventory.Pool, u unconfirmed)
 		maputil.Put(&byDomain, at.Domain, map[string]string(labels.Merge(byDomain[at.Domain], u.labels)))
 		maputil.Put(&in.Labels, at.Offering, byDomain)
 		in.UnconfirmedLabels = append(in.UnconfirmedLabels, slices.Sorted(maps.Keys(u.labels))...)
+	}
+}
+
+// AwaitLabels gives the machines in the planner's input the labels for which they were launched, until LabelTime after their Nodes have become
+// Ready. Otherwise an empty node could be removed before an agent labels it, and nothing would justify another launch.
+func (s *Corrections) AwaitLabels(now time.Time, in *plan.Cluster, machines map[string]*machine.Machine) {
+	maps.DeleteFunc(s.awaited, func(id string, _ map[string]string) bool {
+		m := machines[id]
+		return m == nil || (!m.InFlight() && !s.RequeueIfBefore(now, m.ReadyAt.Add(LabelTime)))
+	})
+	if len(s.awaited) == 0 {
+		return
+	}
+	for i := range in.Machines {
+		m := &in.Machines[i]
+		if s.awaited[m.ID] == nil || m.State != plan.MachineActive {
+			continue
+		}
+		if expected := labels.Merge(s.awaited[m.ID], m.Labels); len(expected) > len(m.Labels) {
+			m.Labels = expected
+			m.Settled = false // the scheduler has had no chance to use it
+		}
 	}
 }
 
