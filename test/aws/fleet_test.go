@@ -41,10 +41,11 @@ func newFleet(t *testing.T, both, inWest string) *fleet {
 	}
 	install(east, "east", "autoscaler.enabled=false,manager.config.autoscaler.address=autoscaler.example.com:9443")
 	install(west, "west", "karpenter.clusters[0].id=east,karpenter.clusters[1].id=north,autoscaler.config.policy.preemption=true,"+inWest)
-	west.kubectl("apply", "-f", filepath.Join(certs, "autoscaler.yaml"))
 	kubeconfig := f.toEast.kubeconfig(east)
 	west.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: droverNamespace, Name: "drover-clusters"},
 		Data: map[string][]byte{"east": kubeconfig, "north": kubeconfig}})
+	// The autoscaler's pod waits for its certificate, and the bench mounts no Secret that is created after the start.
+	west.kubectl("apply", "-f", filepath.Join(certs, "autoscaler.yaml"))
 	west.awaitDrover()
 	west.eventually("the autoscaler refuses the kubeconfig of north", func() error {
 		log, err := os.ReadFile(west.group.LogFile("drover-autoscaler"))
