@@ -155,7 +155,7 @@ func (c *testCluster) run(args ...string) string {
 	return out
 }
 
-var namespaceNote = regexp.MustCompile(`\. These numbers are for namespace [a-z-]+`)
+var namespaceNote = regexp.MustCompile(`\. Pods of other namespaces may be missing from these numbers`)
 
 func runIn(c cluster, args ...string) string {
 	cmd := newCommand(genericclioptions.NewConfigFlags(true), c, clocktesting.NewFakePassiveClock(now))

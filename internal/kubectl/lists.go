@@ -3,7 +3,9 @@ package kubectl
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -15,7 +17,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
@@ -52,18 +56,32 @@ func (c *listClient) List(ctx context.Context, list client.ObjectList, opts ...c
 	if err != nil {
 		return err
 	}
-	body, err := request.Stream(ctx)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
 	response := responses.Get().(*bytes.Buffer)
 	defer responses.Put(response)
-	response.Reset()
-	if _, err := response.ReadFrom(body); err != nil {
-		return fmt.Errorf("reading the response: %w", err)
+	if err := readResponse(ctx, request, response); err != nil {
+		return err
 	}
 	return c.decode(response.Bytes(), list)
+}
+
+// readResponse replaces the content of a buffer by the response. It repeats the request if the connection breaks, as Request.Do would.
+func readResponse(ctx context.Context, request *rest.Request, response *bytes.Buffer) error {
+	return retry.OnError(retry.DefaultBackoff, isBrokenConnection, func() error {
+		body, err := request.Stream(ctx)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		response.Reset()
+		if _, err := response.ReadFrom(body); err != nil {
+			return fmt.Errorf("reading the response: %w", err)
+		}
+		return nil
+	})
+}
+
+func isBrokenConnection(err error) bool {
+	return utilnet.IsConnectionReset(err) || utilnet.IsHTTP2ConnectionLost(err) || utilnet.IsProbableEOF(err) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 func (c *listClient) requestFor(list client.ObjectList, options *client.ListOptions) (*rest.Request, error) {

@@ -1,16 +1,22 @@
 package kubectl
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -64,5 +70,28 @@ func TestListsComeInPagesWithoutManagedFields(t *testing.T) {
 				t.Fatalf("%T: %s has managed fields", list, pod.GetName())
 			}
 		}
+	}
+}
+
+func TestAListIsRepeatedIfItsConnectionBreaks(t *testing.T) {
+	const page = `{"items": []}`
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		switch requests.Add(1) {
+		case 1:
+			panic(http.ErrAbortHandler)
+		case 2:
+			w.Header().Set("Content-Length", "100") // the response ends too early
+		}
+		fmt.Fprint(w, page)
+	}))
+	defer server.Close()
+	pods, err := corev1client.NewForConfig(&rest.Config{Host: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var response bytes.Buffer
+	if err := readResponse(t.Context(), pods.RESTClient().Get().Resource("pods"), &response); err != nil || response.String() != page {
+		t.Errorf("got %q and the error %v after %d requests", response.String(), err, requests.Load())
 	}
 }

@@ -329,7 +329,7 @@ func (s *clusterSnapshot) explainRequest(w *Why, request *fleetv1alpha1.Capacity
 		pending = "This request has no pod, and counts as one"
 	}
 	if !s.countsAllDemand() {
-		pending += ". These numbers are for namespace " + request.Namespace
+		pending += ". Pods of other namespaces may be missing from these numbers"
 	}
 	w.add("roll-up", "Row %s has %s %s%s. %s.", need.ID, count(int(need.Count), "pod that needs", "pods that need"),
 		resourcesText(need.Profile.Resources), each, pending)

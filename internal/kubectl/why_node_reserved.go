@@ -5,9 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
-	"github.com/drover-sh/drover/internal/demand"
 )
 
 // explainReservation names a pod that the scheduler might move to a reserved static node, and reports whether there is one.
@@ -16,9 +14,7 @@ func (a *nodeAnswer) explainReservation() (kept bool) {
 	if len(a.pods) == 0 || !slices.ContainsFunc(all[*corev1.Node](a.cluster.objects), isStatic) {
 		return false
 	}
-	for _, pod := range a.pods {
-		want[*fleetv1alpha1.CapacityRequest](a.cluster.objects, named(pod.Namespace, demand.Name(pod.Name, pod.UID)))
-	}
+	a.cluster.wantAllDemand() // a request of any namespace can reserve a static node
 	a.cluster.countDemand()
 	a.cluster.rollup.SetOfferings(a.cluster.judge.Offerings())
 	pod, reservation := a.cluster.rollup.ReservationThatKeeps(a.node.Name)

@@ -80,5 +80,5 @@ func TestWhyFindsTheVerdictOnARequestOfAnotherNamespace(t *testing.T) {
 		"involvedObject: {kind: CapacityRequest, namespace: other, name: first}\nreason: CapacityShort\nmessage: no stock left")
 	c := clusterOf(t, waiting("other", "first"), waiting("shop", "second"), event)
 	wantLines(t, runIn(c, "why", "second", "-n=shop"), "no stock left", "has 2 pods", "not These numbers")
-	wantLines(t, runIn(&largeCluster{testCluster: c}, "why", "second", "-n=shop"), "no stock left", "has 1 pod", "These numbers are for namespace shop.")
+	wantLines(t, runIn(&largeCluster{testCluster: c}, "why", "second", "-n=shop"), "no stock left", "has 1 pod", "Pods of other namespaces may be missing")
 }
