@@ -60,7 +60,7 @@ type idleMachine struct {
 const handOverTime = 5 * time.Minute
 
 // wantedDelay is how long a machine has to be wanted before it is removed. The wants of another replica's clusters can be some seconds old.
-const wantedDelay = 2 * freeMachineHoldTime
+const wantedDelay = 30 * time.Second
 
 // keepsIdle reports whether the offering has a rule for its idle machines. A node group has rules of its own. o may be nil.
 func keepsIdle(o *provider.Offering) bool {

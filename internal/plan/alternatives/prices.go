@@ -83,9 +83,8 @@ func MayExchange(p *model.Placement, machine *model.Host, pl *model.Pool) bool {
 	if pl.Offering.Interchangeable == "" {
 		return true
 	}
-	successor := machine.DraftIn(pl)
-	successor.MaxPrice = highestPrice(p, []*model.Host{machine}) * (1 - leastSaved)
-	return !offersTooFew(p, successor, machine)
+	maxPrice := highestPrice(p, []*model.Host{machine}) * (1 - leastSaved)
+	return !offersTooFew(p, machine.DraftOfReplacement(pl, maxPrice), machine)
 }
 
 // offersTooFew reports whether a spot node replaces spot nodes although too few offerings are within its MaxPrice.
@@ -124,9 +123,7 @@ func plannedPrice(added []*model.Host) (sum float64) {
 
 // offersEnough reports whether the launch of a saving's node would have minSpotOffered offerings with this value of MaxPrice.
 func offersEnough(p *model.Placement, h *model.Host, maxPrice float64) bool {
-	draft := h.DraftIn(h.Pool)
-	draft.MaxPrice = maxPrice
-	draft.Keeps = 1 // as it gets moved pods, it needs spare room
+	draft := h.DraftOfReplacement(h.Pool, maxPrice)
 	o := newOffer(p, h.Pool, draft, slices.Clone(p.Left), nil)
 	complete([]*Offer{o})
 	return len(o.pools) >= minSpotOffered

@@ -118,6 +118,14 @@ func (h *Host) DraftIn(pl *Pool) *Host {
 	return draft
 }
 
+// DraftOfReplacement is DraftIn for a node that a consolidation launches. As it gets moved pods, it needs spare room.
+func (h *Host) DraftOfReplacement(pl *Pool, maxPrice float64) *Host {
+	draft := h.DraftIn(pl)
+	draft.MaxPrice = maxPrice
+	draft.Keeps = 1
+	return draft
+}
+
 // Load is a number of pods of one demand.
 type Load struct {
 	Demand *Demand
