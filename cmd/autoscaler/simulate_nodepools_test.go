@@ -151,3 +151,13 @@ func TestARemarkSaysThatKueueIsIgnored(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInvalidTaintOfANodePoolIsRefusedWithoutTheValidation(t *testing.T) {
+	for taint, want := range map[string]string{
+		"{key: team, effect: PreferNoschedule}": `taints[0].effect: "PreferNoschedule"`,
+		"{effect: NoSchedule}":                  "taints[0].key: Required value",
+	} {
+		_, problem := simulated(t, sixCores("")+nodePool("base", "m5.xlarge", "taints: ["+taint+"]", ""), "--validate=ignore")
+		checkContains(t, problem, "error: ", want)
+	}
+}

@@ -58,6 +58,7 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/engine/scope"
 	"github.com/drover-sh/drover/internal/base/backoff"
 	"github.com/drover-sh/drover/internal/base/maputil"
+	"github.com/drover-sh/drover/internal/base/timeutil"
 	"github.com/drover-sh/drover/internal/capacity/nodelabels"
 )
 
@@ -83,9 +84,11 @@ type Backoff struct {
 	pause    time.Duration
 	// onlyOffered: the launches that have failed had the pool only as an alternative.
 	onlyOffered bool
+	// heldUntil is set if the pause has ended during another pool's launch that has failed, too.
+	heldUntil time.Time
 }
 
-func (b *Backoff) until() time.Time { return b.failedAt.Add(b.pause) }
+func (b *Backoff) until() time.Time { return timeutil.Latest(b.failedAt.Add(b.pause), b.heldUntil) }
 
 // extend records a failed launch. Launches that were requested together extend the pause only once.
 func (b *Backoff) extend(now time.Time, p *scope.Policy, m *machine.Machine, message string) {
@@ -120,6 +123,17 @@ func (q *quotaBackoff) cause() string {
 func (s Backoffs) Fail(now time.Time, m *machine.Machine, message string) {
 	s.pauseOf(m.Pool()).extend(now, &s.Policy, m, message)
 	s.of[m.Pool()].onlyOffered = false
+	s.holdOthers(now, m)
+}
+
+// holdOthers continues the pauses that have ended during a failed launch, so that the next plan takes a pool that it has not tried. If a launch
+// takes longer than a pause, the best two pools would otherwise take turns for many minutes.
+func (s Backoffs) holdOthers(now time.Time, m *machine.Machine) {
+	for _, b := range s.of {
+		if b.failedAt.Before(m.RequestedAt) && b.until().After(m.RequestedAt) && !b.until().After(now) {
+			b.heldUntil = timeutil.Earliest(now.Add(s.Policy.BackoffBase), b.failedAt.Add(s.Policy.BackoffMax))
+		}
+	}
 }
 
 // FailAlternatives records that the provider has also refused the other pools from which it could choose. The next plan would otherwise offer

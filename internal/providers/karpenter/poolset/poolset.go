@@ -9,10 +9,12 @@ import (
 	"maps"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/drover-sh/drover/internal/base/decoding"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/providers/karpenter/nodepool"
 )
 
@@ -54,8 +56,10 @@ func (s *Set) Add(object *unstructured.Unstructured) error {
 		return fmt.Errorf("%s: metadata.name: Required value", kind.Kind)
 	case kind == NodePoolKind:
 		s.Pools[name] = object
-		_, err := nodepool.Parse(object)
-		return err
+		if _, err := nodepool.Parse(object); err != nil {
+			return err
+		}
+		return checkTaints(object)
 	case kind == OverlayKind:
 		s.Overlays[name] = object
 		return nil
@@ -69,6 +73,21 @@ func (s *Set) Add(object *unstructured.Unstructured) error {
 	default:
 		return fmt.Errorf("%s %s: apiVersion: %q: must be version v1 of Karpenter's API", kind.Kind, name, object.GetAPIVersion())
 	}
+}
+
+// checkTaints does for a NodePool from a file what the API server would do.
+func checkTaints(pool *unstructured.Unstructured) error {
+	taints, _, _ := unstructured.NestedSlice(pool.Object, "spec", "template", "spec", "taints")
+	for i, taint := range taints {
+		fields, _ := taint.(map[string]any)
+		if key, _ := fields["key"].(string); key == "" {
+			return fmt.Errorf("NodePool %s: spec.template.spec.taints[%d].key: Required value", pool.GetName(), i)
+		}
+		if effect, _ := fields["effect"].(string); !podneeds.KnownEffect(corev1.TaintEffect(effect)) {
+			return fmt.Errorf("NodePool %s: spec.template.spec.taints[%d].effect: %q: must be NoSchedule, PreferNoSchedule or NoExecute", pool.GetName(), i, effect)
+		}
+	}
+	return nil
 }
 
 // SubnetZones returns the zones in which the classes have subnets.
