@@ -153,7 +153,7 @@ func (w *QueuedWorkload) setTimes(workload *kueue.Workload, now time.Time) {
 			w.ExpectedEnd = new(end.UTC())
 		}
 	case backlog.BackOff:
-		if !workloads.IsDormant(workload) {
+		if !workloads.IsInadmissible(workload) {
 			w.QueuedAgainAt = new(workloads.QueuedAgainAt(workload).UTC())
 		}
 	case backlog.AtCheck, backlog.Queued:

@@ -175,7 +175,7 @@ func chosenMessage(workload *kueue.Workload) string {
 func ofVariant(variant *kueue.Workload) string {
 	why := "Kueue has not tried it yet"
 	if quota := apimeta.FindStatusCondition(variant.Status.Conditions, kueue.WorkloadQuotaReserved); quota != nil {
-		if lines := considered(variant); lines != "" && (quota.Status == metav1.ConditionTrue || workloads.IsDormant(variant)) {
+		if lines := considered(variant); lines != "" && (quota.Status == metav1.ConditionTrue || workloads.IsInadmissible(variant)) {
 			return lines
 		}
 		why = quota.Message

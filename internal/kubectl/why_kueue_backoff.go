@@ -20,7 +20,7 @@ func isTooLarge(workload *kueue.Workload) bool {
 
 // checkMessage returns the message of a check, without a pause that does not apply.
 func checkMessage(workload *kueue.Workload, check *kueue.AdmissionCheckState) string {
-	if workloads.IsDormant(workload) {
+	if workloads.IsInadmissible(workload) {
 		return messages.WithoutPause(check.Message)
 	}
 	return check.Message
@@ -36,7 +36,7 @@ func (w *Why) addBackoff(workload *kueue.Workload, now time.Time) {
 	case isTooLarge(workload):
 		w.add("kueue", "It stays out of its queue until a node or offering is large enough for each of its pods.")
 		w.add("remedy", "Submit the job again with lower requests, or add a larger node or offering.")
-	case workloads.IsDormant(workload):
+	case workloads.IsInadmissible(workload):
 		w.add("kueue", "It stays out of its queue until the nodes and the known stock can carry it.")
 		w.add("remedy", "Submit the job again with fewer pods or lower requests, or add stock.")
 	case due.Before(now):

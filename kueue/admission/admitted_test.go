@@ -22,7 +22,7 @@ import (
 func running(t *testing.T, gang *kueue.Workload) (l *fleetOverTime, pods []*corev1.Pod) {
 	t.Helper()
 	l = newTimeline(t, defaultSpec, exact, 0)
-	l.hint(atomicInRacks("a"))
+	l.changeOffering(atomicInRacks("a"))
 	l.ready(int(gang.Spec.PodSets[0].Count), "rack", "a")
 	l.submit(gang)
 	l.admit("gang")
@@ -218,7 +218,7 @@ func TestARequestGivesUpAPreferredDomainThatTheAutoscalerDeclines(t *testing.T) 
 	l.acknowledge()
 	for _, want := range []bool{true, false} {
 		if got := l.ask("w")["w"]; got.Together != want || got.Withheld != "" {
-			t.Errorf("the turn is %+v, want together: %t", got, want)
+			t.Errorf("the verdict is %+v, want together: %t", got, want)
 		}
 		l.after(settle)
 	}
@@ -248,7 +248,7 @@ func TestAJobWithManyCompletionsKeepsItsMachine(t *testing.T) {
 	l.remove(pods[0])
 	l.submit(reservedFor("later", 1, 0))
 	l.is("later", assess.ReasonCapacityShort, 0, keepsQuota)
-	if held, err := l.heldByCheck(t.Context(), l.inCluster()); len(held) != 1 || err != nil {
+	if held, err := l.reservedByCheck(t.Context(), l.inCluster()); len(held) != 1 || err != nil {
 		t.Errorf("the check holds %v (%v), want the lost pod", held, err)
 	}
 }
@@ -283,7 +283,7 @@ func TestTheReplacementOfALostNodeKeepsItsStockWhileTheCountLags(t *testing.T) {
 	}
 }
 
-func TestTheLaunchOfPromisedNodesDelaysNoWorkload(t *testing.T) {
+func TestTheLaunchOfReservedNodesDelaysNoWorkload(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 3, reservedFor("first", 2, 0))
 	l.pass()
 	l.admit("first")
@@ -315,7 +315,7 @@ func TestAReplacementKeepsItsStockFromAWorkloadThatArrivesAfterIt(t *testing.T) 
 	l.is("later", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
-func TestAReplacementKeepsItsStockBesideAPromise(t *testing.T) {
+func TestAReplacementKeepsItsStockBesideAReservation(t *testing.T) {
 	l, pods := running(t, reservedFor("gang", 2, 0))
 	l.count(1)
 	l.submit(reservedFor("promised", 1, 0))
@@ -329,7 +329,7 @@ func TestAReplacementKeepsItsStockBesideAPromise(t *testing.T) {
 	l.expect("later", kueue.CheckStatePending, doubtedText)
 }
 
-func TestOtherLaunchesDoNotProlongTheDoubtOfAReplacement(t *testing.T) {
+func TestOtherLaunchesDoNotKeepTheStockOfAReplacementUnconfirmed(t *testing.T) {
 	l := replacing(t)
 	l.count(1)
 	l.submit(reservedFor("later", 1, 0))
@@ -340,7 +340,7 @@ func TestOtherLaunchesDoNotProlongTheDoubtOfAReplacement(t *testing.T) {
 	l.is("later", assess.ReasonCapacityPromised, 0, keepsQuota)
 }
 
-func TestAReplacementPutsOnlyOneNodeInDoubt(t *testing.T) {
+func TestAReplacementMakesOnlyOneNodeUnconfirmed(t *testing.T) {
 	l, pods := running(t, reservedFor("gang", 2, 0))
 	l.remove(h100("n1"))
 	l.remove(pods[0])

@@ -40,9 +40,9 @@ func TestARequestWaitsForTheAutoscalerOnlyIfThatCouldReclaimItsNodes(t *testing.
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, pr, _ := ofWorkload(t, nil, kueue.PodSet{Name: "main", Count: 1})
-			hint := theHint(9)
-			hint.Status.ObservedTime.Time = now.Add(-c.silence)
-			r.add(t, hint)
+			offering := theOffering(9)
+			offering.Status.ObservedTime.Time = now.Add(-c.silence)
+			r.add(t, offering)
 			r.add(t, c.node)
 			r.pass(t)
 			r.expectProvisioned(t, pr, c.want)
@@ -63,7 +63,7 @@ func TestWithoutTheAutoscalerAWorkloadMovesToAFlavorWithFreeNodes(t *testing.T) 
 
 func TestWithoutAnyOfferingNoAcknowledgementIsAwaited(t *testing.T) {
 	l := newTimeline(t, provisionMode, exact, 0)
-	l.remove(theHint(0))
+	l.remove(theOffering(0))
 	l.ready(1)
 	l.submit(reservedFor("w", 1, 0))
 	l.expect("w", kueue.CheckStateReady, "1 node is Ready")

@@ -94,9 +94,9 @@ func (b *backlog) put(objects ...client.Object) {
 }
 
 func (b *backlog) confirmStock(at time.Time) {
-	hint := theHint(0)
-	hint.Status.ObservedTime.Time = at
-	b.put(hint)
+	offering := theOffering(0)
+	offering.Status.ObservedTime.Time = at
+	b.put(offering)
 }
 
 func (b *backlog) all() (all []*kueue.Workload) {

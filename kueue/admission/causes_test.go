@@ -32,7 +32,7 @@ func TestTheMessageNamesALabelOfTheTopologyThatNoOfferingHas(t *testing.T) {
 			flavor := &kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: "gpu"}}
 			l.update(flavor, func() { flavor.Spec.TopologyName = new(kueue.TopologyReference("racks")) })
 			if c.ofOffering != nil {
-				l.hint(atomicInRacks(c.ofOffering...))
+				l.changeOffering(atomicInRacks(c.ofOffering...))
 			}
 			if c.ofNode != nil {
 				l.ready(1, c.ofNode...)
@@ -104,7 +104,7 @@ func TestTheMessageAdvisesOnlyTolerationsThatAFlavorShouldHave(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newTimeline(t, defaultSpec, exact, 0)
-			l.remove(theHint(0))
+			l.remove(theOffering(0))
 			node := h100("tainted")
 			for _, key := range c.taints {
 				node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{Key: key, Effect: corev1.TaintEffectNoSchedule})

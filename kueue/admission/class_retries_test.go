@@ -19,7 +19,7 @@ var lastAttempt = booking.Retries{Check: "class", Limit: 3, Made: 3, BacksOff: t
 // askWithRetries lets the class have a request for a workload.
 func (l *fleetOverTime) askWithRetries(name string, retries booking.Retries) {
 	l.class = classOf(func() *recordingClass {
-		class := &recordingClass{waiting: l.requestsOf(name), turns: map[types.UID]booking.Turn{}}
+		class := &recordingClass{waiting: l.requestsOf(name), verdicts: map[types.UID]booking.Verdict{}}
 		class.waiting[0].Retries = retries
 		return class
 	})

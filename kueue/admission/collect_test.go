@@ -123,7 +123,7 @@ func TestAGangThatCannotFitDoesNotCollect(t *testing.T) {
 func TestAGangStopsCollectingIfPodsNeverEnd(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 1, podGroup("gang", 2))
 	l.busy(1, "8", corev1.RestartPolicyNever)
-	l.after(firstTurn)
+	l.after(firstPeriod)
 	l.submit(reservedFor("small", 1, 0))
 	l.is("small", assess.ReasonCapacityShort, 0, keepsQuota)
 	l.after(collectAfter)
@@ -152,7 +152,7 @@ func TestOnlyTheOldestGangCollects(t *testing.T) {
 func TestAGangCollectsARack(t *testing.T) {
 	for nodes, fits := range map[int]bool{2: false, 3: true} {
 		l := newTimeline(t, defaultSpec, exact, 3, inOneRack("gang", 3))
-		l.hint(atomicInRacks("a", "b", "c"))
+		l.changeOffering(atomicInRacks("a", "b", "c"))
 		pods := l.busy(nodes, "8", corev1.RestartPolicyNever, "rack", "a")
 		l.pass()
 		l.acknowledge()
@@ -185,7 +185,7 @@ func TestAWorkloadCollectsOnlyWhatItLacks(t *testing.T) {
 	}
 	job := reservedFor("job", 1, 0)
 	workers := reservedFor("job", 2, 0)
-	cpus := theHint(2)
+	cpus := theOffering(2)
 	onCPUs(job)
 	job.Spec.PodSets[0].Name = "launcher"
 	job.Status.Admission.PodSetAssignments[0].Name = "launcher"

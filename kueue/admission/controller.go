@@ -34,7 +34,7 @@ const (
 
 // Controller serves the admission check and the ProvisioningRequest class. All events map to the same reconcile request. Each reconcile is
 // one pass over all waiting workloads, whichever of the two they wait for. The pass handles the workloads in queue order, so that no capacity
-// is promised twice.
+// is reserved twice.
 type Controller struct {
 	client    client.Client
 	apiReader client.Reader
@@ -51,7 +51,7 @@ type Controller struct {
 
 	triggers triggers
 
-	// mu guards the fields below. A pass holds it from reading the free room until it has written its promises.
+	// mu guards the fields below. A pass holds it from reading the free room until it has written its reservations.
 	mu sync.Mutex
 	// class is nil while the cluster does not serve ProvisioningRequests.
 	class     requestClass
@@ -70,16 +70,16 @@ type Controller struct {
 type requestClass interface {
 	HasOpenRequests(context.Context) (bool, error)
 	Begin(context.Context, *booking.Cluster) (booking.Class, error)
-	Held(context.Context, *booking.Cluster) ([]nodefit.Holding, error)
+	ReservedRoom(context.Context, *booking.Cluster) ([]nodefit.ReservedRoom, error)
 	Reset()
 }
 
 var _ reconcile.Reconciler = &Controller{}
 
-// reset drops all in-memory state, as a restart would. The next pass restores the promises from the workloads.
+// reset drops all in-memory state, as a restart would. The next pass restores the reservations from the workloads.
 //
 // The state has to be dropped when another replica takes over the check. Otherwise, changes observed before the takeover could later be
-// subtracted from a promise a second time.
+// subtracted from a reservation a second time.
 func (c *Controller) reset() {
 	if c.class != nil {
 		c.class.Reset()

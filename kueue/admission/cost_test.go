@@ -120,26 +120,26 @@ func (s plainStatus) Patch(_ context.Context, o client.Object, _ client.Patch, _
 	return s.cache.put(o)
 }
 
-// crowdedPass returns a pass after which so many workloads wait in a queue with three flavors, and half as many have a promise. A third of the
+// crowdedPass returns a pass after which so many workloads wait in a queue with three flavors, and half as many have a reservation. A third of the
 // waiting ones are gangs, and a quarter may collect. The nodes are half full. With launches, every waiting workload has CapacityRequests.
 func crowdedPass(b *testing.B, waiting, nodes int, launches bool) *Controller {
 	c := &plainCache{objects: map[string]map[client.ObjectKey]client.Object{}}
 	objects := theCheck(defaultSpec, 0)[:2]
 	flavors := []string{"h100", "a100", "l4"}
 	group := kueue.ResourceGroup{CoveredResources: []corev1.ResourceName{"nvidia.com/gpu"}}
-	promised := make([]int32, len(flavors))
+	reserved := make([]int32, len(flavors))
 	for i := range waiting / 2 {
 		wl := reservedFor(fmt.Sprint("promised-", i), 1, 0)
 		wl.Spec.Priority = new(int32(1))
 		wl.Status.Admission.PodSetAssignments[0].Flavors["nvidia.com/gpu"] = kueue.ResourceFlavorReference(flavors[i%len(flavors)])
 		objects = append(objects, wl)
-		promised[i%len(flavors)]++
+		reserved[i%len(flavors)]++
 	}
 	for i, name := range flavors {
-		hint := theHint(promised[i])
-		hint.Name = name
-		hint.Spec.Requirements[0].Values = []string{name}
-		objects = append(objects, hint,
+		offering := theOffering(reserved[i])
+		offering.Name = name
+		offering.Spec.Requirements[0].Values = []string{name}
+		objects = append(objects, offering,
 			&kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"type": name}}})
 		group.Flavors = append(group.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name),
 			Resources: []kueue.ResourceQuota{{Name: "nvidia.com/gpu", NominalQuota: resource.MustParse("1M")}}})

@@ -114,10 +114,10 @@ func (c *crowd) addQueues() {
 	c.put(&kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "class"}, Spec: kueue.AdmissionCheckSpec{ControllerName: kueue.ProvisioningRequestControllerName}})
 	group := kueue.ResourceGroup{CoveredResources: []corev1.ResourceName{crowdGPU}}
 	for _, name := range crowdFlavors {
-		hint := theHint(0)
-		hint.Name = name
-		hint.Spec.Requirements[0].Values = []string{name}
-		c.put(hint, &kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"type": name}}})
+		offering := theOffering(0)
+		offering.Name = name
+		offering.Spec.Requirements[0].Values = []string{name}
+		c.put(offering, &kueue.ResourceFlavor{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"type": name}}})
 		group.Flavors = append(group.Flavors, kueue.FlavorQuotas{Name: kueue.ResourceFlavorReference(name),
 			Resources: []kueue.ResourceQuota{{Name: crowdGPU, NominalQuota: resource.MustParse("1M")}}})
 	}
@@ -227,7 +227,7 @@ func objectsOf[T client.Object](c *crowd, kind string) (out []T) {
 func (c *crowd) playKueue() {
 	for _, wl := range objectsOf[*kueue.Workload](c, "Workload") {
 		runs := apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
-		if wl.Status.Admission == nil || (runs && workloads.Reserved(wl)) {
+		if wl.Status.Admission == nil || (runs && workloads.HasActiveQuota(wl)) {
 			continue
 		}
 		wl = wl.DeepCopy()
@@ -237,7 +237,7 @@ func (c *crowd) playKueue() {
 			c.setCondition(wl, kueue.WorkloadAdmitted, metav1.ConditionFalse)
 		}
 		switch state := wl.Status.AdmissionChecks[0]; {
-		case !workloads.Reserved(wl) || state.State == kueue.CheckStateRetry:
+		case !workloads.HasActiveQuota(wl) || state.State == kueue.CheckStateRetry:
 			wl.Status.Admission = nil
 			c.setCondition(wl, kueue.WorkloadQuotaReserved, metav1.ConditionFalse)
 		case state.State == kueue.CheckStateReady:
@@ -295,7 +295,7 @@ func (c *crowd) cordonNode() {
 }
 
 func (c *crowd) addStock() {
-	edit(c, "AvailableCapacity", func(hint *fleetv1alpha1.AvailableCapacity) { hint.Spec.AvailableCount++ })
+	edit(c, "AvailableCapacity", func(offering *fleetv1alpha1.AvailableCapacity) { offering.Spec.AvailableCount++ })
 }
 
 func (c *crowd) writeStatus() {
@@ -351,7 +351,7 @@ func withoutQuota(c *crowd, wl *kueue.Workload) {
 //	1,000               0.79 s       0.37 s            15 MiB
 //	10,000              4.5 s        0.83 s            112 MiB
 //
-// In BenchmarkPromises, which has fewer shapes and no time limits, a pass took 0.91 s.
+// In BenchmarkReservations, which has fewer shapes and no time limits, a pass took 0.91 s.
 func BenchmarkBacklog(b *testing.B) {
 	loads := []struct {
 		name   string
@@ -411,8 +411,8 @@ func heapOf(c *crowd) float64 {
 	return kept
 }
 
-// BenchmarkPromises is BenchmarkBacklog for an unchanged pass in which 10,000 workloads wait, and 5,000 more have a promise.
-func BenchmarkPromises(b *testing.B) {
+// BenchmarkReservations is BenchmarkBacklog for an unchanged pass in which 10,000 workloads wait, and 5,000 more have a reservation.
+func BenchmarkReservations(b *testing.B) {
 	p := crowdedPass(b, 10000, 300, false)
 	var unchanged time.Duration
 	for b.Loop() {

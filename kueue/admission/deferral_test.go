@@ -112,7 +112,7 @@ func TestACountThatAnotherClusterLowersDoesNotShowALaunch(t *testing.T) {
 }
 
 // With a launch of its own, the workload of the higher priority would be first in the order, and take the gang's Ready node.
-func TestStandingRequestsDoNotBecomeALaunchOnStockThatIsUsed(t *testing.T) {
+func TestUnconditionalRequestsDoNotBecomeALaunchOnStockThatIsUsed(t *testing.T) {
 	l := newTimeline(t, provisionMode, exact, 2, reservedFor("first", 3, 0))
 	l.ready(1)
 	l.pass()
@@ -154,7 +154,7 @@ func (r *flavorRig) justLaunched(flavor string) {
 	r.expect("gang", kueue.CheckStateReady, "2 nodes are Ready")
 }
 
-func TestAWorkloadWhoseStockIsInDoubtNeitherMovesNorTimesOut(t *testing.T) {
+func TestAWorkloadWhoseStockIsUnconfirmedNeitherMovesNorTimesOut(t *testing.T) {
 	r := newFlavorRig(t, fleetv1alpha1.CapacityCheckConfigSpec{Timeout: &metav1.Duration{}}, 3, 9, 0)
 	r.justLaunched("a")
 	r.stock("a", 1, "")
@@ -166,7 +166,7 @@ func TestAWorkloadWhoseStockIsInDoubtNeitherMovesNorTimesOut(t *testing.T) {
 	r.expect("late", kueue.CheckStateReady, "1 × a")
 }
 
-func TestNoWorkloadMovesForStockThatIsInDoubt(t *testing.T) {
+func TestNoWorkloadMovesForStockThatIsUnconfirmed(t *testing.T) {
 	for _, timeout := range []time.Duration{0, time.Hour} { // with 0, it is in a back-off meanwhile
 		r := newFlavorRig(t, fleetv1alpha1.CapacityCheckConfigSpec{Timeout: &metav1.Duration{Duration: timeout}}, 0, 2, 9)
 		r.justLaunched("b")
@@ -179,7 +179,7 @@ func TestNoWorkloadMovesForStockThatIsInDoubt(t *testing.T) {
 	}
 }
 
-func TestAVariantKeepsItsLaunchWhileTheStockOfAnotherIsInDoubt(t *testing.T) {
+func TestAVariantKeepsItsLaunchWhileTheStockOfAnotherIsUnconfirmed(t *testing.T) {
 	r := newFlavorRig(t, provisionMode, 4, 0, 0)
 	for _, flavor := range threeFlavors {
 		r.submitVariant(flavor)
@@ -202,7 +202,7 @@ func TestAVariantKeepsItsLaunchWhileTheStockOfAnotherIsInDoubt(t *testing.T) {
 	r.expect("a", kueue.CheckStatePending, "acknowledged 4 of 4 requests; the autoscaler launches no more nodes")
 }
 
-// The autoscaler launches for standing requests whether or not the workload is deferred.
+// The autoscaler launches for unconditional requests whether or not the workload is deferred.
 func TestADeferredWorkloadsOwnLaunchIsNoStockOut(t *testing.T) {
 	l := newTimeline(t, provisionMode, exact, 2, reservedFor("first", 2, 0))
 	l.pass()
@@ -234,7 +234,7 @@ func TestADeferredGangGoesOnCollecting(t *testing.T) {
 	l.is("small", assess.ReasonCapacityShort, 0, keepsQuota)
 }
 
-func TestTheClassRequestsNoStockThatIsInDoubt(t *testing.T) {
+func TestTheClassRequestsNoStockThatIsUnconfirmed(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 2, 0, 0)
 	r.justLaunched("a")
 	r.submit("late", 1, ofClass)
@@ -247,7 +247,7 @@ func TestTheClassRequestsNoStockThatIsInDoubt(t *testing.T) {
 	}
 }
 
-func TestAPassFollowsTheDoubtThatALaunchOfTheClassCauses(t *testing.T) {
+func TestAPassFollowsWhenStockThatTheClassHasUsedIsConfirmed(t *testing.T) {
 	gang := podGroup("gang", 3)
 	ofClass(gang)
 	l := newTimeline(t, defaultSpec, exact, 3, gang)
@@ -274,7 +274,7 @@ func TestAWorkloadIsNotDeferredWhileItsCheckIsInactive(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.pass()
-	if held, err := r.heldByCheck(t.Context(), r.inCluster()); err != nil || len(held) != 1 {
+	if held, err := r.reservedByCheck(t.Context(), r.inCluster()); err != nil || len(held) != 1 {
 		t.Errorf("the check holds %+v (%v), want only the pods of the gang", held, err)
 	}
 }

@@ -25,7 +25,7 @@ var (
 	aQuarter   = dratest.Share("20Gi")
 )
 
-// withDriver returns a fleetOverTime with the DeviceClasses, and a hint with so many nodes whose devices are unknown.
+// withDriver returns a fleetOverTime with the DeviceClasses, and an offering with so many nodes whose devices are unknown.
 func withDriver(t *testing.T, spec fleetv1alpha1.CapacityCheckConfigSpec, stock int32) *fleetOverTime {
 	t.Helper()
 	l := newTimeline(t, spec, exact, stock)
@@ -36,9 +36,9 @@ func withDriver(t *testing.T, spec fleetv1alpha1.CapacityCheckConfigSpec, stock 
 	return l
 }
 
-// describe gives the hint a template.
+// describe gives the offering a template.
 func (l *fleetOverTime) describe(pools []devices.Pool) {
-	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) {
+	l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) {
 		ac.Spec.NodeTemplate.Devices = dratest.Pack(l.t, pools).Packed
 	})
 }
@@ -171,16 +171,16 @@ func TestDevicesRejectAWorkloadOnlyIfTheOfferingListsTooFew(t *testing.T) {
 	for name, c := range map[string]struct {
 		workload func(*fleetOverTime) *kueue.Workload
 		pools    []devices.Pool
-		hint     func(*fleetv1alpha1.AvailableCapacity)
+		offering func(*fleetv1alpha1.AvailableCapacity)
 
 		reason   string
 		requests int
 	}{
 		"another model": {workload: claims(anH100), pools: dratest.GPUs("A100"), reason: reasonNoDevices},
 		"nothing suggests GPUs": {workload: claims(anH100), reason: reasonNoDevices,
-			hint: func(ac *fleetv1alpha1.AvailableCapacity) { delete(ac.Spec.Resources, "nvidia.com/gpu") }},
+			offering: func(ac *fleetv1alpha1.AvailableCapacity) { delete(ac.Spec.Resources, "nvidia.com/gpu") }},
 		"a summary with another model": {workload: claims(anH100), pools: dratest.GPUs("A100"), reason: assess.ReasonProvisioning, requests: 1,
-			hint: func(ac *fleetv1alpha1.AvailableCapacity) {
+			offering: func(ac *fleetv1alpha1.AvailableCapacity) {
 				ac.Spec.Summarizes = 2
 				ac.Spec.Stock = unknown
 			}},
@@ -195,8 +195,8 @@ func TestDevicesRejectAWorkloadOnlyIfTheOfferingListsTooFew(t *testing.T) {
 			if c.pools != nil {
 				l.describe(c.pools)
 			}
-			if c.hint != nil {
-				l.hint(c.hint)
+			if c.offering != nil {
+				l.changeOffering(c.offering)
 			}
 			l.submit(c.workload(l))
 			l.is("w", c.reason, c.requests, c.reason != assess.ReasonPodTooLarge)

@@ -52,7 +52,7 @@ func onProvisioned(operator corev1.NodeSelectorOperator) *corev1.Affinity {
 	}}}
 }
 
-func TestPodsBehindTheFencePassWithoutAPromise(t *testing.T) {
+func TestPodsBehindTheFencePassWithoutAReservation(t *testing.T) {
 	withAffinity := func(operator corev1.NodeSelectorOperator) func(*kueue.Workload) {
 		return func(wl *kueue.Workload) { podSpec(wl).Affinity = onProvisioned(operator) }
 	}
@@ -104,8 +104,8 @@ func TestTheClassBooksNothingBehindTheFence(t *testing.T) {
 	}{{fenced: true}, {answer: errors.New("the API server is busy"), fenced: true}, {answer: errNoFence}} {
 		server.err = step.answer
 		l.clock.SetTime(l.clock.Now().Add(time.Minute))
-		if turn := l.ask("w")["w"]; (turn.Unserved != "") != step.fenced {
-			t.Errorf("after the answer %v, the turn is %+v", step.answer, turn)
+		if verdict := l.ask("w")["w"]; (verdict.Unserved != "") != step.fenced {
+			t.Errorf("after the answer %v, the turn is %+v", step.answer, verdict)
 		}
 	}
 }

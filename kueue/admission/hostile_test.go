@@ -37,7 +37,7 @@ func TestGatedPodsCount(t *testing.T) {
 	d.admit("w")
 	for _, p := range []string{"p1", "p2"} {
 		pod := d.podOf("w", p, "node-"+p)
-		pod.CreationTimestamp = metav1.Time{Time: now.Add(-2 * time.Minute)} // before Reserved
+		pod.CreationTimestamp = metav1.Time{Time: now.Add(-2 * time.Minute)} // before the quota was reserved
 		pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{
 			Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Time{Time: now}})
 		d.create(pod)
@@ -82,7 +82,7 @@ func TestFailedDeactivationCausesNoLoop(t *testing.T) {
 func TestAtMostEightTolerations(t *testing.T) {
 	objs := theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0)
 	for _, r := range []string{"a", "b", "c", "d", "e", "f", "g", "h", "i"} {
-		h := theHint(1)
+		h := theOffering(1)
 		h.Name = "gpu-" + r
 		h.Spec.NodeTemplate.Taints = []corev1.Taint{{Key: "nvidia.com/gpu", Value: r, Effect: corev1.TaintEffectNoSchedule}}
 		objs = append(objs, h)
@@ -110,9 +110,9 @@ func TestBackoffHasJitterAtTheMaximum(t *testing.T) {
 	}
 }
 
-// Hints are written one by one, so the largest one may still be missing.
-func TestNoRejectionWithIncompleteHints(t *testing.T) {
-	small := theHint(5)
+// Offerings are written one by one, so the largest one may still be missing.
+func TestNoRejectionWithIncompleteOfferings(t *testing.T) {
+	small := theOffering(5)
 	objs := theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0)
 	objs[3] = small
 	small.Name = "gpu-small"
@@ -127,13 +127,13 @@ func TestNoRejectionWithIncompleteHints(t *testing.T) {
 }
 
 // An offering may also be renamed or missing for a moment.
-func TestNoRejectionAfterAHintWasDeleted(t *testing.T) {
-	small := theHint(5)
+func TestNoRejectionAfterAnOfferingWasDeleted(t *testing.T) {
+	small := theOffering(5)
 	small.Name = "gpu-small"
 	small.Spec.Resources["nvidia.com/gpu"] = *ptrQ("1")
 	d := newMemoryPass(t, append(theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 0), small)...)
 	d.pass()
-	if err := d.client.Delete(t.Context(), theHint(0)); err != nil {
+	if err := d.client.Delete(t.Context(), theOffering(0)); err != nil {
 		t.Fatal(err)
 	}
 	d.create(reservedFor("w", 1, time.Second))
@@ -154,8 +154,8 @@ func TestTooManyPodsAreRejected(t *testing.T) {
 	d.expect("w", kueue.CheckStateRejected, "2147483647 pods")
 }
 
-// A promise ends at its timeout, even if no event triggers a pass.
-func TestRequeueAtTheEndOfAPromise(t *testing.T) {
+// A reservation ends at its timeout, even if no event triggers a pass.
+func TestRequeueAtTheEndOfAReservation(t *testing.T) {
 	timeout := &metav1.Duration{Duration: 5 * time.Minute}
 	objs := theCheck(fleetv1alpha1.CapacityCheckConfigSpec{PromiseTimeout: timeout}, 0)
 	d := newMemoryPass(t, append(objs, h100("n1"), reservedFor("w", 1, time.Minute))...)
@@ -163,8 +163,8 @@ func TestRequeueAtTheEndOfAPromise(t *testing.T) {
 	d.expect("w", kueue.CheckStateReady, "Ready nodes have room")
 	d.admit("w")
 	d.clock.SetTime(now.Add(4 * time.Minute))
-	// While there is a hint, a pass is also triggered when it becomes stale.
-	if err := d.client.Delete(t.Context(), theHint(0)); err != nil {
+	// While there is an offering, a pass is also triggered when it becomes stale.
+	if err := d.client.Delete(t.Context(), theOffering(0)); err != nil {
 		t.Fatal(err)
 	}
 	d.pass()

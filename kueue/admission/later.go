@@ -24,10 +24,10 @@ const (
 	refreshBurst = 30
 	// refreshPeriod is the delay until the next pass while messages are outdated.
 	refreshPeriod = 5 * time.Second
-	// If a queue has more than fewMessages outdated messages, each has to be outdated for lasting. Most such changes are undone in a few
+	// If a queue has more than fewMessages outdated messages, each has to be outdated for minOutdatedTime. Most such changes are undone in a few
 	// seconds, as when a machine is reserved and then launched.
-	fewMessages = 10
-	lasting     = 30 * time.Second
+	fewMessages     = 10
+	minOutdatedTime = 30 * time.Second
 )
 
 // refreshes limits how often the details of messages are rewritten.
@@ -106,7 +106,7 @@ func (w *writer) writeLater(ctx context.Context) {
 func (w *writer) mayRefresh(since time.Time, oneOfMany bool) bool {
 	tokens := w.refreshes.limiter.TokensAt(w.snapshot.Now)
 	if oneOfMany {
-		return tokens >= fewMessages+1 && w.snapshot.Now.Sub(since) >= lasting
+		return tokens >= fewMessages+1 && w.snapshot.Now.Sub(since) >= minOutdatedTime
 	}
 	return tokens >= 1
 }

@@ -26,13 +26,13 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
-// fleetOverTime is a memoryPass in which time passes: objects get their time of creation, and hints stay fresh.
+// fleetOverTime is a memoryPass in which time passes: objects get their time of creation, and offerings stay fresh.
 type fleetOverTime struct {
 	*memoryPass
 	nodes int
 }
 
-// newTimeline starts with a hint that has so many nodes and is not atomic.
+// newTimeline starts with an offering that has so many nodes and is not atomic.
 func newTimeline(t *testing.T, spec fleetv1alpha1.CapacityCheckConfigSpec, stock fleetv1alpha1.Stock, count int32, objects ...client.Object) *fleetOverTime {
 	t.Helper()
 	l := &fleetOverTime{memoryPass: newMemoryPass(t, append(theCheck(spec, count), objects...)...)}
@@ -42,22 +42,22 @@ func newTimeline(t *testing.T, spec fleetv1alpha1.CapacityCheckConfigSpec, stock
 			return c.Create(ctx, o, opts...)
 		},
 	})
-	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = stock })
+	l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = stock })
 	return l
 }
 
-func (l *fleetOverTime) hint(change func(*fleetv1alpha1.AvailableCapacity)) {
+func (l *fleetOverTime) changeOffering(change func(*fleetv1alpha1.AvailableCapacity)) {
 	l.t.Helper()
-	ac := theHint(0)
+	ac := theOffering(0)
 	if err := l.client.Get(l.t.Context(), client.ObjectKeyFromObject(ac), ac); err != nil {
 		l.t.Fatal(err)
 	}
 	l.update(ac, func() { change(ac) })
 }
 
-// count sets the count of the hint as the autoscaler does.
+// count sets the count of the offering as the autoscaler does.
 func (l *fleetOverTime) count(n int32) {
-	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) {
+	l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) {
 		ac.Spec.AvailableCount = n
 		ac.Spec.Availability = fleetv1alpha1.AvailabilityMedium
 		if n == 0 {
@@ -70,11 +70,11 @@ func (l *fleetOverTime) count(n int32) {
 func (l *fleetOverTime) after(d time.Duration) {
 	l.t.Helper()
 	l.clock.SetTime(l.clock.Now().Add(d))
-	var hints fleetv1alpha1.AvailableCapacityList
-	if err := l.client.List(l.t.Context(), &hints); err != nil {
+	var offerings fleetv1alpha1.AvailableCapacityList
+	if err := l.client.List(l.t.Context(), &offerings); err != nil {
 		l.t.Fatal(err)
 	}
-	for _, ac := range hints.Items {
+	for _, ac := range offerings.Items {
 		l.update(&ac, func() { ac.Status.ObservedTime = new(metav1.NewTime(l.clock.Now())) })
 	}
 	l.pass()
@@ -183,10 +183,10 @@ func TestAWorkloadLaunchesFirstIfItsNodesAreNotCertain(t *testing.T) {
 	dispatched.Annotations = map[string]string{fleetv1alpha1.AnnotationDispatchedFlavors: "gpu"}
 	low := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Availability = fleetv1alpha1.AvailabilityLow }
 	for name, c := range map[string]struct {
-		w     *kueue.Workload
-		stock fleetv1alpha1.Stock
-		count int32
-		hint  func(*fleetv1alpha1.AvailableCapacity)
+		w        *kueue.Workload
+		stock    fleetv1alpha1.Stock
+		count    int32
+		offering func(*fleetv1alpha1.AvailableCapacity)
 		// racks are those of Ready nodes.
 		racks []string
 
@@ -194,7 +194,7 @@ func TestAWorkloadLaunchesFirstIfItsNodesAreNotCertain(t *testing.T) {
 	}{
 		"an exact stock, to the last node":   {w: reservedFor("w", 3, 0), stock: exact, count: 3, reason: assess.ReasonCapacityPromised},
 		"an unknown stock":                   {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, reason: assess.ReasonProvisioning, says: "is unknown"},
-		"an unknown stock, low availability": {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, hint: low, reason: assess.ReasonProvisioning},
+		"an unknown stock, low availability": {w: reservedFor("w", 3, 0), stock: unknown, count: 1e6, offering: low, reason: assess.ReasonProvisioning},
 		"an unknown stock that is sold out":  {w: reservedFor("w", 3, 0), stock: unknown, reason: assess.ReasonCapacityShort},
 		"an unknown stock, and Ready nodes":  {w: reservedFor("w", 1, 0), stock: unknown, count: 1e6, racks: []string{"a"}, reason: assess.ReasonNodesReady},
 		"a rounded count that is enough":     {w: reservedFor("w", 16, 0), stock: rounded, count: 16, reason: assess.ReasonCapacityPromised},
@@ -204,18 +204,18 @@ func TestAWorkloadLaunchesFirstIfItsNodesAreNotCertain(t *testing.T) {
 		"a gang, not atomic":                 {w: podGroup("w", 3), stock: exact, count: 3, reason: assess.ReasonProvisioning, says: "atomic"},
 		"a gang that the stock cannot carry": {w: podGroup("w", 4), stock: exact, count: 3, reason: assess.ReasonCapacityShort},
 		"a gang on Ready and new nodes":      {w: podGroup("w", 4), stock: exact, count: 3, racks: []string{"a"}, reason: assess.ReasonProvisioning},
-		"one rack of one":                    {w: inOneRack("w", 3), stock: exact, count: 3, hint: atomicInRacks("a"), reason: assess.ReasonCapacityPromised},
-		"one rack of two":                    {w: inOneRack("w", 3), stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: assess.ReasonProvisioning, says: "rack"},
-		"one rack with Ready nodes":          {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"a", "a"}, reason: assess.ReasonProvisioning},
-		"Ready nodes in two racks":           {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a", "b"), racks: []string{"a", "b"}, reason: assess.ReasonCapacityShort},
-		"Ready nodes in another rack":        {w: inOneRack("w", 3), stock: exact, count: 1, hint: atomicInRacks("a"), racks: []string{"b", "b"}, reason: assess.ReasonCapacityShort},
-		"a selector for one rack of two":     {w: inRackA, stock: exact, count: 9, hint: atomicInRacks("a", "b"), reason: assess.ReasonProvisioning, says: "sum"},
+		"one rack of one":                    {w: inOneRack("w", 3), stock: exact, count: 3, offering: atomicInRacks("a"), reason: assess.ReasonCapacityPromised},
+		"one rack of two":                    {w: inOneRack("w", 3), stock: exact, count: 9, offering: atomicInRacks("a", "b"), reason: assess.ReasonProvisioning, says: "rack"},
+		"one rack with Ready nodes":          {w: inOneRack("w", 3), stock: exact, count: 1, offering: atomicInRacks("a"), racks: []string{"a", "a"}, reason: assess.ReasonProvisioning},
+		"Ready nodes in two racks":           {w: inOneRack("w", 3), stock: exact, count: 1, offering: atomicInRacks("a", "b"), racks: []string{"a", "b"}, reason: assess.ReasonCapacityShort},
+		"Ready nodes in another rack":        {w: inOneRack("w", 3), stock: exact, count: 1, offering: atomicInRacks("a"), racks: []string{"b", "b"}, reason: assess.ReasonCapacityShort},
+		"a selector for one rack of two":     {w: inRackA, stock: exact, count: 9, offering: atomicInRacks("a", "b"), reason: assess.ReasonProvisioning, says: "sum"},
 		"stock that the dispatcher reserved": {w: dispatched, stock: exact, reason: assess.ReasonProvisioning},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newTimeline(t, defaultSpec, c.stock, c.count, c.w)
-			if c.hint != nil {
-				l.hint(c.hint)
+			if c.offering != nil {
+				l.changeOffering(c.offering)
 			}
 			for _, rack := range c.racks {
 				l.ready(1, "rack", rack)
@@ -387,8 +387,8 @@ func TestTwoLaunchesDoNotEachKeepHalf(t *testing.T) {
 	}
 }
 
-// The nodes of a launch are not those that were promised to an admitted workload.
-func TestALaunchDoesNotReduceAPromise(t *testing.T) {
+// The nodes of a launch are not those that were reserved for an admitted workload.
+func TestALaunchDoesNotReduceAReservation(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 5, reservedFor("a", 2, 0), podGroup("gang", 3))
 	l.pass()
 	l.admit("a")
@@ -417,7 +417,7 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 	}
 	start := func(wl *kueue.Workload) *fleetOverTime {
 		l := newTimeline(t, defaultSpec, exact, 1, wl)
-		l.hint(atomicInRacks("a", "b"))
+		l.changeOffering(atomicInRacks("a", "b"))
 		l.ready(1, "rack", "a")
 		l.pass()
 		return l
@@ -452,7 +452,7 @@ func TestADispatchedWorkloadUsesTheChosenNodes(t *testing.T) {
 	}
 }
 
-// While the configuration is missing, even across a restart, launches and promises stay. They go on when it is back.
+// While the configuration is missing, even across a restart, launches and reservations stay. They go on when it is back.
 func TestAMissingConfigurationLosesNothing(t *testing.T) {
 	spec := fleetv1alpha1.CapacityCheckConfigSpec{PromiseTimeout: &metav1.Duration{Duration: time.Hour}}
 	l := newTimeline(t, spec, exact, 5, reservedFor("promised", 2, 0))
@@ -482,7 +482,7 @@ func TestALaunchHoldsItsRoomAfterARestart(t *testing.T) {
 	l := newTimeline(t, defaultSpec, unknown, 1e6, podGroup("gang", 3))
 	l.pass()
 	l.restart()
-	held, err := l.heldByCheck(t.Context(), l.inCluster())
+	held, err := l.reservedByCheck(t.Context(), l.inCluster())
 	if err != nil || len(held) != 1 || held[0].PodSets[0].Count != 3 {
 		t.Errorf("the check holds %+v (%v), expected three pods", held, err)
 	}

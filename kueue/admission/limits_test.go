@@ -49,7 +49,7 @@ func TestTheMessageNamesTheLimitOfEachOffering(t *testing.T) {
 	d.expect("w", kueue.CheckStatePending, "only 2 pods (limit: machines 1 of offering a, and machines 2)")
 }
 
-func TestAPromiseOfOneOfferingUsesTheLimitOfAnother(t *testing.T) {
+func TestAReservationOfOneOfferingUsesTheLimitOfAnother(t *testing.T) {
 	on := func(kind string) func(*kueue.Workload) {
 		return func(wl *kueue.Workload) { podSpec(wl).NodeSelector = map[string]string{"kind": kind} }
 	}

@@ -23,11 +23,11 @@ type ownership struct {
 	waiting *expectations.CatchUp
 }
 
-// Keys divide the work of a controller in the same way as that of the check, so that both run on the same member of a WatchGroup. The keys
+// Keys divide the work of a controller in the same way as the work of the check, so that both run on the same member of a WatchGroup. The keys
 // have no effect in a manager without a WatchGroup, where the leader decides.
 //
 // When the owner of booking.HashKey changes, the new one starts without state, like after a restart. It waits until its cache shows
-// everything that the last owner has written: promises are stored in the status of workloads and of ProvisioningRequests.
+// everything that the last owner has written: reservations are stored in the status of workloads and of ProvisioningRequests.
 func (c *Controller) Keys() sharded.Keys {
 	return sharded.Keys{
 		Of:       func(reconcile.Request) string { return booking.HashKey },
@@ -41,7 +41,7 @@ func (c *Controller) takeOver(ctx context.Context, granted sharding.Epoch) (bool
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ownership.granted != granted {
-		c.ownership = ownership{granted: granted, waiting: c.catchUp(c.objectsWithPromises()...)}
+		c.ownership = ownership{granted: granted, waiting: c.catchUp(c.objectsWithReservations()...)}
 		c.reset()
 	}
 	if c.ownership.waiting == nil {
@@ -54,8 +54,8 @@ func (c *Controller) takeOver(ctx context.Context, granted sharding.Epoch) (bool
 	return done, err
 }
 
-// objectsWithPromises returns the objects in which the controller stores its promises.
-func (c *Controller) objectsWithPromises() []expectations.Scope {
+// objectsWithReservations returns the objects in which the controller stores its reservations.
+func (c *Controller) objectsWithReservations() []expectations.Scope {
 	requestsWith := func(label string) expectations.Scope {
 		return expectations.Scope{List: &fleetv1alpha1.CapacityRequestList{}, Options: []client.ListOption{client.HasLabels{label}}}
 	}

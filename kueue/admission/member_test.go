@@ -82,7 +82,7 @@ func (m *aMember) pass(t *testing.T, turn sharding.Epoch) (done bool) {
 	return true
 }
 
-// fleetOf has workloads in memory, and a hint with this many nodes.
+// fleetOf has workloads in memory, and an offering with this many nodes.
 type fleetOf struct {
 	*memoryPass
 	nodes   int32
@@ -117,7 +117,7 @@ func (f *fleetOf) workloads() []kueue.Workload {
 	return all.Items
 }
 
-// left returns how many nodes are not promised, according to the workloads.
+// left returns how many nodes are not reserved, according to the workloads.
 func (f *fleetOf) left() int32 {
 	f.t.Helper()
 	left := f.nodes
@@ -156,13 +156,13 @@ func (m *aMember) takesOver(t *testing.T, turn sharding.Epoch) {
 }
 
 // If the only workload in a stale cache was not written since, its owner's write causes no conflict. Then only waiting for
-// the API server's state prevents a second promise of the same nodes.
-func TestTakeoverWaitsForPromisesOfTheLastOwner(t *testing.T) {
+// the API server's state prevents a second reservation of the same nodes.
+func TestTakeoverWaitsForReservationsOfTheLastOwner(t *testing.T) {
 	f, members := newFleetOf(t, 10)
 	a := members[0]
 	b := members[1]
 	first := f.create(10, 0)
-	f.create(8, 0) // waits: all is promised
+	f.create(8, 0) // waits: all is reserved
 	a.takesOver(t, 1)
 	f.remove(first)
 	b.refresh(t)
@@ -180,9 +180,9 @@ func TestTakeoverWaitsForPromisesOfTheLastOwner(t *testing.T) {
 	f.expectNothingTwice("when the cache has caught up")
 }
 
-// TestMembersPromiseOnce moves the decisions between two members at any time, with stale caches, while workloads are created
-// and deleted. The promises never exceed the nodes, and in the end all workloads that fit have one.
-func TestMembersPromiseOnce(t *testing.T) {
+// TestMembersReserveOnce moves the decisions between two members at any time, with stale caches, while workloads are created
+// and deleted. The reservations never exceed the nodes, and in the end all workloads that fit have one.
+func TestMembersReserveOnce(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
@@ -225,11 +225,11 @@ func TestMembersPromiseOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyTheOwnerShowsPromises(t *testing.T) {
+func TestOnlyTheOwnerShowsReservations(t *testing.T) {
 	d := newMemoryPass(t, append(theCheck(fleetv1alpha1.CapacityCheckConfigSpec{}, 10), reservedFor("w", 4, 0))...)
 	m := newMember(t, d)
 	m.takesOver(t, 1)
-	shown := func() float64 { return testutil.ToFloat64(m.metrics.Promised.WithLabelValues("gpu-h100")) }
+	shown := func() float64 { return testutil.ToFloat64(m.metrics.Reserved.WithLabelValues("gpu-h100")) }
 	if n := shown(); n != 4 {
 		t.Errorf("%v nodes are shown as promised, expected 4", n)
 	}

@@ -13,10 +13,10 @@ type metrics struct {
 	Decisions *prometheus.CounterVec
 	// Wait measures the seconds from a workload's quota reservation until its check is Ready. Its label is "check".
 	Wait *prometheus.HistogramVec
-	// Promised is the number of nodes that are promised to workloads, but are not being launched yet. Its label is "offering".
-	Promised *prometheus.GaugeVec
-	// Promises is the number of workloads that hold a promise.
-	Promises prometheus.Gauge
+	// Reserved is the number of nodes that are reserved for workloads, but are not being launched yet. Its label is "offering".
+	Reserved *prometheus.GaugeVec
+	// Reservations is the number of workloads that have a reservation.
+	Reservations prometheus.Gauge
 	// Waiting is the number of workloads that hold quota and wait for the check. Its label is "check".
 	Waiting *prometheus.GaugeVec
 }
@@ -33,11 +33,11 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 			Help:    "Time from the reservation of quota until the check was Ready.",
 			Buckets: prometheus.ExponentialBuckets(0.1, 3, 11), // from 0.1 seconds to about 100 minutes
 		}, []string{"check"}),
-		Promised: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Reserved: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "drover_kueue_promised_nodes",
 			Help: "Nodes promised to workloads that are not on their way yet, by offering.",
 		}, []string{"offering"}),
-		Promises: prometheus.NewGauge(prometheus.GaugeOpts{
+		Reservations: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "drover_kueue_promises",
 			Help: "Workloads that hold a promise.",
 		}),
@@ -46,7 +46,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 			Help: "Workloads that hold quota and wait for the check.",
 		}, []string{"check"}),
 	}
-	for _, c := range []prometheus.Collector{m.Decisions, m.Wait, m.Promised, m.Promises, m.Waiting} {
+	for _, c := range []prometheus.Collector{m.Decisions, m.Wait, m.Reserved, m.Reservations, m.Waiting} {
 		if err := reg.Register(c); err != nil {
 			return nil, err
 		}
@@ -54,16 +54,16 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	return m, nil
 }
 
-// updateGauges updates the gauges after a pass. waitingPerCheck maps the name of each check to its number of waiting workloads.
-// Offerings that have a hint but no promised nodes are reported as zero.
-func (m *metrics) updateGauges(promises *ledger.Ledger, hints []fleetv1alpha1.AvailableCapacity, waitingPerCheck map[string]int) {
-	m.Promises.Set(float64(len(promises.Keys())))
-	m.Promised.Reset()
-	for i := range hints {
-		m.Promised.WithLabelValues(hints[i].Name).Set(0)
+// updateGauges updates the gauges after a pass. waitingPerCheck maps the name of each check to its number of waiting workloads. Offerings that
+// have an AvailableCapacity but no reserved nodes are reported as zero.
+func (m *metrics) updateGauges(reservations *ledger.Ledger, offerings []fleetv1alpha1.AvailableCapacity, waitingPerCheck map[string]int) {
+	m.Reservations.Set(float64(len(reservations.Keys())))
+	m.Reserved.Reset()
+	for i := range offerings {
+		m.Reserved.WithLabelValues(offerings[i].Name).Set(0)
 	}
-	for name, n := range promises.Totals() {
-		m.Promised.WithLabelValues(name).Set(float64(n))
+	for name, n := range reservations.Totals() {
+		m.Reserved.WithLabelValues(name).Set(float64(n))
 	}
 	m.Waiting.Reset()
 	for check, n := range waitingPerCheck {

@@ -64,7 +64,7 @@ func TestAWorkloadWithoutItsApprovalKeepsNoMachines(t *testing.T) {
 
 			// A back-off would cost it the approval.
 			l.remove(l.workload("second"))
-			l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = unknown })
+			l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = unknown })
 			l.count(0)
 			l.approve("first")
 			l.is("first", assess.ReasonCapacityShort, 0, keepsQuota)
@@ -72,7 +72,7 @@ func TestAWorkloadWithoutItsApprovalKeepsNoMachines(t *testing.T) {
 	}
 }
 
-func TestAPromiseBeginsWithALateApproval(t *testing.T) {
+func TestAReservationBeginsWithALateApproval(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 2, unapproved("first", 2))
 	l.pass()
 	l.after(time.Hour)
@@ -113,12 +113,12 @@ func TestTwoChecksForCapacityDoNotWaitForEachOther(t *testing.T) {
 
 func TestTheClassRequestsNothingBeforeAnApproval(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 2, changed(unapproved("w", 2), ofClass))
-	if turn := l.ask("w")["w"]; !strings.Contains(turn.Withheld, "it waits for the check approval") {
-		t.Errorf("without the approval, its turn is %+v", turn)
+	if verdict := l.ask("w")["w"]; !strings.Contains(verdict.Withheld, "it waits for the check approval") {
+		t.Errorf("without the approval, its turn is %+v", verdict)
 	}
 	l.approve("w")
-	if turn := l.ask("w")["w"]; turn.Withheld != "" {
-		t.Errorf("with the approval, its turn is %+v", turn)
+	if verdict := l.ask("w")["w"]; verdict.Withheld != "" {
+		t.Errorf("with the approval, its turn is %+v", verdict)
 	}
 }
 

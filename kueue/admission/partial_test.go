@@ -121,8 +121,8 @@ func TestThePodsBeyondTheMinimumOfARequestKeepTheirNodesFromLaterJobs(t *testing
 	l.ready(5)
 	booked := nodefit.PodSet{Count: 2, Profile: podneeds.ProfileOfPod(gpuPod("8").Obj())}
 	l.class = classOf(func() *recordingClass {
-		holding := nodefit.Holding{PodSets: []nodefit.PodSet{booked}, Nodes: []string{"n1", "n2"}}
-		return &recordingClass{booked: []booking.Booked{{Workload: l.workload("sweep"), Holding: holding}}}
+		holding := nodefit.ReservedRoom{PodSets: []nodefit.PodSet{booked}, Nodes: []string{"n1", "n2"}}
+		return &recordingClass{booked: []booking.Booked{{Workload: l.workload("sweep"), ReservedRoom: holding}}}
 	})
 	l.submit(reservedFor("pair", 2, 0))
 	l.expect("pair", kueue.CheckStatePending, "")

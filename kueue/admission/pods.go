@@ -54,7 +54,7 @@ func (c *CheckedPods) addIndex(ctx context.Context) error {
 }
 
 // isChecked looks for the pod's workload. The pod's annotations alone prove nothing, as they stay in a copy of its job.
-// The pods of a checked workload get nodes whatever their scheduler is: a promise for which nobody launches would block the stock.
+// The pods of a checked workload get nodes whatever their scheduler is: a reservation for which nobody launches would block the stock.
 func isChecked(ctx context.Context, cache client.Reader, pod *corev1.Pod) (bool, error) {
 	if fence.HasApplied(&pod.Spec) {
 		return false, nil
@@ -81,7 +81,7 @@ func isChecked(ctx context.Context, cache client.Reader, pod *corev1.Pod) (bool,
 func keysOfWorkload(object client.Object) []string {
 	wl := object.(*kueue.Workload)
 	// The pods of an elastic job go on while the workload that replaces this one waits.
-	if (!workloads.Reserved(wl) && !podsets.Replaced(wl)) || !slices.ContainsFunc(wl.Status.AdmissionChecks, isReady) {
+	if (!workloads.HasActiveQuota(wl) && !podsets.Replaced(wl)) || !slices.ContainsFunc(wl.Status.AdmissionChecks, isReady) {
 		return nil
 	}
 	return workloads.KeysOf(wl)
@@ -89,8 +89,8 @@ func keysOfWorkload(object client.Object) []string {
 
 func isReady(state kueue.AdmissionCheckState) bool { return state.State == kueue.CheckStateReady }
 
-// hasPassedDrover reports whether the check or the class is Ready for a workload. That also holds without a promise: the workload may have run
-// before the check was added, or need none of the managedResources of the class.
+// hasPassedDrover reports whether the check or the class is Ready for a workload. That is also possible without a reservation: the workload may have
+// run before the check was added, or need none of the managedResources of the class.
 func hasPassedDrover(ctx context.Context, cache client.Reader, wl *kueue.Workload) (bool, error) {
 	for _, state := range wl.Status.AdmissionChecks {
 		if !isReady(state) {

@@ -28,9 +28,9 @@ func checkForClass(name, class string) []client.Object {
 func TestOnlyPodsOfAWorkloadThatHasPassedTheCheckOrTheClassAreServed(t *testing.T) {
 	l := newTimeline(t, defaultSpec, exact, 2)
 	l.submit(changed(reservedFor("w", 1, 0), func(wl *kueue.Workload) { wl.OwnerReferences = ownedByJob("job") }))
-	promise := l.annotationsOf("w")
+	reservation := l.annotationsOf("w")
 	withoutCheck := func(wl *kueue.Workload) { wl.Status.AdmissionChecks = nil }
-	unpromised := func(check kueue.AdmissionCheckReference) func(*kueue.Workload) {
+	unreserved := func(check kueue.AdmissionCheckReference) func(*kueue.Workload) {
 		return func(wl *kueue.Workload) {
 			wl.Status.AdmissionChecks = []kueue.AdmissionCheckState{{Name: check, State: kueue.CheckStateReady}}
 		}
@@ -54,18 +54,18 @@ func TestOnlyPodsOfAWorkloadThatHasPassedTheCheckOrTheClassAreServed(t *testing.
 		affinity    *corev1.Affinity
 		served      bool
 	}{
-		"a pod of the Job":               {annotations: promise, job: "job", served: true},
-		"a pod of another kind of job":   {annotations: promise, served: true},
+		"a pod of the Job":               {annotations: reservation, job: "job", served: true},
+		"a pod of another kind of job":   {annotations: reservation, served: true},
 		"a pod of the class":             {workload: changes{byClass}, annotations: consuming("w-class-1"), served: true},
 		"a pod of a variant":             {workload: changes{byClass, variant}, annotations: map[string]string{kueue.WorkloadAnnotation: "parent"}, served: true},
-		"it ran before the check":        {workload: changes{unpromised("check")}, job: "job", served: true},
-		"it has no managed resource":     {workload: changes{unpromised("class")}, job: "job", served: true},
-		"another autoscaler's class":     {workload: changes{unpromised("other")}, job: "job"},
-		"a check that was deleted":       {workload: changes{unpromised("deleted")}, job: "job"},
+		"it ran before the check":        {workload: changes{unreserved("check")}, job: "job", served: true},
+		"it has no managed resource":     {workload: changes{unreserved("class")}, job: "job", served: true},
+		"another autoscaler's class":     {workload: changes{unreserved("other")}, job: "job"},
+		"a check that was deleted":       {workload: changes{unreserved("deleted")}, job: "job"},
 		"a pod without Kueue":            {},
 		"a queue without the check":      {workload: changes{withoutCheck}, job: "job"},
-		"a copy of a running job":        {annotations: promise, job: "copy"},
-		"a copy of a job that is over":   {workload: changes{finished}, annotations: promise},
+		"a copy of a running job":        {annotations: reservation, job: "copy"},
+		"a copy of a job that is over":   {workload: changes{finished}, annotations: reservation},
 		"a pod that the fence keeps off": {workload: changes{byClass}, job: "job", affinity: onProvisioned(corev1.NodeSelectorOpDoesNotExist)},
 	} {
 		t.Run(name, func(t *testing.T) {

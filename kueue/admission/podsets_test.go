@@ -34,7 +34,7 @@ func withParts(name string, sets ...kueue.PodSet) *kueue.Workload {
 	return wl
 }
 
-// cpuOffering comes after the GPUs in the order of hints.
+// cpuOffering comes after the GPUs in the order of offerings.
 func cpuOffering(count int32, memory string) *fleetv1alpha1.AvailableCapacity {
 	h := offering("cpu", count, "kind", "cpu")
 	h.Spec.Resources = fleetv1alpha1.ResourceList(builders.Resources("cpu", "96", "memory", memory))
@@ -112,7 +112,7 @@ func TestStagesAreNotAddedUp(t *testing.T) {
 	small := part("small", 1, "nvidia.com/gpu", "8")
 	for name, c := range map[string]struct {
 		sets     []kueue.PodSet
-		promised int32
+		reserved int32
 	}{
 		"the largest is first":     {[]kueue.PodSet{train, small}, 4},
 		"the largest is last":      {[]kueue.PodSet{small, train}, 4},
@@ -121,8 +121,8 @@ func TestStagesAreNotAddedUp(t *testing.T) {
 	} {
 		l := newTimeline(t, defaultSpec, exact, 4)
 		l.submitStages(c.sets...)
-		if got := l.memory.Ledger.Totals()["gpu-h100"]; got != c.promised {
-			t.Errorf("%s: %d machines are promised, want %d: %s", name, got, c.promised, l.workload("w").Status.AdmissionChecks[0].Message)
+		if got := l.memory.Ledger.Totals()["gpu-h100"]; got != c.reserved {
+			t.Errorf("%s: %d machines are promised, want %d: %s", name, got, c.reserved, l.workload("w").Status.AdmissionChecks[0].Message)
 		}
 	}
 }

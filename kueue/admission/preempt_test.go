@@ -165,7 +165,7 @@ func TestNoWorkloadIsActivatedToPreemptInVain(t *testing.T) {
 				r.settle("w")
 				r.is("w", "backs off", 1)
 			}
-			r.considered("w", "flavor a: needs 8", dormantText)
+			r.considered("w", "flavor a: needs 8", inadmissibleText)
 			for _, count := range []int32{4, 0} { // a count that is behind for a moment
 				r.stock("a", count, exact)
 				r.settle("w")

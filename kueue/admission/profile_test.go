@@ -16,9 +16,9 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 )
 
-// offering returns a hint of the flavor with one more label.
+// offering returns an offering of the flavor with one more label.
 func offering(name string, count int32, key, value string, taints ...string) *fleetv1alpha1.AvailableCapacity {
-	h := theHint(count)
+	h := theOffering(count)
 	h.Name = name
 	h.Spec.NodeTemplate.Labels = map[string]string{key: value}
 	for _, taint := range taints {

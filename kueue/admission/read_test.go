@@ -41,7 +41,7 @@ func TestOnlyReservedWorkloadsAreWrittenTo(t *testing.T) {
 		"reactivated, no quota":  {with(func(wl *kueue.Workload) { wl.Spec.Active = ptr.To(true) }), false},
 		"reactivated, has quota": {with(func(wl *kueue.Workload) { wl.Spec.Active = ptr.To(true) }, kueue.WorkloadQuotaReserved), true},
 	} {
-		if got := workloads.Reserved(c.wl); got != c.want {
+		if got := workloads.HasActiveQuota(c.wl); got != c.want {
 			t.Errorf("%s: written to is %t, expected %t", name, got, c.want)
 		}
 	}

@@ -257,7 +257,7 @@ func TestARequestGetsNoNodeThatIsKeptForAGang(t *testing.T) {
 	if err := r.Client.Create(t.Context(), small); err != nil {
 		t.Fatal(err)
 	}
-	r.add(t, theHint(1))
+	r.add(t, theOffering(1))
 	r.addNodes(t, "r1", 0, 1)
 	r.pass(t)
 	r.acknowledge(t)

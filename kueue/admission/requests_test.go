@@ -214,18 +214,18 @@ func TestRequeueForDeadlines(t *testing.T) {
 	if err := r.Client.Delete(t.Context(), soon); err != nil {
 		t.Fatal(err)
 	}
-	if got := r.pass(t).RequeueAfter; got != booking.Review {
-		t.Errorf("the pass comes again after %s, want %s", got, booking.Review)
+	if got := r.pass(t).RequeueAfter; got != booking.ResyncPeriod {
+		t.Errorf("the pass comes again after %s, want %s", got, booking.ResyncPeriod)
 	}
 }
 
 // A CapacityRequest that a quota rejects must not delay the deadlines of others.
 func TestErrorsDoNotDelayDeadlines(t *testing.T) {
 	var pause time.Duration
-	for limiter := booking.OnePass().RateLimiter; pause < booking.Review; {
+	for limiter := booking.OnePass().RateLimiter; pause < booking.ResyncPeriod; {
 		next := limiter.When(ctrl.Request{})
-		if next <= pause || next > booking.Review {
-			t.Fatalf("after a pause of %s the next is %s, want a longer one of at most %s", pause, next, booking.Review)
+		if next <= pause || next > booking.ResyncPeriod {
+			t.Fatalf("after a pause of %s the next is %s, want a longer one of at most %s", pause, next, booking.ResyncPeriod)
 		}
 		pause = next
 	}
@@ -371,8 +371,8 @@ func TestResetRemovesBookings(t *testing.T) {
 	}
 }
 
-// The check and the class do not promise one node twice, and a dispatcher gets the room of neither.
-func TestRoomPromisedByTheAdmissionCheckIsNotBooked(t *testing.T) {
+// The check and the class do not reserve one node twice, and a dispatcher gets the room of neither.
+func TestRoomReservedByTheAdmissionCheckIsNotBooked(t *testing.T) {
 	wl := reservedFor("w", 1, 0)
 	r := newRequestRig(t, append(theCheck(defaultSpec, 0), wl, h100("n1"), podTemplate(gpuPod("8").Obj().Spec))...)
 	expectFree := func(want int32) {
@@ -404,15 +404,15 @@ func TestRoomPromisedByTheAdmissionCheckIsNotBooked(t *testing.T) {
 	expectFree(0)
 }
 
-func TestABookingThatLosesItsNodeGetsNoneThatTheCheckHasPromised(t *testing.T) {
-	for _, promised := range []bool{false, true} {
+func TestABookingThatLosesItsNodeGetsNoneThatTheCheckHasReserved(t *testing.T) {
+	for _, reserved := range []bool{false, true} {
 		pr := provisioningRequest("train", 1)
 		r := newRequestRig(t, append(theCheck(defaultSpec, 0), pr, h100("n1"), podTemplate(gpuPod("8").Obj().Spec))...)
 		r.pass(t)
 		r.acknowledge(t)
 		r.expectProvisioned(t, pr, metav1.ConditionTrue)
 		r.add(t, h100("n2"))
-		if promised {
+		if reserved {
 			r.add(t, reservedFor("w", 1, 0))
 			r.pass(t)
 		}
@@ -420,8 +420,8 @@ func TestABookingThatLosesItsNodeGetsNoneThatTheCheckHasPromised(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.pass(t)
-		if revoked := r.condition(t, pr, autoscalingv1.CapacityRevoked).Status == metav1.ConditionTrue; revoked != promised {
-			t.Errorf("the other node is promised: %t, and the conditions are %v", promised, pr.Status.Conditions)
+		if revoked := r.condition(t, pr, autoscalingv1.CapacityRevoked).Status == metav1.ConditionTrue; revoked != reserved {
+			t.Errorf("the other node is promised: %t, and the conditions are %v", reserved, pr.Status.Conditions)
 		}
 	}
 }

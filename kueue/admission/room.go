@@ -35,7 +35,7 @@ func (c *Controller) AddFreeRoom(ctx context.Context, report *fleetpb.RoomReport
 	return nil
 }
 
-// freeRoom returns the cluster, and the room on its Ready nodes that is neither promised by the check nor booked for a ProvisioningRequest.
+// freeRoom returns the cluster, and the room on its Ready nodes that is neither reserved by the check nor booked for a ProvisioningRequest.
 func (c *Controller) freeRoom(ctx context.Context) (*booking.Cluster, *nodefit.Room, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,29 +43,29 @@ func (c *Controller) freeRoom(ctx context.Context) (*booking.Cluster, *nodefit.R
 	if err != nil {
 		return nil, nil, err
 	}
-	held, err := c.heldByCheck(ctx, cluster)
+	reserved, err := c.reservedByCheck(ctx, cluster)
 	if err != nil {
 		return nil, nil, err
 	}
 	if c.class != nil {
-		booked, err := c.class.Held(ctx, cluster)
+		booked, err := c.class.ReservedRoom(ctx, cluster)
 		if err != nil {
 			return nil, nil, fmt.Errorf("reading what ProvisioningRequests have booked: %w", err)
 		}
-		held = append(held, booked...)
+		reserved = append(reserved, booked...)
 	}
 	free := cluster.Room(booking.IsReady)
-	for _, h := range held {
-		free.Hold(h)
+	for _, room := range reserved {
+		free.TakeReserved(room)
 	}
 	return cluster, free, nil
 }
 
-// heldByCheck returns the room on existing nodes that the admission check has promised to workloads.
-func (c *Controller) heldByCheck(ctx context.Context, cluster *booking.Cluster) ([]nodefit.Holding, error) {
+// reservedByCheck returns the room on existing nodes that the admission check has reserved for workloads.
+func (c *Controller) reservedByCheck(ctx context.Context, cluster *booking.Cluster) ([]nodefit.ReservedRoom, error) {
 	snapshot, err := c.readCheckSnapshot(ctx, cluster)
 	if err != nil {
 		return nil, fmt.Errorf("reading what the admission check has promised: %w", err)
 	}
-	return pass.Held(snapshot, c.memory), nil
+	return pass.ReservedRoom(snapshot, c.memory), nil
 }

@@ -66,15 +66,15 @@ func TestTheControllerServesTheCheckAndACRDThatIsInstalledLater(t *testing.T) {
 
 	// The check is Active only if it finds a fresh AvailableCapacity in the default namespace.
 	check := &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "check"}, Spec: kueue.AdmissionCheckSpec{ControllerName: admission.ControllerName}}
-	hint := builders.AvailableCapacity("h100", 1).Resources("cpu", "1").Obj()
-	hint.UID = ""
+	offering := builders.AvailableCapacity("h100", 1).Resources("cpu", "1").Obj()
+	offering.UID = ""
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fleetv1alpha1.SystemNamespace}}
 	if err := mgr.GetClient().Create(t.Context(), namespace); client.IgnoreAlreadyExists(err) != nil {
 		t.Fatal(err)
 	}
-	create(check, hint)
-	hint.Status.ObservedTime = new(metav1.Now())
-	if err := mgr.GetClient().Status().Update(t.Context(), hint); err != nil {
+	create(check, offering)
+	offering.Status.ObservedTime = new(metav1.Now())
+	if err := mgr.GetClient().Status().Update(t.Context(), offering); err != nil {
 		t.Fatal(err)
 	}
 	untilTrue(check, &check.Status.Conditions, kueue.AdmissionCheckActive)

@@ -74,16 +74,16 @@ func (s *site) submit(name string, pods int32, gpus int64, limit time.Duration) 
 func (s *site) after(d time.Duration) {
 	s.clock.SetTime(s.clock.Now().Add(d))
 	for started := true; started; {
-		hint := theHint(0)
-		s.update(hint, func() {
-			hint.Spec.AvailableCount = -1
-			hint.Spec.Stock = s.stock
-			hint.Status.ObservedTime.Time = s.clock.Now().Add(time.Hour)
-			hint.Spec.EstimatedProvisioningTime = &metav1.Duration{Duration: 80 * time.Second}
+		offering := theOffering(0)
+		s.update(offering, func() {
+			offering.Spec.AvailableCount = -1
+			offering.Spec.Stock = s.stock
+			offering.Status.ObservedTime.Time = s.clock.Now().Add(time.Hour)
+			offering.Spec.EstimatedProvisioningTime = &metav1.Duration{Duration: 80 * time.Second}
 		})
-		s.update(hint, func() {
-			hint.Spec.AvailableCount = s.left
-			hint.Status.ObservedTime.Time = s.clock.Now()
+		s.update(offering, func() {
+			offering.Spec.AvailableCount = s.left
+			offering.Status.ObservedTime.Time = s.clock.Now()
 		})
 		s.pass()
 		started = false
@@ -247,7 +247,7 @@ func TestAnOlderWorkloadThatGetsQuotaLaterBreaksNoStart(t *testing.T) {
 		if restart {
 			s.reset()
 		}
-		s.after(2 * timeline.Patience)
+		s.after(2 * timeline.Grace)
 		s.expectStart("shown", shown)
 	}
 	if !s.shown("older").After(shown) {
@@ -333,8 +333,8 @@ func TestBackfill(t *testing.T) {
 					t.Errorf("%s should start: %t; %s", name, want, s.workload(name).Status.AdmissionChecks[0].Message)
 				}
 			}
-			s.after(2 * timeline.Patience)
-			s.after(2 * timeline.Patience)
+			s.after(2 * timeline.Grace)
+			s.after(2 * timeline.Grace)
 			if got := s.shown("gang"); !got.Equal(shown) || got.IsZero() != (test.running == 0) {
 				t.Errorf("the gang was shown %s, and now %s", shown, got)
 			}
@@ -371,7 +371,7 @@ func TestBackfillDelaysNoGangBeyondTheTimeShownToIt(t *testing.T) {
 	if err != nil {
 		t.Fatal("DROVER_BACKFILL_SEEDS:", err)
 	}
-	var promised, backfilled int
+	var reserved, backfilled int
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0))
 		s := newSite(t, 6, kueue.BestEffortFIFO)
@@ -419,10 +419,10 @@ func TestBackfillDelaysNoGangBeyondTheTimeShownToIt(t *testing.T) {
 			}
 			s.after(0)
 		}
-		promised += len(shown)
+		reserved += len(shown)
 	}
-	t.Logf("%d workloads were shown a start, and %d jobs were backfilled", promised, backfilled)
-	if promised == 0 || backfilled == 0 {
+	t.Logf("%d workloads were shown a start, and %d jobs were backfilled", reserved, backfilled)
+	if reserved == 0 || backfilled == 0 {
 		t.Error("the cases do not test backfill")
 	}
 }
@@ -455,7 +455,7 @@ func TestAWorkloadKeepsItsPlaceWhileItsStartIsUnknown(t *testing.T) {
 func TestAWorkloadOnBusyNodesWithoutAnOfferingIsShownItsStart(t *testing.T) {
 	s := newSite(t, 1, kueue.BestEffortFIFO)
 	s.submit("busy", 1, 8, time.Hour)
-	other := theHint(0)
+	other := theOffering(0)
 	s.update(other, func() { other.Spec.Requirements[0].Values = []string{"other"} })
 	s.submit("w", 1, 8, 0)
 	s.expect("w", kueue.CheckStatePending, "no node has room for a pod, and no offering matches")

@@ -135,7 +135,7 @@ func TestReplacedRequestsOfEveryReleaseNeverCountTwice(t *testing.T) {
 	})
 }
 
-func TestAnAdmittedWorkloadOfEveryReleaseKeepsItsPromise(t *testing.T) {
+func TestAnAdmittedWorkloadOfEveryReleaseKeepsItsReservation(t *testing.T) {
 	onEveryRelease(t, "admitted", func(_ *testing.T, d *memoryPass) {
 		d.wantOwners("with one pod", map[string]int{"Workload": 1, "Pod": 1})
 		d.create(d.podOf("w", "p2", ""))

@@ -99,7 +99,7 @@ func TestTakeoverStartsWithoutState(t *testing.T) {
 	expect("late news of an earlier turn", takeOver(2), true, 3)
 }
 
-func TestOneKeyForAllPromises(t *testing.T) {
+func TestOneKeyForAllReservations(t *testing.T) {
 	keys := new(Controller).Keys()
 	for _, name := range []string{"", "a", "b"} {
 		if got := keys.Of(reconcile.Request{NamespacedName: client.ObjectKey{Namespace: name, Name: name}}); got != booking.HashKey {

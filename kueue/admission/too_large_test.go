@@ -81,7 +81,7 @@ func TestAWorkloadThatIsTooLargeRunsWhenANodeJoins(t *testing.T) {
 	}
 }
 
-func TestAWorkloadThatIsTooLargeStaysDormantWhileNothingIsLarger(t *testing.T) {
+func TestAWorkloadThatIsTooLargeStaysInadmissibleWhileNothingIsLarger(t *testing.T) {
 	for name, change := range map[string]func(*flavorRig){
 		"another offering is added": func(r *flavorRig) {
 			small := builders.AvailableCapacity("cpu", 4).Requires("type", corev1.NodeSelectorOpIn, "cpu").Resources("cpu", "8").Obj()

@@ -219,7 +219,7 @@ func TestAPreemptorLeavesTheNodesThatAnotherWorkloadCollects(t *testing.T) {
 	podSpec(gang).NodeSelector = map[string]string{"rack": "a"}
 	l.submit(gang)
 	l.clock.SetTime(l.clock.Now().Add(defaultSpec.WithDefaults().CollectAfter.Duration))
-	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.ObservedTime = new(metav1.NewTime(l.clock.Now())) })
+	l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.ObservedTime = new(metav1.NewTime(l.clock.Now())) })
 	l.pass()
 
 	l.submitAndSettle(charged(prioritized(reservedFor("w", 1, 0)), 8))
@@ -257,10 +257,10 @@ func TestNothingIsEvictedWhileAMachineReturnsToTheStock(t *testing.T) {
 	if err := l.client.Delete(t.Context(), idle); err != nil {
 		t.Fatal(err)
 	}
-	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.Terminating = new(int32(1)) })
+	l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.Terminating = new(int32(1)) })
 	expect("while its machine terminates", 0)
 
-	l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.Terminating = new(int32(0)) })
+	l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.Terminating = new(int32(0)) })
 	expect("when another cluster has got the machine", 1)
 }
 
@@ -286,7 +286,7 @@ func TestNewNodesAreLaunchedBeforeVictimsAreEvictedForTheRest(t *testing.T) {
 		var want []string
 		if launches {
 			l.ready(1)
-			l.hint(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.AvailableCount = 0 })
+			l.changeOffering(func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.AvailableCount = 0 })
 			want = []string{"3", "4"}
 		}
 		for range 3 {

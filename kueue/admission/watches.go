@@ -17,8 +17,8 @@ import (
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
 	"github.com/drover-sh/drover/controllers/sharded"
 	"github.com/drover-sh/drover/internal/kueue/booking"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
 	"github.com/drover-sh/drover/internal/kueue/provisioning"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 )
 
 // addDeviceWatches adds watches that trigger a pass when a Dynamic Resource Allocation object changes.
@@ -86,5 +86,5 @@ func isOfBooking(request client.Object) bool {
 
 // isPodOfCheckOrClass reports whether the pod's workload has passed the admission check, or uses Drover's ProvisioningRequest class.
 func isPodOfCheckOrClass(pod client.Object) bool {
-	return promisemark.Promised(pod) || pod.GetAnnotations()[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName
+	return reservationmark.IsMarked(pod) || pod.GetAnnotations()[autoscalingv1.ProvisioningClassPodAnnotationKey] == booking.ClassName
 }

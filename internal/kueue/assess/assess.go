@@ -17,7 +17,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
-// Outlook is how near a workload is to its nodes. A greater one is better.
+// Outlook says how certain it is that a workload gets its nodes. A greater value is better.
 type Outlook int
 
 // The values of Outlook.
@@ -27,7 +27,7 @@ const (
 	NoCapacity
 	// LaunchFirst: there may be nodes, and only a launch can show it.
 	LaunchFirst
-	// CertainStock: the hints have the nodes that Ready nodes do not replace.
+	// CertainStock: the offerings certainly have nodes for the pods that do not fit on Ready nodes.
 	CertainStock
 	RoomOnNodes
 )
@@ -38,7 +38,7 @@ type LaunchResult int
 // The values of LaunchResult.
 const (
 	ShowsNothing LaunchResult = iota
-	// Settling: the counts are too low for the launch, which may be its own doing.
+	// Settling: the counts are too low for the launch, but the launch itself may have lowered them.
 	Settling
 	// JustSoldOut: an unknown stock has sold out. That counts at once, so the launch may have nodes that were not seen yet.
 	JustSoldOut
@@ -49,36 +49,36 @@ const (
 // Result is what a workload can get in its flavors. It has no waiting time and no timeout: the decision adds them.
 type Result struct {
 	Outlook Outlook
-	// Reason is that of a decision, and Text its message.
+	// Reason and Text become the reason and the message of a decision.
 	Reason, Text string
 	// Notes are the parts of Text that name a cause other than too few nodes.
 	Notes string
-	// MissingLabel is a label that the new nodes need, and that no matching offering has; empty if there is none. LackedBy are the words
-	// for these offerings. Explain sets both.
-	MissingLabel, LackedBy string
+	// MissingLabel is a label that the new nodes need, and that no matching offering has; empty if there is none. OfferingsText names these
+	// offerings in a message. Explain sets both.
+	MissingLabel, OfferingsText string
 
-	// Nodes are the new nodes by hint, and Room is the room on existing and upcoming nodes, for as many pods as have found any.
+	// Nodes are the new nodes by offering, and Room is the room on existing and upcoming nodes, for as many pods as have found any.
 	Nodes map[string]int32
 	Room  []nodefit.Placement
-	// stock has the pods on the new nodes. Its workload is no longer valid, as results are shared. priority is that of the pods.
+	// stock has the pods on the new nodes. Do not use its workload, as several workloads share a result. priority is the priority of the pods.
 	stock    *stock
 	priority int32
 	// Updates are what the pods need to run there.
 	Updates []kueue.PodSetUpdate
 	// Wanted is the number of pods. Of these, Ready have room on Ready nodes, and Found on Ready or upcoming nodes.
 	Wanted, Ready, Found int32
-	// Lacking are the pod sets that need new nodes, or only the one that gets none. Hints are the fresh hints that match them.
-	Lacking []*PodSet
-	Hints   []*Hint
+	// Lacking are the pod sets that need new nodes, or only the one that gets none. Offerings are the fresh offerings that match them.
+	Lacking   []*PodSet
+	Offerings []*Offering
 	// OneByOne: a gang needs nodes that are not launched all together or not at all.
 	OneByOne bool
-	// Behind: an earlier workload waits for nodes of one of the hints.
-	Behind bool
+	// BehindOthers is true if an earlier workload waits for nodes of one of the offerings.
+	BehindOthers bool
 	// Launch is set by the pass, which has watched the launch.
 	Launch LaunchResult
-	// Afterwards is what a workload without capacity gets when other pods have left; nil: not enough.
-	Afterwards *Result
-	// LendsUntil is set for a workload that collects: see ledger.Hold.Until.
+	// AfterPodsLeave is what a workload without capacity gets when other pods have left. It is nil if that is not enough.
+	AfterPodsLeave *Result
+	// LendsUntil is set for a workload that collects: see ledger.Assumption.LendsUntil.
 	LendsUntil time.Time
 }
 
@@ -87,7 +87,7 @@ func Of(w *Workload, world World) Result { return WithLaunch(w, world, false) }
 
 // WithLaunch is Of for a workload that may have a launch. Then upcoming nodes count, too, and no stock is certain.
 func WithLaunch(w *Workload, world World, launched bool) Result {
-	return ask(&world, w, question{topic: "capacity", launched: launched}, func() *Result {
+	return cached(&world, w, query{topic: "capacity", launched: launched}, func() *Result {
 		assess := func(stage *Workload) Result { return ofStage(stage, world, launched) }
 		return new(withStages(w, assess(w), assess))
 	}).copyFor(w)
@@ -95,60 +95,60 @@ func WithLaunch(w *Workload, world World, launched bool) Result {
 
 // ofStage assesses the concerned pod sets.
 func ofStage(w *Workload, world World, launched bool) Result {
-	if a, is := Trivial(w); is {
+	if a, is := WithoutCapacityNeeds(w); is {
 		return a
 	}
 	if w.PodsMissing != "" {
 		return Result{Reason: reasonPodsMissing, Text: w.PodsMissing}
 	}
-	for _, set := range w.Concerned() {
+	for _, set := range w.ConcernedSets() {
 		if set.UnusableVolume != "" {
-			return Result{Reason: reasonVolumeUnusable, Text: Needs(set) + set.UnusableVolume}
+			return Result{Reason: reasonVolumeUnusable, Text: NeedsText(set) + set.UnusableVolume}
 		}
 		if podsets.LacksClass(&set.Profile) {
-			return Result{Reason: reasonClassMissing, Text: Needs(set) + "the DeviceClass of its ResourceClaims does not exist"}
+			return Result{Reason: reasonClassMissing, Text: NeedsText(set) + "the DeviceClass of its ResourceClaims does not exist"}
 		}
 	}
-	sets := w.ForRoom(w.Concerned())
+	sets := w.ForRoom(w.ConcernedSets())
 	view := world.Taken.For(w.StrictQueue, sets)
-	p := view.Ready().Place(sets)
-	placed := []nodefit.Placement{p}
+	placement := view.Ready().Place(sets)
+	placed := []nodefit.Placement{placement}
 	nodefit.Return(placed)
-	if p.Complete() {
+	if placement.Complete() {
 		return Result{
-			Outlook: RoomOnNodes, Reason: ReasonNodesReady, Text: roomOnReady(p.Placed), Nodes: ledger.Stock{}, Room: placed, priority: w.PodPriority,
-			Updates: updates(w, world, nil, placed), Wanted: p.Wanted, Ready: p.Placed, Found: p.Placed,
+			Outlook: RoomOnNodes, Reason: ReasonNodesReady, Text: readyRoomText(placement.Placed), Nodes: ledger.Stock{}, Room: placed, priority: w.PodPriority,
+			Updates: updates(w, world, nil, placed), Wanted: placement.Wanted, Ready: placement.Placed, Found: placement.Placed,
 		}
 	}
 	var a Result
 	if !launched && !w.Dispatched && w.Config.Mode != fleetv1alpha1.CapacityCheckProvision {
-		a = attempt(newStock(w, world), view.Certain())
+		a = tryPlacing(newStock(w, world), view.Certain())
 	}
-	if a.Lacks() {
+	if a.LacksCapacity() {
 		s := newStock(w, world)
-		s.hopeful = true
+		s.optimistic = true
 		s.launched = launched
 		free := view.Expected
 		if launched {
 			free = view.Launched
 		}
-		a = attempt(s, free())
+		a = tryPlacing(s, free())
 	}
 	if world.FixedNodes && a.Outlook == LaunchFirst {
 		a.ruleOutLaunch(w)
 	}
-	a.Wanted = p.Wanted
-	a.Ready = p.Placed
-	a.Behind = slices.ContainsFunc(a.Hints, func(h *Hint) bool { return world.Taken.Contested(h.Name, w.StrictQueue) })
+	a.Wanted = placement.Wanted
+	a.Ready = placement.Placed
+	a.BehindOthers = slices.ContainsFunc(a.Offerings, func(o *Offering) bool { return world.Taken.Contended(o.Name, w.StrictQueue) })
 	return a
 }
 
-// Trivial returns the assessment of a workload that needs no capacity, and whether it is one.
-func Trivial(w *Workload) (Result, bool) {
+// WithoutCapacityNeeds returns the assessment of a workload that needs no capacity, and whether it is one.
+func WithoutCapacityNeeds(w *Workload) (Result, bool) {
 	switch {
 	case w.Running:
 		return Result{Outlook: RoomOnNodes, Reason: ReasonAlreadyRunning, Text: "the workload was admitted before it met this check"}, true
-	case len(w.Concerned()) > 0:
+	case len(w.ConcernedSets()) > 0:
 		return Result{}, false
 	case slices.ContainsFunc(w.PodSets, func(set PodSet) bool { return set.Fenced }):
 		return Result{Outlook: RoomOnNodes, Reason: ReasonLeftToKarpenter, Text: messages.LeftToKarpenter(fence.Scheduler)}, true
@@ -166,8 +166,8 @@ func (a *Result) Explain(w *Workload, world World) {
 	a.AddNote(taintNote(w, a, world))
 	a.MissingLabel = missingLabel(w, a, world)
 	if a.MissingLabel != "" {
-		a.LackedBy = world.offeringsWithout(a.MissingLabel)
-		a.AddNote("; its topology needs the node label " + a.MissingLabel + ", which no " + a.LackedBy + " has")
+		a.OfferingsText = world.offeringsWithout(a.MissingLabel)
+		a.AddNote("; its topology needs the node label " + a.MissingLabel + ", which no " + a.OfferingsText + " has")
 	}
 }
 
@@ -177,8 +177,8 @@ func (a *Result) AddNote(note string) {
 	a.Notes += note
 }
 
-// Lacks reports whether the workload has no capacity now.
-func (a *Result) Lacks() bool { return a.Outlook <= NoCapacity }
+// LacksCapacity reports whether the workload has no capacity now.
+func (a *Result) LacksCapacity() bool { return a.Outlook <= NoCapacity }
 
 // LacksRoom reports whether the reason is one that the end of other pods could remove.
 func (a *Result) LacksRoom() bool {
@@ -195,21 +195,21 @@ func (a *Result) NoNodeHelps() bool {
 	return a.Reason == reasonVolumeUnusable || a.Reason == reasonClassMissing || a.Reason == reasonPodsMissing
 }
 
-// OnUnknownStock reports whether the stock of a hint that the workload needs is unknown.
+// OnUnknownStock reports whether the stock of an offering that the workload needs is unknown.
 func (a *Result) OnUnknownStock() bool {
-	return slices.ContainsFunc(a.Hints, func(h *Hint) bool { return h.Stock == fleetv1alpha1.StockUnknown })
+	return slices.ContainsFunc(a.Offerings, func(o *Offering) bool { return o.Stock == fleetv1alpha1.StockUnknown })
 }
 
-// Hold takes the room and the nodes of the assessment from the world, for the rest of the pass.
-func (a *Result) Hold(world World, kind ledger.Kind) {
-	h := ledger.Hold{Kind: kind, Priority: a.priority, Room: a.Room, Until: a.LendsUntil}
-	if kind != ledger.Promised { // a promise has its stock
-		h.Stock = a.Nodes
+// Assume takes the room and the nodes of the assessment from the world, for the rest of the pass.
+func (a *Result) Assume(world World, kind ledger.Kind) {
+	assumption := ledger.Assumption{Kind: kind, Priority: a.priority, Room: a.Room, LendsUntil: a.LendsUntil}
+	if kind != ledger.Reserved { // the ledger has the stock of a reservation already
+		assumption.Stock = a.Nodes
 	}
-	if !a.Lacks() && len(a.Nodes) > 0 {
-		h.Opened = a.stock.opened()
+	if !a.LacksCapacity() && len(a.Nodes) > 0 {
+		assumption.NewNodes = a.stock.newNodes()
 	}
-	world.Taken.Add(h)
+	world.Taken.Assume(assumption)
 }
 
 // ForRoom returns some of the workload's pod sets for placement on existing nodes.
@@ -224,7 +224,7 @@ func (w *Workload) ForRoom(sets []*PodSet) []nodefit.PodSet {
 	return out
 }
 
-// UnitsOf returns the pod sets that are placed together: those of one gang, or a single other one.
+// UnitsOf returns the pod sets that are placed together: the sets of one gang, or a single other one.
 func UnitsOf(sets []*PodSet) [][]*PodSet { return unitsInOrder(hardestFirst(sets)) }
 
 // hardestFirst sorts pod sets: gangs come first, then large pods, as they have the fewest possible places.

@@ -27,12 +27,12 @@ func (p *placer) refuseOnFixedNodes(set *PodSet) Result {
 	} else if len(matching) == 0 && len(p.stock.world.Nodes) > 0 { // a forecast has no Nodes
 		text = "no node matches" + describe.Requirements(set.Profile.Requirements)
 	}
-	return Result{Reason: ReasonCapacityShort, Text: Needs(set) + text}
+	return Result{Reason: ReasonCapacityShort, Text: NeedsText(set) + text}
 }
 
 // tooLargeForNodes returns a message if none of the nodes could carry a pod of the set even when it is empty. Otherwise it returns "".
 func tooLargeForNodes(set *PodSet, nodes []*podneeds.Template) string {
-	requests := provable(set, nil)
+	requests := certainRequests(set, nil)
 	dominant, _ := describe.Dominant(requests)
 	var largest capacity.Resources
 	for _, node := range nodes {
@@ -59,6 +59,6 @@ func tooLargeForNodes(set *PodSet, nodes []*podneeds.Template) string {
 func (a *Result) ruleOutLaunch(w *Workload) {
 	a.Outlook = NoCapacity
 	a.Reason = ReasonCapacityShort
-	a.Text = w.Needs() + "the room on Ready nodes does not meet the rules of its pods for topology or spread"
-	a.Lacking = w.Concerned()
+	a.Text = w.NeedsText() + "the room on Ready nodes does not meet the rules of its pods for topology or spread"
+	a.Lacking = w.ConcernedSets()
 }

@@ -9,46 +9,46 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 )
 
-// Prospect is what workloads of one shape could get when running pods have ended. It is computed once in a pass.
-type Prospect struct {
+// Prediction is what workloads of one shape could get when running pods have ended. It is computed once in a pass.
+type Prediction struct {
 	Outlook Outlook
 	// ready is how many pods would have room on existing and upcoming nodes.
 	ready int32
-	// closed are the kinds of pods whose nodes such a workload has closed.
-	closed map[closedKind]bool
+	// blocked has the kinds of pods for which such a workload has blocked nodes already.
+	blocked map[blockedKind]bool
 }
 
-type closedKind struct {
+type blockedKind struct {
 	queue, pods string
 	priority    int32
 }
 
-// Forecast is the world when some pods have ended, with the prospects in it by shape.
+// Forecast is the world when some pods have ended, with the predictions for it by shape.
 type Forecast struct {
-	world     func() World
-	prospects map[string]*Prospect
-	// answers spare most workloads the key of their prospect.
-	answers Answers
+	world       func() World
+	predictions map[string]*Prediction
+	// cache saves most workloads from computing the key of their prediction.
+	cache Cache
 }
 
 // NewForecast returns a forecast, which calls world when it is first needed.
 func NewForecast(world func() World) *Forecast {
-	return &Forecast{world: sync.OnceValue(world), prospects: map[string]*Prospect{}}
+	return &Forecast{world: sync.OnceValue(world), predictions: map[string]*Prediction{}}
 }
 
-// Of returns the prospect of a workload of a check.
-func (f *Forecast) Of(check string, w *Workload) *Prospect {
-	f.answers.key = f.answers.key[:0]
-	f.answers.key.Text(check)
-	return remember(&f.answers, w, basis{}, func() *Prospect { return f.prospectOf(check, w) })
+// Of returns the prediction for a workload of a check.
+func (f *Forecast) Of(check string, w *Workload) *Prediction {
+	f.cache.key = f.cache.key[:0]
+	f.cache.key.Text(check)
+	return lookUp(&f.cache, w, worldVersion{}, func() *Prediction { return f.predict(check, w) })
 }
 
-func (f *Forecast) prospectOf(check string, w *Workload) *Prospect {
+func (f *Forecast) predict(check string, w *Workload) *Prediction {
 	shape := fmt.Sprint(check, w.Dispatched, w.PodsMissing)
-	units := UnitsOf(w.Concerned())
+	units := UnitsOf(w.ConcernedSets())
 	for _, stage := range w.Stages {
 		shape += fmt.Sprint("/", len(stage))
-		units = append(units, UnitsOf((&Workload{PodSets: stage}).Concerned())...)
+		units = append(units, UnitsOf((&Workload{PodSets: stage}).ConcernedSets())...)
 	}
 	for _, unit := range units {
 		shape += fmt.Sprint(";", nodefit.KindOf(w.ForRoom(unit)), unit[0].Gang(), TopologyKey(unit))
@@ -56,42 +56,45 @@ func (f *Forecast) prospectOf(check string, w *Workload) *Prospect {
 			shape += fmt.Sprint(",", set.Count, set.Slices, set.UnusableVolume)
 		}
 	}
-	if f.prospects[shape] == nil {
+	if f.predictions[shape] == nil {
 		a := Of(w, f.world())
-		f.prospects[shape] = &Prospect{Outlook: a.Outlook, ready: a.Ready, closed: map[closedKind]bool{}}
+		f.predictions[shape] = &Prediction{Outlook: a.Outlook, ready: a.Ready, blocked: map[blockedKind]bool{}}
 	}
-	return f.prospects[shape]
+	return f.predictions[shape]
 }
 
 // Suffices reports whether a workload with the assessment a would fit when running pods have ended.
-func (p *Prospect) Suffices(a *Result) bool {
+func (p *Prediction) Suffices(a *Result) bool {
 	// If the autoscaler declines a launch, the counts show nothing. Only nodes that become free can help then.
 	return p.Outlook > NoCapacity && (a.Launch != Declined || p.ready > a.Found)
 }
 
-// CloseIn closes the nodes and the stock that a workload lacks to the later workloads of a queue; empty: of all queues.
-func CloseIn(queue, check string, w *Workload, a *Result, world World) {
+// BlockLacking blocks the nodes and the stock that a workload lacks, for the later workloads of a queue. If queue is empty, it blocks them for
+// all queues.
+func BlockLacking(queue, check string, w *Workload, a *Result, world World) {
 	if gangs := slices.DeleteFunc(slices.Clone(a.Lacking), func(set *PodSet) bool { return !set.Gang() }); len(gangs) > 0 {
 		a.Lacking = gangs // if the autoscaler declines, it is because of these
 	}
-	closure := ledger.Closure{Queue: queue, Priority: w.PodPriority, Until: a.LendsUntil}
+	block := ledger.Block{Queue: queue, Priority: w.PodPriority, LendsUntil: a.LendsUntil}
 	lacking := w.ForRoom(a.Lacking)
-	then := world.Emptied.Of(check, w)
-	kind := closedKind{queue: queue, priority: w.PodPriority, pods: nodefit.KindOf(lacking)}
-	if !then.closed[kind] {
-		then.closed[kind] = true
-		for _, n := range world.Emptied.world().Taken.For("", lacking).Ready().Members() {
-			closure.Nodes = append(closure.Nodes, n.Name)
+	after := world.AfterJobsEnd.Of(check, w)
+	kind := blockedKind{queue: queue, priority: w.PodPriority, pods: nodefit.KindOf(lacking)}
+	if !after.blocked[kind] {
+		after.blocked[kind] = true
+		for _, n := range world.AfterJobsEnd.world().Taken.For("", lacking).Ready().Members() {
+			block.Nodes = append(block.Nodes, n.Name)
 		}
 	}
-	for _, h := range a.Hints {
-		if (a.Launch != Declined || TopologyKey(a.Lacking) != "") && slices.ContainsFunc(a.Lacking, func(set *PodSet) bool {
-			pods, _ := h.Node().Fits(set.OnHint())
+	blocksStock := a.Launch != Declined || TopologyKey(a.Lacking) != ""
+	for _, o := range a.Offerings {
+		canUse := func(set *PodSet) bool {
+			pods, _ := o.Node().Fits(set.OnOffering())
 			// A summary also has offerings that the gang cannot use.
-			return pods > 0 && !h.Template.Summary && meets(&h.Template, &set.Profile)
-		}) {
-			closure.Hints = append(closure.Hints, h.Name)
+			return pods > 0 && !o.Template.Summary && meets(&o.Template, &set.Profile)
+		}
+		if blocksStock && slices.ContainsFunc(a.Lacking, canUse) {
+			block.Offerings = append(block.Offerings, o.Name)
 		}
 	}
-	world.Taken.Close(closure)
+	world.Taken.Block(block)
 }

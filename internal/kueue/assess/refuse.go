@@ -15,8 +15,9 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/inflight"
 )
 
-// refuse returns an assessment if the hints have nothing for the set, whatever their counts are: they are stale, none matches, a pod is too
-// large for any node, none has its devices, or the configuration rejects a gang that no hint provides at once.
+// refuse returns an assessment if the set can get no nodes, whatever the counts are. That is so if the offerings are stale, if none matches, if
+// a pod is too large for any node, or if no offering has its devices. It is also so if the configuration rejects a gang whose nodes no offering
+// provides at once.
 func (p *placer) refuse(set *PodSet) (a Result, refused bool) {
 	s := p.stock
 	if s.world.FixedNodes {
@@ -25,23 +26,23 @@ func (p *placer) refuse(set *PodSet) (a Result, refused bool) {
 	matching := s.matching(set)
 	fresh := s.fresh(matching)
 	switch {
-	case len(fresh) == 0 && (len(matching) > 0 || len(s.fresh(s.hints)) == 0):
-		return Result{Reason: ReasonHintsStale, Text: Needs(set) + "the autoscaler has not confirmed its stock" + s.newest(matching)}, true
+	case len(fresh) == 0 && (len(matching) > 0 || len(s.fresh(s.offerings)) == 0):
+		return Result{Reason: ReasonHintsStale, Text: NeedsText(set) + "the autoscaler has not confirmed its stock" + s.lastConfirmedText(matching)}, true
 	case len(fresh) == 0:
 		demanded := describe.Requirements(set.Profile.Requirements)
-		return Result{Reason: ReasonNoOffering, Text: Needs(set) + p.roomText(set, "no offering matches"+demanded)}, true
+		return Result{Reason: ReasonNoOffering, Text: NeedsText(set) + p.roomText(set, "no offering matches"+demanded)}, true
 	}
 	if proof := tooLarge(set, matching, fresh, s.world); proof != "" {
 		return Result{Reason: ReasonPodTooLarge, Text: proof, Outlook: Never}, true
 	}
-	if !slices.ContainsFunc(fresh, func(h *Hint) bool { return !h.lacksDevices(set) }) {
-		return Result{Reason: ReasonNoDevices, Text: Needs(set) + p.roomText(set, "no matching offering has the devices for a pod")}, true
+	if !slices.ContainsFunc(fresh, func(o *Offering) bool { return !o.lacksDevices(set) }) {
+		return Result{Reason: ReasonNoDevices, Text: NeedsText(set) + p.roomText(set, "no matching offering has the devices for a pod")}, true
 	}
-	if slices.ContainsFunc(fresh, func(h *Hint) bool { return s.permits(set, h) }) {
+	if slices.ContainsFunc(fresh, func(o *Offering) bool { return s.permits(set, o) }) {
 		return a, false
 	}
-	a = Result{Reason: ReasonNotAtomic, Text: fmt.Sprintf("needs %s at the same time; %s", asks(set), notAtomicText)}
-	if s.world.hintsComplete() {
+	a = Result{Reason: ReasonNotAtomic, Text: fmt.Sprintf("needs %s at the same time; %s", requestText(set), notAtomicText)}
+	if s.world.offeringsComplete() {
 		a.Outlook = Never
 	}
 	return a, true
@@ -49,56 +50,56 @@ func (p *placer) refuse(set *PodSet) (a Result, refused bool) {
 
 const notAtomicText = "no matching offering supports atomic provisioning"
 
-// permits reports whether the configuration lets the set have nodes of the hint.
-func (s *stock) permits(set *PodSet, h *Hint) bool {
-	return s.w.Config.AtomicProvisioning != fleetv1alpha1.AtomicReject || s.together(set, h)
+// permits reports whether the configuration lets the set have nodes of the offering.
+func (s *stock) permits(set *PodSet, o *Offering) bool {
+	return s.w.Config.AtomicProvisioning != fleetv1alpha1.AtomicReject || s.providesAtOnce(set, o)
 }
 
-// together reports whether the hint provides all nodes of the set at once, or the pods do not need that.
-func (s *stock) together(set *PodSet, h *Hint) bool {
-	if !set.Gang() || h.Atomic || s.w.Config.AtomicProvisioning == fleetv1alpha1.AtomicWaive {
+// providesAtOnce reports whether the offering provides all nodes of the set at once, or the pods do not need that.
+func (s *stock) providesAtOnce(set *PodSet, o *Offering) bool {
+	if !set.Gang() || o.Atomic || s.w.Config.AtomicProvisioning == fleetv1alpha1.AtomicWaive {
 		return true
 	}
-	return onOneNode(set, h)
+	return onOneNode(set, o)
 }
 
-func onOneNode(set *PodSet, h *Hint) bool {
-	pods, _ := h.Node().Fits(set.OnHint())
+func onOneNode(set *PodSet, o *Offering) bool {
+	pods, _ := o.Node().Fits(set.OnOffering())
 	return pods >= set.Count
 }
 
-// ListChanged returns when a hint was last created or deleted. More changes may follow: no position shows that a provider or another writer
+// ListChanged returns when an offering was last created or deleted. More changes may follow: no position shows that a provider or another writer
 // has finished.
 func (w *World) ListChanged() time.Time {
-	last := w.Shrunk
-	for i := range w.Hints {
-		last = timeutil.Latest(last, w.Hints[i].Created)
+	last := w.OfferingDeletedAt
+	for i := range w.Offerings {
+		last = timeutil.Latest(last, w.Offerings[i].CreatedAt)
 	}
 	return last
 }
 
-// RejectsFrom returns when the list of hints is old enough for a rejection. That is final, so it needs twice the usual time.
+// RejectsFrom returns when the list of offerings is old enough for a rejection. That is final, so it needs twice the usual time.
 func (w *World) RejectsFrom() time.Time { return w.ListChanged().Add(2 * inflight.Settle) }
 
-func (w *World) hintsComplete() bool { return !w.Incomplete && !w.RejectsFrom().After(w.Now) }
+func (w *World) offeringsComplete() bool { return !w.Incomplete && !w.RejectsFrom().After(w.Now) }
 
 // tooLarge returns a message if a pod of the set can never run in its flavor, and otherwise an empty string. This is certain
-// only if every matching hint is fresh and the hints are complete.
-func tooLarge(set *PodSet, matching, fresh []*Hint, world World) string {
-	if len(matching) != len(fresh) || !world.hintsComplete() {
+// only if every matching offering is fresh and the offerings are complete.
+func tooLarge(set *PodSet, matching, fresh []*Offering, world World) string {
+	if len(matching) != len(fresh) || !world.offeringsComplete() {
 		return ""
 	}
-	own := provable(set, fresh)
-	var largest *Hint
+	own := certainRequests(set, fresh)
+	var largest *Offering
 	var most capacity.Resources
 	name, amount := describe.Dominant(own)
-	for _, h := range fresh {
-		room := h.Node().Free
+	for _, o := range fresh {
+		room := o.Node().Free
 		if own.Fits(room) {
 			return ""
 		}
 		if largest == nil || room[name] > most[name] {
-			largest = h
+			largest = o
 			most = room
 		}
 	}

@@ -18,7 +18,7 @@ type sealed struct {
 	shape string
 	// onNodes is the result of profileOnNodes.
 	onNodes podneeds.Profile
-	// withoutExtra is set by the first DropExtra.
+	// withoutExtra is set by the first DropExtraTolerations.
 	withoutExtra *sealed
 }
 
@@ -41,11 +41,11 @@ func (p *PodSet) Seal() {
 	}
 }
 
-// DropExtra removes the tolerations that the check would add.
-func (p *PodSet) DropExtra() {
+// DropExtraTolerations removes the tolerations that the check would add.
+func (p *PodSet) DropExtraTolerations() {
 	with := p.sealed
-	had := len(p.Extra) > 0
-	p.Extra = nil
+	had := len(p.ExtraTolerations) > 0
+	p.ExtraTolerations = nil
 	if with == nil || !had {
 		return
 	}
@@ -56,7 +56,7 @@ func (p *PodSet) DropExtra() {
 	p.sealed = with.withoutExtra
 }
 
-// encodeShape adds all that an assessment reads of a workload, apart from its promise. It returns false if that is not known.
+// encodeShape adds all that an assessment reads of a workload, apart from its reservation. It returns false if that is not known.
 func (w *Workload) encodeShape(e *digest.Encoder) bool {
 	e.Count(len(w.PodSets))
 	for i := range w.PodSets {
@@ -90,28 +90,28 @@ func encodeFlags(e *digest.Encoder, flags ...bool) {
 	e.Count(bits)
 }
 
-// Answers has what was found out about each shape of workloads in one pass. The zero value is empty.
-type Answers struct {
-	known map[string]answer
+// Cache has the results for each shape of workloads in one pass. The zero value is empty.
+type Cache struct {
+	entries map[string]cacheEntry
 	// key is a buffer.
 	key digest.Encoder
 }
 
-// answer holds for as long as its basis does.
-type answer struct {
-	basis basis
-	value any
+// cacheEntry is valid for one version of the world.
+type cacheEntry struct {
+	version worldVersion
+	value   any
 }
 
-// basis is what differs between the copies of a World in one pass, and what changes in them.
-type basis struct {
+// worldVersion has what differs between the copies of a World in one pass, and what changes in them.
+type worldVersion struct {
 	taken ledger.Version
-	// hints is the first hint; nil if there is none.
-	hints *Hint
+	// offerings is the first offering; nil if there is none.
+	offerings *Offering
 }
 
-// question is what is asked about a workload, with the arguments.
-type question struct {
+// query identifies what is computed for a workload, with the arguments.
+type query struct {
 	topic string
 	// set is the name of a pod set, and about a label or a reason.
 	set, about string
@@ -119,46 +119,46 @@ type question struct {
 	launched bool
 }
 
-// ask returns the result of find. It calls find only if no workload of the same shape has been asked about since capacity was last taken.
-func ask[T any](world *World, w *Workload, q question, find func() T) T {
-	all := world.Answers
-	if all == nil || len(world.Taken.PromiseOf(w.Key).Nodes) > 0 {
-		return find()
+// cached returns the result of compute. It reuses the result for an earlier workload of the same shape, unless capacity has been taken since.
+func cached[T any](world *World, w *Workload, q query, compute func() T) T {
+	cache := world.Cache
+	if cache == nil || len(world.Taken.ReservationOf(w.Key).Nodes) > 0 {
+		return compute()
 	}
-	all.key = all.key[:0]
-	all.key.Texts([]string{q.topic, q.set, q.about})
-	encodeFlags(&all.key, q.launched, world.wary)
+	cache.key = cache.key[:0]
+	cache.key.Texts([]string{q.topic, q.set, q.about})
+	encodeFlags(&cache.key, q.launched, world.excludeUnconfirmed)
 	ends := world.Taken.BorrowsUntil()
-	all.key.Number(ends.Unix())
-	all.key.Count(ends.Nanosecond())
-	now := basis{taken: world.Taken.Version()}
-	if len(world.Hints) > 0 {
-		now.hints = &world.Hints[0]
+	cache.key.Number(ends.Unix())
+	cache.key.Count(ends.Nanosecond())
+	version := worldVersion{taken: world.Taken.Version()}
+	if len(world.Offerings) > 0 {
+		version.offerings = &world.Offerings[0]
 	}
-	return remember(all, w, now, find)
+	return lookUp(cache, w, version, compute)
 }
 
-// remember completes Answers.key with the shape of the workload, and returns the answer for that key.
-func remember[T any](all *Answers, w *Workload, now basis, find func() T) T {
-	if !w.encodeShape(&all.key) {
-		return find()
+// lookUp appends the shape of the workload to cache.key, and returns the value for that key. It calls compute if there is no valid entry.
+func lookUp[T any](cache *Cache, w *Workload, version worldVersion, compute func() T) T {
+	if !w.encodeShape(&cache.key) {
+		return compute()
 	}
-	if known, is := all.known[string(all.key)]; is && known.basis == now {
+	if known, is := cache.entries[string(cache.key)]; is && known.version == version {
 		return known.value.(T)
 	}
-	key := string(all.key) // find may ask, too
-	value := find()
-	if all.known == nil {
-		all.known = map[string]answer{}
+	key := string(cache.key) // compute may use the cache, too
+	value := compute()
+	if cache.entries == nil {
+		cache.entries = map[string]cacheEntry{}
 	}
-	all.known[key] = answer{basis: now, value: value}
+	cache.entries[key] = cacheEntry{version: version, value: value}
 	return value
 }
 
-// copyFor returns a shared assessment as that of a workload, which may then change it.
+// copyFor returns a shared assessment for one workload, which may then change it.
 func (a *Result) copyFor(w *Workload) Result {
 	out := *a
-	out.Hints = slices.Clip(a.Hints)
+	out.Offerings = slices.Clip(a.Offerings)
 	out.Room = slices.Clip(a.Room)
 	if len(a.Nodes) > 0 {
 		out.Nodes = maps.Clone(a.Nodes)

@@ -37,7 +37,7 @@ func Largest(stages [][]PodSet) []PodSet {
 
 func totalOf(stage []PodSet) capacity.Resources {
 	sum := capacity.Resources{}
-	for _, set := range (&Workload{PodSets: stage}).Concerned() {
+	for _, set := range (&Workload{PodSets: stage}).ConcernedSets() {
 		for name, amount := range set.Profile.Resources {
 			sum[name] += amount * int64(set.Count)
 		}
@@ -47,18 +47,18 @@ func totalOf(stage []PodSet) capacity.Resources {
 
 // withStages returns the assessment of the first stage that lacks capacity. Otherwise it returns a, with the updates for all stages.
 func withStages(w *Workload, a Result, assess func(stage *Workload) Result) Result {
-	if a.Lacks() {
+	if a.LacksCapacity() {
 		return a
 	}
 	for _, sets := range w.Stages {
 		stage := *w
 		stage.PodSets = sets
 		stage.Stages = nil
-		if len(stage.Concerned()) == 0 {
+		if len(stage.ConcernedSets()) == 0 {
 			continue
 		}
 		own := assess(&stage)
-		if own.Lacks() {
+		if own.LacksCapacity() {
 			return own
 		}
 		for _, u := range own.Updates {

@@ -21,104 +21,105 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/limits"
 )
 
-// stock is a trial: what is left of the hints while one workload is placed on them. It takes nothing from the ledger.
+// stock is a trial placement of one workload on the offerings. It tracks what is left of them, and takes nothing from the ledger.
 type stock struct {
-	world World
-	w     *Workload
-	hints []*Hint
-	// left has the nodes of each hint that was looked at: first those with pods of this workload and free room, then the empty ones.
-	left map[string][]alike
-	// nodes is how many nodes this workload takes, by hint.
+	world     World
+	w         *Workload
+	offerings []*Offering
+	// left has the nodes of each offering that was looked at: first those with pods of this workload and free room, then the empty ones.
+	left map[string][]equalNodes
+	// nodes is how many nodes this workload takes, by offering.
 	nodes map[string]int32
 	// shared returns the result of readLimits. budget is what the trial leaves of the limits; nil until it takes a node that has one.
 	shared func() sharedLimits
 	budget limits.Budget
-	// own are the nodes that were promised to the workload, whatever the counts are now.
-	own ledger.Stock
-	// hopeful: nodes count that only a launch can show to exist.
-	hopeful bool
+	// ownReservation has the nodes that are reserved for the workload, whatever the counts are now.
+	ownReservation ledger.Stock
+	// optimistic is true if nodes count even though only a launch can show that they exist.
+	optimistic bool
 	// launched: the workload has a launch, which may have lowered counts and availabilities itself.
 	launched bool
 }
 
-// alike is a number of nodes with the same free room.
-type alike struct {
-	node      *fit.Node
-	count     int32
-	untouched bool
+// equalNodes is a number of nodes with the same free room.
+type equalNodes struct {
+	node  *fit.Node
+	count int32
+	empty bool
 }
 
 func newStock(w *Workload, world World) *stock {
-	s := &stock{world: world, w: w, left: map[string][]alike{}, nodes: map[string]int32{}}
+	s := &stock{world: world, w: w, left: map[string][]equalNodes{}, nodes: map[string]int32{}}
 	s.shared = sync.OnceValue(s.readLimits)
-	for i := range world.Hints {
-		s.hints = append(s.hints, &world.Hints[i])
+	for i := range world.Offerings {
+		s.offerings = append(s.offerings, &world.Offerings[i])
 	}
 	// Sort by availability, then by cost.
-	slices.SortFunc(s.hints, func(a, b *Hint) int {
+	slices.SortFunc(s.offerings, func(a, b *Offering) int {
 		return cmp.Or(
-			cmp.Compare(slices.Index(confidence, a.Availability), slices.Index(confidence, b.Availability)),
+			cmp.Compare(slices.Index(availabilityOrder, a.Availability), slices.Index(availabilityOrder, b.Availability)),
 			cmp.Compare(a.Cost, b.Cost), cmp.Compare(a.Name, b.Name),
 		)
 	})
 	return s
 }
 
-// untouched returns a trial that has taken nothing yet.
-func (s *stock) untouched() *stock {
+// emptyCopy returns a trial that has taken nothing yet.
+func (s *stock) emptyCopy() *stock {
 	out := *s
-	out.left = map[string][]alike{}
+	out.left = map[string][]equalNodes{}
 	out.nodes = map[string]int32{}
 	out.budget = nil
 	return &out
 }
 
-// nodesOf returns what is left of a hint.
-func (s *stock) nodesOf(h *Hint) []alike {
-	if s.left[h.Name] == nil {
-		count := h.Count
+// nodesOf returns what is left of an offering.
+func (s *stock) nodesOf(o *Offering) []equalNodes {
+	if s.left[o.Name] == nil {
+		count := o.Count
 		switch {
-		case s.reserved(h):
+		case s.reservedByDispatcher(o):
 			count = math.MaxInt32
-		case s.world.Taken.Closed(h.Name, s.w.StrictQueue):
+		case s.world.Taken.Blocked(o.Name, s.w.StrictQueue):
 			count = 0
-		case s.hopeful:
-			count = h.most()
+		case s.optimistic:
+			count = o.maxCount()
 		}
-		s.left[h.Name] = []alike{{node: h.Node(), count: max(s.own[h.Name], count-s.promised(h)), untouched: true}}
+		s.left[o.Name] = []equalNodes{{node: o.Node(), count: max(s.ownReservation[o.Name], count-s.takenByOthers(o)), empty: true}}
 	}
-	return s.left[h.Name]
+	return s.left[o.Name]
 }
 
-// promised returns how many nodes of the hint other workloads count on.
-func (s *stock) promised(h *Hint) int32 {
-	n := int64(s.world.Taken.Taken(h.Name, s.w.Key))
-	if s.world.wary {
-		n += s.world.Taken.InDoubt(h.Name)
+// takenByOthers returns how many nodes of the offering other workloads have reserved or assumed.
+func (s *stock) takenByOthers(o *Offering) int32 {
+	n := int64(s.world.Taken.Taken(o.Name, s.w.Key))
+	if s.world.excludeUnconfirmed {
+		n += s.world.Taken.Unconfirmed(o.Name)
 	}
 	return int32(min(n, math.MaxInt32/2))
 }
 
-// reserved reports whether the dispatcher may have reserved nodes of the hint for the workload. The count says nothing about those.
-func (s *stock) reserved(h *Hint) bool {
-	return s.hopeful && s.w.Dispatched && h.Stock != fleetv1alpha1.StockUnknown
+// reservedByDispatcher reports whether the dispatcher may have reserved nodes of the offering for the workload. The count says nothing about those.
+func (s *stock) reservedByDispatcher(o *Offering) bool {
+	return s.optimistic && s.w.Dispatched && o.Stock != fleetv1alpha1.StockUnknown
 }
 
-// usable reports whether the availability of the hint is high enough. That of an unknown stock is never high: the launch tests it.
-func (s *stock) usable(h *Hint) bool {
-	if s.launched || h.Stock == fleetv1alpha1.StockUnknown {
-		return s.reserved(h) || reaches(h.Availability, fleetv1alpha1.AvailabilityLow)
+// usable reports whether the availability of the offering is high enough. An unknown stock never has a high availability, so a launch has to test
+// it.
+func (s *stock) usable(o *Offering) bool {
+	if s.launched || o.Stock == fleetv1alpha1.StockUnknown {
+		return s.reservedByDispatcher(o) || reaches(o.Availability, fleetv1alpha1.AvailabilityLow)
 	}
-	return s.reserved(h) || reaches(h.Availability, s.w.Config.MinAvailability)
+	return s.reservedByDispatcher(o) || reaches(o.Availability, s.w.Config.MinAvailability)
 }
 
-// matching returns the hints with nodes on which the pods could run, whatever their size.
-func (s *stock) matching(set *PodSet) []*Hint {
-	var out []*Hint
-	tolerations := slices.Concat(set.Profile.Tolerations, set.Extra)
-	for _, h := range s.hints {
-		if meets(&h.Template, &set.Profile) && podneeds.Tolerates(tolerations, h.Template.Taints) {
-			out = append(out, h)
+// matching returns the offerings with nodes on which the pods could run, whatever their size.
+func (s *stock) matching(set *PodSet) []*Offering {
+	var out []*Offering
+	tolerations := slices.Concat(set.Profile.Tolerations, set.ExtraTolerations)
+	for _, o := range s.offerings {
+		if meets(&o.Template, &set.Profile) && podneeds.Tolerates(tolerations, o.Template.Taints) {
+			out = append(out, o)
 		}
 	}
 	return out
@@ -131,22 +132,22 @@ func meets(t *podneeds.Template, p *podneeds.Profile) bool {
 	return all(p.Requirements) || slices.ContainsFunc(p.Alternatives, all)
 }
 
-func (s *stock) fresh(hints []*Hint) []*Hint {
-	var out []*Hint
-	for _, h := range hints {
-		if h.Fresh(s.world.Now, s.w.Config.StaleAfter.Duration) {
-			out = append(out, h)
+func (s *stock) fresh(offerings []*Offering) []*Offering {
+	var out []*Offering
+	for _, o := range offerings {
+		if o.Fresh(s.world.Now, s.w.Config.StaleAfter.Duration) {
+			out = append(out, o)
 		}
 	}
 	return out
 }
 
-// newest describes when the hints were last confirmed.
-func (s *stock) newest(hints []*Hint) string {
+// lastConfirmedText describes when the offerings were last confirmed.
+func (s *stock) lastConfirmedText(offerings []*Offering) string {
 	var last time.Time
-	for _, h := range hints {
-		if h.Observed.After(last) {
-			last = h.Observed
+	for _, o := range offerings {
+		if o.ObservedAt.After(last) {
+			last = o.ObservedAt
 		}
 	}
 	if last.IsZero() {
@@ -155,22 +156,22 @@ func (s *stock) newest(hints []*Hint) string {
 	return " since " + last.UTC().Format(time.RFC3339)
 }
 
-// room returns how many pods of the set fit on the nodes of the hints. Hints that share a limit each count all of it.
-func (s *stock) room(set *PodSet, hints ...*Hint) (total int64) {
-	pod := set.OnHint()
-	for _, h := range hints {
+// room returns how many pods of the set fit on the nodes of the offerings. Offerings that share a limit each count all of it.
+func (s *stock) room(set *PodSet, offerings ...*Offering) (total int64) {
+	pod := set.OnOffering()
+	for _, o := range offerings {
 		var n int64
-		for _, a := range s.nodesOf(h) {
+		for _, a := range s.nodesOf(o) {
 			each, _ := a.node.Fits(pod)
-			if a.untouched {
-				allowed, _ := s.allowed(h)
+			if a.empty {
+				allowed, _ := s.allowed(o)
 				a.count = min(a.count, allowed)
 			}
 			n += int64(a.count) * int64(each)
 		}
 		for _, a := range pod.AntiAffinity {
-			if _, shared := h.Template.Labels[a.TopologyKey]; shared && a.TopologyKey != corev1.LabelHostname {
-				n = min(n, 1) // all nodes of the hint are in one domain
+			if _, shared := o.Template.Labels[a.TopologyKey]; shared && a.TopologyKey != corev1.LabelHostname {
+				n = min(n, 1) // all nodes of the offering are in one domain
 			}
 		}
 		total += min(n, math.MaxInt32)
@@ -178,62 +179,63 @@ func (s *stock) room(set *PodSet, hints ...*Hint) (total int64) {
 	return total
 }
 
-// take places pods on the hint's nodes, which have enough room.
-func (s *stock) take(set *PodSet, h *Hint, pods int32) {
-	pod := set.OnHint()
-	var left []alike
-	for _, a := range s.nodesOf(h) {
+// take places pods on the offering's nodes, which have enough room.
+func (s *stock) take(set *PodSet, o *Offering, pods int32) {
+	pod := set.OnOffering()
+	var left []equalNodes
+	for _, a := range s.nodesOf(o) {
 		each, _ := a.node.Fits(pod)
 		for each > 0 && pods > 0 && a.count > 0 {
 			onEach := min(each, pods)
 			full := min(a.count, pods/onEach)
 			node := fit.Together([]fit.Node{*a.node})[0]
 			node.Take(pod, onEach)
-			left = append(left, alike{node: node, count: full})
+			left = append(left, equalNodes{node: node, count: full})
 			pods -= full * onEach
 			a.count -= full
-			if a.untouched {
-				s.open(h, full)
+			if a.empty {
+				s.countNewNodes(o, full)
 			}
 		}
 		left = append(left, a)
 	}
-	s.left[h.Name] = left
+	s.left[o.Name] = left
 }
 
-// maxOpened bounds how many equal new nodes of one workload others may share.
-const maxOpened = 64
+// maxSharedNodes bounds how many equal new nodes of one workload others may share.
+const maxSharedNodes = 64
 
-// opened returns the new nodes on which the trial has placed pods, by hint. It skips hints with an unknown stock, as these have no limit.
-func (s *stock) opened() map[string][]*fit.Node {
+// newNodes returns the new nodes on which the trial has placed pods, by offering. It skips offerings with an unknown stock, as these have no limit.
+func (s *stock) newNodes() map[string][]*fit.Node {
 	out := map[string][]*fit.Node{}
-	for _, h := range s.hints {
-		for _, a := range s.left[h.Name] {
-			if a.untouched || h.Stock == fleetv1alpha1.StockUnknown {
+	for _, o := range s.offerings {
+		for _, a := range s.left[o.Name] {
+			if a.empty || o.Stock == fleetv1alpha1.StockUnknown {
 				continue
 			}
-			for range min(a.count, maxOpened) {
+			for range min(a.count, maxSharedNodes) {
 				node := fit.Together([]fit.Node{*a.node})[0]
-				node.Taints = h.Template.Taints
-				out[h.Name] = append(out[h.Name], node)
+				node.Taints = o.Template.Taints
+				out[o.Name] = append(out[o.Name], node)
 			}
 		}
 	}
 	return out
 }
 
-func roomOnReady(pods int32) string {
+func readyRoomText(pods int32) string {
 	return "Ready nodes have room for " + describe.Count(pods, "pod")
 }
 
-// promiseMessage describes the nodes that were taken, and the room for so many pods on Ready nodes and on the new nodes of others.
-func (s *stock) promiseMessage(ready, sharing int32) string {
+// reservationMessage describes the reserved capacity: the new nodes, the pods with room on Ready nodes, and the pods that share the new nodes of
+// other workloads.
+func (s *stock) reservationMessage(ready, sharing int32) string {
 	var parts []string
 	if len(s.nodes) > 0 {
-		parts = append(parts, s.availableNodes())
+		parts = append(parts, s.newNodesText())
 	}
 	if ready > 0 {
-		parts = append(parts, roomOnReady(ready))
+		parts = append(parts, readyRoomText(ready))
 	}
 	if sharing > 0 {
 		parts = append(parts, "the new nodes of other workloads have room for "+describe.Count(sharing, "pod"))
@@ -241,12 +243,12 @@ func (s *stock) promiseMessage(ready, sharing int32) string {
 	return strings.Join(parts, "; ")
 }
 
-func (s *stock) availableNodes() string {
+func (s *stock) newNodesText() string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
-		i := slices.IndexFunc(s.hints, func(h *Hint) bool { return h.Name == name })
+		i := slices.IndexFunc(s.offerings, func(o *Offering) bool { return o.Name == name })
 		part := fmt.Sprintf("%d × %s", s.nodes[name], name)
-		if ready := s.hints[i].Ready; ready > 0 {
+		if ready := s.offerings[i].ProvisioningTime; ready > 0 {
 			part += " (Ready in about " + ready.String() + ")"
 		}
 		parts = append(parts, part)

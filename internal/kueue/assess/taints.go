@@ -23,7 +23,7 @@ func taintNote(w *Workload, a *Result, world World) string {
 		return ""
 	}
 	set := a.Lacking[0]
-	return ask(&world, w, question{topic: "taint", set: set.Name, about: a.Reason}, func() string { return describeTaint(w, set, a.Reason, world) })
+	return cached(&world, w, query{topic: "taint", set: set.Name, about: a.Reason}, func() string { return describeTaint(w, set, a.Reason, world) })
 }
 
 func describeTaint(w *Workload, set *PodSet, reason string, world World) string {
@@ -38,21 +38,21 @@ func describeTaint(w *Workload, set *PodSet, reason string, world World) string 
 }
 
 func (p *PodSet) untolerated(taints []corev1.Taint) *corev1.Taint {
-	return podneeds.FirstUntolerated(slices.Concat(p.Profile.Tolerations, p.Extra), taints)
+	return podneeds.FirstUntolerated(slices.Concat(p.Profile.Tolerations, p.ExtraTolerations), taints)
 }
 
-// taintOfOffering returns a taint of a hint that suits the pods otherwise, and the name of the hint. If no other hint matches, the size
+// taintOfOffering returns a taint of an offering that suits the pods otherwise, and the name of the offering. If no other offering matches, the size
 // does not matter, as the message would blame the labels.
 func taintOfOffering(set *PodSet, reason string, world World) (*corev1.Taint, string) {
 	advisable := world.adviceFor(set)
-	for i := range world.Hints {
-		h := &world.Hints[i]
-		if len(h.Template.Taints) == 0 || !meets(&h.Template, &set.Profile) {
+	for i := range world.Offerings {
+		o := &world.Offerings[i]
+		if len(o.Template.Taints) == 0 || !meets(&o.Template, &set.Profile) {
 			continue
 		}
-		taint := set.untolerated(h.Template.Taints)
-		if taint != nil && (reason == ReasonNoOffering || dra.LargeEnough(h.Node(), &set.Profile)) && advisable(h.Template.Taints) {
-			return taint, h.Name
+		taint := set.untolerated(o.Template.Taints)
+		if taint != nil && (reason == ReasonNoOffering || dra.LargeEnough(o.Node(), &set.Profile)) && advisable(o.Template.Taints) {
+			return taint, o.Name
 		}
 	}
 	return nil, ""
@@ -102,10 +102,10 @@ func (w *World) isForOtherPods(name corev1.ResourceName, set *PodSet) bool {
 		exists = exists || has
 		hasOthers = hasOthers || (!has && set.Profile.MatchesLabels(w.Nodes[i].Labels))
 	}
-	for i := range w.Hints {
-		has := w.Hints[i].Template.Allocatable[name] > 0
+	for i := range w.Offerings {
+		has := w.Offerings[i].Template.Allocatable[name] > 0
 		exists = exists || has
-		hasOthers = hasOthers || (!has && meets(&w.Hints[i].Template, &set.Profile))
+		hasOthers = hasOthers || (!has && meets(&w.Offerings[i].Template, &set.Profile))
 	}
 	return exists && hasOthers
 }

@@ -15,10 +15,10 @@ import (
 
 // missingLabel returns Result.MissingLabel.
 func missingLabel(w *Workload, a *Result, world World) string {
-	for _, set := range w.Concerned() {
+	for _, set := range w.ConcernedSets() {
 		for _, key := range set.topologyLabels() {
 			newNodesLack := func() bool { return world.newNodesLack(key, set) }
-			if !a.hasRoomWith(key, set) && ask(&world, w, question{topic: "label", set: set.Name, about: key}, newNodesLack) {
+			if !a.hasRoomWith(key, set) && cached(&world, w, query{topic: "label", set: set.Name, about: key}, newNodesLack) {
 				return key
 			}
 		}
@@ -53,7 +53,7 @@ func (a *Result) hasRoomWith(key string, set *PodSet) bool {
 func (w *World) newNodesLack(key string, set *PodSet) bool {
 	exists := capacity.Requirement{Key: key, Operator: capacity.OperatorExists}
 	matching := w.Matching(set)
-	if len(matching) == 0 || slices.ContainsFunc(matching, func(h *Hint) bool { return h.Template.CouldMeet(exists) }) {
+	if len(matching) == 0 || slices.ContainsFunc(matching, func(o *Offering) bool { return o.Template.CouldMeet(exists) }) {
 		return false
 	}
 	return !slices.ContainsFunc(w.Nodes, func(n podneeds.Template) bool {
@@ -61,10 +61,10 @@ func (w *World) newNodesLack(key string, set *PodSet) bool {
 	})
 }
 
-// offeringsWithout returns Result.LackedBy.
+// offeringsWithout returns Result.OfferingsText.
 func (w *World) offeringsWithout(key string) string {
 	exists := capacity.Requirement{Key: key, Operator: capacity.OperatorExists}
-	if slices.ContainsFunc(w.Hints, func(h Hint) bool { return h.Template.CouldMeet(exists) }) {
+	if slices.ContainsFunc(w.Offerings, func(o Offering) bool { return o.Template.CouldMeet(exists) }) {
 		return "matching offering"
 	}
 	return "offering"

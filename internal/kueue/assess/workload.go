@@ -23,12 +23,12 @@ type PodSet struct {
 	Count int32
 	// Profile has the pod's own needs, and the labels and tolerations of its flavors.
 	Profile podneeds.Profile
-	// Flavor is the flavor for messages: that of the dominant resource.
+	// Flavor is the flavor for messages: the flavor of the dominant resource.
 	Flavor string
-	// Own are the requests of the template itself, without resources that only the quota has. A rejection depends only on these.
-	Own capacity.Resources
-	// Extra are the tolerations that the check adds for the devices of the pods.
-	Extra []corev1.Toleration
+	// OwnRequests are the requests of the template itself, without resources that only the quota has. A rejection depends only on these.
+	OwnRequests capacity.Resources
+	// ExtraTolerations are the tolerations that the check adds for the devices of the pods.
+	ExtraTolerations []corev1.Toleration
 	// Pinned are the node labels that the pod, its flavors and other checks already select.
 	Pinned map[string]string
 	// Annotated are the annotations that the pod has, or gets from other checks.
@@ -80,29 +80,31 @@ func (p *PodSet) profileOnNodes() podneeds.Profile {
 		return p.sealed.onNodes
 	}
 	profile := p.Profile
-	profile.Tolerations = slices.Concat(profile.Tolerations, p.Extra)
+	profile.Tolerations = slices.Concat(profile.Tolerations, p.ExtraTolerations)
 	return profile.Canonical()
 }
 
-// OnHint returns a pod of the set for placement on nodes of a matching hint.
-func (p *PodSet) OnHint() *fit.Pod {
+// OnOffering returns a pod of the set for placement on nodes of a matching offering.
+func (p *PodSet) OnOffering() *fit.Pod {
 	return &fit.Pod{Profile: podneeds.Profile{Resources: p.Profile.Resources, AntiAffinity: p.Profile.AntiAffinity, Devices: p.Profile.Devices}}
 }
 
 // Gang reports whether the pods have to run together.
 func (p *PodSet) Gang() bool { return p.Profile.Group != nil }
 
-// asks returns what a pod set needs, as text.
-func asks(set *PodSet) string { return describe.Pods(set.Count, set.Profile.Resources, set.Flavor) }
+// requestText returns what a pod set needs, as text.
+func requestText(set *PodSet) string {
+	return describe.Pods(set.Count, set.Profile.Resources, set.Flavor)
+}
 
-// Needs returns the start of a message about a pod set that waits.
-func Needs(set *PodSet) string { return "needs " + asks(set) + "; " }
+// NeedsText returns the start of a message about a pod set that waits.
+func NeedsText(set *PodSet) string { return "needs " + requestText(set) + "; " }
 
-// Needs returns the start of a message about a workload that waits. It names the pod set that is hardest to place.
-func (w *Workload) Needs() string { return Needs(hardestFirst(w.Concerned())[0]) }
+// NeedsText returns the start of a message about a workload that waits. It names the pod set that is hardest to place.
+func (w *Workload) NeedsText() string { return NeedsText(hardestFirst(w.ConcernedSets())[0]) }
 
-// Concerned returns the pod sets that the check applies to.
-func (w *Workload) Concerned() []*PodSet {
+// ConcernedSets returns the pod sets that the check applies to.
+func (w *Workload) ConcernedSets() []*PodSet {
 	var out []*PodSet
 	for i := range w.PodSets {
 		if w.PodSets[i].Concerned && w.PodSets[i].Count > 0 {
@@ -120,10 +122,10 @@ type Workload struct {
 	// Name is "<namespace>/<name>", for messages.
 	Name     string
 	Priority int32
-	// Queued is the time by which workloads of equal priority are sorted.
-	Queued time.Time
-	// Reserved is when the quota was reserved.
-	Reserved time.Time
+	// QueuedAt is the time by which workloads of equal priority are sorted.
+	QueuedAt time.Time
+	// QuotaReservedAt is when the quota was reserved.
+	QuotaReservedAt time.Time
 	// Retries is how often the check has returned Retry for the workload.
 	Retries int32
 	// Running: the workload was admitted before the check was added.
@@ -134,15 +136,15 @@ type Workload struct {
 
 	// Replaces: the workload replaces an earlier one of an elastic job.
 	Replaces bool
-	// HasOldPromise: its template has the check's promise for another workload, as the job is a copy of one that was admitted.
-	HasOldPromise bool
+	// HasOldReservation: its template has the check's reservation for another workload, as the job is a copy of one that was admitted.
+	HasOldReservation bool
 	// HasPods: pods of that job run. PodSets then count only the added pods.
 	HasPods bool
 	// PartialGroup is the result of podsets.IsPartialGroup.
 	PartialGroup bool
-	// PodsMissing says why a group of plain pods needs no nodes for now; empty otherwise. PodsComplete is when no more pods are expected.
-	PodsMissing  string
-	PodsComplete time.Time
+	// PodsMissing says why a group of plain pods needs no nodes for now; empty otherwise. PodsCompleteAt is when no more pods are expected.
+	PodsMissing    string
+	PodsCompleteAt time.Time
 	// Dispatched: the dispatcher has reserved stock for the workload.
 	Dispatched bool
 	// StrictQueue is its ClusterQueue if that is StrictFIFO, and otherwise empty.
@@ -155,12 +157,12 @@ type Workload struct {
 	Interrupted bool
 	// Stages have the pod sets that run at the same time, in the order of their starts; nil if all do.
 	Stages [][]PodSet
-	// Awaits is another check that comes before this one and is not Ready; empty if there is none.
-	Awaits string
+	// AwaitedCheck is another check that comes before this one and is not Ready; empty if there is none.
+	AwaitedCheck string
 	// KeepsApproval: its timeout is over, and a back-off would make Kueue reset another check that it has passed.
 	KeepsApproval bool
-	// Basis is that of the start that the last pass has found.
-	Basis collect.Basis
+	// StartBasis is the basis of the start that the last pass has found.
+	StartBasis collect.Basis
 }
 
 // Edit returns a pod set that may be changed.

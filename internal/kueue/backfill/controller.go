@@ -37,17 +37,18 @@ import (
 // +kubebuilder:rbac:groups=node.k8s.io,resources=runtimeclasses,verbs=list;watch
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 
-// name is that of the controller, and of the field manager of its writes.
+// name is the name of the controller, and of the field manager of its writes.
 const name = "drover-backfill"
 
 const (
-	// restFactor is how many times the duration of a decision lies between two passes. It bounds the CPU time in a cluster with many events.
-	restFactor = 4
+	// After a pass, the controller pauses for pauseFactor times as long as it took to decide. That bounds the CPU time in a cluster with many
+	// events.
+	pauseFactor = 4
 	// writeTime is how long a pass writes starts. The next one makes the remaining writes, after any new moves.
 	writeTime = time.Second
 )
 
-// SetupWithManager adds the controller to mgr. keys are those of the check's controller, so that both run on the same member of a WatchGroup.
+// SetupWithManager adds the controller to mgr. keys are the keys of the check's controller, so that both run on the same member of a WatchGroup.
 // fixedNodes is true if Drover runs without its autoscaler.
 func SetupWithManager(mgr manager.Manager, keys sharded.Keys, fixedNodes bool) error {
 	c := newController(mgr.GetClient(), mgr.GetAPIReader(), mgr.GetEventRecorder(name), clock.RealClock{})
@@ -76,8 +77,8 @@ type controller struct {
 	inUse atomic.Bool
 	// invalid has the error that was last reported for each queue.
 	invalid map[types.UID]string
-	// rest is when the next pass may begin.
-	rest time.Time
+	// pauseUntil is when the next pass may begin.
+	pauseUntil time.Time
 }
 
 func newController(c client.Client, live client.Reader, recorder events.EventRecorder, clock clock.PassiveClock) *controller {
@@ -89,8 +90,8 @@ func newController(c client.Client, live client.Reader, recorder events.EventRec
 // Reconcile implements reconcile.Reconciler.
 func (c *controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
 	now := c.clock.Now()
-	if now.Before(c.rest) {
-		return reconcile.Result{RequeueAfter: c.rest.Sub(now)}, nil
+	if now.Before(c.pauseUntil) {
+		return reconcile.Result{RequeueAfter: c.pauseUntil.Sub(now)}, nil
 	}
 	var queues kueue.ClusterQueueList
 	if err := booking.List(ctx, c.client, []client.ObjectList{&queues}); err != nil {
@@ -108,7 +109,7 @@ func (c *controller) Reconcile(ctx context.Context, _ reconcile.Request) (reconc
 	}
 	begin := c.clock.Now()
 	d := decide(in, c.memory, begin)
-	c.rest = c.clock.Now().Add(restFactor * c.clock.Since(begin))
+	c.pauseUntil = c.clock.Now().Add(pauseFactor * c.clock.Since(begin))
 	c.inUse.Store(isWanted || d.next > 0 || len(d.others) > 0)
 	if err := c.write(ctx, &d); err != nil {
 		return reconcile.Result{}, err
@@ -220,9 +221,9 @@ func (c *controller) kindOf(ctx context.Context, object *kueue.AdmissionCheck) (
 		check.LimitToFixedNodes()
 	}
 	if check.Config.Mode == fleetv1alpha1.CapacityCheckProvision {
-		return provisionCheck, nil
+		return provisionModeCheck, nil
 	}
-	return hintCheck, nil
+	return hintModeCheck, nil
 }
 
 // write applies a decision. A write fails if its workload has changed, which starts the next pass.

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// review is the longest time between two passes while workloads wait. tick is the time while Kueue is expected to act.
-	review = 30 * time.Second
-	tick   = 2 * time.Second
-	// lease is how long a workload stays set aside if the controller stops.
-	lease = 5 * time.Minute
+	// resyncPeriod is the longest time between two passes while workloads wait. tick is the time while Kueue is expected to act.
+	resyncPeriod = 30 * time.Second
+	tick         = 2 * time.Second
+	// setAsideDuration is how long a workload stays set aside if the controller stops.
+	setAsideDuration = 5 * time.Minute
 )
 
 // decision is the result of a pass.
@@ -81,12 +81,12 @@ func decide(in *objects, m *memory, now time.Time) decision {
 	// Kueue may have admitted a workload whose move is undone. The next pass knows.
 	if len(d.undos) > 0 || len(d.sendBack) > 0 {
 		d.moves = nil
-		d.wake(tick)
+		d.requeueAfter(tick)
 	}
 	return d.decision
 }
 
-func (d *decider) wake(after time.Duration) { d.next = min(cmp.Or(d.next, after), after) }
+func (d *decider) requeueAfter(after time.Duration) { d.next = min(cmp.Or(d.next, after), after) }
 
 // reportRefusal tells the administrator once why a queue does not get what its annotation asks for.
 func (d *decider) reportRefusal(q *queue) {
@@ -109,11 +109,11 @@ func (d *decider) reportRefusal(q *queue) {
 
 // apply decides about the waiting workloads of a queue with the annotation.
 func (d *decider) apply(q *queue, plan quotaplan.Plan) {
-	s := d.newShower(q, plan)
+	s := d.newStartWriter(q, plan)
 	for _, e := range q.entries {
-		d.wake(review)
+		d.requeueAfter(resyncPeriod)
 		start, isShown := s.startOf(e)
-		if e.held {
+		if e.skipped {
 			continue
 		}
 		d.handled[e.object.UID] = true
@@ -123,7 +123,7 @@ func (d *decider) apply(q *queue, plan quotaplan.Plan) {
 		case e.job != nil && slices.Contains(plan.Moves, e.job):
 			d.moves = append(d.moves, changed(e.object, waiting.Move))
 			d.memory.of(e.object).movedSince = d.now
-			d.wake(tick)
+			d.requeueAfter(tick)
 		case waiting.IsMoved(e.object):
 			d.release(e.object)
 		case d.mustStepAside(q, e):
@@ -139,7 +139,7 @@ func (d *decider) apply(q *queue, plan quotaplan.Plan) {
 
 // checkMove undoes a move that the plan no longer has, or that Kueue does not follow.
 func (d *decider) checkMove(q *queue, e *entry, plan quotaplan.Plan) {
-	d.wake(tick)
+	d.requeueAfter(tick)
 	wl := e.object
 	isHead := q.model.Waiting[0] == e.job
 	isPlanned := (isHead && plan.Starts[e.job].Due) || slices.Contains(plan.Moves, e.job)
@@ -151,15 +151,15 @@ func (d *decider) checkMove(q *queue, e *entry, plan quotaplan.Plan) {
 	case e.hasQuota():
 	case !isPlanned:
 		d.undos = append(d.undos, changed(wl, waiting.UndoMove))
-	case waited > patience:
+	case waited > admissionTimeout:
 		d.undos = append(d.undos, changed(wl, waiting.UndoMove))
-		d.fail(q, wl, fmt.Sprintf("Kueue has not admitted the backfill within %s, so it returns to its place", patience))
+		d.fail(q, wl, fmt.Sprintf("Kueue has not admitted the backfill within %s, so it returns to its place", admissionTimeout))
 	}
 }
 
 // fail counts a move that was not admitted.
 func (d *decider) fail(q *queue, wl *kueue.Workload, message string) {
-	if d.memory.isResting(wl, d.now) {
+	if d.memory.hasJustFailed(wl, d.now) {
 		return // the undo is repeated
 	}
 	*d.memory.of(wl) = workloadMemory{failedAt: d.now, refused: wasTried(wl)}
@@ -181,19 +181,20 @@ func (d *decider) mustStepAside(q *queue, e *entry) bool {
 	return othersWait || waiting.RequeueAt(e.object).After(d.now)
 }
 
-// setAside begins or renews the lease. One that is no longer needed runs out, so that the next arrival does not cost two more writes.
-// Kueue does not look at a workload that is set aside. So if its findings may be stale, it gets another attempt between two leases.
+// setAside sets a workload aside, or renews that. If it is no longer needed, it expires by itself, so that the next arrival does not cost two
+// more writes. Kueue does not look at a workload that is set aside. So if Kueue's findings may be stale, the workload gets another attempt
+// before the renewal.
 func (d *decider) setAside(q *queue, e *entry, start waiting.Start) {
 	wl := e.object
 	othersWait := len(q.model.Waiting) > 0
-	needsLease := othersWait && waiting.RequeueAt(wl).Sub(d.now) < lease/2
+	needsRenewal := othersWait && waiting.RequeueAt(wl).Sub(d.now) < setAsideDuration/2
 	hasNewReason := !strings.HasPrefix(conditionOf(wl, waiting.ConditionExpectedStart).Message, start.Text)
 	switch {
-	case waiting.IsSetAside(wl) && e.mayBeStale && (needsLease || hasNewReason):
+	case waiting.IsSetAside(wl) && e.mayBeStale && (needsRenewal || hasNewReason):
 		d.others = append(d.others, changed(wl, func(after *kueue.Workload) { waiting.Retry(after, d.now) }))
-	case needsLease:
+	case needsRenewal:
 		d.others = append(d.others, changed(wl, func(after *kueue.Workload) {
-			waiting.SetAside(after, d.now.Add(lease), start.Text+"; later workloads pass it", d.now)
+			waiting.SetAside(after, d.now.Add(setAsideDuration), start.Text+"; later workloads pass it", d.now)
 		}))
 	}
 }
@@ -204,9 +205,9 @@ func (d *decider) release(wl *kueue.Workload) {
 	if !isMoved && conditionOf(wl, waiting.ConditionExpectedStart).Type == "" {
 		return
 	}
-	// A write between the reservation and the admission would make those of the checks fail.
+	// A write between the quota reservation and the admission would make the writes of the checks fail.
 	if !isMoved && wl.Status.Admission != nil && !is(wl, kueue.WorkloadAdmitted) && waitAtCheck(wl, d.now) < tick {
-		d.wake(tick)
+		d.requeueAfter(tick)
 		return
 	}
 	w := write{before: wl, after: waiting.Released(wl, d.now)}

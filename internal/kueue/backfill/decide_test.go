@@ -150,7 +150,7 @@ func TestAStartIsNotFirmIfTheQuotaDoesNotTellIt(t *testing.T) {
 	}
 }
 
-func TestNoStartIsFirmBehindADormantWorkload(t *testing.T) {
+func TestNoStartIsFirmBehindAnInadmissibleWorkload(t *testing.T) {
 	w := blockedWorld(t)
 	w.add("second", 3, time.Hour)
 	gang := w.get("gang")
@@ -158,7 +158,7 @@ func TestNoStartIsFirmBehindADormantWorkload(t *testing.T) {
 	gang.Status.Conditions = []metav1.Condition{
 		{Type: kueue.WorkloadEvicted, Status: metav1.ConditionTrue, Reason: workloads.ReasonBackOff, LastTransitionTime: gang.CreationTimestamp},
 	}
-	if !workloads.IsDormant(gang) {
+	if !workloads.IsInadmissible(gang) {
 		t.Fatal("the gang is not dormant")
 	}
 	w.pass(0)
@@ -216,7 +216,7 @@ func TestAHeadThatKueueDoesNotAdmitHasNoStart(t *testing.T) {
 	w.pass(0)
 	w.end("first")
 	w.pass(0)
-	w.pass(patience + time.Second)
+	w.pass(admissionTimeout + time.Second)
 	w.pass(settle)
 	w.expectStart("gang", "NotAdmitted", "although its quota is free")
 	w.expectStart("second", "NotAdmitted", "although its quota is free")
@@ -269,9 +269,9 @@ func TestMovesStopIfKueueDoesNotFollowThem(t *testing.T) {
 	w := blockedWorld(t)
 	w.add("short", 1, time.Minute)
 	for range maxFailures {
-		w.pass(patience)
+		w.pass(admissionTimeout)
 		w.expectMoved("short")
-		w.pass(patience + time.Second)
+		w.pass(admissionTimeout + time.Second)
 		w.expectMoved()
 	}
 	w.pass(time.Minute)
@@ -290,7 +290,7 @@ func TestOneWorkloadThatKueueRefusesDoesNotStopTheMoves(t *testing.T) {
 	w.pass(0)
 	w.try("refused")
 	for range 10 {
-		w.pass(patience + time.Second)
+		w.pass(admissionTimeout + time.Second)
 	}
 	w.expectStart("refused", "TimeLimits", "Kueue did not admit it at the front")
 	w.add("short", 1, time.Minute)
@@ -338,7 +338,7 @@ func TestAHeadThatCanNeverFitIsSetAside(t *testing.T) {
 			w.add("next", 3, time.Hour)
 			for range 5 {
 				w.pass(2 * time.Minute)
-				if left := waiting.RequeueAt(w.get("gang")).Sub(w.now); left <= review || left > lease {
+				if left := waiting.RequeueAt(w.get("gang")).Sub(w.now); left <= resyncPeriod || left > setAsideDuration {
 					t.Fatalf("it is set aside for %s", left)
 				}
 			}

@@ -31,17 +31,17 @@ const (
 // entry is a workload that waits for quota. A backfill that is stuck at the check counts as one, too, as it has to earn its move again.
 type entry struct {
 	object *kueue.Workload
-	// job is nil if the workload is held, or has a misfit.
-	job  *quotaplan.Job
-	held bool
+	// job is nil if the workload is skipped, or has a misfit.
+	job     *quotaplan.Job
+	skipped bool
 	// misfit is why it would not fit even if nothing ran.
 	misfit reason
 	// mayBeStale is true if the misfit rests on Kueue's last attempt, and another attempt may have another result.
 	mayBeStale bool
 	// topologies are the flavors with a topology that it may get.
 	topologies sets.Set[string]
-	// doubt is why neither its start nor a later one is firm, unknown why they have no time, and refusal why it is not moved.
-	doubt, unknown, refusal reason
+	// uncertainty is why neither its start nor a later one is firm. unknown is why these starts have no time. refusal is why it is not moved.
+	uncertainty, unknown, refusal reason
 }
 
 func (e *entry) hasQuota() bool { return e.object.Status.Admission != nil }
@@ -70,11 +70,11 @@ func distribute(in *objects, cohorts []*cohort, now time.Time) {
 		case q == nil || is(wl, kueue.WorkloadFinished) || workloads.IsParent(wl):
 		case q.isAnnotated() && waiting.IsBackfill(wl) && isStuckAtCheck(wl, now) && len(wl.Status.AdmissionChecks) > 0:
 			q.entries = append(q.entries, &entry{object: wl})
-			q.doubt = cmp.Or(q.doubt, waitsAtCheck)
+			q.uncertainty = cmp.Or(q.uncertainty, waitsAtCheck)
 		case wl.Status.Admission != nil:
-			q.holding = append(q.holding, wl)
-		case !isOut(wl):
-			q.entries = append(q.entries, &entry{object: wl, held: isHeld(wl, now)})
+			q.withQuota = append(q.withQuota, wl)
+		case !isOutOfQueue(wl):
+			q.entries = append(q.entries, &entry{object: wl, skipped: isSkipped(wl, now)})
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (c *cohort) fill(in *objects, m *memory, now time.Time) {
 		q.addRunning(now)
 		q.sortEntries()
 		if q.unordered.exists() {
-			q.model.WaitsUnordered = q.isActive() && slices.ContainsFunc(q.entries, func(e *entry) bool { return !e.held })
+			q.model.WaitsUnordered = q.isActive() && slices.ContainsFunc(q.entries, func(e *entry) bool { return !e.skipped })
 			continue
 		}
 		known := q.evidence(in)
@@ -126,7 +126,7 @@ func (q *queue) sortEntries() {
 	}
 	counted := 0
 	q.entries = slices.DeleteFunc(q.entries, func(e *entry) bool {
-		if !e.held && !waiting.IsSetAside(e.object) {
+		if !e.skipped && !waiting.IsSetAside(e.object) {
 			counted++
 		}
 		return counted > limit
@@ -134,23 +134,23 @@ func (q *queue) sortEntries() {
 }
 
 func (q *queue) addRunning(now time.Time) {
-	for _, wl := range q.holding {
+	for _, wl := range q.withQuota {
 		uses, _ := shares.QuotaOf(wl, wl.Status.Admission.PodSetAssignments)
 		q.model.Running = append(q.model.Running, quotaplan.Running{
 			Uses: amountsOf(uses), Priority: waiting.Priority(wl), End: endOf(wl, now), Stops: workloads.Grace(wl),
 		})
 		// The quota is taken for the real capacity, until a workload shows that it is not.
 		isRecent := !is(wl, kueue.WorkloadAdmitted) || now.Sub(since(wl, kueue.WorkloadAdmitted)) < evidenceLasts
-		if isRecent && workloads.Reserved(wl) && waitAtCheck(wl, now) > timeline.Admission {
-			q.doubt = cmp.Or(q.doubt, waitsAtCheck)
+		if isRecent && workloads.HasActiveQuota(wl) && waitAtCheck(wl, now) > timeline.Admission {
+			q.uncertainty = cmp.Or(q.uncertainty, waitsAtCheck)
 		}
 	}
 }
 
 // read sets the job of the next entry of a queue, or why it has none.
 func (f *filler) read(q *queue, e *entry, known evidence) {
-	if e.held {
-		e.doubt = mayReturn
+	if e.skipped {
+		e.uncertainty = mayReturn
 		return
 	}
 	wl := f.in.withDefaults(e.object)
@@ -173,16 +173,16 @@ func (f *filler) read(q *queue, e *entry, known evidence) {
 	isHead := len(q.model.Waiting) == 0 // Kueue keeps measuring it
 	switch {
 	case len(e.topologies) > 0:
-		e.doubt = hasTopology
+		e.uncertainty = hasTopology
 	case !isMeasured && known.mayDiffer(wl), e.mayBeStale && !isHead:
-		e.doubt = sizeUnknown
+		e.uncertainty = sizeUnknown
 	}
-	e.job.Inexact = e.doubt.exists() || e.unknown.exists()
+	e.job.Inexact = e.uncertainty.exists() || e.unknown.exists()
 	e.refusal = cmp.Or(whyUnmovable(wl), f.memory.whyUnmovable(wl))
 	if !isMeasured && !known.ignored.IsSuperset(uncoveredBy(q.flavors, wl)) {
 		e.refusal = cmp.Or(e.refusal, uncovered)
 	}
-	e.job.Movable = !e.refusal.exists() && !f.memory.isResting(wl, f.now)
+	e.job.Movable = !e.refusal.exists() && !f.memory.hasJustFailed(wl, f.now)
 }
 
 // findMisfit sets why an entry would not be admitted even if nothing ran. If that can end without a person, no later start is firm.
@@ -203,13 +203,13 @@ func (f *filler) findMisfit(q *queue, e *entry, wl *kueue.Workload) {
 	case hasTopology && f.memory.of(wl).hasNoDomain(f.in, e, isHead, f.now):
 		e.misfit = noDomain
 		e.mayBeStale = true
-		e.doubt = mayReturn
+		e.uncertainty = mayReturn
 	case f.current.Admits(q.model, e.job):
 	case q.sharesStock: // it gets a larger share when enough machines are free, so it has to keep its reservation
 		e.unknown = aboveShare
 	default:
 		e.misfit = aboveStock
-		e.doubt = mayReturn
+		e.uncertainty = mayReturn
 	}
 }
 

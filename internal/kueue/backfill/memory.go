@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// patience is how long Kueue may take to admit a workload that is at the front and fits.
-	patience = 15 * time.Second
+	// admissionTimeout is how long Kueue may take to admit a workload that is at the front and fits.
+	admissionTimeout = 15 * time.Second
 	// maxFailures is how many moves in a row may fail in a queue, and pause how long none is made then.
 	maxFailures = 3
 	pause       = time.Hour
-	// A queue earns rewrites of shown starts with each workload that ends. That bounds the writes, however long the queue is.
+	// Each workload that ends allows some rewrites of shown starts in its queue. That bounds the writes, however long the queue is.
 	firstRewrites  = 20
 	rewritesPerEnd = 4
 )
@@ -34,13 +34,13 @@ type queueMemory struct {
 	pausedUntil time.Time
 	// reported is the refusal of the last Event.
 	reported reason
-	// holding are the workloads that had quota in the last pass.
-	holding  map[types.UID]bool
-	rewrites int
+	// withQuota are the workloads that had quota in the last pass.
+	withQuota map[types.UID]bool
+	rewrites  int
 }
 
 type workloadMemory struct {
-	// Each time is since when the passes have found the workload so; zero if the last one has not.
+	// Each field is the time since which the passes have found the workload in that state; zero if the last pass has not.
 	movedSince, dueSince, brokenSince, aloneSince time.Time
 	// tooFewNodes is the number of nodes on which Kueue has found no room for it although they were empty; nil if that has not happened.
 	tooFewNodes *int
@@ -75,19 +75,19 @@ func (m *memory) whyUnmovable(wl *kueue.Workload) reason {
 	return reason{}
 }
 
-// isResting reports whether a move of the workload has just failed.
-func (m *memory) isResting(wl *kueue.Workload, now time.Time) bool {
+// hasJustFailed reports whether a move of the workload has just failed.
+func (m *memory) hasJustFailed(wl *kueue.Workload, now time.Time) bool {
 	w := m.workloads[wl.UID]
-	return w != nil && now.Sub(w.failedAt) < patience
+	return w != nil && now.Sub(w.failedAt) < admissionTimeout
 }
 
 // observe notes which workloads of a queue have ended, and which moves have succeeded.
 func (m *memory) observe(q *queue) {
 	known := m.ofQueue(q)
-	holding := map[types.UID]bool{}
-	for _, wl := range q.holding {
-		holding[wl.UID] = true
-		delete(known.holding, wl.UID)
+	withQuota := map[types.UID]bool{}
+	for _, wl := range q.withQuota {
+		withQuota[wl.UID] = true
+		delete(known.withQuota, wl.UID)
 		if w := m.workloads[wl.UID]; w != nil && is(wl, kueue.WorkloadAdmitted) {
 			if !w.movedSince.IsZero() {
 				known.failures = 0
@@ -95,8 +95,8 @@ func (m *memory) observe(q *queue) {
 			delete(m.workloads, wl.UID)
 		}
 	}
-	known.rewrites = min(known.rewrites+rewritesPerEnd*len(known.holding), quotaplan.Depth)
-	known.holding = holding
+	known.rewrites = min(known.rewrites+rewritesPerEnd*len(known.withQuota), quotaplan.Depth)
+	known.withQuota = withQuota
 }
 
 // keep forgets all but the given queues and their workloads.
@@ -104,7 +104,7 @@ func (m *memory) keep(queues []*queue) {
 	kept := map[types.UID]bool{}
 	for _, q := range queues {
 		kept[q.object.UID] = true
-		for _, wl := range q.holding {
+		for _, wl := range q.withQuota {
 			kept[wl.UID] = true
 		}
 		for _, e := range q.entries {
@@ -115,9 +115,9 @@ func (m *memory) keep(queues []*queue) {
 	maps.DeleteFunc(m.workloads, func(uid types.UID, _ *workloadMemory) bool { return !kept[uid] })
 }
 
-// lasted updates since when something holds, and returns for how long.
-func lasted(since *time.Time, holds bool, now time.Time) time.Duration {
-	if !holds {
+// lasted updates the time since which a condition has been true, and returns for how long.
+func lasted(since *time.Time, isTrue bool, now time.Time) time.Duration {
+	if !isTrue {
 		*since = time.Time{}
 		return 0
 	}

@@ -43,8 +43,8 @@ func hasNoFlavor(wl *kueue.Workload) bool {
 	return strings.Contains(message, " assign flavors to pod set ") && !strings.Contains(message, "insufficient ")
 }
 
-// hasNoDomain reports whether Kueue has found no room for a head in the flavors with a topology, while no workload used them. Until then the
-// end of a workload may free a rack, so the head keeps its reservation. The finding holds until the flavors have more nodes.
+// hasNoDomain reports whether Kueue has found no room for a head in the flavors with a topology, while no workload used them. Until then the end
+// of a workload may free a rack, so the head keeps its reservation. The finding stays until the flavors have more nodes.
 func (w *workloadMemory) hasNoDomain(in *objects, e *entry, isHead bool, now time.Time) bool {
 	nodes := 0
 	for name := range e.topologies {
@@ -54,7 +54,7 @@ func (w *workloadMemory) hasNoDomain(in *objects, e *entry, isHead bool, now tim
 		w.tooFewNodes = nil
 	}
 	isAlone := isHead && wasTried(e.object) && hasNoFlavor(e.object) && !waiting.IsSetAside(e.object) && !in.usesAny(e.topologies)
-	if lasted(&w.aloneSince, isAlone, now) > patience {
+	if lasted(&w.aloneSince, isAlone, now) > admissionTimeout {
 		w.tooFewNodes = &nodes
 	}
 	return w.tooFewNodes != nil

@@ -119,12 +119,12 @@ func TestAGangKeepsItsReservationUntilItsTopologyIsEmpty(t *testing.T) {
 	w.end("first")
 	w.pass(0)
 	w.expectSetAside("gang", false)
-	w.pass(patience + time.Second)
+	w.pass(admissionTimeout + time.Second)
 	w.expectSetAside("gang", true)
 
 	// A new attempt does not empty the flavor again.
 	w.admit("next")
-	w.pass(lease - time.Minute)
+	w.pass(setAsideDuration - time.Minute)
 	w.expectSetAside("gang", false)
 	w.try("gang")
 	w.pass(0)

@@ -39,9 +39,9 @@ type checkKind int
 
 const (
 	foreignCheck checkKind = iota
-	// hintCheck and provisionCheck are Drover's check in its two modes.
-	hintCheck
-	provisionCheck
+	// hintModeCheck and provisionModeCheck are Drover's check in its two modes.
+	hintModeCheck
+	provisionModeCheck
 )
 
 // cohort is a tree of cohorts, or one queue without a cohort.
@@ -59,19 +59,19 @@ type queue struct {
 	cohort         *cohort
 	model, written *quotaplan.Queue
 	flavors        flavors.Queue
-	// unordered is why the order of its workloads is unknown, refusal why none is moved, and doubt why no start is firm.
-	unordered, refusal, doubt reason
+	// unordered is why the order of its workloads is unknown. refusal is why no workload is moved. uncertainty is why no start is firm.
+	unordered, refusal, uncertainty reason
 	// sharesStock is true if its quota follows the stock, and also depends on the workloads of queues outside its cohort.
 	sharesStock bool
-	// holding have quota. entries wait for it, in Kueue's order without any move.
-	holding []*kueue.Workload
-	entries []*entry
+	// withQuota are the workloads that have quota. entries wait for it, in Kueue's order without any move.
+	withQuota []*kueue.Workload
+	entries   []*entry
 }
 
 // node is a cohort in the two models.
 type node struct {
 	cohort         *cohort
-	model, written *quotaplan.Holder
+	model, written *quotaplan.QuotaOwner
 	inCycle        bool
 }
 
@@ -99,7 +99,7 @@ func readCohorts(in *objects) []*cohort {
 		sharesFlavor := func(other *queue) bool { return other.cohort != q.cohort && q.sharesFlavorWith(other) }
 		q.sharesStock = q.isAnnotated() && q.cohort.lowered && slices.ContainsFunc(all, sharesFlavor)
 		if q.sharesStock {
-			q.doubt = cmp.Or(q.doubt, sharedStock)
+			q.uncertainty = cmp.Or(q.uncertainty, sharedStock)
 		}
 	}
 	return slices.DeleteFunc(f.roots, func(c *cohort) bool { return !slices.ContainsFunc(c.queues, (*queue).isAnnotated) })
@@ -120,8 +120,8 @@ func (f *forest) nodeOf(name kueue.CohortReference) *node {
 	written, _ := shares.Written(object) // the controller for quotas reports the error
 	n := &node{
 		cohort: parent.cohort, inCycle: parent.inCycle,
-		model:   &quotaplan.Holder{Parent: parent.model, Quotas: quotasOf(object.Spec.ResourceGroups)},
-		written: &quotaplan.Holder{Parent: parent.written, Quotas: quotasOf(written.Spec.ResourceGroups)},
+		model:   &quotaplan.QuotaOwner{Parent: parent.model, Quotas: quotasOf(object.Spec.ResourceGroups)},
+		written: &quotaplan.QuotaOwner{Parent: parent.written, Quotas: quotasOf(written.Spec.ResourceGroups)},
 	}
 	n.cohort.model.Cohorts = append(n.cohort.model.Cohorts, n.model)
 	n.cohort.written.Cohorts = append(n.cohort.written.Cohorts, n.written)
@@ -141,8 +141,8 @@ func (f *forest) addQueue(object *kueue.ClusterQueue, in *objects) *queue {
 	written, _ := shares.Written(object)
 	q := &queue{
 		object: object, cohort: parent.cohort,
-		model:   &quotaplan.Queue{Holder: quotaplan.Holder{Parent: parent.model, Quotas: quotasOf(object.Spec.ResourceGroups)}},
-		written: &quotaplan.Queue{Holder: quotaplan.Holder{Parent: parent.written, Quotas: quotasOf(written.Spec.ResourceGroups)}},
+		model:   &quotaplan.Queue{QuotaOwner: quotaplan.QuotaOwner{Parent: parent.model, Quotas: quotasOf(object.Spec.ResourceGroups)}},
+		written: &quotaplan.Queue{QuotaOwner: quotaplan.QuotaOwner{Parent: parent.written, Quotas: quotasOf(written.Spec.ResourceGroups)}},
 		flavors: flavors.Queue{Groups: written.Spec.ResourceGroups, Flavors: in.flavors, Borrows: object.Spec.CohortName != ""},
 	}
 	q.readPolicies()
@@ -193,14 +193,14 @@ func (q *queue) readPolicies() {
 func (q *queue) readRefusal(kinds map[kueue.AdmissionCheckReference]checkKind) {
 	refusal := waiting.RefusalOf(q.object, func(name kueue.AdmissionCheckReference) bool { return kinds[name] != foreignCheck })
 	q.refusal = reason{name: refusal.Reason, text: refusal.Text}
-	provisions := func(rule kueue.AdmissionCheckStrategyRule) bool { return kinds[rule.Name] == provisionCheck }
+	provisions := func(rule kueue.AdmissionCheckStrategyRule) bool { return kinds[rule.Name] == provisionModeCheck }
 	switch {
 	case refusal.Unordered:
 		q.unordered = q.refusal
 	case refusal.Reason == waiting.ReasonOtherCheck:
-		q.doubt = q.refusal
+		q.uncertainty = q.refusal
 	case slices.ContainsFunc(q.checks(), provisions):
-		q.doubt = launchesFirst
+		q.uncertainty = launchesFirst
 	}
 }
 

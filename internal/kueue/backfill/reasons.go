@@ -45,8 +45,8 @@ var (
 	stalled    = reason{name: "NotAdmitted", text: "Kueue does not admit the first workload of the queue, although its quota is free"}
 )
 
-// doubts are the reasons that the plan finds.
-var doubts = map[quotaplan.Doubt]reason{
+// uncertainties are the reasons that the plan finds.
+var uncertainties = map[quotaplan.Uncertainty]reason{
 	quotaplan.NoTimeLimit: {name: "NoTimeLimit", text: "it waits for a workload that has no time limit, is slow to stop, or waits for a check"},
 	quotaplan.BestEffort:  {name: "BestEffortFIFO", text: "later workloads may overtake it in a BestEffortFIFO queue"},
 	quotaplan.Borrows:     {name: "Borrowing", text: "it has to borrow quota, or earlier workloads may do so"},

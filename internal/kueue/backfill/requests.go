@@ -124,7 +124,7 @@ func (q *queue) evidence(in *objects) evidence {
 	}
 	out := evidence{differs: map[string]bool{}, ignored: sets.New[corev1.ResourceName]()}
 	compared := map[string]int{}
-	for _, wl := range slices.Concat(q.holding, charged) {
+	for _, wl := range slices.Concat(q.withQuota, charged) {
 		compared[wl.Namespace]++
 		if compared[wl.Namespace] > samples {
 			continue

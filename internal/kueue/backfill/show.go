@@ -26,25 +26,25 @@ const (
 	staleAfter = 10 * time.Minute
 )
 
-// shower goes through the waiting workloads of a queue, in their order.
-type shower struct {
+// startWriter goes through the waiting workloads of a queue, in their order.
+type startWriter struct {
 	*decider
 	queue *queue
 	plan  quotaplan.Plan
-	// doubt and unknown are those of the queue, and of the workloads so far.
-	doubt, unknown reason
+	// uncertainty and unknown come from the queue, and from the workloads so far.
+	uncertainty, unknown reason
 	// seen counts the workloads that have no job.
 	seen int
 }
 
-func (d *decider) newShower(q *queue, plan quotaplan.Plan) *shower {
-	s := &shower{decider: d, queue: q, plan: plan, doubt: q.doubt, unknown: q.unordered}
+func (d *decider) newStartWriter(q *queue, plan quotaplan.Plan) *startWriter {
+	s := &startWriter{decider: d, queue: q, plan: plan, uncertainty: q.uncertainty, unknown: q.unordered}
 	for _, e := range q.entries {
 		if e.job == nil {
 			continue
 		}
 		isDue := q.model.Strict && plan.Starts[e.job].Due && !e.hasQuota()
-		if lasted(&d.memory.of(e.object).dueSince, isDue, d.now) > patience {
+		if lasted(&d.memory.of(e.object).dueSince, isDue, d.now) > admissionTimeout {
 			s.unknown = stalled
 		}
 		break
@@ -53,13 +53,13 @@ func (d *decider) newShower(q *queue, plan quotaplan.Plan) *shower {
 }
 
 // startOf returns the start of the next workload, and whether it is shown one.
-func (s *shower) startOf(e *entry) (waiting.Start, bool) {
+func (s *startWriter) startOf(e *entry) (waiting.Start, bool) {
 	if !s.queue.model.Strict && !s.queue.unordered.exists() {
 		s.unknown = reason{}
 	}
-	s.doubt = cmp.Or(s.doubt, e.doubt)
+	s.uncertainty = cmp.Or(s.uncertainty, e.uncertainty)
 	s.unknown = cmp.Or(s.unknown, e.unknown)
-	if e.held {
+	if e.skipped {
 		return waiting.Start{}, false
 	}
 	if e.job == nil {
@@ -75,14 +75,14 @@ func (s *shower) startOf(e *entry) (waiting.Start, bool) {
 }
 
 // describe returns the text for a planned start. padding is added to a firm one.
-func (s *shower) describe(e *entry, planned quotaplan.Start, padding time.Duration) (start waiting.Start) {
-	doubt := cmp.Or(doubts[planned.Doubt], s.doubt)
+func (s *startWriter) describe(e *entry, planned quotaplan.Start, padding time.Duration) (start waiting.Start) {
+	uncertainty := cmp.Or(uncertainties[planned.Uncertainty], s.uncertainty)
 	switch {
 	case s.unknown.exists() || planned.At == quotaplan.Never:
-		why := cmp.Or(s.unknown, doubt)
+		why := cmp.Or(s.unknown, uncertainty)
 		start = waiting.UnknownStart(why.name, why.text)
-	case doubt.exists():
-		start = waiting.LikelyStart(s.now.Add(planned.At), doubt.name, doubt.text)
+	case uncertainty.exists():
+		start = waiting.LikelyStart(s.now.Add(planned.At), uncertainty.name, uncertainty.text)
 	default:
 		start = waiting.FirmStart(s.now.Add(planned.At + margin + padding))
 	}
@@ -93,7 +93,7 @@ func (s *shower) describe(e *entry, planned quotaplan.Start, padding time.Durati
 }
 
 // refusalOf returns why a workload would not be moved even if it fitted.
-func (s *shower) refusalOf(e *entry) reason {
+func (s *startWriter) refusalOf(e *entry) reason {
 	head := s.queue.model.Waiting[0]
 	switch {
 	case !s.queue.model.Strict || e.job == head:
@@ -105,18 +105,18 @@ func (s *shower) refusalOf(e *entry) reason {
 }
 
 // show writes the start if the workload has none yet, or if the shown one misleads.
-func (s *shower) show(e *entry, want waiting.Start) {
+func (s *startWriter) show(e *entry, want waiting.Start) {
 	wl := e.object
 	planned := s.plan.Starts[e.job]
 	have, isShown := waiting.StartOf(wl)
-	holds := want.Firm && !want.At.Add(settle-margin).After(have.At)
-	isBroken := have.Firm && !holds
+	isTrue := want.Firm && !want.At.Add(settle-margin).After(have.At)
+	isBroken := have.Firm && !isTrue
 	brokenFor := lasted(&s.memory.of(wl).brokenSince, isBroken, s.now)
 	// Kueue sorts the workloads of one second by UID, so a later one can still come before this one.
 	isNew := s.now.Sub(wl.CreationTimestamp.Time) < tick
 	switch {
 	case isNew, planned.Due && !s.unknown.exists(), isBroken && brokenFor < settle:
-		s.wake(tick)
+		s.requeueAfter(tick)
 		return
 	case isBroken && want.Firm:
 		want = s.describe(e, planned, planned.At/paddingPart)
@@ -130,7 +130,7 @@ func (s *shower) show(e *entry, want waiting.Start) {
 }
 
 // mayRewrite reports whether a start that is not broken differs enough, and whether the queue can afford the write.
-func (s *shower) mayRewrite(wl *kueue.Workload, have, want waiting.Start) bool {
+func (s *startWriter) mayRewrite(wl *kueue.Workload, have, want waiting.Start) bool {
 	sameWords := have.Wording() == want.Wording()
 	if sameWords && want.At.Sub(have.At).Abs() < max(leastChange, have.At.Sub(s.now)/changePart) {
 		return false

@@ -37,15 +37,15 @@ func conditionOf(wl *kueue.Workload, condition string) metav1.Condition {
 	return ptr.Deref(apimeta.FindStatusCondition(wl.Status.Conditions, condition), metav1.Condition{})
 }
 
-// isOut reports whether a workload without quota is in no queue, and returns only if a person acts.
-func isOut(wl *kueue.Workload) bool {
+// isOutOfQueue reports whether a workload without quota is in no queue, and returns only if a person acts.
+func isOutOfQueue(wl *kueue.Workload) bool {
 	quota := conditionOf(wl, kueue.WorkloadQuotaReserved)
 	return workloads.IsStopped(wl) || wl.DeletionTimestamp != nil || quota.Reason == kueue.WorkloadOnHold ||
 		strings.Contains(quota.Message, "match ClusterQueue selector")
 }
 
-// isHeld reports whether Kueue skips a workload for now, which will then return to its place.
-func isHeld(wl *kueue.Workload, now time.Time) bool {
+// isSkipped reports whether Kueue skips a workload for now, which will then return to its place.
+func isSkipped(wl *kueue.Workload, now time.Time) bool {
 	backsOff := waiting.RequeueAt(wl).After(now) && !waiting.IsSetAside(wl)
 	return backsOff || !ptr.Deref(wl.Spec.Active, true) || apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued) ||
 		wl.Annotations[annotationGatedBy] != "" || is(wl, kueue.WorkloadWaitingForReplacementPods)
@@ -64,7 +64,7 @@ func waitAtCheck(wl *kueue.Workload, now time.Time) time.Duration {
 
 // isStuckAtCheck reports whether a workload has quota, and its checks take longer than they do with capacity.
 func isStuckAtCheck(wl *kueue.Workload, now time.Time) bool {
-	return workloads.Reserved(wl) && !is(wl, kueue.WorkloadAdmitted) && waitAtCheck(wl, now) > timeline.Admission
+	return workloads.HasActiveQuota(wl) && !is(wl, kueue.WorkloadAdmitted) && waitAtCheck(wl, now) > timeline.Admission
 }
 
 // endOf returns when a workload with quota has released it at the latest.

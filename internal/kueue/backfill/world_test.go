@@ -36,7 +36,7 @@ func gpus(count int64) resource.Quantity { return *resource.NewQuantity(count, r
 func newWorld(t *testing.T, quota int64) *world {
 	w := &world{T: t, memory: newMemory(), now: time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)}
 	w.flavors = map[string]*kueue.ResourceFlavor{"f": {}}
-	w.checks = map[kueue.AdmissionCheckReference]checkKind{"hint": hintCheck, "provision": provisionCheck}
+	w.checks = map[kueue.AdmissionCheckReference]checkKind{"hint": hintModeCheck, "provision": provisionModeCheck}
 	w.localQueues = []kueue.LocalQueue{{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "q"}, Spec: kueue.LocalQueueSpec{ClusterQueue: "q"}}}
 	w.queues = []kueue.ClusterQueue{{
 		ObjectMeta: metav1.ObjectMeta{Name: "q", UID: "q", Annotations: map[string]string{waiting.AnnotationBackfill: "true"}},

@@ -32,7 +32,7 @@ const (
 	// LabelBooking is on every CapacityRequest of a booking, even after a pod has taken it over. Its value is the UID of the
 	// booking's owner.
 	LabelBooking = "fleet.lucy.sh/booking"
-	// LabelCheck is also on those of an admission check's booking for a Workload. Its value is the name of the check.
+	// LabelCheck is also on the requests of an admission check's booking for a Workload. Its value is the name of the check.
 	LabelCheck = "fleet.lucy.sh/admission-check"
 
 	// maxStem bounds the owner's name in a CapacityRequest's name, which has at most 63 characters.
@@ -73,8 +73,8 @@ type Booking struct {
 	replaced map[string]*fleetv1alpha1.CapacityRequest
 }
 
-// New returns a booking with its existing requests. check distinguishes several bookings of a Workload, and round those of its
-// admissions, as ended pods keep the requests of an earlier admission. pods are the existing pods of the booking.
+// New returns a booking with its existing requests. check distinguishes several bookings of a Workload. round distinguishes its admissions, as
+// ended pods keep the requests of an earlier admission. pods are the existing pods of the booking.
 func New(c *Cluster, namespace string, owner metav1.OwnerReference, check, round string, sets []nodefit.PodSet, pods []*corev1.Pod) *Booking {
 	owner.Controller = new(true)
 	b := &Booking{
@@ -163,8 +163,8 @@ func essentialsOf(spec *fleetv1alpha1.CapacityRequestSpec) podneeds.Profile {
 	return p.Canonical()
 }
 
-// sameEssentials compares the essentials of an existing request with those of its pod. Stored requests may also lack the claims,
-// so a request without them is compared by its counts of devices.
+// sameEssentials compares the essentials of an existing request with what its pod asks for. Stored requests may also lack the claims, so a
+// request without them is compared by its counts of devices.
 func sameEssentials(existing, asked podneeds.Profile) bool {
 	if existing.Devices == nil {
 		asked.Devices = nil
@@ -196,7 +196,7 @@ func (b *Booking) request(name string) *fleetv1alpha1.CapacityRequest {
 	return cr
 }
 
-// slots returns the existing requests. With missing set, it also returns those that are not written yet, as held.
+// slots returns the existing requests. With missing set, it also returns those that are not written yet, without a pod.
 func (b *Booking) slots(missing bool) []Slot {
 	var slots []Slot
 	for name, podSet := range b.names {
@@ -220,20 +220,20 @@ func podOf(cr *fleetv1alpha1.CapacityRequest) types.UID {
 	return ""
 }
 
-// Count returns how many requests the booking holds, how many pods own, and how many of the held ones are acknowledged.
-func (b *Booking) Count() (held, handedOver, acknowledged int32) {
+// Count returns how many requests the booking owns, how many it has handed over to pods, and how many of its own are acknowledged.
+func (b *Booking) Count() (owned, handedOver, acknowledged int32) {
 	for _, slot := range b.slots(false) {
 		switch {
 		case slot.Pod != "":
 			handedOver++
 		case slot.Acknowledged:
-			held++
+			owned++
 			acknowledged++
 		default:
-			held++
+			owned++
 		}
 	}
-	return held, handedOver, acknowledged
+	return owned, handedOver, acknowledged
 }
 
 // Outstanding returns the pods that still need room, like the function Outstanding. With missing set, requests that are not
@@ -309,7 +309,7 @@ func (b *Booking) obsolete() map[string]*fleetv1alpha1.CapacityRequest {
 	return obsolete
 }
 
-// Acknowledged returns how many acknowledged requests the booking holds after Write. The pod sets must not change before that.
+// Acknowledged returns how many acknowledged requests the booking owns after Write. The pod sets must not change before that.
 func (b *Booking) Acknowledged() (n int32) {
 	b.replaced = b.obsolete()
 	for _, slot := range b.slots(false) {
@@ -352,13 +352,13 @@ func (b *Booking) Write(ctx context.Context, c client.Client) error {
 // Release deletes the requests that no pod has taken over. If a pod takes over a request at the same time, its version has
 // changed and it is not deleted.
 func Release(ctx context.Context, c client.Client, requests map[string]*fleetv1alpha1.CapacityRequest) error {
-	var held []string
+	var owned []string
 	for name, cr := range requests {
 		if podOf(cr) == "" {
-			held = append(held, name)
+			owned = append(owned, name)
 		}
 	}
-	return forEach(held, func(name string) error {
+	return forEach(owned, func(name string) error {
 		cr := requests[name]
 		err := c.Delete(ctx, cr, client.Preconditions{UID: &cr.UID, ResourceVersion: &cr.ResourceVersion})
 		if expectations.IgnoreStale(err) != nil {

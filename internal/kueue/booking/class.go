@@ -14,14 +14,14 @@ import (
 // ClassName is the provisioningClassName of internal/kueue/provisioning.
 const ClassName = "capacity.fleet.lucy.sh"
 
-// Requests are the ProvisioningRequests of one pass, which gives each its turn. The methods do no I/O.
+// Requests are the ProvisioningRequests of one pass, which decides about them one by one. The methods do no I/O.
 type Requests interface {
 	// Waiting returns the requests whose workloads have quota and no nodes.
 	Waiting() []Waiting
-	// Booked returns what the Provisioned requests hold.
+	// Booked returns the room that the Provisioned requests have reserved.
 	Booked() []Booked
 	// Serve decides the next step for a waiting request. If it books room, it adds that to the ledger.
-	Serve(Waiting, Turn, *ledger.Snapshot) (booked bool)
+	Serve(Waiting, Verdict, *ledger.Snapshot) (booked bool)
 }
 
 // Class also writes the requests.
@@ -29,14 +29,15 @@ type Class interface {
 	Requests
 	// Write carries out what Serve has decided.
 	Write(context.Context, Waiting) error
-	// Finish serves all other requests, and returns when the next pass is due; zero: only after an event. taken returns the ledger after the
-	// turns, and promised the room that the admission check holds now. Both are costly, and are called only if a request needs them.
-	Finish(ctx context.Context, taken func() *ledger.Snapshot, promised func() ([]nodefit.Holding, error)) (time.Duration, error)
+	// Finish serves all other requests, and returns when the next pass is due; zero: only after an event. taken returns the ledger at the end of
+	// the pass, and reserved returns the room that the admission check has reserved. Both are costly, and are called only if a request needs
+	// them.
+	Finish(ctx context.Context, taken func() *ledger.Snapshot, reserved func() ([]nodefit.ReservedRoom, error)) (time.Duration, error)
 }
 
 // Booked is the room of a request's pods without a node.
 type Booked struct {
-	nodefit.Holding
+	nodefit.ReservedRoom
 	Request  *autoscalingv1.ProvisioningRequest
 	Workload *kueue.Workload // nil if there is none
 	// Expires is when the room is released if no pod has used it; zero if all pods exist.
@@ -53,7 +54,7 @@ type Retries struct {
 	Limit, Made int32
 	// BacksOff is true if Drover prevents the deactivation with a back-off of its own.
 	BacksOff bool
-	// BackoffBase and BackoffMax are those of the retryStrategy.
+	// BackoffBase and BackoffMax come from the retryStrategy.
 	BackoffBase, BackoffMax time.Duration
 }
 
@@ -90,8 +91,8 @@ const (
 	NoChange
 )
 
-// Turn is what the pass has decided about the workload of a request. The zero value lets the request go on.
-type Turn struct {
+// Verdict is what the pass has decided about the workload of a request. The zero value lets the request go on.
+type Verdict struct {
 	// Withheld is why no node is to be launched for the request; empty if nodes are.
 	Withheld string
 	// Behind: the request is withheld because it waits for capacity, and not for the sake of another flavor.
@@ -100,12 +101,12 @@ type Turn struct {
 	Since time.Time
 	// Note is added to the request's message.
 	Note string
-	// Queue selects the closures of the ledger that apply.
+	// Queue selects the blocks of the ledger that apply.
 	Queue string
 	// Preempts: the pods need no free room, as they can preempt enough others.
 	Preempts bool
-	// AutoscalerIsAway: it acknowledges no requests, and reclaims no nodes.
-	AutoscalerIsAway bool
+	// AutoscalerUnreachable: the autoscaler acknowledges no requests, and reclaims no nodes.
+	AutoscalerUnreachable bool
 	// Together: pods that prefer one topology domain request their nodes in one.
 	Together bool
 	// Unserved is why Drover must launch no nodes for the pods. The request is then Provisioned without a booking.

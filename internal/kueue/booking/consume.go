@@ -21,7 +21,7 @@ import (
 type Slot struct {
 	Name   string
 	PodSet int
-	// Pod is the UID of the pod that has taken over the request; empty while the booking holds it.
+	// Pod is the UID of the pod that has taken over the request; empty while the booking owns it.
 	Pod types.UID
 	// Acknowledged: the autoscaler has acknowledged the request.
 	Acknowledged bool
@@ -32,22 +32,22 @@ type Slot struct {
 // enough, else any other. A pod never gets a second request. If no request is left for a pod, it counts as additional demand.
 func Match(sets []nodefit.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*corev1.Pod {
 	served := map[types.UID]bool{}
-	var held []Slot
+	var owned []Slot
 	for _, s := range slots {
 		if s.Pod != "" {
 			served[s.Pod] = true
 		} else {
-			held = append(held, s)
+			owned = append(owned, s)
 		}
 	}
-	slices.SortFunc(held, func(a, b Slot) int {
+	slices.SortFunc(owned, func(a, b Slot) int {
 		return cmp.Or(cmp.Compare(a.PodSet, b.PodSet), cmp.Compare(a.Name, b.Name))
 	})
 	pods = slices.Clone(pods)
 	slices.SortFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 
-	out := matchRanks(sets, held, pods, served)
-	held = slices.DeleteFunc(held, func(s Slot) bool { return out[s.Name] != nil })
+	out := matchRanks(sets, owned, pods, served)
+	owned = slices.DeleteFunc(owned, func(s Slot) bool { return out[s.Name] != nil })
 	// Find all better matches first, so that a small pod does not take the request of a large one.
 	for _, suits := range []func(*nodefit.PodSet, *newPod) bool{
 		func(set *nodefit.PodSet, c *newPod) bool { return c.podSet != "" && c.podSet == set.Name },
@@ -59,17 +59,17 @@ func Match(sets []nodefit.PodSet, slots []Slot, pods []*corev1.Pod) map[string]*
 		func(*nodefit.PodSet, *newPod) bool { return true },
 	} {
 		for _, pod := range pods {
-			if len(held) == 0 || served[pod.UID] {
+			if len(owned) == 0 || served[pod.UID] {
 				continue
 			}
 			c := &newPod{podSet: pod.Labels[podsets.LabelPodSet], requests: podneeds.RequestsOf(&pod.Spec), claims: devices.ClaimsOf(pod)}
-			i := slices.IndexFunc(held, func(s Slot) bool { return suits(&sets[s.PodSet], c) })
+			i := slices.IndexFunc(owned, func(s Slot) bool { return suits(&sets[s.PodSet], c) })
 			if i < 0 {
 				continue
 			}
 			served[pod.UID] = true
-			out[held[i].Name] = pod
-			held = slices.Delete(held, i, i+1)
+			out[owned[i].Name] = pod
+			owned = slices.Delete(owned, i, i+1)
 		}
 	}
 	return out
@@ -91,10 +91,10 @@ func (c *newPod) hasClaimsOf(set *nodefit.PodSet) bool {
 }
 
 // matchRanks gives the pods of sets with slices the requests with their ranks, and adds them to served.
-func matchRanks(sets []nodefit.PodSet, held []Slot, pods []*corev1.Pod, served map[types.UID]bool) map[string]*corev1.Pod {
+func matchRanks(sets []nodefit.PodSet, owned []Slot, pods []*corev1.Pod, served map[types.UID]bool) map[string]*corev1.Pod {
 	type position struct{ set, rank int }
 	names := map[position]string{}
-	for _, s := range held {
+	for _, s := range owned {
 		names[position{set: s.PodSet, rank: rankOf(s.Name)}] = s.Name
 	}
 	out := map[string]*corev1.Pod{}

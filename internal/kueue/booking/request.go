@@ -26,7 +26,7 @@ type OfRequest struct {
 	workload *kueue.Workload // with the labels of its pods; nil if unknown
 }
 
-// ForRequest returns the booking of a ProvisioningRequest. pods are its existing pods. The profiles of the pod sets are those of the existing
+// ForRequest returns the booking of a ProvisioningRequest. pods are its existing pods. The profiles of the pod sets come from the existing
 // CapacityRequests; call SetTemplates if some of these are missing.
 func ForRequest(c *Cluster, pr *autoscalingv1.ProvisioningRequest, pods []*corev1.Pod) OfRequest {
 	return ForWorkload(c, pr, pods, nil, nil)
@@ -131,7 +131,7 @@ func deletedPods(c *Cluster, pr *autoscalingv1.ProvisioningRequest, wl *kueue.Wo
 // more than MaxPods.
 func (b OfRequest) Names() map[string]int { return b.names }
 
-// Shrunk reports whether the booking holds requests for pods that are not announced any more. Write deletes them.
+// Shrunk reports whether the booking owns requests for pods that are not announced any more. Write deletes them.
 func (b OfRequest) Shrunk() bool {
 	for name, cr := range b.requests {
 		if _, announced := b.names[name]; !announced && podOf(cr) == "" {

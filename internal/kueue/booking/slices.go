@@ -21,7 +21,7 @@ const annotationSlices = "fleet.lucy.sh/slices"
 
 // sliced is what the spec of a request does not show of its pod set.
 type sliced struct {
-	// Spec is that of the whole set. With it, a booking needs no pod template once its requests are written.
+	// Spec is the spec of the whole set. With it, a booking needs no pod template once its requests are written.
 	Spec   fleetv1alpha1.CapacityRequestSpec `json:"spec"`
 	Slices []nodefit.Slice                   `json:"slices"`
 	// Domains are those that Narrow has chosen for the groups around the request, by the group's name.
@@ -36,7 +36,7 @@ func slicedOf(cr *fleetv1alpha1.CapacityRequest) (s sliced, is bool) {
 // part is consecutive requests of a pod set that have the same spec.
 type part struct {
 	nodefit.PodSet
-	// domains are those of the groups around it.
+	// domains are the domains of the groups around it.
 	domains map[string]string
 }
 

@@ -18,24 +18,24 @@ import (
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 )
 
-// Review is the longest time between two passes while a booking is active, or after an error.
-const Review = 30 * time.Second
+// ResyncPeriod is the longest time between two passes while a booking is active, or after an error.
+const ResyncPeriod = 30 * time.Second
 
 // OneRequest enqueues the single request of a controller that processes all objects in one pass.
 var OneRequest = handler.EnqueueRequestsFromMapFunc(func(context.Context, client.Object) []reconcile.Request {
 	return []reconcile.Request{{}}
 })
 
-// HashKey is the shard key of the controllers for Kueue. Any workload or booking may use any hint and any node, so only one member may decide at a time.
-// With two keys, two members could promise the same nodes.
+// HashKey is the shard key of the controllers for Kueue. Any workload or booking may use any offering and any node, so only one member may decide at
+// a time. With two keys, two members could reserve the same nodes.
 const HashKey = "kueue.drover.sh/promises"
 
-// OnePass returns the options of such a controller. After an error the next pass comes within Review, as the deadlines of
+// OnePass returns the options of such a controller. After an error the next pass comes within ResyncPeriod, as the deadlines of
 // all objects depend on it.
 func OnePass() controller.Options {
 	return controller.Options{
 		MaxConcurrentReconciles: 1,
-		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](20*time.Millisecond, Review),
+		RateLimiter:             workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](20*time.Millisecond, ResyncPeriod),
 	}
 }
 

@@ -23,8 +23,8 @@ const (
 	ReasonStale         = "Stale"
 )
 
-// Active returns the condition Active of a check, and when it may change without an event. observed has the time at which each hint was
-// last confirmed. A check that is not active stops its queues, so stale hints do not make it inactive: Ready nodes may have room.
+// Active returns the condition Active of a check, and when it may change without an event. observed has the time at which each offering was
+// last confirmed. A check that is not active stops its queues, so stale offerings do not make it inactive: Ready nodes may have room.
 func (k *Check) Active(observed []time.Time, now time.Time) (cond metav1.Condition, until time.Time) {
 	cond = metav1.Condition{
 		Type: kueue.AdmissionCheckActive, Status: metav1.ConditionTrue, Reason: ReasonActive,
@@ -104,7 +104,7 @@ func eventType(active *metav1.Condition) string {
 	return corev1.EventTypeNormal
 }
 
-// Fresh reports whether a hint that was last confirmed at observed is still valid.
+// Fresh reports whether an offering that was last confirmed at observed is still valid.
 func Fresh(observed, now time.Time, staleAfter time.Duration) bool {
 	return !observed.IsZero() && now.Sub(observed) <= staleAfter
 }

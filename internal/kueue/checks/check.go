@@ -60,7 +60,7 @@ func readParameters(ctx context.Context, reader client.Reader, ref *kueue.Admiss
 		}
 	}
 	if problem != "" {
-		// The configured value is unknown, and the default could end promises early.
+		// The configured value is unknown, and the default could end reservations early.
 		config.Spec.PromiseTimeout = &metav1.Duration{Duration: 24 * time.Hour}
 	}
 	return config.Spec.WithDefaults(), problem, err

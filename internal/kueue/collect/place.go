@@ -25,9 +25,9 @@ type Fit struct {
 // Confirm records that the workload would fit.
 func (f *Fit) Confirm(e Evidence, now time.Time) { *f = Fit{At: now, Evidence: max(f.Evidence, e)} }
 
-// Holds reports whether the workload has fitted so recently that the machines it lacks may be on their way into the stock. No count
-// ends that early: a node that is drained or not Ready is missed before its machine is terminated.
-func (f *Fit) Holds(now time.Time) bool { return now.Before(inflight.ReturnsBy(f.At, time.Time{})) }
+// IsRecent reports whether the workload has fitted so recently that the machines that it lacks may be on their way back into the stock. A new
+// count cannot end that time early: a node that is drained or not Ready goes missing before its machine is terminated.
+func (f *Fit) IsRecent(now time.Time) bool { return now.Before(inflight.ReturnsBy(f.At, time.Time{})) }
 
 // Chance is how well a workload can collect in a place. A greater one is better.
 type Chance int
@@ -37,17 +37,17 @@ const (
 	NoChance Chance = iota
 	// BehindOthers: an earlier workload collects there.
 	BehindOthers
-	// TriedInVain: it has spent a whole turn there.
-	TriedInVain
+	// Failed: it has collected there for a whole period without success.
+	Failed
 	Untried
 	// Begun: it collects there, and would lose its nodes by collecting elsewhere.
 	Begun
-	// Needless: enough pods are terminating there, or can be preempted.
-	Needless
+	// NotNeeded: enough pods are terminating there, or can be preempted.
+	NotNeeded
 )
 
 // Place is what is known of a place in which a workload would fit. The fields have the meanings of the chances.
-type Place struct{ BehindOthers, Begun, TriedInVain bool }
+type Place struct{ BehindOthers, Begun, Failed bool }
 
 // Chance ranks the place.
 func (p Place) Chance() Chance {
@@ -56,8 +56,8 @@ func (p Place) Chance() Chance {
 		return BehindOthers
 	case p.Begun:
 		return Begun
-	case p.TriedInVain:
-		return TriedInVain
+	case p.Failed:
+		return Failed
 	}
 	return Untried
 }

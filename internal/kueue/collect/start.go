@@ -12,7 +12,7 @@ type Basis int
 const (
 	// NoLimits is the basis of an unknown start, and of one that only waits for a launch.
 	NoLimits Basis = iota
-	// TimeLimits are those of the pods for whose room the workload waits.
+	// TimeLimits is the basis of a start that follows from the time limits of the pods for whose room the workload waits.
 	TimeLimits
 )
 
@@ -31,13 +31,13 @@ type Start struct {
 	Protection Protection
 }
 
-// Follow takes the result of a pass. Only a protected start outlasts passes that do not confirm it.
-func (s *Start) Follow(slot timeline.Slot, found bool, now time.Time) {
-	var patience time.Duration
+// Update applies the result of a pass. Only a protected start outlasts passes that do not confirm it.
+func (s *Start) Update(slot timeline.Slot, found bool, now time.Time) {
+	var grace time.Duration
 	if s.Protection == Protected {
-		patience = timeline.Patience
+		grace = timeline.Grace
 	}
-	s.Estimate.Follow(slot, found, now, patience)
+	s.Estimate.Update(slot, found, now, grace)
 }
 
 // LendsUntil returns until when other workloads may use what is collected; zero: not at all.
@@ -51,5 +51,5 @@ func (s *Start) LendsUntil(strictFIFO bool) time.Time {
 // YieldsTo reports whether a workload leaves its place for one with another start. That has to be much earlier, as it loses what it has
 // collected.
 func (s *Start) YieldsTo(other timeline.Estimate) bool {
-	return s.By.Sub(other.By) >= timeline.Patience
+	return s.By.Sub(other.By) >= timeline.Grace
 }

@@ -21,7 +21,7 @@ import (
 func (p *pass) collect(j *Job, options []*option) (best *collection, start string) {
 	h := p.histories[j.ID]
 	if couldCarry(p.collected, options) {
-		h.turn.Interrupt(p.now)
+		h.period.Interrupt(p.now)
 		return nil, timeline.Unknown("an earlier job collects the machines that it needs")
 	}
 	all := p.collections(options, func(o *option) []*pool { return o.worker.pools })
@@ -40,19 +40,19 @@ func (p *pass) collect(j *Job, options []*option) (best *collection, start strin
 	}
 	p.collected = append(p.collected, best.pools...)
 	p.kept = append(p.kept, best.pools...)
-	best.lost += fmt.Sprintf("; it collects machines here as they become free, and lacks %d of %d", best.missing, best.needed)
+	best.rejection += fmt.Sprintf("; it collects machines here as they become free, and lacks %d of %d", best.missing, best.needed)
 	// Empty nodes of the same pools in other clusters return to the stock only if no later job gets them.
-	held := map[*worker]bool{best.worker: true}
+	visited := map[*worker]bool{best.worker: true}
 	for _, o := range options {
-		if !held[o.worker] && o.short && o.uses(best.pools) {
-			held[o.worker] = true
+		if !visited[o.worker] && o.short && o.uses(best.pools) {
+			visited[o.worker] = true
 			o.worker.collect(part(o.sets, best.missing, best.needed), best.pools, time.Time{})
 		}
 	}
 	return best, start
 }
 
-// chooseCollection returns where a job collects, and describes its start; nil if it has no turn.
+// chooseCollection returns where a job collects, and describes its start; nil if it does not collect now.
 func (p *pass) chooseCollection(j *Job, all []*collection) (best *collection, start string) {
 	h := p.histories[j.ID]
 	w := p.collector(j)
@@ -60,10 +60,10 @@ func (p *pass) chooseCollection(j *Job, all []*collection) (best *collection, st
 	if best == nil {
 		best = nearest(all)
 		start = timeline.Unknown(timeline.NoSlot)
-		w.Turn = w.TurnWith(best.missing, p.now)
+		w.Period = w.PeriodWith(best.missing, p.now)
 	} else {
 		w.Basis = collect.TimeLimits
-		w.Turn.Interrupt(p.now)
+		w.Period.Interrupt(p.now)
 		h.start.Protection = collect.Protected
 		start = h.start.Starts()
 		if couldCarry(best.pools, p.waiting) {
@@ -71,8 +71,8 @@ func (p *pass) chooseCollection(j *Job, all []*collection) (best *collection, st
 			start = h.start.Unless("an earlier job may take its machines")
 		}
 	}
-	h.turn = w.Turn
-	if !w.HasTurn(p.now) {
+	h.period = w.Period
+	if !w.CollectsNow(p.now) {
 		return nil, start
 	}
 	return best, start
@@ -108,7 +108,7 @@ func nearest(all []*collection) *collection {
 	return slices.MinFunc(all, func(a, b *collection) int { return cmp.Compare(a.missing, b.missing) })
 }
 
-// among reports whether the pool is one of the pools, which may be those of another worker.
+// among reports whether the pool is one of the pools, which may belong to another worker.
 func (p poolName) among(pools []*pool) bool {
 	return slices.ContainsFunc(pools, func(other *pool) bool { return other.poolName == p })
 }
@@ -133,12 +133,12 @@ func (o *option) withRoom(pools []*pool) machines {
 // collect takes room for the pods on the nodes of the pools. Jobs that end before lentUntil may use it meanwhile.
 func (w *worker) collect(sets []nodefit.PodSet, pools []*pool, lentUntil time.Time) {
 	w.collects = true
-	w.hold(w.nodesIn(pools, sets), nodefit.Holding{PodSets: sets}, lentUntil)
+	w.assume(w.nodesIn(pools, sets), nodefit.ReservedRoom{PodSets: sets}, lentUntil)
 }
 
 // collector returns a job for package collect. It counts as a gang even with one pod.
 func (p *pass) collector(j *Job) collect.Workload {
-	return collect.Workload{Policy: collect.OfDispatcher(p.CollectAfter), Created: j.Workloads[0].CreationTimestamp.Time, Turn: p.histories[j.ID].turn}
+	return collect.Workload{Policy: collect.OfDispatcher(p.CollectAfter), Created: j.Workloads[0].CreationTimestamp.Time, Period: p.histories[j.ID].period}
 }
 
 // collection is what a job has of the machines that it needs in some pools.
@@ -199,7 +199,7 @@ func (p *pass) collection(o *option, whole placement) *collection {
 
 // uses reports whether the option's pods could run in one of the pools of another worker.
 func (o *option) uses(pools []*pool) bool {
-	return slices.ContainsFunc(o.worker.pools, func(own *pool) bool { return own.among(pools) && holds(&own.node, o.sets) > 0 })
+	return slices.ContainsFunc(o.worker.pools, func(own *pool) bool { return own.among(pools) && maxPodsOn(&own.node, o.sets) > 0 })
 }
 
 // part returns the sets with the part n/of of their pods.

@@ -253,7 +253,7 @@ func TestAGangCollectsBesideOneWhosePoolsCouldNotCarryIt(t *testing.T) {
 	f.expect("first: Collecting, 9 h100/r1 for east", "huge: Collecting, 3 h100/r2 for east")
 }
 
-func TestTheTimeBehindAnotherCollectorIsNoFailedTurn(t *testing.T) {
+func TestTheTimeBehindAnotherCollectorIsNoFailedCollectionPeriod(t *testing.T) {
 	f := newFleet(t)
 	f.offer("h100", "r1", 6, time.Minute, 1, "east")
 	f.submit("low", 12)

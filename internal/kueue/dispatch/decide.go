@@ -30,10 +30,10 @@ const (
 )
 
 const (
-	// shortPatience is how long a worker may lack capacity for a job: its feed may not show the reservation yet.
-	shortPatience = 4 * time.Second
-	// patience is how long a worker may be away, or refuse quota: it may be restarting, or preempting other workloads.
-	patience = 20 * time.Second
+	// shortageTimeout is how long a worker may lack capacity for a job: its feed may not show the reservation yet.
+	shortageTimeout = 4 * time.Second
+	// workerTimeout is how long a worker may be unavailable, or refuse quota: it may be restarting, or preempting other workloads.
+	workerTimeout = 20 * time.Second
 	// A job is not sent to the same cluster and flavors again for a time that doubles with each failure.
 	firstPause   = 15 * time.Second
 	longestPause = 10 * time.Minute
@@ -48,12 +48,12 @@ type Dispatcher struct {
 }
 
 type history struct {
-	// troubled is since when the job's worker cannot start it; zero: it can.
-	troubled time.Time
+	// problemSince is since when the job's worker cannot start it; zero: it can.
+	problemSince time.Time
 	// copies are the UIDs of its workloads in that worker, by name.
 	copies   map[string]string
 	failures map[target]failure
-	turn     collect.Turn
+	period   collect.Period
 	// reserved is when its reservation was last written, and keep the machines that this keeps.
 	reserved time.Time
 	keep     machines
@@ -103,7 +103,8 @@ type pass struct {
 	*Dispatcher
 	now     time.Time
 	workers map[string]*worker
-	// free is the stock that all workers share, and taken what the jobs hold of it. lenders has the workers for which jobs collect in pools.
+	// free is the stock that all workers share, and taken what the jobs have assumed of it. lenders has the workers for which jobs collect in
+	// pools.
 	free    machines
 	taken   *ledger.Snapshot
 	lenders map[poolName]*worker
@@ -111,7 +112,7 @@ type pass struct {
 	collected, kept []*pool
 	// wanted has, for each pool that waiting jobs can use, the workers in which all of them can.
 	wanted map[poolName]sets.Set[*worker]
-	// waiting are the options of the jobs that have had their turn, and wait.
+	// waiting are the options of the jobs that the pass has decided about, and that wait.
 	waiting []*option
 }
 
@@ -126,7 +127,7 @@ func (d *Dispatcher) Decide(now time.Time, jobs []*Job, views map[string]View) (
 				Lines: []string{messages.ClusterLine(w.name, "", "chosen (it has admitted the workload of an earlier attempt)")}})
 		} else if !j.admitted && (j.cluster == "" || p.fails(j)) {
 			waiting = append(waiting, j)
-		} else if w := p.workers[j.cluster]; w != nil && p.holdRoom(j, w) {
+		} else if w := p.workers[j.cluster]; w != nil && p.assumeRoom(j, w) {
 			kept[Release{Cluster: j.cluster, ID: j.ID}] = true
 		}
 	}
@@ -200,10 +201,10 @@ func (d *Dispatcher) newPass(now time.Time, jobs []*Job, views map[string]View) 
 func (p *pass) admittedElsewhere(j *Job) *worker {
 	admits := func(name string) bool {
 		w := p.workers[name]
-		return w != nil && w.away == "" && w.workloads[nameOf(j.Workloads[0])].GetState() == StateAdmitted
+		return w != nil && w.unavailable == "" && w.workloads[nameOf(j.Workloads[0])].GetState() == StateAdmitted
 	}
 	if i := slices.IndexFunc(j.clusters, admits); i >= 0 && !j.admitted && !admits(j.cluster) {
-		p.histories[j.ID].troubled = time.Time{}
+		p.histories[j.ID].problemSince = time.Time{}
 		p.histories[j.ID].copies = nil
 		return p.workers[j.clusters[i]]
 	}
@@ -213,13 +214,13 @@ func (p *pass) admittedElsewhere(j *Job) *worker {
 // fails reports whether a nominated job has to go elsewhere, and records that.
 func (p *pass) fails(j *Job) bool {
 	h := p.histories[j.ID]
-	why, patience := p.trouble(j)
+	why, timeout := p.startProblem(j)
 	if why == "" {
-		h.troubled = time.Time{}
+		h.problemSince = time.Time{}
 		return false
 	}
-	h.troubled = cmp.Or(h.troubled, p.now)
-	if p.now.Sub(h.troubled) < patience {
+	h.problemSince = cmp.Or(h.problemSince, p.now)
+	if p.now.Sub(h.problemSince) < timeout {
 		return false
 	}
 	at := target{cluster: j.cluster, flavors: j.flavors}
@@ -230,18 +231,18 @@ func (p *pass) fails(j *Job) bool {
 	return true
 }
 
-// trouble returns why a nominated job does not start, and for how long that is accepted.
-func (p *pass) trouble(j *Job) (string, time.Duration) {
+// startProblem returns why a nominated job does not start, and for how long that is accepted.
+func (p *pass) startProblem(j *Job) (string, time.Duration) {
 	w := p.workers[j.cluster]
 	switch {
 	case w == nil || !slices.Contains(j.clusters, j.cluster):
 		return "the cluster is not in the MultiKueueConfig", 0
-	case w.blind:
+	case w.stateUnknown:
 		return "", 0
 	case p.now.Sub(j.nominated) >= p.StartTimeout:
 		return fmt.Sprintf("it was not admitted within %s", p.StartTimeout), 0
-	case w.away != "":
-		return w.away, patience
+	case w.unavailable != "":
+		return w.unavailable, workerTimeout
 	}
 	h := p.histories[j.ID]
 	if h.copies == nil {
@@ -257,17 +258,17 @@ func (p *pass) trouble(j *Job) (string, time.Duration) {
 		case there != nil && cmp.Or(h.copies[there.Name], there.Uid) != there.Uid:
 			return "its admission check has timed out there", 0
 		case there.GetState() == StateShort:
-			return cmp.Or(there.Message, "it got no nodes"), shortPatience
+			return cmp.Or(there.Message, "it got no nodes"), shortageTimeout
 		case there.GetState() == StateQueued && there.Message != "":
-			return "it got no quota: " + there.Message, patience
+			return "it got no quota: " + there.Message, workerTimeout
 		}
 	}
 	return "", 0
 }
 
-// holdRoom takes the room that a job on its way is going to use: the worker's report has it as free until the job is admitted, also on the
+// assumeRoom takes the room that a job on its way is going to use: the worker's report has it as free until the job is admitted, also on the
 // nodes that were launched for it. It reports whether the job still needs its reservation.
-func (p *pass) holdRoom(j *Job, w *worker) bool {
+func (p *pass) assumeRoom(j *Job, w *worker) bool {
 	coming := *j
 	coming.Workloads = nil
 	for _, wl := range j.Workloads {
@@ -283,7 +284,7 @@ func (p *pass) holdRoom(j *Job, w *worker) bool {
 	h := cmp.Or(p.histories[j.ID], &history{})
 	for _, o := range w.options(&coming) {
 		if o.flavors == j.flavors {
-			o.hold(j.nodes, h.launched, cmp.Or(h.end, timeline.Never))
+			o.assume(j.nodes, h.launched, cmp.Or(h.end, timeline.Never))
 		}
 	}
 	return true
@@ -298,14 +299,14 @@ type step struct {
 // choose decides about a waiting job, and takes its capacity.
 func (p *pass) choose(j *Job) (s step) {
 	h := p.histories[j.ID]
-	h.troubled = time.Time{}
+	h.problemSince = time.Time{}
 	h.copies = nil
 	options := p.options(j)
 	s.Decision = Decision{Job: j, Reason: ReasonNoCapacity}
 	switch {
-	case len(options) > 0 && options[0].lost == "":
+	case len(options) > 0 && options[0].rejection == "":
 		p.dispatch(&s, options[0])
-	case !slices.ContainsFunc(options, func(o *option) bool { return o.worker.away == "" }):
+	case !slices.ContainsFunc(options, func(o *option) bool { return o.worker.unavailable == "" }):
 		s.Reason = ReasonWorkersAway
 		s.Start = timeline.Unknown("no cluster takes jobs")
 	default:
@@ -332,7 +333,7 @@ func (p *pass) dispatch(s *step, to *option) {
 	s.Nodes = to.selector(s.Job)
 	h.launched = s.reserve
 	h.end = s.Job.end(p.now.Add(p.launchOf(to)))
-	to.hold(s.Nodes, h.launched, h.end)
+	to.assume(s.Nodes, h.launched, h.end)
 	p.take(to.worker, s.reserve, time.Time{})
 }
 
@@ -340,7 +341,7 @@ func (p *pass) dispatch(s *step, to *option) {
 func (p *pass) wait(s *step, options []*option) {
 	w := p.collector(s.Job)
 	p.want(options)
-	s.Start = timeline.Unknown("later jobs may overtake it until " + timeline.Format(w.From()))
+	s.Start = timeline.Unknown("later jobs may overtake it until " + timeline.Format(w.EligibleAt()))
 	if w.Eligible(p.now) {
 		var c *collection
 		c, s.Start = p.collect(s.Job, options)
@@ -370,11 +371,11 @@ func (p *pass) available(w *worker, from *pool, end time.Time) int32 {
 	return min(p.free[from.poolName]-p.taken.EndingBy(end).Taken(key, ""), from.limit-w.taken.EndingBy(end).Taken(key, ""))
 }
 
-// take holds machines of the stock and of the worker's limits. Jobs that end before lentUntil may use them meanwhile.
+// take assumes machines of the stock and of the worker's limits. Jobs that end before lentUntil may use them meanwhile.
 func (p *pass) take(w *worker, taken machines, lentUntil time.Time) {
-	h := ledger.Hold{Stock: taken.stock(), Until: lentUntil}
-	p.taken.Add(h)
-	w.taken.Add(h)
+	assumption := ledger.Assumption{Stock: taken.stock(), LendsUntil: lentUntil}
+	p.taken.Assume(assumption)
+	w.taken.Assume(assumption)
 	for _, from := range w.pools {
 		if len(from.limits) > 0 && taken[from.poolName] > 0 && !slices.Contains(w.charged, from) {
 			w.charged = append(w.charged, from)
@@ -395,7 +396,8 @@ func (p *pass) withoutLoans(s step) machines {
 	left := machines{}
 	for _, from := range w.pools {
 		allowed, _ := budget.Allows(from.limits, 0)
-		if n := min(s.reserve[from.poolName]+min(p.available(w, from, timeline.Never), 0), allowed); n > 0 {
+		borrowed := max(-p.available(w, from, timeline.Never), 0)
+		if n := min(s.reserve[from.poolName]-borrowed, allowed); n > 0 {
 			left[from.poolName] = n
 			budget.Take(from.limits, 0, n)
 		}

@@ -79,11 +79,11 @@ func TestAJobGoesElsewhereIfItsClusterFails(t *testing.T) {
 		after time.Duration
 		line  string
 	}{
-		"a launch fails": {func(f *fleet) { f.says("east", "a", StateShort, "sold out") }, shortPatience, "sold out"},
-		"no quota":       {func(f *fleet) { f.says("east", "a", StateQueued, "insufficient") }, patience, "it got no quota: insufficient"},
-		"Kueue is cut off": {func(f *fleet) { f.views["east"] = View{ClusterView: f.views["east"].ClusterView, Inactive: "refused"} }, patience,
+		"a launch fails": {func(f *fleet) { f.says("east", "a", StateShort, "sold out") }, shortageTimeout, "sold out"},
+		"no quota":       {func(f *fleet) { f.says("east", "a", StateQueued, "insufficient") }, workerTimeout, "it got no quota: insufficient"},
+		"Kueue is cut off": {func(f *fleet) { f.views["east"] = View{ClusterView: f.views["east"].ClusterView, Inactive: "refused"} }, workerTimeout,
 			"cluster east: Kueue cannot reach it: refused"},
-		"its manager is silent": {func(f *fleet) { f.views["east"].RoomAge = durationpb.New(time.Minute) }, patience, "has not reported for more than"},
+		"its manager is silent": {func(f *fleet) { f.views["east"].RoomAge = durationpb.New(time.Minute) }, workerTimeout, "has not reported for more than"},
 		"nothing happens":       {func(*fleet) {}, 15 * time.Minute, "it was not admitted within 15m0s"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -110,7 +110,7 @@ func TestAnotherFlavorOfTheSameClusterWaitsForTheOldCopy(t *testing.T) {
 	f.pass()
 	f.says("east", "a", StateShort, "sold out")
 	f.pass()
-	f.now = f.now.Add(shortPatience)
+	f.now = f.now.Add(shortageTimeout)
 	f.expect("a: NoCapacity")
 	mentions(t, f.expect("a: NoCapacity")["a"], "flavor a100: it still has the workload of the last attempt")
 	f.views["east"].Room.Workloads = nil
@@ -195,7 +195,7 @@ func TestAWorkerThatAdmitsLateIsNominatedAgain(t *testing.T) {
 	f.views["east"] = View{ClusterView: connected.ClusterView, Inactive: "refused"}
 	f.pass()
 	f.says("east", "a", StateAdmitted, "")
-	f.now = f.now.Add(patience)
+	f.now = f.now.Add(workerTimeout)
 	f.expect("a: west a100, 4 a100/r1 for west")
 	f.views["east"] = connected
 	for range 2 {

@@ -23,7 +23,7 @@ type workerDevices struct {
 	// claims reads the ResourceClaimTemplates of the manager cluster, and the DeviceClasses of the worker.
 	claims  demand.Devices
 	classes *allocation.Classes
-	// offered are the templates of the pools by ID. existing are those of the Ready nodes; nil if the worker reports no devices.
+	// offered are the templates of the pools by ID. existing are the templates of the Ready nodes; nil if the worker reports no devices.
 	offered, existing map[string][]byte
 }
 

@@ -61,7 +61,7 @@ func claimingTemplate(name string) corev1.PodTemplateSpec {
 	return corev1.PodTemplateSpec{Spec: corev1.PodSpec{ResourceClaims: []corev1.PodResourceClaim{{Name: "gpu", ResourceClaimTemplateName: &name}}}}
 }
 
-// report makes a worker report a Ready node with these slices, on which so many pods with the request have room promised.
+// report makes a worker report a Ready node with these slices, on which so many pods with the request have room reserved.
 func (f *deviceFleet) report(cluster string, published []*resourcev1.ResourceSlice, pods int32, r *resourcev1.ExactDeviceRequest) {
 	classes := dratest.Classes()
 	claims := f.dispatcher.Devices
@@ -110,7 +110,7 @@ func TestTheDispatcherKnowsTheFreeDevicesOfReadyNodes(t *testing.T) {
 	tainted[0].Spec.Devices[7].Taints = []resourcev1.DeviceTaint{{Key: "broken", Effect: resourcev1.DeviceTaintEffectNoSchedule}}
 	for name, c := range map[string]struct {
 		published      []*resourcev1.ResourceSlice
-		promised, free int32
+		reserved, free int32
 		held, asked    *resourcev1.ExactDeviceRequest
 	}{
 		"GPUs of two classes": {devices.Slices(dratest.GPUs("H100"), "n"), 5, 3, dratest.One(dratest.GPUClass), dratest.One(dratest.H100Class)},
@@ -119,7 +119,7 @@ func TestTheDispatcherKnowsTheFreeDevicesOfReadyNodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newDeviceFleet(t)
-			f.report("west", c.published, c.promised, c.held)
+			f.report("west", c.published, c.reserved, c.held)
 			f.claim("a", c.free, c.asked)
 			f.claim("b", 1, c.asked)
 			f.expect("a: west h100", "b: NoCapacity")

@@ -21,7 +21,7 @@ type Job struct {
 	// ID names its reservation.
 	ID        string
 	Workloads []*kueue.Workload
-	// clusters are those of its MultiKueueConfig.
+	// clusters come from its MultiKueueConfig.
 	clusters []string
 	// cluster is where it is nominated or admitted. flavors and nodes are what was chosen there.
 	cluster, flavors string
@@ -117,15 +117,15 @@ func (j *Job) locate(now time.Time) {
 	}
 }
 
-// podsCome is how long the pods of an admitted job may take to get their nodes.
-const podsCome = time.Minute
+// podsTimeout is how long the pods of an admitted job may take to get their nodes.
+const podsTimeout = time.Minute
 
 // starts reports whether pods of an admitted job may still be without their nodes. The worker admits it before the manager cluster does.
 func (j *Job) starts(now time.Time) bool {
 	return slices.ContainsFunc(j.Workloads, func(wl *kueue.Workload) bool {
 		admitted := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadAdmitted)
 		return !apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadPodsReady) &&
-			(admitted == nil || admitted.Status != metav1.ConditionTrue || now.Sub(admitted.LastTransitionTime.Time) < podsCome)
+			(admitted == nil || admitted.Status != metav1.ConditionTrue || now.Sub(admitted.LastTransitionTime.Time) < podsTimeout)
 	})
 }
 

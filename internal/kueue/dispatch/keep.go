@@ -11,7 +11,7 @@ func (p *pass) want(options []*option) {
 	usable := map[poolName][]*worker{}
 	for _, o := range options {
 		for _, from := range o.worker.pools {
-			if o.short && holds(&from.node, o.sets) > 0 {
+			if o.short && maxPodsOn(&from.node, o.sets) > 0 {
 				usable[from.poolName] = append(usable[from.poolName], o.worker)
 			}
 		}

@@ -27,9 +27,9 @@ type option struct {
 	rank    int
 	sets    []nodefit.PodSet
 
-	// lost is why the option cannot carry the job; empty if it can. short: it lacks only capacity.
-	lost  string
-	short bool
+	// rejection is why the option cannot carry the job; empty if it can. short: it lacks only capacity.
+	rejection string
+	short     bool
 	placement
 	// spare is how many pods like the job's fit on the free room.
 	spare int64
@@ -45,24 +45,24 @@ func (p *pass) options(j *Job) (out []*option) {
 	for i, name := range j.clusters {
 		w := p.workers[name]
 		if pinned >= 0 && i != pinned {
-			out = append(out, &option{worker: w, lost: "the elastic job has grown, and stays in cluster " + j.clusters[pinned]})
+			out = append(out, &option{worker: w, rejection: "the elastic job has grown, and stays in cluster " + j.clusters[pinned]})
 			continue
 		}
-		if w.away != "" {
-			out = append(out, &option{worker: w, lost: w.away})
+		if w.unavailable != "" {
+			out = append(out, &option{worker: w, rejection: w.unavailable})
 			continue
 		}
 		for _, o := range w.options(j) {
-			o.lost = cmp.Or(o.lost, p.barred(j, o))
-			if o.lost == "" {
+			o.rejection = cmp.Or(o.rejection, p.whyExcluded(j, o))
+			if o.rejection == "" {
 				p.place(j, o)
 			}
 			out = append(out, o)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *option) int {
-		if a.lost != "" || b.lost != "" {
-			return podneeds.CompareBools(a.lost != "", b.lost != "")
+		if a.rejection != "" || b.rejection != "" {
+			return podneeds.CompareBools(a.rejection != "", b.rejection != "")
 		}
 		// The smaller room is used first, so that the larger one is left for larger jobs.
 		return cmp.Or(a.compare(&b.placement), cmp.Compare(a.rank, b.rank), cmp.Compare(a.spare, b.spare))
@@ -82,10 +82,10 @@ func (w *worker) options(j *Job) (out []*option) {
 	local := first.Namespace + "/" + string(first.Spec.QueueName)
 	q := w.queues[local]
 	if q == nil {
-		return []*option{{worker: w, lost: "it has no LocalQueue " + local + " with a ClusterQueue"}}
+		return []*option{{worker: w, rejection: "it has no LocalQueue " + local + " with a ClusterQueue"}}
 	}
 	if q.problem != "" {
-		return []*option{{worker: w, lost: "its ClusterQueue is not active: " + q.problem}}
+		return []*option{{worker: w, rejection: "its ClusterQueue is not active: " + q.problem}}
 	}
 	var allowed []string
 	if list, restricted := first.Annotations[flavors.AnnotationAllowed]; restricted {
@@ -98,15 +98,15 @@ func (w *worker) options(j *Job) (out []*option) {
 			o.sets = append(o.sets, w.podSets(wl, c, q)...)
 		}
 		if slices.ContainsFunc(o.sets, func(s nodefit.PodSet) bool { return podsets.LacksClass(&s.Profile) }) {
-			o.lost = "it has no DeviceClass for the ResourceClaims of the pods"
+			o.rejection = "it has no DeviceClass for the ResourceClaims of the pods"
 		}
 		out = append(out, o)
 	}
 	for _, e := range excluded {
-		out = append(out, &option{worker: w, flavors: e.Flavor, lost: e.Why})
+		out = append(out, &option{worker: w, flavors: e.Flavor, rejection: e.Why})
 	}
 	if len(out) == 0 {
-		return []*option{{worker: w, lost: "its ClusterQueue has no flavor for the resources of the pods"}}
+		return []*option{{worker: w, rejection: "its ClusterQueue has no flavor for the resources of the pods"}}
 	}
 	return out
 }
@@ -127,8 +127,8 @@ func (w *worker) podSets(wl *kueue.Workload, c flavors.Choice, q *queue) []nodef
 	return podsets.ForRoom(sets)
 }
 
-// barred returns why a job must not go to an option now, after it has failed in that cluster.
-func (p *pass) barred(j *Job, o *option) string {
+// whyExcluded returns why a job must not go to an option now, after it has failed in that cluster.
+func (p *pass) whyExcluded(j *Job, o *option) string {
 	failures := p.histories[j.ID].failures
 	if f := failures[target{cluster: o.worker.name, flavors: o.flavors}]; f.until.After(p.now) {
 		return fmt.Sprintf("the last attempt failed, and the next one is after %s: %s", f.until.UTC().Format(time.RFC3339), f.why)
@@ -166,7 +166,7 @@ func (o *option) place(end time.Time, available supply) {
 	nodes := o.worker.free(o.sets, end).Nodes()
 	all := placements(o.sets, nodes, o.worker.pools, available)
 	if len(all) == 0 {
-		o.lost = o.lack(nodes, available)
+		o.rejection = o.lack(nodes, available)
 		o.short = true
 		return
 	}
@@ -212,8 +212,8 @@ func (o *option) line(best *option) string {
 	names := strings.ReplaceAll(o.flavors, ",", "+")
 	var verdict string
 	switch {
-	case o.lost != "":
-		return messages.ClusterLine(o.worker.name, names, o.lost)
+	case o.rejection != "":
+		return messages.ClusterLine(o.worker.name, names, o.rejection)
 	case o == best:
 		verdict = "chosen"
 	case len(best.machines) == 0 && len(o.machines) > 0:

@@ -27,8 +27,8 @@ type placement struct {
 
 // placements returns the ways to place all pods on the nodes and on as few new machines as possible.
 func placements(sets []nodefit.PodSet, nodes []fit.Node, pools []*pool, s supply) (out []placement) {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n fit.Node) bool { return holds(&n, sets) == 0 })
-	pools = slices.DeleteFunc(launchedFor(sets, pools), func(p *pool) bool { return s.of(p) <= 0 || holds(&p.node, sets) == 0 })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n fit.Node) bool { return maxPodsOn(&n, sets) == 0 })
+	pools = slices.DeleteFunc(launchedFor(sets, pools), func(p *pool) bool { return s.of(p) <= 0 || maxPodsOn(&p.node, sets) == 0 })
 	if enough(sets, nodes, nil) {
 		if onRoom := nodefit.New(nodes).Place(sets); onRoom.Complete() {
 			return []placement{{nodes: onRoom.Nodes}}
@@ -78,8 +78,8 @@ func (s supply) place(sets []nodefit.PodSet, nodes []fit.Node, pools []*pool) (p
 	if ok || len(s.left) == 0 {
 		return p, ok
 	}
-	if thrifty := s.byYield(sets, pools); !slices.Equal(thrifty, pools) {
-		return s.placeInOrder(sets, nodes, thrifty)
+	if byYield := s.byYield(sets, pools); !slices.Equal(byYield, pools) {
+		return s.placeInOrder(sets, nodes, byYield)
 	}
 	return p, false
 }
@@ -135,7 +135,8 @@ func place(sets []nodefit.PodSet, nodes []fit.Node, pools []*pool, stock func(*p
 		return p, false
 	}
 	p = placement{machines: machines{}, pools: pools}
-	for _, name := range try(sort.Search(len(of), func(added int) bool { return try(added).Complete() })).Nodes {
+	fewest := sort.Search(len(of), func(added int) bool { return try(added).Complete() })
+	for _, name := range try(fewest).Nodes {
 		if from := of[name]; from != nil {
 			p.machines[from.poolName]++
 			p.start = max(p.start, from.start)
@@ -173,8 +174,8 @@ func roomFor(nodes []fit.Node, set *nodefit.PodSet) (n int64) {
 	return n
 }
 
-// holds returns the largest number of pods of one set that fit on the node.
-func holds(n *fit.Node, sets []nodefit.PodSet) (most int32) {
+// maxPodsOn returns the largest number of pods of one set that fit on the node.
+func maxPodsOn(n *fit.Node, sets []nodefit.PodSet) (most int32) {
 	for i := range sets {
 		each, _ := n.Fits(&fit.Pod{Profile: sets[i].Profile})
 		most = max(most, each)

@@ -77,7 +77,7 @@ func roomOn(n *fit.Node, addDevices func(*fit.Node, *fleetpb.FreeRoom)) (row *fl
 	return row, key
 }
 
-// lastStates returns the last states of the nodes with pods that end. It leaves out nodes on which room is promised, as the states do not
+// lastStates returns the last states of the nodes with pods that end. It leaves out nodes on which room is reserved, as the states do not
 // have those pods.
 func lastStates(nodes []fit.Node, states map[string][]timeline.State) map[string]timeline.State {
 	last := map[string]timeline.State{}

@@ -22,8 +22,12 @@ import (
 func (o *option) selector(j *Job) (shared labels.Set) {
 	w := o.worker
 	first := j.Workloads[0]
-	if o.unknown || o.guessed || podsets.IsElastic(first) || j.ID != string(first.UID) ||
-		slices.ContainsFunc(o.nodes, func(name string) bool { return w.poolOf[name] == poolName{} }) {
+	isLeaderWorkerSet := j.ID != string(first.UID)
+	if o.unknown || o.guessed || podsets.IsElastic(first) || isLeaderWorkerSet {
+		return nil
+	}
+	isInNoPool := func(node string) bool { return w.poolOf[node] == poolName{} }
+	if slices.ContainsFunc(o.nodes, isInNoPool) {
 		return nil
 	}
 	used := w.machinesFor(&o.placement)
@@ -38,18 +42,20 @@ func (o *option) selector(j *Job) (shared labels.Set) {
 	}
 	keys := topologyKeys(o.sets)
 	maps.DeleteFunc(shared, func(key, value string) bool {
-		return (!w.collects && !slices.Contains(keys, key)) ||
-			!slices.ContainsFunc(w.pools, func(other *pool) bool { return other.node.Labels[key] != value })
+		isNeeded := w.collects || slices.Contains(keys, key)
+		excludesAPool := slices.ContainsFunc(w.pools, func(other *pool) bool { return other.node.Labels[key] != value })
+		return !isNeeded || !excludesAPool
 	})
 	return shared
 }
 
-// hold takes the room for the option's pods, on the nodes with the labels. Some machines are launched for them, and they are gone by some time.
-func (o *option) hold(nodes labels.Set, launched machines, end time.Time) {
+// assume takes the room for the option's pods, on the nodes with the given labels. launched are the machines that are launched for the pods, and
+// end is when the pods are gone.
+func (o *option) assume(nodes labels.Set, launched machines, end time.Time) {
 	sets := slices.Clone(o.sets)
 	for i := range sets {
 		sets[i].Profile = podsets.Select(sets[i].Profile, nodes)
 	}
-	held := o.worker.hold(o.worker.free(sets, cmp.Or(o.borrowsUntil, timeline.Never)), nodefit.Holding{PodSets: sets}, time.Time{})
-	o.worker.occupy(held, launched, end)
+	assumed := o.worker.assume(o.worker.free(sets, cmp.Or(o.borrowsUntil, timeline.Never)), nodefit.ReservedRoom{PodSets: sets}, time.Time{})
+	o.worker.occupy(assumed, launched, end)
 }

@@ -43,13 +43,13 @@ func (p *pass) startOf(o *option) string {
 		return timeline.Unknown("only a launch shows whether it gets its machines")
 	}
 	var start timeline.Estimate
-	start.Follow(timeline.Slot{Start: p.now.Add(p.launchOf(o) + timeline.Admission)}, true, p.now, 0)
+	start.Update(timeline.Slot{Start: p.now.Add(p.launchOf(o) + timeline.Admission)}, true, p.now, 0)
 	return start.Starts()
 }
 
-// occupy notes that a job on its way uses the held room until some time, and also the machines that are launched for it.
-func (w *worker) occupy(held nodefit.Placement, launched machines, until time.Time) {
-	for _, name := range nodefit.NodesOf([]nodefit.Placement{held}) {
+// occupy notes that a job on its way uses the assumed room until some time, and also the machines that are launched for it.
+func (w *worker) occupy(assumed nodefit.Placement, launched machines, until time.Time) {
+	for _, name := range nodefit.NodesOf([]nodefit.Placement{assumed}) {
 		last := w.lastState(name)
 		last.From = timeutil.Latest(last.From, until)
 		w.states[name] = []timeline.State{last}
@@ -100,7 +100,7 @@ func (p *pass) futureStock(c *collection, from *pool, free int32, launch time.Du
 	workers := []*worker{c.worker}
 	limited := from.limited || free < p.available(c.worker, from, timeline.Never)
 	for _, name := range slices.Sorted(maps.Keys(p.workers)) {
-		if w := p.workers[name]; w != c.worker && w.away == "" && !limited {
+		if w := p.workers[name]; w != c.worker && w.unavailable == "" && !limited {
 			delays[w] = inflight.ReturnTime + launch
 			workers = append(workers, w)
 		}
@@ -131,7 +131,7 @@ func (p *pass) futureStock(c *collection, from *pool, free int32, launch time.Du
 
 // asGoodAsNew reports whether a node has as much room for the pods as a new one. A report does not say whether it is empty.
 func asGoodAsNew(n *fit.Node, from *pool, sets []nodefit.PodSet) bool {
-	return holds(n, sets) >= holds(&from.node, sets)
+	return maxPodsOn(n, sets) >= maxPodsOn(&from.node, sets)
 }
 
 // soonest returns where a job is certain to start first, and updates its estimate; nil if that is not known anywhere.
@@ -148,8 +148,8 @@ func (p *pass) soonest(all []*collection, h *history) *collection {
 			slot.Free = due
 			found = p.now.Before(slot.Start)
 		}
-		if h.start.Made() && c.place() == h.place && current == nil {
-			h.start.Follow(slot, found, p.now)
+		if h.start.Exists() && c.place() == h.place && current == nil {
+			h.start.Update(slot, found, p.now)
 			current = c
 		} else if found && (best == nil || slot.Start.Before(first.Start)) {
 			best = c
@@ -157,8 +157,8 @@ func (p *pass) soonest(all []*collection, h *history) *collection {
 		}
 	}
 	var other timeline.Estimate
-	other.Follow(first, best != nil, p.now, 0)
-	if current != nil && h.start.Made() && (best == nil || !h.start.YieldsTo(other)) {
+	other.Update(first, best != nil, p.now, 0)
+	if current != nil && h.start.Exists() && (best == nil || !h.start.YieldsTo(other)) {
 		return current
 	}
 	h.start.Estimate = other

@@ -84,7 +84,7 @@ func (s supply) after(from *pool, machines int32) supply {
 func (s supply) byYield(sets []nodefit.PodSet, pools []*pool) []*pool {
 	yield := map[*pool]float64{}
 	for _, from := range pools {
-		yield[from] = s.left.Yield(s.limitsOf(from), holds(&from.node, sets))
+		yield[from] = s.left.Yield(s.limitsOf(from), maxPodsOn(&from.node, sets))
 	}
 	return slices.SortedStableFunc(slices.Values(pools), func(a, b *pool) int { return cmp.Compare(yield[b], yield[a]) })
 }
@@ -93,7 +93,7 @@ func (s supply) byYield(sets []nodefit.PodSet, pools []*pool) []*pool {
 func (s supply) roomFor(set nodefit.PodSet, pools []*pool) (pods int64) {
 	sets := []nodefit.PodSet{set}
 	for _, from := range s.byYield(sets, pools) {
-		if each := holds(&from.node, sets); each > 0 {
+		if each := maxPodsOn(&from.node, sets); each > 0 {
 			machines := max(s.of(from), 0)
 			pods += int64(each) * int64(machines)
 			s = s.after(from, machines)

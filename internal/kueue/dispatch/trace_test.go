@@ -30,7 +30,7 @@ func traceOf(t *testing.T, seed uint64) (lines []string) {
 			load[i].Limit = 0
 		}
 		if seed%8 == 0 && i < 6 {
-			load[i].Run += 150 * time.Minute // so that turns at collecting end
+			load[i].Run += 150 * time.Minute // so that collection periods end
 		}
 	}
 	begin := s.now

@@ -35,7 +35,7 @@ const (
 )
 
 const (
-	// reportLife is the age at which a worker's report shows that its manager is away.
+	// reportLife is the age at which a worker's report shows that its manager is not running.
 	reportLife = 20 * time.Second
 	// maxNodes bounds the nodes of a report, which a worker may state freely.
 	maxNodes = 20_000
@@ -100,7 +100,7 @@ type pool struct {
 	limit int32
 	// limited: the worker may not launch all of the free stock.
 	limited bool
-	// limits and totalLimits bound the new machines and total, together with those of the worker's other pools.
+	// limits and totalLimits bound the new machines and total, together with the machines of the worker's other pools.
 	limits, totalLimits limits.List
 	// choices are the labels whose value is chosen at the launch.
 	choices []capacity.Requirement
@@ -109,11 +109,12 @@ type pool struct {
 // worker is a worker cluster during one pass.
 type worker struct {
 	name string
-	// away is why it takes no jobs. blind: it is not known whether it works, so the jobs that are on their way there stay.
-	away  string
-	blind bool
+	// unavailable is why it takes no jobs. stateUnknown is true if it is not known whether it works. The jobs that are on their way there then
+	// stay.
+	unavailable  string
+	stateUnknown bool
 
-	// taken has the Ready nodes, and what jobs hold of them and of the limits of the pools.
+	// taken has the Ready nodes, and what jobs have assumed of them and of the limits of the pools.
 	taken *ledger.Snapshot
 	// nodes are the names of the Ready nodes, and states their room over time. coming are the machines that are launched for jobs.
 	nodes   []string
@@ -149,19 +150,19 @@ func newWorker(name string, v View, manager demand.Devices, now time.Time) *work
 	}
 	switch err := w.read(v.ClusterView, now); {
 	case v.Inactive != "":
-		w.away = "Kueue cannot reach it: " + v.Inactive
+		w.unavailable = "Kueue cannot reach it: " + v.Inactive
 	case v.ClusterView == nil:
-		w.away = fmt.Sprintf("the autoscaler does not describe it: %v", v.Err)
-		w.blind = true
+		w.unavailable = fmt.Sprintf("the autoscaler does not describe it: %v", v.Err)
+		w.stateUnknown = true
 	case v.Problem != "":
-		w.away = v.Problem
+		w.unavailable = v.Problem
 	case v.Room == nil:
-		w.away = "its manager has not reported its queues and free room; it needs kueue.enabled"
-		w.blind = true
+		w.unavailable = "its manager has not reported its queues and free room; it needs kueue.enabled"
+		w.stateUnknown = true
 	case v.RoomAge.AsDuration() > reportLife:
-		w.away = fmt.Sprintf("its manager has not reported for more than %s", reportLife)
+		w.unavailable = fmt.Sprintf("its manager has not reported for more than %s", reportLife)
 	case err != nil:
-		w.away = "its report is invalid: " + err.Error()
+		w.unavailable = "its report is invalid: " + err.Error()
 	}
 	return w
 }
@@ -246,14 +247,14 @@ func (w *worker) statesOf(row *fleetpb.FreeRoom) ([]timeline.State, error) {
 	return append(states, timeline.State{From: row.LaterTime.AsTime(), Node: node}), err
 }
 
-// newSnapshot starts a pass on some nodes. The dispatcher has no promises that outlast one: the autoscaler keeps its reservations.
+// newSnapshot starts a pass on some nodes. The ledger is new in each pass, as the autoscaler keeps the dispatcher's reservations.
 func newSnapshot(nodes []fit.Node, now time.Time) *ledger.Snapshot {
 	return ledger.New().Begin(ledger.Nodes{Ready: nodefit.New(nodes).Members()}, now)
 }
 
 // usable returns the pools whose nodes have room for one of the pods.
 func (w *worker) usable(sets []nodefit.PodSet) []*pool {
-	return slices.DeleteFunc(launchedFor(sets, w.pools), func(from *pool) bool { return holds(&from.node, sets) == 0 })
+	return slices.DeleteFunc(launchedFor(sets, w.pools), func(from *pool) bool { return maxPodsOn(&from.node, sets) == 0 })
 }
 
 // free returns the Ready nodes with room for one of the pods, which are gone by some time.
@@ -261,12 +262,12 @@ func (w *worker) free(sets []nodefit.PodSet, end time.Time) *nodefit.Room {
 	return w.taken.EndingBy(end).For("", sets).Ready()
 }
 
-// hold takes room on the given nodes for as many pods as fit. Jobs that end before lentUntil may use it meanwhile.
-func (w *worker) hold(on *nodefit.Room, h nodefit.Holding, lentUntil time.Time) nodefit.Placement {
-	held := []nodefit.Placement{on.Hold(h)}
-	nodefit.Return(held)
-	w.taken.Add(ledger.Hold{Room: held, Until: lentUntil})
-	return held[0]
+// assume takes room on the given nodes for as many pods as fit. Jobs that end before lentUntil may use it meanwhile.
+func (w *worker) assume(on *nodefit.Room, room nodefit.ReservedRoom, lentUntil time.Time) nodefit.Placement {
+	assumed := []nodefit.Placement{on.TakeReserved(room)}
+	nodefit.Return(assumed)
+	w.taken.Assume(ledger.Assumption{Room: assumed, LendsUntil: lentUntil})
+	return assumed[0]
 }
 
 func hasLabels(node, some map[string]string) bool {

@@ -18,9 +18,9 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
-// RoomReader knows what the admission check and the ProvisioningRequest class have promised.
+// RoomReader knows what the admission check and the ProvisioningRequest class have reserved.
 type RoomReader interface {
-	// AddFreeRoom sets the nodes and devices of a report: the room on Ready nodes that is not promised.
+	// AddFreeRoom sets the nodes and devices of a report: the room on Ready nodes that is not reserved.
 	AddFreeRoom(context.Context, *fleetpb.RoomReport) error
 }
 

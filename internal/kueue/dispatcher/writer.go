@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	// maxMessage is the limit of a condition's message, and maxNote that of an Event.
+	// maxMessage is the limit of a condition's message, and maxNote is the limit of an Event's note.
 	maxMessage = 32 << 10
 	maxNote    = 1000
 	// After each write to a workload, MultiKueue reads it from every worker, at 5 requests a second. So that this does not delay the start of
@@ -43,7 +43,7 @@ type writer struct {
 	client   client.Client
 	recorder events.EventRecorder
 	written  expectations.Written[*kueue.Workload]
-	// described is when the condition of each workload was last written, and lastWaiting when that of any waiting one.
+	// described is when the condition of each workload was last written. lastWaiting is when the condition of any waiting workload was.
 	described   map[types.UID]time.Time
 	lastWaiting time.Time
 }
@@ -111,7 +111,7 @@ func (w *writer) nominate(ctx context.Context, wl *kueue.Workload, clusters []st
 	})
 }
 
-// describe writes the condition. For a dispatched workload, its time is that of the nomination.
+// describe writes the condition. For a dispatched workload, its time is the time of the nomination.
 func (w *writer) describe(ctx context.Context, wl *kueue.Workload, d dispatch.Decision, now time.Time) (*kueue.Workload, error) {
 	message := strings.Join(d.Lines, "\n")
 	if d.Start != "" {

@@ -28,9 +28,9 @@ func Offered(classes *allocation.Classes, t *podneeds.Template) fit.Devices {
 
 // offered implements fit.Devices.
 type offered struct {
-	// empty is the node without pods, and left the node with those of With.
+	// empty is the node without pods, and left is the node with the pods that With has added.
 	empty, left allocation.Node
-	// oneOfSeveral: the template is only that of one offering of a summary. The others may have any devices.
+	// oneOfSeveral: the template describes only one offering of a summary. The others may have any devices.
 	oneOfSeveral bool
 }
 

@@ -99,16 +99,16 @@ func (c *CatchUp) look(ctx context.Context, a *awaited) error {
 type awaited struct {
 	scope Scope
 	looks int
-	// versions are those of the first list that the cache does not have yet. exist has all objects of the last list, and at
-	// is the version of the first one.
+	// versions has the versions from the first list that the cache does not have yet. exist has all objects of the last list. at is the version
+	// of the first list.
 	versions map[types.UID]string
 	exist    map[types.UID]bool
 	at       string
 	done     bool
 }
 
-// listed handles a list from the API server. Only versions of the first list are awaited, except those of deleted objects.
-// So the wait ends even if objects change all the time.
+// listed handles a list from the API server. Only versions of the first list are awaited, unless their objects are deleted. So the wait ends
+// even if objects change all the time.
 func (a *awaited) listed(list *metav1.PartialObjectMetadataList) {
 	first := a.exist == nil
 	a.exist = make(map[types.UID]bool, len(list.Items))

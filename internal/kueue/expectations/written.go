@@ -9,8 +9,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Written has the latest written versions of objects, until the cache shows them. A decision based on an earlier version
-// could promise the same capacity twice.
+// Written has the latest written versions of objects, until the cache shows them. A decision based on an earlier version could reserve the same
+// capacity twice.
 type Written[T client.Object] map[types.UID]written[T]
 
 type written[T client.Object] struct {

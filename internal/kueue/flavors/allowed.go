@@ -42,8 +42,8 @@ func Permits(allowed []string, flavors ...string) bool {
 	return allowed == nil || !slices.ContainsFunc(flavors, func(name string) bool { return !slices.Contains(allowed, name) })
 }
 
-// Compatible returns the first choice, and those of the others that can be allowed together with it: they all replace the same one of its
-// flavors. Otherwise Kueue could combine their flavors to a choice that is not among them.
+// Compatible returns the first choice, and the other choices that can be allowed together with it: they all replace the same one of its flavors.
+// Otherwise Kueue could combine their flavors to a choice that is not among them.
 func Compatible(choices []Choice) []Choice {
 	out := slices.Clone(choices[:1])
 	replaced := ""

@@ -52,8 +52,8 @@ func Requests(wl *kueue.Workload) corev1.ResourceList {
 	return sum
 }
 
-// usageIn returns the quota that the pods need. It prefers Kueue's own figures, as these include the defaults of LimitRanges, and resources
-// that only the quota has, such as those of device classes.
+// usageIn returns the quota that the pods need. It prefers Kueue's own figures, as these include the defaults of LimitRanges, and resources that
+// only the quota has, such as device classes.
 func (p *podSet) usageIn(status *kueue.WorkloadStatus) corev1.ResourceList {
 	if status.Admission != nil {
 		for _, a := range status.Admission.PodSetAssignments {

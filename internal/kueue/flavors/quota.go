@@ -123,7 +123,7 @@ func (q *Quota) quotasOf(flavor kueue.ResourceFlavorReference) []kueue.ResourceQ
 	return nil
 }
 
-// Preempts reports whether Kueue may preempt other workloads for those of a queue.
+// Preempts reports whether Kueue may preempt other workloads for the workloads of a queue.
 func Preempts(cq *kueue.ClusterQueue) bool {
 	return PreemptsWithin(&cq.Spec) || Reclaims(&cq.Spec)
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Stock is a number of nodes that do not exist yet, by the name of their AvailableCapacity (the hint).
+// Stock is a number of nodes that do not exist yet, by offering. The name of an offering is the name of its AvailableCapacity.
 type Stock = map[string]int32
 
-// Promise is stock on which a workload has passed the check.
-type Promise struct {
+// Reservation is the stock that is kept for a workload because it has passed the check.
+type Reservation struct {
 	Key   string
 	Nodes Stock
 	Since time.Time
@@ -19,91 +19,95 @@ type Promise struct {
 	Admitted bool
 }
 
-// Ledger has the taken stock that the counts of the hints do not show yet. It is not safe for concurrent use.
+// Ledger has the taken stock that the counts of the offerings do not show yet. It is not safe for concurrent use.
 type Ledger struct {
-	promises map[string]*Promise
-	promised Stock // the sum of the promises
+	reservations map[string]*Reservation
+	reserved     Stock // the sum of the reservations
 	// changes counts the changes of what is taken, in the ledger and in its snapshots.
-	changes  int
-	accounts map[string]*account
-	upcoming map[string]string // the last argument of Observe
-	// launches is the stock that each owner has last needed for a launch, and doubts what they have stopped needing.
-	launches map[string]Stock
-	doubts   []doubt
-	// settles is when each upcoming node has been known for inflight.Settle; zero if its stock was put in doubt already.
-	settles map[string]time.Time
+	changes      int
+	countChanges map[string]*countChange
+	upcoming     map[string]string // the last argument of Observe
+	// launches has the stock that each owner's launch needed in the last pass. unconfirmed has the stock that these launches have used since.
+	launches    map[string]Stock
+	unconfirmed []unconfirmedStock
+	// settleTimes has the time at which each upcoming node will have been known for inflight.Settle. It is zero if the node's stock was marked
+	// as unconfirmed already.
+	settleTimes map[string]time.Time
 }
 
-// account has the changes of a hint that were not assigned to a promise yet.
-type account struct {
-	count  int32 // the hint's last count
-	fallen int32 // by how much the count has decreased
-	coming int32 // new nodes of the hint on their way to this cluster
+// countChange has the changes of an offering that have not been subtracted from a reservation yet.
+type countChange struct {
+	count    int32 // the offering's last count
+	decrease int32 // by how much the count has decreased
+	newNodes int32 // new nodes of the offering on their way to this cluster
 }
 
 // New returns an empty ledger.
 func New() *Ledger {
-	return &Ledger{promises: map[string]*Promise{}, promised: Stock{}, accounts: map[string]*account{}}
+	return &Ledger{reservations: map[string]*Reservation{}, reserved: Stock{}, countChanges: map[string]*countChange{}}
 }
 
-// Promise records p, and replaces the last promise with the same key.
-func (l *Ledger) Promise(p Promise) {
-	l.Release(p.Key)
-	p.Nodes = maps.Clone(p.Nodes)
-	l.promises[p.Key] = &p
-	for hint, n := range p.Nodes {
-		l.promised[hint] += n
+// Reserve records r. It replaces any reservation with the same key.
+func (l *Ledger) Reserve(r Reservation) {
+	l.Release(r.Key)
+	r.Nodes = maps.Clone(r.Nodes)
+	l.reservations[r.Key] = &r
+	for offering, n := range r.Nodes {
+		l.reserved[offering] += n
 		l.changes++
 	}
 }
 
-// Release ends the promise with the key.
+// Release ends the reservation with the key.
 func (l *Ledger) Release(key string) {
-	p, _ := l.Get(key)
-	for hint, n := range p.Nodes {
-		l.promised[hint] -= n
+	r, _ := l.Get(key)
+	for offering, n := range r.Nodes {
+		l.reserved[offering] -= n
 		l.changes++
 	}
-	delete(l.promises, key)
+	delete(l.reservations, key)
 }
 
-// Get returns the promise with the key. Its nodes must not be changed.
-func (l *Ledger) Get(key string) (Promise, bool) {
-	if p := l.promises[key]; p != nil {
-		return *p, true
+// Get returns the reservation with the key. Its nodes must not be changed.
+func (l *Ledger) Get(key string) (Reservation, bool) {
+	if r := l.reservations[key]; r != nil {
+		return *r, true
 	}
-	return Promise{}, false
+	return Reservation{}, false
 }
 
-// Follow replaces the promises, except those with a key in keep. The number of nodes of a known promise stays reduced.
-func (l *Ledger) Follow(promises []Promise, keep map[string]bool) {
-	known := l.promises
-	l.promises = map[string]*Promise{}
-	l.promised = Stock{}
-	for key, p := range known {
+// Sync replaces all reservations by the given ones, except the reservations whose keys are in keep. If Observe has reduced a reservation, it
+// stays reduced.
+func (l *Ledger) Sync(reservations []Reservation, keep map[string]bool) {
+	known := l.reservations
+	l.reservations = map[string]*Reservation{}
+	l.reserved = Stock{}
+	for key, r := range known {
 		if keep[key] {
-			l.Promise(*p)
+			l.Reserve(*r)
 		}
 	}
-	for _, p := range promises {
-		if k := known[p.Key]; k != nil && k.Since.Unix() == p.Since.Unix() && len(p.Nodes) > 0 {
-			p.Nodes = k.Nodes
+	for _, r := range reservations {
+		last := known[r.Key]
+		isSame := last != nil && last.Since.Unix() == r.Since.Unix()
+		if isSame && len(r.Nodes) > 0 {
+			r.Nodes = last.Nodes
 		}
-		l.Promise(p)
+		l.Reserve(r)
 	}
 }
 
-// Promised returns how many nodes of the hint are promised to others than except.
-func (l *Ledger) Promised(hint, except string) int32 {
+// ReservedByOthers returns how many nodes of the offering are reserved under other keys than except.
+func (l *Ledger) ReservedByOthers(offering, except string) int32 {
 	own, _ := l.Get(except)
-	return l.promised[hint] - own.Nodes[hint]
+	return l.reserved[offering] - own.Nodes[offering]
 }
 
-// Keys returns the keys of promises with nodes, sorted.
+// Keys returns the keys of reservations with nodes, sorted.
 func (l *Ledger) Keys() []string {
 	var keys []string
-	for key, p := range l.promises {
-		if len(p.Nodes) > 0 {
+	for key, r := range l.reservations {
+		if len(r.Nodes) > 0 {
 			keys = append(keys, key)
 		}
 	}
@@ -111,67 +115,70 @@ func (l *Ledger) Keys() []string {
 	return keys
 }
 
-// Totals returns the sum of the promises.
+// Totals returns the sum of the reservations.
 func (l *Ledger) Totals() Stock {
-	totals := maps.Clone(l.promised)
+	totals := maps.Clone(l.reserved)
 	maps.DeleteFunc(totals, func(_ string, n int32) bool { return n == 0 })
 	return totals
 }
 
-// Observe reduces admitted promises by the nodes that are on their way and by which the count has decreased, as these would count twice.
-// If only the count decreases, other clusters may have taken the nodes. upcoming has the hint of each upcoming node, by the node's name.
-// Observe reports whether a hint was deleted.
-func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (gone bool) {
-	accounts := make(map[string]*account, len(counts))
-	for hint, count := range counts {
-		a := cmp.Or(l.accounts[hint], &account{count: count})
-		a.fallen += max(0, a.count-count)
-		a.count = count
-		accounts[hint] = a
-		delete(l.accounts, hint)
+// Observe reduces the reservations of admitted workloads by the nodes that were launched for them, which would otherwise count twice. A node
+// counts as launched when it is upcoming and the offering's count has decreased. If only the count decreases, other clusters may have taken the
+// nodes. upcoming has the offering of each upcoming node, by the node's name. Observe reports whether an offering was deleted.
+func (l *Ledger) Observe(counts Stock, upcoming map[string]string) (deleted bool) {
+	countChanges := make(map[string]*countChange, len(counts))
+	for offering, count := range counts {
+		change := cmp.Or(l.countChanges[offering], &countChange{count: count})
+		change.decrease += max(0, change.count-count)
+		change.count = count
+		countChanges[offering] = change
+		delete(l.countChanges, offering)
 	}
-	gone = len(l.accounts) > 0
-	for node, hint := range upcoming {
-		if _, known := l.upcoming[node]; l.upcoming != nil && !known && accounts[hint] != nil {
-			accounts[hint].coming++
+	deleted = len(l.countChanges) > 0
+	for node, offering := range upcoming {
+		_, known := l.upcoming[node]
+		isNew := l.upcoming != nil && !known // the first call cannot tell which nodes are new
+		if isNew && countChanges[offering] != nil {
+			countChanges[offering].newNodes++
 		}
 	}
-	l.accounts = accounts
+	l.countChanges = countChanges
 	l.upcoming = upcoming
-	for hint, a := range accounts {
-		l.reduce(hint, a)
+	for offering, change := range countChanges {
+		l.reduce(offering, change)
 	}
-	return gone
+	return deleted
 }
 
-// reduce assigns the changes of a hint to promises. An UpcomingNode does not show its workload, so the oldest promise comes first.
-func (l *Ledger) reduce(hint string, a *account) {
-	for _, p := range l.owed(hint) {
-		n := min(a.fallen, a.coming, p.Nodes[hint])
-		a.fallen -= n
-		a.coming -= n
-		l.promised[hint] -= n
-		p.Nodes[hint] -= n
-		if p.Nodes[hint] > 0 {
+// reduce subtracts the launched nodes of an offering from reservations. An UpcomingNode does not name its workload, so the oldest reservation
+// comes first.
+func (l *Ledger) reduce(offering string, change *countChange) {
+	for _, r := range l.admittedOn(offering) {
+		n := min(change.decrease, change.newNodes, r.Nodes[offering])
+		change.decrease -= n
+		change.newNodes -= n
+		l.reserved[offering] -= n
+		r.Nodes[offering] -= n
+		if r.Nodes[offering] > 0 {
 			return
 		}
-		delete(p.Nodes, hint)
+		delete(r.Nodes, offering)
 	}
-	// The other changes belong to no promise.
-	a.fallen = 0
-	a.coming = 0
+	// The other changes belong to no reservation.
+	change.decrease = 0
+	change.newNodes = 0
 }
 
-// owed returns the admitted promises on a hint, the oldest first.
-func (l *Ledger) owed(hint string) []*Promise {
-	var owed []*Promise
-	for _, p := range l.promises {
-		if p.Admitted && p.Nodes[hint] > 0 {
-			owed = append(owed, p)
+// admittedOn returns the reservations that admitted workloads have on an offering, the oldest first.
+func (l *Ledger) admittedOn(offering string) []*Reservation {
+	var admitted []*Reservation
+	for _, r := range l.reservations {
+		if r.Admitted && r.Nodes[offering] > 0 {
+			admitted = append(admitted, r)
 		}
 	}
-	slices.SortFunc(owed, func(a, b *Promise) int {
+	slices.SortFunc(admitted, func(a, b *Reservation) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Key, b.Key))
 	})
-	return owed
+	return admitted
 }

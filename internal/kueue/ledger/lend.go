@@ -8,13 +8,13 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 )
 
-// This file has backfill. A workload that collects lends what it keeps until it could start, to pods that are gone by then.
+// This file has backfill. A workload that collects nodes lends them until it could start. Only pods that end before that time may borrow them.
 
-// loan is a Ready node on which holds have room that they lend.
+// loan is a Ready node on which waiting workloads lend the room that they have assumed.
 type loan struct {
-	// node is a copy without these holds.
+	// node is a copy on which the lent room is free.
 	node *fit.Node
-	// until is the first time at which one of them needs its room.
+	// until is the first time at which one of these workloads needs its room.
 	until time.Time
 }
 
@@ -25,17 +25,20 @@ func (s *Snapshot) EndingBy(end time.Time) *Snapshot {
 	if i == len(s.loanEnds) {
 		return s
 	}
-	return &Snapshot{taken: s.taken, ends: s.loanEnds[i]} // views with the same end share their candidates
+	return &Snapshot{sharedState: s.sharedState, podsEnd: s.loanEnds[i]} // views with the same end share their candidates
 }
 
-// BorrowsUntil returns the time by which the pods that see the snapshot are gone, rounded up to the end of a loan; zero: they borrow nothing.
-func (s *Snapshot) BorrowsUntil() time.Time { return s.ends }
+// BorrowsUntil returns the time by which the pods that use this snapshot end, rounded up to the end of a loan. It is zero if they borrow
+// nothing.
+func (s *Snapshot) BorrowsUntil() time.Time { return s.podsEnd }
 
-// Lends reports whether a hold or a closure has an end.
+// Lends reports whether any assumption or block lends its capacity.
 func (s *Snapshot) Lends() bool { return len(s.loanEnds) > 0 }
 
-// borrows reports whether the pods are gone before a hold or a closure needs its capacity.
-func (s *Snapshot) borrows(until time.Time) bool { return !s.ends.IsZero() && !s.ends.After(until) }
+// borrows reports whether the pods end in time to borrow capacity that is lent until the given time.
+func (s *Snapshot) borrows(until time.Time) bool {
+	return !s.podsEnd.IsZero() && !s.podsEnd.After(until)
+}
 
 func (s *Snapshot) noteLoan(until time.Time) {
 	if i, known := slices.BinarySearchFunc(s.loanEnds, until, time.Time.Compare); !known && !until.IsZero() {
@@ -43,38 +46,39 @@ func (s *Snapshot) noteLoan(until time.Time) {
 	}
 }
 
-// lend records the part of a hold that others may borrow, or takes the hold from the copies. It comes before the hold's room is taken.
-func (s *Snapshot) lend(h *Hold) {
-	s.noteLoan(h.Until)
-	if !h.Until.IsZero() && len(h.Stock) > 0 {
-		s.lentStock = append(s.lentStock, *h)
+// lend records the capacity of an assumption that other pods may borrow. If the assumption lends nothing, lend takes its room from the copies in
+// s.loans. Call it before the room is taken from the nodes themselves.
+func (s *Snapshot) lend(a *Assumption) {
+	s.noteLoan(a.LendsUntil)
+	if !a.LendsUntil.IsZero() && len(a.Stock) > 0 {
+		s.lentStock = append(s.lentStock, *a)
 	}
-	for _, share := range nodefit.Shares(h.Room) {
+	for _, share := range nodefit.Shares(a.Room) {
 		n := s.ready.byName[share.Node.Name]
 		if n == nil || s.future.Has(share.Node) {
 			continue
 		}
 		switch l := s.loans[n]; {
-		case l == nil && h.Until.IsZero():
+		case l == nil && a.LendsUntil.IsZero(): // nothing is lent on this node
 		case l == nil:
-			s.loans[n] = &loan{node: fit.Together([]fit.Node{*n})[0], until: h.Until}
-		case h.Until.IsZero():
+			s.loans[n] = &loan{node: fit.Together([]fit.Node{*n})[0], until: a.LendsUntil}
+		case a.LendsUntil.IsZero():
 			l.node.Take(share.Pod, share.Pods)
-		case h.Until.Before(l.until):
-			l.until = h.Until
+		case a.LendsUntil.Before(l.until):
+			l.until = a.LendsUntil
 		}
 	}
 }
 
-// seen returns a node with the room that the pods may use.
-func (s *Snapshot) seen(n *fit.Node) *fit.Node {
+// withLoans returns the node with the room that the pods may use, including the room that they may borrow.
+func (s *Snapshot) withLoans(n *fit.Node) *fit.Node {
 	if l := s.loans[n]; l != nil && s.borrows(l.until) {
 		return l.node
 	}
 	return n
 }
 
-// withoutLoans returns a node with the most room that any pods may use.
+// withoutLoans returns the node with all lent room free. No pods can use more room than that.
 func (s *Snapshot) withoutLoans(n *fit.Node) *fit.Node {
 	if l := s.loans[n]; l != nil {
 		return l.node
@@ -82,11 +86,11 @@ func (s *Snapshot) withoutLoans(n *fit.Node) *fit.Node {
 	return n
 }
 
-// borrowable returns how many of the held nodes of a hint the pods may use.
-func (s *Snapshot) borrowable(hint string) (nodes int32) {
+// borrowable returns how many of the assumed nodes of an offering the pods may use.
+func (s *Snapshot) borrowable(offering string) (nodes int32) {
 	for i := range s.lentStock {
-		if h := &s.lentStock[i]; s.borrows(h.Until) {
-			nodes += h.Stock[hint]
+		if a := &s.lentStock[i]; s.borrows(a.LendsUntil) {
+			nodes += a.Stock[offering]
 		}
 	}
 	return nodes

@@ -11,10 +11,10 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 )
 
-// Kind says why capacity is held.
+// Kind says why capacity is assumed.
 type Kind int
 
-// The kinds of a Hold.
+// The kinds of an Assumption.
 const (
 	// Waiting: the workload keeps what it has while it waits for more.
 	Waiting Kind = iota
@@ -22,35 +22,36 @@ const (
 	Moving
 	// Launching: nodes are launched for the workload, or are booked for it by name. No priority takes its room.
 	Launching
-	// Promised: the workload has passed the check, and some of its pods have no node.
-	Promised
+	// Reserved: the workload has passed the check, and some of its pods have no node.
+	Reserved
 )
 
-// Hold is capacity that later workloads of a pass do not get.
-type Hold struct {
+// Assumption is capacity that the rest of a pass treats as used by one workload. Later workloads of the pass do not get it.
+type Assumption struct {
 	Kind Kind
-	// Priority is that of the pods. Pods with a higher one would preempt them, so the room is not held from those.
+	// Priority is the priority of the pods. Pods with a higher priority would preempt them, so they may still use the room.
 	Priority int32
 	// Room are placements in the rooms of a View, after nodefit.Return.
 	Room []nodefit.Placement
-	// Stock is what the workload needs beyond its Promise.
+	// Stock is what the workload needs beyond its Reservation.
 	Stock Stock
-	// Opened are nodes of the stock with the room that the pods leave on them, by hint. Later workloads may share them.
-	Opened map[string][]*fit.Node
-	// Until is when the workload needs the Ready room and the stock. It lends them until then; zero: not at all.
-	Until time.Time
+	// NewNodes are nodes from the stock, by offering, with the room that the pods leave free on them. Later workloads may use that room.
+	NewNodes map[string][]*fit.Node
+	// LendsUntil is when the workload needs the room on Ready nodes and the stock. It lends them until then. If it is zero, the workload lends
+	// nothing.
+	LendsUntil time.Time
 }
 
-// Closure closes whole nodes and hints for a workload that needs more than is free. Otherwise small pods would fill every gap before it is
-// large enough.
-type Closure struct {
-	// Queue is the ClusterQueue to whose workloads they are closed; empty: to all.
+// Block keeps later workloads off whole nodes and offerings, for a workload that needs more than is free. Otherwise small pods would fill every
+// gap before it is large enough.
+type Block struct {
+	// Queue is the ClusterQueue whose workloads are blocked. If it is empty, all workloads are.
 	Queue string
-	// Priority is that of the pods. Pods with a higher one may still preempt on the nodes.
-	Priority     int32
-	Nodes, Hints []string
-	// Until is as in a Hold. The first closure of a node or hint decides, as later workloads do not get it sooner.
-	Until time.Time
+	// Priority is the priority of the pods. Pods with a higher priority may still preempt on the nodes.
+	Priority         int32
+	Nodes, Offerings []string
+	// LendsUntil is as in an Assumption. Only the first block of a node or offering sets it, as later workloads do not get the capacity sooner.
+	LendsUntil time.Time
 }
 
 // Nodes are the nodes of a pass, with their free room.
@@ -61,209 +62,211 @@ type Nodes struct {
 	// Vacated returns copies of the Ready nodes without the terminating pods and the victims; none if there is no such pod.
 	// It may be nil.
 	Vacated func(Victims) []*fit.Node
-	// Lags has the hints with a position. The launches of which it is unsure are in doubt.
+	// Lags has the offerings whose counts have a position. The launches in Lag.Unsure count as unconfirmed.
 	Lags map[string]*inflight.Lag
 }
 
 // Snapshot is the capacity that is taken at one point of a pass.
 type Snapshot struct {
-	*taken
-	// ends is when the pods that see it are gone; zero: it is not known.
-	ends time.Time
+	*sharedState
+	// podsEnd is when the pods that use this snapshot end; zero: it is not known.
+	podsEnd time.Time
 }
 
-// taken is the part of a Snapshot that is the same for all pods.
-type taken struct {
+// sharedState is the part of a Snapshot that is the same for all pods.
+type sharedState struct {
 	ledger *Ledger
 	now    time.Time
 
-	ready, launched, upcoming *pool
-	// shared are the nodes that are not Ready yet and on which a hold of a kind has pods. hintOf has the hints of those from the stock.
-	shared map[Kind]*pool
-	hintOf map[*fit.Node]string
+	ready, launched, upcoming *nodeList
+	// shared has the nodes that are not Ready yet and have assumed pods, by the kind of the assumption. offeringOf has the offering of each such
+	// node that comes from the stock.
+	shared     map[Kind]*nodeList
+	offeringOf map[*fit.Node]string
 	// future are all nodes that are not Ready yet.
 	future sets.Set[*fit.Node]
-	// vacated has the results of vacate with the holds applied.
-	vacated map[Victims]*pool
+	// vacated has the results of vacate with the assumptions applied.
+	vacated map[Victims]*nodeList
 	vacate  func(Victims) []*fit.Node
 
-	holds []Hold
-	stock map[Kind]Stock // the sums of the holds
+	assumptions []Assumption
+	stock       map[Kind]Stock // the sums of the assumptions
 
-	// loans are by Ready node, and lentStock are the holds that lend stock. loanEnds has the times until which anything is lent, sorted.
+	// loans are by Ready node. lentStock has the assumptions that lend stock. loanEnds has the times until which anything is lent, sorted.
 	loans     map[*fit.Node]*loan
-	lentStock []Hold
+	lentStock []Assumption
 	loanEnds  []time.Time
 
-	closedNodes map[inQueue]closed
-	// closedHints has the Until of each closure.
-	closedHints map[inQueue]time.Time
-	contested   sets.Set[string]
+	blockedNodes map[blockKey]nodeBlock
+	// blockedOfferings has the LendsUntil of each block.
+	blockedOfferings map[blockKey]time.Time
+	contended        sets.Set[string]
 
-	lags         map[string]*inflight.Lag
-	lastLaunches map[string]Stock
-	doubted      map[string]int64
-	settled      time.Time
+	lags           map[string]*inflight.Lag
+	lastLaunches   map[string]Stock
+	unconfirmed    map[string]int64
+	nextSettleTime time.Time
 }
 
-// closed is the highest priority for which a node is closed, and the Until of its closure.
-type closed struct {
+// nodeBlock has the highest priority that is blocked on a node, and the LendsUntil of the first block.
+type nodeBlock struct {
 	priority int32
 	until    time.Time
 }
 
-// inQueue is the name of a node or hint with the Queue of a Closure.
-type inQueue struct{ queue, name string }
+// blockKey is the name of a node or an offering, with the Queue of a Block.
+type blockKey struct{ queue, name string }
 
 // Begin starts a pass. The snapshot changes the free room of the nodes.
 func (l *Ledger) Begin(nodes Nodes, now time.Time) *Snapshot {
-	s := &Snapshot{taken: &taken{
-		ledger: l, now: now, lags: nodes.Lags, lastLaunches: l.launches, doubted: map[string]int64{},
-		ready: newPool(nodes.Ready), launched: newPool(nodes.Launched), upcoming: newPool(nodes.Upcoming),
-		shared: map[Kind]*pool{}, hintOf: map[*fit.Node]string{}, future: sets.New(nodes.Launched...).Insert(nodes.Upcoming...),
-		vacated: map[Victims]*pool{}, vacate: nodes.Vacated,
+	s := &Snapshot{sharedState: &sharedState{
+		ledger: l, now: now, lags: nodes.Lags, lastLaunches: l.launches, unconfirmed: map[string]int64{},
+		ready: newNodeList(nodes.Ready), launched: newNodeList(nodes.Launched), upcoming: newNodeList(nodes.Upcoming),
+		shared: map[Kind]*nodeList{}, offeringOf: map[*fit.Node]string{}, future: sets.New(nodes.Launched...).Insert(nodes.Upcoming...),
+		vacated: map[Victims]*nodeList{}, vacate: nodes.Vacated,
 		stock: map[Kind]Stock{}, loans: map[*fit.Node]*loan{},
-		closedNodes: map[inQueue]closed{}, closedHints: map[inQueue]time.Time{}, contested: sets.New[string](),
+		blockedNodes: map[blockKey]nodeBlock{}, blockedOfferings: map[blockKey]time.Time{}, contended: sets.New[string](),
 	}}
-	for _, kind := range []Kind{Waiting, Moving, Launching, Promised} {
-		s.shared[kind] = newPool(nil)
+	for _, kind := range []Kind{Waiting, Moving, Launching, Reserved} {
+		s.shared[kind] = newNodeList(nil)
 		s.stock[kind] = Stock{}
 	}
-	for hint, lag := range nodes.Lags {
+	for offering, lag := range nodes.Lags {
 		if lag.Unsure > 0 {
-			s.doubted[hint] = int64(lag.Unsure)
+			s.unconfirmed[offering] = int64(lag.Unsure)
 		}
 	}
 	l.launches = map[string]Stock{}
-	l.doubts = slices.DeleteFunc(l.doubts, func(d doubt) bool { return !now.Before(d.until) })
-	for _, d := range l.doubts {
-		s.Doubt(d.hint, d.nodes, d.until)
+	l.unconfirmed = slices.DeleteFunc(l.unconfirmed, func(d unconfirmedStock) bool { return !now.Before(d.until) })
+	for _, d := range l.unconfirmed {
+		s.MarkUnconfirmed(d.offering, d.nodes, d.until)
 	}
 	return s
 }
 
-// Version is equal for two moments of a pass only if no capacity was taken, closed, contested or put in doubt between them.
+// Version identifies the state of a snapshot. It changes whenever capacity is assumed, blocked, or marked as contended or unconfirmed.
 type Version struct {
-	of      *taken
+	of      *sharedState
 	changes int
 }
 
 // Version returns the present version.
-func (s *Snapshot) Version() Version { return Version{of: s.taken, changes: s.ledger.changes} }
+func (s *Snapshot) Version() Version { return Version{of: s.sharedState, changes: s.ledger.changes} }
 
-// takesNothing is true for most holds of a long queue.
-func (h *Hold) takesNothing() bool {
-	for _, n := range h.Stock {
+// takesNothing is true for most assumptions in a long queue.
+func (a *Assumption) takesNothing() bool {
+	for _, n := range a.Stock {
 		if n != 0 {
 			return false
 		}
 	}
-	return len(h.Opened) == 0 && len(nodefit.Shares(h.Room)) == 0
+	return len(a.NewNodes) == 0 && len(nodefit.Shares(a.Room)) == 0
 }
 
-// Add takes the capacity of a hold for the rest of the pass.
-func (s *Snapshot) Add(h Hold) {
-	if h.takesNothing() {
+// Assume takes the capacity of an assumption for the rest of the pass.
+func (s *Snapshot) Assume(a Assumption) {
+	if a.takesNothing() {
 		return
 	}
 	s.ledger.changes++
-	s.holds = append(s.holds, h)
-	s.lend(&h)
-	for hint, n := range h.Stock {
-		s.stock[h.Kind][hint] += n
+	s.assumptions = append(s.assumptions, a)
+	s.lend(&a)
+	for offering, n := range a.Stock {
+		s.stock[a.Kind][offering] += n
 	}
-	for _, share := range nodefit.Shares(h.Room) {
+	for _, share := range nodefit.Shares(a.Room) {
 		if s.future.Has(share.Node) {
 			share.Node.Take(share.Pod, share.Pods)
-			s.shared[h.Kind].add(share.Node)
+			s.shared[a.Kind].add(share.Node)
 		}
 	}
-	for _, hint := range sets.List(sets.KeySet(h.Opened)) {
-		for _, n := range h.Opened[hint] {
+	for _, offering := range sets.List(sets.KeySet(a.NewNodes)) {
+		for _, n := range a.NewNodes[offering] {
 			s.future.Insert(n)
-			s.hintOf[n] = hint
-			s.shared[h.Kind].add(n)
+			s.offeringOf[n] = offering
+			s.shared[a.Kind].add(n)
 		}
 	}
-	s.takeReady(s.ready, &h)
-	for _, p := range s.vacated {
-		s.takeReady(p, &h)
+	s.takeReady(s.ready, &a)
+	for _, list := range s.vacated {
+		s.takeReady(list, &a)
 	}
 }
 
-// takeReady takes what a hold has on Ready nodes from one copy of these nodes.
-func (s *Snapshot) takeReady(from *pool, h *Hold) {
-	if h.Kind != Launching && h.Priority < from.priority {
+// takeReady takes the room that an assumption has on Ready nodes from one copy of these nodes.
+func (s *Snapshot) takeReady(from *nodeList, a *Assumption) {
+	if a.Kind != Launching && a.Priority < from.priority {
 		return
 	}
-	for _, share := range nodefit.Shares(h.Room) {
+	for _, share := range nodefit.Shares(a.Room) {
 		if n := from.byName[share.Node.Name]; n != nil && !s.future.Has(share.Node) {
 			n.Take(share.Pod, share.Pods)
 		}
 	}
 }
 
-// Close applies a closure for the rest of the pass.
-func (s *Snapshot) Close(c Closure) {
-	for _, name := range c.Nodes {
-		key := inQueue{queue: c.Queue, name: name}
-		first, isClosed := s.closedNodes[key]
-		if !isClosed {
-			s.noteLoan(c.Until)
-			first = closed{priority: c.Priority, until: c.Until}
+// Block applies a block for the rest of the pass.
+func (s *Snapshot) Block(b Block) {
+	for _, name := range b.Nodes {
+		key := blockKey{queue: b.Queue, name: name}
+		first, isBlocked := s.blockedNodes[key]
+		if !isBlocked {
+			s.noteLoan(b.LendsUntil)
+			first = nodeBlock{priority: b.Priority, until: b.LendsUntil}
 		}
-		if !isClosed || c.Priority > first.priority {
-			s.closedNodes[key] = closed{priority: c.Priority, until: first.until}
+		if !isBlocked || b.Priority > first.priority {
+			s.blockedNodes[key] = nodeBlock{priority: b.Priority, until: first.until}
 			s.ledger.changes++
 		}
 	}
-	for _, name := range c.Hints {
-		if _, isClosed := s.closedHints[inQueue{queue: c.Queue, name: name}]; !isClosed {
-			s.closedHints[inQueue{queue: c.Queue, name: name}] = c.Until
-			s.noteLoan(c.Until)
+	for _, name := range b.Offerings {
+		if _, isBlocked := s.blockedOfferings[blockKey{queue: b.Queue, name: name}]; !isBlocked {
+			s.blockedOfferings[blockKey{queue: b.Queue, name: name}] = b.LendsUntil
+			s.noteLoan(b.LendsUntil)
 			s.ledger.changes++
 		}
 	}
 }
 
-// Closed reports whether a hint is closed to the workloads of a queue.
-func (s *Snapshot) Closed(hint, queue string) bool {
+// Blocked reports whether an offering is blocked for the workloads of a queue.
+func (s *Snapshot) Blocked(offering, queue string) bool {
 	return slices.ContainsFunc([]string{"", queue}, func(queue string) bool {
-		until, isClosed := s.closedHints[inQueue{queue: queue, name: hint}]
-		return isClosed && !s.borrows(until)
+		until, isBlocked := s.blockedOfferings[blockKey{queue: queue, name: offering}]
+		return isBlocked && !s.borrows(until)
 	})
 }
 
-// Contest notes that later workloads may request nodes of a hint only if there are enough for them.
-func (s *Snapshot) Contest(hint string) {
-	if !s.contested.Has(hint) {
-		s.contested.Insert(hint)
+// MarkContended records that an earlier workload waits for nodes of an offering. Later workloads may then request its nodes only if there are
+// enough for them.
+func (s *Snapshot) MarkContended(offering string) {
+	if !s.contended.Has(offering) {
+		s.contended.Insert(offering)
 		s.ledger.changes++
 	}
 }
 
-// Contested reports whether a hint is contested, or closed to the workloads of a queue.
-func (s *Snapshot) Contested(hint, queue string) bool {
-	return s.contested.Has(hint) || s.Closed(hint, queue)
+// Contended reports whether an offering is marked as contended, or is blocked for the workloads of a queue.
+func (s *Snapshot) Contended(offering, queue string) bool {
+	return s.contended.Has(offering) || s.Blocked(offering, queue)
 }
 
-// Taken returns on how many nodes of a hint the holds count, and the promises of others than the owner.
-func (s *Snapshot) Taken(hint, owner string) int32 {
-	n := s.ledger.Promised(hint, owner)
+// Taken returns how many nodes of an offering the owner cannot get, because they are assumed, or are reserved for other owners.
+func (s *Snapshot) Taken(offering, owner string) int32 {
+	n := s.ledger.ReservedByOthers(offering, owner)
 	for _, stock := range s.stock {
-		n += stock[hint]
+		n += stock[offering]
 	}
-	return n - s.borrowable(hint)
+	return n - s.borrowable(offering)
 }
 
-// PromiseOf returns the promise of an owner. It has no nodes if there is none.
-func (s *Snapshot) PromiseOf(owner string) Promise {
-	p, _ := s.ledger.Get(owner)
-	return p
+// ReservationOf returns the reservation of an owner. It has no nodes if there is none.
+func (s *Snapshot) ReservationOf(owner string) Reservation {
+	r, _ := s.ledger.Get(owner)
+	return r
 }
 
-// Held returns how many nodes of a hint the holds of one kind have.
-func (s *Snapshot) Held(hint string, kind Kind) int32 { return s.stock[kind][hint] }
+// Assumed returns how many nodes of an offering the assumptions of one kind have taken.
+func (s *Snapshot) Assumed(offering string, kind Kind) int32 { return s.stock[kind][offering] }
 
 // OnReady returns how many pods of the placements are on Ready nodes.
 func (s *Snapshot) OnReady(placements []nodefit.Placement) (pods int32) {

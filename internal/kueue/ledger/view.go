@@ -13,13 +13,14 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 )
 
-// lowest is the priority of pods that preempt none.
-const lowest int32 = math.MinInt32
+// lowestPriority is the priority of pods that preempt none.
+const lowestPriority int32 = math.MinInt32
 
 // Victims selects the pods that leave their nodes for a workload, besides those that are terminating. The zero value selects none.
 type Victims struct {
 	By Preemptor
-	// Below is the priority that they do not reach: of their pods for the Scheduler, and of their workloads for Kueue.
+	// Below is the priority that all victims are below. The Scheduler compares it with the priority of pods, and Kueue with the priority of
+	// workloads.
 	Below int32
 	// Queue is the ClusterQueue in which Kueue preempts.
 	Queue string
@@ -38,8 +39,8 @@ const (
 	Drover
 )
 
-// A View shows the nodes that have room for at least one pod of a workload. After placing pods, call nodefit.Return before using the
-// snapshot again. To keep the room, then call Snapshot.Add.
+// A View shows the nodes that have room for at least one pod of a workload. After placing pods, call nodefit.Return before using the snapshot
+// again. To keep the room, then call Snapshot.Assume.
 type View struct {
 	snapshot *Snapshot
 	sets     []nodefit.PodSet
@@ -50,19 +51,19 @@ type View struct {
 // viewKey is equal for views that show the same nodes.
 type viewKey struct {
 	queue, pods string
-	ends        time.Time
+	podsEnd     time.Time
 }
 
-// For returns the view of a workload. The closures of the queue apply to it, besides those for all.
+// For returns the view of a workload. The blocks for its queue apply to it, and so do the blocks for all queues.
 func (s *Snapshot) For(queue string, sets []nodefit.PodSet) View {
-	return View{snapshot: s, sets: sets, suits: nodefit.Suiting(sets), key: viewKey{queue: queue, pods: nodefit.KindOf(sets), ends: s.ends}}
+	return View{snapshot: s, sets: sets, suits: nodefit.Suiting(sets), key: viewKey{queue: queue, pods: nodefit.KindOf(sets), podsEnd: s.podsEnd}}
 }
 
 // Ready returns the room on Ready nodes.
 func (v View) Ready() *nodefit.Room { return v.room(v.snapshot.ready) }
 
 // Certain returns Ready, and the room that admitted workloads leave on their new nodes.
-func (v View) Certain() *nodefit.Room { return v.room(v.snapshot.ready, v.snapshot.shared[Promised]) }
+func (v View) Certain() *nodefit.Room { return v.room(v.snapshot.ready, v.snapshot.shared[Reserved]) }
 
 // Expected returns Certain, and the room that launches and moving workloads leave on their new nodes.
 func (v View) Expected() *nodefit.Room { return v.room(v.snapshot.expected()...) }
@@ -74,7 +75,7 @@ func (v View) Launched() *nodefit.Room {
 
 // Upcoming returns Certain, and the nodes that are on their way for pods that exist.
 func (v View) Upcoming() *nodefit.Room {
-	return v.room(v.snapshot.ready, v.snapshot.shared[Promised], v.snapshot.upcoming)
+	return v.room(v.snapshot.ready, v.snapshot.shared[Reserved], v.snapshot.upcoming)
 }
 
 // Vacated returns the room on Ready nodes when the terminating pods and the victims have left. It has no nodes if there is no
@@ -86,58 +87,59 @@ func (v View) Vacated(victims Victims) *nodefit.Room {
 	}
 	if s.vacated[victims] == nil {
 		// A search tries many sets of Drover's victims, one after the other.
-		maps.DeleteFunc(s.vacated, func(earlier Victims, _ *pool) bool { return earlier.By == Drover })
-		p := newPool(s.vacate(victims))
+		maps.DeleteFunc(s.vacated, func(earlier Victims, _ *nodeList) bool { return earlier.By == Drover })
+		list := newNodeList(s.vacate(victims))
 		if victims.By == Scheduler {
-			p.priority = victims.Below
+			list.priority = victims.Below
 		}
-		for i := range s.holds {
-			s.takeReady(p, &s.holds[i])
+		for i := range s.assumptions {
+			s.takeReady(list, &s.assumptions[i])
 		}
-		s.vacated[victims] = p
+		s.vacated[victims] = list
 	}
 	return v.room(s.vacated[victims])
 }
 
-func (s *Snapshot) expected() []*pool {
-	return []*pool{s.ready, s.shared[Promised], s.shared[Launching], s.shared[Moving]}
+func (s *Snapshot) expected() []*nodeList {
+	return []*nodeList{s.ready, s.shared[Reserved], s.shared[Launching], s.shared[Moving]}
 }
 
-// room returns the nodes of the pools that are open and have room. A node may be in it twice, which does not add to its room.
-func (v View) room(pools ...*pool) *nodefit.Room {
+// room returns the nodes of the lists that have room and are not blocked. A node may be in the result twice, which does not add to its room.
+func (v View) room(lists ...*nodeList) *nodefit.Room {
 	var nodes []*fit.Node
-	for _, p := range pools {
-		c := p.candidates[v.key]
-		c.nodes = slices.DeleteFunc(append(c.nodes, v.suitable(p, c.seen)...), func(n *fit.Node) bool {
-			return v.closed(n, p.priority) || !v.suits(v.snapshot.seen(n))
+	for _, list := range lists {
+		c := list.candidates[v.key]
+		c.nodes = append(c.nodes, v.suitable(list, c.checked)...)
+		c.nodes = slices.DeleteFunc(c.nodes, func(n *fit.Node) bool {
+			return v.isBlocked(n, list.priority) || !v.suits(v.snapshot.withLoans(n))
 		})
-		c.seen = len(p.nodes)
-		p.candidates[v.key] = c
+		c.checked = len(list.nodes)
+		list.candidates[v.key] = c
 		for _, n := range c.nodes {
-			nodes = append(nodes, v.snapshot.seen(n))
+			nodes = append(nodes, v.snapshot.withLoans(n))
 		}
 	}
 	return nodefit.Of(nodes)
 }
 
-// suitable returns the nodes of a pool, from an index on, that may have room for the pods in some view. Views that differ only in their
-// queue, their end and their rules about other pods share this first look at the nodes.
-func (v View) suitable(p *pool, from int) []*fit.Node {
-	if from == len(p.nodes) {
+// suitable returns the nodes of a list, from an index on, that may have room for the pods in some view. The result is cached. Views share it if
+// they differ only in their queue, in the end of their pods, and in their rules about other pods.
+func (v View) suitable(list *nodeList, from int) []*fit.Node {
+	if from == len(list.nodes) {
 		return nil
 	}
 	if from > 0 {
-		return p.nodes[from:]
+		return list.nodes[from:]
 	}
 	kind, suits := v.withoutRules()
-	c := p.suitable[kind]
-	for _, n := range p.nodes[c.seen:] {
+	c := list.suitable[kind]
+	for _, n := range list.nodes[c.checked:] {
 		if suits(v.snapshot.withoutLoans(n)) {
 			c.nodes = append(c.nodes, n)
 		}
 	}
-	c.seen = len(p.nodes)
-	p.suitable[kind] = c
+	c.checked = len(list.nodes)
+	list.suitable[kind] = c
 	return c.nodes
 }
 
@@ -160,51 +162,51 @@ func (v View) withoutRules() (kind string, suits func(*fit.Node) bool) {
 	return nodefit.KindOf(plain), nodefit.Suiting(plain)
 }
 
-func (v View) closed(n *fit.Node, priority int32) bool {
-	if hint, ofStock := v.snapshot.hintOf[n]; ofStock {
-		return v.snapshot.Closed(hint, v.key.queue)
+func (v View) isBlocked(n *fit.Node, priority int32) bool {
+	if offering, ofStock := v.snapshot.offeringOf[n]; ofStock {
+		return v.snapshot.Blocked(offering, v.key.queue)
 	}
 	return slices.ContainsFunc([]string{"", v.key.queue}, func(queue string) bool {
-		c, isClosed := v.snapshot.closedNodes[inQueue{queue: queue, name: n.Name}]
-		return isClosed && priority <= c.priority && !v.snapshot.borrows(c.until)
+		b, isBlocked := v.snapshot.blockedNodes[blockKey{queue: queue, name: n.Name}]
+		return isBlocked && priority <= b.priority && !v.snapshot.borrows(b.until)
 	})
 }
 
-// pool is a list of nodes.
-type pool struct {
+// nodeList is a list of nodes, with caches for the views.
+type nodeList struct {
 	nodes   []*fit.Node
 	members sets.Set[*fit.Node]
 	// byName is for Ready nodes. Those of the stock have no names of their own.
 	byName map[string]*fit.Node
-	// priority is that of the pods that see this room. Holds and closures below it do not apply.
+	// priority is the priority of the pods that use this list. Assumptions and blocks with a lower priority do not apply.
 	priority int32
-	// candidates spare many equal workloads a look at each full node. No room becomes free within a pass.
+	// candidates caches the nodes with room, so that equal workloads do not check each full node again. No room becomes free within a pass.
 	candidates map[viewKey]candidates
 	// suitable is by the kind of View.withoutRules.
 	suitable map[string]candidates
 }
 
-// candidates are those of the first seen nodes of a pool that have had room.
+// candidates has the nodes that had room, among the nodes at the start of a list that were checked.
 type candidates struct {
-	nodes []*fit.Node
-	seen  int
+	nodes   []*fit.Node
+	checked int
 }
 
-func newPool(nodes []*fit.Node) *pool {
-	p := &pool{
-		members: sets.New[*fit.Node](), byName: make(map[string]*fit.Node, len(nodes)), priority: lowest,
+func newNodeList(nodes []*fit.Node) *nodeList {
+	list := &nodeList{
+		members: sets.New[*fit.Node](), byName: make(map[string]*fit.Node, len(nodes)), priority: lowestPriority,
 		candidates: map[viewKey]candidates{}, suitable: map[string]candidates{},
 	}
 	for _, n := range nodes {
-		p.add(n)
+		list.add(n)
 	}
-	return p
+	return list
 }
 
-func (p *pool) add(n *fit.Node) {
-	if !p.members.Has(n) {
-		p.members.Insert(n)
-		p.nodes = append(p.nodes, n)
-		p.byName[n.Name] = n
+func (list *nodeList) add(n *fit.Node) {
+	if !list.members.Has(n) {
+		list.members.Insert(n)
+		list.nodes = append(list.nodes, n)
+		list.byName[n.Name] = n
 	}
 }

@@ -69,7 +69,7 @@ func IsLeftToKarpenter(message string) bool { return strings.Contains(message, k
 
 const holderText = "an admitted job (Workload UID "
 
-// HolderNote returns the note about an admitted workload that holds room without using it.
+// HolderNote returns the note about an admitted workload that has reserved room without using it.
 func HolderNote(uid string) string {
 	return "; " + holderText + uid + ") holds room for pods that have not started"
 }

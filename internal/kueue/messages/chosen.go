@@ -56,8 +56,8 @@ func CutStart(message string) (lines, start string, found bool) {
 	return strings.Cut(message, startText)
 }
 
-// Lines about a dormant workload.
+// Lines about an inadmissible workload.
 const (
-	DormantUntilStock      = "it stays out of its queue until the known stock can carry it, as Kueue would preempt other workloads for it in vain"
-	DormantUntilLargerNode = "it stays out of its queue until a node or offering is large enough"
+	InadmissibleUntilStock      = "it stays out of its queue until the known stock can carry it, as Kueue would preempt other workloads for it in vain"
+	InadmissibleUntilLargerNode = "it stays out of its queue until a node or offering is large enough"
 )

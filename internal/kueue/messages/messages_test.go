@@ -58,7 +58,7 @@ func TestALineNamesItsClusterAndFlavor(t *testing.T) {
 		FlavorLine("gpu-h100", text):       {flavor: "gpu-h100"},
 		ClusterLine("west", "", text):      {cluster: "west"},
 		ClusterLine("west", "a+b.c", text): {cluster: "west", flavor: "a+b.c"},
-		DormantUntilStock:                  {},
+		InadmissibleUntilStock:             {},
 	} {
 		if cluster, flavor := SubjectOf(line); cluster != want.cluster || flavor != want.flavor {
 			t.Errorf("%q is about cluster %q and flavor %q", line, cluster, flavor)

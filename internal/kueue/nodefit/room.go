@@ -1,4 +1,4 @@
-// Package nodefit computes where sets of pods fit on existing nodes, besides the room that was promised to others. It does no I/O, and it
+// Package nodefit computes where sets of pods fit on existing nodes, besides the room that was reserved for others. It does no I/O, and it
 // never chooses the node of a real pod: the scheduler does. Start reading at Room.Place.
 package nodefit
 
@@ -17,7 +17,7 @@ type PodSet struct {
 	// Profile is what each pod needs of a node, including the booking's group.
 	Profile podneeds.Profile
 	Count   int32
-	// Name is that of the pod set in Kueue's Workload; empty if unknown.
+	// Name is the name of the pod set in Kueue's Workload; empty if unknown.
 	Name string
 	// Slices are the layers of slices, the largest first. They apply within the domain of the group, which the set must have.
 	Slices []Slice
@@ -25,14 +25,14 @@ type PodSet struct {
 	Spread *fit.Pod
 }
 
-// Holding is room on existing nodes that was promised to pods without a node.
-type Holding struct {
+// ReservedRoom is room on existing nodes that is reserved for pods without a node.
+type ReservedRoom struct {
 	PodSets []PodSet
-	// Nodes with the promised room; empty: any node.
+	// Nodes with the reserved room; empty: any node.
 	Nodes []string
 }
 
-// Room is the free room on a set of nodes. Placed pods and promises are subtracted. Volumes are ignored.
+// Room is the free room on a set of nodes. Placed pods and reservations are subtracted. Volumes are ignored.
 type Room struct {
 	nodes []*fit.Node
 }
@@ -50,7 +50,7 @@ type Placement struct {
 	Wanted, Placed int32
 	// Nodes with the room, sorted. Empty unless all pods found room.
 	Nodes []string
-	// Domain is the value of the topology key for a group; with several groups, that of the last one.
+	// Domain is the value of the topology key for a group. With several groups, it belongs to the last one.
 	Domain string
 
 	taken []Share
@@ -121,20 +121,20 @@ func (r *Room) placeInOrder(sets []PodSet) Placement {
 	return p
 }
 
-// Hold subtracts promised room, as far as it is still free. Without named nodes, the pods may use any: one domain if they
-// require that and one has enough room, else several. It returns the room that it has taken.
-func (r *Room) Hold(h Holding) (held Placement) {
+// TakeReserved subtracts reserved room, as far as it is still free. Without named nodes, the pods may use any: one domain if they require that
+// and one has enough room, else several. It returns the room that it has taken.
+func (r *Room) TakeReserved(reserved ReservedRoom) (taken Placement) {
 	nodes := r.nodes
-	if named := sets.New(h.Nodes...); len(named) > 0 {
+	if named := sets.New(reserved.Nodes...); len(named) > 0 {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *fit.Node) bool { return !named.Has(n.Name) })
-	} else if p := r.Place(h.PodSets); p.Complete() {
+	} else if p := r.Place(reserved.PodSets); p.Complete() {
 		return p
 	}
-	for _, g := range groupsOf(byPlaces(nodes, h.PodSets)) {
+	for _, g := range groupsOf(byPlaces(nodes, reserved.PodSets)) {
 		shares, _ := fill(nodes, g.sets)
-		held.taken = append(held.taken, shares...)
+		taken.taken = append(taken.taken, shares...)
 	}
-	return held
+	return taken
 }
 
 // Share is the room of some pods of a set on a node.

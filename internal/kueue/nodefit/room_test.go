@@ -162,10 +162,10 @@ func TestRoomIsUsedOnce(t *testing.T) {
 	}
 }
 
-func TestPromisedRoomIsNotGivenAway(t *testing.T) {
+func TestReservedRoomIsNotGivenAway(t *testing.T) {
 	nodes := []fit.Node{node("a", "r1", "8"), node("b", "r1", "8")}
 	room := New(nodes)
-	room.Hold(Holding{PodSets: []PodSet{set(1, "g", "", gpus("8"))}, Nodes: []string{"b", "gone"}})
+	room.TakeReserved(ReservedRoom{PodSets: []PodSet{set(1, "g", "", gpus("8"))}, Nodes: []string{"b", "gone"}})
 	if got := room.Place([]PodSet{set(1, "h", "", gpus("8"))}); !cmp.Equal(got.Nodes, []string{"a"}) {
 		t.Errorf("placed on %v, want a", got.Nodes)
 	}
@@ -195,7 +195,7 @@ func TestHostPortsAreTakenOnce(t *testing.T) {
 // If a holding no longer fits completely, it keeps the remaining room for its other pods.
 func TestHoldKeepsWhatIsLeft(t *testing.T) {
 	room := New([]fit.Node{node("a", "r1", "8"), node("b", "r1", "8")})
-	room.Hold(Holding{PodSets: []PodSet{set(3, "g", "", gpus("8"))}})
+	room.TakeReserved(ReservedRoom{PodSets: []PodSet{set(3, "g", "", gpus("8"))}})
 	if p := room.Fit(set(1, "h", "", gpus("8"))); p.Placed != 0 {
 		t.Error("room of a workload that has lost one of three nodes was given away")
 	}

@@ -19,9 +19,9 @@ type Result struct {
 	Chains [][]Action
 	// Next is when a decision may change without an event; zero: never.
 	Next time.Time
-	// Taken returns the ledger at the end of the pass, for the ProvisioningRequests that have had no turn.
+	// Taken returns the ledger at the end of the pass, for the ProvisioningRequests that the pass has not decided about.
 	Taken func() *ledger.Snapshot
-	// Waiting counts the workloads with quota that have had a turn, by check.
+	// Waiting counts the workloads with quota that the pass has decided about, by check.
 	Waiting map[string]int
 }
 
@@ -44,7 +44,7 @@ type Urgency int
 const (
 	// FirstReason tells a workload why it waits, for the first time since it got or lost its quota.
 	FirstReason Urgency = iota
-	// NewReason replaces a reason, or a start that no longer holds.
+	// NewReason replaces a reason, or a start that is no longer valid.
 	NewReason
 	// BackOff releases the quota of a workload that has no capacity.
 	BackOff
@@ -52,7 +52,7 @@ const (
 	Refresh
 )
 
-// Actions on CapacityRequests. A key is that of a booking.
+// Actions on CapacityRequests. A key identifies a booking.
 type (
 	// Request writes the requests of a waiting workload. The outcome goes to Memory.Requested.
 	Request struct {
@@ -87,8 +87,8 @@ type (
 	}
 	// Preempt evicts a running workload for another.
 	Preempt struct{ Victim, For *kueue.Workload }
-	// EndCourse lifts the restriction of a workload's flavors.
-	EndCourse struct{ Workload *kueue.Workload }
+	// ClearFallbackState removes the fallback's state from a workload, which lifts the restriction of its flavors.
+	ClearFallbackState struct{ Workload *kueue.Workload }
 	// UpdateParent gives the updates of a variant to its parent. If that fails, the key goes to Memory.Forget.
 	UpdateParent struct {
 		Variant    *kueue.Workload
@@ -112,8 +112,8 @@ type (
 
 // Actions on ProvisioningRequests.
 type (
-	// Answer writes what the class has decided in the request's turn.
-	Answer struct{ Request booking.Waiting }
+	// WriteRequest writes what the class has decided about the request.
+	WriteRequest struct{ Request booking.Waiting }
 	// LeaveRequest comes before the move of the request's workload. It fails until the request owns its PodTemplates.
 	LeaveRequest struct {
 		Request booking.Waiting
@@ -121,18 +121,18 @@ type (
 	}
 )
 
-func (Later) action()        {}
-func (Request) action()      {}
-func (RequestSpare) action() {}
-func (HandOver) action()     {}
-func (Withdraw) action()     {}
-func (Release) action()      {}
-func (SetStatus) action()    {}
-func (SendBack) action()     {}
-func (Preempt) action()      {}
-func (EndCourse) action()    {}
-func (UpdateParent) action() {}
-func (RejectParent) action() {}
-func (Report) action()       {}
-func (Answer) action()       {}
-func (LeaveRequest) action() {}
+func (Later) action()              {}
+func (Request) action()            {}
+func (RequestSpare) action()       {}
+func (HandOver) action()           {}
+func (Withdraw) action()           {}
+func (Release) action()            {}
+func (SetStatus) action()          {}
+func (SendBack) action()           {}
+func (Preempt) action()            {}
+func (ClearFallbackState) action() {}
+func (UpdateParent) action()       {}
+func (RejectParent) action()       {}
+func (Report) action()             {}
+func (WriteRequest) action()       {}
+func (LeaveRequest) action()       {}

@@ -23,8 +23,8 @@ import (
 
 // This file finds the pods that admitted workloads lack. They get capacity before any workload that waits.
 
-// recreation is how long a pod that is gone is expected to be created again. A Job waits at least 10 s before it replaces one.
-const recreation = 2 * time.Minute
+// recreationTimeout is how long a pod that is gone is expected to be created again. A Job waits at least 10 s before it replaces one.
+const recreationTimeout = 2 * time.Minute
 
 // admitted is a workload that has passed the check, or has got its nodes from the class.
 type admitted struct {
@@ -35,12 +35,12 @@ type admitted struct {
 	absent  int32
 	present map[string][]*corev1.Node
 	seen    podsSeen
-	// short is by how many pods it is incomplete, and changed when that last changed.
-	short   int32
-	changed time.Time
+	// incomplete is how many of its pods have no working node or do not exist. changedAt is when that number last changed.
+	incomplete int32
+	changedAt  time.Time
 	// offeredSince is since when there has been capacity for a lacking pod; zero: there is none.
 	offeredSince time.Time
-	// unusedSince is since when it has held room that no pod takes; zero: it holds none.
+	// unusedSince is since when it has had reserved room that no pod takes; zero: it has none.
 	unusedSince time.Time
 	// evicted: it has no pods and no admission at the moment.
 	evicted bool
@@ -57,27 +57,28 @@ const (
 )
 
 // readAdmitted returns the admitted workloads by key, including those that Kueue has evicted for a lost node and is about to queue again.
-func (r *round) readAdmitted() map[string]*admitted {
-	out := make(map[string]*admitted, len(r.admitted))
-	seen := make(map[types.UID]bool, len(r.queue.passed)+len(r.queue.waiting))
-	for _, it := range slices.Concat(r.queue.passed, r.admittedByClass()) {
-		if seen[it.w.UID] && !it.holds {
-			continue // by another of its checks
+func (p *pass) readAdmitted() map[string]*admitted {
+	out := make(map[string]*admitted, len(p.admitted))
+	seen := make(map[types.UID]bool, len(p.queue.passed)+len(p.queue.waiting))
+	for _, it := range slices.Concat(p.queue.passed, p.admittedByClass()) {
+		if seen[it.w.UID] && !it.hasReservation {
+			continue // another of its checks covers it
 		}
-		seen[it.w.UID] = seen[it.w.UID] || slices.ContainsFunc(it.w.PodSets, func(set assess.PodSet) bool { return set.Concerned })
+		hasConcernedSets := slices.ContainsFunc(it.w.PodSets, func(set assess.PodSet) bool { return set.Concerned })
+		seen[it.w.UID] = seen[it.w.UID] || hasConcernedSets
 		a := &admitted{}
-		if last := r.admitted[it.w.Key]; last != nil && last.w.Reserved.Equal(it.w.Reserved) {
+		if last := p.admitted[it.w.Key]; last != nil && last.w.QuotaReservedAt.Equal(it.w.QuotaReservedAt) {
 			a = last
 		}
 		a.item = it
-		a.count(r.cluster, r.now)
+		a.count(p.cluster, p.now)
 		out[it.w.Key] = a
 	}
-	for _, it := range r.queue.waiting {
+	for _, it := range p.queue.waiting {
 		seen[it.w.UID] = true
 	}
-	for key, a := range r.admitted {
-		if _, present := seen[a.w.UID]; !present && r.returnsSoon(a.object) {
+	for key, a := range p.admitted {
+		if _, present := seen[a.w.UID]; !present && p.returnsSoon(a.object) {
 			a.lacking = a.podSets()
 			a.evicted = true
 			a.offeredSince = time.Time{}
@@ -87,123 +88,130 @@ func (r *round) readAdmitted() map[string]*admitted {
 	return out
 }
 
-// admittedByClass returns the running workloads whose ProvisioningRequest holds nothing any more.
-func (r *round) admittedByClass() (items []*item) {
-	if r.cluster.Class == nil {
+// admittedByClass returns the running workloads whose ProvisioningRequest reserves nothing any more.
+func (p *pass) admittedByClass() (items []*item) {
+	if p.cluster.Class == nil {
 		return nil
 	}
-	holds := map[types.UID]bool{}
-	for _, b := range r.booked {
+	hasBooking := map[types.UID]bool{}
+	for _, b := range p.booked {
 		if b.Workload != nil {
-			holds[b.Workload.UID] = true
+			hasBooking[b.Workload.UID] = true
 		}
 	}
-	for i := range r.cluster.Workloads {
-		wl := &r.cluster.Workloads[i]
+	for i := range p.cluster.Workloads {
+		wl := &p.cluster.Workloads[i]
 		state, _ := workloads.ConsumedBy(wl)
-		if state == nil || !workloads.Reserved(wl) || holds[wl.UID] {
+		if state == nil || !workloads.HasActiveQuota(wl) || hasBooking[wl.UID] {
 			continue
 		}
-		it := &item{object: wl, check: string(state.Name), state: state, passedAt: state.LastTransitionTime.Time}
-		it.w = r.cluster.workload(wl, checkOf(r.cluster, &flavorfallback.Course{Check: it.check, Class: true}), state)
+		it := &item{object: wl, check: string(state.Name), checkState: state, passedAt: state.LastTransitionTime.Time}
+		it.w = p.cluster.workload(wl, checkOf(p.cluster, &flavorfallback.State{Check: it.check, Class: true}), state)
 		if parentOf(wl) != "" {
-			r.awaitPodsOfVariant(it)
+			p.awaitPodsOfVariant(it)
 		}
-		it.pods = r.cluster.podsByWorkload()[wl.UID]
+		it.pods = p.cluster.podsByWorkload()[wl.UID]
 		items = append(items, it)
 	}
 	return items
 }
 
-// returnsSoon reports whether an interrupted workload is between its eviction and its next turn.
-func (r *round) returnsSoon(known *kueue.Workload) bool {
-	wl := r.cluster.workloadByName()[types.NamespacedName{Namespace: known.Namespace, Name: known.Name}]
-	if wl == nil || wl.UID != known.UID || !workloads.Interrupted(wl) || apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) {
+// returnsSoon reports whether an interrupted workload is evicted, and is about to get quota again.
+func (p *pass) returnsSoon(known *kueue.Workload) bool {
+	wl := p.cluster.workloadByName()[types.NamespacedName{Namespace: known.Namespace, Name: known.Name}]
+	if wl == nil || wl.UID != known.UID {
+		return false
+	}
+	if !workloads.Interrupted(wl) || apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) {
 		return false
 	}
 	for _, c := range wl.Status.Conditions {
-		until := c.LastTransitionTime.Add(flavorfallback.Transit)
+		until := c.LastTransitionTime.Add(flavorfallback.TransitTimeout)
 		if c.Type == kueue.WorkloadEvicted && c.Status == metav1.ConditionTrue && wl.Status.Admission != nil {
-			until = c.LastTransitionTime.Add(recreation) // its pods are stopping
+			until = c.LastTransitionTime.Add(recreationTimeout) // its pods are stopping
 		}
-		if (c.Type == kueue.WorkloadEvicted || c.Type == kueue.WorkloadQuotaReserved) && r.now.Before(until) {
-			r.againAt(until)
+		if (c.Type == kueue.WorkloadEvicted || c.Type == kueue.WorkloadQuotaReserved) && p.now.Before(until) {
+			p.requeueAt(until)
 			return true
 		}
 	}
 	return false
 }
 
-// holdBooked takes the capacity that the class has booked.
-func (r *round) holdBooked(world assess.World) {
-	read := make([]assess.Workload, len(r.booked))
-	for i, b := range r.booked {
+// assumeBooked assumes the capacity that the class has booked.
+func (p *pass) assumeBooked(world assess.World) {
+	read := make([]assess.Workload, len(p.booked))
+	for i, b := range p.booked {
 		var w assess.Workload
-		if b.Workload != nil && workloads.Reserved(b.Workload) {
-			w = r.cluster.workload(b.Workload, checkOf(r.cluster, &flavorfallback.Course{Class: true}), &kueue.AdmissionCheckState{})
+		if b.Workload != nil && workloads.HasActiveQuota(b.Workload) {
+			w = p.cluster.workload(b.Workload, checkOf(p.cluster, &flavorfallback.State{Class: true}), &kueue.AdmissionCheckState{})
 		}
 		read[i] = w
-		if resumes(&w, r.now) {
-			contest(&w, world)
+		if resumes(&w, p.now) {
+			markContended(&w, world)
 		}
-		if b.Preempts() && workloads.Reserved(b.Workload) {
-			assess.NewHolder(&w, b.PodSets, world).HoldAll()
+		if b.Preempts() && workloads.HasActiveQuota(b.Workload) {
+			assess.NewAdmittedPlacer(&w, b.PodSets, world).AssumeAll()
 			continue
 		}
-		held := []nodefit.Placement{reserveBooked(world.Taken.For("", b.PodSets).Ready(), b.Holding)}
-		nodefit.Return(held)
-		world.Taken.Add(ledger.Hold{Kind: ledger.Launching, Room: held})
+		reserved := []nodefit.Placement{reserveBooked(world.Taken.For("", b.PodSets).Ready(), b.ReservedRoom)}
+		nodefit.Return(reserved)
+		world.Taken.Assume(ledger.Assumption{Kind: ledger.Launching, Room: reserved})
 		if b.Workload != nil {
-			r.noteUnused(b.Workload, unusedHold{nodes: nodefit.NodesOf(held), until: b.Expires})
+			p.noteUnused(b.Workload, unusedReservation{nodes: nodefit.NodesOf(reserved), until: b.Expires})
 		}
 	}
-	for i, b := range r.booked { // last, as these pods would take the nodes of other bookings
-		r.holdBeyondBooking(&read[i], b, world)
+	for i, b := range p.booked { // last, as these pods would take the nodes of other bookings
+		p.assumeBeyondBooking(&read[i], b, world)
 	}
 }
 
 // reserveBooked takes the booked nodes. If the scheduler has given some to other pods, it takes any, as the booked pods will.
-func reserveBooked(free *nodefit.Room, h nodefit.Holding) nodefit.Placement {
-	held := free.Hold(h)
+func reserveBooked(free *nodefit.Room, booked nodefit.ReservedRoom) nodefit.Placement {
+	reserved := free.TakeReserved(booked)
 	var lacking int32
-	for _, set := range h.PodSets {
+	for _, set := range booked.PodSets {
 		lacking += set.Count
 	}
-	for _, share := range nodefit.Shares([]nodefit.Placement{held}) {
+	for _, share := range nodefit.Shares([]nodefit.Placement{reserved}) {
 		lacking -= share.Pods
 	}
 	if lacking == 0 {
-		return held
+		return reserved
 	}
-	held.GiveBack()
-	return free.Hold(nodefit.Holding{PodSets: h.PodSets})
+	reserved.GiveBack()
+	return free.TakeReserved(nodefit.ReservedRoom{PodSets: booked.PodSets})
 }
 
-// holdAdmitted takes the capacity for the pods that admitted workloads lack.
-func (r *round) holdAdmitted(world assess.World) {
-	incomplete := slices.DeleteFunc(slices.Collect(maps.Values(r.admitted)), func(a *admitted) bool { return len(a.lacking) == 0 })
-	// The scheduler serves higher priorities first, and the ledger gives upcoming nodes to the oldest promise.
+// assumeAdmitted assumes capacity for the pods that admitted workloads lack.
+func (p *pass) assumeAdmitted(world assess.World) {
+	incomplete := slices.DeleteFunc(slices.Collect(maps.Values(p.admitted)), func(a *admitted) bool { return len(a.lacking) == 0 })
+	// The scheduler serves higher priorities first, and the ledger gives upcoming nodes to the oldest reservation.
 	slices.SortFunc(incomplete, func(a, b *admitted) int {
-		return cmp.Or(cmp.Compare(b.w.PodPriority, a.w.PodPriority), a.state.LastTransitionTime.Compare(b.state.LastTransitionTime.Time),
-			podneeds.CompareBools(len(b.promised) > 0, len(a.promised) > 0), cmp.Compare(a.w.Key, b.w.Key))
+		return cmp.Or(
+			cmp.Compare(b.w.PodPriority, a.w.PodPriority),
+			a.checkState.LastTransitionTime.Compare(b.checkState.LastTransitionTime.Time),
+			podneeds.CompareBools(len(b.reservedStock) > 0, len(a.reservedStock) > 0),
+			cmp.Compare(a.w.Key, b.w.Key),
+		)
 	})
 	for _, a := range incomplete {
-		if a.evicted || resumes(&a.w, r.now) {
-			contest(&a.w, world)
+		if a.evicted || resumes(&a.w, p.now) {
+			markContended(&a.w, world)
 		}
-		h := assess.NewHolder(&a.w, a.lacking, world)
-		h.Replaces = a.seen == allPods || !a.holds
-		if !a.holds && !a.patient(h.HasAny, r.now) {
+		placer := assess.NewAdmittedPlacer(&a.w, a.lacking, world)
+		placer.Replaces = a.seen == allPods || !a.hasReservation
+		if !a.hasReservation && !a.stillWaitsForPods(placer.HasRoomForAny, p.now) {
 			continue
 		}
-		nodes, beyond := h.HoldAll()
-		r.noteUnused(a.object, a.followUnused(nodes, beyond, r.now))
+		nodes, extraStock := placer.AssumeAll()
+		p.noteUnused(a.object, a.updateUnused(nodes, extraStock, p.now))
 	}
 }
 
-// patient reports whether capacity is still held for the lacking pods. If they leave some unused for promiseTimeout, they wait for
-// something else.
-func (a *admitted) patient(offered func() bool, now time.Time) bool {
+// stillWaitsForPods reports whether capacity is still kept for the lacking pods. If they have left available capacity unused for promiseTimeout,
+// they must be waiting for something else.
+func (a *admitted) stillWaitsForPods(offered func() bool, now time.Time) bool {
 	if !a.offeredSince.IsZero() && now.Sub(a.offeredSince) >= a.w.Config.PromiseTimeout.Duration {
 		return false
 	}

@@ -8,20 +8,21 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/phase"
 )
 
-// This file has the turn of a workload of the check.
+// This file decides about a workload that waits for the admission check.
 
-// serveCheck decides about the workload, and adds the actions.
-func (t *turn) serveCheck() {
-	if t.fallback.leaving[t.w.UID] { // by another of its checks
+// processCheck decides about the workload, and adds the actions.
+func (e *entry) processCheck() {
+	if e.fallback.leaving[e.w.UID] { // by another of its checks
 		return
 	}
-	d := t.decide()
-	if (d.Reason == ReasonTooManyPods && parentOf(t.object) != "") || (t.got.Outlook == assess.Never && t.fallback.neverRuns(t.waiter)) {
-		t.deactivateParent(d.Reason, d.Message)
+	d := e.decide()
+	isOversizedVariant := d.Reason == ReasonTooManyPods && parentOf(e.object) != ""
+	if isOversizedVariant || e.noVariantCanRun() {
+		e.deactivateParent(d.Reason, d.Message)
 	}
-	t.promise(&d)
-	if t.revoke(d) {
-		t.end()
+	e.reserve(&d)
+	if e.revoke(d) {
+		e.savePhase()
 		return
 	}
 
@@ -29,104 +30,106 @@ func (t *turn) serveCheck() {
 	if d.request != nil {
 		chain = append(chain, *d.request)
 	} else {
-		t.history.refusal = refusal{}
+		e.history.refusal = refusal{}
 	}
-	d = keepQuota(t.item, keepPods(&t.w, d))
-	if parentOf(t.object) != "" && d.State == kueue.CheckStateReady && !t.w.Running {
-		chain = append(chain, UpdateParent{Variant: t.object, Key: t.w.Key, Check: t.check, Updates: d.Updates})
+	d = keepQuota(e.item, keepPods(&e.w, d))
+	if parentOf(e.object) != "" && d.State == kueue.CheckStateReady && !e.w.Running {
+		chain = append(chain, UpdateParent{Variant: e.object, Key: e.w.Key, Check: e.check, Updates: d.Updates})
 	}
-	t.round.do(append(chain, stateActions(t.round.cluster, t.item, d)...)...)
-	t.end()
-	if d.State == kueue.CheckStatePending || t.phase == phase.Awaiting {
-		t.round.againAt(t.next())
+	e.pass.addChain(append(chain, checkActions(e.pass.cluster, e.item, d)...)...)
+	e.savePhase()
+	if d.State == kueue.CheckStatePending || e.phase == phase.Awaiting {
+		e.pass.requeueAt(e.nextDeadline())
 	}
 }
 
-func (t *turn) decide() Decision {
-	problem := t.round.cluster.check(t.check).Problem
-	if a, is := assess.Trivial(&t.w); is && (t.w.Running || problem == "") {
-		t.enter(phase.NeedsNoCapacity)
-		t.withdraw()
+func (e *entry) decide() Decision {
+	problem := e.pass.cluster.check(e.check).Problem
+	if a, is := assess.WithoutCapacityNeeds(&e.w); is && (e.w.Running || problem == "") {
+		e.transition(phase.NeedsNoCapacity)
+		e.withdraw()
 		return Decision{State: kueue.CheckStateReady, Reason: a.Reason, Message: a.Text}
 	}
 	if problem != "" {
-		t.enter(phase.CheckInactive)
-		return t.suspend(problem)
+		e.transition(phase.CheckInactive)
+		return e.suspend(problem)
 	}
-	t.assess()
-	if d, backsOff := t.backOffVariant(); backsOff {
-		t.enter(phase.NeverFits)
-		t.withdraw()
+	e.assess()
+	if d, backsOff := e.backOffVariant(); backsOff {
+		e.transition(phase.NeverFits)
+		e.withdraw()
 		return d
 	}
-	t.enter(t.examine()...)
+	e.transition(e.findEvents()...)
 	switch {
-	case t.yieldsFor != "":
-		t.withdraw()
-		return yielding(&t.w, &t.got, t.yieldsFor)
-	case t.phase == phase.Leaving:
-		t.withdraw()
-		return t.verdict.move(&t.w)
-	case t.phase == phase.Awaiting:
-		return t.verdict.stay(t.awaitOtherCheck(), t.world.Now)
+	case e.yieldReason != "":
+		e.withdraw()
+		return yielding(&e.w, &e.assessment, e.yieldReason)
+	case e.phase == phase.Leaving:
+		e.withdraw()
+		return e.fallbackResult.move(&e.w)
+	case e.phase == phase.Awaiting:
+		return e.fallbackResult.stay(e.awaitOtherCheck(), e.world.Now)
 	}
-	t.pursue()
-	d := t.verdict.stay(t.act(), t.world.Now)
-	d.start = t.start
+	e.applyPhase()
+	d := e.fallbackResult.stay(e.act(), e.world.Now)
+	d.start = e.start
 	return d
 }
 
-// act does what the phase of a workload that stays in its flavors calls for.
-func (t *turn) act() Decision {
-	a := &t.got
+// act returns the decision for a workload that stays in its flavors, and adds the actions of its phase.
+func (e *entry) act() Decision {
+	a := &e.assessment
 	if a.Outlook < assess.CertainStock {
-		a.Text += t.round.cluster.ClaimFailure(t.w.WithClaims())
+		a.Text += e.pass.cluster.ClaimFailure(e.w.WithClaims())
 	}
-	if t.phase == phase.Preempting {
-		t.enter(phase.NodesReady)
+	if e.phase == phase.Preempting {
+		e.transition(phase.NodesReady)
 	}
 	switch {
-	case t.isTooLarge():
-		t.withdraw()
-		return t.awaitLargerNode()
-	case t.phase == phase.Passed, t.phase == phase.Unfit:
-		t.withdraw()
-		return conclude(&t.w, *a, t.world)
-	case t.wantsRequests():
-		return t.provision()
-	case t.phase.Defers():
-		t.keep()
+	case e.isTooLarge():
+		e.withdraw()
+		return e.awaitLargerNode()
+	case e.phase == phase.Passed, e.phase == phase.Unfit:
+		e.withdraw()
+		return decideWithoutRequests(&e.w, *a, e.world)
+	case e.wantsRequests():
+		return e.provision()
+	case e.phase.Defers():
+		e.assumeForPhase()
 	case a.Reason != assess.ReasonNotAtomic: // then its requests stay, as another offering may be added soon
-		t.keep()
-		t.withdraw()
+		e.assumeForPhase()
+		e.withdraw()
 	}
-	return t.wait(a.Reason, a.Text)
+	return e.wait(a.Reason, a.Text)
 }
 
 // wantsRequests reports whether the workload is to have CapacityRequests.
-func (t *turn) wantsRequests() bool {
-	a := &t.got
+func (e *entry) wantsRequests() bool {
+	a := &e.assessment
 	switch {
-	case t.phase == phase.Launching, t.phase == phase.Stuck:
+	case e.phase == phase.Launching, e.phase == phase.Stuck:
 		return true
-	case t.phase != phase.Waiting && t.phase != phase.Collecting, t.keepsFreeNodes(), !a.LaunchMayHelp():
+	case e.phase != phase.Waiting && e.phase != phase.Collecting:
 		return false
-	case t.standing(a):
-		return !a.Behind
+	case e.keepsFreeNodes(), !a.LaunchMayHelp():
+		return false
+	case e.alwaysRequests(a):
+		return !a.BehindOthers
 	}
 	// A workload that collects needs no requests to keep nodes, unless only they show that the autoscaler declines.
 	return a.Launch == assess.Declined
 }
 
-// promise records the nodes of a decision in the ledger, and in the updates for the pods.
-func (t *turn) promise(d *Decision) {
-	t.round.Ledger.Release(t.w.Key)
-	if d.State != kueue.CheckStateReady || t.w.Running {
+// reserve records the nodes of a decision in the ledger, and in the updates for the pods.
+func (e *entry) reserve(d *Decision) {
+	e.pass.Ledger.Release(e.w.Key)
+	if d.State != kueue.CheckStateReady || e.w.Running {
 		return
 	}
 	if len(d.Nodes) > 0 {
-		t.round.Ledger.Promise(ledger.Promise{Key: t.w.Key, Nodes: d.Nodes, Since: t.world.Now})
+		e.pass.Ledger.Reserve(ledger.Reservation{Key: e.w.Key, Nodes: d.Nodes, Since: e.world.Now})
 	}
-	holdOptional(&t.w, 0, t.world)
-	d.Updates = assess.WritePromise(d.Updates, t.check, &t.w, d.Nodes)
+	assumeOptional(&e.w, 0, e.world)
+	d.Updates = assess.WriteReservation(d.Updates, e.check, &e.w, d.Nodes)
 }

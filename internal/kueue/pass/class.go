@@ -18,41 +18,42 @@ import (
 )
 
 // readClass adds the waiting workloads of the ProvisioningRequest class to the queue.
-func (r *round) readClass() {
-	class := r.cluster.Class
+func (p *pass) readClass() {
+	class := p.cluster.Class
 	if class == nil {
 		return
 	}
 	for _, b := range class.Booked() {
-		r.booked = append(r.booked, b)
-		r.backOffExpired(b)
+		p.booked = append(p.booked, b)
+		p.backOffExpired(b)
 	}
 	var items []*item
 	ofClass := map[types.UID]bool{}
 	for _, q := range class.Waiting() {
-		if workloads.Reserved(q.Workload) {
-			items = append(items, itemOf(r.cluster, q))
+		if workloads.HasActiveQuota(q.Workload) {
+			items = append(items, itemOf(p.cluster, q))
 			ofClass[q.Workload.UID] = true
 		} else {
-			class.Serve(q, booking.Turn{Withheld: "the workload is losing its quota"}, nil)
-			r.do(Answer{Request: q})
+			class.Serve(q, booking.Verdict{Withheld: "the workload is losing its quota"}, nil)
+			p.addChain(WriteRequest{Request: q})
 		}
 	}
 	// A workload with both would compete with itself, so the check waits for the class.
-	r.queue.waiting = append(slices.DeleteFunc(r.queue.waiting, func(it *item) bool { return ofClass[it.w.UID] }), items...)
+	p.queue.waiting = slices.DeleteFunc(p.queue.waiting, func(it *item) bool { return ofClass[it.w.UID] })
+	p.queue.waiting = append(p.queue.waiting, items...)
 }
 
 // itemOf returns the workload of a request, with the key of its booking.
 func itemOf(c *cluster, q booking.Waiting) *item {
-	it := &item{object: q.Workload, request: &q, state: &kueue.AdmissionCheckState{}, course: c.courseOf(q.Workload)}
+	it := &item{object: q.Workload, request: &q, checkState: &kueue.AdmissionCheckState{}, fallbackState: c.fallbackStateOf(q.Workload)}
 	for _, s := range q.Workload.Status.AdmissionChecks {
 		if strings.HasPrefix(q.Request.Name, q.Workload.Name+"-"+string(s.Name)+"-") {
 			it.check = string(s.Name)
 		}
 	}
-	it.w = c.workload(q.Workload, checkOf(c, &flavorfallback.Course{Check: it.check, Class: true}), it.state)
+	it.w = c.workload(q.Workload, checkOf(c, &flavorfallback.State{Check: it.check, Class: true}), it.checkState)
 	for i := range it.w.PodSets {
-		it.w.Edit(i).DropExtra() // the class adds no tolerations
+		it.w.Edit(i).DropExtraTolerations() // the class adds no tolerations
 	}
 	it.w.Key = booking.KeyOf("", q.Request.UID)
 	it.w.Config.LaunchTimeout = &metav1.Duration{Duration: q.Timeout}
@@ -60,158 +61,159 @@ func itemOf(c *cluster, q booking.Waiting) *item {
 	return it
 }
 
-// serveRequest decides about a workload of the class, and adds the actions.
-func (t *turn) serveRequest() {
-	d := t.decideRequest()
+// processRequest decides about a workload of the class, and adds the actions.
+func (e *entry) processRequest() {
+	d := e.decideRequest()
 	var chain []Action
 	if d.Reason == reasonMoving {
-		chain = append(chain, LeaveRequest{Request: *t.request, Message: shorten(d.Message, maxMessage)})
+		chain = append(chain, LeaveRequest{Request: *e.request, Message: shorten(d.Message, maxMessage)})
 	}
-	t.round.do(append(chain, courseActions(t.item, d, t.world.Now)...)...)
-	if from := t.world.RejectsFrom(); from.After(t.world.Now) && t.got.Lacks() {
-		t.round.againAt(from) // it may turn out to be too large then
+	e.pass.addChain(append(chain, fallbackActions(e.item, d, e.world.Now)...)...)
+	if from := e.world.RejectsFrom(); from.After(e.world.Now) && e.assessment.LacksCapacity() {
+		e.pass.requeueAt(from) // it may turn out to be too large then
 	}
-	t.end()
-	t.round.againAt(t.next())
+	e.savePhase()
+	e.pass.requeueAt(e.nextDeadline())
 }
 
-// answer lets the class take the next step for the workload's request, and reports whether it has booked room.
-func (t *turn) answer(answer booking.Turn) (booked bool) {
-	if answer.Behind {
-		t.history.behind = t.world.Now
+// sendVerdict lets the class take the next step for the workload's request, and reports whether the class has booked room.
+func (e *entry) sendVerdict(verdict booking.Verdict) (booked bool) {
+	if verdict.Behind {
+		e.history.withheldAt = e.world.Now
 	}
-	answer.Since = t.history.behind
-	answer.Queue = t.w.StrictQueue
-	answer.AutoscalerIsAway = t.world.AutoscalerIsAway(&t.w)
-	booked = t.round.cluster.Class.Serve(*t.request, answer, t.world.Taken)
-	t.round.do(t.writeAnswer()...)
+	verdict.Since = e.history.withheldAt
+	verdict.Queue = e.w.StrictQueue
+	verdict.AutoscalerUnreachable = e.world.AutoscalerUnreachable(&e.w)
+	booked = e.pass.cluster.Class.Serve(*e.request, verdict, e.world.Taken)
+	e.pass.addChain(e.requestActions()...)
 	return booked
 }
 
-func (t *turn) decideRequest() Decision {
-	t.assess()
-	a := &t.got
+func (e *entry) decideRequest() Decision {
+	e.assess()
+	a := &e.assessment
 	if a.Reason == assess.ReasonNotConcerned {
-		t.answer(booking.Turn{})
+		e.sendVerdict(booking.Verdict{})
 		return Decision{}
 	}
 	if a.Reason == assess.ReasonLeftToKarpenter {
-		t.answer(booking.Turn{Unserved: a.Text})
+		e.sendVerdict(booking.Verdict{Unserved: a.Text})
 		return Decision{}
 	}
-	together := t.tryPreferred(t.round.cluster, a, t.world)
-	if t.request.TimedOut {
-		a.Afterwards = nil // only the next request can use it
+	together := e.tryPreferred(e.pass.cluster, a, e.world)
+	if e.request.TimedOut {
+		a.AfterPodsLeave = nil // only the next request can use it
 	}
-	if t.request.TimedOut && !a.Lacks() {
-		t.timeOut(a)
+	if e.request.TimedOut && !a.LacksCapacity() {
+		e.timeOut(a)
 	}
-	if d, backsOff := t.backOffVariant(); backsOff || (a.Outlook == assess.Never && t.fallback.neverRuns(t.waiter)) {
-		t.enter(phase.NeverFits)
-		t.answer(booking.Turn{Withheld: a.Text})
+	if d, backsOff := e.backOffVariant(); backsOff || e.noVariantCanRun() {
+		e.transition(phase.NeverFits)
+		e.sendVerdict(booking.Verdict{Withheld: a.Text})
 		if !backsOff {
-			t.deactivateParent(a.Reason, a.Text)
+			e.deactivateParent(a.Reason, a.Text)
 		}
 		return d
 	}
-	t.enter(t.examine()...)
+	e.transition(e.findEvents()...)
 	switch {
-	case t.yieldsFor != "":
-		t.answer(booking.Turn{Withheld: t.yieldsFor})
-		d := yielding(&t.w, a, t.yieldsFor)
+	case e.yieldReason != "":
+		e.sendVerdict(booking.Verdict{Withheld: e.yieldReason})
+		d := yielding(&e.w, a, e.yieldReason)
 		text, _ := messages.CutNextCheck(d.Message)
-		d.options = messages.FlavorLine(flavorOfVariant(t.object), text)
+		d.options = messages.FlavorLine(flavorOfVariant(e.object), text)
 		return d
-	case t.phase == phase.Leaving:
-		return t.moveRequest()
-	case t.isTooLarge() && t.request.Retries.Check != "":
-		t.answer(booking.Turn{Withheld: a.Text})
-		return t.verdict.stay(t.awaitLargerNode(), t.world.Now)
-	case t.phase == phase.Awaiting:
-		t.answer(booking.Turn{Withheld: t.awaitText(), Behind: true})
-		return t.verdict.stay(Decision{State: kueue.CheckStatePending, Reason: reasonOtherCheck, Message: t.awaitText()}, t.world.Now)
+	case e.phase == phase.Leaving:
+		return e.moveRequest()
+	case e.isTooLarge() && e.request.Retries.Check != "":
+		e.sendVerdict(booking.Verdict{Withheld: a.Text})
+		return e.fallbackResult.stay(e.awaitLargerNode(), e.world.Now)
+	case e.phase == phase.Awaiting:
+		e.sendVerdict(booking.Verdict{Withheld: e.awaitText(), Behind: true})
+		return e.fallbackResult.stay(Decision{State: kueue.CheckStatePending, Reason: reasonOtherCheck, Message: e.awaitText()}, e.world.Now)
 	}
-	return t.verdict.stay(t.pursueRequest(together), t.world.Now)
+	return e.fallbackResult.stay(e.applyPhaseToRequest(together), e.world.Now)
 }
 
-// pursueRequest serves a request whose workload stays in its flavors, and takes from the world what it launches or collects.
-func (t *turn) pursueRequest(together bool) Decision {
-	a := &t.got
-	var answer booking.Turn
-	if a.NoNodeHelps() || t.waitsBehind(a, t.world) {
-		answer = booking.Turn{Withheld: a.Text, Behind: true}
+// applyPhaseToRequest serves a request whose workload stays in its flavors, and assumes the capacity that it launches or collects.
+func (e *entry) applyPhaseToRequest(together bool) Decision {
+	a := &e.assessment
+	var verdict booking.Verdict
+	if a.NoNodeHelps() || e.waitsBehind(a, e.world) {
+		verdict = booking.Verdict{Withheld: a.Text, Behind: true}
 	}
-	t.pursue()
-	answer = t.withStart(t.answerInPhase(answer))
-	answer.Together = together
-	if answer.Withheld == "" {
-		t.round.do(Release{Requests: t.round.takeSpare(t.item)})
+	e.applyPhase()
+	verdict = e.withStart(e.verdictForPhase(verdict))
+	verdict.Together = together
+	if verdict.Withheld == "" {
+		e.pass.addChain(Release{Requests: e.pass.takeSpare(e.item)})
 	}
-	booked := t.answer(answer)
+	booked := e.sendVerdict(verdict)
 	if !booked {
-		t.keep()
+		e.assumeForPhase()
 	}
-	d := Decision{State: kueue.CheckStatePending, Reason: a.Reason, Message: a.Text, start: t.start}
-	if t.phase == phase.Launching {
+	d := Decision{State: kueue.CheckStatePending, Reason: a.Reason, Message: a.Text, start: e.start}
+	if e.phase == phase.Launching {
 		d.Reason = assess.ReasonProvisioning
 	}
-	if parentOf(t.object) != "" {
-		d.options = messages.FlavorLine(flavorOfVariant(t.object), a.Text)
+	if parentOf(e.object) != "" {
+		d.options = messages.FlavorLine(flavorOfVariant(e.object), a.Text)
 	}
 	if booked {
-		holdOptional(&t.w, 0, t.world)
+		assumeOptional(&e.w, 0, e.world)
 		return d
 	}
-	return t.afterLastAttempt(d)
+	return e.afterLastAttempt(d)
 }
 
-// answerInPhase changes an answer as the workload's phase requires.
-func (t *turn) answerInPhase(answer booking.Turn) booking.Turn {
-	a := &t.got
+// verdictForPhase changes a verdict as the workload's phase requires.
+func (e *entry) verdictForPhase(verdict booking.Verdict) booking.Verdict {
+	a := &e.assessment
 	switch {
-	case t.phase == phase.Preempting:
-		answer = booking.Turn{Preempts: true}
-	case t.keepsFreeNodes(), t.phase.Defers() && !t.launch.exists():
-		answer = booking.Turn{Withheld: a.Text, Behind: true}
-	case t.phase == phase.TimedOut && parentOf(t.object) != "":
-		answer.Withheld = a.Text // the request of a variant does not fail, so this returns its nodes
-	case t.verdict != nil:
-		answer.Note = t.verdict.note
+	case e.phase == phase.Preempting:
+		verdict = booking.Verdict{Preempts: true}
+	case e.keepsFreeNodes(), e.phase.Defers() && !e.launch.exists():
+		verdict = booking.Verdict{Withheld: a.Text, Behind: true}
+	case e.phase == phase.TimedOut && parentOf(e.object) != "":
+		verdict.Withheld = a.Text // the request of a variant does not fail, so this returns its nodes
+	case e.fallbackResult != nil:
+		verdict.Note = e.fallbackResult.note
 	}
-	if t.phase == phase.Unfit || a.Reason == assess.ReasonNoOffering || a.Reason == assess.ReasonNoDevices {
-		answer.Note = "; " + a.Text + answer.Note
+	if e.phase == phase.Unfit || a.Reason == assess.ReasonNoOffering || a.Reason == assess.ReasonNoDevices {
+		verdict.Note = "; " + a.Text + verdict.Note
 	} else {
-		answer.Note = a.Notes + answer.Note
+		verdict.Note = a.Notes + verdict.Note
 	}
-	return answer
+	return verdict
 }
 
-func (t *turn) withStart(answer booking.Turn) booking.Turn {
+func (e *entry) withStart(verdict booking.Verdict) booking.Verdict {
 	switch {
-	case t.start.text == "":
-	case answer.Withheld != "":
-		answer.Withheld += "; " + t.start.text
+	case e.start.text == "":
+	case verdict.Withheld != "":
+		verdict.Withheld += "; " + e.start.text
 	default:
-		answer.Note += "; " + t.start.text
+		verdict.Note += "; " + e.start.text
 	}
-	return answer
+	return verdict
 }
 
 // waitsBehind reports whether the autoscaler could launch nodes for the request that are kept for another workload.
 func (it *waiter) waitsBehind(a *assess.Result, world assess.World) bool {
-	if !a.Lacks() || it.stuck(a) {
+	if !a.LacksCapacity() || it.stuck(a) {
 		return false
 	}
-	return a.Behind || (!it.launch.exists() && slices.ContainsFunc(a.Hints, func(h *assess.Hint) bool { return world.Taken.Held(h.Name, ledger.Moving) > 0 }))
+	isKeptForMove := func(o *assess.Offering) bool { return world.Taken.Assumed(o.Name, ledger.Moving) > 0 }
+	return a.BehindOthers || (!it.launch.exists() && slices.ContainsFunc(a.Offerings, isKeptForMove))
 }
 
 // moveRequest withholds a request whose workload leaves its flavors.
-func (t *turn) moveRequest() Decision {
-	d := t.verdict.move(&t.w)
-	t.answer(booking.Turn{Withheld: d.Message})
-	d.course.Move.Templates = nil
-	for _, set := range t.request.Request.Spec.PodSets {
-		d.course.Move.Templates = append(d.course.Move.Templates, set.PodTemplateRef.Name)
+func (e *entry) moveRequest() Decision {
+	d := e.fallbackResult.move(&e.w)
+	e.sendVerdict(booking.Verdict{Withheld: d.Message})
+	d.fallbackState.Move.Templates = nil
+	for _, set := range e.request.Request.Spec.PodSets {
+		d.fallbackState.Move.Templates = append(d.fallbackState.Move.Templates, set.PodTemplateRef.Name)
 	}
 	return d
 }

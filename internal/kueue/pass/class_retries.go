@@ -27,37 +27,38 @@ func setBackoff(w *assess.Workload, r booking.Retries) {
 
 // afterLastAttempt replaces the decision for a request without nodes by a back-off, if Kueue has no retry left and the time is up. As with the
 // check, a workload that collects nodes keeps its quota.
-func (t *turn) afterLastAttempt(d Decision) Decision {
-	q := t.request
+func (e *entry) afterLastAttempt(d Decision) Decision {
+	q := e.request
 	if !q.Retries.EndsInBackoff() || q.TimedOut {
 		return d
 	}
-	deadline := timeutil.Latest(timeutil.Latest(q.Request.CreationTimestamp.Time, t.w.Reserved), t.history.behind).Add(q.Timeout)
-	if t.world.Now.Before(deadline) {
-		t.round.againAt(deadline)
+	since := timeutil.Latest(q.Request.CreationTimestamp.Time, e.w.QuotaReservedAt)
+	deadline := timeutil.Latest(since, e.history.withheldAt).Add(q.Timeout)
+	if e.world.Now.Before(deadline) {
+		e.pass.requeueAt(deadline)
 		return d
 	}
-	if t.phase.After(phase.TimeIsUp) != phase.BackingOff {
+	if e.phase.After(phase.TimeIsUp) != phase.BackingOff {
 		return d
 	}
-	return retry(&t.w, t.world, d.Reason, d.Message, q.Timeout)
+	return retry(&e.w, e.world, d.Reason, d.Message, q.Timeout)
 }
 
 // backOffExpired lets a workload back off if its last booking has expired before Kueue has admitted it, as when it waits for another check.
-func (r *round) backOffExpired(b booking.Booked) {
-	if !b.Retries.EndsInBackoff() || b.Expires.IsZero() || !workloads.Reserved(b.Workload) ||
+func (p *pass) backOffExpired(b booking.Booked) {
+	if !b.Retries.EndsInBackoff() || b.Expires.IsZero() || !workloads.HasActiveQuota(b.Workload) ||
 		apimeta.IsStatusConditionTrue(b.Workload.Status.Conditions, kueue.WorkloadAdmitted) {
 		return
 	}
-	if r.now.Before(b.Expires) {
-		r.againAt(b.Expires)
+	if p.now.Before(b.Expires) {
+		p.requeueAt(b.Expires)
 		return
 	}
-	it := &item{object: b.Workload, check: b.Retries.Check, state: &kueue.AdmissionCheckState{}}
-	it.w = r.cluster.workload(b.Workload, checkOf(r.cluster, &flavorfallback.Course{Check: it.check, Class: true}), it.state)
+	it := &item{object: b.Workload, check: b.Retries.Check, checkState: &kueue.AdmissionCheckState{}}
+	it.w = p.cluster.workload(b.Workload, checkOf(p.cluster, &flavorfallback.State{Check: it.check, Class: true}), it.checkState)
 	setBackoff(&it.w, b.Retries)
 	why := messages.LastBookingExpired(b.Retries.Limit)
-	d := retry(&it.w, assess.World{Random: r.cluster.Random}, reasonOtherCheck, why, 0)
+	d := retry(&it.w, assess.World{Random: p.cluster.Random}, reasonOtherCheck, why, 0)
 	d.options = d.Message
-	r.do(courseActions(it, d, r.now)...)
+	p.addChain(fallbackActions(it, d, p.now)...)
 }

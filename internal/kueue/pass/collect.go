@@ -17,15 +17,15 @@ import (
 
 // This file describes workloads to package collect, and takes what they collect or borrow.
 
-// collector returns a workload for package collect. Its creation counts as its age, which a back-off does not change. One that has had no
-// back-off since its turn, like a variant, pauses for long enough to get one.
+// collector describes a workload to package collect. Its age counts from its creation, which a back-off does not change. The pause is long
+// enough for a back-off to begin. It matters for a workload that has had none since its collection period, such as a variant.
 func collector(w *assess.Workload) collect.Workload {
 	pause := max(w.Config.BackoffMax.Duration, w.Config.Timeout.Duration) + w.Config.CheckPeriod.Duration
 	out := collect.Workload{
-		Policy: collect.OfCheck(w.Config.CollectAfter.Duration, pause), Created: timeutil.Earliest(w.Queued, w.Reserved),
-		Interrupted: w.Interrupted, Basis: w.Basis,
+		Policy: collect.OfCheck(w.Config.CollectAfter.Duration, pause), Created: timeutil.Earliest(w.QueuedAt, w.QuotaReservedAt),
+		Interrupted: w.Interrupted, Basis: w.StartBasis,
 	}
-	if w.Awaits != "" {
+	if w.AwaitedCheck != "" {
 		out.Shape = collect.Unapproved
 	} else if w.HasPods {
 		out.Shape = collect.Growth
@@ -35,24 +35,24 @@ func collector(w *assess.Workload) collect.Workload {
 	return out
 }
 
-// hasTurn reports whether the workload may collect now.
-func hasTurn(w *assess.Workload, c *flavorfallback.Course, now time.Time) bool {
-	k := collector(w)
-	k.Turn = collect.Turn{Number: int(w.Retries), Since: timeutil.Earliest(turnSince(w, c), now)} // Kueue's clock may be ahead
-	return k.HasTurn(now)
+// mayCollectNow reports whether the workload may collect now.
+func mayCollectNow(w *assess.Workload, state *flavorfallback.State, now time.Time) bool {
+	collecting := collector(w)
+	collecting.Period = collect.Period{Number: int(w.Retries), Since: timeutil.Earliest(periodStart(w, state), now)} // Kueue's clock may be ahead
+	return collecting.CollectsNow(now)
 }
 
-// turnSince returns when the workload's turn began: when it got its quota, unless it has moved since.
-func turnSince(w *assess.Workload, c *flavorfallback.Course) time.Time {
-	if c.Turn != nil {
-		return c.Turn.Since
+// periodStart returns when the workload's collection period began: when it got its quota, unless it has moved since.
+func periodStart(w *assess.Workload, state *flavorfallback.State) time.Time {
+	if state.Collection != nil {
+		return state.Collection.Since
 	}
-	return w.Reserved
+	return w.QuotaReservedAt
 }
 
 // wouldFit reports whether the workload fits when the running pods have ended.
 func (it *waiter) wouldFit(a *assess.Result, world assess.World) bool {
-	return it.history.fit.Holds(world.Now) || world.Emptied.Of(it.check, &it.w).Suffices(a)
+	return it.history.fit.IsRecent(world.Now) || world.AfterJobsEnd.Of(it.check, &it.w).Suffices(a)
 }
 
 // canCollect reports whether the workload lacks capacity, and may collect it in its assigned flavors.
@@ -60,94 +60,102 @@ func (it *waiter) canCollect(a *assess.Result, world assess.World) bool {
 	if a.Outlook != assess.NoCapacity || a.Reason == assess.ReasonLaunchTimeout || it.w.PodsMissing != "" {
 		return false
 	}
-	return hasTurn(&it.w, &it.course, world.Now) && it.wouldFit(a, world)
+	return mayCollectNow(&it.w, &it.fallbackState, world.Now) && it.wouldFit(a, world)
 }
 
 // chanceOf returns the chance of a workload in its assigned flavors.
 func chanceOf(it *waiter, assigned string, a *assess.Result, world assess.World) collect.Chance {
-	if a.Afterwards != nil {
-		return collect.Needless
+	if a.AfterPodsLeave != nil {
+		return collect.NotNeeded
 	}
 	if !it.canCollect(a, world) {
 		return collect.NoChance
 	}
-	place := placeOf(&it.course, assigned, a)
+	place := placeOf(&it.fallbackState, assigned, a)
 	place.Begun = place.Begun || it.history.phase.Collects()
 	return place.Chance()
 }
 
 // placeOf describes a choice of flavors in which a workload can collect.
-func placeOf(c *flavorfallback.Course, choice string, a *assess.Result) collect.Place {
-	return collect.Place{BehindOthers: a.Behind, Begun: c.CollectsIn(choice), TriedInVain: slices.Contains(c.InVain, choice)}
+func placeOf(state *flavorfallback.State, choice string, a *assess.Result) collect.Place {
+	return collect.Place{BehindOthers: a.BehindOthers, Begun: state.CollectsIn(choice), Failed: slices.Contains(state.FailedCollections, choice)}
 }
 
 // confirmFit records whether this pass shows that the workload would fit.
-func (t *turn) confirmFit() {
-	switch then := t.world.Emptied.Of(t.check, &t.w); {
-	case !then.Suffices(&t.got):
-	case then.Outlook == assess.RoomOnNodes:
-		t.history.fit.Confirm(collect.OnNodes, t.world.Now)
+func (e *entry) confirmFit() {
+	switch prediction := e.world.AfterJobsEnd.Of(e.check, &e.w); {
+	case !prediction.Suffices(&e.assessment):
+	case prediction.Outlook == assess.RoomOnNodes:
+		e.history.fit.Confirm(collect.OnNodes, e.world.Now)
 	default:
-		t.history.fit.Confirm(collect.WithStock, t.world.Now)
+		e.history.fit.Confirm(collect.WithStock, e.world.Now)
 	}
 }
 
-// collect takes from the world all that the workload can use, so that a later one collects none of the same nodes. A single pod takes only
-// the node on which its start counts.
-func (t *turn) collect() {
-	a := &t.got
-	a.LendsUntil = t.history.start.LendsUntil(t.round.cluster.forbidsBackfill(&t.w))
-	a.Hold(t.world, ledger.Waiting)
-	if t.w.HasSeveralPods() {
-		assess.CloseIn("", t.check, &t.w, a, t.world)
+// collect assumes all capacity that the workload can use, so that no later workload collects the same nodes. A single pod blocks only the node
+// on which it is expected to start.
+func (e *entry) collect() {
+	a := &e.assessment
+	a.LendsUntil = e.history.start.LendsUntil(e.pass.cluster.forbidsBackfill(&e.w))
+	a.Assume(e.world, ledger.Waiting)
+	if e.w.HasSeveralPods() {
+		assess.BlockLacking("", e.check, &e.w, a, e.world)
 		return
 	}
-	t.world.Taken.Close(ledger.Closure{Priority: t.w.PodPriority, Nodes: t.history.awaited, Until: a.LendsUntil})
-	blockQueue(t.check, &t.w, &t.history.fit, a, t.world)
+	e.world.Taken.Block(ledger.Block{Priority: e.w.PodPriority, Nodes: e.history.awaitedNodes, LendsUntil: a.LendsUntil})
+	blockQueue(e.check, &e.w, &e.history.fit, a, e.world)
 }
 
-// guardStart keeps the nodes and the stock of a gang with a start closed while it tries a launch, or waits for terminating pods. A later
-// workload could otherwise begin a launch, which comes first in the next pass, and take the collected nodes.
-func (t *turn) guardStart() {
-	tries := t.got.Outlook == assess.LaunchFirst && t.got.Found < t.got.Wanted
-	if t.history.firmSince.IsZero() || t.w.StrictQueue != "" || !t.w.HasSeveralPods() || (!tries && t.phase != phase.Vacating) {
+// protectStart blocks the nodes and the stock of a gang that has a firm start, while it tries a launch or waits for terminating pods. Otherwise
+// a later workload could begin a launch. That workload would come first in the next pass, and would take the collected nodes.
+func (e *entry) protectStart() {
+	isGangWithFirmStart := !e.history.firmSince.IsZero() && e.w.HasSeveralPods()
+	if !isGangWithFirmStart || e.w.StrictQueue != "" {
 		return
 	}
-	all := &assess.Result{Lacking: t.w.Concerned()}
+	triesLaunch := e.assessment.Outlook == assess.LaunchFirst && e.assessment.Found < e.assessment.Wanted
+	if !triesLaunch && e.phase != phase.Vacating {
+		return
+	}
+	all := &assess.Result{Lacking: e.w.ConcernedSets()}
 	for _, set := range all.Lacking {
-		all.Hints = append(all.Hints, t.world.Matching(set)...)
+		all.Offerings = append(all.Offerings, e.world.Matching(set)...)
 	}
-	assess.CloseIn("", t.check, &t.w, all, t.world)
+	assess.BlockLacking("", e.check, &e.w, all, e.world)
 }
 
-// backfill returns the world in which a workload is served. If only that gives it capacity, it is the one in which the workload borrows
-// what earlier ones collect, as its pods are gone before these could start.
-func (t *turn) backfill() assess.World {
-	world := t.world
-	t.history.borrowsUntil = time.Time{}
-	if !world.Taken.Lends() || t.round.cluster.forbidsBackfill(&t.w) || t.otherCheck() != "" {
+// backfill returns the world in which a workload is assessed. That is usually the world of the pass. But a workload without capacity may borrow
+// the nodes that earlier workloads collect, if its pods end before these workloads could start. If that gives it capacity, backfill returns a
+// world in which the lent nodes are free.
+func (e *entry) backfill() assess.World {
+	world := e.world
+	e.history.borrowsUntil = time.Time{}
+	if !world.Taken.Lends() || e.pass.cluster.forbidsBackfill(&e.w) || e.otherCheck() != "" {
 		return world
 	}
-	if slices.ContainsFunc(t.w.PodSets, func(set assess.PodSet) bool { return set.Spread != nil }) {
+	if slices.ContainsFunc(e.w.PodSets, func(set assess.PodSet) bool { return set.Spread != nil }) {
 		return world // a borrowed node is a copy, which does not show the pods in other domains
 	}
 	admitted := world.Now.Add(timeline.Admission)
-	end := workloads.End(t.object, admitted)
+	end := workloads.End(e.object, admitted)
 	lent := world
 	lent.Taken = world.Taken.EndingBy(end)
-	if lent.Taken == world.Taken || assess.WithLaunch(&t.w, world, t.launch.exists()).Outlook > assess.NoCapacity {
-		return world
+	if lent.Taken == world.Taken {
+		return world // nothing is lent for long enough
 	}
-	a := assess.WithLaunch(&t.w, lent, t.launch.exists())
+	if assess.WithLaunch(&e.w, world, e.launch.exists()).Outlook > assess.NoCapacity {
+		return world // it need not borrow
+	}
+	a := assess.WithLaunch(&e.w, lent, e.launch.exists())
 	if a.Outlook == assess.LaunchFirst {
-		ready := cmp.Or(t.history.launched, world.Now).Add(t.launchTime())
-		end = workloads.End(t.object, admitted.Add(max(ready.Sub(world.Now), 0)))
+		ready := cmp.Or(e.history.launchedAt, world.Now).Add(e.launchTime())
+		end = workloads.End(e.object, admitted.Add(max(ready.Sub(world.Now), 0)))
 		lent.Taken = world.Taken.EndingBy(end)
-		a = assess.WithLaunch(&t.w, lent, t.launch.exists())
+		a = assess.WithLaunch(&e.w, lent, e.launch.exists())
 	}
-	if a.Lacks() {
+	if a.LacksCapacity() {
 		return world
 	}
-	t.history.borrowsUntil = end
+	e.history.borrowsUntil = end
 	return lent
 }

@@ -23,7 +23,7 @@ type Decision struct {
 	Message string
 	// RequeueAfter is the back-off of a Retry.
 	RequeueAfter time.Duration
-	// Nodes are the promised nodes by hint, for Ready in mode Hint.
+	// Nodes are the reserved nodes by offering, for Ready in mode Hint.
 	Nodes map[string]int32
 	// Updates are what the pods need in addition to their flavors to run on these nodes.
 	Updates []kueue.PodSetUpdate
@@ -34,15 +34,15 @@ type Decision struct {
 	start shownStart
 	// request has to be written first; nil if the workload gets no new requests.
 	request *Request
-	// course is written with a Retry; nil: it stays as it is.
-	course *flavorfallback.Course
+	// fallbackState is written with a Retry. If it is nil, the stored state stays as it is.
+	fallbackState *flavorfallback.State
 }
 
-// conclude returns the decision for a workload without CapacityRequests. A Ready takes its room.
-func conclude(w *assess.Workload, a assess.Result, world assess.World) Decision {
+// decideWithoutRequests returns the decision for a workload without CapacityRequests. If the decision is Ready, it assumes the workload's room.
+func decideWithoutRequests(w *assess.Workload, a assess.Result, world assess.World) Decision {
 	switch {
 	case a.Outlook >= assess.CertainStock:
-		a.Hold(world, ledger.Promised)
+		a.Assume(world, ledger.Reserved)
 		return Decision{State: kueue.CheckStateReady, Reason: a.Reason, Message: a.Text, Nodes: a.Nodes, Updates: a.Updates}
 	case a.Outlook == assess.LaunchFirst:
 		return pending(w, a.Reason, a.Text)
@@ -50,4 +50,9 @@ func conclude(w *assess.Workload, a assess.Result, world assess.World) Decision 
 		return Decision{State: kueue.CheckStateRejected, Reason: a.Reason, Message: a.Text}
 	}
 	return wait(w, world, a.Reason, a.Text)
+}
+
+// releasesQuota reports whether the workload loses its quota by the decision.
+func (d *Decision) releasesQuota() bool {
+	return d.State == kueue.CheckStateRetry || d.State == kueue.CheckStateRejected
 }

@@ -20,20 +20,20 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 )
 
 // decideIn returns the decision for a workload that is alone in its pass, and has no launch.
-func decideIn(w *assess.Workload, hints []assess.Hint, nodes []podneeds.Template, room []fit.Node, promises *ledger.Ledger) Decision {
+func decideIn(w *assess.Workload, offerings []assess.Offering, nodes []podneeds.Template, room []fit.Node, reservations *ledger.Ledger) Decision {
 	for i := range w.PodSets {
 		set := &w.PodSets[i]
-		set.Extra = assess.ExtraTolerations(set, hints, nil)
+		set.ExtraTolerations = assess.ExtraTolerations(set, offerings, nil)
 	}
 	world := assess.World{
-		Hints: hints, Nodes: nodes, Now: now, Random: func() float64 { return 0.5 },
-		Taken: promises.Begin(ledger.Nodes{Ready: nodefit.New(room).Members()}, now),
+		Offerings: offerings, Nodes: nodes, Now: now, Random: func() float64 { return 0.5 },
+		Taken: reservations.Begin(ledger.Nodes{Ready: nodefit.New(room).Members()}, now),
 	}
-	return conclude(w, assess.Of(w, world), world)
+	return decideWithoutRequests(w, assess.Of(w, world), world)
 }
 
 func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
@@ -42,15 +42,15 @@ func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
 		change(&w.Config)
 		return w
 	}
-	promised := func(nodes int32) []ledger.Promise {
-		return []ledger.Promise{{Key: "check/other", Nodes: map[string]int32{"a": nodes}}}
+	reserved := func(nodes int32) []ledger.Reservation {
+		return []ledger.Reservation{{Key: "check/other", Nodes: map[string]int32{"a": nodes}}}
 	}
 	for name, c := range map[string]struct {
-		w        *assess.Workload
-		hints    []assess.Hint
-		nodes    []podneeds.Template
-		room     []fit.Node
-		promises []ledger.Promise
+		w            *assess.Workload
+		offerings    []assess.Offering
+		nodes        []podneeds.Template
+		room         []fit.Node
+		reservations []ledger.Reservation
 
 		state   kueue.CheckState
 		reason  string
@@ -58,172 +58,172 @@ func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
 		take    map[string]int32
 	}{
 		"enough": {
-			w: workload(pods("main", 64, 8)), hints: []assess.Hint{gpuHint("a", 64)},
+			w: workload(pods("main", 64, 8)), offerings: []assess.Offering{gpuOffering("a", 64)},
 			state: kueue.CheckStateReady, reason: assess.ReasonCapacityPromised, take: map[string]int32{"a": 64},
 			message: []string{"64 × a"},
 		},
 		"a summary with the flavor's label launches first": {
-			w: workload(pods("main", 64, 8)), hints: []assess.Hint{gpuHint("a", 1000, summaryOf("a100", "h100"))},
+			w: workload(pods("main", 64, 8)), offerings: []assess.Offering{gpuOffering("a", 1000, summaryOf("a100", "h100"))},
 			state: kueue.CheckStatePending, reason: assess.ReasonProvisioning,
 		},
 		"a summary without the flavor's label does not match": {
-			w: workload(pods("main", 64, 8)), hints: []assess.Hint{gpuHint("a", 1000, summaryOf("a100", "l4"))},
+			w: workload(pods("main", 64, 8)), offerings: []assess.Offering{gpuOffering("a", 1000, summaryOf("a100", "l4"))},
 			state: kueue.CheckStatePending, reason: assess.ReasonNoOffering,
 		},
 		"storage that an offering does not state may fit": {
 			w: workload(pods("main", 1, 8, func(s *assess.PodSet) {
-				s.Own[corev1.ResourceEphemeralStorage] = 1 << 30
+				s.OwnRequests[corev1.ResourceEphemeralStorage] = 1 << 30
 				s.Profile.Resources[corev1.ResourceEphemeralStorage] = 1 << 30
-			})), hints: []assess.Hint{gpuHint("a", 1)},
+			})), offerings: []assess.Offering{gpuOffering("a", 1)},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 1},
 		},
 		"one node short": {
-			w: workload(pods("main", 64, 8)), hints: []assess.Hint{gpuHint("a", 32, only("Medium"))},
+			w: workload(pods("main", 64, 8)), offerings: []assess.Offering{gpuOffering("a", 32, only("Medium"))},
 			state: kueue.CheckStatePending, reason: assess.ReasonCapacityShort,
 			message: []string{"needs 64 × 8 nvidia.com/gpu in flavor gpu-h100; no node has room for a pod, and machines can be launched for only 32 pods; next check in 40 s"},
 		},
 		"offerings without a limit, and pods without requests": {
-			w: workload(pods("main", 1, 0)), hints: []assess.Hint{gpuHint("a", math.MaxInt32), gpuHint("b", math.MaxInt32), gpuHint("c", math.MaxInt32)},
+			w: workload(pods("main", 1, 0)), offerings: []assess.Offering{gpuOffering("a", math.MaxInt32), gpuOffering("b", math.MaxInt32), gpuOffering("c", math.MaxInt32)},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 1},
 		},
 		"pods share nodes": {
-			w: workload(pods("main", 5, 2)), hints: []assess.Hint{gpuHint("a", 9)},
+			w: workload(pods("main", 5, 2)), offerings: []assess.Offering{gpuOffering("a", 9)},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 2},
 		},
 		"a pod set uses the free room of another one's nodes": {
-			w: workload(pods("launcher", 2, 1), pods("workers", 2, 6)), hints: []assess.Hint{gpuHint("a", 2)},
+			w: workload(pods("launcher", 2, 1), pods("workers", 2, 6)), offerings: []assess.Offering{gpuOffering("a", 2)},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 2},
 		},
 		"two pod sets do not count on the same node": {
-			w: workload(pods("one", 2, 8), pods("two", 2, 8)), hints: []assess.Hint{gpuHint("a", 3)},
+			w: workload(pods("one", 2, 8), pods("two", 2, 8)), offerings: []assess.Offering{gpuOffering("a", 3)},
 			state: kueue.CheckStatePending, reason: assess.ReasonCapacityShort,
 		},
 		"pods with anti-affinity use a node each": {
 			w: workload(pods("main", 3, 1, func(s *assess.PodSet) {
 				s.Profile.AntiAffinity = []podneeds.AntiAffinity{{TopologyKey: corev1.LabelHostname}}
-			})), hints: []assess.Hint{gpuHint("a", 9)},
+			})), offerings: []assess.Offering{gpuOffering("a", 9)},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 3},
 		},
 		"pods with anti-affinity by domain use one node of it": {
 			w: workload(pods("main", 2, 1, func(s *assess.PodSet) {
 				s.Profile.AntiAffinity = []podneeds.AntiAffinity{{TopologyKey: "type"}}
-			})), hints: []assess.Hint{gpuHint("a", 9)},
+			})), offerings: []assess.Offering{gpuOffering("a", 9)},
 			state: kueue.CheckStatePending, message: []string{"for only 1 pod"},
 		},
 		"offerings are sorted by availability, then by cost": {
-			w:     workload(pods("main", 5, 8)),
-			hints: []assess.Hint{gpuHint("a", 9, only("Medium")), gpuHint("b", 2, cost(2)), gpuHint("c", 2, cost(1))},
-			state: kueue.CheckStateReady, take: map[string]int32{"c": 2, "b": 2, "a": 1},
+			w:         workload(pods("main", 5, 8)),
+			offerings: []assess.Offering{gpuOffering("a", 9, only("Medium")), gpuOffering("b", 2, cost(2)), gpuOffering("c", 2, cost(1))},
+			state:     kueue.CheckStateReady, take: map[string]int32{"c": 2, "b": 2, "a": 1},
 		},
 		"nodes promised to others are not available": {
-			w: workload(pods("main", 2, 8)), hints: []assess.Hint{gpuHint("a", 5)}, promises: promised(4),
+			w: workload(pods("main", 2, 8)), offerings: []assess.Offering{gpuOffering("a", 5)}, reservations: reserved(4),
 			state: kueue.CheckStatePending, message: []string{"for only 1 pod", "other workloads have reserved 4 machines"},
 		},
 		"its own promise does not count": {
-			w: workload(pods("main", 2, 8)), hints: []assess.Hint{gpuHint("a", 2)},
-			promises: []ledger.Promise{{Key: "check/uid", Nodes: map[string]int32{"a": 2}}},
-			state:    kueue.CheckStateReady, take: map[string]int32{"a": 2},
+			w: workload(pods("main", 2, 8)), offerings: []assess.Offering{gpuOffering("a", 2)},
+			reservations: []ledger.Reservation{{Key: "check/uid", Nodes: map[string]int32{"a": 2}}},
+			state:        kueue.CheckStateReady, take: map[string]int32{"a": 2},
 		},
 		"below the confidence threshold": {
-			w: workload(pods("main", 2, 8)), hints: []assess.Hint{gpuHint("a", 9, only("Low"))},
+			w: workload(pods("main", 2, 8)), offerings: []assess.Offering{gpuOffering("a", 9, only("Low"))},
 			state: kueue.CheckStatePending, message: []string{"the availability of a is Low, and the check's minAvailability is Medium"},
 		},
 		"sold out, whatever the threshold": {
-			w: workload(pods("main", 2, 8)), hints: []assess.Hint{gpuHint("a", 0, only("None"))},
+			w: workload(pods("main", 2, 8)), offerings: []assess.Offering{gpuOffering("a", 0, only("None"))},
 			state: kueue.CheckStatePending, message: []string{"no machine is left to launch; next check"},
 		},
 		"a lower threshold": {
-			w:     config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.MinAvailability = "Low" }, pods("main", 2, 8)),
-			hints: []assess.Hint{gpuHint("a", 9, only("Low"))}, state: kueue.CheckStateReady, take: map[string]int32{"a": 2},
+			w:         config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.MinAvailability = "Low" }, pods("main", 2, 8)),
+			offerings: []assess.Offering{gpuOffering("a", 9, only("Low"))}, state: kueue.CheckStateReady, take: map[string]int32{"a": 2},
 		},
 		"availability None is never enough": {
-			w:     config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.MinAvailability = "Low" }, pods("main", 2, 8)),
-			hints: []assess.Hint{gpuHint("a", 9, only("None"))}, state: kueue.CheckStatePending,
+			w:         config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.MinAvailability = "Low" }, pods("main", 2, 8)),
+			offerings: []assess.Offering{gpuOffering("a", 9, only("None"))}, state: kueue.CheckStatePending,
 		},
 		"no offering has the flavor's labels": {
-			w: workload(pods("main", 2, 8)), hints: []assess.Hint{gpuHint("a", 9, ofType("a100"))},
+			w: workload(pods("main", 2, 8)), offerings: []assess.Offering{gpuOffering("a", 9, ofType("a100"))},
 			state: kueue.CheckStatePending, reason: assess.ReasonNoOffering, message: []string{"no offering matches", "type In [h100]"},
 		},
 		"a taint excludes pods that do not tolerate it": {
 			w: workload(pods("main", 1, 8)),
-			hints: []assess.Hint{gpuHint("a", 9, func(h *assess.Hint) {
-				h.Template.Taints = []corev1.Taint{{Key: "team", Value: "x", Effect: corev1.TaintEffectNoSchedule}}
+			offerings: []assess.Offering{gpuOffering("a", 9, func(o *assess.Offering) {
+				o.Template.Taints = []corev1.Taint{{Key: "team", Value: "x", Effect: corev1.TaintEffectNoSchedule}}
 			})},
 			state: kueue.CheckStatePending, reason: assess.ReasonNoOffering,
 		},
 		"a gang takes one atomic offering": {
-			w: workload(pods("main", 3, 8, gang)), hints: []assess.Hint{gpuHint("a", 2), gpuHint("b", 3, cost(9))},
+			w: workload(pods("main", 3, 8, gang)), offerings: []assess.Offering{gpuOffering("a", 2), gpuOffering("b", 3, cost(9))},
 			state: kueue.CheckStateReady, take: map[string]int32{"b": 3},
 		},
 		"a gang is not split": {
-			w: workload(pods("main", 4, 8, gang)), hints: []assess.Hint{gpuHint("a", 2), gpuHint("b", 2)},
+			w: workload(pods("main", 4, 8, gang)), offerings: []assess.Offering{gpuOffering("a", 2), gpuOffering("b", 2)},
 			state: kueue.CheckStatePending, reason: assess.ReasonCapacityShort, message: []string{"for only 2 pods"},
 		},
 		"a gang launches first without atomic provisioning": {
-			w: workload(pods("main", 3, 8, gang)), hints: []assess.Hint{gpuHint("a", 9, oneByOne)},
+			w: workload(pods("main", 3, 8, gang)), offerings: []assess.Offering{gpuOffering("a", 9, oneByOne)},
 			state: kueue.CheckStatePending, reason: assess.ReasonProvisioning, message: []string{"no matching offering supports atomic provisioning"},
 		},
 		"a gang is rejected by configuration": {
 			w: config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.AtomicProvisioning = fleetv1alpha1.AtomicReject },
-				pods("main", 3, 8, gang)), hints: []assess.Hint{gpuHint("a", 9, oneByOne)},
+				pods("main", 3, 8, gang)), offerings: []assess.Offering{gpuOffering("a", 9, oneByOne)},
 			state: kueue.CheckStateRejected, reason: assess.ReasonNotAtomic,
 		},
 		"atomic provisioning is waived": {
 			w: config(func(c *fleetv1alpha1.CapacityCheckConfigSpec) { c.AtomicProvisioning = fleetv1alpha1.AtomicWaive },
-				pods("main", 3, 8, gang)), hints: []assess.Hint{gpuHint("a", 9, oneByOne)},
+				pods("main", 3, 8, gang)), offerings: []assess.Offering{gpuOffering("a", 9, oneByOne)},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 3},
 		},
 		"one node is atomic by itself": {
-			w: workload(pods("main", 4, 2, gang)), hints: []assess.Hint{gpuHint("a", 9, oneByOne)},
+			w: workload(pods("main", 4, 2, gang)), offerings: []assess.Offering{gpuOffering("a", 9, oneByOne)},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 1},
 		},
 		"a pod that is too large for any node": {
-			w: workload(pods("main", 1, 16)), hints: []assess.Hint{gpuHint("a", 9), gpuHint("b", 0)},
+			w: workload(pods("main", 1, 16)), offerings: []assess.Offering{gpuOffering("a", 9), gpuOffering("b", 0)},
 			state: kueue.CheckStateRejected, reason: assess.ReasonPodTooLarge,
 			message: []string{"can never run in flavor gpu-h100", "16 nvidia.com/gpu", "has 8 nvidia.com/gpu"},
 		},
 		"no rejection while a larger node exists": {
-			w: workload(pods("main", 1, 16)), hints: []assess.Hint{gpuHint("a", 9)},
+			w: workload(pods("main", 1, 16)), offerings: []assess.Offering{gpuOffering("a", 9)},
 			nodes: []podneeds.Template{{Labels: map[string]string{"type": "h100"}, Allocatable: capacity.Resources{"nvidia.com/gpu": 16}}},
 			state: kueue.CheckStatePending,
 		},
 		"no rejection because of a stale hint": {
-			w: workload(pods("main", 1, 16)), hints: []assess.Hint{gpuHint("a", 9), gpuHint("b", 9, stale)},
+			w: workload(pods("main", 1, 16)), offerings: []assess.Offering{gpuOffering("a", 9), gpuOffering("b", 9, stale)},
 			state: kueue.CheckStatePending,
 		},
 		"a stale stock does not count": {
-			w: workload(pods("main", 1, 8)), hints: []assess.Hint{gpuHint("a", 9, stale)},
+			w: workload(pods("main", 1, 8)), offerings: []assess.Offering{gpuOffering("a", 9, stale)},
 			state: kueue.CheckStatePending, reason: assess.ReasonHintsStale, message: []string{"not confirmed its stock since 2026-03-01T11:00:00Z"},
 		},
 		"without hints like with stale hints": {
 			w: workload(pods("main", 1, 8)), state: kueue.CheckStatePending, reason: assess.ReasonHintsStale,
 		},
 		"a pod set of another flavor is ignored": {
-			w: workload(pods("main", 1, 8, func(s *assess.PodSet) { s.Concerned = false })), hints: []assess.Hint{gpuHint("a", 0)},
+			w: workload(pods("main", 1, 8, func(s *assess.PodSet) { s.Concerned = false })), offerings: []assess.Offering{gpuOffering("a", 0)},
 			state: kueue.CheckStateReady, reason: assess.ReasonNotConcerned,
 		},
 		"room on Ready nodes is enough": {
-			w: workload(pods("main", 2, 8)), hints: []assess.Hint{gpuHint("a", 0)}, room: []fit.Node{gpuNode("n1"), gpuNode("n2")},
+			w: workload(pods("main", 2, 8)), offerings: []assess.Offering{gpuOffering("a", 0)}, room: []fit.Node{gpuNode("n1"), gpuNode("n2")},
 			state: kueue.CheckStateReady, reason: assess.ReasonNodesReady, take: map[string]int32{},
 			message: []string{"Ready nodes have room for 2 pods"},
 		},
 		"room on Ready nodes, and the rest from a hint": {
-			w: workload(pods("main", 3, 8)), hints: []assess.Hint{gpuHint("a", 2)}, room: []fit.Node{gpuNode("n1")},
+			w: workload(pods("main", 3, 8)), offerings: []assess.Offering{gpuOffering("a", 2)}, room: []fit.Node{gpuNode("n1")},
 			state: kueue.CheckStateReady, take: map[string]int32{"a": 2}, message: []string{"2 × a", "Ready nodes have room for 1 pod"},
 		},
 		"room on Ready nodes, but too few other nodes": {
-			w: workload(pods("main", 4, 8)), hints: []assess.Hint{gpuHint("a", 2)}, room: []fit.Node{gpuNode("n1")},
+			w: workload(pods("main", 4, 8)), offerings: []assess.Offering{gpuOffering("a", 2)}, room: []fit.Node{gpuNode("n1")},
 			state: kueue.CheckStatePending, message: []string{"needs 4 × 8", "nodes have room for 1 pod, and machines can be launched for only 2 pods"},
 		},
 		"room on Ready nodes needs no fresh hint": {
 			w: workload(pods("main", 1, 8)), room: []fit.Node{gpuNode("n1")}, state: kueue.CheckStateReady,
 		},
 		"a gang launches first if it needs existing and new nodes": {
-			w: workload(pods("main", 3, 8, gang)), hints: []assess.Hint{gpuHint("a", 2)}, room: []fit.Node{gpuNode("n1")},
+			w: workload(pods("main", 3, 8, gang)), offerings: []assess.Offering{gpuOffering("a", 2)}, room: []fit.Node{gpuNode("n1")},
 			state: kueue.CheckStatePending, reason: assess.ReasonProvisioning, message: []string{"needs Ready nodes and new ones"},
 		},
 		"no rejection because of resources that only the quota has": {
-			w: workload(pods("main", 1, 8, func(s *assess.PodSet) { s.Profile.Resources["cpu"] = 97000 })), hints: []assess.Hint{gpuHint("a", 9)},
+			w: workload(pods("main", 1, 8, func(s *assess.PodSet) { s.Profile.Resources["cpu"] = 97000 })), offerings: []assess.Offering{gpuOffering("a", 9)},
 			state: kueue.CheckStatePending, reason: assess.ReasonCapacityShort,
 		},
 		"running workloads are not stopped": {
@@ -233,20 +233,20 @@ func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
 		"quota is released at the timeout": {
 			w: func() *assess.Workload {
 				w := workload(pods("main", 2, 8))
-				w.Reserved = now.Add(-10 * time.Minute)
+				w.QuotaReservedAt = now.Add(-10 * time.Minute)
 				w.Retries = 2
 				return w
-			}(), hints: []assess.Hint{gpuHint("a", 1)},
+			}(), offerings: []assess.Offering{gpuOffering("a", 1)},
 			state: kueue.CheckStateRetry, reason: assess.ReasonCapacityShort,
 			message: []string{"in flavor gpu-h100", "released its quota after 10m0s", "queued again in 264 s"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			promises := ledger.New()
-			for _, p := range c.promises {
-				promises.Promise(p)
+			reservations := ledger.New()
+			for _, p := range c.reservations {
+				reservations.Reserve(p)
 			}
-			d := decideIn(c.w, c.hints, c.nodes, c.room, promises)
+			d := decideIn(c.w, c.offerings, c.nodes, c.room, reservations)
 			if d.State != c.state || (c.reason != "" && d.Reason != c.reason) {
 				t.Fatalf("decided %s (%s): %s; expected %s (%s)", d.State, d.Reason, d.Message, c.state, c.reason)
 			}
@@ -266,15 +266,15 @@ func TestTheDecisionFollowsFromRoomAndStock(t *testing.T) {
 
 // Ready adds tolerations for the taints of the devices. It sets no existing key, as Kueue rejects that.
 func TestUpdatesAreAdditive(t *testing.T) {
-	h := gpuHint("a", 9, func(h *assess.Hint) {
-		h.Template.Taints = []corev1.Taint{
+	o := gpuOffering("a", 9, func(o *assess.Offering) {
+		o.Template.Taints = []corev1.Taint{
 			{Key: "nvidia.com/gpu", Effect: corev1.TaintEffectNoSchedule}, {Key: "known", Value: "v", Effect: corev1.TaintEffectNoSchedule},
 		}
 	})
 	w := workload(pods("main", 1, 8, func(s *assess.PodSet) {
 		s.Profile.Tolerations = []corev1.Toleration{{Key: "known", Operator: corev1.TolerationOpExists}}
 	}))
-	d := decideIn(w, []assess.Hint{h}, nil, nil, ledger.New())
+	d := decideIn(w, []assess.Offering{o}, nil, nil, ledger.New())
 	want := []kueue.PodSetUpdate{{
 		Name:        "main",
 		Tolerations: []corev1.Toleration{{Key: "nvidia.com/gpu", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}},
@@ -283,18 +283,18 @@ func TestUpdatesAreAdditive(t *testing.T) {
 		t.Errorf("updates differ (-expected +made):\n%s", diff)
 	}
 	for _, check := range []string{"fleet-capacity", strings.Repeat("long.", 40)} {
-		us := assess.WritePromise(d.Updates, check, w, d.Nodes)
-		got, made := promisemark.ReadPromise(us, check)
+		us := assess.WriteReservation(d.Updates, check, w, d.Nodes)
+		got, made := reservationmark.ReadNodes(us, check)
 		if diff := cmp.Diff(d.Nodes, got); diff != "" || !made {
 			t.Errorf("the promise of check %q is not what was written (-expected +read):\n%s", check, diff)
 		}
 	}
-	if got, made := promisemark.ReadPromise(d.Updates, "another"); made {
+	if got, made := reservationmark.ReadNodes(d.Updates, "another"); made {
 		t.Errorf("a promise %v of a check that made none", got)
 	}
 	// A Job that is a copy of a running one already has the annotation: Kueue would reject another value for good.
-	w.PodSets[0].Annotated = map[string]string{promisemark.Annotation("fleet-capacity"): "old"}
-	for _, u := range assess.WritePromise(nil, "fleet-capacity", w, d.Nodes) {
+	w.PodSets[0].Annotated = map[string]string{reservationmark.Annotation("fleet-capacity"): "old"}
+	for _, u := range assess.WriteReservation(nil, "fleet-capacity", w, d.Nodes) {
 		t.Errorf("update %+v writes over an annotation of the template", u)
 	}
 }
@@ -316,8 +316,8 @@ func TestBackoffDoublesUpToTheMost(t *testing.T) {
 	}
 }
 
-func promise(key string, nodes int32, since time.Duration, admitted bool) ledger.Promise {
-	return ledger.Promise{Key: key, Nodes: map[string]int32{"a": nodes}, Since: now.Add(since), Admitted: admitted}
+func reservation(key string, nodes int32, since time.Duration, admitted bool) ledger.Reservation {
+	return ledger.Reservation{Key: key, Nodes: map[string]int32{"a": nodes}, Since: now.Add(since), Admitted: admitted}
 }
 
 func upcoming(kind string, names ...string) []fleetv1alpha1.UpcomingNode {
@@ -333,64 +333,64 @@ func upcoming(kind string, names ...string) []fleetv1alpha1.UpcomingNode {
 
 func launched(names ...string) []fleetv1alpha1.UpcomingNode { return upcoming("h100", names...) }
 
-// If a hint's count has decreased and its nodes are on their way, admitted promises are reduced, the oldest first.
-func TestNodesOnTheirWayReduceAdmittedPromises(t *testing.T) {
+// If an offering's count has decreased and its nodes are on their way, admitted reservations are reduced, the oldest first.
+func TestNodesOnTheirWayReduceAdmittedReservations(t *testing.T) {
 	l := ledger.New()
-	assess.Observe(l, []assess.Hint{gpuHint("a", 20)}, launched("earlier"))
-	l.Promise(promise("waiting", 4, 0, false))
-	l.Promise(promise("second", 4, 2*time.Second, true))
-	l.Promise(promise("first", 4, time.Second, true))
+	assess.Observe(l, []assess.Offering{gpuOffering("a", 20)}, launched("earlier"))
+	l.Reserve(reservation("waiting", 4, 0, false))
+	l.Reserve(reservation("second", 4, 2*time.Second, true))
+	l.Reserve(reservation("first", 4, time.Second, true))
 
-	assess.Observe(l, []assess.Hint{gpuHint("a", 14)}, launched("earlier", "1", "2", "3")) // six were taken, three are on their way
-	if got := l.Promised("a", ""); got != 9 {
+	assess.Observe(l, []assess.Offering{gpuOffering("a", 14)}, launched("earlier", "1", "2", "3")) // six were taken, three are on their way
+	if got := l.ReservedByOthers("a", ""); got != 9 {
 		t.Fatalf("%d nodes are promised, expected 1 of first, 4 of second and 4 of waiting", got)
 	}
-	assess.Observe(l, []assess.Hint{gpuHint("a", 14)}, launched("earlier", "1", "2", "3", "4", "5", "6"))
+	assess.Observe(l, []assess.Offering{gpuOffering("a", 14)}, launched("earlier", "1", "2", "3", "4", "5", "6"))
 	if diff := cmp.Diff([]string{"second", "waiting"}, l.Keys()); diff != "" {
 		t.Fatalf("promises after six nodes were taken (-expected +left):\n%s", diff)
 	}
-	if got := l.Promised("a", ""); got != 6 {
+	if got := l.ReservedByOthers("a", ""); got != 6 {
 		t.Errorf("%d nodes are promised, expected 2 of second and 4 of waiting", got)
 	}
-	assess.Observe(l, []assess.Hint{gpuHint("a", 0)}, launched("7", "8", "9", "10"))
+	assess.Observe(l, []assess.Offering{gpuOffering("a", 0)}, launched("7", "8", "9", "10"))
 	if diff := cmp.Diff([]string{"waiting"}, l.Keys()); diff != "" {
 		t.Errorf("what is not admitted has taken nothing (-expected +left):\n%s", diff)
 	}
 }
 
-// Nodes that other clusters take, and nodes of another kind, do not change promises.
-func TestOtherNodesDoNotReducePromises(t *testing.T) {
+// Nodes that other clusters take, and nodes of another kind, do not change reservations.
+func TestOtherNodesDoNotReduceReservations(t *testing.T) {
 	l := ledger.New()
-	hints := func(count int32) []assess.Hint {
-		return []assess.Hint{gpuHint("a", count), gpuHint("b", 5, ofType("a100"))}
+	offerings := func(count int32) []assess.Offering {
+		return []assess.Offering{gpuOffering("a", count), gpuOffering("b", 5, ofType("a100"))}
 	}
-	assess.Observe(l, hints(20), nil)
-	l.Promise(promise("ours", 4, 0, true))
-	assess.Observe(l, hints(10), nil)
-	assess.Observe(l, hints(10), upcoming("a100", "x"))
-	if got := l.Promised("a", ""); got != 4 {
+	assess.Observe(l, offerings(20), nil)
+	l.Reserve(reservation("ours", 4, 0, true))
+	assess.Observe(l, offerings(10), nil)
+	assess.Observe(l, offerings(10), upcoming("a100", "x"))
+	if got := l.ReservedByOthers("a", ""); got != 4 {
 		t.Errorf("%d nodes are promised after others took theirs, expected 4", got)
 	}
 	l.Release("ours")
-	assess.Observe(l, hints(10), nil)
-	l.Promise(promise("next", 2, 0, true))
-	assess.Observe(l, hints(10), launched("1", "2")) // the hint's count has not decreased yet
-	if got := l.Promised("a", ""); got != 2 {
+	assess.Observe(l, offerings(10), nil)
+	l.Reserve(reservation("next", 2, 0, true))
+	assess.Observe(l, offerings(10), launched("1", "2")) // the offering's count has not decreased yet
+	if got := l.ReservedByOthers("a", ""); got != 2 {
 		t.Errorf("%d nodes are promised, expected 2: what others took before is not the next one's", got)
 	}
-	assess.Observe(l, hints(8), launched("1", "2"))
-	if got := l.Promised("a", ""); got != 0 {
+	assess.Observe(l, offerings(8), launched("1", "2"))
+	if got := l.ReservedByOthers("a", ""); got != 0 {
 		t.Errorf("%d nodes are promised that are on their way", got)
 	}
 }
 
-// The ledger follows the workloads, but keeps reduced promises.
+// The ledger follows the workloads, but keeps reduced reservations.
 func TestLedgerFollowsTheWorkloads(t *testing.T) {
 	l := ledger.New()
-	assess.Observe(l, []assess.Hint{gpuHint("a", 20)}, nil)
-	follow := func(want map[string]int32, promises ...ledger.Promise) {
+	assess.Observe(l, []assess.Offering{gpuOffering("a", 20)}, nil)
+	follow := func(want map[string]int32, reservations ...ledger.Reservation) {
 		t.Helper()
-		l.Follow(promises, map[string]bool{"waiting": true})
+		l.Sync(reservations, map[string]bool{"waiting": true})
 		got := map[string]int32{}
 		for _, key := range l.Keys() {
 			p, _ := l.Get(key)
@@ -400,45 +400,45 @@ func TestLedgerFollowsTheWorkloads(t *testing.T) {
 			t.Errorf("promised (-expected +left):\n%s", diff)
 		}
 	}
-	l.Promise(promise("waiting", 1, 0, false)) // it is unknown whether it was written
-	l.Promise(promise("gone", 2, 0, false))
-	follow(map[string]int32{"waiting": 1, "w": 4}, promise("w", 4, 0, true))
-	assess.Observe(l, []assess.Hint{gpuHint("a", 17)}, launched("1", "2", "3"))
-	follow(map[string]int32{"waiting": 1, "w": 1}, promise("w", 4, 0, true))
+	l.Reserve(reservation("waiting", 1, 0, false)) // it is unknown whether it was written
+	l.Reserve(reservation("gone", 2, 0, false))
+	follow(map[string]int32{"waiting": 1, "w": 4}, reservation("w", 4, 0, true))
+	assess.Observe(l, []assess.Offering{gpuOffering("a", 17)}, launched("1", "2", "3"))
+	follow(map[string]int32{"waiting": 1, "w": 1}, reservation("w", 4, 0, true))
 
-	over := promise("w", 0, 0, true)
+	over := reservation("w", 0, 0, true)
 	over.Nodes = nil // its pods have their nodes
 	follow(map[string]int32{"waiting": 1}, over)
-	follow(map[string]int32{"waiting": 1}, promise("w", 4, 0, true))                   // one of them is gone again
-	follow(map[string]int32{"waiting": 1, "w": 4}, promise("w", 4, time.Minute, true)) // another admission
+	follow(map[string]int32{"waiting": 1}, reservation("w", 4, 0, true))                   // one of them is gone again
+	follow(map[string]int32{"waiting": 1, "w": 4}, reservation("w", 4, time.Minute, true)) // another admission
 }
 
-// For any sequence of workloads, the promises never exceed the hint, and when all workloads are deleted the ledger is empty.
+// For any sequence of workloads, the reservations never exceed the offering, and when all workloads are deleted the ledger is empty.
 func TestLedgerIsEmptyAtTheEnd(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := ledger.New()
 		count := rapid.Int32Range(0, 50).Draw(t, "count")
 		for i := range rapid.IntRange(0, 40).Draw(t, "steps") {
-			hints := []assess.Hint{gpuHint("a", count)}
-			assess.Observe(l, hints, launched(strconv.Itoa(i)))
+			offerings := []assess.Offering{gpuOffering("a", count)}
+			assess.Observe(l, offerings, launched(strconv.Itoa(i)))
 			w := workload(pods("main", rapid.Int32Range(1, 12).Draw(t, "pods"), rapid.Int64Range(1, 8).Draw(t, "gpus")))
 			w.Key = rapid.SampledFrom([]string{"1", "2", "3", "4", "5"}).Draw(t, "key")
 			switch rapid.IntRange(0, 3).Draw(t, "step") {
 			case 0, 1:
-				d := decideIn(w, hints, nil, nil, l)
+				d := decideIn(w, offerings, nil, nil, l)
 				l.Release(w.Key)
 				if len(d.Nodes) > 0 {
-					l.Promise(ledger.Promise{Key: w.Key, Nodes: d.Nodes, Since: now.Add(time.Duration(i))})
+					l.Reserve(ledger.Reservation{Key: w.Key, Nodes: d.Nodes, Since: now.Add(time.Duration(i))})
 				}
 			case 2:
 				l.Release(w.Key)
 			case 3:
 				if p, known := l.Get(w.Key); known {
 					p.Admitted = true
-					l.Promise(p)
+					l.Reserve(p)
 				}
 			}
-			if got := l.Promised("a", ""); got > count {
+			if got := l.ReservedByOthers("a", ""); got > count {
 				t.Fatalf("%d nodes are promised of %d", got, count)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/messages"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 )
 
 // countAdded reduces the pod sets of an elastic job that has grown to the pods that it adds.
@@ -22,10 +22,10 @@ func (c *cluster) countAdded(w *assess.Workload, wl *kueue.Workload, state *kueu
 	}
 	started := c.elastic.Started(wl)
 	if state.State == kueue.CheckStateReady {
-		// The added pods may have started too. The promise has the numbers from before.
+		// The added pods may have started too. The reservation has the numbers from before.
 		started = map[string]int32{}
 		for _, u := range state.PodSetUpdates {
-			if m, _ := promisemark.Read(u.Annotations[promisemark.Annotation(w.Promiser(string(state.Name)))]); m.Started > 0 {
+			if m, _ := reservationmark.Read(u.Annotations[reservationmark.Annotation(w.ReservationID(string(state.Name)))]); m.Started > 0 {
 				started[string(u.Name)] = m.Started
 			}
 		}
@@ -36,20 +36,21 @@ func (c *cluster) countAdded(w *assess.Workload, wl *kueue.Workload, state *kueu
 		set.Started = min(started[set.Name], set.Count)
 		set.Count -= set.Started
 		if w.HasPods {
-			// Kueue does not give tolerations to the pods of a job that runs. They keep those of its start, which are in the template.
-			set.DropExtra()
+			// Kueue does not give tolerations to the pods of a job that runs. They keep the tolerations from its start, which are in the
+			// template.
+			set.DropExtraTolerations()
 		}
 	}
 }
 
-// outlives reports whether the promise of a finished workload goes on. That is so if its job has grown again, possibly before the pods
-// have their nodes: the next workload does not count them.
-func outlives(wl *kueue.Workload, state *kueue.AdmissionCheckState) bool {
+// reservationContinues reports whether a finished workload keeps its reservation. It does if its job has grown again, which may happen before
+// the pods have their nodes. The next workload of the job does not count these pods.
+func reservationContinues(wl *kueue.Workload, state *kueue.AdmissionCheckState) bool {
 	return podsets.Replaced(wl) && wl.Status.Admission != nil && state.State == kueue.CheckStateReady &&
 		apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
 }
 
-// dropReplaced removes the finished workloads of jobs that have ended or were stopped: no later workload counts on their promise.
+// dropReplaced removes the finished workloads of jobs that have ended or were stopped: no later workload counts on their reservation.
 func (q *queue) dropReplaced() {
 	running := map[types.NamespacedName]bool{}
 	for _, it := range slices.Concat(q.waiting, q.passed) {
@@ -60,12 +61,12 @@ func (q *queue) dropReplaced() {
 	q.passed = slices.DeleteFunc(q.passed, func(it *item) bool { return podsets.Replaced(it.object) && !running[podsets.JobOf(it.object)] })
 }
 
-// elastic reports whether the workload is one of several of its job. Their pods all have the promise annotation of the first.
+// elastic reports whether the workload is one of several of its job. Their pods all have the reservation annotation of the first.
 func (it *item) elastic() bool { return it.w.Replaces || podsets.Replaced(it.object) }
 
 // findAddedPods assigns to a workload of an elastic job the pods that follow those which were started before it.
 func (it *item) findAddedPods(jobs *podsets.Elastic) {
-	for _, set := range it.w.Concerned() {
+	for _, set := range it.w.ConcernedSets() {
 		pods, exist := jobs.Pods(it.object, set.Name)
 		pods = pods[min(len(pods), int(set.Started)):]
 		pods = pods[:min(len(pods), int(set.Count))]
@@ -92,7 +93,8 @@ const podsRunText = "; the job's other pods run, so it keeps its quota and waits
 // Retry, Rejected or deactivation, Kueue deletes all pods of the job. So it stays Pending, whatever the reason and however long.
 // So does a partial group, to which Kueue would give no new quota.
 func keepPods(w *assess.Workload, d Decision) Decision {
-	if (!w.HasPods && !w.PartialGroup) || (d.State != kueue.CheckStateRetry && d.State != kueue.CheckStateRejected) {
+	mustKeepQuota := w.HasPods || w.PartialGroup
+	if !mustKeepQuota || !d.releasesQuota() {
 		return d
 	}
 	why, _ := messages.CutPause(d.Message)

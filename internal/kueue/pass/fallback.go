@@ -35,207 +35,216 @@ const (
 // With several resource groups, it considers up to 64 combinations of flavors. Pod sets that can use the same flavors move together.
 // A workload may also move to collect in another flavor, or to try a launch there. Others that get its old quota meanwhile get its nodes, too.
 type fallback struct {
-	scale
-	schedule *schedule
-	families families
+	flavorAssessor
+	schedule      *schedule
+	variantGroups variantGroups
 	// leaving are the workloads that move in this pass.
 	leaving map[types.UID]bool
 	// next is when a decision may change without an event; zero: never.
 	next time.Time
 	// considered is the result of consider, which each call uses again.
-	considered verdict
+	considered fallbackResult
 }
 
-func newFallback(c *cluster, world assess.World, schedule *schedule, families families) *fallback {
+func newFallback(c *cluster, world assess.World, schedule *schedule, groups variantGroups) *fallback {
 	return &fallback{
-		scale:    scale{cluster: c, world: world, quotas: map[string]*flavors.Quota{}},
-		schedule: schedule, families: families, leaving: map[types.UID]bool{},
+		flavorAssessor: flavorAssessor{cluster: c, world: world, quotas: map[string]*flavors.Quota{}},
+		schedule:       schedule, variantGroups: groups, leaving: map[types.UID]bool{},
 	}
 }
 
 // yields returns why a workload gets no nodes for the sake of another variant; empty if it may get them.
 func (f *fallback) yields(it *waiter) string {
-	family := f.families[parentOf(it.object)]
-	if family == nil {
+	group := f.variantGroups[parentOf(it.object)]
+	if group == nil {
 		return ""
 	}
-	if t := it.w.Reserved.Add(assembly); t.After(f.world.Now) {
+	if t := it.w.QuotaReservedAt.Add(variantsTimeout); t.After(f.world.Now) {
 		f.next = timeutil.Earliest(f.next, t)
 	}
-	return family.yields(it, f.cluster, f.world)
+	return group.yields(it, f.cluster, f.world)
 }
 
-// verdict is what the fallback has found for a workload with quota.
-type verdict struct {
+// fallbackResult is what the fallback has found for a workload with quota.
+type fallbackResult struct {
 	options
-	course flavorfallback.Course
-	// to is where the workload moves; nil if it stays. Then but says why options with capacity are not taken.
-	to  *option
-	but string
+	fallbackState flavorfallback.State
+	// target is where the workload moves; nil if it stays. whyNotTaken says why the other options with capacity are not taken.
+	target      *option
+	whyNotTaken string
 	// postponed: it will move, unless the counts change.
 	postponed bool
 	// note is added to the message of the check.
 	note string
 	// before is the assessment of the assigned flavors.
 	before assess.Result
-	// spentIn is the choice in which the workload has collected for a whole turn; empty if it has not.
+	// periodSpentIn is the choice in which the workload has collected for a whole period; empty if it has not.
 	spentIn string
 }
 
-// consider decides whether a workload leaves its flavors, in which it has the assessment a. If it stays, a is no rejection
-// if the workload could run in other flavors. The result is nil if the queue is unknown, or if Kueue has made a
-// variant for each flavor. It is valid until the turn ends.
-func (f *fallback) consider(it *waiter, a *assess.Result) *verdict {
-	class := it.role == atClass
+// consider decides whether a workload leaves its assigned flavors, in which it has the assessment a. If the workload could run in other flavors,
+// consider changes a rejection in a to NoCapacity. The result is nil if the queue is unknown, or if Kueue has made a variant for each flavor. It
+// is valid until the next call.
+func (f *fallback) consider(it *waiter, a *assess.Result) *fallbackResult {
+	class := it.role == roleClass
 	q, several := queueOf(f.cluster, string(it.object.Status.Admission.ClusterQueue))
 	if len(q.Groups) == 0 || parentOf(it.object) != "" {
 		return nil
 	}
-	v := &f.considered
-	*v = verdict{course: flavorfallback.Continued(f.cluster.courseOf(it.object), it.object, it.check, class), before: *a}
+	r := &f.considered
+	*r = fallbackResult{fallbackState: flavorfallback.WithAdmission(f.cluster.fallbackStateOf(it.object), it.object, it.check, class), before: *a}
 	if !several {
-		v.assigned = flavors.Assigned(it.object.Status.Admission, q).Name()
-		return v
+		r.assigned = flavors.Assigned(it.object.Status.Admission, q).Name()
+		return r
 	}
-	v.options = f.weigh(it.item, &v.course)
-	has := chanceOf(it, v.assigned, a, f.world)
-	targets := v.open(has)
-	v.spentIn = spentIn(&it.w, &v.course, v.assigned, f.world.Now)
-	switch {
-	case it.w.HasPods:
-		v.but = "a running job keeps its flavors"
-		return v
-	case it.w.PartialGroup:
-		v.but = partialGroupText
-		return v
-	case it.w.Dispatched:
+	r.options = f.assessFlavors(it.item, &r.fallbackState)
+	current := chanceOf(it, r.assigned, a, f.world)
+	targets := r.targets(current)
+	r.spentIn = periodSpentIn(&it.w, &r.fallbackState, r.assigned, f.world.Now)
+	if why := f.whyStays(it, a, r); why != "" {
+		r.whyNotTaken = why
+		return r
+	}
+	if it.w.Dispatched {
 		// The dispatcher has reserved the stock, and chooses again if the launch fails.
 		wanted := q.Narrow(nil, flavors.Parse(it.object.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors]))
-		targets = v.others()
+		targets = r.others()
 		if flavors.Permits(wanted, flavors.Assigned(it.object.Status.Admission, q).Flavors...) {
 			targets = nil
 		}
-		v.but = "the dispatcher chooses the flavors"
-		v.explainExcluded(wanted)
-	case !a.Lacks():
-		v.but = "the workload has flavor " + v.assigned
-		return v
-	case a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPodsTerminating && flavors.Preempts(f.cluster.queues[v.course.Queue]):
-		v.but = "pods are leaving the nodes of flavor " + v.assigned
-		return v
-	case a.Reason == assess.ReasonHintsStale && !f.world.AutoscalerIsAway(&it.w):
-		// Hints are confirmed one by one, so the next may show capacity in the assigned flavors.
-		v.but = "it is unknown whether flavor " + v.assigned + " has"
-		return v
-	case a.Reason == assess.ReasonNoOffering && f.awaitsOfferings(&it.w):
-		v.but = "an offering for flavor " + v.assigned + " may be published in a moment"
-		return v
+		r.whyNotTaken = "the dispatcher chooses the flavors"
+		r.explainExcluded(wanted)
 	}
 	possible := func(o *option) bool { return o.Outlook != assess.Never && o.Reason != assess.ReasonNoOffering }
-	if a.Outlook == assess.Never && !v.course.Ignored() && !it.w.Dispatched && slices.ContainsFunc(v.others(), possible) {
+	if a.Outlook == assess.Never && !r.fallbackState.Ignored() && !it.w.Dispatched && slices.ContainsFunc(r.others(), possible) {
 		a.Outlook = assess.NoCapacity
 	}
-	switch next := v.course.NextMove(len(v.all), it.w.Config.CheckPeriod.Duration); {
+	switch next := r.fallbackState.NextMove(len(r.all), it.w.Config.CheckPeriod.Duration); {
 	case len(targets) == 0:
-	case v.course.Ignored():
-		v.but = gateText
-		v.note = fmt.Sprintf("; it could go to flavor %s, but %s", targets[0].Name(), gateText)
+	case r.fallbackState.Ignored():
+		r.whyNotTaken = gateText
+		r.note = fmt.Sprintf("; it could go to flavor %s, but %s", targets[0].Name(), gateText)
 	case class && workloads.IsCopy(it.object):
-		v.but = "a copy of MultiKueue that waits for a ProvisioningRequest cannot move"
-	case targets[0].inDoubt:
-		v.but = doubtedText
-		v.postponed = true
+		r.whyNotTaken = "a copy of MultiKueue that waits for a ProvisioningRequest cannot move"
+	case targets[0].unconfirmed:
+		r.whyNotTaken = unconfirmedText
+		r.postponed = true
 	case next.After(f.world.Now):
-		v.but = "the workload has just moved"
-		v.postponed = true
+		r.whyNotTaken = "the workload has just moved"
+		r.postponed = true
 		f.next = timeutil.Earliest(f.next, next)
 	default:
-		v.to = targets[0]
-		v.but = laterText
+		r.target = targets[0]
+		r.whyNotTaken = laterText
 		f.leaving[it.w.UID] = true
-		if unreliable(a) {
-			pause := Backoff(it.w.Config, int32(v.course.Moves), func() float64 { return 0 })
-			v.course.Fail(v.assigned, f.world.Now, f.world.Now.Add(pause))
+		if countsUnreliable(a) {
+			pause := Backoff(it.w.Config, int32(r.fallbackState.Moves), func() float64 { return 0 })
+			r.fallbackState.RecordFailure(r.assigned, f.world.Now, f.world.Now.Add(pause))
 		}
-		if has != collect.NoChance && has != collect.Needless && v.to.Outlook == assess.LaunchFirst {
-			collectIn(&it.w, &v.course, v.assigned)
+		if current != collect.NoChance && current != collect.NotNeeded && r.target.Outlook == assess.LaunchFirst {
+			recordCollecting(&it.w, &r.fallbackState, r.assigned)
 		}
-		f.leave(it.item, &v.course, targets)
+		f.leave(it.item, &r.fallbackState, targets)
 	}
-	return v
+	return r
 }
 
-// leave restricts a workload to the targets, and keeps for it what it has in the first. If it collects, it keeps those nodes, too.
-func (f *fallback) leave(it *item, c *flavorfallback.Course, targets []*option) {
-	c.MoveTo(it.object, choicesOf(targets), f.world.Now)
+// whyStays returns why a workload keeps its assigned flavors, whatever capacity the other flavors have. It is empty if the workload may move.
+// The text completes a sentence about another flavor: "has capacity, but ...".
+func (f *fallback) whyStays(it *waiter, a *assess.Result, r *fallbackResult) string {
+	podsAreLeaving := a.AfterPodsLeave != nil && a.AfterPodsLeave.Reason == assess.ReasonPodsTerminating
+	switch {
+	case it.w.HasPods:
+		return "a running job keeps its flavors"
+	case it.w.PartialGroup:
+		return partialGroupText
+	case it.w.Dispatched:
+		return "" // the dispatcher decides
+	case !a.LacksCapacity():
+		return "the workload has flavor " + r.assigned
+	case podsAreLeaving && flavors.Preempts(f.cluster.queues[r.fallbackState.Queue]):
+		return "pods are leaving the nodes of flavor " + r.assigned
+	case a.Reason == assess.ReasonHintsStale && !f.world.AutoscalerUnreachable(&it.w):
+		// Offerings are confirmed one by one, so the next may show capacity in the assigned flavors.
+		return "it is unknown whether flavor " + r.assigned + " has"
+	case a.Reason == assess.ReasonNoOffering && f.awaitsOfferings(&it.w):
+		return "an offering for flavor " + r.assigned + " may be published in a moment"
+	}
+	return ""
+}
+
+// leave restricts a workload to the targets, and assumes its capacity in the first target. If the workload collects, it keeps those nodes, too.
+func (f *fallback) leave(it *item, state *flavorfallback.State, targets []*option) {
+	state.MoveTo(it.object, choicesOf(targets), f.world.Now)
 	if to := targets[0]; to.chance != collect.NoChance {
-		collectIn(&it.w, c, to.Name())
+		recordCollecting(&it.w, state, to.Name())
 	}
-	f.keep(targets[0], c.Queue)
-	if c.Turn != nil {
-		collectAway(&f.scale, it, c)
+	f.assume(targets[0], state.Queue)
+	if state.Collection != nil {
+		collectInOtherFlavors(&f.flavorAssessor, it, state)
 	}
 }
 
-// awaitsOfferings reports whether a missing offering is no reason for a move yet. That ends sooner than for a rejection, which is final.
+// awaitsOfferings reports whether it is too early to move a workload because no offering matches it. This wait is shorter than the wait before a
+// rejection, which is final.
 func (f *fallback) awaitsOfferings(w *assess.Workload) bool {
 	if settled := f.world.ListChanged().Add(inflight.Settle / 2); f.world.Now.Before(settled) {
 		f.next = timeutil.Earliest(f.next, settled)
 		return true
 	}
-	return f.world.Incomplete && f.world.Now.Sub(w.Reserved) < w.Config.CheckPeriod.Duration // the API server may refuse that hint for ever
+	return f.world.Incomplete && f.world.Now.Sub(w.QuotaReservedAt) < w.Config.CheckPeriod.Duration // the API server may refuse that AvailableCapacity for ever
 }
 
-// unreliable reports whether the hints will soon show nodes again where a launch has just got none.
-func unreliable(a *assess.Result) bool {
+// countsUnreliable reports whether the offerings will soon show nodes again where a launch has just got none.
+func countsUnreliable(a *assess.Result) bool {
 	return a.Launch == assess.Declined || a.Reason == assess.ReasonLaunchTimeout || a.Reason == assess.ReasonProvisioning || a.OnUnknownStock()
 }
 
 // explainExcluded gives the true reason for the flavors that only the dispatcher excludes.
-func (v *verdict) explainExcluded(wanted []string) {
-	for i, e := range v.excluded {
+func (r *fallbackResult) explainExcluded(wanted []string) {
+	for i, e := range r.excluded {
 		if !flavors.Permits(wanted, e.Flavor) {
-			v.excluded[i].Why = "the dispatcher has chosen another flavor"
+			r.excluded[i].Why = "the dispatcher has chosen another flavor"
 		}
 	}
 }
 
 // moves reports whether the workload leaves its flavors.
-func (v *verdict) moves() bool { return v != nil && v.to != nil }
+func (r *fallbackResult) moves() bool { return r != nil && r.target != nil }
 
-func (v *verdict) movesSoon() bool { return v != nil && v.postponed }
+func (r *fallbackResult) movesSoon() bool { return r != nil && r.postponed }
 
 // move returns the decision for a workload that leaves its flavors.
-func (v *verdict) move(w *assess.Workload) Decision {
-	why := v.before.Text
+func (r *fallbackResult) move(w *assess.Workload) Decision {
+	why := r.before.Text
 	if w.Dispatched {
 		why = "the dispatcher has chosen another flavor"
 	}
 	return Decision{
-		State: kueue.CheckStateRetry, Reason: reasonMoving, Message: why + "; it moves to flavor " + v.to.Name(),
-		options: v.lines(why, v.to, v.but), course: new(v.course),
+		State: kueue.CheckStateRetry, Reason: reasonMoving, Message: why + "; it moves to flavor " + r.target.Name(),
+		options: r.lines(why, r.target, r.whyNotTaken), fallbackState: new(r.fallbackState),
 	}
 }
 
-// stay completes the decision for a workload that keeps its flavors. If it begins a back-off, the course lets it be found when some flavor
-// gets capacity.
-func (v *verdict) stay(d Decision, now time.Time) Decision {
-	if v == nil {
+// stay completes the decision for a workload that keeps its flavors. If the decision begins a back-off, it gets the fallback state, by which
+// later passes find the workload when some flavor gets capacity.
+func (r *fallbackResult) stay(d Decision, now time.Time) Decision {
+	if r == nil {
 		return d
 	}
 	why := d.Message
-	if v.before.Lacks() && v.before.Afterwards == nil {
-		why = v.before.Text
+	if r.before.LacksCapacity() && r.before.AfterPodsLeave == nil {
+		why = r.before.Text
 	}
-	d.options = v.lines(why, nil, v.but)
-	d.Message = messages.WithNote(d.Message, v.note)
+	d.options = r.lines(why, nil, r.whyNotTaken)
+	d.Message = messages.WithNote(d.Message, r.note)
 	if d.State == kueue.CheckStateRetry {
-		if d.Reason != assess.ReasonPodTooLarge && (!v.before.Lacks() || unreliable(&v.before)) {
-			v.course.Fail(v.assigned, now, now.Add(d.RequeueAfter))
+		if d.Reason != assess.ReasonPodTooLarge && (!r.before.LacksCapacity() || countsUnreliable(&r.before)) {
+			r.fallbackState.RecordFailure(r.assigned, now, now.Add(d.RequeueAfter))
 		}
-		v.course.EndTurn(v.spentIn)
-		v.course.TooLarge = d.Reason == assess.ReasonPodTooLarge
-		d.course = new(v.course)
+		r.fallbackState.EndCollection(r.spentIn)
+		r.fallbackState.TooLarge = d.Reason == assess.ReasonPodTooLarge
+		d.fallbackState = new(r.fallbackState)
 	}
 	return d
 }

@@ -23,11 +23,11 @@ func (c *cluster) countRemaining(w *assess.Workload, wl *kueue.Workload, admissi
 	if left == nil {
 		return
 	}
-	w.PodsComplete = left.Newest().Add(settle)
+	w.PodsCompleteAt = left.Newest().Add(settle)
 	switch {
 	case len(left) == 0:
 		w.PodsMissing = "all pods of its group have ended or were deleted"
-	case c.Now.Before(w.PodsComplete):
+	case c.Now.Before(w.PodsCompleteAt):
 		w.PodsMissing = "the pods of its group are being created again"
 	default:
 		for i := range w.PodSets {
@@ -38,7 +38,7 @@ func (c *cluster) countRemaining(w *assess.Workload, wl *kueue.Workload, admissi
 	}
 }
 
-// forgetDeleted ends the promise for the pods that a group which has passed does not have.
+// forgetDeleted ends the reservation for the pods that a group which has passed does not have.
 func (it *item) forgetDeleted(c *cluster) {
 	left := podsets.RemainingOf(it.object, c.PodByUID)
 	if left == nil {

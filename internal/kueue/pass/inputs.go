@@ -17,7 +17,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
-// This file notes what the reading of a workload depends on, besides the workload itself.
+// This file records the objects that a cachedWorkload depends on, besides the workload itself.
 
 // input names an object, or a group of objects.
 type input struct{ kind, namespace, name string }
@@ -32,30 +32,30 @@ const (
 	inputTaints = "taints"
 )
 
-// usedInput is an input with the version that a reading has seen.
+// usedInput is an input with the version from which a cachedWorkload was computed.
 type usedInput struct {
 	input
 	version string
 }
 
-// inputs has the look-ups of one snapshot. Each notes what it has returned in the reading that is being made.
+// inputs has the look-ups of one snapshot. Each look-up records the version of its result in the cachedWorkload that is being computed.
 type inputs struct {
 	references podsets.References
 	devices    demand.Devices
 	fence      fence.Fence
 	podByUID   podsets.PodByUID
-	// isBooked reports whether a ProvisioningRequest that a user has made holds room.
+	// isBooked reports whether a ProvisioningRequest that a user has made has reserved room.
 	isBooked func(namespace, name string) (bool, error)
 
-	// versionOf is by kind, and current has its results.
+	// versionOf has a function for each kind, and versions caches their results.
 	versionOf map[string]func(namespace, name string) string
-	current   map[input]string
-	// notedIn is nil unless a reading is being made.
-	notedIn *reading
+	versions  map[input]string
+	// current is the cachedWorkload that is being computed; nil if there is none.
+	current *cachedWorkload
 }
 
 func newInputs(c *cluster) *inputs {
-	in := &inputs{references: c.References, devices: c.Devices, fence: c.Fence, current: map[input]string{}}
+	in := &inputs{references: c.References, devices: c.Devices, fence: c.Fence, versions: map[input]string{}}
 	in.versionOf = map[string]func(namespace, name string) string{
 		inputSetup:  func(string, string) string { return c.setupVersion() },
 		inputTaints: func(string, string) string { return c.taintsVersion() },
@@ -123,8 +123,8 @@ func (c *cluster) setupVersion() string {
 
 func (c *cluster) taintsVersion() string {
 	var tainted []podneeds.Template
-	for i := range c.hints {
-		if template := c.hints[i].Template; len(template.Taints) > 0 {
+	for i := range c.offerings {
+		if template := c.offerings[i].Template; len(template.Taints) > 0 {
 			tainted = append(tainted, template)
 		}
 	}
@@ -133,10 +133,10 @@ func (c *cluster) taintsVersion() string {
 
 // version returns the version of an input in this snapshot.
 func (in *inputs) version(of input) string {
-	version, known := in.current[of]
+	version, known := in.versions[of]
 	if ask := in.versionOf[of.kind]; !known && ask != nil {
 		version = ask(of.namespace, of.name)
-		in.current[of] = version
+		in.versions[of] = version
 	}
 	return version
 }
@@ -148,8 +148,8 @@ func (in *inputs) note(kind, name string) {
 }
 
 func (in *inputs) noteVersion(used usedInput) {
-	if r := in.notedIn; r != nil && !slices.Contains(r.inputs, used) {
-		r.inputs = append(r.inputs, used)
+	if cached := in.current; cached != nil && !slices.Contains(cached.inputs, used) {
+		cached.inputs = append(cached.inputs, used)
 	}
 }
 

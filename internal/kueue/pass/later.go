@@ -26,7 +26,7 @@ func postpone(it *item, d Decision, actions []Action) []Action {
 }
 
 func (it *item) later(key string, urgency Urgency, actions ...Action) Later {
-	queue := it.course.Queue
+	queue := it.fallbackState.Queue
 	if admission := it.object.Status.Admission; admission != nil {
 		queue = string(admission.ClusterQueue)
 	}
@@ -38,15 +38,15 @@ func urgencyOf(it *item, d Decision) (urgency Urgency, canWait bool) {
 	if d.State == kueue.CheckStateRetry {
 		return BackOff, d.Reason != reasonMoving
 	}
-	if d.State == kueue.CheckStateReady || d.State == kueue.CheckStateRejected || it.state.State == kueue.CheckStateReady {
+	if d.State == kueue.CheckStateReady || d.State == kueue.CheckStateRejected || it.checkState.State == kueue.CheckStateReady {
 		return urgency, false
 	}
 	// The quota that follows the stock and the dispatcher rely on these reasons.
 	readByOthers := d.Reason == assess.ReasonProvisioning || d.Reason == assess.ReasonPodsTerminating
 	have := apimeta.FindStatusCondition(it.object.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
-	unexplained := it.state.State == kueue.CheckStatePending && it.state.Message == ""
+	unexplained := it.checkState.State == kueue.CheckStatePending && it.checkState.Message == ""
 	switch {
-	case have == nil || have.LastTransitionTime.Time.Before(it.w.Reserved) || have.Status == metav1.ConditionTrue || unexplained:
+	case have == nil || have.LastTransitionTime.Time.Before(it.w.QuotaReservedAt) || have.Status == metav1.ConditionTrue || unexplained:
 		return FirstReason, !readByOthers
 	case have.Reason != d.Reason:
 		return NewReason, !readByOthers
@@ -67,20 +67,20 @@ func changesFirmStart(wl *kueue.Workload, start shownStart) bool {
 	return wasFirm != isFirm
 }
 
-// writeAnswer returns the write for a ProvisioningRequest that has had its turn.
-func (it *item) writeAnswer() []Action {
-	answer := Answer{Request: *it.request}
+// requestActions returns the write for a ProvisioningRequest that the pass has decided about.
+func (it *item) requestActions() []Action {
+	write := WriteRequest{Request: *it.request}
 	if it.request.Change == nil {
-		return []Action{answer}
+		return []Action{write}
 	}
 	key := "request " + it.w.Key
 	switch it.request.Change() {
 	case booking.NoChange:
 		return nil
 	case booking.NewReason:
-		return []Action{it.later(key, NewReason, answer)}
+		return []Action{it.later(key, NewReason, write)}
 	case booking.NewMessage:
-		return []Action{it.later(key, Refresh, answer)}
+		return []Action{it.later(key, Refresh, write)}
 	}
-	return []Action{answer}
+	return []Action{write}
 }

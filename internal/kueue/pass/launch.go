@@ -14,8 +14,8 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/phase"
 )
 
-// A launch has to stand still for settle before it counts as stuck: no object says that the autoscaler has finished its answer, and Nodes are
-// in no order with the feed. It is settleAfterFailure if one of its nodes has failed and may be replaced.
+// A launch counts as stuck only after it has made no progress for settle. No object says that the autoscaler has finished its answer, and Nodes
+// and the feed arrive in any order. If a node of the launch has failed and may be replaced, settleAfterFailure applies instead.
 const (
 	settle             = inflight.Settle
 	settleAfterFailure = time.Second
@@ -57,7 +57,7 @@ func (it *waiter) readLaunch(c *cluster, failed []*fleetv1alpha1.UpcomingNode) l
 			l.start = cr.CreationTimestamp.Time
 		}
 	}
-	l.start = timeutil.Latest(l.start, it.w.Reserved)
+	l.start = timeutil.Latest(l.start, it.w.QuotaReservedAt)
 	if !l.exists() && it.history.phase == phase.Launching {
 		l.requests = written // the cache does not show them yet
 	}
@@ -67,8 +67,8 @@ func (it *waiter) readLaunch(c *cluster, failed []*fleetv1alpha1.UpcomingNode) l
 	return l
 }
 
-// underWay reports whether the workload has a launch that was not seen to fail. A check that is not active has not looked at it.
-func (it *waiter) underWay() bool {
+// hasActiveLaunch reports whether the workload has a launch that was not seen to fail. A check that is not active has not looked at it.
+func (it *waiter) hasActiveLaunch() bool {
 	last := it.history.phase
 	return it.launch.exists() && (last == phase.Launching || last == phase.Suspended || last == phase.New)
 }
@@ -79,29 +79,29 @@ type progress struct {
 	found, upcoming int32
 	outlook         assess.Outlook
 	requests        requestState
-	// learns is the hint whose first node is to show its devices; empty if there is none.
-	learns string
+	// awaitsDevicesOf is the offering whose first node will show its devices; empty if there is none.
+	awaitsDevicesOf string
 }
 
-// advance records the progress of a launch, and returns how long it has stood still. Only the autoscaler moves a launch that is stuck: room
-// that becomes free does not.
-func (h *history) advance(p progress, underWay bool, now time.Time) time.Duration {
+// recordProgress records the progress of a launch, and returns for how long it has not changed. For a launch that is not active, only changes by
+// the autoscaler count as progress. Room that becomes free does not.
+func (h *history) recordProgress(p progress, isActive bool, now time.Time) time.Duration {
 	last := h.progress
 	changed := last == nil || p != *last
 	byAutoscaler := last != nil &&
 		(p.upcoming > last.upcoming || p.outlook != last.outlook || p.requests != last.requests)
-	if (underWay && changed) || byAutoscaler {
-		h.moved = now
+	if (isActive && changed) || byAutoscaler {
+		h.progressAt = now
 	}
 	h.progress = &p
-	return now.Sub(h.moved)
+	return now.Sub(h.progressAt)
 }
 
 // assessIn returns what the workload can get in its assigned flavors, with its launch. It changes only the workload's history.
 func (it *waiter) assessIn(world assess.World) assess.Result {
 	a := it.assessLaunch(world)
 	a.Explain(&it.w, world)
-	a.Afterwards = assess.AfterOthers(&it.w, &a, world)
+	a.AfterPodsLeave = assess.AfterPodsLeave(&it.w, &a, world)
 	return a
 }
 
@@ -114,40 +114,41 @@ func (it *waiter) assessLaunch(world assess.World) assess.Result {
 		// It still has its quota, like an elastic job that grows. A new launch at once would keep the nodes that were to be returned.
 		it.timeOut(&a)
 	case it.launch.exists():
-		it.watchLaunch(&a, world.Now)
-		collects := a.Launch == assess.Declined && h.fit.Evidence == collect.OnNodes && h.phase.Collects()
-		if !it.standing(&a) && !collects && !world.Now.Before(it.launchEnds()) {
+		it.applyLaunchProgress(&a, world.Now)
+		collectsExistingNodes := a.Launch == assess.Declined && h.fit.Evidence == collect.OnNodes && h.phase.Collects()
+		hasTimeout := !it.alwaysRequests(&a) && !collectsExistingNodes
+		if hasTimeout && !world.Now.Before(it.launchEnds()) {
 			it.timeOut(&a)
 		}
 	}
 	return a
 }
 
-// watchLaunch corrects an assessment by the progress of the launch.
-func (it *waiter) watchLaunch(a *assess.Result, now time.Time) {
+// applyLaunchProgress corrects an assessment by the progress of the launch.
+func (it *waiter) applyLaunchProgress(a *assess.Result, now time.Time) {
 	p := progress{found: a.Found, upcoming: a.Found - a.Ready, outlook: a.Outlook, requests: it.launch.requests}
-	if hint := a.Learning(); hint != nil {
-		p.learns = hint.Name
+	if o := a.AwaitedDevices(); o != nil {
+		p.awaitsDevicesOf = o.Name
 	}
-	still := it.history.advance(p, it.underWay(), now)
-	patience := it.launch.patience(a.Hints)
-	switch need := it.w.Needs(); {
-	case p.learns != "" && (a.Outlook == assess.LaunchFirst || a.Reason == assess.ReasonCapacityShort):
+	stalledFor := it.history.recordProgress(p, it.hasActiveLaunch(), now)
+	timeout := it.launch.settleTime(a.Offerings)
+	switch need := it.w.NeedsText(); {
+	case p.awaitsDevicesOf != "" && (a.Outlook == assess.LaunchFirst || a.Reason == assess.ReasonCapacityShort):
 		a.Outlook = assess.LaunchFirst
 		a.Reason = assess.ReasonProvisioning
-		a.Text = need + "it waits until a node of " + p.learns + " shows its devices"
-	case a.Reason == assess.ReasonCapacityShort && (it.underWay() || it.history.phase.Defers()) && still < patience:
+		a.Text = need + "it waits until a node of " + p.awaitsDevicesOf + " shows its devices"
+	case a.Reason == assess.ReasonCapacityShort && (it.hasActiveLaunch() || it.history.phase.Defers()) && stalledFor < timeout:
 		a.Launch = assess.Settling
 		a.Outlook = assess.LaunchFirst
 		a.Reason = assess.ReasonProvisioning
 		a.Text = need + "its nodes are launched first"
-	case a.Outlook == assess.LaunchFirst && a.Found < a.Wanted && p.requests == acknowledged && still >= settle:
+	case a.Outlook == assess.LaunchFirst && a.Found < a.Wanted && p.requests == acknowledged && stalledFor >= settle:
 		a.Launch = assess.Declined // the autoscaler knows the stock of each domain, and the limits of the cluster
 		a.Outlook = assess.NoCapacity
 		a.Reason = assess.ReasonCapacityShort
 		a.Text = need + "the autoscaler launches no more nodes for it"
 		a.Nodes = nil // others may have the stock that it does not use
-	case still < settle && patience == 0:
+	case stalledFor < settle && timeout == 0:
 		a.Launch = assess.JustSoldOut
 	}
 }
@@ -156,33 +157,40 @@ func (it *waiter) watchLaunch(a *assess.Result, now time.Time) {
 func (it *waiter) timeOut(a *assess.Result) {
 	a.Outlook = assess.NoCapacity
 	a.Reason = assess.ReasonLaunchTimeout
-	a.Text = fmt.Sprintf("%sits launch has timed out with Ready nodes for %d of %s", it.w.Needs(), a.Ready, describe.Count(a.Wanted, "pod"))
+	a.Text = fmt.Sprintf("%sits launch has timed out with Ready nodes for %d of %s", it.w.NeedsText(), a.Ready, describe.Count(a.Wanted, "pod"))
 }
 
-// patience returns how long the hints have to lack nodes for the launch before that cannot be its own doing. No launch uses up an unknown stock,
+// settleTime returns for how long the offerings may lack nodes only because the launch itself has used them. No launch uses up an unknown stock,
 // but it may reach a limit.
-func (l *launch) patience(hints []*assess.Hint) time.Duration {
+func (l *launch) settleTime(offerings []*assess.Offering) time.Duration {
+	mayBeUsedUp := func(o *assess.Offering) bool {
+		isAvailable := o.Count > 0 && o.Availability != fleetv1alpha1.AvailabilityNone
+		return o.Stock != fleetv1alpha1.StockUnknown || o.AtLimit() || isAvailable
+	}
+	isOfOfferings := func(u *fleetv1alpha1.UpcomingNode) bool {
+		return slices.ContainsFunc(offerings, func(o *assess.Offering) bool { return o.Template.Yields(u.Spec.Labels) })
+	}
 	switch {
-	case !slices.ContainsFunc(hints, func(h *assess.Hint) bool {
-		return h.Stock != fleetv1alpha1.StockUnknown || h.AtLimit() || (h.Count > 0 && h.Availability != fleetv1alpha1.AvailabilityNone)
-	}):
+	case !slices.ContainsFunc(offerings, mayBeUsedUp):
 		return 0
-	case slices.ContainsFunc(l.failed, func(u *fleetv1alpha1.UpcomingNode) bool {
-		return slices.ContainsFunc(hints, func(h *assess.Hint) bool { return h.Template.Yields(u.Spec.Labels) })
-	}):
+	case slices.ContainsFunc(l.failed, isOfOfferings):
 		return settleAfterFailure
 	}
 	return settle
 }
 
-// standing reports whether the workload requests nodes whatever the stock is, as long as it has quota. In mode Provision the autoscaler is to
-// see the demand, as it may take machines from other clusters for it. But it cannot keep a gang whole whose nodes come one by one.
-// The requests of a workload that keeps its quota without end do not stand: they would keep too few nodes idle forever.
-func (it *waiter) standing(a *assess.Result) bool {
-	return it.w.Config.Mode == fleetv1alpha1.CapacityCheckProvision && !a.OneByOne && (!it.keepsQuota() || a.Outlook >= assess.CertainStock)
+// alwaysRequests reports whether the workload requests nodes whatever the stock is, as long as it has quota. In mode Provision the autoscaler
+// has to see the demand, as it may take machines from other clusters for it. There are two exceptions. The autoscaler cannot keep a gang whole
+// whose nodes come one by one. And a workload that never releases its quota would keep an incomplete set of nodes idle forever.
+func (it *waiter) alwaysRequests(a *assess.Result) bool {
+	if it.w.Config.Mode != fleetv1alpha1.CapacityCheckProvision || a.OneByOne {
+		return false
+	}
+	return !it.keepsQuota() || a.Outlook >= assess.CertainStock
 }
 
-// launchEnds returns when a launch that is not standing is returned. The time in which the workload has collected nodes that suffice does not count.
+// launchEnds returns when a launch times out, unless the workload always requests nodes. The time that the workload has spent on collecting
+// enough existing nodes does not count.
 func (it *waiter) launchEnds() time.Time {
 	if h := it.history; h.fit.Evidence == collect.OnNodes && h.fit.At.After(it.launch.start) {
 		return h.fit.At.Add(it.w.Config.LaunchTimeout.Duration)
@@ -194,10 +202,10 @@ func (it *item) keepsQuota() bool {
 	return it.w.HasPods || it.w.PartialGroup || it.w.KeepsApproval || parentOf(it.object) != ""
 }
 
-// stuck reports whether the workload has a launch without capacity that keeps its nodes until it ends, as the stock may come back. One that
-// has no nodes ends when that is sure, unless only its requests show that it is stuck.
+// stuck reports whether the workload has a launch that gets no more nodes, and that continues because the stock may come back. A launch without
+// any nodes ends instead, unless the shortage is not certain yet, or only its requests show the shortage.
 func (it *waiter) stuck(a *assess.Result) bool {
-	if !a.Lacks() || !a.LaunchMayHelp() || !it.launch.exists() || it.standing(a) {
+	if !a.LacksCapacity() || !a.LaunchMayHelp() || !it.launch.exists() || it.alwaysRequests(a) {
 		return false
 	}
 	return a.Found > 0 || a.Launch == assess.JustSoldOut || a.Launch == assess.Declined || a.Reason == assess.ReasonHintsStale

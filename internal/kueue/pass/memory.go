@@ -17,23 +17,23 @@ type Memory struct {
 	launches  inflight.Launches
 	histories map[string]*history  // of the waiting workloads, by key
 	admitted  map[string]*admitted // by key
-	// hopefulSince has the dormant workloads, each with the time since which it could start; nil: it cannot.
-	hopefulSince map[types.UID]*time.Time
-	shrunk       time.Time // when a hint was last deleted
-	// readings only save work. No decision depends on them.
-	readings readings
+	// admissibleSince has the inadmissible workloads, each with the time since which it could start. The time is nil if it cannot start.
+	admissibleSince   map[types.UID]*time.Time
+	offeringDeletedAt time.Time // when an offering was last deleted
+	// workloadCache only saves work. No decision depends on it.
+	workloadCache workloadCache
 }
 
 // NewMemory returns the memory of a process that has just started.
 func NewMemory() *Memory {
-	return &Memory{Ledger: ledger.New(), launches: inflight.Launches{}, readings: readings{byUID: map[types.UID]*reading{}}}
+	return &Memory{Ledger: ledger.New(), launches: inflight.Launches{}, workloadCache: workloadCache{byUID: map[types.UID]*cachedWorkload{}}}
 }
 
-// Requested records the outcome of a Request. A pass expects the same as last time. If that was wrong, the rest of the chain must not be
-// carried out, and another pass is due.
+// Requested records the outcome of a Request. A pass expects the same outcome as in the last pass. If that was wrong, the rest of the chain must
+// not be carried out, and another pass is due.
 func (m *Memory) Requested(key string, err error) (expected bool) {
 	h := m.histories[key]
-	if err == nil && h.refusal.lasts() {
+	if err == nil && h.refusal.isPersistent() {
 		h.phase = h.phase.After(phase.RefusalEnded) // it has kept nothing, so it has no launch under way
 	}
 	before := h.refusal.times
@@ -49,7 +49,7 @@ func (m *Memory) Requested(key string, err error) (expected bool) {
 func (m *Memory) NotRevoked(key string, now time.Time) {
 	m.histories[key].irrevocableUntil = now.Add(settle)
 	for waiting := range m.histories {
-		m.Ledger.Release(waiting) // no promise of this pass is written
+		m.Ledger.Release(waiting) // no reservation of this pass is written
 	}
 }
 
@@ -58,21 +58,21 @@ func (m *Memory) Forget(key string) { delete(m.histories, key) }
 
 // history is what earlier passes have seen of a waiting workload since it got its quota.
 type history struct {
-	reserved time.Time
+	quotaReservedAt time.Time
 	// phase is the result of the last pass, and since is when it began.
 	phase phase.Phase
 	since time.Time
 
-	// progress is that of its launch, and moved is when that last changed.
-	progress *progress
-	moved    time.Time
-	// launched is since when all machines of its launch are on their way; zero: they are not.
-	launched time.Time
-	origin   origin
-	domains  domains
-	refusal  refusal
-	// behind is when its ProvisioningRequest was last withheld to wait for capacity.
-	behind time.Time
+	// progress is the progress of its launch, and progressAt is when that last changed.
+	progress   *progress
+	progressAt time.Time
+	// launchedAt is since when all machines of its launch are on their way; zero: they are not.
+	launchedAt time.Time
+	origin     origin
+	domains    domains
+	refusal    refusal
+	// withheldAt is when its ProvisioningRequest was last withheld to wait for capacity.
+	withheldAt time.Time
 	// irrevocableUntil is set by NotRevoked.
 	irrevocableUntil time.Time
 	// borrowsUntil is when its pods are gone, if it has got capacity that an earlier workload lends; zero otherwise.
@@ -83,25 +83,25 @@ type history struct {
 	// topUp is nil until it has begun one.
 	topUp *topUp
 
-	fit   collect.Fit
-	start collect.Start
-	basis collect.Basis
-	// lastKnown is when it last had a start.
-	lastKnown time.Time
+	fit        collect.Fit
+	start      collect.Start
+	startBasis collect.Basis
+	// startKnownAt is when it last had a start.
+	startKnownAt time.Time
 	// firmSince is when it first collected with a known start; zero: never. That is its place in the order for as long as it has quota.
-	// awaited are the nodes on which the start counts.
-	firmSince time.Time
-	awaited   []string
+	// awaitedNodes are the nodes on which it is expected to start.
+	firmSince    time.Time
+	awaitedNodes []string
 }
 
 // origin is how a launch has got its machines.
 type origin int
 
 const (
-	// inTurn: a pass has had the stock for it.
-	inTurn origin = iota
-	// outOfTurn: the autoscaler may have launched for requests that only showed the demand.
-	outOfTurn
+	// grantedByPass: a pass has found the stock for it.
+	grantedByPass origin = iota
+	// notGranted: the autoscaler may have launched for requests that only showed the demand.
+	notGranted
 )
 
 // domains is where the nodes are requested for pods that prefer one topology domain.
@@ -118,5 +118,6 @@ type refusal struct {
 	times int
 }
 
-// lasts reports whether the workload leaves its capacity to others. One error of the API server is no reason for that.
-func (r refusal) lasts() bool { return r.times > 1 }
+// isPersistent reports whether the write has failed repeatedly. The workload then leaves its capacity to others. A single error of the API
+// server is no reason for that.
+func (r refusal) isPersistent() bool { return r.times > 1 }

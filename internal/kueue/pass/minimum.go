@@ -16,14 +16,14 @@ import (
 // This file has the jobs that accept fewer pods than they have. The check and the class wait only for their minimum. They cannot lower the count
 // that Kueue has assigned, so the other pods are created, too, and ask for nodes themselves.
 
-// shrinking is how long a workload waits for all of its pods if its quota follows the stock. If a launch fails meanwhile, the quota falls,
+// shrinkTimeout is how long a workload waits for all of its pods if its quota follows the stock. If a launch fails meanwhile, the quota falls,
 // and Kueue admits the job again with fewer pods. That is better than pods that stay pending.
-const shrinking = time.Minute
+const shrinkTimeout = time.Minute
 
 // mayShrink reports whether a workload of the check still waits for all of its pods.
 func (c *cluster) mayShrink(w *assess.Workload, queue string) bool {
 	follows := c.queues[queue] != nil && c.queues[queue].Annotations[shares.AnnotationFollows] == "true"
-	return follows && w.Retries == 0 && c.Now.Sub(w.Reserved) < shrinking
+	return follows && w.Retries == 0 && c.Now.Sub(w.QuotaReservedAt) < shrinkTimeout
 }
 
 // countMinimum reduces the pod sets of a waiting workload to their minCount. In a flavor with a topology, Kueue needs a place for all pods.
@@ -39,11 +39,11 @@ func countMinimum(w *assess.Workload, wl *kueue.Workload) {
 	}
 }
 
-// holdOptional takes the capacity that the further pods of a workload will use, except for so many that have a node. Once the workload has
-// passed and has no booking, holdAdmitted does that.
-func holdOptional(w *assess.Workload, bound int32, world assess.World) {
+// assumeOptional assumes capacity for the pods of a workload beyond its minimum. bound of these pods have a node already. Once the workload has
+// passed and has no booking, assumeAdmitted does this instead.
+func assumeOptional(w *assess.Workload, bound int32, world assess.World) {
 	var further []nodefit.PodSet
-	for _, set := range w.Concerned() { // Kueue allows a minimum in only one
+	for _, set := range w.ConcernedSets() { // Kueue allows a minimum in only one
 		if set.Optional > bound {
 			pods := set.OnNodes(w.Config.AtomicProvisioning)
 			pods.Count = set.Optional - bound
@@ -53,28 +53,28 @@ func holdOptional(w *assess.Workload, bound int32, world assess.World) {
 	if len(further) == 0 {
 		return
 	}
-	withoutPromise := *w
-	withoutPromise.Key += "/optional" // the promised nodes are for the minimum
-	assess.NewHolder(&withoutPromise, further, world).HoldAll()
+	withoutReservation := *w
+	withoutReservation.Key += "/optional" // the reserved nodes are for the minimum
+	assess.NewAdmittedPlacer(&withoutReservation, further, world).AssumeAll()
 }
 
-// holdBeyondBooking is holdOptional for a workload whose minimum the class has booked.
-func (r *round) holdBeyondBooking(w *assess.Workload, b booking.Booked, world assess.World) {
+// assumeBeyondBooking is assumeOptional for a workload whose minimum the class has booked.
+func (p *pass) assumeBeyondBooking(w *assess.Workload, b booking.Booked, world assess.World) {
 	if !slices.ContainsFunc(w.PodSets, func(set assess.PodSet) bool { return set.Optional > 0 }) {
 		return
 	}
 	var bound int32
-	for _, pod := range r.cluster.podsByWorkload()[w.UID] {
+	for _, pod := range p.cluster.podsByWorkload()[w.UID] {
 		if pod.Spec.NodeName != "" {
 			bound++
 		}
 	}
-	// Those of the minimum that the booking holds no more are among them.
-	for _, set := range w.Concerned() {
+	// Subtract the pods of the minimum that have a node. The booking has only the others.
+	for _, set := range w.ConcernedSets() {
 		bound -= set.Count
 	}
 	for _, set := range b.PodSets {
 		bound += set.Count
 	}
-	holdOptional(w, max(0, bound), world)
+	assumeOptional(w, max(0, bound), world)
 }

@@ -21,12 +21,12 @@ type option struct {
 	flavors.Choice
 	assess.Result
 	workload assess.Workload // empty for the assigned choice
-	// lost is why the workload cannot start there; empty if it can.
-	lost string
-	// chance is that of collecting nodes there, if there is no capacity.
+	// rejection is why the workload cannot start there; empty if it can.
+	rejection string
+	// chance is how well the workload can collect nodes there, if there is no capacity.
 	chance collect.Chance
-	// inDoubt: it has capacity only if the counts are up to date.
-	inDoubt bool
+	// unconfirmed is true if the option has capacity only if the counts are up to date.
+	unconfirmed bool
 }
 
 // options are the flavors that were considered for a workload.
@@ -38,13 +38,13 @@ type options struct {
 	assigned string
 }
 
-// A scale weighs the flavors of workloads, for one pass.
-type scale struct {
+// A flavorAssessor assesses workloads in other flavors than their assigned ones, for one pass.
+type flavorAssessor struct {
 	cluster *cluster
 	world   assess.World
 	quotas  map[string]*flavors.Quota // by ClusterQueue
-	// weighed is the array behind options.all, which each call of weigh uses again.
-	weighed []option
+	// buffer is the array behind options.all. Each call of assessFlavors uses it again.
+	buffer []option
 }
 
 // queueOf returns a ClusterQueue, and whether it offers a choice.
@@ -57,19 +57,19 @@ func queueOf(c *cluster, name string) (q flavors.Queue, several bool) {
 	return q, slices.ContainsFunc(q.Groups, func(g kueue.ResourceGroup) bool { return len(g.Flavors) > 1 })
 }
 
-func (s *scale) quota(queue string) *flavors.Quota {
+func (s *flavorAssessor) quota(queue string) *flavors.Quota {
 	if s.quotas[queue] == nil {
 		s.quotas[queue] = flavors.QuotaOf(s.cluster.queues[queue])
 	}
 	return s.quotas[queue]
 }
 
-// weigh assesses the workload in each choice of flavors that it does not have. It takes no capacity. The options are valid until the next call.
-func (s *scale) weigh(it *item, c *flavorfallback.Course) (o options) {
-	read := s.cluster.choicesIn(c.Queue, it)
+// assessFlavors assesses the workload in each choice of flavors that it does not have. It takes no capacity. The options are valid until the next call.
+func (s *flavorAssessor) assessFlavors(it *item, state *flavorfallback.State) (o options) {
+	read := s.cluster.choicesIn(state.Queue, it)
 	choices := read.allowed
 	o.excluded = slices.Clone(read.excluded)
-	o.all = s.weighed[:0]
+	o.all = s.buffer[:0]
 	if it.phase.HasQuota() {
 		assigned := read.assigned
 		o.assigned = assigned.Name()
@@ -81,19 +81,19 @@ func (s *scale) weigh(it *item, c *flavorfallback.Course) (o options) {
 	for _, choice := range choices {
 		o.all = append(o.all, option{Choice: choice})
 		if choice.Name() != o.assigned {
-			s.assessOption(&o.all[len(o.all)-1], it, c)
+			s.assessOption(&o.all[len(o.all)-1], it, state)
 		}
 	}
-	s.weighed = o.all
+	s.buffer = o.all
 	return o
 }
 
 // choicesFor returns the choices that a workload is allowed in its queue.
-func choicesFor(q flavors.Queue, it *item, c *flavorfallback.Course) ([]flavors.Choice, []flavors.Excluded) {
+func choicesFor(q flavors.Queue, it *item, state *flavorfallback.State) ([]flavors.Choice, []flavors.Excluded) {
 	wl := it.object
 	if wl.Status.Admission == nil && len(wl.Status.ResourceRequests) == 0 {
 		charged := *wl
-		charged.Status.ResourceRequests = c.Requests
+		charged.Status.ResourceRequests = state.Requests
 		wl = &charged
 	}
 	var allowed []string
@@ -108,10 +108,10 @@ func choicesFor(q flavors.Queue, it *item, c *flavorfallback.Course) ([]flavors.
 
 // movedTo reads a workload as if it had a choice of flavors. These may have other checks, which would move it back if they find no capacity.
 // So a pod set counts if any check for capacity applies to it.
-func movedTo(in *cluster, it *item, c *flavorfallback.Course, choice flavors.Choice) assess.Workload {
-	admission := &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(c.Queue), PodSetAssignments: choice.Assignments}
-	w := in.workloadIn(it.object, checkOf(in, c), it.state, admission, choice.Name())
-	strategy := in.queues[c.Queue].Spec.AdmissionChecksStrategy
+func movedTo(in *cluster, it *item, state *flavorfallback.State, choice flavors.Choice) assess.Workload {
+	admission := &kueue.Admission{ClusterQueue: kueue.ClusterQueueReference(state.Queue), PodSetAssignments: choice.Assignments}
+	w := in.workloadIn(it.object, checkOf(in, state), it.checkState, admission, choice.Name())
+	strategy := in.queues[state.Queue].Spec.AdmissionChecksStrategy
 	if strategy == nil || w.Stages != nil {
 		return w
 	}
@@ -128,69 +128,82 @@ func movedTo(in *cluster, it *item, c *flavorfallback.Course, choice flavors.Cho
 }
 
 // assessOption completes an option that has only its choice.
-func (s *scale) assessOption(o *option, it *item, c *flavorfallback.Course) {
+func (s *flavorAssessor) assessOption(o *option, it *item, state *flavorfallback.State) {
 	choice := o.Choice
-	o.workload = movedTo(s.cluster, it, c, choice)
+	o.workload = movedTo(s.cluster, it, state, choice)
 	w := &o.workload
 	o.Result = assess.Of(w, s.world)
-	o.inDoubt = assess.DependsOnDoubted(w, &o.Result, s.world, false)
+	o.unconfirmed = assess.DependsOnUnconfirmed(w, &o.Result, s.world, false)
 	if !it.phase.HasQuota() { // a workload with quota does not move to preempt
-		if then := assess.AfterOthers(w, &o.Result, s.world); then != nil && then.Reason == assess.ReasonPreempting {
-			o.Result = *then
+		if after := assess.AfterPodsLeave(w, &o.Result, s.world); after != nil && after.Reason == assess.ReasonPreempting {
+			o.Result = *after
 		}
 	}
 	o.Explain(w, s.world)
 	s.cluster.explainUnused(w, &o.Result)
-	switch until := c.Failed[choice.Name()]; {
-	case o.Lacks():
-		o.lost = o.Text
-		// A quota that follows the stock has no room for a workload without machines.
-		follows, _ := shares.Follows(s.cluster.queues[c.Queue])
-		if o.Outlook == assess.Never || w.Dispatched || follows || !hasTurn(w, c, s.world.Now) ||
-			(!c.CollectsIn(choice.Name()) && (until.After(s.world.Now) || !s.world.Emptied.Of(it.check, w).Suffices(&o.Result))) {
+	switch until := state.Failed[choice.Name()]; {
+	case o.LacksCapacity():
+		o.rejection = o.Text
+		if !s.mayCollectIn(o, it, state) {
 			break
 		}
+
 		// In a StrictFIFO queue, the workload collects the quota, too: later ones wait behind it.
-		if why := s.lacksQuota(it, c, choice); why != "" && w.StrictQueue == "" {
-			o.lost += "; it could collect nodes there, but " + why
+		if why := s.lacksQuota(it, state, choice); why != "" && w.StrictQueue == "" {
+			o.rejection += "; it could collect nodes there, but " + why
 		} else {
-			o.chance = placeOf(c, choice.Name(), &o.Result).Chance()
+			o.chance = placeOf(state, choice.Name(), &o.Result).Chance()
 		}
 	case o.Outlook == assess.LaunchFirst && until.After(s.world.Now):
-		o.lost = "a launch has failed there, and is not tried again before " + until.Format(time.RFC3339)
+		o.rejection = "a launch has failed there, and is not tried again before " + until.Format(time.RFC3339)
 	default:
-		o.lost = s.lacksQuota(it, c, choice)
+		o.rejection = s.lacksQuota(it, state, choice)
 	}
+}
+
+// mayCollectIn reports whether the workload may collect nodes in an option that has no capacity.
+func (s *flavorAssessor) mayCollectIn(o *option, it *item, state *flavorfallback.State) bool {
+	w := &o.workload
+	// A quota that follows the stock has no room for a workload without machines.
+	follows, _ := shares.Follows(s.cluster.queues[state.Queue])
+	if o.Outlook == assess.Never || w.Dispatched || follows || !mayCollectNow(w, state, s.world.Now) {
+		return false
+	}
+	if state.CollectsIn(o.Name()) {
+		return true
+	}
+	hasJustFailed := state.Failed[o.Name()].After(s.world.Now)
+	return !hasJustFailed && s.world.AfterJobsEnd.Of(it.check, w).Suffices(&o.Result)
 }
 
 // lacksQuota returns why Kueue would give the workload no quota in a choice; empty if it may.
-func (s *scale) lacksQuota(it *item, c *flavorfallback.Course, choice flavors.Choice) string {
+func (s *flavorAssessor) lacksQuota(it *item, state *flavorfallback.State, choice flavors.Choice) string {
 	switch {
-	case c.NoQuota[choice.Name()].After(s.world.Now):
-		return "Kueue has given it no quota there, and it does not move there again before " + c.NoQuota[choice.Name()].Format(time.RFC3339)
-	case !it.phase.HasQuota() && c.InTransit(s.world.Now) && c.Move.To == choice.Name():
+	case state.NoQuota[choice.Name()].After(s.world.Now):
+		return "Kueue has given it no quota there, and it does not move there again before " + state.NoQuota[choice.Name()].Format(time.RFC3339)
+	case !it.phase.HasQuota() && state.InTransit(s.world.Now) && state.Move.To == choice.Name():
 		return "" // the queue's status may still have the quota that the workload has just released
 	}
-	return s.quota(c.Queue).Lacks(it.object, choice)
+	return s.quota(state.Queue).Lacks(it.object, choice)
 }
 
-// keep takes the capacity and the quota of an option for the rest of the pass.
-func (s *scale) keep(o *option, queue string) {
-	o.Hold(s.world, ledger.Moving)
+// assume takes the capacity and the quota of an option for the rest of the pass.
+func (s *flavorAssessor) assume(o *option, queue string) {
+	o.Assume(s.world, ledger.Moving)
 	s.quota(queue).Take(o.Choice)
 }
 
-// open returns the options to which the workload can go, best first: those with capacity. If there are none, it returns the best one for
-// collecting nodes, provided that it is better than the chance that the workload has.
-func (o *options) open(has collect.Chance) []*option {
-	out := slices.DeleteFunc(o.others(), func(o *option) bool { return o.lost != "" })
+// targets returns the options with capacity, best first. If there are none, it returns the best option for collecting nodes, provided that its
+// chance is better than the current one.
+func (o *options) targets(current collect.Chance) []*option {
+	out := slices.DeleteFunc(o.others(), func(o *option) bool { return o.rejection != "" })
 	if len(out) > 0 {
 		return out
 	}
 	for _, each := range o.others() {
-		if each.chance > has {
+		if each.chance > current {
 			out = []*option{each}
-			has = each.chance
+			current = each.chance
 		}
 	}
 	return out
@@ -214,13 +227,13 @@ func choicesOf(options []*option) (out []flavors.Choice) {
 	return out
 }
 
-// lines returns the message of the condition CapacityChosen. assigned is the text for the flavors that the workload has, to is where it
-// moves, if anywhere, and but says why another option with capacity is not taken.
-func (o *options) lines(assigned string, to *option, but string) string {
+// lines returns the message of the condition CapacityChosen. assigned is the text for the flavors that the workload has. to is where it moves;
+// nil if it stays. whyNotTaken says why another option with capacity is not taken.
+func (o *options) lines(assigned string, to *option, whyNotTaken string) string {
 	lines := make([]byte, 0, 1024) // most fit, and then only the result is allocated
 	for i := range o.all {
 		each := &o.all[i]
-		why := each.lost
+		why := each.rejection
 		switch {
 		case each.Name() == o.assigned:
 			why = assigned
@@ -229,9 +242,9 @@ func (o *options) lines(assigned string, to *option, but string) string {
 		case each == to:
 			why = "the workload moves there; " + each.Text
 		case why == "" && each.Outlook == assess.LaunchFirst:
-			why = "may have capacity, but " + but
+			why = "may have capacity, but " + whyNotTaken
 		case why == "":
-			why = "has capacity, but " + but
+			why = "has capacity, but " + whyNotTaken
 		}
 		lines = messages.AppendFlavorLine(lines, each.Name(), why)
 	}

@@ -20,7 +20,7 @@ import (
 // This file has the order in which workloads get capacity.
 
 func byQueueOrder(a, b *item) int {
-	if order := cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.Queued.Compare(b.w.Queued)); order != 0 {
+	if order := cmp.Or(cmp.Compare(b.w.Priority, a.w.Priority), a.w.QueuedAt.Compare(b.w.QueuedAt)); order != 0 {
 		return order
 	}
 	return strings.Compare(a.w.Name, b.w.Name)
@@ -28,19 +28,19 @@ func byQueueOrder(a, b *item) int {
 
 // rank is a place in the order of a pass. Equal ranks stay in the order of the queue.
 type rank struct {
-	claims   claims
-	priority int32
+	precedence precedence
+	priority   int32
 	// firmSince comes before the age: an older workload may get its quota later, and must not break a start that was shown.
 	firmSince time.Time
 	age       age
 }
 
-// claims are reasons to come before all priorities, as bits. A higher one outweighs all lower ones.
-type claims int
+// precedence has the reasons for which a workload comes before all priorities, as bits. A higher bit outweighs all lower ones.
+type precedence int
 
 const (
-	// noVictim is lacking only while yieldsTo is true.
-	noVictim claims = 1 << iota
+	// notYielding is set unless yieldsTo is true.
+	notYielding precedence = 1 << iota
 	movesToCapacity
 	reservedByDispatcher
 	launchUnderWay
@@ -60,7 +60,7 @@ const (
 )
 
 func (a *rank) compare(b *rank) int {
-	return cmp.Or(cmp.Compare(b.claims, a.claims), cmp.Compare(b.priority, a.priority),
+	return cmp.Or(cmp.Compare(b.precedence, a.precedence), cmp.Compare(b.priority, a.priority),
 		a.firmSince.Compare(b.firmSince), cmp.Compare(b.age, a.age))
 }
 
@@ -70,25 +70,25 @@ func (c *cluster) rankOf(it *waiter, waiting []*item) rank {
 		r.firmSince = timeline.Never
 	}
 	if c.Now.Before(it.history.irrevocableUntil) {
-		r.claims |= notRevoked
+		r.precedence |= notRevoked
 	}
-	if it.w.Awaits == "" {
-		r.claims |= awaitsNoCheck
+	if it.w.AwaitedCheck == "" {
+		r.precedence |= awaitsNoCheck
 	}
 	if resumes(&it.w, c.Now) {
-		r.claims |= lostANode
+		r.precedence |= lostANode
 	}
 	if it.ownsLaunch() {
-		r.claims |= launchUnderWay
+		r.precedence |= launchUnderWay
 	}
 	if it.w.Dispatched {
-		r.claims |= reservedByDispatcher
+		r.precedence |= reservedByDispatcher
 	}
-	if it.course.GoesFirst(c.Now) {
-		r.claims |= movesToCapacity
+	if it.fallbackState.GoesFirst(c.Now) {
+		r.precedence |= movesToCapacity
 	}
 	if !c.yieldsTo(it.item, waiting, c.Now) {
-		r.claims |= noVictim
+		r.precedence |= notYielding
 	}
 	if isOld(it.item, c.Now) {
 		r.age = old
@@ -96,29 +96,30 @@ func (c *cluster) rankOf(it *waiter, waiting []*item) rank {
 	return r
 }
 
-// ownsLaunch reports whether the workload has a launch under way for which it has got the stock in its turn. One that
-// borrows stays behind the lender, so that it loses its nodes if they come too late.
+// ownsLaunch reports whether the workload has an active launch for which a pass has found the stock. A workload that borrows nodes stays behind
+// the lender, so that it loses its nodes if they come too late.
 func (it *waiter) ownsLaunch() bool {
-	return it.underWay() && it.history.origin == inTurn && it.history.borrowsUntil.IsZero()
+	return it.hasActiveLaunch() && it.history.origin == grantedByPass && it.history.borrowsUntil.IsZero()
 }
 
-// contest withdraws the standing requests of later workloads for the offerings of an interrupted one. The autoscaler would plan them on its
-// nodes, and reclaim the rest of these.
-func contest(w *assess.Workload, world assess.World) {
-	for _, set := range w.Concerned() {
-		for _, h := range world.Matching(set) {
-			world.Taken.Contest(h.Name)
+// markContended marks the offerings of an interrupted workload as contended, so that later workloads withdraw their unconditional requests for
+// them. Otherwise the autoscaler would plan these requests on the interrupted workload's nodes, and remove the rest of these nodes.
+func markContended(w *assess.Workload, world assess.World) {
+	for _, set := range w.ConcernedSets() {
+		for _, o := range world.Matching(set) {
+			world.Taken.MarkContended(o.Name)
 		}
 	}
 }
 
 // resumes reports whether the workload comes first because a lost node has interrupted it. That lasts for the time of one launch.
 func resumes(w *assess.Workload, now time.Time) bool {
-	return w.Interrupted && w.Awaits == "" && now.Before(w.Reserved.Add(w.Config.LaunchTimeout.Duration))
+	return w.Interrupted && w.AwaitedCheck == "" && now.Before(w.QuotaReservedAt.Add(w.Config.LaunchTimeout.Duration))
 }
 
-// yieldsTo reports whether a workload that Kueue has preempted comes last, because one of a queue that reclaims has had quota for longer.
-// A quota that follows the stock may return at once, as when a sold-out cloud is tried again. The victim must not get its machines back then.
+// yieldsTo reports whether a workload that Kueue has preempted comes last. It does if another waiting workload has had its quota for longer, in
+// a queue that reclaims quota. A quota that follows the stock may return at once, as when a sold-out cloud is tried again. The victim must not
+// get its machines back then.
 func (c *cluster) yieldsTo(it *item, waiting []*item, now time.Time) bool {
 	if !it.phase.HasQuota() || apimeta.FindStatusCondition(it.object.Status.Conditions, kueue.WorkloadPreempted) == nil {
 		return false
@@ -129,7 +130,7 @@ func (c *cluster) yieldsTo(it *item, waiting []*item, now time.Time) bool {
 		return false
 	}
 	return slices.ContainsFunc(waiting, func(other *item) bool {
-		if !other.phase.HasQuota() || other.w.Reserved.After(it.w.Reserved) || now.Sub(other.w.Reserved) >= other.w.Config.LaunchTimeout.Duration {
+		if !other.phase.HasQuota() || other.w.QuotaReservedAt.After(it.w.QuotaReservedAt) || now.Sub(other.w.QuotaReservedAt) >= other.w.Config.LaunchTimeout.Duration {
 			return false
 		}
 		queue := queueOf(other)
@@ -141,9 +142,9 @@ func (c *cluster) yieldsTo(it *item, waiting []*item, now time.Time) bool {
 // so that no gang overtakes a single pod.
 func isOld(it *item, now time.Time) bool {
 	if it.w.StrictQueue != "" {
-		return !now.Before(collector(&it.w).From())
+		return !now.Before(collector(&it.w).EligibleAt())
 	}
-	return collector(&it.w).Eligible(now) || it.course.Turn != nil
+	return collector(&it.w).Eligible(now) || it.fallbackState.Collection != nil
 }
 
 // strictQueue returns the name of a ClusterQueue if it is StrictFIFO.
@@ -160,28 +161,28 @@ func (c *cluster) forbidsBackfill(w *assess.Workload) bool {
 	return w.StrictQueue != "" && !waiting.IsBackfilled(c.queues[w.StrictQueue], isOwn)
 }
 
-// blockQueue closes the nodes that a workload of a StrictFIFO queue waits for to the later workloads of that queue, and reports whether it has.
-// One that would not fit even when the running jobs have ended blocks nothing.
+// blockQueue blocks the nodes that a workload of a StrictFIFO queue waits for, so that later workloads of that queue do not get them. It reports
+// whether it has blocked them. A workload blocks nothing if it would not fit even after the running jobs have ended.
 func blockQueue(check string, w *assess.Workload, fit *collect.Fit, a *assess.Result, world assess.World) bool {
-	if w.StrictQueue == "" || w.Awaits != "" || w.HasPods || a.Outlook == assess.Never || a.Outlook >= assess.CertainStock {
+	if w.StrictQueue == "" || w.AwaitedCheck != "" || w.HasPods || a.Outlook == assess.Never || a.Outlook >= assess.CertainStock {
 		return false
 	}
 	if a.Outlook == assess.LaunchFirst {
 		// After a wait, a launch on an unknown stock is likely to fail, also if it has upcoming nodes.
-		if !fit.Holds(world.Now) {
+		if !fit.IsRecent(world.Now) {
 			return false
 		}
-		a = &assess.Result{Outlook: assess.LaunchFirst, Lacking: w.Concerned(), Hints: world.Matching(w.Concerned()[0])}
+		a = &assess.Result{Outlook: assess.LaunchFirst, Lacking: w.ConcernedSets(), Offerings: world.Matching(w.ConcernedSets()[0])}
 		if !a.OnUnknownStock() {
 			return false
 		}
 	}
-	if a.Lacks() && world.Emptied.Of(check, w).Suffices(a) {
+	if a.LacksCapacity() && world.AfterJobsEnd.Of(check, w).Suffices(a) {
 		fit.Confirm(collect.WithStock, world.Now)
 	}
-	if !fit.Holds(world.Now) {
+	if !fit.IsRecent(world.Now) {
 		return false
 	}
-	assess.CloseIn(w.StrictQueue, check, w, a, world)
+	assess.BlockLacking(w.StrictQueue, check, w, a, world)
 	return true
 }

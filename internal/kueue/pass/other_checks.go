@@ -23,17 +23,18 @@ import (
 
 // This file has the workloads with several admission checks.
 //
-// One that awaits another check, such as an approval, comes last in the order, and gets no launch. The other check may itself wait for this
-// one. So this one is Ready meanwhile if capacity is left over, and becomes Pending again before any other workload gets that capacity.
+// A workload that waits for another check, such as an approval, comes last in the order, and gets no launch. The other check may itself wait for
+// Drover's check. So Drover's check is Ready meanwhile if capacity is left over. It becomes Pending again before any other workload gets that
+// capacity.
 //
 // Kueue resets an approval with the quota. So an approved workload backs off only if it is larger than the known stock. It may still move to
 // another flavor.
 
 const reasonOtherCheck = workloads.ReasonOtherCheck
 
-// awaited returns a check that is not Ready, and that comes before the given one; empty if there is none. Checks for capacity come last:
+// awaitedCheck returns a check that is not Ready, and that comes before the given one; empty if there is none. Checks for capacity come last:
 // first those that make ProvisioningRequests, then Drover's.
-func (c *cluster) awaited(wl *kueue.Workload, check string) string {
+func (c *cluster) awaitedCheck(wl *kueue.Workload, check string) string {
 	if apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) {
 		return ""
 	}
@@ -67,8 +68,8 @@ func (c *cluster) leavesToOthers(k *checks.Check, wl *kueue.Workload, queue stri
 	})
 }
 
-// classServes reports whether the ProvisioningRequest that a pod set names is for these pods: Kueue has made it for this workload, or a
-// user has made it and it holds room. A copied job names the request of the original.
+// classServes reports whether the ProvisioningRequest that a pod set names is for these pods: Kueue has made it for this workload, or a user has
+// made it and it has room reserved. A copied job names the request of the original.
 func (c *cluster) classServes(wl *kueue.Workload, set *assess.PodSet) bool {
 	if state, _ := workloads.ConsumedBy(wl); state != nil {
 		return true
@@ -84,52 +85,53 @@ func (c *cluster) isBookedByUser(namespace, name string) (bool, error) {
 }
 
 // awaitsOtherCheck reports whether the workload gets no launch. The class cannot take its answer back, so it waits only for its timeout.
-func (t *turn) awaitsOtherCheck() bool {
-	if t.w.Awaits == "" || t.got.Outlook == assess.Never {
+func (e *entry) awaitsOtherCheck() bool {
+	if e.w.AwaitedCheck == "" || e.assessment.Outlook == assess.Never {
 		return false
 	}
-	return t.role == atCheck || t.world.Now.Sub(t.w.Reserved) < t.w.Config.LaunchTimeout.Duration
+	return e.role == roleCheck || e.world.Now.Sub(e.w.QuotaReservedAt) < e.w.Config.LaunchTimeout.Duration
 }
 
 // awaitText is the message of a workload that awaits another check.
-func (t *turn) awaitText() string {
-	text := "it waits for the check " + t.w.Awaits + ", and keeps no machines until then"
-	if t.got.Lacks() {
-		return t.got.Text + "; " + text
+func (e *entry) awaitText() string {
+	text := "it waits for the check " + e.w.AwaitedCheck + ", and keeps no machines until then"
+	if e.assessment.LacksCapacity() {
+		return e.assessment.Text + "; " + text
 	}
-	return t.w.Needs() + text
+	return e.w.NeedsText() + text
 }
 
 // awaitOtherCheck returns the decision for a workload in the phase Awaiting.
-func (t *turn) awaitOtherCheck() Decision {
-	t.withdraw()
-	a := &t.got
-	if a.Afterwards != nil && a.Afterwards.Reason == assess.ReasonPreempting {
-		a = a.Afterwards
+func (e *entry) awaitOtherCheck() Decision {
+	e.withdraw()
+	a := &e.assessment
+	if a.AfterPodsLeave != nil && a.AfterPodsLeave.Reason == assess.ReasonPreempting {
+		a = a.AfterPodsLeave
 	}
-	certain := a.Outlook >= assess.CertainStock && !t.standing(a)
-	if a.Lacks() || t.defers(a, t.world) || (!certain && !t.goesFirst()) {
-		return pending(&t.w, reasonOtherCheck, t.awaitText())
+	isCertain := a.Outlook >= assess.CertainStock && !e.alwaysRequests(a)
+	if a.LacksCapacity() || e.awaitsConfirmation(a, e.world) || (!isCertain && !e.isReadyAsProbe()) {
+		return pending(&e.w, reasonOtherCheck, e.awaitText())
 	}
-	a.Hold(t.world, ledger.Promised)
+	a.Assume(e.world, ledger.Reserved)
 	return Decision{
 		State: kueue.CheckStateReady, Reason: reasonOtherCheck, Nodes: a.Nodes, Updates: a.Updates,
-		Message: "capacity is left for it, which is reserved once the check " + t.w.Awaits + " is Ready",
+		Message: "capacity is left for it, which is reserved once the check " + e.w.AwaitedCheck + " is Ready",
 	}
 }
 
-// goesFirst reports whether the check is Ready without the launch that it would need. Nothing shows whether the other check waits for this
-// one. So this one tries that for one check period after launchTimeout, and whenever its wait has doubled.
-func (t *turn) goesFirst() bool {
-	for after := max(t.w.Config.LaunchTimeout.Duration, time.Second); ; after *= 2 {
-		from := t.w.Reserved.Add(after)
-		until := from.Add(min(t.w.Config.CheckPeriod.Duration, after/2))
-		if t.world.Now.Before(from) || after > math.MaxInt64/2 {
-			t.round.againAt(from)
+// isReadyAsProbe reports whether the check is Ready for a short time, although the workload would need a launch. Nothing shows whether the other
+// check waits for Drover's check, so the check probes that. It is Ready for one check period after launchTimeout, and again whenever the wait
+// has doubled.
+func (e *entry) isReadyAsProbe() bool {
+	for after := max(e.w.Config.LaunchTimeout.Duration, time.Second); ; after *= 2 {
+		from := e.w.QuotaReservedAt.Add(after)
+		until := from.Add(min(e.w.Config.CheckPeriod.Duration, after/2))
+		if e.world.Now.Before(from) || after > math.MaxInt64/2 {
+			e.pass.requeueAt(from)
 			return false
 		}
-		if t.world.Now.Before(until) {
-			t.round.againAt(until)
+		if e.world.Now.Before(until) {
+			e.pass.requeueAt(until)
 			return true
 		}
 	}
@@ -137,24 +139,28 @@ func (t *turn) goesFirst() bool {
 
 // revoke reports whether a decision ends an earlier Ready. It then makes the check Pending before all other writes of the pass, and the next
 // pass decides again. Kueue does not let the updates of a Ready check change.
-func (t *turn) revoke(d Decision) bool {
-	if t.state.State != kueue.CheckStateReady || (d.State == kueue.CheckStateReady && equality.Semantic.DeepEqual(d.Updates, t.state.PodSetUpdates)) {
+func (e *entry) revoke(d Decision) bool {
+	if e.checkState.State != kueue.CheckStateReady {
 		return false
 	}
-	d = pending(&t.w, reasonOtherCheck, "it waits for the check "+t.w.Awaits)
-	actions := stateActions(t.round.cluster, t.item, d)
-	if t.rank.claims&notRevoked != 0 { // no other workload has got its capacity
-		t.round.do(actions...)
+	if d.State == kueue.CheckStateReady && equality.Semantic.DeepEqual(d.Updates, e.checkState.PodSetUpdates) {
+		return false
+	}
+	d = pending(&e.w, reasonOtherCheck, "it waits for the check "+e.w.AwaitedCheck)
+	actions := checkActions(e.pass.cluster, e.item, d)
+	if e.rank.precedence&notRevoked != 0 { // no other workload has got its capacity
+		e.pass.addChain(actions...)
 	} else {
-		t.round.result.Revoked[t.w.Key] = actions[0].(SetStatus)
+		e.pass.result.Revoked[e.w.Key] = actions[0].(SetStatus)
 	}
 	return true
 }
 
-// passedAt returns when the promise of a Ready check has begun. The time of another check's state is not reliable, so after an approval it is
-// that of the admission.
+// passedAt returns when the reservation of a Ready check has begun. The time of another check's state is not reliable, so after an approval it
+// returns the time of the admission.
 func (c *cluster) passedAt(wl *kueue.Workload, state *kueue.AdmissionCheckState) time.Time {
-	if !c.approved(wl) || slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool { return s.State != kueue.CheckStateReady }) {
+	isNotReady := func(s kueue.AdmissionCheckState) bool { return s.State != kueue.CheckStateReady }
+	if !c.approved(wl) || slices.ContainsFunc(wl.Status.AdmissionChecks, isNotReady) {
 		return state.LastTransitionTime.Time
 	}
 	if admitted := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadAdmitted); admitted != nil && admitted.Status == metav1.ConditionTrue {

@@ -24,8 +24,8 @@ var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // snapshotWith has a check, three machines with eight GPUs in its stock, and a node on which a job runs.
 func snapshotWith(mode fleetv1alpha1.CapacityCheckMode, all ...kueue.Workload) *Snapshot {
-	hint := builders.AvailableCapacity("h100", 3).Resources("nvidia.com/gpu", "8").Obj()
-	hint.Status.ObservedTime = new(metav1.NewTime(now))
+	offering := builders.AvailableCapacity("h100", 3).Resources("nvidia.com/gpu", "8").Obj()
+	offering.Status.ObservedTime = new(metav1.NewTime(now))
 	node := builders.Node("busy").Allocatable("nvidia.com/gpu", "8", "pods", "110").Ready().Obj()
 	return &Snapshot{
 		Now: now, Random: func() float64 { return 0 }, Workloads: all,
@@ -33,7 +33,7 @@ func snapshotWith(mode fleetv1alpha1.CapacityCheckMode, all ...kueue.Workload) *
 			Object: &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "check"}}, Config: fleetv1alpha1.CapacityCheckConfigSpec{Mode: mode}.WithDefaults(),
 		}},
 		Cluster: &booking.Cluster{
-			Available: []fleetv1alpha1.AvailableCapacity{*hint}, Nodes: func() []*corev1.Node { return []*corev1.Node{node} },
+			Available: []fleetv1alpha1.AvailableCapacity{*offering}, Nodes: func() []*corev1.Node { return []*corev1.Node{node} },
 			Pods: []*corev1.Pod{builders.Pod("jobs", "running").Requests("nvidia.com/gpu", "8").Node(node.Name).Obj()},
 		},
 	}

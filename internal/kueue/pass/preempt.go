@@ -64,7 +64,7 @@ func (c *cluster) isChecked(wl *kueue.Workload) bool {
 // it, and the history is lost in a restart, so both count.
 func (c *cluster) hasPreempted(it *waiter) bool {
 	last, has := c.preemptions().last[it.w.UID]
-	return it.history.hasVictims || (has && it.phase.HasQuota() && !last.Before(it.w.Reserved))
+	return it.history.hasVictims || (has && it.phase.HasQuota() && !last.Before(it.w.QuotaReservedAt))
 }
 
 // promotePreemptors lets the workloads for which Drover has evicted others overtake all that keep no nodes. Otherwise an older one, or a
@@ -77,8 +77,8 @@ func (c *cluster) promotePreemptors(inOrder []*waiter) {
 		}
 	}
 	staysAhead := func(it *waiter) bool {
-		hasClaims := it.rank.claims&^(noVictim|awaitsNoCheck) != 0
-		return hasClaims || it.history.phase.KeepsNodes() || it.role == standIn || c.hasPreempted(it)
+		hasPrecedence := it.rank.precedence&^(notYielding|awaitsNoCheck) != 0
+		return hasPrecedence || it.history.phase.KeepsNodes() || it.role == rolePlaceholder || c.hasPreempted(it)
 	}
 	slices.SortStableFunc(inOrder[:end], func(a, b *waiter) int { return podneeds.CompareBools(staysAhead(b), staysAhead(a)) })
 }
@@ -87,75 +87,75 @@ func (c *cluster) promotePreemptors(inOrder []*waiter) {
 // keeps the idle part of it even before the eviction, as these nodes would be reclaimed.
 //
 // A pass evicts for one workload only, so that no allowance of a queue is spent twice. The evictions trigger the next pass.
-func (t *turn) findVictims() {
-	t.followTopUp()
-	queue := string(t.object.Status.Admission.ClusterQueue)
-	if t.round.searches[queue] >= searchesPerQueue || !t.mayPreempt(t.round.cluster.queues[queue]) {
-		t.history.blockedSince = time.Time{}
+func (e *entry) findVictims() {
+	e.updateTopUp()
+	queue := string(e.object.Status.Admission.ClusterQueue)
+	if e.pass.searches[queue] >= searchesPerQueue || !e.mayPreempt(e.pass.cluster.queues[queue]) {
+		e.history.blockedSince = time.Time{}
 		return
 	}
-	t.round.searches[queue]++
-	nodes := nodesOfPreemptor{turn: t}
-	policy := t.round.cluster.policies().PolicyFor(t.object)
+	e.pass.searches[queue]++
+	nodes := nodesOfPreemptor{entry: e}
+	policy := e.pass.cluster.policies().PolicyFor(e.object)
 	found := policy.Choose(nodes)
 	if len(found) == 0 {
-		t.history.blockedSince = time.Time{}
-		t.awaitTopUp(policy)
+		e.history.blockedSince = time.Time{}
+		e.awaitTopUp(policy)
 		return
 	}
-	t.got.Afterwards = nodes.without(found)
-	if t.round.hasVictims || !t.isCertainlyBlocked() {
-		t.got.Afterwards.Text = t.w.Needs() + "it is about to preempt other workloads, unless a machine becomes free"
+	e.assessment.AfterPodsLeave = nodes.without(found)
+	if e.pass.hasVictims || !e.isCertainlyBlocked() {
+		e.assessment.AfterPodsLeave.Text = e.w.NeedsText() + "it is about to preempt other workloads, unless a machine becomes free"
 		return
 	}
-	t.round.hasVictims = true
-	t.victims = found
+	e.pass.hasVictims = true
+	e.victims = found
 }
 
 // isCertainlyBlocked reports whether no capacity is about to appear. The pods of Kueue's victims, the nodes and the counts have no order with
 // the workload's quota, so they get time to catch up. A launch that has failed has given them that time.
-func (t *turn) isCertainlyBlocked() bool {
-	if t.expectsMachines() {
-		t.history.blockedSince = time.Time{}
+func (e *entry) isCertainlyBlocked() bool {
+	if e.expectsMachines() {
+		e.history.blockedSince = time.Time{}
 		return false
 	}
-	t.history.blockedSince = cmp.Or(t.history.blockedSince, t.world.Now)
-	certain := t.history.blockedSince.Add(inflight.Settle)
-	if t.got.Launch == assess.Declined || !t.world.Now.Before(certain) {
+	e.history.blockedSince = cmp.Or(e.history.blockedSince, e.world.Now)
+	certain := e.history.blockedSince.Add(inflight.Settle)
+	if e.assessment.Launch == assess.Declined || !e.world.Now.Before(certain) {
 		return true
 	}
-	t.round.againAt(certain)
+	e.pass.requeueAt(certain)
 	return false
 }
 
 // mayPreempt reports whether only an eviction can help the workload, and nothing else would keep it from starting then.
-func (t *turn) mayPreempt(queue *kueue.ClusterQueue) bool {
-	a := &t.got
-	if queue == nil || !flavors.Preempts(queue) || a.Outlook != assess.NoCapacity || a.Afterwards != nil {
+func (e *entry) mayPreempt(queue *kueue.ClusterQueue) bool {
+	a := &e.assessment
+	if queue == nil || !flavors.Preempts(queue) || a.Outlook != assess.NoCapacity || a.AfterPodsLeave != nil {
 		return false
 	}
-	if t.verdict.moves() || t.verdict.movesSoon() || parentOf(t.object) != "" || workloads.IsCopy(t.object) {
+	if e.fallbackResult.moves() || e.fallbackResult.movesSoon() || parentOf(e.object) != "" || workloads.IsCopy(e.object) {
 		return false // it may run in another flavor or cluster
 	}
-	if t.w.Awaits != "" || (t.request != nil && t.request.TimedOut) {
+	if e.w.AwaitedCheck != "" || (e.request != nil && e.request.TimedOut) {
 		return false
 	}
-	if t.world.Incomplete || a.Launch == assess.Settling || a.Launch == assess.JustSoldOut || t.defers(a, t.world) {
+	if e.world.Incomplete || a.Launch == assess.Settling || a.Launch == assess.JustSoldOut || e.awaitsConfirmation(a, e.world) {
 		return false // the counts are about to change
 	}
-	return a.LacksRoom() || a.Reason == assess.ReasonLaunchTimeout || (a.Reason == assess.ReasonHintsStale && t.world.AutoscalerIsAway(&t.w))
+	return a.LacksRoom() || a.Reason == assess.ReasonLaunchTimeout || (a.Reason == assess.ReasonHintsStale && e.world.AutoscalerUnreachable(&e.w))
 }
 
 // expectsMachines reports whether a machine that the workload could use is on its way back to the stock. A cluster may always have such
 // machines, so that counts only for the time that one of them needs.
-func (t *turn) expectsMachines() bool {
-	c := t.round.cluster
-	if c.Now.Sub(t.w.Reserved) >= inflight.ReturnTime {
+func (e *entry) expectsMachines() bool {
+	c := e.pass.cluster
+	if c.Now.Sub(e.w.QuotaReservedAt) >= inflight.ReturnTime {
 		return false
 	}
-	return slices.ContainsFunc(t.w.Concerned(), func(set *assess.PodSet) bool {
+	return slices.ContainsFunc(e.w.ConcernedSets(), func(set *assess.PodSet) bool {
 		return slices.ContainsFunc(c.reclaimed(), func(n *corev1.Node) bool { return set.Profile.MatchesLabels(n.Labels) }) ||
-			slices.ContainsFunc(t.world.Matching(set), func(h *assess.Hint) bool { return c.isTerminatingIn(h.Name) })
+			slices.ContainsFunc(e.world.Matching(set), func(o *assess.Offering) bool { return c.isTerminatingIn(o.Name) })
 	})
 }
 
@@ -176,16 +176,16 @@ func (c *cluster) isTerminatingIn(offering string) bool {
 }
 
 // evictVictims adds a chain for each victim, as one failed write must not leave the others running.
-func (t *turn) evictVictims() {
-	for _, victim := range t.victims {
-		t.round.do(Preempt{Victim: victim, For: t.object})
-		t.history.hasVictims = true
+func (e *entry) evictVictims() {
+	for _, victim := range e.victims {
+		e.pass.addChain(Preempt{Victim: victim, For: e.object})
+		e.history.hasVictims = true
 	}
 }
 
 // nodesOfPreemptor implements victims.Nodes.
 type nodesOfPreemptor struct {
-	turn *turn
+	entry *entry
 	// withStock counts new nodes, too. No victim is evicted on that basis: a launch may fail.
 	withStock bool
 }
@@ -197,23 +197,23 @@ func (n nodesOfPreemptor) without(evicted []*kueue.Workload) *assess.Result {
 	for _, wl := range evicted {
 		uids.Insert(wl.UID)
 	}
-	world := n.turn.world
+	world := n.entry.world
 	if !n.withStock {
-		world.Hints = nil
+		world.Offerings = nil
 	}
-	return assess.AfterEvicting(ledger.Victims{By: ledger.Drover, Workloads: &uids}, &n.turn.w, world)
+	return assess.AfterEvicting(ledger.Victims{By: ledger.Drover, Workloads: &uids}, &n.entry.w, world)
 }
 
 func (n nodesOfPreemptor) InTheWay(evicted []*kueue.Workload) (onItsNodes []*kueue.Workload, fits bool) {
-	then := n.without(evicted)
-	if then == nil {
+	after := n.without(evicted)
+	if after == nil {
 		return nil, false
 	}
 	used := sets.New[string]()
-	for _, p := range then.Room {
+	for _, p := range after.Room {
 		used.Insert(p.Nodes...)
 	}
-	pods := n.turn.round.cluster.podsByWorkload()
+	pods := n.entry.pass.cluster.podsByWorkload()
 	for _, wl := range evicted {
 		if slices.ContainsFunc(pods[wl.UID], func(pod *corev1.Pod) bool { return used.Has(pod.Spec.NodeName) }) {
 			onItsNodes = append(onItsNodes, wl)
@@ -223,7 +223,7 @@ func (n nodesOfPreemptor) InTheWay(evicted []*kueue.Workload) (onItsNodes []*kue
 }
 
 func (n nodesOfPreemptor) Neighbours(wl *kueue.Workload) (most int) {
-	c := n.turn.round.cluster
+	c := n.entry.pass.cluster
 	for _, pod := range c.podsByWorkload()[wl.UID] {
 		most = max(most, len(c.podsByNode()[pod.Spec.NodeName]))
 	}

@@ -14,15 +14,16 @@ import (
 func (it *waiter) tryPreferred(c *cluster, a *assess.Result, world assess.World) bool {
 	h := it.history
 	requests := c.Requests[it.w.Key]
-	if h.domains == anyDomains || (len(requests) > 0 && !booking.AskForPreferred(requests)) || !slices.ContainsFunc(it.object.Spec.PodSets, prefersDomain) {
+	hasGivenUp := h.domains == anyDomains || (len(requests) > 0 && !booking.AskForPreferred(requests))
+	if hasGivenUp || !slices.ContainsFunc(it.object.Spec.PodSets, prefersDomain) {
 		return false
 	}
 	switch {
 	case a.Outlook == assess.RoomOnNodes && !it.awaitsDomain(c, world):
 		h.domains = anyDomains
-	case a.Lacks() && (a.Launch == assess.Declined || len(it.launch.failed) > 0):
+	case a.LacksCapacity() && (a.Launch == assess.Declined || len(it.launch.failed) > 0):
 		h.domains = anyDomains
-		h.moved = world.Now
+		h.progressAt = world.Now
 		*a = it.assessIn(world)
 	}
 	return h.domains == oneDomain
@@ -37,6 +38,6 @@ func prefersDomain(set kueue.PodSet) bool {
 func (it *waiter) awaitsDomain(c *cluster, world assess.World) bool {
 	launched, _ := upcomingOf(c, []*item{it.item})
 	upcoming := int32(len(nodesOf(c, launched)))
-	still := it.history.advance(progress{upcoming: upcoming, requests: written}, true, world.Now)
-	return it.launch.exists() && (upcoming > 0 || still < settle)
+	stalledFor := it.history.recordProgress(progress{upcoming: upcoming, requests: written}, true, world.Now)
+	return it.launch.exists() && (upcoming > 0 || stalledFor < settle)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/describe"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/phase"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 )
 
 func (it *item) owner() metav1.OwnerReference {
@@ -25,72 +25,72 @@ func (it *item) owner() metav1.OwnerReference {
 }
 
 func (it *item) booking(c *cluster) *booking.Booking {
-	round := strconv.FormatInt(it.w.Reserved.Unix(), 10)
-	return booking.New(c.Cluster, it.object.Namespace, it.owner(), promisemark.CheckID(it.check), round, it.podSets(), it.pods)
+	round := strconv.FormatInt(it.w.QuotaReservedAt.Unix(), 10)
+	return booking.New(c.Cluster, it.object.Namespace, it.owner(), reservationmark.CheckID(it.check), round, it.podSets(), it.pods)
 }
 
 // provision requests nodes, and returns Ready when they are Ready.
-func (t *turn) provision() (d Decision) {
-	b := t.booking(t.round.cluster)
+func (e *entry) provision() (d Decision) {
+	b := e.booking(e.pass.cluster)
 	if what := b.TooMany(); what != "" {
-		t.enter(phase.NeverFits)
+		e.transition(phase.NeverFits)
 		return Decision{State: kueue.CheckStateRejected, Reason: ReasonTooManyPods, Message: "can never be provisioned: " + what}
 	}
-	if t.got.Outlook != assess.RoomOnNodes {
-		b.Narrow(t.world.Taken.For(t.w.StrictQueue, b.PodSets).Ready())
+	if e.assessment.Outlook != assess.RoomOnNodes {
+		b.Narrow(e.world.Taken.For(e.w.StrictQueue, b.PodSets).Ready())
 	}
-	refused := t.history.refusal
-	if !refused.lasts() {
-		t.keep()
+	refused := e.history.refusal
+	if !refused.isPersistent() {
+		e.assumeForPhase()
 	}
 	switch {
 	case refused.times > 0:
-		t.enter(phase.RequestsRefused)
-		t.start = shownStart{}
-		d = wait(&t.w, t.world, assess.ReasonProvisioning, t.w.Needs()+refused.text)
-	case t.got.Outlook == assess.RoomOnNodes:
-		d = t.awaitAcknowledgement(b.Acknowledged())
+		e.transition(phase.RequestsRefused)
+		e.start = shownStart{}
+		d = wait(&e.w, e.world, assess.ReasonProvisioning, e.w.NeedsText()+refused.text)
+	case e.assessment.Outlook == assess.RoomOnNodes:
+		d = e.awaitAcknowledgement(b.Acknowledged())
 	default:
-		d = t.awaitNodes(b.Acknowledged())
+		d = e.awaitNodes(b.Acknowledged())
 	}
-	d.request = &Request{Key: t.w.Key, Booking: b, Spare: t.round.takeSpare(t.item), DryRun: refused.lasts()}
+	d.request = &Request{Key: e.w.Key, Booking: b, Spare: e.pass.takeSpare(e.item), DryRun: refused.isPersistent()}
 	return d
 }
 
-func (t *turn) acknowledgedText(requests int32) string {
-	return fmt.Sprintf("the autoscaler has acknowledged %d of %s", requests, describe.Count(t.got.Wanted, "request"))
+func (e *entry) acknowledgedText(requests int32) string {
+	return fmt.Sprintf("the autoscaler has acknowledged %d of %s", requests, describe.Count(e.assessment.Wanted, "request"))
 }
 
 // awaitNodes returns the decision for a workload with requests whose pods have no room on Ready nodes.
-func (t *turn) awaitNodes(requests int32) Decision {
-	a := &t.got
-	need := t.w.Needs()
-	why := fmt.Sprintf("%sReady nodes have room for %d of %s, %s", need, a.Ready, describe.Count(a.Wanted, "pod"), t.acknowledgedText(requests))
-	if eta := provisioningTime(a.Hints); eta > 0 {
+func (e *entry) awaitNodes(requests int32) Decision {
+	a := &e.assessment
+	need := e.w.NeedsText()
+	why := fmt.Sprintf("%sReady nodes have room for %d of %s, %s", need, a.Ready, describe.Count(a.Wanted, "pod"), e.acknowledgedText(requests))
+	if eta := provisioningTime(a.Offerings); eta > 0 {
 		why += ", a node takes about " + eta.String()
 	}
-	if a.Lacks() || !t.standing(a) {
+	if a.LacksCapacity() || !e.alwaysRequests(a) {
 		why += "; " + strings.TrimPrefix(a.Text, need)
 	} else {
 		why += a.Notes
 	}
-	return t.wait(a.Reason, why)
+	return e.wait(a.Reason, why)
 }
 
-// awaitAcknowledgement returns the decision for a workload with requests whose pods have room. Until the autoscaler has acknowledged the
-// demand, it may reclaim these nodes as surplus, unless it is away.
-func (t *turn) awaitAcknowledgement(requests int32) Decision {
-	names := nodefit.NodesOf(t.got.Room)
-	managed := func(name string) bool { return podneeds.IsManaged(t.round.cluster.nodeByName()[name].Labels) }
-	if requests < t.got.Wanted && slices.ContainsFunc(names, managed) && !t.world.AutoscalerIsAway(&t.w) {
-		why := t.w.Needs() + "Ready nodes have room, and " + t.acknowledgedText(requests)
-		if !t.standing(&t.got) && !t.world.Now.Before(t.launchEnds()) {
-			t.enter(phase.LaunchTooLong)
-			return t.wait(assess.ReasonLaunchTimeout, why)
+// awaitAcknowledgement returns the decision for a workload with requests whose pods have room. Until the autoscaler has acknowledged the demand,
+// it may reclaim these nodes as surplus, unless it is unreachable.
+func (e *entry) awaitAcknowledgement(requests int32) Decision {
+	names := nodefit.NodesOf(e.assessment.Room)
+	managed := func(name string) bool { return podneeds.IsManaged(e.pass.cluster.nodeByName()[name].Labels) }
+	if requests < e.assessment.Wanted && slices.ContainsFunc(names, managed) && !e.world.AutoscalerUnreachable(&e.w) {
+		why := e.w.NeedsText() + "Ready nodes have room, and " + e.acknowledgedText(requests)
+		if !e.alwaysRequests(&e.assessment) && !e.world.Now.Before(e.launchEnds()) {
+			e.transition(phase.LaunchTooLong)
+			return e.wait(assess.ReasonLaunchTimeout, why)
 		}
-		return t.wait(assess.ReasonProvisioning, why)
+		return e.wait(assess.ReasonProvisioning, why)
 	}
-	t.enter(phase.NodesReady)
+	e.transition(phase.NodesReady)
 	nodes := strings.Join(names[:min(len(names), 5)], ", ")
 	if len(names) > 5 {
 		nodes += ", …"
@@ -100,34 +100,34 @@ func (t *turn) awaitAcknowledgement(requests int32) Decision {
 		message = "1 node is Ready and has room: " + nodes
 	}
 	return Decision{
-		State: kueue.CheckStateReady, Reason: assess.ReasonNodesReady, Updates: t.got.Updates,
+		State: kueue.CheckStateReady, Reason: assess.ReasonNodesReady, Updates: e.assessment.Updates,
 		Message: message,
 	}
 }
 
 // withdraw deletes the requests of a workload that still has its quota.
-func (t *turn) withdraw() {
-	if len(t.round.cluster.Requests[t.w.Key]) > 0 {
-		t.round.do(Withdraw{Key: t.w.Key})
+func (e *entry) withdraw() {
+	if len(e.pass.cluster.Requests[e.w.Key]) > 0 {
+		e.pass.addChain(Withdraw{Key: e.w.Key})
 	}
 }
 
-// provisioningTime returns the shortest provisioning time of the hints; 0: unknown.
-func provisioningTime(hints []*assess.Hint) time.Duration {
+// provisioningTime returns the shortest provisioning time of the offerings; 0: unknown.
+func provisioningTime(offerings []*assess.Offering) time.Duration {
 	var eta time.Duration
-	for _, h := range hints {
-		if h.Ready > 0 && (eta == 0 || h.Ready < eta) {
-			eta = h.Ready
+	for _, o := range offerings {
+		if o.ProvisioningTime > 0 && (eta == 0 || o.ProvisioningTime < eta) {
+			eta = o.ProvisioningTime
 		}
 	}
 	return eta
 }
 
 // handOverRequests hands over CapacityRequests to new pods, and deletes those that are not needed any more: their workload has
-// left the check, all of its pods run, or the promise has timed out.
-func (r *round) handOverRequests() {
-	c := r.cluster
-	q := r.queue
+// left the check, all of its pods run, or the reservation has timed out.
+func (p *pass) handOverRequests() {
+	c := p.cluster
+	q := p.queue
 	needed := map[string]bool{}
 	for _, it := range q.waiting {
 		if _, has := c.Requests[it.w.Key]; has {
@@ -136,13 +136,13 @@ func (r *round) handOverRequests() {
 	}
 	for _, it := range q.passed {
 		if len(c.Requests[it.w.Key]) > 0 {
-			r.do(HandOver{Booking: it.booking(c)})
-			needed[it.w.Key] = it.waits
+			p.addChain(HandOver{Booking: it.booking(c)})
+			needed[it.w.Key] = it.awaitsPods
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Requests)) {
 		if ofCheck := !strings.HasPrefix(key, booking.KeyOf("", "")); ofCheck && !isSpare(key) && !needed[key] {
-			r.do(Release{Requests: c.Requests[key]})
+			p.addChain(Release{Requests: c.Requests[key]})
 		}
 	}
 }

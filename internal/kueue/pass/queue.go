@@ -14,39 +14,39 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/ledger"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/phase"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
 // queue has the workloads of the checks: the waiting ones in the order of decision, those that have passed, and those without quota for
 // which the fallback looks for capacity.
-type queue struct{ waiting, passed, resting []*item }
+type queue struct{ waiting, passed, withoutQuota []*item }
 
-// inOrder returns the waiting and the resting workloads in the order of the queue.
+// inOrder returns the waiting workloads and the workloads without quota, in the order of the queue.
 func (q *queue) inOrder() []*item {
-	return slices.SortedStableFunc(slices.Values(slices.Concat(q.waiting, q.resting)), byQueueOrder)
+	return slices.SortedStableFunc(slices.Values(slices.Concat(q.waiting, q.withoutQuota)), byQueueOrder)
 }
 
 // item is a workload and one of its checks.
 type item struct {
-	object *kueue.Workload
-	check  string
-	state  *kueue.AdmissionCheckState
-	w      assess.Workload
-	course flavorfallback.Course
-	// phase is that of the last pass, until the workload has had its turn. Without quota, w has no pod sets.
+	object        *kueue.Workload
+	check         string
+	checkState    *kueue.AdmissionCheckState
+	w             assess.Workload
+	fallbackState flavorfallback.State
+	// phase is the result of the last pass, until this pass has decided about the workload. Without quota, w has no pod sets.
 	phase phase.Phase
-	// request is that of a waiting workload of the ProvisioningRequest class; nil for others.
+	// request is the ProvisioningRequest of a waiting workload of the class; nil for other workloads.
 	request *booking.Waiting
 
-	// These are set if the workload has passed: its pods, how many pods of each set have no node yet, whether the check
-	// waits for them, and whether it holds their promise.
-	pods         []*corev1.Pod
-	missing      map[string]int32
-	waits, holds bool
-	// promised is the stock on which it has passed, and passedAt when that promise began.
-	passedAt time.Time
-	promised ledger.Stock
+	// These are set if the workload has passed: its pods, how many pods of each set have no node yet, whether the check waits for them, and
+	// whether it has a reservation for them.
+	pods                       []*corev1.Pod
+	missing                    map[string]int32
+	awaitsPods, hasReservation bool
+	// reservedStock is the stock that was reserved when it passed, and passedAt is when that reservation began.
+	passedAt      time.Time
+	reservedStock ledger.Stock
 }
 
 // readQueue returns the workloads of the checks that have quota.
@@ -56,13 +56,13 @@ func readQueue(c *cluster) *queue {
 		for i := range c.Workloads {
 			wl := &c.Workloads[i]
 			state := workloads.StateOf(wl, check.Object.Name)
-			if state == nil || workloads.IsParent(wl) || (!workloads.Reserved(wl) && !outlives(wl, state)) {
+			if state == nil || workloads.IsParent(wl) || (!workloads.HasActiveQuota(wl) && !reservationContinues(wl, state)) {
 				continue
 			}
-			it := &item{object: wl, check: check.Object.Name, state: state, course: c.courseOf(wl)}
-			it.w = c.workload(wl, check, it.state)
+			it := &item{object: wl, check: check.Object.Name, checkState: state, fallbackState: c.fallbackStateOf(wl)}
+			it.w = c.workload(wl, check, it.checkState)
 			switch ready := state.State == kueue.CheckStateReady; {
-			case state.State == kueue.CheckStatePending, ready && it.w.Awaits != "":
+			case state.State == kueue.CheckStatePending, ready && it.w.AwaitedCheck != "":
 				q.waiting = append(q.waiting, it)
 			case ready:
 				it.phase = phase.Passed
@@ -80,7 +80,7 @@ func readQueue(c *cluster) *queue {
 func (q *queue) waitingByCheck() map[string]int {
 	counts := map[string]int{}
 	for _, it := range q.waiting {
-		if it.state.State == kueue.CheckStatePending {
+		if it.checkState.State == kueue.CheckStatePending {
 			counts[it.check]++
 		}
 	}
@@ -88,29 +88,29 @@ func (q *queue) waitingByCheck() map[string]int {
 }
 
 // findPods assigns pods to the workloads that have passed, and counts those without a node. Ended pods count as having a node, and pods of
-// an earlier admission are ignored. The check waits for pods until all have a node, Kueue reports them as ready, or the promise times out.
-// It reads the promise and does not ask workloads.Owners, as only the promise shows the check and the admission.
+// an earlier admission are ignored. The check waits for pods until all have a node, Kueue reports them as ready, or the reservation times out.
+// It reads the reservation and does not ask workloads.Owners, as only the reservation shows the check and the admission.
 func (q *queue) findPods(c *cluster, now time.Time) {
 	passed := make(map[string]*item, 2*len(q.passed)) // by annotation and workload
 	for _, it := range q.passed {
 		it.missing = map[string]int32{}
-		for _, set := range it.w.Concerned() {
+		for _, set := range it.w.ConcernedSets() {
 			it.missing[set.Name] = set.Count
 		}
 		if it.elastic() {
 			it.findAddedPods(c.elastic)
 			continue
 		}
-		passed[promisemark.Annotation(it.w.Promiser(it.check))+"/"+string(it.w.UID)] = it
-		passed[promisemark.EarlierAnnotation(it.check)+"/"+string(it.w.UID)] = it
+		passed[reservationmark.Annotation(it.w.ReservationID(it.check))+"/"+string(it.w.UID)] = it
+		passed[reservationmark.EarlierAnnotation(it.check)+"/"+string(it.w.UID)] = it
 	}
 	for _, pod := range c.Pods {
 		if pod.DeletionTimestamp != nil {
 			continue
 		}
-		for name, m := range promisemark.OfPod(pod) {
+		for name, m := range reservationmark.OfPod(pod) {
 			it := passed[name+"/"+string(m.Workload)]
-			if it == nil || m.Reserved != it.w.Reserved.Unix() || workloads.IsOfOtherJob(pod, it.object) {
+			if it == nil || m.QuotaReservedAt != it.w.QuotaReservedAt.Unix() || workloads.IsOfOtherJob(pod, it.object) {
 				continue
 			}
 			it.pods = append(it.pods, pod)
@@ -123,70 +123,70 @@ func (q *queue) findPods(c *cluster, now time.Time) {
 		it.forgetDeleted(c)
 		ready := apimeta.IsStatusConditionTrue(it.object.Status.Conditions, kueue.WorkloadPodsReady)
 		for _, missing := range it.missing {
-			it.waits = it.waits || (missing > 0 && !ready && it.until().After(now))
+			it.awaitsPods = it.awaitsPods || (missing > 0 && !ready && it.reservationExpiry().After(now))
 		}
-		promise := c.promiseOf(it)
-		it.promised = promise.nodes
-		it.holds = promise.made && it.waits
+		reservation := c.reservationOf(it)
+		it.reservedStock = reservation.nodes
+		it.hasReservation = reservation.exists && it.awaitsPods
 	}
 }
 
-// readPromise is the result of promisemark.ReadPromise.
-type readPromise struct {
-	nodes ledger.Stock
-	made  bool
+// storedReservation is the result of reservationmark.ReadNodes.
+type storedReservation struct {
+	nodes  ledger.Stock
+	exists bool
 }
 
-func (c *cluster) promiseOf(it *item) *readPromise {
-	r := c.readingOf(it.object)
-	return readOnce(c, r, &r.promises, it.check, string(it.object.Status.Admission.ClusterQueue), func() (p readPromise) {
-		p.nodes, p.made = promisemark.ReadPromise(it.state.PodSetUpdates, it.w.Promiser(it.check))
+func (c *cluster) reservationOf(it *item) *storedReservation {
+	cached := c.cachedWorkloadOf(it.object)
+	return readOnce(c, cached, &cached.reservations, it.check, string(it.object.Status.Admission.ClusterQueue), func() (p storedReservation) {
+		p.nodes, p.exists = reservationmark.ReadNodes(it.checkState.PodSetUpdates, it.w.ReservationID(it.check))
 		return p
 	})
 }
 
-// until returns when the workload's promise times out.
-func (it *item) until() time.Time {
+// reservationExpiry returns when the workload's reservation times out.
+func (it *item) reservationExpiry() time.Time {
 	return it.passedAt.Add(it.w.Config.PromiseTimeout.Duration)
 }
 
-// promises returns the promises of workloads that have passed, and the keys of those that wait only for this check.
-// A promise that has ended has no nodes.
-func (q *queue) promises() (promises []ledger.Promise, waiting map[string]bool) {
-	promises = make([]ledger.Promise, 0, len(q.passed))
+// reservations returns the reservations of workloads that have passed, and the keys of those that wait only for this check.
+// A reservation that has ended has no nodes.
+func (q *queue) reservations() (reservations []ledger.Reservation, waiting map[string]bool) {
+	reservations = make([]ledger.Reservation, 0, len(q.passed))
 	for _, it := range q.passed {
-		promise := ledger.Promise{
-			Key: it.w.Key, Since: it.state.LastTransitionTime.Time,
+		reservation := ledger.Reservation{
+			Key: it.w.Key, Since: it.checkState.LastTransitionTime.Time,
 			Admitted: apimeta.IsStatusConditionTrue(it.object.Status.Conditions, kueue.WorkloadAdmitted),
 		}
-		if it.holds {
-			promise.Nodes = it.promised
+		if it.hasReservation {
+			reservation.Nodes = it.reservedStock
 		}
-		promises = append(promises, promise)
+		reservations = append(reservations, reservation)
 	}
 	waiting = make(map[string]bool, len(q.waiting))
 	for _, it := range q.waiting {
-		waiting[it.w.Key] = it.w.Awaits == ""
+		waiting[it.w.Key] = it.w.AwaitedCheck == ""
 	}
-	return promises, waiting
+	return reservations, waiting
 }
 
-// holdings returns the pods without a node of workloads that have passed. They name no nodes, as the scheduler may choose
-// others than those that had room.
-func (q *queue) holdings() []nodefit.Holding {
-	var out []nodefit.Holding
+// reservedRoom returns the room for the pods without a node, of the workloads that have passed. It names no nodes, as the scheduler may choose
+// other nodes than the ones that had room.
+func (q *queue) reservedRoom() []nodefit.ReservedRoom {
+	var out []nodefit.ReservedRoom
 	for _, it := range q.passed {
-		if !it.holds {
+		if !it.hasReservation {
 			continue
 		}
 		sets := it.podSets()
-		for i, set := range it.w.Concerned() {
+		for i, set := range it.w.ConcernedSets() {
 			sets[i].Count = it.missing[set.Name]
 		}
-		out = append(out, nodefit.Holding{PodSets: sets})
+		out = append(out, nodefit.ReservedRoom{PodSets: sets})
 	}
 	return out
 }
 
 // podSets returns the workload's pod sets for placement on nodes.
-func (it *item) podSets() []nodefit.PodSet { return it.w.ForRoom(it.w.Concerned()) }
+func (it *item) podSets() []nodefit.PodSet { return it.w.ForRoom(it.w.ConcernedSets()) }

@@ -17,7 +17,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/ledger"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
@@ -32,29 +32,29 @@ const (
 	noChoice       = "(none)"
 )
 
-// workloadIn reads a workload as if it had the admission. choice is the name of that admission among those of the workload.
+// workloadIn reads a workload as if it had the admission. choice is the name of that admission in the workload's cache entry.
 func (c *cluster) workloadIn(wl *kueue.Workload, k *checks.Check, state *kueue.AdmissionCheckState, admission *kueue.Admission, choice string) assess.Workload {
 	w := assess.Workload{
-		UID: wl.UID, Priority: ptr.Deref(wl.Spec.Priority, 0), Queued: wl.CreationTimestamp.Time,
+		UID: wl.UID, Priority: ptr.Deref(wl.Spec.Priority, 0), QueuedAt: wl.CreationTimestamp.Time,
 		Retries: workloads.BackoffsOf(wl, state), Config: k.Config,
 		StrictQueue: c.strictQueue(string(admission.ClusterQueue)), Interrupted: workloads.Interrupted(wl),
 		Dispatched: wl.Annotations[fleetv1alpha1.AnnotationDispatchedFlavors] != "",
 		Running:    apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted),
 	}
 	if cond := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved); cond != nil {
-		w.Reserved = cond.LastTransitionTime.Time
+		w.QuotaReservedAt = cond.LastTransitionTime.Time
 	}
-	w.Awaits = c.awaited(wl, k.Object.Name)
-	w.KeepsApproval = c.approved(wl) && c.Now.Sub(w.Reserved) >= k.Config.Timeout.Duration
+	w.AwaitedCheck = c.awaitedCheck(wl, k.Object.Name)
+	w.KeepsApproval = c.approved(wl) && c.Now.Sub(w.QuotaReservedAt) >= k.Config.Timeout.Duration
 	ofCheck := slices.Contains(c.Checks, k)
-	passed := state.State == kueue.CheckStateReady && w.Awaits == ""
-	r := c.readingOf(wl)
+	passed := state.State == kueue.CheckStateReady && w.AwaitedCheck == ""
+	cached := c.cachedWorkloadOf(wl)
 	key := podSetsKey{check: k.Object.Name, ofCheck: ofCheck, passed: passed, queue: string(admission.ClusterQueue), choice: choice}
-	read := readOnce(c, r, &r.podSets, key, key.queue, func() readPodSets { return c.readPodSets(wl, k, key, admission, r.isKept()) })
+	read := readOnce(c, cached, &cached.podSets, key, key.queue, func() readPodSets { return c.readPodSets(wl, k, key, admission, cached.isCacheable()) })
 	w.Key = read.key
 	w.Name = read.name
 	w.PodSets = read.sets
-	w.HasOldPromise = read.hasOldPromise
+	w.HasOldReservation = read.hasOldReservation
 	w.PodPriority = read.priority
 	w.Victims = read.victims
 	c.countAdded(&w, wl, state)
@@ -79,11 +79,11 @@ type podSetsKey struct {
 
 // readPodSets has the fields of assess.Workload that are costly to read.
 type readPodSets struct {
-	key, name     string
-	sets          []assess.PodSet
-	hasOldPromise bool
-	priority      int32
-	victims       ledger.Victims
+	key, name         string
+	sets              []assess.PodSet
+	hasOldReservation bool
+	priority          int32
+	victims           ledger.Victims
 }
 
 // readPodSets is called by readOnce. The sets are sealed only if they are kept, as that is costly.
@@ -103,19 +103,19 @@ func (c *cluster) readPodSets(wl *kueue.Workload, k *checks.Check, key podSetsKe
 		}
 		if !key.passed {
 			c.inputs.note(inputTaints, "")
-			out.Extra = assess.ExtraTolerations(&out, c.hints, c.deviceTaints())
+			out.ExtraTolerations = assess.ExtraTolerations(&out, c.offerings, c.deviceTaints())
 		}
 		if seal {
 			out.Seal()
 		}
-		_, annotated := set.Template.Annotations[promisemark.Annotation(key.check)]
-		w.HasOldPromise = w.HasOldPromise || annotated
+		_, annotated := set.Template.Annotations[reservationmark.Annotation(key.check)]
+		w.HasOldReservation = w.HasOldReservation || annotated
 		w.PodSets = append(w.PodSets, out)
 	}
 	c.readPriority(&w, sets, key.queue)
 	return readPodSets{
-		key: booking.KeyOf(promisemark.CheckID(key.check), wl.UID), name: wl.Namespace + "/" + wl.Name,
-		sets: w.PodSets, hasOldPromise: w.HasOldPromise, priority: w.PodPriority, victims: w.Victims,
+		key: booking.KeyOf(reservationmark.CheckID(key.check), wl.UID), name: wl.Namespace + "/" + wl.Name,
+		sets: w.PodSets, hasOldReservation: w.HasOldReservation, priority: w.PodPriority, victims: w.Victims,
 	}
 }
 
@@ -179,7 +179,7 @@ func appliesTo(onFlavors []kueue.ResourceFlavorReference, a *kueue.PodSetAssignm
 
 func (c *cluster) podSet(wl *kueue.Workload, set *podsets.Set, onFlavors []kueue.ResourceFlavorReference) assess.PodSet {
 	out := assess.PodSet{
-		Name: set.Name, Count: set.Count, Profile: set.Profile, Slices: set.Slices, Own: set.Own,
+		Name: set.Name, Count: set.Count, Profile: set.Profile, Slices: set.Slices, OwnRequests: set.Own,
 		Concerned: appliesTo(onFlavors, set.Assignment), PlacedByKueue: podsets.HasTopology(set.Assignment, c.flavors),
 		Pinned: map[string]string{}, Annotated: map[string]string{},
 	}

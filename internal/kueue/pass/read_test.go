@@ -55,7 +55,7 @@ func TestPodSetsAreReadWithTheirFlavors(t *testing.T) {
 			{Name: "driver", Flavors: map[corev1.ResourceName]kueue.ResourceFlavorReference{"cpu": "default"}},
 		}}},
 	}
-	c.keepReadingsIn(NewMemory())
+	c.useCacheOf(NewMemory())
 	w := c.workload(wl, &checks.Check{Object: &kueue.AdmissionCheck{ObjectMeta: metav1.ObjectMeta{Name: "capacity"}}}, &kueue.AdmissionCheckState{})
 	workers := w.PodSets[0]
 	driver := w.PodSets[1]
@@ -70,7 +70,7 @@ func TestPodSetsAreReadWithTheirFlavors(t *testing.T) {
 	if diff := cmp.Diff(want, workers.Profile); diff != "" {
 		t.Errorf("the workers' profile differs (-expected +read):\n%s", diff)
 	}
-	if diff := cmp.Diff(capacity.Resources{"nvidia.com/gpu": 8}, workers.Own); diff != "" {
+	if diff := cmp.Diff(capacity.Resources{"nvidia.com/gpu": 8}, workers.OwnRequests); diff != "" {
 		t.Errorf("a proof would go by other resources than the template's (-expected +read):\n%s", diff)
 	}
 	if driver.Concerned || driver.Count != 1 || driver.Flavor != "default" {

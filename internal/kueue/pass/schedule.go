@@ -16,7 +16,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
-// schedule has the future of the nodes for one pass. Each workload adds itself in its turn.
+// schedule predicts when the nodes become free, for one pass. The pass adds each workload when it decides about it.
 type schedule struct {
 	*timeline.Timeline
 	cluster *cluster
@@ -25,49 +25,49 @@ type schedule struct {
 	launchTimeout time.Duration
 	// searches counts the workloads for which a slot was looked for, by ClusterQueue.
 	searches map[kueue.ClusterQueueReference]int
-	// isCut is true once a queue has more than maxStarts searches. The nodes of its other workloads have no known future.
-	isCut bool
+	// isTruncated is true once a queue has more than maxStarts searches. The nodes of its other workloads have no known future.
+	isTruncated bool
 }
 
 // maxStarts is how many workloads of a ClusterQueue are shown a start. The start of a later one would change with each job that ends.
 const maxStarts = 50
 
 // newSchedule returns the schedule with the workloads that have passed.
-func (r *round) newSchedule() *schedule {
-	s := &schedule{cluster: r.cluster, ends: r.cluster.owners().Ends(r.now), searches: map[kueue.ClusterQueueReference]int{}}
-	for _, check := range r.cluster.Checks {
+func (p *pass) newSchedule() *schedule {
+	s := &schedule{cluster: p.cluster, ends: p.cluster.owners().Ends(p.now), searches: map[kueue.ClusterQueueReference]int{}}
+	for _, check := range p.cluster.Checks {
 		s.launchTimeout = max(s.launchTimeout, check.Config.LaunchTimeout.Duration)
 	}
 	s.launchTimeout = cmp.Or(s.launchTimeout, fleetv1alpha1.DefaultCheckLaunchTimeout)
-	s.Timeline = timeline.New(r.now, func() ([]timeline.Node, []timeline.Pool) { return s.nodes(), s.pools(r.now) })
-	admitted := r.now.Add(timeline.Admission)
-	for _, b := range r.booked {
+	s.Timeline = timeline.New(p.now, func() ([]timeline.Node, []timeline.Pool) { return s.nodes(), s.pools(p.now) })
+	admitted := p.now.Add(timeline.Admission)
+	for _, b := range p.booked {
 		end := timeline.Never
 		if b.Workload != nil {
 			end = workloads.End(b.Workload, admitted)
 		}
 		s.Occupy(b.PodSets, end)
 	}
-	for _, key := range slices.Sorted(maps.Keys(r.admitted)) {
-		if a := r.admitted[key]; len(a.lacking) > 0 {
+	for _, key := range slices.Sorted(maps.Keys(p.admitted)) {
+		if a := p.admitted[key]; len(a.lacking) > 0 {
 			s.Occupy(a.lacking, workloads.End(a.object, admitted))
 		}
 	}
 	return s
 }
 
-// launchOf returns how long the launch of a node of one of the hints takes at most.
-func (s *schedule) launchOf(hints ...*assess.Hint) (longest time.Duration) {
-	for _, h := range hints {
-		longest = max(longest, cmp.Or(timeline.LaunchBound(h.Ready), s.launchTimeout))
+// launchOf returns how long the launch of a node of one of the offerings takes at most.
+func (s *schedule) launchOf(offerings ...*assess.Offering) (longest time.Duration) {
+	for _, o := range offerings {
+		longest = max(longest, cmp.Or(timeline.LaunchBound(o.ProvisioningTime), s.launchTimeout))
 	}
 	return longest
 }
 
-func (s *schedule) hintOf(n *fit.Node) *assess.Hint {
-	hints := s.cluster.hints
-	if i := slices.IndexFunc(hints, func(h assess.Hint) bool { return h.Template.Yields(n.Labels) }); i >= 0 {
-		return &hints[i]
+func (s *schedule) offeringOf(n *fit.Node) *assess.Offering {
+	offerings := s.cluster.offerings
+	if i := slices.IndexFunc(offerings, func(o assess.Offering) bool { return o.Template.Yields(n.Labels) }); i >= 0 {
+		return &offerings[i]
 	}
 	return nil
 }
@@ -75,12 +75,12 @@ func (s *schedule) hintOf(n *fit.Node) *assess.Hint {
 // nodes returns the Ready nodes, and those whose machines have been launched.
 func (s *schedule) nodes() (nodes []timeline.Node) {
 	states := s.ends.States(s.cluster.Cluster)
-	for _, empty := range s.cluster.emptied() {
+	for _, empty := range s.cluster.nodesAfterJobs() {
 		n := timeline.Node{States: states[empty.Name], Empty: empty}
 		// The autoscaler reclaims an idle node. Only on an unknown stock does a workload that collects keep it.
 		if podneeds.IsManaged(empty.Labels) {
-			if h := s.hintOf(empty); h != nil && h.Stock != fleetv1alpha1.StockUnknown {
-				n.Launch = s.launchOf(h)
+			if o := s.offeringOf(empty); o != nil && o.Stock != fleetv1alpha1.StockUnknown {
+				n.Launch = s.launchOf(o)
 			}
 		}
 		nodes = append(nodes, n)
@@ -89,8 +89,8 @@ func (s *schedule) nodes() (nodes []timeline.Node) {
 		return u.Status.NodeRef != nil && states[u.Status.NodeRef.Name] != nil
 	}
 	for _, coming := range nodesOf(s.cluster, slices.DeleteFunc(s.certain(s.cluster.Upcoming), isReady)) {
-		if h := s.hintOf(coming); h != nil {
-			nodes = append(nodes, timeline.Node{States: []timeline.State{{Node: *coming}}, Launch: s.launchOf(h)})
+		if o := s.offeringOf(coming); o != nil {
+			nodes = append(nodes, timeline.Node{States: []timeline.State{{Node: *coming}}, Launch: s.launchOf(o)})
 		}
 	}
 	return nodes
@@ -102,21 +102,21 @@ func (s *schedule) certain(upcoming []fleetv1alpha1.UpcomingNode) []fleetv1alpha
 		if u.Status.Phase != fleetv1alpha1.UpcomingNodeProvisioning {
 			return false
 		}
-		h := s.hintOf(&fit.Node{Labels: u.Spec.Labels})
-		return h == nil || h.Stock == fleetv1alpha1.StockUnknown
+		o := s.offeringOf(&fit.Node{Labels: u.Spec.Labels})
+		return o == nil || o.Stock == fleetv1alpha1.StockUnknown
 	})
 }
 
 // pools returns the known stock.
 func (s *schedule) pools(now time.Time) (pools []timeline.Pool) {
-	for i := range s.cluster.hints {
-		h := &s.cluster.hints[i]
-		if h.Stock == fleetv1alpha1.StockUnknown || h.Availability == fleetv1alpha1.AvailabilityNone || !h.Fresh(now, fleetv1alpha1.DefaultCheckStaleAfter) {
+	for i := range s.cluster.offerings {
+		o := &s.cluster.offerings[i]
+		if o.Stock == fleetv1alpha1.StockUnknown || o.Availability == fleetv1alpha1.AvailabilityNone || !o.Fresh(now, fleetv1alpha1.DefaultCheckStaleAfter) {
 			continue
 		}
-		node := *h.Node()
-		node.Taints = h.Template.Taints
-		pools = append(pools, timeline.Pool{State: timeline.State{Node: node}, Machines: h.Count, Launch: s.launchOf(h)})
+		node := *o.Node()
+		node.Taints = o.Template.Taints
+		pools = append(pools, timeline.Pool{State: timeline.State{Node: node}, Machines: o.Count, Launch: s.launchOf(o)})
 	}
 	return pools
 }

@@ -55,15 +55,15 @@ type Snapshot struct {
 // cluster is a snapshot with its indexes.
 type cluster struct {
 	*Snapshot
-	// hints have their counts without the newer launches in lags.
-	hints      []assess.Hint
-	lags       map[string]*inflight.Lag
-	flavors    map[string]*kueue.ResourceFlavor
-	queues     map[string]*kueue.ClusterQueue
-	elastic    *podsets.Elastic
-	priorities podsets.Priorities
-	readings   *readings
-	inputs     *inputs
+	// offerings have their counts without the newer launches in lags.
+	offerings     []assess.Offering
+	lags          map[string]*inflight.Lag
+	flavors       map[string]*kueue.ResourceFlavor
+	queues        map[string]*kueue.ClusterQueue
+	elastic       *podsets.Elastic
+	priorities    podsets.Priorities
+	workloadCache *workloadCache
+	inputs        *inputs
 
 	nodeByName     func() map[string]*corev1.Node
 	nodeTemplates  func() []podneeds.Template
@@ -76,20 +76,20 @@ type cluster struct {
 	reclaimed      func() []*corev1.Node
 	// deviceTaints returns the result of podsets.DeviceTaints.
 	deviceTaints func() []corev1.Taint
-	// bare returns the world without any workload of Kueue.
-	bare func() assess.World
-	// unheld returns the Ready nodes with the room that their pods leave.
-	unheld func() []*fit.Node
-	// emptied returns the Ready nodes with only the pods of services.
-	emptied func() []*fit.Node
-	unused  unusedHolds
+	// withoutWorkloads returns the world without any workload of Kueue.
+	withoutWorkloads func() assess.World
+	// readyNodes returns the Ready nodes with the room that their pods leave.
+	readyNodes func() []*fit.Node
+	// nodesAfterJobs returns the Ready nodes with only the pods of services.
+	nodesAfterJobs func() []*fit.Node
+	unused         unusedReservations
 }
 
 func newCluster(s *Snapshot, m *Memory) *cluster {
 	c := &cluster{
 		Snapshot: s, priorities: podsets.PrioritiesOf(s.PriorityClasses),
 		flavors: map[string]*kueue.ResourceFlavor{}, queues: map[string]*kueue.ClusterQueue{},
-		unused: unusedHolds{suitable: map[string]sets.Set[string]{}},
+		unused: unusedReservations{suitable: map[string]sets.Set[string]{}},
 	}
 	c.nodeByName = sync.OnceValue(c.indexNodes)
 	c.nodeTemplates = sync.OnceValue(c.describeNodes)
@@ -102,31 +102,31 @@ func newCluster(s *Snapshot, m *Memory) *cluster {
 	c.reclaimed = sync.OnceValue(c.findReclaimed)
 	c.podsByNode = sync.OnceValue(c.indexPodsByNode)
 	c.elastic = podsets.NewElastic(s.Pods, func(key types.NamespacedName) *kueue.Workload { return c.workloadByName()[key] })
-	c.unheld = sync.OnceValue(func() []*fit.Node { return c.Room(booking.IsReady).Members() })
-	c.emptied = sync.OnceValue(func() []*fit.Node { return c.readyWith(c.owners().IsService) })
-	c.bare = sync.OnceValue(func() assess.World { return c.worldWith(c.readyWith(c.outlastsKueue)) })
-	c.readHints(m.launches)
+	c.readyNodes = sync.OnceValue(func() []*fit.Node { return c.Room(booking.IsReady).Members() })
+	c.nodesAfterJobs = sync.OnceValue(func() []*fit.Node { return c.readyWith(c.owners().IsService) })
+	c.withoutWorkloads = sync.OnceValue(func() assess.World { return c.worldWith(c.readyWith(c.outlastsKueue)) })
+	c.readOfferings(m.launches)
 	for i := range s.Flavors {
 		c.flavors[s.Flavors[i].Name] = &s.Flavors[i]
 	}
 	for i := range s.Queues {
 		c.queues[s.Queues[i].Name] = asWritten(&s.Queues[i])
 	}
-	c.keepReadingsIn(m)
+	c.useCacheOf(m)
 	return c
 }
 
-func (c *cluster) readHints(launches inflight.Launches) {
+func (c *cluster) readOfferings(launches inflight.Launches) {
 	c.lags = launches.Compare(c.Available, c.Upcoming, c.CachedNodes())
 	for i := range c.Available {
 		if c.Available[i].DeletionTimestamp != nil {
 			continue
 		}
-		h := assess.HintIn(c.Cluster, &c.Available[i])
-		if lag := c.lags[h.Name]; lag != nil && lag.Newer > 0 {
-			h.Subtract(lag.Newer)
+		o := assess.OfferingIn(c.Cluster, &c.Available[i])
+		if lag := c.lags[o.Name]; lag != nil && lag.Newer > 0 {
+			o.Subtract(lag.Newer)
 		}
-		c.hints = append(c.hints, h)
+		c.offerings = append(c.offerings, o)
 	}
 }
 

@@ -25,33 +25,33 @@ import (
 func spareKey(wl *kueue.Workload) string { return booking.KeyOf(booking.SpareCheck, wl.UID) }
 
 // wantSpare notes the spare requests that a workload is to have after this pass.
-func (r *round) wantSpare(it *item, sets []nodefit.PodSet) {
-	if r.cluster.FixedNodes {
+func (p *pass) wantSpare(it *item, sets []nodefit.PodSet) {
+	if p.cluster.FixedNodes {
 		return // no autoscaler would read them
 	}
-	r.spare[spareKey(it.object)] = booking.NewSpare(r.cluster.Cluster, it.object.Namespace, it.owner(), sets)
+	p.spare[spareKey(it.object)] = booking.NewSpare(p.cluster.Cluster, it.object.Namespace, it.owner(), sets)
 }
 
 // takeSpare returns the spare requests of a workload that is about to request all of its nodes. The caller has them deleted first.
-func (r *round) takeSpare(it *item) map[string]*fleetv1alpha1.CapacityRequest {
+func (p *pass) takeSpare(it *item) map[string]*fleetv1alpha1.CapacityRequest {
 	key := spareKey(it.object)
-	if _, decided := r.spare[key]; decided { // by another of its checks
+	if _, decided := p.spare[key]; decided { // by another of its checks
 		return nil
 	}
-	r.spare[key] = nil
-	return r.cluster.Requests[key]
+	p.spare[key] = nil
+	return p.cluster.Requests[key]
 }
 
 // writeSpare writes the wanted spare requests, and deletes all others.
-func (r *round) writeSpare() {
-	for _, key := range slices.Sorted(maps.Keys(r.spare)) {
-		if b := r.spare[key]; b != nil {
-			r.do(RequestSpare{Booking: b})
+func (p *pass) writeSpare() {
+	for _, key := range slices.Sorted(maps.Keys(p.spare)) {
+		if b := p.spare[key]; b != nil {
+			p.addChain(RequestSpare{Booking: b})
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(r.cluster.Requests)) {
-		if _, decided := r.spare[key]; isSpare(key) && !decided {
-			r.do(Release{Requests: r.cluster.Requests[key]})
+	for _, key := range slices.Sorted(maps.Keys(p.cluster.Requests)) {
+		if _, decided := p.spare[key]; isSpare(key) && !decided {
+			p.addChain(Release{Requests: p.cluster.Requests[key]})
 		}
 	}
 }
@@ -60,18 +60,18 @@ func isSpare(key string) bool { return strings.HasPrefix(key, booking.KeyOf(book
 
 // keepsFreeNodes reports whether a waiting workload needs spare requests: a cloud that is sold out may not return a reclaimed machine, and
 // terminating pods end sooner than a machine returns.
-func (t *turn) keepsFreeNodes() bool {
-	soldOut := t.got.Launch != assess.Declined && t.got.OnUnknownStock()
-	return t.phase == phase.Vacating || (t.phase == phase.Collecting && soldOut)
+func (e *entry) keepsFreeNodes() bool {
+	soldOut := e.assessment.Launch != assess.Declined && e.assessment.OnUnknownStock()
+	return e.phase == phase.Vacating || (e.phase == phase.Collecting && soldOut)
 }
 
 // keepFreeNodes wants spare requests for the pods of a workload that have free room.
-func (t *turn) keepFreeNodes() {
+func (e *entry) keepFreeNodes() {
 	var kept []nodefit.PodSet
 	var placed []nodefit.Placement
-	ready := t.world.Taken.For(t.w.StrictQueue, t.podSets()).Ready()
-	for _, unit := range assess.UnitsOf(t.w.Concerned()) {
-		sets := t.w.ForRoom(unit)
+	ready := e.world.Taken.For(e.w.StrictQueue, e.podSets()).Ready()
+	for _, unit := range assess.UnitsOf(e.w.ConcernedSets()) {
+		sets := e.w.ForRoom(unit)
 		free := ready
 		domain := labels.Set{}
 		if key := assess.TopologyKey(unit); key != "" {
@@ -84,7 +84,7 @@ func (t *turn) keepFreeNodes() {
 		}
 	}
 	nodefit.Return(placed)
-	t.round.wantSpare(t.item, kept)
+	e.pass.wantSpare(e.item, kept)
 }
 
 // onMachines counts the pods on nodes that the autoscaler could reclaim.
@@ -99,20 +99,20 @@ func onMachines(p nodefit.Placement) (pods int32) {
 
 // replaceNodes wants spare requests for the pods that Topology Aware Scheduling has assigned to lost nodes. After Kueue has swapped a
 // node in, they stay until the pods exist. A gang that Kueue has evicted keeps its nodes with them.
-func (r *round) replaceNodes() {
-	for _, a := range r.admitted {
+func (p *pass) replaceNodes() {
+	for _, a := range p.admitted {
 		if a.evicted {
-			r.wantSpare(a.item, a.stopped(r.cluster))
+			p.wantSpare(a.item, a.stopped(p.cluster))
 			continue
 		}
-		if a.seen != noPods && a.short == 0 {
+		if a.seen != noPods && a.incomplete == 0 {
 			continue
 		}
-		if sets := a.onLostNodes(r.cluster); len(sets) > 0 {
-			r.wantSpare(a.item, sets)
-		} else if a.absent > 0 && len(r.cluster.Requests[spareKey(a.object)]) > 0 {
-			r.wantSpare(a.item, a.lacking)
-			r.againAt(a.changed.Add(recreation))
+		if sets := a.onLostNodes(p.cluster); len(sets) > 0 {
+			p.wantSpare(a.item, sets)
+		} else if a.absent > 0 && len(p.cluster.Requests[spareKey(a.object)]) > 0 {
+			p.wantSpare(a.item, a.lacking)
+			p.requeueAt(a.changedAt.Add(recreationTimeout))
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (a *admitted) stopped(c *cluster) (sets []nodefit.PodSet) {
 			running[pod.UID] = true
 		}
 	}
-	for _, set := range a.w.Concerned() {
+	for _, set := range a.w.ConcernedSets() {
 		pods := set.Count
 		for _, pod := range a.podsOf(set, c) {
 			if running[pod.UID] {

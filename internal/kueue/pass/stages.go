@@ -33,7 +33,7 @@ func (a *admitted) stagePods(c *cluster) stagePods {
 		switch {
 		case pod.Status.Phase == corev1.PodSucceeded:
 			p.succeeded[set]++
-		case !podneeds.IsTerminal(pod) && a.works(c.nodeByName()[pod.Spec.NodeName]):
+		case !podneeds.IsTerminal(pod) && a.isUsable(c.nodeByName()[pod.Spec.NodeName]):
 			p.placed[set]++
 			if slices.Contains(c.Stages[a.w.UID].Awaited, set) {
 				p.ending = append(p.ending, pod)
@@ -43,16 +43,17 @@ func (a *admitted) stagePods(c *cluster) stagePods {
 	return p
 }
 
-// countStages sets the lacking pods: those of the present stage, and of the largest one to come.
+// countStages sets the lacking pods: the pods of the present stage, and of the largest one to come.
 func (a *admitted) countStages(c *cluster) {
 	pods := a.stagePods(c)
 	open := func(set assess.PodSet) int32 {
 		return podsets.Unfinished(a.object, set.Name, set.Count, pods.succeeded[set.Name])
 	}
-	stages := a.w.Stages
-	for len(stages) > 1 && !slices.ContainsFunc(stages[0], func(set assess.PodSet) bool {
+	delaysNextStage := func(set assess.PodSet) bool {
 		return open(set) > 0 && slices.Contains(c.Stages[a.w.UID].Awaited, set.Name)
-	}) {
+	}
+	stages := a.w.Stages
+	for len(stages) > 1 && !slices.ContainsFunc(stages[0], delaysNextStage) {
 		stages = stages[1:]
 	}
 	a.lacking = nil

@@ -20,64 +20,64 @@ import (
 type shownStart struct {
 	text       string
 	protection collect.Protection
-	// firmSince is that of the history.
+	// firmSince is a copy of history.firmSince.
 	firmSince time.Time
 }
 
-// foresee finds the start of a workload that stays in its flavors, and adds the workload to the schedule.
-func (t *turn) foresee() {
-	if t.got.Outlook >= assess.CertainStock {
-		t.fallback.schedule.Occupy(t.podSets(), workloads.End(t.object, t.world.Now.Add(timeline.Admission)))
+// estimateStart finds the start of a workload that stays in its flavors, and adds the workload to the schedule.
+func (e *entry) estimateStart() {
+	if e.assessment.Outlook >= assess.CertainStock {
+		e.fallback.schedule.Occupy(e.podSets(), workloads.End(e.object, e.world.Now.Add(timeline.Admission)))
 		return
 	}
-	slot, unknown := t.findSlot()
-	t.followStart(slot, unknown == "")
-	t.start = t.describeStart(unknown)
-	t.start.firmSince = t.history.firmSince
+	slot, unknown := e.findSlot()
+	e.updateStart(slot, unknown == "")
+	e.start = e.describeStart(unknown)
+	e.start.firmSince = e.history.firmSince
 }
 
-// followStart updates the history with the slot that this pass has found.
-func (t *turn) followStart(slot timeline.Slot, found bool) {
-	h := t.history
+// updateStart updates the history with the slot that this pass has found.
+func (e *entry) updateStart(slot timeline.Slot, found bool) {
+	h := e.history
 	protection := collect.MayBeOvertaken
-	if t.got.Outlook == assess.LaunchFirst || t.phase.Collects() || t.phase == phase.Vacating {
+	if e.assessment.Outlook == assess.LaunchFirst || e.phase.Collects() || e.phase == phase.Vacating {
 		protection = collect.Protected
 	}
 	h.start.Protection = min(h.start.Protection, protection) // the last start counts only if it was protected, and still is
-	h.start.Follow(slot, found, t.world.Now)
+	h.start.Update(slot, found, e.world.Now)
 	h.start.Protection = protection
 
-	if h.start.Made() {
-		h.lastKnown = t.world.Now
+	if h.start.Exists() {
+		h.startKnownAt = e.world.Now
 	}
 	switch {
-	case h.start.Made() && (t.got.LacksRoom() || t.phase.Collects()):
-		h.basis = collect.TimeLimits
-	case h.start.Made():
-	case h.firmSince.IsZero() || t.world.Now.Sub(h.lastKnown) >= t.w.Config.LaunchTimeout.Duration:
-		h.basis = collect.NoLimits // until then, the pods before it may only be slow to stop
+	case h.start.Exists() && (e.assessment.LacksRoom() || e.phase.Collects()):
+		h.startBasis = collect.TimeLimits
+	case h.start.Exists():
+	case h.firmSince.IsZero() || e.world.Now.Sub(h.startKnownAt) >= e.w.Config.LaunchTimeout.Duration:
+		h.startBasis = collect.NoLimits // until then, the pods before it may only be slow to stop
 	}
 	if nodes := slot.Nodes(); len(nodes) > 0 {
-		h.awaited = nodes
+		h.awaitedNodes = nodes
 	}
-	if h.basis == collect.TimeLimits && t.phase.Collects() {
-		h.firmSince = cmp.Or(h.firmSince, t.world.Now)
+	if h.startBasis == collect.TimeLimits && e.phase.Collects() {
+		h.firmSince = cmp.Or(h.firmSince, e.world.Now)
 	}
 }
 
-func (t *turn) describeStart(unknown string) shownStart {
-	start := &t.history.start
-	from := collector(&t.w).From()
-	switch other := t.otherCheck(); {
-	case !start.Made():
+func (e *entry) describeStart(unknown string) shownStart {
+	start := &e.history.start
+	from := collector(&e.w).EligibleAt()
+	switch other := e.otherCheck(); {
+	case !start.Exists():
 		return shownStart{text: timeline.Unknown(cmp.Or(unknown, "its launch takes longer than expected"))}
 	case other != "":
 		return shownStart{text: timeline.Unknown("it also waits for the check " + other)}
 	case start.Protection == collect.Protected:
 		return shownStart{text: start.Starts(), protection: collect.Protected}
-	case from.After(t.world.Now) && !t.w.HasPods && t.w.StrictQueue != "":
+	case from.After(e.world.Now) && !e.w.HasPods && e.w.StrictQueue != "":
 		return shownStart{text: start.Unless("workloads of other queues may overtake it until " + timeline.Format(from))}
-	case from.After(t.world.Now) && !t.w.HasPods:
+	case from.After(e.world.Now) && !e.w.HasPods:
 		return shownStart{text: start.Unless("later workloads may overtake it until " + timeline.Format(from))}
 	}
 	return shownStart{text: start.Unless("later workloads may overtake it")}
@@ -96,96 +96,96 @@ func (it *waiter) otherCheck() string {
 const tooManyText = "too many workloads come before it"
 
 func noLabelText(a *assess.Result) string {
-	return "no " + a.LackedBy + " has the label " + a.MissingLabel
+	return "no " + a.OfferingsText + " has the label " + a.MissingLabel
 }
 
 // findSlot books the workload, and returns its slot, or why that is unknown.
-func (t *turn) findSlot() (slot timeline.Slot, unknown string) {
-	a := &t.got
-	world := t.world
-	s := t.fallback.schedule
+func (e *entry) findSlot() (slot timeline.Slot, unknown string) {
+	a := &e.assessment
+	world := e.world
+	s := e.fallback.schedule
 	if a.Outlook == assess.LaunchFirst {
-		slot, unknown = t.launchSlot()
+		slot, unknown = e.launchSlot()
 		if a.MissingLabel != "" {
 			return timeline.Slot{}, noLabelText(a)
 		}
 		return slot, unknown
 	}
-	t.history.launched = time.Time{}
+	e.history.launchedAt = time.Time{}
 	switch {
 	case a.Reason == assess.ReasonLaunchTimeout:
 		return slot, "it needs another launch"
 	case !a.LacksRoom() && a.Reason != reasonCollecting && a.Reason != assess.ReasonPodsTerminating:
 		return slot, "that has to change first"
-	case a.MissingLabel != "" && !t.wouldFit(a, world):
+	case a.MissingLabel != "" && !e.wouldFit(a, world):
 		return slot, noLabelText(a)
-	case a.LacksRoom() && !t.wouldFit(a, world) && world.FixedNodes:
+	case a.LacksRoom() && !e.wouldFit(a, world) && world.FixedNodes:
 		return slot, "there are too few nodes, even after all running jobs have ended"
-	case a.LacksRoom() && !t.wouldFit(a, world):
+	case a.LacksRoom() && !e.wouldFit(a, world):
 		return slot, "there are too few nodes and too little stock, even after all running jobs have ended"
 	}
-	sets := t.podSets()
+	sets := e.podSets()
 	found := false
-	if s.ends.Any() || t.phase == phase.Vacating {
-		queue := t.object.Status.Admission.ClusterQueue
+	if s.ends.Any() || e.phase == phase.Vacating {
+		queue := e.object.Status.Admission.ClusterQueue
 		s.searches[queue]++
-		if s.searches[queue] > maxStarts && t.history.firmSince.IsZero() && !t.phase.KeepsNodes() {
+		if s.searches[queue] > maxStarts && e.history.firmSince.IsZero() && !e.phase.KeepsNodes() {
 			s.Block(sets)
-			s.isCut = true
+			s.isTruncated = true
 			return slot, tooManyText
 		}
 		slot, found = s.Earliest(sets, timeline.Stock(a.Launch != assess.Declined))
 	}
-	if found && !slot.Free.After(world.Now) && !t.phase.Defers() { // the assessment has shown that it cannot have this stock
+	if found && !slot.Free.After(world.Now) && !e.phase.Defers() { // the assessment has shown that it cannot have this stock
 		slot, found = s.Earliest(sets, timeline.OnlyNodes)
 		found = found && slot.Free.After(world.Now)
 	}
 	switch {
 	case found:
-		s.Book(sets, slot, workloads.End(t.object, slot.Start.Add(timeline.Admission)))
+		s.Book(sets, slot, workloads.End(e.object, slot.Start.Add(timeline.Admission)))
 		return slot, ""
 	case s.Exhausted():
 		return slot, tooManyText
 	}
 	s.Block(sets)
-	if s.cluster.holdOn(s.cluster.unused.ofLaunches, sets) != nil {
+	if s.cluster.reservationOnNodes(s.cluster.unused.ofLaunches, sets) != nil {
 		return slot, "the launch of another workload holds nodes"
 	}
-	if t.history.firmSince.IsZero() && !s.HasEnds(sets) {
+	if e.history.firmSince.IsZero() && !s.HasEnds(sets) {
 		return slot, "it waits for jobs without a time limit"
 	}
-	if s.isCut {
+	if s.isTruncated {
 		return slot, tooManyText
 	}
 	return slot, timeline.NoSlot
 }
 
 // launchSlot is findSlot for a workload that waits for a launch.
-func (t *turn) launchSlot() (slot timeline.Slot, unknown string) {
-	a := &t.got
-	world := t.world
-	s := t.fallback.schedule
-	h := t.history
-	own, _ := upcomingOf(s.cluster, []*item{t.item})
+func (e *entry) launchSlot() (slot timeline.Slot, unknown string) {
+	a := &e.assessment
+	world := e.world
+	s := e.fallback.schedule
+	h := e.history
+	own, _ := upcomingOf(s.cluster, []*item{e.item})
 	if a.Found < a.Wanted || len(s.certain(own)) < len(own) {
-		h.launched = time.Time{}
-		s.Occupy(t.podSets(), workloads.End(t.object, world.Now.Add(t.launchTime()+timeline.Admission)))
+		h.launchedAt = time.Time{}
+		s.Occupy(e.podSets(), workloads.End(e.object, world.Now.Add(e.launchTime()+timeline.Admission)))
 		return slot, "not all of its machines have been launched"
 	}
-	h.launched = cmp.Or(h.launched, world.Now)
-	slot = timeline.Slot{Free: h.launched, Start: h.launched.Add(t.launchTime())}
-	s.Occupy(t.podSets(), workloads.End(t.object, slot.Start.Add(timeline.Admission)))
+	h.launchedAt = cmp.Or(h.launchedAt, world.Now)
+	slot = timeline.Slot{Free: h.launchedAt, Start: h.launchedAt.Add(e.launchTime())}
+	s.Occupy(e.podSets(), workloads.End(e.object, slot.Start.Add(timeline.Admission)))
 	return slot, ""
 }
 
 // launchTime returns how long the launch of the workload's nodes takes at most.
-func (t *turn) launchTime() time.Duration {
-	var hints []*assess.Hint
-	for _, set := range t.w.Concerned() {
-		hints = append(hints, slices.DeleteFunc(t.world.Matching(set), func(h *assess.Hint) bool {
-			pods, _ := h.Node().Fits(set.OnHint())
+func (e *entry) launchTime() time.Duration {
+	var offerings []*assess.Offering
+	for _, set := range e.w.ConcernedSets() {
+		offerings = append(offerings, slices.DeleteFunc(e.world.Matching(set), func(o *assess.Offering) bool {
+			pods, _ := o.Node().Fits(set.OnOffering())
 			return pods == 0
 		})...)
 	}
-	return t.fallback.schedule.launchOf(hints...)
+	return e.fallback.schedule.launchOf(offerings...)
 }

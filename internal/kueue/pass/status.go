@@ -30,21 +30,21 @@ func shorten(text string, bytes int) string {
 	return strings.ToValidUTF8(text, "")
 }
 
-// stateActions returns the writes for a decision of the check; none if the workload has it already.
-func stateActions(c *cluster, it *item, d Decision) (chain []Action) {
-	cond, changed := chosen(it, d, c.Now)
+// checkActions returns the writes for a decision of the check; none if the workload has it already.
+func checkActions(c *cluster, it *item, d Decision) (chain []Action) {
+	cond, changed := chosenCondition(it, d, c.Now)
 	changed = changed && writesCondition(c, it, d)
 	if d.State == kueue.CheckStatePending && d.start.text != "" {
 		d.Message = messages.WithNote(d.Message, "; "+d.start.text)
 	}
 	d.Message = shorten(d.Message, maxMessage)
-	said := it.state.State == d.State && it.state.Message == d.Message
-	if said && !changed {
+	written := it.checkState.State == d.State && it.checkState.Message == d.Message
+	if written && !changed {
 		return nil
 	}
 	wl := it.object
 	// If evicting it has failed before, another message would trigger the next pass immediately.
-	if d.State != kueue.CheckStateRetry || !saidBefore(it.state.Message, d.Message) {
+	if d.State != kueue.CheckStateRetry || !differsOnlyInPause(it.checkState.Message, d.Message) {
 		wl = withState(it, d, c.Now)
 		if changed {
 			setConditions(wl, cond, d.start)
@@ -54,8 +54,8 @@ func stateActions(c *cluster, it *item, d Decision) (chain []Action) {
 	if d.State == kueue.CheckStateRetry {
 		chain = append(chain, SendBack{Workload: wl, Return: d.asReturn(), Retries: it.w.Retries + 1})
 	}
-	if !said {
-		chain = append(chain, Report{Workload: wl, State: d.State, Check: it.check, Reason: d.Reason, Message: d.Message, Waited: c.Now.Sub(it.w.Reserved)})
+	if !written {
+		chain = append(chain, Report{Workload: wl, State: d.State, Check: it.check, Reason: d.Reason, Message: d.Message, Waited: c.Now.Sub(it.w.QuotaReservedAt)})
 	}
 	return postpone(it, d, chain)
 }
@@ -83,10 +83,12 @@ func withState(it *item, d Decision, now time.Time) *kueue.Workload {
 	return wl
 }
 
-// courseActions is stateActions for a workload that has no state of the check to be written: it has no quota, or its check is Kueue's own.
-func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
+// fallbackActions is like checkActions, for a workload on which Drover writes no state of a check: it has no quota, or its check is Kueue's own.
+func fallbackActions(it *item, d Decision, now time.Time) (chain []Action) {
 	wl := it.object
-	if cond, changed := chosen(it, d, now); (d.options != "" || d.start.text != "") && changed {
+	cond, changed := chosenCondition(it, d, now)
+	hasText := d.options != "" || d.start.text != ""
+	if hasText && changed {
 		wl = withOwnStatus(wl)
 		setConditions(wl, cond, d.start)
 		chain = append(chain, SetStatus{Before: it.object, After: wl})
@@ -99,11 +101,11 @@ func courseActions(it *item, d Decision, now time.Time) (chain []Action) {
 
 // asReturn returns how a Retry sends its workload back.
 func (d *Decision) asReturn() workloads.Return {
-	return workloads.Return{After: d.RequeueAfter, Course: d.course, Moves: d.Reason == reasonMoving}
+	return workloads.Return{After: d.RequeueAfter, FallbackState: d.fallbackState, Moves: d.Reason == reasonMoving}
 }
 
-// saidBefore reports whether two messages of a Retry differ only in the pause.
-func saidBefore(have, want string) bool {
+// differsOnlyInPause reports whether two messages of a Retry differ only in the pause.
+func differsOnlyInPause(have, want string) bool {
 	have, sent := messages.CutPause(have)
 	want, _ = messages.CutPause(want)
 	return have == want && sent != ""
@@ -123,12 +125,12 @@ func writesCondition(c *cluster, it *item, d Decision) bool {
 	return true
 }
 
-// chosen returns the condition CapacityChosen for a decision, and whether it has changed. Its time is when its reason was first given since
+// chosenCondition returns the condition CapacityChosen for a decision, and whether it has changed. Its time is when its reason was first given since
 // the workload got its quota.
-func chosen(it *item, d Decision, now time.Time) (cond metav1.Condition, changed bool) {
+func chosenCondition(it *item, d Decision, now time.Time) (cond metav1.Condition, changed bool) {
 	have := apimeta.FindStatusCondition(it.object.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
 	message := cmp.Or(d.options, d.Message)
-	if sets := it.w.Concerned(); d.options == "" && len(sets) > 0 && sets[0].Flavor != "" {
+	if sets := it.w.ConcernedSets(); d.options == "" && len(sets) > 0 && sets[0].Flavor != "" {
 		message = messages.FlavorLine(sets[0].Flavor, d.Message)
 	}
 	if d.State == kueue.CheckStatePending && d.start.text != "" {
@@ -138,13 +140,13 @@ func chosen(it *item, d Decision, now time.Time) (cond metav1.Condition, changed
 		Type: fleetv1alpha1.ConditionCapacityChosen, Status: metav1.ConditionFalse, Reason: d.Reason,
 		Message: shorten(message, maxConditionMessage), LastTransitionTime: metav1.NewTime(now),
 	}
-	if now.Before(it.w.Reserved) { // Kueue's clock is ahead
-		cond.LastTransitionTime.Time = it.w.Reserved
+	if now.Before(it.w.QuotaReservedAt) { // Kueue's clock is ahead
+		cond.LastTransitionTime.Time = it.w.QuotaReservedAt
 	}
 	if d.State == kueue.CheckStateReady {
 		cond.Status = metav1.ConditionTrue
 	}
-	if have == nil || have.Status != cond.Status || have.Reason != cond.Reason || have.LastTransitionTime.Time.Before(it.w.Reserved) {
+	if have == nil || have.Status != cond.Status || have.Reason != cond.Reason || have.LastTransitionTime.Time.Before(it.w.QuotaReservedAt) {
 		return cond, true
 	}
 	cond.LastTransitionTime = have.LastTransitionTime

@@ -33,30 +33,30 @@ var storedPhases = map[string]phase.Phase{
 
 // historyOf returns the history that a workload's status has.
 func historyOf(it *item, now time.Time) *history {
-	h := &history{reserved: it.w.Reserved, moved: now}
+	h := &history{quotaReservedAt: it.w.QuotaReservedAt, progressAt: now}
 	chosen := apimeta.FindStatusCondition(it.object.Status.Conditions, fleetv1alpha1.ConditionCapacityChosen)
 	// Times have whole seconds, so a condition of the same second may be about the flavor that the workload has just left.
-	if chosen != nil && chosen.LastTransitionTime.After(it.w.Reserved) {
+	if chosen != nil && chosen.LastTransitionTime.After(it.w.QuotaReservedAt) {
 		h.phase = cmp.Or(storedPhases[chosen.Reason], phase.Waiting)
 		h.since = chosen.LastTransitionTime.Time
-		h.moved = time.Time{}
+		h.progressAt = time.Time{}
 	}
 	if it.w.Interrupted {
-		h.fit.Confirm(collect.WithStock, it.w.Reserved) // it has run, and the lost machine may return to the stock
+		h.fit.Confirm(collect.WithStock, it.w.QuotaReservedAt) // it has run, and the lost machine may return to the stock
 	}
 	if h.phase == phase.Collecting {
 		h.fit.Confirm(collect.OnNodes, now)
 	}
 	firm := apimeta.FindStatusCondition(it.object.Status.Conditions, conditionFirmStart)
 	switch {
-	case firm != nil && !firm.LastTransitionTime.Time.Before(it.w.Reserved):
+	case firm != nil && !firm.LastTransitionTime.Time.Before(it.w.QuotaReservedAt):
 		h.firmSince = firm.LastTransitionTime.Time
 	case h.phase == phase.Collecting && strings.Contains(chosen.Message, "it starts by "): // a stored form without that condition
 		h.firmSince = h.since
 	}
 	if !h.firmSince.IsZero() {
-		h.basis = collect.TimeLimits
-		h.lastKnown = now
+		h.startBasis = collect.TimeLimits
+		h.startKnownAt = now
 	}
 	return h
 }

@@ -26,7 +26,7 @@ func TestARestartReadsAFirmStartInEachStoredForm(t *testing.T) {
 		t.Fatalf("%d cases: %v", len(cases), err)
 	}
 	for _, c := range cases {
-		it := &item{object: &kueue.Workload{Status: kueue.WorkloadStatus{Conditions: c.Conditions}}, w: assess.Workload{Reserved: now}}
+		it := &item{object: &kueue.Workload{Status: kueue.WorkloadStatus{Conditions: c.Conditions}}, w: assess.Workload{QuotaReservedAt: now}}
 		h := historyOf(it, now.Add(time.Hour))
 		if h.phase != phase.Collecting || h.firmSince.Equal(now.Add(5*time.Minute)) != c.Firm {
 			t.Errorf("%s: phase %d, with a firm start since %s", c.Form, h.phase, h.firmSince)

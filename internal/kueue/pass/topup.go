@@ -25,66 +25,66 @@ type topUp struct {
 	until time.Time
 }
 
-const topUpPatience = 2 * inflight.Settle
+const topUpTimeout = 2 * inflight.Settle
 
-func (u *topUp) lasts(now time.Time) bool { return u != nil && now.Before(u.until) }
+func (u *topUp) isActive(now time.Time) bool { return u != nil && now.Before(u.until) }
 
-// followTopUp keeps a workload with a top-up from launching all of its nodes again, as the counts still suggest.
-func (t *turn) followTopUp() {
-	u := t.history.topUp
-	if !u.lasts(t.world.Now) {
+// updateTopUp keeps a workload with a top-up from launching all of its nodes again, as the counts still suggest.
+func (e *entry) updateTopUp() {
+	u := e.history.topUp
+	if !u.isActive(e.world.Now) {
 		return
 	}
-	if slices.ContainsFunc(t.round.cluster.Upcoming, func(n fleetv1alpha1.UpcomingNode) bool {
+	if slices.ContainsFunc(e.pass.cluster.Upcoming, func(n fleetv1alpha1.UpcomingNode) bool {
 		return n.Status.Phase != fleetv1alpha1.UpcomingNodeFailed && u.pods.Profile.MatchesLabels(n.Spec.Labels)
 	}) {
-		u.until = t.world.Now.Add(topUpPatience)
+		u.until = e.world.Now.Add(topUpTimeout)
 	}
-	t.round.againAt(t.world.Now.Add(inflight.Settle))
-	if a := &t.got; a.Outlook == assess.LaunchFirst && a.Found < a.Wanted {
+	e.pass.requeueAt(e.world.Now.Add(inflight.Settle))
+	if a := &e.assessment; a.Outlook == assess.LaunchFirst && a.Found < a.Wanted {
 		a.Outlook = assess.NoCapacity
 		a.Reason = assess.ReasonCapacityShort
 		a.Launch = assess.Declined
 		a.Nodes = nil
-		a.Afterwards = assess.AfterOthers(&t.w, a, t.world)
+		a.AfterPodsLeave = assess.AfterPodsLeave(&e.w, a, e.world)
 	}
 }
 
 // awaitTopUp is called if no victims are enough alone. It begins a top-up if that could help, and lets the workload wait while it lasts.
-func (t *turn) awaitTopUp(policy *victims.Policy) {
-	if t.history.topUp == nil {
-		t.history.topUp = t.planTopUp(policy)
+func (e *entry) awaitTopUp(policy *victims.Policy) {
+	if e.history.topUp == nil {
+		e.history.topUp = e.planTopUp(policy)
 	}
-	if !t.history.topUp.lasts(t.world.Now) {
+	if !e.history.topUp.isActive(e.world.Now) {
 		return
 	}
-	t.round.againAt(t.world.Now.Add(inflight.Settle))
-	then := t.got
-	then.Nodes = nil
-	then.Reason = assess.ReasonPodsTerminating
-	then.Text = t.w.Needs() + "some of its nodes are launched first, and then it preempts other workloads for the rest"
-	t.got.Afterwards = &then
-	t.topsUp = true
+	e.pass.requeueAt(e.world.Now.Add(inflight.Settle))
+	after := e.assessment
+	after.Nodes = nil
+	after.Reason = assess.ReasonPodsTerminating
+	after.Text = e.w.NeedsText() + "some of its nodes are launched first, and then it preempts other workloads for the rest"
+	e.assessment.AfterPodsLeave = &after
+	e.topsUp = true
 }
 
 // planTopUp returns nil unless victims and the stock together may be enough for a workload with one pod set.
-func (t *turn) planTopUp(policy *victims.Policy) *topUp {
-	concerned := t.w.Concerned()
-	if len(concerned) != 1 || !slices.ContainsFunc(t.got.Hints, func(h *assess.Hint) bool { return h.Count > 0 }) {
+func (e *entry) planTopUp(policy *victims.Policy) *topUp {
+	concerned := e.w.ConcernedSets()
+	if len(concerned) != 1 || !slices.ContainsFunc(e.assessment.Offerings, func(o *assess.Offering) bool { return o.Count > 0 }) {
 		return nil
 	}
-	nodes := nodesOfPreemptor{turn: t, withStock: true}
+	nodes := nodesOfPreemptor{entry: e, withStock: true}
 	found := policy.Choose(nodes)
 	if len(found) == 0 {
 		return nil
 	}
 	vacated := sets.New[string]()
 	for _, wl := range found {
-		for _, pod := range t.round.cluster.podsByWorkload()[wl.UID] {
+		for _, pod := range e.pass.cluster.podsByWorkload()[wl.UID] {
 			vacated.Insert(pod.Spec.NodeName)
 		}
 	}
-	set := t.podSets()[0]
+	set := e.podSets()[0]
 	domain := labels.Set{}
 	for _, share := range nodefit.Shares(nodes.without(found).Room) {
 		if vacated.Has(share.Node.Name) {
@@ -95,5 +95,5 @@ func (t *turn) planTopUp(policy *victims.Policy) *topUp {
 		}
 	}
 	pods := nodefit.PodSet{Name: set.Name, Profile: podsets.Select(set.Profile, domain), Count: set.Count}
-	return &topUp{pods: pods, until: t.world.Now.Add(topUpPatience)}
+	return &topUp{pods: pods, until: e.world.Now.Add(topUpTimeout)}
 }

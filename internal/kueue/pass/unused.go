@@ -20,122 +20,123 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/timeline"
 )
 
-// This file tells waiting workloads that another one holds capacity and does not use it. An admitted one may be unable to create its pods,
-// and a launch may lack its last nodes.
+// This file tells waiting workloads that another one has reserved capacity and does not use it. An admitted one may be unable to create its
+// pods, and a launch may lack its last nodes.
 
 // unusedAfter is how long pods usually need at most to take the room on Ready nodes.
 const unusedAfter = 15 * time.Second
 
-// unusedHold is capacity that an admitted workload holds, and that its pods have not taken in time.
-type unusedHold struct {
+// unusedReservation is capacity that is reserved for a workload, and that its pods have not taken in time.
+type unusedReservation struct {
 	workload types.UID
-	// since is when the room was first unused; zero: at the admission. until is when the hold ends; zero: not known.
+	// since is when the room was first unused; zero: at the admission. until is when the reservation ends; zero: not known.
 	since, until time.Time
 	// nodes are the names of Ready nodes.
 	nodes []string
 	stock ledger.Stock
 }
 
-// unusedHolds has the holds of one pass.
-type unusedHolds struct {
-	// all are those of admitted workloads, and ofLaunches those of the waiting ones that have had their turn.
-	all, ofLaunches []unusedHold
-	// suitable has the names of the Ready nodes that would have room for a kind of pod if nothing were held.
+// unusedReservations has the unused reservations of one pass.
+type unusedReservations struct {
+	// all belong to admitted workloads. ofLaunches belong to the waiting workloads that the pass has decided about so far.
+	all, ofLaunches []unusedReservation
+	// suitable has the names of the Ready nodes that would have room for a kind of pod if nothing were assumed.
 	suitable map[string]sets.Set[string]
 }
 
-// followUnused returns what the workload holds without using it, given the results of assess.Holder.HoldAll. The time starts again with
-// each pod that comes or goes, so that a job that replaces its pods one by one is not named.
-func (a *admitted) followUnused(nodes []string, beyond ledger.Stock, now time.Time) unusedHold {
-	h := unusedHold{nodes: nodes}
-	if a.holds && a.seen == noPods { // pods that exist are waiting for their launch
-		h.stock = ledger.Stock{}
-		maps.Copy(h.stock, a.promised)
-		for hint, n := range beyond {
-			h.stock[hint] += n
+// updateUnused returns the capacity that the workload has reserved and does not use, given the results of AdmittedPlacer.AssumeAll. The time
+// restarts with each pod that comes or goes, so that no message names a job that only replaces its pods one by one.
+func (a *admitted) updateUnused(nodes []string, extraStock ledger.Stock, now time.Time) unusedReservation {
+	u := unusedReservation{nodes: nodes}
+	if a.hasReservation && a.seen == noPods { // pods that exist are waiting for their launch
+		u.stock = ledger.Stock{}
+		maps.Copy(u.stock, a.reservedStock)
+		for offering, n := range extraStock {
+			u.stock[offering] += n
 		}
 	}
-	if a.holds {
-		h.until = a.until()
+	if a.hasReservation {
+		u.until = a.reservationExpiry()
 	}
-	if len(h.nodes)+len(h.stock) == 0 {
+	if len(u.nodes)+len(u.stock) == 0 {
 		a.unusedSince = time.Time{}
-		return h
+		return u
 	}
-	a.unusedSince = timeutil.Latest(cmp.Or(a.unusedSince, now), a.changed)
-	h.since = a.unusedSince
-	return h
+	a.unusedSince = timeutil.Latest(cmp.Or(a.unusedSince, now), a.changedAt)
+	u.since = a.unusedSince
+	return u
 }
 
-// noteUnused records the hold of an admitted workload if it has been unused for long enough.
-func (r *round) noteUnused(wl *kueue.Workload, h unusedHold) {
+// noteUnused records the reservation of an admitted workload if it has been unused for long enough.
+func (p *pass) noteUnused(wl *kueue.Workload, u unusedReservation) {
 	admitted := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadAdmitted)
-	if admitted == nil || admitted.Status != metav1.ConditionTrue || len(h.nodes)+len(h.stock) == 0 {
+	if admitted == nil || admitted.Status != metav1.ConditionTrue || len(u.nodes)+len(u.stock) == 0 {
 		return
 	}
-	if from := timeutil.Latest(admitted.LastTransitionTime.Time, h.since).Add(unusedAfter); r.now.Before(from) {
-		r.againAt(from)
+	if from := timeutil.Latest(admitted.LastTransitionTime.Time, u.since).Add(unusedAfter); p.now.Before(from) {
+		p.requeueAt(from)
 		return
 	}
-	h.workload = wl.UID
-	r.cluster.unused.all = append(r.cluster.unused.all, h)
+	u.workload = wl.UID
+	p.cluster.unused.all = append(p.cluster.unused.all, u)
 }
 
-// noteLaunch records the Ready nodes that the workload's launch holds.
-func (t *turn) noteLaunch() {
-	if t.world.Taken.OnReady(t.got.Room) == 0 || t.got.Outlook == assess.RoomOnNodes {
+// noteLaunch records the Ready nodes that the workload's launch keeps.
+func (e *entry) noteLaunch() {
+	if e.world.Taken.OnReady(e.assessment.Room) == 0 || e.assessment.Outlook == assess.RoomOnNodes {
 		return
 	}
-	h := unusedHold{nodes: nodefit.NodesOf(t.got.Room)}
-	if t.launch.exists() && !t.standing(&t.got) {
-		h.until = t.launchEnds()
+	u := unusedReservation{nodes: nodefit.NodesOf(e.assessment.Room)}
+	if e.launch.exists() && !e.alwaysRequests(&e.assessment) {
+		u.until = e.launchEnds()
 	}
-	unused := &t.round.cluster.unused
-	unused.ofLaunches = append(unused.ofLaunches, h)
+	unused := &e.pass.cluster.unused
+	unused.ofLaunches = append(unused.ofLaunches, u)
 }
 
-// explainUnused adds to the assessment of a workload without capacity that another one holds some that it could use. The text has only
-// the holder's UID, as its readers may have no right to see that workload. kubectl drover why looks it up with the rights of its user.
+// explainUnused adds a note to the assessment of a workload without capacity, if another workload has reserved capacity that it could use. The
+// note has only the UID of the other workload, as its readers may have no right to see that workload. kubectl drover why looks it up with the
+// rights of its user.
 func (c *cluster) explainUnused(w *assess.Workload, a *assess.Result) {
-	if len(c.unused.all)+len(c.unused.ofLaunches) == 0 || !a.Lacks() || !a.LacksRoom() {
+	if len(c.unused.all)+len(c.unused.ofLaunches) == 0 || !a.LacksCapacity() || !a.LacksRoom() {
 		return
 	}
-	pods := w.ForRoom(w.Concerned())
-	if h := cmp.Or(c.holdOn(c.unused.all, pods), c.holdOnStock(a.Hints)); h != nil {
-		a.AddNote(messages.HolderNote(string(h.workload)) + h.untilText())
+	pods := w.ForRoom(w.ConcernedSets())
+	if u := cmp.Or(c.reservationOnNodes(c.unused.all, pods), c.reservationOnStock(a.Offerings)); u != nil {
+		a.AddNote(messages.HolderNote(string(u.workload)) + u.untilText())
 	}
-	if h := c.holdOn(c.unused.ofLaunches, pods); h != nil {
-		a.AddNote("; the launch of another workload holds idle nodes" + h.untilText())
+	if u := c.reservationOnNodes(c.unused.ofLaunches, pods); u != nil {
+		a.AddNote("; the launch of another workload holds idle nodes" + u.untilText())
 	}
 }
 
-func (h *unusedHold) untilText() string {
-	if h.until.IsZero() {
+func (u *unusedReservation) untilText() string {
+	if u.until.IsZero() {
 		return ""
 	}
-	return ", until " + timeline.Format(h.until)
+	return ", until " + timeline.Format(u.until)
 }
 
-// holdOnStock returns the first hold of an admitted workload on the stock of one of the hints; nil if there is none.
-func (c *cluster) holdOnStock(hints []*assess.Hint) *unusedHold {
+// reservationOnStock returns the first reservation of an admitted workload on the stock of one of the offerings; nil if there is none.
+func (c *cluster) reservationOnStock(offerings []*assess.Offering) *unusedReservation {
 	for i := range c.unused.all {
-		h := &c.unused.all[i]
-		if slices.ContainsFunc(hints, func(hint *assess.Hint) bool { return h.stock[hint.Name] > 0 }) {
-			return h
+		u := &c.unused.all[i]
+		if slices.ContainsFunc(offerings, func(o *assess.Offering) bool { return u.stock[o.Name] > 0 }) {
+			return u
 		}
 	}
 	return nil
 }
 
-// holdOn returns the first of the holds on a node that would have room for one of the pods otherwise; nil if there is none.
-func (c *cluster) holdOn(holds []unusedHold, pods []nodefit.PodSet) *unusedHold {
-	if len(holds) == 0 {
+// reservationOnNodes returns the first of the reservations on a node that would have room for one of the pods otherwise; nil if there is none.
+func (c *cluster) reservationOnNodes(reservations []unusedReservation, pods []nodefit.PodSet) *unusedReservation {
+	if len(reservations) == 0 {
 		return nil
 	}
 	suitable := c.suitableFor(pods)
-	for i := range holds {
-		if suitable.HasAny(holds[i].nodes...) {
-			return &holds[i]
+	for i := range reservations {
+		if suitable.HasAny(reservations[i].nodes...) {
+			return &reservations[i]
 		}
 	}
 	return nil
@@ -146,7 +147,7 @@ func (c *cluster) suitableFor(pods []nodefit.PodSet) sets.Set[string] {
 	if c.unused.suitable[kind] == nil {
 		c.unused.suitable[kind] = sets.New[string]()
 		suits := nodefit.Suiting(pods)
-		for _, n := range c.unheld() {
+		for _, n := range c.readyNodes() {
 			if suits(n) {
 				c.unused.suitable[kind].Insert(n.Name)
 			}

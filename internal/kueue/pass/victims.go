@@ -37,7 +37,7 @@ func (c *cluster) readPriority(w *assess.Workload, sets []podsets.Set, queue str
 	switch {
 	case delayed && c.queues[queue] != nil && flavors.PreemptsWithin(&c.queues[queue].Spec):
 		w.Victims = ledger.Victims{By: ledger.Kueue, Below: w.Priority, Queue: queue}
-	case allPreempt && !hasTopology && len(w.Concerned()) > 0:
+	case allPreempt && !hasTopology && len(w.ConcernedSets()) > 0:
 		w.Victims = ledger.Victims{By: ledger.Scheduler, Below: w.PodPriority}
 	}
 }

@@ -20,7 +20,7 @@ const releasedText = "; released its quota after "
 
 // wait returns Pending, or Retry if the workload has held its quota for the timeout.
 func wait(w *assess.Workload, world assess.World, reason, why string) Decision {
-	if timeout := w.Config.Timeout.Duration; world.Now.Sub(w.Reserved) >= timeout {
+	if timeout := w.Config.Timeout.Duration; world.Now.Sub(w.QuotaReservedAt) >= timeout {
 		return retry(w, world, reason, why, timeout)
 	}
 	return pending(w, reason, why)
@@ -55,83 +55,84 @@ func Backoff(config fleetv1alpha1.CapacityCheckConfigSpec, retries int32, random
 }
 
 // wait returns Pending, or Retry if the time is up and that ends the phase. The next pass reads from the workload whether it backs off.
-func (t *turn) wait(reason, why string) Decision {
-	if limit, up := t.timeIsUp(); up && t.phase.After(phase.TimeIsUp) == phase.BackingOff {
-		return retry(&t.w, t.world, reason, why, limit)
+func (e *entry) wait(reason, why string) Decision {
+	if limit, up := e.timeIsUp(); up && e.phase.After(phase.TimeIsUp) == phase.BackingOff {
+		return retry(&e.w, e.world, reason, why, limit)
 	}
-	return pending(&t.w, reason, why)
+	return pending(&e.w, reason, why)
 }
 
 // largerNodeText follows the reason why a pod is too large.
 const largerNodeText = "; it waits for a larger node"
 
 // isTooLarge reports whether a pod of the workload fits no node and no offering of its flavors.
-func (t *turn) isTooLarge() bool {
-	return t.phase == phase.Unfit && t.got.Reason == assess.ReasonPodTooLarge
+func (e *entry) isTooLarge() bool {
+	return e.phase == phase.Unfit && e.assessment.Reason == assess.ReasonPodTooLarge
 }
 
-// awaitLargerNode returns the decision for a workload that is too large. It releases its quota at once, and stays dormant until it would fit.
-func (t *turn) awaitLargerNode() Decision {
-	why := t.got.Text + largerNodeText
-	if !t.world.FixedNodes {
+// awaitLargerNode returns the decision for a workload that is too large. It releases its quota at once, and stays inadmissible until it would fit.
+func (e *entry) awaitLargerNode() Decision {
+	why := e.assessment.Text + largerNodeText
+	if !e.world.FixedNodes {
 		why += " or offering"
 	}
-	return retry(&t.w, t.world, assess.ReasonPodTooLarge, why, 0)
+	return retry(&e.w, e.world, assess.ReasonPodTooLarge, why, 0)
 }
 
 // timeIsUp returns the timeout that applies to the workload, and whether it has passed.
-func (t *turn) timeIsUp() (limit time.Duration, up bool) {
-	timeout := t.w.Config.Timeout.Duration
+func (e *entry) timeIsUp() (limit time.Duration, up bool) {
+	timeout := e.w.Config.Timeout.Duration
 	switch {
-	case t.round.cluster.approved(t.object) && !t.exceedsTheStock():
+	case e.pass.cluster.approved(e.object) && !e.exceedsTheStock():
 		return timeout, false
-	case t.phase == phase.TimedOut:
-		return t.w.Config.LaunchTimeout.Duration, true
-	case t.phase == phase.Launching && t.launchOutlastsTimeout():
+	case e.phase == phase.TimedOut:
+		return e.w.Config.LaunchTimeout.Duration, true
+	case e.phase == phase.Launching && e.launchOutlastsTimeout():
 		return timeout, false
 	}
-	return timeout, t.world.Now.Sub(t.w.Reserved) >= timeout
+	return timeout, e.world.Now.Sub(e.w.QuotaReservedAt) >= timeout
 }
 
 // exceedsTheStock reports whether a known stock is too small for the workload, even when all jobs have ended.
-func (t *turn) exceedsTheStock() bool {
-	return t.got.Reason == assess.ReasonCapacityShort && !t.got.OnUnknownStock() && !t.wouldFit(&t.got, t.world)
+func (e *entry) exceedsTheStock() bool {
+	return e.assessment.Reason == assess.ReasonCapacityShort && !e.assessment.OnUnknownStock() && !e.wouldFit(&e.assessment, e.world)
 }
 
-// launchOutlastsTimeout is false only for standing requests. Even these get launchTimeout if the timeout leaves no time for a launch: it is
-// 0s, or the workload has spent it on collecting.
-func (t *turn) launchOutlastsTimeout() bool {
-	if t.keepsQuota() || !t.standing(&t.got) {
+// launchOutlastsTimeout reports whether a launch continues after the workload's timeout. It is false only if the workload always requests nodes.
+// Even such a workload gets launchTimeout if the timeout leaves no time for a launch: the timeout is 0s, or the workload has spent it on
+// collecting.
+func (e *entry) launchOutlastsTimeout() bool {
+	if e.keepsQuota() || !e.alwaysRequests(&e.assessment) {
 		return true
 	}
-	since := t.world.Now
-	if t.history.phase == phase.Launching {
-		since = t.history.since
+	since := e.world.Now
+	if e.history.phase == phase.Launching {
+		since = e.history.since
 	}
-	noTime := t.w.Config.Timeout.Duration == 0 || collector(&t.w).Eligible(since)
-	return noTime && t.world.Now.Sub(since) < t.w.Config.LaunchTimeout.Duration
+	noTime := e.w.Config.Timeout.Duration == 0 || collector(&e.w).Eligible(since)
+	return noTime && e.world.Now.Sub(since) < e.w.Config.LaunchTimeout.Duration
 }
 
 // suspend returns the decision while the check has a problem. A launch goes on and keeps its nodes, so that nothing is lost if the problem
 // is mended in time.
-func (t *turn) suspend(problem string) Decision {
+func (e *entry) suspend(problem string) Decision {
 	why := "the admission check is not active: " + problem
-	if !t.launch.exists() || !t.world.Now.Before(t.launchEnds()) {
-		return t.wait(checks.ReasonBadParameters, why)
+	if !e.launch.exists() || !e.world.Now.Before(e.launchEnds()) {
+		return e.wait(checks.ReasonBadParameters, why)
 	}
-	a := assess.WithLaunch(&t.w, t.world, true)
-	a.Hold(t.world, ledger.Launching)
-	return pending(&t.w, checks.ReasonBadParameters, why)
+	a := assess.WithLaunch(&e.w, e.world, true)
+	a.Assume(e.world, ledger.Launching)
+	return pending(&e.w, checks.ReasonBadParameters, why)
 }
 
-// next returns when the decision about a Pending workload may change without an event.
-func (t *turn) next() (next time.Time) {
-	w := &t.w
-	world := t.world
-	moments := []time.Time{world.Now.Add(w.Config.CheckPeriod.Duration), w.Reserved.Add(w.Config.Timeout.Duration), world.RejectsFrom(),
-		collector(w).From(), t.history.start.By, t.history.irrevocableUntil, w.PodsComplete}
-	if t.launch.exists() || t.phase == phase.Launching {
-		moments = append(moments, t.launchEnds(), t.history.moved.Add(settleAfterFailure), t.history.moved.Add(settle))
+// nextDeadline returns when the decision about a Pending workload may change without an event.
+func (e *entry) nextDeadline() (next time.Time) {
+	w := &e.w
+	world := e.world
+	moments := []time.Time{world.Now.Add(w.Config.CheckPeriod.Duration), w.QuotaReservedAt.Add(w.Config.Timeout.Duration), world.RejectsFrom(),
+		collector(w).EligibleAt(), e.history.start.By, e.history.irrevocableUntil, w.PodsCompleteAt}
+	if e.launch.exists() || e.phase == phase.Launching {
+		moments = append(moments, e.launchEnds(), e.history.progressAt.Add(settleAfterFailure), e.history.progressAt.Add(settle))
 	}
 	for _, at := range moments {
 		if at.After(world.Now) {

@@ -12,14 +12,14 @@ import (
 type role int
 
 const (
-	atCheck role = iota
-	atClass
-	withoutQuota
-	// standIn only keeps the nodes that a workload collects in flavors that it does not have. The workload has another waiter, too.
-	standIn
+	roleCheck role = iota
+	roleClass
+	roleWithoutQuota
+	// rolePlaceholder only keeps the nodes that a workload collects in flavors in which it has no quota. The workload also has another waiter.
+	rolePlaceholder
 )
 
-// waiter is a place in the order of one pass.
+// waiter is an item with its place in the order of one pass, and with what earlier passes have seen of it.
 type waiter struct {
 	*item
 	role    role
@@ -43,13 +43,13 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history) []*wa
 			w = resume(it, histories[it.w.Key], c.Now)
 			w.launch = w.readLaunch(c, failed)
 		} else {
-			w = &waiter{item: it, role: withoutQuota, history: &history{}}
+			w = &waiter{item: it, role: roleWithoutQuota, history: &history{}}
 		}
 		w.rank = c.rankOf(w, waiting)
 		out = append(out, w)
-		if isAway(c, it, c.Now) {
-			ofCollector := rank{claims: noVictim | awaitsNoCheck, priority: it.w.Priority, firmSince: timeline.Never, age: old}
-			out = append(out, &waiter{item: it, role: standIn, rank: ofCollector, history: &history{}})
+		if needsPlaceholder(c, it, c.Now) {
+			placeholderRank := rank{precedence: notYielding | awaitsNoCheck, priority: it.w.Priority, firmSince: timeline.Never, age: old}
+			out = append(out, &waiter{item: it, role: rolePlaceholder, rank: placeholderRank, history: &history{}})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *waiter) int { return a.rank.compare(&b.rank) })
@@ -59,13 +59,13 @@ func waitersOf(c *cluster, waiting []*item, histories map[string]*history) []*wa
 
 // resume returns a workload with quota in the phase in which the last pass has left it. h may be nil.
 func resume(it *item, h *history, now time.Time) *waiter {
-	if h == nil || !h.reserved.Equal(it.w.Reserved) {
+	if h == nil || !h.quotaReservedAt.Equal(it.w.QuotaReservedAt) {
 		h = historyOf(it, now)
 	}
 	it.phase = h.phase
-	it.w.Basis = h.basis
+	it.w.StartBasis = h.startBasis
 	if it.request != nil {
-		return &waiter{item: it, role: atClass, history: h}
+		return &waiter{item: it, role: roleClass, history: h}
 	}
-	return &waiter{item: it, role: atCheck, history: h}
+	return &waiter{item: it, role: roleCheck, history: h}
 }

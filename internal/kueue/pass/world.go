@@ -20,21 +20,21 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/workloads"
 )
 
-// newWorld returns the state of the fleet in which only the promised stock is taken.
-func (r *round) newWorld() assess.World {
-	c := r.cluster
-	now := r.now
-	w := assess.World{Hints: c.hints, Incomplete: !inflight.Complete(c.Available), Shrunk: r.shrunk, Now: now, Random: c.Random}
-	w.Answers = &assess.Answers{}
+// newWorld returns the state of the fleet in which only the reserved stock is taken.
+func (p *pass) newWorld() assess.World {
+	c := p.cluster
+	now := p.now
+	w := assess.World{Offerings: c.offerings, Incomplete: !inflight.Complete(c.Available), OfferingDeletedAt: p.offeringDeletedAt, Now: now, Random: c.Random}
+	w.Cache = &assess.Cache{}
 	w.FixedNodes = c.FixedNodes
 	coming := nodesOf(c, c.Upcoming)
-	launched, others := upcomingOf(c, r.queue.waiting)
-	w.Taken = r.Ledger.Begin(ledger.Nodes{
+	launched, others := upcomingOf(c, p.queue.waiting)
+	w.Taken = p.Ledger.Begin(ledger.Nodes{
 		Ready: c.Room(booking.IsReady).Members(), Launched: among(coming, launched), Upcoming: among(coming, others),
 		Lags:    c.lags,
 		Vacated: func(victims ledger.Victims) []*fit.Node { return c.vacated(victims, now) },
 	}, now)
-	w.Emptied = assess.NewForecast(r.worldOfServices)
+	w.AfterJobsEnd = assess.NewForecast(p.worldOfServices)
 	w.Nodes = c.nodeTemplates()
 	return w
 }
@@ -48,11 +48,11 @@ func (c *cluster) describeNodes() (nodes []podneeds.Template) {
 }
 
 // worldOfServices returns the world when all jobs have ended. It also has the pods of admitted services that have no node yet.
-func (r *round) worldOfServices() assess.World {
-	world := r.cluster.worldWith(r.cluster.readyWith(r.cluster.owners().IsService))
-	for _, key := range slices.Sorted(maps.Keys(r.admitted)) {
-		if a := r.admitted[key]; len(a.lacking) > 0 && workloads.Serves(a.object) {
-			assess.NewHolder(&a.w, a.lacking, world).HoldAll()
+func (p *pass) worldOfServices() assess.World {
+	world := p.cluster.worldWith(p.cluster.readyWith(p.cluster.owners().IsService))
+	for _, key := range slices.Sorted(maps.Keys(p.admitted)) {
+		if a := p.admitted[key]; len(a.lacking) > 0 && workloads.IsServiceWorkload(a.object) {
+			assess.NewAdmittedPlacer(&a.w, a.lacking, world).AssumeAll()
 		}
 	}
 	return world
@@ -69,7 +69,7 @@ func whenHealthy(n *corev1.Node) capacity.Resources {
 	return resources
 }
 
-// worldWith returns a world in which these nodes and the upcoming ones are Ready, and nothing is held.
+// worldWith returns a world in which these nodes and the upcoming ones are Ready, and nothing is assumed.
 func (c *cluster) worldWith(ready []*fit.Node) assess.World {
 	// For a moment, a machine is both Ready and upcoming.
 	arrived := map[string]bool{}
@@ -77,7 +77,7 @@ func (c *cluster) worldWith(ready []*fit.Node) assess.World {
 		arrived[cmp.Or(n.Labels[fleetv1alpha1.LabelMachine], n.Labels[fleetv1alpha1.LabelProvisioned])] = true
 	}
 	nodes := slices.Concat(ready, slices.DeleteFunc(nodesOf(c, c.Upcoming), func(n *fit.Node) bool { return arrived[n.Name] }))
-	return assess.World{Hints: c.hints, FixedNodes: c.FixedNodes, Now: c.Now, Taken: ledger.New().Begin(ledger.Nodes{Ready: nodes}, c.Now)}
+	return assess.World{Offerings: c.offerings, FixedNodes: c.FixedNodes, Now: c.Now, Taken: ledger.New().Begin(ledger.Nodes{Ready: nodes}, c.Now)}
 }
 
 // readyWith returns the Ready nodes with only some of their pods.
@@ -87,7 +87,7 @@ func (c *cluster) readyWith(stays func(*corev1.Pod) bool) []*fit.Node {
 	return then.Room(booking.IsReady).Members()
 }
 
-// among returns the nodes that stand for one of the upcoming ones.
+// among returns the nodes that have the name of one of the upcoming nodes.
 func among(nodes []*fit.Node, upcoming []fleetv1alpha1.UpcomingNode) []*fit.Node {
 	names := map[string]bool{}
 	for i := range upcoming {

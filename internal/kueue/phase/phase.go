@@ -4,8 +4,8 @@
 // To see why a workload waits, find its phase below by the reason of its condition fleet.lucy.sh/CapacityChosen. Then read the rows of
 // the table that start from that phase. timeout (10m), launchTimeout (10m) and collectAfter (5m) are fields of the CapacityCheckConfig.
 //
-// In mode Provision and with the class, requests are standing: they exist whatever the stock is. Such a workload is Waiting instead of
-// Stuck, and launchTimeout does not end its launch. Variants, growing elastic jobs and gangs without an atomic offering are excepted.
+// In mode Provision and with the class, requests are unconditional: they exist whatever the stock is. Such a workload is Waiting instead of
+// Stuck, and launchTimeout does not end its launch. That does not apply to variants, growing elastic jobs, and gangs without an atomic offering.
 package phase
 
 import "slices"
@@ -19,8 +19,8 @@ const (
 	New Phase = iota
 	// Suspended waits until the check has its parameters. A launch goes on. Reason BadParametersRef.
 	Suspended
-	// Awaiting waits for another check, such as an approval, and keeps nothing from workloads that do not. The check is Ready while capacity is
-	// left over. Reason OtherCheck.
+	// Awaiting waits for another check, such as an approval. It keeps no capacity from workloads that wait only for capacity. The check is Ready
+	// while capacity is left over. Reason OtherCheck.
 	Awaiting
 	// Waiting has no capacity, and keeps none, except from later workloads of its StrictFIFO queue. Reason CapacityShort, NoOffering,
 	// HintsStale, PodsMissing, VolumeUnusable, DeviceClassMissing or NoOfferingHasDevices.
@@ -60,8 +60,8 @@ const (
 const (
 	// BackingOff is evicted, and stays out of its queue until status.requeueState.requeueAt.
 	BackingOff Phase = iota + Passed + 1
-	// Dormant has a back-off that lasts until the known stock can carry it, or a node is large enough.
-	Dormant
+	// Inadmissible has a back-off that lasts until the known stock is enough for it, or until a node is large enough.
+	Inadmissible
 	// Moving waits for quota in the flavors to which it is restricted. It keeps their capacity for 30 s.
 	Moving
 	// Queued waits for quota in any flavor. It keeps the capacity that there is for 30 s after its back-off.
@@ -80,7 +80,7 @@ const (
 	OtherCheckPending
 	CanPreempt
 	PodsAreLeaving
-	StockInDoubt
+	StockUnconfirmed
 	CanCollect
 	NeverFits
 	LaunchTooLong
@@ -92,7 +92,7 @@ const (
 	RefusalEnded
 	NodesReady
 	TimeIsUp
-	Hopeless
+	CannotStart
 	BackoffOver
 	NoFlavorHasCapacity
 	QuotaReleased
@@ -117,9 +117,9 @@ var transitions = []struct {
 	{from: pending, on: OtherCheckPending, to: Awaiting}, // with the class, only until its timeout
 	{from: pending, on: CanPreempt, to: Preempting},      // it has no capacity, and fits only without pods of a lower priority
 	{from: pending, on: PodsAreLeaving, to: Vacating},    // it has no capacity, and fits when the terminating pods are gone
-	{from: []Phase{Collecting, CollectingDeferred}, on: StockInDoubt, to: CollectingDeferred},
-	{from: except(Launching), on: StockInDoubt, to: Deferred}, // it needs machines that a launch may have used
-	{from: pending, on: CanCollect, to: Collecting},           // it has no capacity, would fit when running jobs end, and is older than collectAfter
+	{from: []Phase{Collecting, CollectingDeferred}, on: StockUnconfirmed, to: CollectingDeferred},
+	{from: except(Launching), on: StockUnconfirmed, to: Deferred}, // it needs machines that a launch may have used
+	{from: pending, on: CanCollect, to: Collecting},               // it has no capacity, would fit when running jobs end, and is older than collectAfter
 	{from: pending, on: NeverFits, to: Unfit},
 	{from: pending, on: LaunchTooLong, to: TimedOut},     // launchTimeout has passed since its first request
 	{from: pending, on: CapacityCertain, to: Passed},     // in mode Hint and without a launch: Ready nodes or the counts prove it
@@ -132,16 +132,15 @@ var transitions = []struct {
 	{from: []Phase{Launching}, on: RefusalEnded, to: Waiting},                       // it has kept nothing since the second refusal
 	{from: []Phase{Launching, Preempting}, on: NodesReady, to: Passed},              // they have room, and the autoscaler knows any requests
 	// The time is up when it has had its quota for timeout, and in TimedOut at once. A launch prevents that, unless it is refused or
-	// standing. A standing one still gets launchTimeout if timeout is 0s, or if it began when the workload could collect.
-	// A variant, a growing elastic job and a group that has lost some of its pods never back off. A workload with an approval does only if
-	// it is larger than the stock.
-	// With the class, the ProvisioningRequest fails instead, unless Kueue has no retry left.
+	// unconditional. An unconditional one still gets launchTimeout if timeout is 0s, or if it began when the workload could collect. A variant,
+	// a growing elastic job and a group that has lost some of its pods never back off. A workload with an approval does only if it is larger
+	// than the stock. With the class, the ProvisioningRequest fails instead, unless Kueue has no retry left.
 	{from: []Phase{Suspended, Waiting, Launching, TimedOut}, on: TimeIsUp, to: BackingOff},
 
 	// These are writes to the Workload, by Kueue or by the check. A pass does not look them up: it reads the phase from the Workload.
-	{from: []Phase{BackingOff, Dormant, Moving}, on: BetterFlavors, to: Moving}, // a flavor has got capacity, which also ends a back-off early
-	{from: []Phase{BackingOff, Dormant}, on: Hopeless, to: Dormant},             // it is too large, or Kueue would preempt for it in vain
-	{from: []Phase{BackingOff, Dormant}, on: BackoffOver, to: Queued},
+	{from: []Phase{BackingOff, Inadmissible, Moving}, on: BetterFlavors, to: Moving}, // a flavor has got capacity, which also ends a back-off early
+	{from: []Phase{BackingOff, Inadmissible}, on: CannotStart, to: Inadmissible},     // it is too large, or Kueue would preempt for it in vain
+	{from: []Phase{BackingOff, Inadmissible}, on: BackoffOver, to: Queued},
 	{from: []Phase{Moving}, on: NoFlavorHasCapacity, to: Queued}, // or it has got no quota there within timeout
 	{from: []Phase{Leaving}, on: QuotaReleased, to: Moving},
 	{from: pending, on: QuotaReleased, to: Queued}, // Kueue has evicted it
@@ -166,12 +165,12 @@ func (p Phase) After(events ...Event) Phase {
 func (p Phase) HasQuota() bool { return p <= Passed }
 
 // BacksOff reports whether the check keeps the workload out of its queue.
-func (p Phase) BacksOff() bool { return p == BackingOff || p == Dormant }
+func (p Phase) BacksOff() bool { return p == BackingOff || p == Inadmissible }
 
 // Collects reports whether the workload keeps all capacity that becomes free.
 func (p Phase) Collects() bool { return p == Collecting || p == CollectingDeferred }
 
-// Defers reports whether the workload waits for the end of a doubt about the stock. Its requests stay as they are.
+// Defers reports whether the workload waits until the stock is confirmed. Its requests stay as they are.
 func (p Phase) Defers() bool { return p == Deferred || p == CollectingDeferred }
 
 // KeepsNodes reports whether the workload keeps nodes even without a launch.

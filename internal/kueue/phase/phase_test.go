@@ -36,13 +36,13 @@ func TestNoWorkloadThatKeepsNodesTimesOut(t *testing.T) {
 	}
 }
 
-func TestADoubtPreventsAPromiseButEndsNoLaunchAndNoCollecting(t *testing.T) {
+func TestUnconfirmedStockPreventsAReservationButEndsNoLaunchAndNoCollecting(t *testing.T) {
 	for from, want := range map[Phase]Phase{New: Deferred, Waiting: Deferred, Collecting: CollectingDeferred} {
-		if got := from.After(CapacityCertain, StockInDoubt); got != want {
+		if got := from.After(CapacityCertain, StockUnconfirmed); got != want {
 			t.Errorf("phase %d becomes %d, want %d", from, got, want)
 		}
 	}
-	if got := Launching.After(CapacityPossible, StockInDoubt); got != Launching {
+	if got := Launching.After(CapacityPossible, StockUnconfirmed); got != Launching {
 		t.Errorf("a launch becomes phase %d", got)
 	}
 }

@@ -31,8 +31,8 @@ type Set struct {
 	Assignment *kueue.PodSetAssignment
 }
 
-// Read returns the pod sets that have an assignment, in the order of the workload. The assignments may be those of status.admission or
-// any others; only their Name is required. flavors has the ResourceFlavors by name, and one that is missing selects no nodes.
+// Read returns the pod sets that have an assignment, in the order of the workload. The assignments may come from status.admission or any others;
+// only their Name is required. flavors has the ResourceFlavors by name, and one that is missing selects no nodes.
 //
 // Pod sets that have to share a domain, such as the leader and the workers of a LeaderWorkerSet, have the same Profile.Group.
 func Read(wl *kueue.Workload, assignments []kueue.PodSetAssignment, flavors map[string]*kueue.ResourceFlavor, devices demand.Devices) []Set {

@@ -19,8 +19,8 @@ type References struct {
 	Runtime func(name string) (*nodev1.RuntimeClass, error)
 }
 
-// CommonSpec returns what holds for all pods of a set. A set of plain pods has the spec of the first one, and the others may have other
-// claims. wl may be nil.
+// CommonSpec returns what applies to all pods of a set. A set of plain pods has the spec of the first one, and the others may have other claims.
+// wl may be nil.
 func CommonSpec(wl *kueue.Workload, spec *corev1.PodSpec, pods int32) *corev1.PodSpec {
 	if wl == nil || pods < 2 || len(wl.OwnerReferences) == 0 || !ownedBy(wl, "Pod") {
 		return spec

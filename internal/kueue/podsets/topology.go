@@ -44,8 +44,8 @@ func TopologyOf(r *kueue.PodSetTopologyRequest, annotations map[string]string) T
 // Required reports whether any pods have to share a domain.
 func (t Topology) Required() bool { return t.Key != "" || len(t.Slices) > 0 }
 
-// Apply gives the pod set its group and slices. The group's name is the prefix and then either that of the pod sets that share the domain,
-// or alone.
+// Apply gives the pod set its group and slices. The group's name begins with prefix. If several pod sets share the domain, the name of their
+// group follows. Otherwise alone follows.
 func (t Topology) Apply(set *nodefit.PodSet, prefix, alone string) {
 	group := &podneeds.Group{Name: prefix + alone, TopologyKey: t.Key}
 	if own := set.Profile.Group; own != nil && t.Key == "" && len(t.Slices) > 0 && own.TopologyKey != t.Slices[0].Key {

@@ -38,7 +38,7 @@ import (
 // +kubebuilder:rbac:groups=events.k8s.io,resources=events,verbs=create;patch
 // +kubebuilder:rbac:groups=fleet.lucy.sh,namespace=fleet-system,resources=upcomingnodes;availablecapacities,verbs=list;watch
 
-// Class reads and writes the ProvisioningRequests of our class. A pass gives those of Kueue's workloads their turns, in the order of the
+// Class reads and writes the ProvisioningRequests of our class. A pass decides about the requests of Kueue's workloads in the order of the
 // admission check. The others follow by age. It is not safe for concurrent use.
 type Class struct {
 	// Client reads from the manager's cache. Live reads pod templates and priority classes, as these are needed only once for each booking.
@@ -68,7 +68,7 @@ type entry struct {
 	// retries is set by Begin. The pass carries out the back-off.
 	retries booking.Retries
 
-	// observed and templates are read before the request's turn, and decided is set in it. After an error nothing is written.
+	// observed and templates are read before the pass decides about the request, and decided has the result. After an error nothing is written.
 	observed  *Observation
 	templates templates
 	decided   *Decision
@@ -81,7 +81,7 @@ func (c *Class) Reset() {
 	clear(c.written)
 	c.unused = nil
 	activeBookings.Set(0)
-	heldPods.Set(0)
+	ownedPods.Set(0)
 }
 
 // HasOpenRequests reports whether a request may still need a decision. Only then do pods and upcoming nodes have to be watched for the class.
@@ -116,7 +116,7 @@ func (c *Class) Begin(ctx context.Context, cluster *booking.Cluster) (booking.Cl
 	return p, nil
 }
 
-// read returns the requests of the class that are not completed, still hold room or have timed out, the oldest first.
+// read returns the requests of the class that are not completed, still reserve room or have timed out, the oldest first.
 func (c *Class) read(ctx context.Context, cluster *booking.Cluster) (*pass, error) {
 	var list autoscalingv1.ProvisioningRequestList
 	if err := booking.List(ctx, c.Client, []client.ObjectList{&list}); err != nil {
@@ -167,10 +167,10 @@ func newEntry(cluster *booking.Cluster, jobs *podsets.Elastic, pr *autoscalingv1
 	return e
 }
 
-// earlier reports whether the pod belongs to an earlier request with the same name. The pod may be older than its request,
+// isOfEarlierRequest reports whether the pod belongs to an earlier request with the same name. The pod may be older than its request,
 // as Kueue gates pods without a controller until they are admitted. But it belongs to an earlier one if it had its node
 // before this request, or if this request is not Provisioned yet.
-func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
+func isOfEarlierRequest(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 	if !pod.CreationTimestamp.Before(&pr.CreationTimestamp) {
 		return false
 	}
@@ -181,7 +181,7 @@ func earlier(pod *corev1.Pod, pr *autoscalingv1.ProvisioningRequest) bool {
 	return scheduled != nil && scheduled.Status == corev1.ConditionTrue && scheduled.LastTransitionTime.Before(&pr.CreationTimestamp)
 }
 
-// observe hands over CapacityRequests to new pods, and returns the input for Decide that does not depend on the request's turn.
+// observe hands over CapacityRequests to new pods, and returns the input for Decide that does not depend on the other workloads of the pass.
 func (c *Class) observe(ctx context.Context, p *pass, e *entry) (o *Observation, err error) {
 	o = &Observation{
 		Now: c.Clock.Now(), Created: e.pr.CreationTimestamp.Time, Conditions: e.pr.Status.Conditions, Total: int32(len(e.Names())),
@@ -199,7 +199,7 @@ func (c *Class) observe(ctx context.Context, p *pass, e *entry) (o *Observation,
 			return o, err
 		}
 	}
-	o.Held, o.HandedOver, o.Acknowledged = e.Count()
+	o.Owned, o.HandedOver, o.Acknowledged = e.Count()
 	switch {
 	case ended(e.pr.Status.Conditions), o.Invalid != "":
 		return o, nil
@@ -209,7 +209,7 @@ func (c *Class) observe(ctx context.Context, p *pass, e *entry) (o *Observation,
 	}
 	o.Quota, o.NoQuota = e.quota()
 	// Once all CapacityRequests are written, these are used instead, so that templates may be changed or deleted.
-	if !o.NoQuota && (o.Held+o.HandedOver != o.Total || p.outdated(e, false)) {
+	if !o.NoQuota && (o.Owned+o.HandedOver != o.Total || p.outdated(e, false)) {
 		e.templates = c.templatesOf(ctx, e.pr)
 	}
 	return o, nil
@@ -230,13 +230,13 @@ func (c *Class) act(ctx context.Context, cluster *booking.Cluster, e *entry, o O
 	return nil
 }
 
-// Held returns the room that Provisioned requests hold. It reads only the cache.
-func (c *Class) Held(ctx context.Context, cluster *booking.Cluster) ([]nodefit.Holding, error) {
+// ReservedRoom returns the room that Provisioned requests have reserved. It reads only the cache.
+func (c *Class) ReservedRoom(ctx context.Context, cluster *booking.Cluster) ([]nodefit.ReservedRoom, error) {
 	p, err := c.read(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	return p.holdings(nil), nil
+	return p.reservedRooms(nil), nil
 }
 
 // ofKueue reports whether a Workload is the owner of the request.
@@ -262,8 +262,8 @@ func (c *Class) workloadOf(ctx context.Context, pr *autoscalingv1.ProvisioningRe
 	return &wl, nil
 }
 
-// quota returns when the request's workload got its quota, and whether it has none. A workload that is not in the cache has none:
-// it has had no turn, so its request could take what is promised to others.
+// quota returns when the request's workload got its quota, and whether it has none. A workload that is not in the cache has none: the pass has
+// not seen it, so its request could take what is reserved for others.
 func (e *entry) quota() (since time.Time, none bool) {
 	if e.workload == nil || !hasQuota(e.workload) {
 		return since, ofKueue(e.pr)

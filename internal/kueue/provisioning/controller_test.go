@@ -122,7 +122,7 @@ func (w *world) rollup() *podneeds.Rollup {
 	return r
 }
 
-func TestRoomIsPromisedToOneBookingOnly(t *testing.T) {
+func TestRoomIsReservedForOneBookingOnly(t *testing.T) {
 	w := newWorld(t, admission.Options{})
 	const bookings = 8
 	for i := range bookings {

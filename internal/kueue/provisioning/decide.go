@@ -25,7 +25,7 @@ const (
 	ReasonNoQuota = "NoQuotaReserved"
 	// ReasonWaiting: a part of the capacity is missing.
 	ReasonWaiting = "WaitingForCapacity"
-	// ReasonProvisioned: all pods have room on Ready nodes, and the booking holds it.
+	// ReasonProvisioned: all pods have room on Ready nodes, and the booking reserves it.
 	ReasonProvisioned = "CapacityReady"
 	// ReasonInvalid: the ProvisioningRequest is invalid. The message names the field and the value.
 	ReasonInvalid = "InvalidProvisioningRequest"
@@ -33,7 +33,7 @@ const (
 	ReasonTimedOut = "CapacityNotFound"
 	// ReasonExpired: some pods were not created in time.
 	ReasonExpired = "BookingTimedOut"
-	// ReasonConsumed: all pods were created, and the booking holds nothing any more.
+	// ReasonConsumed: all pods were created, and the booking reserves nothing any more.
 	ReasonConsumed = "BookingConsumed"
 	// ReasonNodesVanished: nodes of the booking were deleted, the others have too little room, and none is on its way.
 	ReasonNodesVanished = "NodesVanished"
@@ -67,10 +67,10 @@ type Observation struct {
 	// Invalid is why the request is invalid, and Missing which object it refers to does not exist. Both are usually empty.
 	Invalid, Missing string
 
-	// Total is how many pods the request announces. Held is how many of their CapacityRequests the booking owns, and
-	// HandedOver how many pods own. The others are missing: not written yet or, once Provisioned, deleted with their pod.
-	Total, Held, HandedOver int32
-	// Acknowledged is how many of the held ones the autoscaler has acknowledged.
+	// Total is how many pods the request announces. Owned is how many of their CapacityRequests the booking owns, and HandedOver how many pods
+	// own. The others are missing: not written yet or, once Provisioned, deleted with their pod.
+	Total, Owned, HandedOver int32
+	// Acknowledged is how many of the owned ones the autoscaler has acknowledged.
 	Acknowledged int32
 	// Placement is where the outstanding pods fit: on Ready nodes until the request is Provisioned, and after that on all
 	// existing nodes, as a node that is not Ready may recover.
@@ -84,8 +84,9 @@ type Observation struct {
 	ofKueue bool
 	// keepsQuota is as in entry.
 	keepsQuota string
-	// variant: the workload is a variant of a concurrent admission. Its request fails only if it is invalid, as those of the other variants are
-	// then. After a failure Kueue would give it new quota, and evict a running variant for that. Its turn limits its launch instead.
+	// variant: the workload is a variant of a concurrent admission. Its request fails only if it is invalid, as the requests of the other
+	// variants are then invalid, too. After a failure Kueue would give it new quota, and evict a running variant for that. The pass limits its
+	// launch instead.
 	variant bool
 	// lastAttempt: Kueue would deactivate the workload for good if the request timed out or expired. So it does neither, and the pass of the
 	// admission check lets the workload back off.
@@ -100,13 +101,13 @@ type Observation struct {
 	outdated bool
 	// unconsumable: the request is of an admitted variant of a concurrent admission. Kueue does not tell its pods about the request.
 	unconsumable bool
-	// turn is what the admission check has decided about the workload.
-	turn booking.Turn
+	// verdict is what the admission check has decided about the workload.
+	verdict booking.Verdict
 }
 
 // Decision is the result of Decide.
 type Decision struct {
-	// Write: create missing CapacityRequests. Release: delete those that are still held.
+	// Write: create missing CapacityRequests. Release: delete those that the booking still owns.
 	Write, Release bool
 	// Conditions to set; none if nothing changes.
 	Conditions []metav1.Condition
@@ -122,7 +123,7 @@ type Decision struct {
 // Provisioned either BookingExpired or CapacityRevoked. The last three are final. Conditions never become false again.
 func Decide(o Observation) Decision {
 	if ended(o.Conditions) {
-		return Decision{Release: o.Held > 0}
+		return Decision{Release: o.Owned > 0}
 	}
 	provisioned := meta.FindStatusCondition(o.Conditions, autoscalingv1.Provisioned)
 	switch {
@@ -149,24 +150,26 @@ func (o Observation) waiting() Decision {
 		return o.end(autoscalingv1.Failed, ReasonInvalid, o.Missing)
 	}
 	if o.NoQuota {
-		return Decision{Release: o.Held > 0, Active: true, Conditions: []metav1.Condition{
+		return Decision{Release: o.Owned > 0, Active: true, Conditions: []metav1.Condition{
 			condition(autoscalingv1.Provisioned, false, ReasonNoQuota, "the workload has no quota; capacity is requested once it has"),
 		}}
 	}
-	if o.turn.Unserved != "" {
-		return Decision{Release: o.Held > 0, Conditions: []metav1.Condition{
-			condition(autoscalingv1.Provisioned, true, reasonLeftToKarpenter, o.turn.Unserved),
+	if o.verdict.Unserved != "" {
+		return Decision{Release: o.Owned > 0, Conditions: []metav1.Condition{
+			condition(autoscalingv1.Provisioned, true, reasonLeftToKarpenter, o.verdict.Unserved),
 		}}
 	}
-	if o.turn.Withheld != "" {
-		conditions := []metav1.Condition{condition(autoscalingv1.Provisioned, false, reasonWithheld, o.turn.Withheld)}
-		if o.turn.Behind { // Kueue shows the message only for an accepted request
-			conditions = []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.turn.Withheld+o.retries)}
+	if o.verdict.Withheld != "" {
+		conditions := []metav1.Condition{condition(autoscalingv1.Provisioned, false, reasonWithheld, o.verdict.Withheld)}
+		if o.verdict.Behind { // Kueue shows the message only for an accepted request
+			conditions = []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.verdict.Withheld+o.retries)}
 		}
-		return Decision{Release: o.Held > 0, Active: true, Conditions: conditions}
+		return Decision{Release: o.Owned > 0, Active: true, Conditions: conditions}
 	}
-	missing := o.Total - o.Held - o.HandedOver
-	if missing == 0 && !o.outdated && o.nodesStay() && (o.Placement.Complete() || o.turn.Preempts) {
+	missing := o.Total - o.Owned - o.HandedOver
+	requestsAreWritten := missing == 0 && !o.outdated
+	podsCanStart := o.Placement.Complete() || o.verdict.Preempts
+	if requestsAreWritten && podsCanStart && o.nodesStay() {
 		message := fmt.Sprintf("room for %s is held on %s for %s", describe.Count(o.Total, "pod"),
 			describe.Count(len(o.Placement.Nodes), "Ready node"), o.Terms.BookingTTL)
 		if !o.Placement.Complete() {
@@ -174,10 +177,10 @@ func (o Observation) waiting() Decision {
 		}
 		return Decision{
 			Book: true, Active: true, Again: o.Terms.BookingTTL,
-			Conditions: []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, true, ReasonProvisioned, message+o.turn.Note)},
+			Conditions: []metav1.Condition{o.accepted(), condition(autoscalingv1.Provisioned, true, ReasonProvisioned, message+o.verdict.Note)},
 		}
 	}
-	since := slices.MaxFunc([]time.Time{o.Created, o.Quota, o.turn.Since}, time.Time.Compare)
+	since := slices.MaxFunc([]time.Time{o.Created, o.Quota, o.verdict.Since}, time.Time.Compare)
 	left := o.Terms.ProvisionTimeout - o.Now.Sub(since)
 	switch {
 	case o.variant, left <= 0 && o.lastAttempt:
@@ -190,7 +193,7 @@ func (o Observation) waiting() Decision {
 		late := -left % (2 * period)
 		left = period - late%period
 		if late < period && !o.Placement.Complete() {
-			return Decision{Release: o.Held > 0, Active: true, Again: left, Conditions: []metav1.Condition{
+			return Decision{Release: o.Owned > 0, Active: true, Again: left, Conditions: []metav1.Condition{
 				condition(autoscalingv1.Provisioned, false, ReasonTimedOut, messages.RequestPaused(o.progress(), period)+o.waitsText()),
 			}}
 		}
@@ -198,14 +201,14 @@ func (o Observation) waiting() Decision {
 	return Decision{
 		Write: missing > 0 || o.outdated, Active: true, Again: left,
 		Conditions: []metav1.Condition{
-			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()+o.turn.Note+o.retries),
+			o.accepted(), condition(autoscalingv1.Provisioned, false, ReasonWaiting, o.progress()+o.verdict.Note+o.retries),
 		},
 	}
 }
 
 // nodesStay reports whether the autoscaler will not reclaim the nodes of the placement as surplus.
 func (o Observation) nodesStay() bool {
-	return o.Acknowledged == o.Held || o.onStaticNodes || o.turn.AutoscalerIsAway
+	return o.Acknowledged == o.Owned || o.onStaticNodes || o.verdict.AutoscalerUnreachable
 }
 
 // progress describes the available capacity. It contains no times, so that it changes only after an event.
@@ -225,17 +228,17 @@ func (o Observation) progress() string {
 // the quota is released. With Topology Aware Scheduling, Kueue waits for nodes, and Karpenter launches none before there are pods.
 func (o Observation) leftToKarpenter(since time.Time) Decision {
 	if !o.awaitsAdmission || o.lastAttempt || o.variant || o.keepsQuota != "" {
-		return Decision{Release: o.Held > 0}
+		return Decision{Release: o.Owned > 0}
 	}
 	if left := o.Terms.BookingTTL - o.Now.Sub(since); left > 0 {
-		return Decision{Release: o.Held > 0, Active: true, Again: left}
+		return Decision{Release: o.Owned > 0, Active: true, Again: left}
 	}
 	return o.end(autoscalingv1.BookingExpired, ReasonExpired,
 		fmt.Sprintf("the fence leaves the pods to Karpenter, and Kueue has not admitted them within %s%s", o.Terms.BookingTTL, o.retries))
 }
 
 func (o Observation) provisioned(since time.Time) Decision {
-	if o.Held == 0 {
+	if o.Owned == 0 {
 		return o.end(autoscalingv1.BookingExpired, ReasonConsumed,
 			fmt.Sprintf("all %d pods were created and count as demand themselves", o.Total))
 	}
@@ -247,20 +250,20 @@ func (o Observation) provisioned(since time.Time) Decision {
 		return Decision{Active: true}
 	}
 	if left <= 0 {
-		return o.end(autoscalingv1.BookingExpired, ReasonExpired, messages.BookingExpired(o.Held, o.Total, o.Terms.BookingTTL)+o.retries)
+		return o.end(autoscalingv1.BookingExpired, ReasonExpired, messages.BookingExpired(o.Owned, o.Total, o.Terms.BookingTTL)+o.retries)
 	}
 	if o.isRevoked() {
 		return o.end(autoscalingv1.CapacityRevoked, ReasonNodesVanished,
 			fmt.Sprintf("%s deleted (%s) before the pods were created; room for %d of %d pods is left",
-				describe.Count(len(o.Vanished), "node"), some(o.Vanished), o.Placement.Placed, o.Placement.Wanted))
+				describe.Count(len(o.Vanished), "node"), shortList(o.Vanished), o.Placement.Placed, o.Placement.Wanted))
 	}
 	return Decision{Active: true, Again: left}
 }
 
-// isRevoked reports whether a booking ends because it has lost nodes. Otherwise its CapacityRequests get it others, as for a running job.
-// That always holds for a workload, which Kueue would deactivate for good, and once pods exist, which a revocation would end.
+// isRevoked reports whether a booking ends because it has lost nodes. Otherwise its CapacityRequests get it others, as for a running job. That
+// always applies to a workload, which Kueue would deactivate for good, and once pods exist, which a revocation would end.
 func (o Observation) isRevoked() bool {
-	if o.ofKueue || o.Held < o.Total {
+	if o.ofKueue || o.Owned < o.Total {
 		return false
 	}
 	return len(o.Vanished) > 0 && !o.Placement.Complete() && o.Upcoming == 0
@@ -302,7 +305,7 @@ func condition(kind string, is bool, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message}
 }
 
-func some(names []string) string {
+func shortList(names []string) string {
 	const few = 5
 	if len(names) <= few {
 		return strings.Join(names, ", ")

@@ -18,7 +18,7 @@ var epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 func waiting(change func(*Observation)) Observation {
 	o := Observation{
 		Now: epoch.Add(time.Minute), Created: epoch, Terms: Terms{ProvisionTimeout: 15 * time.Minute, BookingTTL: 10 * time.Minute},
-		Total: 4, Held: 4, Acknowledged: 4, Placement: nodefit.Placement{Wanted: 4},
+		Total: 4, Owned: 4, Acknowledged: 4, Placement: nodefit.Placement{Wanted: 4},
 	}
 	change(&o)
 	return o
@@ -48,7 +48,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a new request is accepted and its CapacityRequests are written",
 			in: waiting(func(o *Observation) {
-				o.Held = 0
+				o.Owned = 0
 				o.Acknowledged = 0
 			}),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},
@@ -66,13 +66,13 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name:       "nothing is requested for a workload that gets its nodes in another flavor",
-			in:         waiting(func(o *Observation) { o.turn.Withheld = "it moves" }),
+			in:         waiting(func(o *Observation) { o.verdict.Withheld = "it moves" }),
 			conditions: []condition{{"Provisioned", "False", reasonWithheld, "it moves"}},
 			release:    true, active: true,
 		},
 		{
 			name:       "the message has the note of the fallback",
-			in:         waiting(func(o *Observation) { o.turn.Note = "; turn on the gate" }),
+			in:         waiting(func(o *Observation) { o.verdict.Note = "; turn on the gate" }),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods; turn on the gate"}},
 			active:     true, again: 14 * time.Minute,
 		},
@@ -85,7 +85,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "the provision timeout starts again after a wait behind others",
 			in: waiting(func(o *Observation) {
-				o.turn.Since = epoch.Add(50 * time.Minute)
+				o.verdict.Since = epoch.Add(50 * time.Minute)
 				o.Now = epoch.Add(time.Hour)
 			}),
 			conditions: []condition{accepted, {"Provisioned", "False", ReasonWaiting, "Ready nodes have room for 0 of 4 pods"}},
@@ -155,7 +155,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "referenced objects may be created a little later",
 			in: waiting(func(o *Observation) {
-				o.Held = 0
+				o.Owned = 0
 				o.Missing = "no template"
 				o.Now = epoch.Add(10 * time.Second)
 			}),
@@ -164,7 +164,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "referenced objects are missing for too long",
 			in: waiting(func(o *Observation) {
-				o.Held = 0
+				o.Owned = 0
 				o.Missing = "no template"
 			}),
 			conditions: []condition{{"Failed", "True", ReasonInvalid, "no template"}}, active: true,
@@ -177,7 +177,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a released request needs nothing more",
 			in: waiting(func(o *Observation) {
-				o.Held = 0
+				o.Owned = 0
 				o.Conditions = []metav1.Condition{{Type: "Failed", Status: "True"}}
 			}),
 		},
@@ -189,7 +189,7 @@ func TestDecide(t *testing.T) {
 			name: "the room is released when the booking expires",
 			in: provisioned(func(o *Observation) {
 				o.Now = epoch.Add(10 * time.Minute)
-				o.Held = 3
+				o.Owned = 3
 				o.HandedOver = 1
 			}),
 			conditions: []condition{{"BookingExpired", "True", ReasonExpired,
@@ -199,7 +199,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a booking consumed by all pods ends",
 			in: provisioned(func(o *Observation) {
-				o.Held = 0
+				o.Owned = 0
 				o.HandedOver = 3
 			}),
 			conditions: []condition{{"BookingExpired", "True", ReasonConsumed,
@@ -233,7 +233,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "a deleted node, but some pods run, which a revocation would end",
 			in: provisioned(func(o *Observation) {
-				o.Held = 3
+				o.Owned = 3
 				o.HandedOver = 1
 				o.Vanished = []string{"b"}
 				o.Placement = nodefit.Placement{Wanted: 3, Placed: 1}

@@ -22,7 +22,7 @@ var (
 		Name: "drover_kueue_provisioning_active_bookings",
 		Help: "ProvisioningRequests that wait for capacity or hold it.",
 	})
-	heldPods = prometheus.NewGauge(prometheus.GaugeOpts{
+	ownedPods = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "drover_kueue_provisioning_held_pods",
 		Help: "Pods for which bookings hold a CapacityRequest that no pod has taken over.",
 	})
@@ -30,7 +30,7 @@ var (
 
 // RegisterMetrics registers the package's metrics. It may be called repeatedly.
 func RegisterMetrics(reg prometheus.Registerer) error {
-	for _, c := range []prometheus.Collector{conditionsSet, waitSeconds, activeBookings, heldPods, booking.Transfers} {
+	for _, c := range []prometheus.Collector{conditionsSet, waitSeconds, activeBookings, ownedPods, booking.Transfers} {
 		var again prometheus.AlreadyRegisteredError
 		if err := reg.Register(c); err != nil && !errors.As(err, &again) {
 			return err

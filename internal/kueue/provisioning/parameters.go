@@ -8,12 +8,12 @@ import (
 	autoscalingv1 "k8s.io/autoscaler/cluster-autoscaler/apis/provisioningrequest/autoscaling.x-k8s.io/v1"
 )
 
-// Parameters of a ProvisioningRequest that override Class.Defaults. Kueue passes those of its ProvisioningRequestConfig,
-// and a workload's annotations provreq.kueue.x-k8s.io/<name>. Others are ignored.
+// Parameters of a ProvisioningRequest that override Class.Defaults. Kueue passes the parameters of its ProvisioningRequestConfig, and a
+// workload's annotations provreq.kueue.x-k8s.io/<name>. Others are ignored.
 const (
 	// ParameterValidUntil is a standard parameter of the API: the number of seconds since the creation after which the request fails.
 	ParameterValidUntil = "ValidUntilSeconds"
-	// ParameterBooking is how many seconds the booking holds the capacity.
+	// ParameterBooking is how many seconds the booking reserves the capacity.
 	ParameterBooking = "BookingSeconds"
 )
 

@@ -28,9 +28,10 @@ type pass struct {
 	entries   []*entry
 	byRequest map[*autoscalingv1.ProvisioningRequest]*entry
 
-	// active counts the served requests that have not ended, and held their CapacityRequests. again is when the first is due.
-	active, held int32
-	again        time.Duration
+	// active counts the served requests that have not ended, and owned counts their CapacityRequests. again is the time until the first request
+	// is due.
+	active, owned int32
+	again         time.Duration
 }
 
 func (p *pass) add(e *entry) {
@@ -53,14 +54,14 @@ func (p *pass) Waiting() (out []booking.Waiting) {
 
 func (p *pass) Booked() (out []booking.Booked) {
 	for _, e := range p.entries {
-		if e.holds() || (e.isLeftToKarpenter() && e.awaitsAdmission()) {
-			out = append(out, booking.Booked{Holding: e.holding(), Request: e.pr, Workload: e.workload, Expires: p.expiryOf(e), Retries: e.retries})
+		if e.reservesRoom() || (e.isLeftToKarpenter() && e.awaitsAdmission()) {
+			out = append(out, booking.Booked{ReservedRoom: e.reservedRoom(), Request: e.pr, Workload: e.workload, Expires: p.expiryOf(e), Retries: e.retries})
 		}
 	}
 	return out
 }
 
-// expiryOf returns booking.Booked.Expires for a request that holds room.
+// expiryOf returns booking.Booked.Expires for a request that reserves room.
 func (p *pass) expiryOf(e *entry) time.Time {
 	if ended(e.pr.Status.Conditions) {
 		return time.Time{}
@@ -69,16 +70,19 @@ func (p *pass) expiryOf(e *entry) time.Time {
 	return meta.FindStatusCondition(e.pr.Status.Conditions, autoscalingv1.Provisioned).LastTransitionTime.Add(terms.BookingTTL)
 }
 
-func (p *pass) Serve(w booking.Waiting, turn booking.Turn, taken *ledger.Snapshot) bool {
+func (p *pass) Serve(w booking.Waiting, verdict booking.Verdict, taken *ledger.Snapshot) bool {
 	e := p.byRequest[w.Request]
-	e.observed.turn = turn
+	e.observed.verdict = verdict
 	return p.decide(e, func() *ledger.Snapshot { return taken })
 }
 
 // change implements booking.Waiting.Change.
 func (e *entry) change() booking.Change {
 	d := e.decided
-	if e.err != nil || d.Write || d.Release || d.Book || ended(d.Conditions) || meta.IsStatusConditionTrue(d.Conditions, autoscalingv1.Provisioned) {
+	if e.err != nil || d.Write || d.Release || d.Book {
+		return booking.NewState
+	}
+	if ended(d.Conditions) || meta.IsStatusConditionTrue(d.Conditions, autoscalingv1.Provisioned) {
 		return booking.NewState
 	}
 	change := booking.NoChange
@@ -98,7 +102,7 @@ func (p *pass) Write(ctx context.Context, w booking.Waiting) error {
 	return p.write(ctx, p.byRequest[w.Request])
 }
 
-func (p *pass) Finish(ctx context.Context, taken func() *ledger.Snapshot, promised func() ([]nodefit.Holding, error)) (time.Duration, error) {
+func (p *pass) Finish(ctx context.Context, taken func() *ledger.Snapshot, reserved func() ([]nodefit.ReservedRoom, error)) (time.Duration, error) {
 	var errs []error
 	unused := map[types.UID][]corev1.PodTemplateSpec{}
 	for _, e := range p.entries {
@@ -106,7 +110,7 @@ func (p *pass) Finish(ctx context.Context, taken func() *ledger.Snapshot, promis
 			e.observed, e.err = p.class.observe(ctx, p, e)
 		}
 		if e.err == nil && len(e.observed.Vanished) > 0 && !e.observed.ofKueue {
-			e.err = p.placeAgain(e, promised)
+			e.err = p.placeAgain(e, reserved)
 		}
 		if e.decided == nil {
 			p.decide(e, taken)
@@ -116,7 +120,7 @@ func (p *pass) Finish(ctx context.Context, taken func() *ledger.Snapshot, promis
 	}
 	p.class.unused = unused
 	activeBookings.Set(float64(p.active))
-	heldPods.Set(float64(p.held))
+	ownedPods.Set(float64(p.owned))
 	return p.again, errors.Join(errs...)
 }
 
@@ -134,12 +138,12 @@ func (p *pass) decide(e *entry, taken func() *ledger.Snapshot) (booked bool) {
 	e.decided = &d
 	booked = d.Book && o.Placement.Complete()
 	if booked {
-		taken().Add(ledger.Hold{Kind: ledger.Launching, Room: []nodefit.Placement{o.Placement}})
+		taken().Assume(ledger.Assumption{Kind: ledger.Launching, Room: []nodefit.Placement{o.Placement}})
 	}
 	if d.Active {
 		p.active++
-		p.held += o.Held
-		p.again = min(cmp.Or(p.again, booking.Review), cmp.Or(d.Again, booking.Review))
+		p.owned += o.Owned
+		p.again = min(cmp.Or(p.again, booking.ResyncPeriod), cmp.Or(d.Again, booking.ResyncPeriod))
 	}
 	return booked
 }
@@ -147,19 +151,19 @@ func (p *pass) decide(e *entry, taken func() *ledger.Snapshot) (booked bool) {
 // needsRoom reports whether the request waits for its nodes, and may get them.
 func (o Observation) needsRoom() bool {
 	waits := !ended(o.Conditions) && !meta.IsStatusConditionTrue(o.Conditions, autoscalingv1.Provisioned)
-	return waits && o.Invalid == "" && !o.NoQuota && o.turn.Withheld == "" && o.turn.Unserved == ""
+	return waits && o.Invalid == "" && !o.NoQuota && o.verdict.Withheld == "" && o.verdict.Unserved == ""
 }
 
 // place adds to the observation where the request's pods fit.
 func (p *pass) place(e *entry, taken func() *ledger.Snapshot) (err error) {
 	o := e.observed
-	o.outdated = p.outdated(e, o.turn.Together)
-	if o.Held+o.HandedOver != o.Total || o.outdated {
+	o.outdated = p.outdated(e, o.verdict.Together)
+	if o.Owned+o.HandedOver != o.Total || o.outdated {
 		if o.Missing, err = p.useTemplates(e); err != nil || o.Missing != "" {
 			return err
 		}
 	}
-	ready := taken().For(o.turn.Queue, e.PodSets).Ready().Members()
+	ready := taken().For(o.verdict.Queue, e.PodSets).Ready().Members()
 	free := nodefit.Of(slices.DeleteFunc(ready, func(n *fit.Node) bool { return !e.mayUse(n.Labels) }))
 	o.Placement = free.Place(e.Outstanding(true))
 	placed := []nodefit.Placement{o.Placement}
@@ -168,13 +172,13 @@ func (p *pass) place(e *entry, taken func() *ledger.Snapshot) (err error) {
 	o.onStaticNodes = o.Placement.Complete() && !slices.ContainsFunc(nodefit.Shares(placed), isOnMachine)
 	if !o.Placement.Complete() {
 		o.Upcoming = p.upcoming(e.PodSets)
-		o.turn.Note += p.ClaimFailure(e.PodSets)
+		o.verdict.Note += p.ClaimFailure(e.PodSets)
 		o.outdated = e.Narrow(free) || o.outdated
 	}
 	return nil
 }
 
-// outdated reports whether some CapacityRequests have to be replaced or deleted. together is as in booking.Turn.
+// outdated reports whether some CapacityRequests have to be replaced or deleted. together is as in booking.Verdict.
 func (p *pass) outdated(e *entry, together bool) bool {
 	return e.Shrunk() || (!together && booking.AskForPreferred(p.Requests[booking.KeyOf("", e.pr.UID)]))
 }
@@ -197,38 +201,38 @@ func (p *pass) vanished(e *entry) []string {
 	})
 }
 
-// placeAgain adds to the observation where the pods of a Provisioned request fit, besides all other bookings and the promises of the check.
-func (p *pass) placeAgain(e *entry, promised func() ([]nodefit.Holding, error)) error {
-	ofCheck, err := promised()
+// placeAgain adds to the observation where the pods of a Provisioned request fit, besides all other bookings and the reservations of the check.
+func (p *pass) placeAgain(e *entry, reserved func() ([]nodefit.ReservedRoom, error)) error {
+	ofCheck, err := reserved()
 	if err != nil {
 		return err
 	}
 	free := p.Room(func(n *corev1.Node) bool { return e.mayUse(n.Labels) })
-	for _, h := range append(p.holdings(e), ofCheck...) {
-		free.Hold(h)
+	for _, reserved := range append(p.reservedRooms(e), ofCheck...) {
+		free.TakeReserved(reserved)
 	}
 	e.observed.Placement = free.Place(e.Outstanding(false))
 	e.observed.Upcoming = p.upcoming(e.PodSets)
 	return nil
 }
 
-// holdings returns what all requests except one hold.
-func (p *pass) holdings(except *entry) []nodefit.Holding {
-	var out []nodefit.Holding
+// reservedRooms returns the room that all requests except one have reserved.
+func (p *pass) reservedRooms(except *entry) []nodefit.ReservedRoom {
+	var out []nodefit.ReservedRoom
 	for _, e := range p.entries {
-		if e != except && e.holds() {
-			out = append(out, e.holding())
+		if e != except && e.reservesRoom() {
+			out = append(out, e.reservedRoom())
 		}
 	}
 	return out
 }
 
-func (e *entry) holding() nodefit.Holding {
-	return nodefit.Holding{PodSets: e.Outstanding(false), Nodes: bookedNodes(e.pr.Status.ProvisioningClassDetails)}
+func (e *entry) reservedRoom() nodefit.ReservedRoom {
+	return nodefit.ReservedRoom{PodSets: e.Outstanding(false), Nodes: bookedNodes(e.pr.Status.ProvisioningClassDetails)}
 }
 
-// holds reports whether the request holds room. A consumed one still holds that of its pods without a node.
-func (e *entry) holds() bool {
+// reservesRoom reports whether the request has room reserved. A consumed request still reserves the room for its pods without a node.
+func (e *entry) reservesRoom() bool {
 	conditions := e.pr.Status.Conditions
 	expired := meta.FindStatusCondition(conditions, autoscalingv1.BookingExpired)
 	consumed := expired != nil && expired.Reason == ReasonConsumed

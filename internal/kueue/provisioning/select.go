@@ -60,7 +60,7 @@ func (c consumers) of(pr *autoscalingv1.ProvisioningRequest, wl *kueue.Workload)
 			}
 		}
 	}
-	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return earlier(pod, pr) })
+	return slices.DeleteFunc(pods, func(pod *corev1.Pod) bool { return isOfEarlierRequest(pod, pr) })
 }
 
 // consumedRequest returns the name of the ProvisioningRequest of our class that the pod consumes; empty if there is none.

@@ -16,7 +16,7 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/podsets"
 )
 
-// templates are those of a request's pod sets, with their priorities. They are not in the cache.
+// templates are the pod templates of a request's pod sets, with their priorities. They are not in the cache.
 type templates struct {
 	specs []corev1.PodTemplateSpec
 	// missing is the first object that does not exist. With it or with err, there are no specs.
@@ -76,7 +76,7 @@ func (p *pass) useTemplates(e *entry) (missing string, err error) {
 		pods[i] = demand.PodOf(e.pr.Namespace, &t.specs[i], p.Devices)
 	}
 	e.SetTemplates(pods)
-	if e.observed.turn.Together {
+	if e.observed.verdict.Together {
 		e.PreferTogether()
 	}
 	for i, pod := range pods {

@@ -35,7 +35,7 @@ import (
 // +kubebuilder:rbac:groups=kueue.x-k8s.io,resources=clusterqueues;cohorts,verbs=get;list;watch;patch
 // +kubebuilder:rbac:groups=kueue.x-k8s.io,resources=localqueues,verbs=list;watch
 
-// name is that of the controller, and of the field manager of its writes.
+// name is the name of the controller, and of the field manager of its writes.
 const name = "drover-quota"
 
 // Options of the controller.
@@ -44,7 +44,7 @@ type Options struct {
 	Namespace string
 	// FixedNodes is true if Drover runs without its autoscaler. The quotas then follow the existing nodes.
 	FixedNodes bool
-	// Keys are those of the check's controller, so that both run on the same member of a WatchGroup.
+	// Keys are the keys of the check's controller, so that both run on the same member of a WatchGroup.
 	Keys sharded.Keys
 }
 
@@ -57,7 +57,7 @@ func SetupWithManager(mgr manager.Manager, opts Options) error {
 	f := &follower{
 		client: mgr.GetClient(), live: mgr.GetAPIReader(), cache: mgr.GetCache(), recorder: mgr.GetEventRecorder(name), clock: clock.RealClock{},
 		namespace: opts.Namespace, fixedNodes: opts.FixedNodes,
-		steady: shares.Steady{}, launches: inflight.Launches{}, devices: devices, requeued: map[types.UID]bool{},
+		supply: shares.StableSupply{}, launches: inflight.Launches{}, devices: devices, requeued: map[types.UID]bool{},
 	}
 	b := sharded.ControllerManagedBy(mgr).ByKey(opts.Keys)
 	all := booking.OneRequest
@@ -65,7 +65,7 @@ func SetupWithManager(mgr manager.Manager, opts Options) error {
 	for _, object := range []client.Object{&kueue.ClusterQueue{}, &kueue.Cohort{}, &kueue.LocalQueue{}, &kueue.ResourceFlavor{}, &appsv1.DaemonSet{}} {
 		b = b.Watches(object, all, edited)
 	}
-	for _, kind := range holderKinds {
+	for _, kind := range ownerKinds {
 		object := &unstructured.Unstructured{}
 		object.SetGroupVersionKind(kueue.SchemeGroupVersion.WithKind(kind))
 		changed := func(e event.UpdateEvent) bool { return isOverridden(e.ObjectOld) != isOverridden(e.ObjectNew) }
@@ -92,27 +92,27 @@ type follower struct {
 	clock      clock.PassiveClock
 	namespace  string // of AvailableCapacity
 	fixedNodes bool
-	steady     shares.Steady
+	supply     shares.StableSupply
 	launches   inflight.Launches
 	objects    map[types.UID]*memory
 	// requeued are the workloads that were queued again since a quota last changed. If Kueue gives one its quota back, it keeps it.
 	requeued map[types.UID]bool
-	// rest is when the next pass may begin.
-	rest time.Time
+	// pauseUntil is when the next pass may begin.
+	pauseUntil time.Time
 }
 
-// restFactor is how many times the duration of a pass lies between two passes. It bounds the CPU time in a cluster with many events.
-const restFactor = 4
+// After a pass, the controller pauses for pauseFactor times as long as the pass took. That bounds the CPU time in a cluster with many events.
+const pauseFactor = 4
 
 // Reconcile implements reconcile.Reconciler.
 func (f *follower) Reconcile(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
 	now := f.clock.Now()
-	if now.Before(f.rest) {
-		return reconcile.Result{RequeueAfter: f.rest.Sub(now)}, nil
+	if now.Before(f.pauseUntil) {
+		return reconcile.Result{RequeueAfter: f.pauseUntil.Sub(now)}, nil
 	}
-	objects, err := listHolders(ctx, f.client)
+	objects, err := listOwners(ctx, f.client)
 	if err != nil || !slices.ContainsFunc(objects, shares.Concerned) {
-		clear(f.steady)
+		clear(f.supply)
 		clear(f.objects)
 		return reconcile.Result{}, err
 	}
@@ -120,19 +120,19 @@ func (f *follower) Reconcile(ctx context.Context, _ reconcile.Request) (reconcil
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	probes, err := f.pause(ctx, in, now)
+	probes, err := f.suspendOverridden(ctx, in, now)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
 	in.fleet.Lags = f.launches.Compare(in.fleet.Available, in.fleet.Upcoming, in.fleet.CachedNodes())
 	measured, stale := shares.Measure(in.fleet, in.Cells(), in.Flavors, now)
-	supply, settled := f.steady.Update(measured, now)
+	supply, settled := f.supply.Update(measured, now)
 	in.Supply = supply
 	result := shares.Divide(in.Input)
 	maps.Copy(result.Quotas, probes)
-	f.rest = now.Add(restFactor * f.clock.Since(now))
+	f.pauseUntil = now.Add(pauseFactor * f.clock.Since(now))
 
-	next := now.Add(booking.Review) // pods outside Kueue cause no pass
+	next := now.Add(booking.ResyncPeriod) // pods outside Kueue cause no pass
 	for _, t := range []time.Time{stale, settled} {
 		if t.After(now) && t.Before(next) {
 			next = t
@@ -148,16 +148,16 @@ func (f *follower) Reconcile(ctx context.Context, _ reconcile.Request) (reconcil
 func (f *follower) write(ctx context.Context, in *input, result shares.Result) error {
 	var errs []error
 	inPlace := true
-	for _, h := range in.Holders {
-		cached, concerned := in.cached[h]
+	for _, owner := range in.Owners {
+		cached, concerned := in.cached[owner]
 		if !concerned {
 			continue
 		}
-		if shares.SameNumbers(cached, shares.Lower(h.Object, result.Quotas[h])) {
+		if shares.SameNumbers(cached, shares.Lower(owner.Object, result.Quotas[owner])) {
 			continue
 		}
 		inPlace = false
-		errs = append(errs, expectations.IgnoreStale(f.setQuotas(ctx, cached, h.Object, result.Quotas[h])))
+		errs = append(errs, expectations.IgnoreStale(f.setQuotas(ctx, cached, owner.Object, result.Quotas[owner])))
 	}
 	if !inPlace {
 		return errors.Join(errs...)

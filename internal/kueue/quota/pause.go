@@ -15,29 +15,29 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/shares"
 )
 
-// pause leaves the written numbers to the followers whose quota another program sets, and writes Events for them. It returns their probes.
-func (f *follower) pause(ctx context.Context, in *input, now time.Time) (probes map[*shares.Holder]map[shares.Cell]shares.Quota, err error) {
+// suspendOverridden stops lowering the quotas that another program sets, and writes Events about them. It returns their probes.
+func (f *follower) suspendOverridden(ctx context.Context, in *input, now time.Time) (probes map[*shares.QuotaOwner]map[shares.Cell]shares.Quota, err error) {
 	overridden, err := f.readOverridden(ctx)
 	if err != nil {
 		return nil, err
 	}
-	probes = map[*shares.Holder]map[shares.Cell]shares.Quota{}
+	probes = map[*shares.QuotaOwner]map[shares.Cell]shares.Quota{}
 	known := f.objects
 	f.objects = map[types.UID]*memory{}
-	for h, cached := range in.cached {
+	for owner, cached := range in.cached {
 		m := cmp.Or(known[cached.GetUID()], &memory{})
 		f.objects[cached.GetUID()] = m
 		var why string
 		switch {
-		case !h.Follows:
+		case !owner.Follows:
 			*m = memory{}
 		case overridden[cached.GetUID()]:
 			why = "Kueue uses its status.effectiveQuotas"
-		case m.rival.Observe(cached, now):
+		case m.restores.Observe(cached, now):
 			why = "another writer keeps restoring its numbers: let your GitOps tool ignore nominalQuota and lendingLimit"
-			probes[h] = m.rival.Probe(h.Object, now)
+			probes[owner] = m.restores.Probe(owner.Object, now)
 		}
-		h.Follows = h.Follows && why == ""
+		owner.Follows = owner.Follows && why == ""
 		f.report(cached, m, why, now)
 	}
 	return probes, nil
@@ -45,7 +45,7 @@ func (f *follower) pause(ctx context.Context, in *input, now time.Time) (probes 
 
 // memory is what the controller knows of a ClusterQueue or a Cohort.
 type memory struct {
-	rival shares.Rival
+	restores shares.RestoreDetector
 	// reported is when an Event last said that it is not lowered; zero: it is.
 	reported time.Time
 }
@@ -67,7 +67,7 @@ func (f *follower) report(object client.Object, m *memory, why string, now time.
 // readOverridden returns the objects with status.effectiveQuotas, which Kueue 0.20 uses in place of their spec. The Go types lack that field.
 func (f *follower) readOverridden(ctx context.Context) (map[types.UID]bool, error) {
 	overridden := map[types.UID]bool{}
-	for _, kind := range holderKinds {
+	for _, kind := range ownerKinds {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kueue.SchemeGroupVersion.WithKind(kind + "List"))
 		if err := booking.List(ctx, f.cache, []client.ObjectList{list}); err != nil {
@@ -80,7 +80,7 @@ func (f *follower) readOverridden(ctx context.Context) (map[types.UID]bool, erro
 	return overridden, nil
 }
 
-var holderKinds = []string{"ClusterQueue", "Cohort"}
+var ownerKinds = []string{"ClusterQueue", "Cohort"}
 
 func isOverridden(object client.Object) bool {
 	field, _, _ := unstructured.NestedFieldNoCopy(object.(*unstructured.Unstructured).Object, "status", "effectiveQuotas")

@@ -24,12 +24,12 @@ import (
 type input struct {
 	shares.Input
 	fleet shares.Fleet
-	// cached has the objects of the holders that may be written.
-	cached map[*shares.Holder]client.Object
+	// cached has the objects of the owners that may be written.
+	cached map[*shares.QuotaOwner]client.Object
 }
 
-// listHolders returns the ClusterQueues and then the Cohorts, each sorted by name. They must not be changed.
-func listHolders(ctx context.Context, reader client.Reader) (objects []client.Object, err error) {
+// listOwners returns the ClusterQueues and then the Cohorts, each sorted by name. They must not be changed.
+func listOwners(ctx context.Context, reader client.Reader) (objects []client.Object, err error) {
 	var (
 		queues  kueue.ClusterQueueList
 		cohorts kueue.CohortList
@@ -76,7 +76,7 @@ func (f *follower) read(ctx context.Context, objects []client.Object) (*input, e
 			Flavors: map[string]*kueue.ResourceFlavor{}, LocalQueues: map[types.NamespacedName]kueue.ClusterQueueReference{}, OwnChecks: own,
 		},
 		fleet:  shares.Fleet{Cluster: cluster, Priority: math.MinInt32, Classes: map[string]shares.DeviceClasses{}},
-		cached: map[*shares.Holder]client.Object{},
+		cached: map[*shares.QuotaOwner]client.Object{},
 	}
 	for i := range flavorList.Items {
 		flavor := &flavorList.Items[i]
@@ -94,7 +94,7 @@ func (f *follower) read(ctx context.Context, objects []client.Object) (*input, e
 		}
 	}
 	for _, object := range objects {
-		f.reportInvalid(object, in.addHolder(object, configs))
+		f.reportInvalid(object, in.addOwner(object, configs))
 	}
 	in.fleet.StaleAfter = cmp.Or(in.fleet.StaleAfter, fleetv1alpha1.DefaultCheckStaleAfter)
 	return in, nil
@@ -115,10 +115,10 @@ func (in *input) addWorkload(wl *kueue.Workload) {
 	}
 }
 
-// addHolder adds a ClusterQueue or a Cohort, also if it returns an error. One whose record cannot be read is left as it is.
-func (in *input) addHolder(object client.Object, configs map[kueue.AdmissionCheckReference]fleetv1alpha1.CapacityCheckConfigSpec) error {
-	h := &shares.Holder{Object: object}
-	in.Holders = append(in.Holders, h)
+// addOwner adds a ClusterQueue or a Cohort, also if it returns an error. One whose record cannot be read is left as it is.
+func (in *input) addOwner(object client.Object, configs map[kueue.AdmissionCheckReference]fleetv1alpha1.CapacityCheckConfigSpec) error {
+	owner := &shares.QuotaOwner{Object: object}
+	in.Owners = append(in.Owners, owner)
 	var own []fleetv1alpha1.CapacityCheckConfigSpec
 	if cq, is := object.(*kueue.ClusterQueue); is && cq.Spec.AdmissionChecksStrategy != nil {
 		for _, rule := range cq.Spec.AdmissionChecksStrategy.AdmissionChecks {
@@ -134,10 +134,10 @@ func (in *input) addHolder(object client.Object, configs map[kueue.AdmissionChec
 	if err != nil {
 		return err
 	}
-	h.Object = written
-	in.cached[h] = object
-	h.Follows, err = shares.Follows(object)
-	if !h.Follows {
+	owner.Object = written
+	in.cached[owner] = object
+	owner.Follows, err = shares.Follows(object)
+	if !owner.Follows {
 		return err
 	}
 	for _, config := range own {

@@ -72,14 +72,14 @@ func (f *follower) setQuotas(ctx context.Context, cached, written client.Object,
 		return fmt.Errorf("writing the quota of %s: %w", what, err)
 	}
 	if len(changes) > 0 {
-		f.objects[cached.GetUID()].rival.Wrote(wanted, f.clock.Now())
+		f.objects[cached.GetUID()].restores.Wrote(wanted, f.clock.Now())
 		clear(f.requeued)
 		f.recorder.Eventf(wanted, nil, corev1.EventTypeNormal, "QuotaChanged", "FollowStock", "changed %.900s", strings.Join(changes, ", "))
 	}
 	return nil
 }
 
-// patch writes only the fields that differ, so that those of a later version of Kueue stay. It fails if the object has changed.
+// patch writes only the fields that differ, so that the fields of a later version of Kueue stay. It fails if the object has changed.
 func patch(ctx context.Context, c client.Client, before, after client.Object) error {
 	from, fromErr := json.Marshal(before)
 	to, toErr := json.Marshal(after)

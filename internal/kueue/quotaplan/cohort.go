@@ -27,17 +27,17 @@ type Quota struct {
 	Borrowing, Lending *int64
 }
 
-// Holder is a ClusterQueue or a Cohort.
-type Holder struct {
+// QuotaOwner is a ClusterQueue or a Cohort.
+type QuotaOwner struct {
 	// Parent is nil for the root.
-	Parent *Holder
+	Parent *QuotaOwner
 	Quotas map[Cell]Quota
 }
 
 // Cohort is a tree of cohorts with all its queues, or one queue without a cohort.
 type Cohort struct {
-	// Cohorts are all holders that are no queue.
-	Cohorts []*Holder
+	// Cohorts are all owners that are no queue.
+	Cohorts []*QuotaOwner
 	Queues  []*Queue
 }
 
@@ -53,7 +53,7 @@ const (
 
 // Queue is a ClusterQueue with its workloads.
 type Queue struct {
-	Holder
+	QuotaOwner
 	// Strict is true for StrictFIFO.
 	Strict bool
 	// Backfills is true if workloads may move to the front.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file finds the starts that hold whatever other queues do, and however early workloads end.
+// This file finds the starts that stay valid whatever other queues do, and however early workloads end.
 //
 // In a StrictFIFO queue, a workload starts when all before it have started, and it fits. If none of those starts later than planned, none
 // ends later than planned. So it fits at its planned time, if it needs only quota that no other queue can keep from it.
@@ -23,19 +23,19 @@ type guarantee struct {
 	maySkip bool
 }
 
-// firmStarts returns the firm starts of a StrictFIFO queue. They are those of its first workloads.
+// firmStarts returns the firm starts of a StrictFIFO queue. Only its first workloads have one.
 func (q *Queue) firmStarts(g guarantee) starts {
 	alone := q.alone(g.quotas)
 	safe := q.planned()[:q.beforeReclaim(g)]
-	alone.lines[0].waiting = safe
+	alone.queues[0].waiting = safe
 	alone.victimsStop = g.victimsStop
 	waits, _ := alone.run()
 	if len(safe) == 0 || !q.preemptsFor(q.Waiting[0]) {
 		return waits
 	}
 	top := q.Waiting[0].Priority
-	alone.lines[0].running = q.without(top)
-	alone.lines[0].waiting = slices.DeleteFunc(slices.Clone(safe), func(job *Job) bool { return job.Priority < top })
+	alone.queues[0].running = q.without(top)
+	alone.queues[0].waiting = slices.DeleteFunc(slices.Clone(safe), func(job *Job) bool { return job.Priority < top })
 	preempts, _ := alone.run()
 	for job, at := range preempts {
 		if at >= waits.of(job) {
@@ -73,9 +73,9 @@ func (q *Queue) beforeReclaim(g guarantee) int {
 
 // alone returns the scenario in which the queue has the given quota, and no cohort.
 func (q *Queue) alone(quotas map[Cell]Quota) scenario {
-	l := lineOf(q)
-	l.holder = &Holder{Quotas: quotas}
-	return scenario{tree: newTree(&Cohort{Cohorts: []*Holder{l.holder}}), lines: []line{l}, assign: worstFit, limitless: Never}
+	l := stateOf(q)
+	l.owner = &QuotaOwner{Quotas: quotas}
+	return scenario{tree: newTree(&Cohort{Cohorts: []*QuotaOwner{l.owner}}), queues: []queueState{l}, assign: worstFit, unlimitedLasts: Never}
 }
 
 func (c *Cohort) guaranteeOf(q *Queue) guarantee {
@@ -156,8 +156,8 @@ func (q *Queue) without(priority int32) []Running {
 	return slices.DeleteFunc(slices.Clone(q.Running), func(r Running) bool { return q.PreemptsLower && r.Priority < priority })
 }
 
-// doubtOf returns why the first workload of a StrictFIFO queue that has no firm start has none.
-func (c *Cohort) doubtOf(q *Queue, job *Job) Doubt {
+// whyNotFirm returns why the first workload of a StrictFIFO queue that has no firm start has none.
+func (c *Cohort) whyNotFirm(q *Queue, job *Job) Uncertainty {
 	if head := q.Waiting[0]; job.Priority < head.Priority && q.preemptsFor(head) {
 		return Preemption
 	}

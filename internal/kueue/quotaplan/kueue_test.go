@@ -17,7 +17,7 @@ type (
 
 // member is a queue or a cohort.
 type member struct {
-	holder   *quotaplan.Holder
+	holder   *quotaplan.QuotaOwner
 	parent   *member
 	children []*member
 	// queue has the policies; nil for a cohort.
@@ -346,19 +346,19 @@ func (k *fakeKueue) plan() (quotaplan.Plan, map[*quotaplan.Job]*workload) {
 }
 
 func (k *fakeKueue) addCohort(parent *member, quotas map[cell]quotaplan.Quota) *member {
-	m := k.join(parent, &quotaplan.Holder{Quotas: quotas})
+	m := k.join(parent, &quotaplan.QuotaOwner{Quotas: quotas})
 	k.cohorts = append(k.cohorts, m)
 	return m
 }
 
 func (k *fakeKueue) addQueue(parent *member, q *quotaplan.Queue) *member {
-	m := k.join(parent, &q.Holder)
+	m := k.join(parent, &q.QuotaOwner)
 	m.queue = q
 	k.queues = append(k.queues, m)
 	return m
 }
 
-func (k *fakeKueue) join(parent *member, holder *quotaplan.Holder) *member {
+func (k *fakeKueue) join(parent *member, holder *quotaplan.QuotaOwner) *member {
 	m := &member{holder: holder, parent: parent}
 	if parent == nil {
 		k.root = m

@@ -23,7 +23,7 @@ type mover struct {
 	// expected and starts are those without any move.
 	expected starts
 	starts   map[*Job]Start
-	// earliest has the starts if the workloads without a time limit end at once. They stand in for unknown starts.
+	// earliest has the starts if the workloads without a time limit end at once. They replace the unknown starts.
 	earliest starts
 	// now has the running and the chosen workloads. least has only the running ones that do not end soon.
 	now, least usage
@@ -42,9 +42,9 @@ func newMover(c *Cohort, t tree, expected starts, shown map[*Job]Start) *mover {
 	m := &mover{cohort: c, tree: t, expected: expected, starts: shown, now: newUsage(t), least: newUsage(t)}
 	for _, q := range c.Queues {
 		for _, r := range q.Running {
-			m.now.take(&q.Holder, r.Uses)
+			m.now.take(&q.QuotaOwner, r.Uses)
 			if r.End > soon {
-				m.least.take(&q.Holder, r.Uses)
+				m.least.take(&q.QuotaOwner, r.Uses)
 			}
 		}
 	}
@@ -54,7 +54,7 @@ func newMover(c *Cohort, t tree, expected starts, shown map[*Job]Start) *mover {
 func (m *mover) moves() (jobs []*Job) {
 	candidates := m.candidates()
 	if len(candidates) > 0 {
-		m.earliest, _ = m.impatient(m.cohort.expected(m.tree)).run()
+		m.earliest, _ = m.withoutUnlimited(m.cohort.expected(m.tree)).run()
 	}
 	for _, c := range candidates {
 		if (m.steps > maxSteps || len(m.chosen) >= Depth) && !c.job.Moved {
@@ -70,7 +70,7 @@ func (m *mover) moves() (jobs []*Job) {
 		if m.borrowsFromUnordered(c) || c.job.Lasts > m.deadline(c) || m.delaysAny(c) {
 			continue
 		}
-		m.now.take(&c.queue.Holder, c.uses)
+		m.now.take(&c.queue.QuotaOwner, c.uses)
 		m.chosen = append(m.chosen, c)
 		jobs = append(jobs, c.job)
 	}
@@ -108,7 +108,7 @@ func (m *mover) candidates() (all []move) {
 func (m *mover) fitsNow(c move) bool {
 	taken := Amounts{}
 	for _, part := range c.job.Parts {
-		if !slices.ContainsFunc(part, func(o Option) bool { return m.now.fits(&c.queue.Holder, o.All, taken) }) {
+		if !slices.ContainsFunc(part, func(o Option) bool { return m.now.fits(&c.queue.QuotaOwner, o.All, taken) }) {
 			return false
 		}
 		taken.add(m.open(c.queue, part).most())
@@ -118,11 +118,11 @@ func (m *mover) fitsNow(c move) bool {
 
 // crowdsOut reports whether a workload that was chosen may not fit if Kueue admits this one first. Kueue takes them in any order.
 func (m *mover) crowdsOut(c move) bool {
-	m.now.take(&c.queue.Holder, c.uses)
-	defer m.now.release(&c.queue.Holder, c.uses)
+	m.now.take(&c.queue.QuotaOwner, c.uses)
+	defer m.now.release(&c.queue.QuotaOwner, c.uses)
 	return slices.ContainsFunc(m.chosen, func(other move) bool {
-		m.now.release(&other.queue.Holder, other.uses)
-		defer m.now.take(&other.queue.Holder, other.uses)
+		m.now.release(&other.queue.QuotaOwner, other.uses)
+		defer m.now.take(&other.queue.QuotaOwner, other.uses)
 		return !m.fitsNow(other) || m.isSkipped(other)
 	})
 }
@@ -138,7 +138,7 @@ func (m *mover) mayTake(c move) Amounts {
 
 // open returns the options among which Kueue chooses now.
 func (m *mover) open(q *Queue, part Part) Part {
-	return slices.DeleteFunc(slices.Clone(part), func(o Option) bool { return !m.least.fits(&q.Holder, o.Least, nil) })
+	return slices.DeleteFunc(slices.Clone(part), func(o Option) bool { return !m.least.fits(&q.QuotaOwner, o.Least, nil) })
 }
 
 // mayPreempt reports whether Kueue might preempt for the workload at the front, although the model has room for it.
@@ -164,7 +164,7 @@ func (m *mover) reclaimsFor(q *Queue, job *Job) bool {
 // isBorrowed reports whether a queue uses more than its nominal quota in one of the cells.
 func (m *mover) isBorrowed(q *Queue, cells Amounts) bool {
 	for cell := range cells {
-		if m.now.used[slot{holder: &q.Holder, cell: cell}] > q.Quotas[cell].Nominal {
+		if m.now.used[slot{owner: &q.QuotaOwner, cell: cell}] > q.Quotas[cell].Nominal {
 			return true
 		}
 	}
@@ -216,8 +216,8 @@ func (m *mover) preemptsAt(q *Queue) time.Duration {
 	}
 	at := Never
 	for _, s := range scenarios {
-		for i := range s.lines {
-			if l := &s.lines[i]; slices.Contains(l.waiting, head) {
+		for i := range s.queues {
+			if l := &s.queues[i]; slices.Contains(l.waiting, head) {
 				l.running = q.without(head.Priority)
 				l.waiting = l.waiting[:1]
 			}
@@ -238,21 +238,21 @@ func (m *mover) delaysAny(c move) bool {
 	}
 	trial := m.cohort.expected(m.tree)
 	for i, q := range m.cohort.Queues {
-		trial.lines[i].running = withMoves(q, moves)
-		trial.lines[i].waiting = slices.DeleteFunc(slices.Clone(q.planned()), isMoved)
+		trial.queues[i].running = withMoves(q, moves)
+		trial.queues[i].waiting = slices.DeleteFunc(slices.Clone(q.planned()), isMoved)
 	}
-	known, unknown := m.protected(c, trial.lines)
+	known, unknown := m.protected(c, trial.queues)
 	if isLater(known, m.run(trial), m.expected) {
 		return true
 	}
-	if len(unknown) > 0 && isLater(unknown, m.run(m.impatient(trial)), m.earliest) {
+	if len(unknown) > 0 && isLater(unknown, m.run(m.withoutUnlimited(trial)), m.earliest) {
 		return true
 	}
 	own := *c.queue
 	own.Running = withMoves(c.queue, moves)
 	own.Waiting = slices.DeleteFunc(slices.Clone(own.planned()), isMoved)
 	firm := own.firmStarts(m.cohort.guaranteeOf(c.queue))
-	return slices.ContainsFunc(own.Waiting, func(job *Job) bool { return m.starts[job].Doubt == Firm && firm.of(job) > m.starts[job].At })
+	return slices.ContainsFunc(own.Waiting, func(job *Job) bool { return m.starts[job].Uncertainty == Firm && firm.of(job) > m.starts[job].At })
 }
 
 // withMoves returns the workloads that run in a queue after the moves.
@@ -268,10 +268,10 @@ func withMoves(q *Queue, moves []move) []Running {
 
 // protected returns the workloads whose starts a move has to respect, those with an expected start and those without. They are the earlier
 // ones. If the move borrows, they are also all of other queues. If it does not, an unknown start in another queue does not count.
-func (m *mover) protected(c move, lines []line) (known, unknown []*Job) {
-	borrows := m.now.borrows(&c.queue.Holder, c.uses)
-	for _, l := range lines {
-		isOwn := l.holder == &c.queue.Holder
+func (m *mover) protected(c move, queues []queueState) (known, unknown []*Job) {
+	borrows := m.now.borrows(&c.queue.QuotaOwner, c.uses)
+	for _, l := range queues {
+		isOwn := l.owner == &c.queue.QuotaOwner
 		for _, job := range l.waiting {
 			isEarlier := job.Rank < c.job.Rank
 			lends := borrows && !isOwn
@@ -291,9 +291,9 @@ func isLater(jobs []*Job, now, before starts) bool {
 	return slices.ContainsFunc(jobs, func(job *Job) bool { return now.of(job) > before.of(job) })
 }
 
-// impatient returns the scenario in which the workloads without a time limit end at once, and no known start is earlier for that.
-func (m *mover) impatient(s scenario) scenario {
-	s.limitless = time.Second
+// withoutUnlimited returns the scenario in which the workloads without a time limit end at once, and no known start is earlier for that.
+func (m *mover) withoutUnlimited(s scenario) scenario {
+	s.unlimitedLasts = time.Second
 	s.notBefore = m.expected
 	return s
 }

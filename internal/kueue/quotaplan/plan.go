@@ -2,14 +2,14 @@ package quotaplan
 
 import "time"
 
-// Doubt is why a start is not firm.
-type Doubt int
+// Uncertainty is why a start is not firm.
+type Uncertainty int
 
-// The values of Doubt.
+// The values of Uncertainty.
 const (
 	// Firm starts are delayed only by a higher priority or a failure.
-	Firm Doubt = iota
-	// NoTimeLimit is the doubt of a workload that waits for one without a time limit.
+	Firm Uncertainty = iota
+	// NoTimeLimit means that the workload waits for one without a time limit.
 	NoTimeLimit
 	// BestEffort queues let later workloads overtake.
 	BestEffort
@@ -26,8 +26,8 @@ const (
 // Start is when a workload gets its quota.
 type Start struct {
 	// At is Never if the start is unknown.
-	At    time.Duration
-	Doubt Doubt
+	At          time.Duration
+	Uncertainty Uncertainty
 	// Due is true if the workload is at the head of its queue and fits now, or will be when those before it are admitted.
 	Due bool
 }
@@ -54,9 +54,9 @@ func (c *Cohort) Plan() Plan {
 
 // expected is the scenario of the whole cohort.
 func (c *Cohort) expected(t tree) scenario {
-	s := scenario{tree: t, assign: firstFit, limitless: Never}
+	s := scenario{tree: t, assign: firstFit, unlimitedLasts: Never}
 	for _, q := range c.Queues {
-		s.lines = append(s.lines, lineOf(q))
+		s.queues = append(s.queues, stateOf(q))
 	}
 	return s
 }
@@ -65,7 +65,7 @@ func (c *Cohort) expected(t tree) scenario {
 func (c *Cohort) addStarts(all map[*Job]Start, q *Queue, expected starts) {
 	var (
 		firm    starts
-		earlier Doubt
+		earlier Uncertainty
 	)
 	if q.Strict {
 		firm = q.firmStarts(c.guaranteeOf(q))
@@ -79,15 +79,15 @@ func (c *Cohort) addStarts(all map[*Job]Start, q *Queue, expected starts) {
 		case isFirm && earlier == Firm:
 			start.At = at
 		case start.At == Never:
-			start.Doubt = NoTimeLimit
+			start.Uncertainty = NoTimeLimit
 		case !q.Strict:
-			start.Doubt = BestEffort
+			start.Uncertainty = BestEffort
 		case earlier != Firm:
-			start.Doubt = earlier
+			start.Uncertainty = earlier
 		default:
-			start.Doubt = c.doubtOf(q, job)
+			start.Uncertainty = c.whyNotFirm(q, job)
 		}
-		earlier = start.Doubt
+		earlier = start.Uncertainty
 		all[job] = start
 	}
 }

@@ -43,15 +43,15 @@ func strict(running []quotaplan.Running, waiting ...*quotaplan.Job) *quotaplan.Q
 		job.Rank = i
 	}
 	quotas := map[cell]quotaplan.Quota{{Flavor: "a", Resource: "gpu"}: {Nominal: 4}, {Flavor: "b", Resource: "gpu"}: {Nominal: 4}}
-	return &quotaplan.Queue{Holder: quotaplan.Holder{Quotas: quotas}, Strict: true, Backfills: true, Running: running, Waiting: waiting}
+	return &quotaplan.Queue{QuotaOwner: quotaplan.QuotaOwner{Quotas: quotas}, Strict: true, Backfills: true, Running: running, Waiting: waiting}
 }
 
 func planOf(queues ...*quotaplan.Queue) quotaplan.Plan {
-	root := &quotaplan.Holder{}
+	root := &quotaplan.QuotaOwner{}
 	for _, q := range queues {
 		q.Parent = root
 	}
-	return (&quotaplan.Cohort{Cohorts: []*quotaplan.Holder{root}, Queues: queues}).Plan()
+	return (&quotaplan.Cohort{Cohorts: []*quotaplan.QuotaOwner{root}, Queues: queues}).Plan()
 }
 
 type (
@@ -79,7 +79,7 @@ func TestAStartIsFirmOnlyIfNoOtherWorkloadCanDelayIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		queues queues
 		at     time.Duration
-		doubt  quotaplan.Doubt
+		doubt  quotaplan.Uncertainty
 	}{
 		"head":            {queues{strict(running{runs(2, 10), runs(1, 20)}, job(4, 5))}, 20 * time.Minute, quotaplan.Firm},
 		"behind the head": {queues{strict(running{runs(2, 10)}, job(4, 5), job(1, 60))}, 15 * time.Minute, quotaplan.Firm},
@@ -111,7 +111,7 @@ func TestAStartIsFirmOnlyIfNoOtherWorkloadCanDelayIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			waiting := c.queues[0].Waiting
 			got := planOf(c.queues...).Starts[waiting[len(waiting)-1]]
-			if got.At != c.at || got.Doubt != c.doubt {
+			if got.At != c.at || got.Uncertainty != c.doubt {
 				t.Errorf("got %+v, want %s with doubt %d", got, c.at, c.doubt)
 			}
 		})

@@ -62,8 +62,8 @@ func randomCohort(r *rand.Rand) *fakeKueue {
 	}
 	for range queues {
 		k.addQueue(parents[r.IntN(len(parents))], &quotaplan.Queue{
-			Holder: quotaplan.Holder{Quotas: randomQuotas(r, flavors, 10, queues > 1)},
-			Strict: r.IntN(5) > 0, Backfills: r.IntN(8) > 0, PreemptsLower: r.IntN(2) == 0, Reclaim: quotaplan.Reclaim(r.IntN(3)),
+			QuotaOwner: quotaplan.QuotaOwner{Quotas: randomQuotas(r, flavors, 10, queues > 1)},
+			Strict:     r.IntN(5) > 0, Backfills: r.IntN(8) > 0, PreemptsLower: r.IntN(2) == 0, Reclaim: quotaplan.Reclaim(r.IntN(3)),
 		})
 	}
 	arrives := 0
@@ -95,11 +95,11 @@ type outcome struct{ moves, firmStarts int }
 // play runs all workloads. It fails if a firm start is missed, or if a move is not admitted at once and without a preemption.
 func play(t *testing.T, k *fakeKueue) (o outcome) {
 	t.Helper()
-	promised := map[*workload]int{}
+	reserved := map[*workload]int{}
 	voidBelow := func(by *workload) {
-		for w := range promised {
+		for w := range reserved {
 			if w.queue == by.queue && w.priority < by.priority {
-				delete(promised, w)
+				delete(reserved, w)
 			}
 		}
 	}
@@ -111,25 +111,25 @@ func play(t *testing.T, k *fakeKueue) (o outcome) {
 			}
 		}
 		k.schedule()
-		for w, by := range promised {
+		for w, by := range reserved {
 			if w.uses != nil || (w.ended && w.admitted <= by) {
 				o.firmStarts++
-				delete(promised, w)
+				delete(reserved, w)
 			} else if k.now >= by {
 				t.Fatalf("at %d s, workload %d still waits; its firm start was %d s", k.now, w.id, by)
 			}
 		}
 		plan, jobs := k.plan()
 		for job, start := range plan.Starts {
-			if start.Doubt == quotaplan.Firm {
+			if start.Uncertainty == quotaplan.Firm {
 				by := k.now + int(start.At/time.Second)
-				promised[jobs[job]] = min(cmp.Or(promised[jobs[job]], by), by)
+				reserved[jobs[job]] = min(cmp.Or(reserved[jobs[job]], by), by)
 			}
 		}
 		preemptions := k.preemptions
 		for _, job := range plan.Moves {
 			jobs[job].moved = true
-			delete(promised, jobs[job])
+			delete(reserved, jobs[job])
 			o.moves++
 		}
 		k.schedule()
@@ -137,8 +137,8 @@ func play(t *testing.T, k *fakeKueue) (o outcome) {
 			t.Fatalf("at %d s, a moved workload is not admitted, or %d workloads are preempted", k.now, k.preemptions-preemptions)
 		}
 	}
-	if len(promised) > 0 {
-		t.Fatalf("%d workloads with a firm start never start", len(promised))
+	if len(reserved) > 0 {
+		t.Fatalf("%d workloads with a firm start never start", len(reserved))
 	}
 	return o
 }

@@ -14,7 +14,7 @@ func (q *Queue) hasReservation() bool { return q.Strict && q.Reclaim != ReclaimA
 
 // isSkipped reports whether the reservations for other queues leave a moved workload too little quota. m.now must not include it.
 func (m *mover) isSkipped(c move) bool {
-	own := &c.queue.Holder
+	own := &c.queue.QuotaOwner
 	borrows := m.now.borrows(own, c.uses)
 	reserved := usage{tree: m.tree, used: maps.Clone(m.now.used)}
 	for _, q := range m.cohort.Queues {
@@ -28,11 +28,11 @@ func (m *mover) isSkipped(c move) bool {
 			isFirst = head.Priority > c.job.Priority // a moved workload has the earliest time
 		}
 		if isFirst {
-			reserved.take(&q.Holder, amounts)
+			reserved.take(&q.QuotaOwner, amounts)
 		}
 	}
 	for cell, amount := range c.uses {
-		s := slot{holder: own, cell: cell}
+		s := slot{owner: own, cell: cell}
 		if reserved.free(s) < min(amount, m.now.free(s)) {
 			return true
 		}
@@ -43,12 +43,12 @@ func (m *mover) isSkipped(c move) bool {
 // reservation returns the most that Kueue reserves for a head, and whether the head borrows with any choice of flavors. Kueue reserves
 // nothing for one that fits, or that lacks more than its nominal quota.
 func (m *mover) reservation(q *Queue, head *Job) (amounts Amounts, borrows bool) {
-	if _, fits := firstFit(m.now, &q.Holder, head); fits {
+	if _, fits := firstFit(m.now, &q.QuotaOwner, head); fits {
 		return nil, false
 	}
 	isOutOfReach := func(o Option) bool {
 		for cell, amount := range o.Least {
-			if amount > max(q.Quotas[cell].Nominal, m.now.free(slot{holder: &q.Holder, cell: cell})) {
+			if amount > max(q.Quotas[cell].Nominal, m.now.free(slot{owner: &q.QuotaOwner, cell: cell})) {
 				return true
 			}
 		}
@@ -61,14 +61,14 @@ func (m *mover) reservation(q *Queue, head *Job) (amounts Amounts, borrows bool)
 			return nil, false
 		}
 		amounts.add(within.most())
-		borrows = borrows || !slices.ContainsFunc(within, func(o Option) bool { return !m.now.borrows(&q.Holder, o.Least) })
+		borrows = borrows || !slices.ContainsFunc(within, func(o Option) bool { return !m.now.borrows(&q.QuotaOwner, o.Least) })
 	}
 	return amounts, borrows
 }
 
 // borrowsFromUnordered reports whether a workload borrows in a cell for which workloads without a known order may wait.
 func (m *mover) borrowsFromUnordered(c move) bool {
-	return m.now.borrows(&c.queue.Holder, c.uses) && slices.ContainsFunc(m.cohort.Queues, func(q *Queue) bool {
+	return m.now.borrows(&c.queue.QuotaOwner, c.uses) && slices.ContainsFunc(m.cohort.Queues, func(q *Queue) bool {
 		for cell := range c.uses {
 			if _, usesIt := q.Quotas[cell]; usesIt && q.WaitsUnordered {
 				return true

@@ -11,26 +11,26 @@ import (
 // scenario is the input of one simulation.
 type scenario struct {
 	tree   tree
-	lines  []line
+	queues []queueState
 	assign assigner
 	// notBefore delays workloads.
 	notBefore starts
-	// limitless is how long a workload without a time limit lasts.
-	limitless time.Duration
+	// unlimitedLasts is how long a workload without a time limit lasts.
+	unlimitedLasts time.Duration
 	// victimsStop lies between the moment at which a workload fits and its start. No other workload starts meanwhile.
 	victimsStop time.Duration
 }
 
-// line is a queue in a scenario.
-type line struct {
-	holder  *Holder
+// queueState is a queue in a scenario.
+type queueState struct {
+	owner   *QuotaOwner
 	strict  bool
 	running []Running
 	waiting []*Job
 }
 
-func lineOf(q *Queue) line {
-	return line{holder: &q.Holder, strict: q.Strict, running: q.Running, waiting: q.planned()}
+func stateOf(q *Queue) queueState {
+	return queueState{owner: &q.QuotaOwner, strict: q.Strict, running: q.Running, waiting: q.planned()}
 }
 
 // starts has the workloads that start.
@@ -46,7 +46,7 @@ func (s starts) of(job *Job) time.Duration {
 // release is the end of a workload.
 type release struct {
 	at      time.Duration
-	holder  *Holder
+	owner   *QuotaOwner
 	amounts Amounts
 }
 
@@ -67,13 +67,13 @@ type simulation struct {
 // run returns the starts, and how many steps that took.
 func (s scenario) run() (starts, int) {
 	sim := &simulation{scenario: s, usage: newUsage(s.tree), starts: starts{}}
-	sim.lines = slices.Clone(s.lines)
-	for i := range sim.lines {
-		l := &sim.lines[i]
+	sim.queues = slices.Clone(s.queues)
+	for i := range sim.queues {
+		l := &sim.queues[i]
 		l.waiting = slices.Clone(l.waiting)
 		for _, r := range l.running {
-			sim.usage.take(l.holder, r.Uses)
-			sim.releases = append(sim.releases, release{at: s.limited(r.End), holder: l.holder, amounts: r.Uses})
+			sim.usage.take(l.owner, r.Uses)
+			sim.releases = append(sim.releases, release{at: s.limited(r.End), owner: l.owner, amounts: r.Uses})
 		}
 	}
 	for _, at := range s.notBefore {
@@ -92,28 +92,28 @@ func (s scenario) run() (starts, int) {
 
 func (s *scenario) limited(d time.Duration) time.Duration {
 	if d == Never {
-		return s.limitless
+		return s.unlimitedLasts
 	}
 	return d
 }
 
 // advance goes to the next end of a workload, and reports whether more workloads may start.
 func (s *simulation) advance() bool {
-	waits := slices.ContainsFunc(s.lines, func(l line) bool { return len(l.waiting) > 0 })
+	waits := slices.ContainsFunc(s.queues, func(l queueState) bool { return len(l.waiting) > 0 })
 	if !waits || len(s.releases) == 0 || s.releases[0].at == Never {
 		return false
 	}
 	s.now = s.releases[0].at
 	for len(s.releases) > 0 && s.releases[0].at == s.now {
-		s.usage.release(s.releases[0].holder, s.releases[0].amounts)
+		s.usage.release(s.releases[0].owner, s.releases[0].amounts)
 		s.releases = s.releases[1:]
 	}
 	return true
 }
 
-// nominee is the first workload of a line that fits.
+// nominee is the first workload of a queue that fits.
 type nominee struct {
-	line    *line
+	queue   *queueState
 	job     *Job
 	amounts Amounts
 	borrows bool
@@ -125,19 +125,19 @@ func (s *simulation) admitNext() bool {
 		return false
 	}
 	var best *nominee
-	for i := range s.lines {
-		if n := s.nominate(&s.lines[i]); n != nil && (best == nil || n.precedes(best)) {
+	for i := range s.queues {
+		if n := s.nominate(&s.queues[i]); n != nil && (best == nil || n.precedes(best)) {
 			best = n
 		}
 	}
 	if best == nil {
 		return false
 	}
-	best.line.waiting = slices.DeleteFunc(best.line.waiting, func(job *Job) bool { return job == best.job })
+	best.queue.waiting = slices.DeleteFunc(best.queue.waiting, func(job *Job) bool { return job == best.job })
 	s.lastStart = after(s.now, s.victimsStop)
 	s.starts[best.job] = s.lastStart
-	s.usage.take(best.line.holder, best.amounts)
-	s.add(release{at: after(s.lastStart, s.limited(best.job.Lasts)), holder: best.line.holder, amounts: best.amounts})
+	s.usage.take(best.queue.owner, best.amounts)
+	s.add(release{at: after(s.lastStart, s.limited(best.job.Lasts)), owner: best.queue.owner, amounts: best.amounts})
 	if s.lastStart > s.now {
 		s.add(release{at: s.lastStart})
 	}
@@ -149,12 +149,12 @@ func (s *simulation) add(end release) {
 	s.releases = slices.Insert(s.releases, i, end)
 }
 
-func (s *simulation) nominate(l *line) *nominee {
+func (s *simulation) nominate(l *queueState) *nominee {
 	for _, job := range l.waiting {
 		s.steps++
-		amounts, fits := s.assign(s.usage, l.holder, job)
+		amounts, fits := s.assign(s.usage, l.owner, job)
 		if fits && s.notBefore[job] <= s.now {
-			return &nominee{line: l, job: job, amounts: amounts, borrows: s.usage.borrows(l.holder, amounts)}
+			return &nominee{queue: l, job: job, amounts: amounts, borrows: s.usage.borrows(l.owner, amounts)}
 		}
 		if l.strict {
 			break

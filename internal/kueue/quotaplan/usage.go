@@ -4,48 +4,48 @@ import "slices"
 
 // This file has the arithmetic of Kueue's quotas at one moment.
 
-// slot is a cell of one holder.
+// slot is a cell of one owner.
 type slot struct {
-	holder *Holder
-	cell   Cell
+	owner *QuotaOwner
+	cell  Cell
 }
 
-// tree has the quota of each holder, with what its descendants lend to it.
+// tree has the quota of each owner, with what its descendants lend to it.
 type tree map[slot]int64
 
 func newTree(c *Cohort) tree {
 	t := tree{}
-	holders := slices.Clone(c.Cohorts)
+	owners := slices.Clone(c.Cohorts)
 	for _, q := range c.Queues {
-		holders = append(holders, &q.Holder)
+		owners = append(owners, &q.QuotaOwner)
 	}
-	for _, h := range holders {
-		for cell, quota := range h.Quotas {
-			t.grow(slot{holder: h, cell: cell}, quota.Nominal)
+	for _, owner := range owners {
+		for cell, quota := range owner.Quotas {
+			t.grow(slot{owner: owner, cell: cell}, quota.Nominal)
 		}
 	}
 	return t
 }
 
-// grow adds quota to a holder, and the part of it that the holder lends to its parent.
+// grow adds quota to an owner, and the part of it that the owner lends to its parent.
 func (t tree) grow(s slot, amount int64) {
 	kept := t.kept(s)
 	t[s] += amount
-	if s.holder.Parent != nil {
+	if s.owner.Parent != nil {
 		t.grow(s.parent(), amount-(t.kept(s)-kept))
 	}
 }
 
-// kept returns the quota that a holder does not lend.
+// kept returns the quota that an owner does not lend.
 func (t tree) kept(s slot) int64 {
-	limit := s.holder.Quotas[s.cell].Lending
+	limit := s.owner.Quotas[s.cell].Lending
 	if limit == nil {
 		return 0
 	}
 	return max(t[s]-*limit, 0)
 }
 
-func (s slot) parent() slot { return slot{holder: s.holder.Parent, cell: s.cell} }
+func (s slot) parent() slot { return slot{owner: s.owner.Parent, cell: s.cell} }
 
 // usage is the quota that is in use.
 type usage struct {
@@ -55,45 +55,45 @@ type usage struct {
 
 func newUsage(t tree) usage { return usage{tree: t, used: map[slot]int64{}} }
 
-func (u usage) take(h *Holder, amounts Amounts) {
+func (u usage) take(owner *QuotaOwner, amounts Amounts) {
 	for cell, amount := range amounts {
-		u.change(slot{holder: h, cell: cell}, amount)
+		u.change(slot{owner: owner, cell: cell}, amount)
 	}
 }
 
-func (u usage) release(h *Holder, amounts Amounts) {
+func (u usage) release(owner *QuotaOwner, amounts Amounts) {
 	for cell, amount := range amounts {
-		u.change(slot{holder: h, cell: cell}, -amount)
+		u.change(slot{owner: owner, cell: cell}, -amount)
 	}
 }
 
-// change adds to the usage of a holder. Its parent is charged with what exceeds the quota that the holder keeps.
+// change adds to the usage of an owner. Its parent is charged with what exceeds the quota that the owner keeps.
 func (u usage) change(s slot, amount int64) {
 	before := u.used[s]
 	u.used[s] = before + amount
-	if s.holder.Parent != nil {
+	if s.owner.Parent != nil {
 		kept := u.tree.kept(s)
 		u.change(s.parent(), max(before+amount, kept)-max(before, kept))
 	}
 }
 
-// free returns how much a holder can still take. It is negative if more is in use than there is.
+// free returns how much an owner can still take. It is negative if more is in use than there is.
 func (u usage) free(s slot) int64 {
 	unused := u.tree[s] - u.used[s]
-	if s.holder.Parent == nil {
+	if s.owner.Parent == nil {
 		return unused
 	}
 	free := max(u.tree.kept(s)-u.used[s], 0) + u.free(s.parent())
-	if limit := s.holder.Quotas[s.cell].Borrowing; limit != nil {
+	if limit := s.owner.Quotas[s.cell].Borrowing; limit != nil {
 		return min(free, unused+*limit)
 	}
 	return free
 }
 
 // fits reports whether a queue can take the amounts, besides those that it is about to take.
-func (u usage) fits(h *Holder, amounts, besides Amounts) bool {
+func (u usage) fits(owner *QuotaOwner, amounts, besides Amounts) bool {
 	for cell, amount := range amounts {
-		if amount > 0 && amount+besides[cell] > u.free(slot{holder: h, cell: cell}) {
+		if amount > 0 && amount+besides[cell] > u.free(slot{owner: owner, cell: cell}) {
 			return false
 		}
 	}
@@ -101,9 +101,9 @@ func (u usage) fits(h *Holder, amounts, besides Amounts) bool {
 }
 
 // borrows reports whether the amounts would take a queue beyond its nominal quota.
-func (u usage) borrows(h *Holder, amounts Amounts) bool {
+func (u usage) borrows(owner *QuotaOwner, amounts Amounts) bool {
 	for cell, amount := range amounts {
-		if amount > 0 && u.used[slot{holder: h, cell: cell}]+amount > h.Quotas[cell].Nominal {
+		if amount > 0 && u.used[slot{owner: owner, cell: cell}]+amount > owner.Quotas[cell].Nominal {
 			return true
 		}
 	}
@@ -111,26 +111,26 @@ func (u usage) borrows(h *Holder, amounts Amounts) bool {
 }
 
 // assigner returns the quota that a workload takes, if it fits.
-type assigner func(u usage, h *Holder, job *Job) (taken Amounts, fits bool)
+type assigner func(u usage, owner *QuotaOwner, job *Job) (taken Amounts, fits bool)
 
 // firstFit gives each part its first option that fits, as Kueue does by default.
-func firstFit(u usage, h *Holder, job *Job) (Amounts, bool) {
-	return assign(u, h, job, func(_ Part, fitting Option) Amounts { return fitting.All })
+func firstFit(u usage, owner *QuotaOwner, job *Job) (Amounts, bool) {
+	return assign(u, owner, job, func(_ Part, fitting Option) Amounts { return fitting.All })
 }
 
 // worstFit charges each part in all its flavors. Which of them Kueue takes depends on when other workloads really end.
-func worstFit(u usage, h *Holder, job *Job) (Amounts, bool) {
-	return assign(u, h, job, func(part Part, _ Option) Amounts { return part.most() })
+func worstFit(u usage, owner *QuotaOwner, job *Job) (Amounts, bool) {
+	return assign(u, owner, job, func(part Part, _ Option) Amounts { return part.most() })
 }
 
 // leastFit is firstFit for the fewest pods.
-func leastFit(u usage, h *Holder, job *Job) (Amounts, bool) {
-	return assign(u, h, job, func(_ Part, fitting Option) Amounts { return fitting.Least })
+func leastFit(u usage, owner *QuotaOwner, job *Job) (Amounts, bool) {
+	return assign(u, owner, job, func(_ Part, fitting Option) Amounts { return fitting.Least })
 }
 
-func assign(u usage, h *Holder, job *Job, charge func(part Part, fitting Option) Amounts) (taken Amounts, fits bool) {
+func assign(u usage, owner *QuotaOwner, job *Job, charge func(part Part, fitting Option) Amounts) (taken Amounts, fits bool) {
 	for _, part := range job.Parts {
-		i := slices.IndexFunc(part, func(o Option) bool { return u.fits(h, o.Least, taken) })
+		i := slices.IndexFunc(part, func(o Option) bool { return u.fits(owner, o.Least, taken) })
 		if i < 0 {
 			return nil, false
 		}
@@ -150,6 +150,6 @@ func (c *Cohort) Empty() Empty { return Empty{usage: newUsage(newTree(c))} }
 
 // Admits reports whether Kueue would admit a workload in one of the cohort's queues.
 func (e Empty) Admits(q *Queue, job *Job) bool {
-	_, fits := leastFit(e.usage, &q.Holder, job)
+	_, fits := leastFit(e.usage, &q.QuotaOwner, job)
 	return fits
 }

@@ -48,13 +48,13 @@ type Quota struct {
 	Lending *int64
 }
 
-// most stands for any larger amount, so that sums do not overflow.
-const most = 1 << 52
+// maxAmount stands for any larger amount, so that sums do not overflow.
+const maxAmount = 1 << 52
 
 const mebibyte = 1 << 20
 
 func (c Cell) amount(q resource.Quantity) int64 {
-	return min(capacity.ResourcesOf(corev1.ResourceList{c.Resource: q})[c.Resource], most)
+	return min(capacity.ResourcesOf(corev1.ResourceList{c.Resource: q})[c.Resource], maxAmount)
 }
 
 // quantity rounds bytes up to whole mebibytes, as people read them.

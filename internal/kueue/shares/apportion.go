@@ -10,24 +10,24 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 )
 
-// apportion divides totals among holders in the proportions of their written quotas. Before that, each gets the CPUs and the memory that go
+// apportion divides totals among owners in the proportions of their written quotas. Before that, each gets the CPUs and the memory that go
 // with its devices, and the memory that goes with its CPUs. An administrator who limits only GPUs writes any large number for the rest.
-func (d *division) apportion(totals Amounts, holders []*Holder) map[*Holder]Amounts {
-	parts := map[*Holder]Amounts{}
-	for _, h := range holders {
-		parts[h] = Amounts{}
+func (d *division) apportion(totals Amounts, owners []*QuotaOwner) map[*QuotaOwner]Amounts {
+	parts := map[*QuotaOwner]Amounts{}
+	for _, owner := range owners {
+		parts[owner] = Amounts{}
 	}
 	for _, cell := range slices.SortedFunc(maps.Keys(d.Supply), func(a, b Cell) int { return cmp.Compare(a.rank(), b.rank()) }) {
 		if cell.Beside != "" {
 			continue
 		}
-		having := slices.DeleteFunc(slices.Clone(holders), func(h *Holder) bool { _, has := h.written[cell]; return !has })
+		having := slices.DeleteFunc(slices.Clone(owners), func(owner *QuotaOwner) bool { _, has := owner.written[cell]; return !has })
 		written := make([]int64, len(having))
 		needed := make([]int64, len(having))
 		alone := make([]int64, len(having))
-		for i, h := range having {
-			written[i] = h.written[cell]
-			needed[i] = min(written[i], d.goesWith(parts[h], cell))
+		for i, owner := range having {
+			written[i] = owner.written[cell]
+			needed[i] = min(written[i], d.goesWith(parts[owner], cell))
 		}
 		proportional := split(totals[cell], written)
 		for i := range having {
@@ -58,7 +58,7 @@ func fill(total int64, targets ...[]int64) []int64 {
 	return parts
 }
 
-// goesWith returns how much of a cell is on the machines for which a holder has quota in cells of a lower rank.
+// goesWith returns how much of a cell is on the machines for which an owner has quota in cells of a lower rank.
 func (d *division) goesWith(quota Amounts, cell Cell) int64 {
 	byRank := make([]int64, cell.rank()+1)
 	// The same machines may have several devices.
@@ -89,9 +89,9 @@ func (c Cell) besideOf(lead Cell, flavors map[string]*kueue.ResourceFlavor) (bes
 // Cells returns those whose supply Divide needs.
 func (in *Input) Cells() []Cell {
 	cells := sets.New[Cell]()
-	for _, h := range in.Holders {
-		if h.Follows {
-			eachQuota(h.Object, func(cell Cell, _ *kueue.ResourceQuota) { cells.Insert(cell) })
+	for _, owner := range in.Owners {
+		if owner.Follows {
+			eachQuota(owner.Object, func(cell Cell, _ *kueue.ResourceQuota) { cells.Insert(cell) })
 		}
 	}
 	quotas := cells.UnsortedList()

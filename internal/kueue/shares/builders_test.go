@@ -41,62 +41,64 @@ func numbers(object client.Object) string {
 	return fmt.Sprint(&q.NominalQuota, "/", q.LendingLimit)
 }
 
-type holderOption func(*Holder)
+type holderOption func(*QuotaOwner)
 
-func follower(object client.Object, options []holderOption) *Holder {
+func follower(object client.Object, options []holderOption) *QuotaOwner {
 	object.SetAnnotations(map[string]string{AnnotationFollows: "true"})
-	h := &Holder{Object: object, Follows: true}
+	owner := &QuotaOwner{Object: object, Follows: true}
 	for _, option := range options {
-		option(h)
+		option(owner)
 	}
-	return h
+	return owner
 }
 
-func queue(name string, nominal int64, options ...holderOption) *Holder {
+func queue(name string, nominal int64, options ...holderOption) *QuotaOwner {
 	return follower(&kueue.ClusterQueue{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.ClusterQueueSpec{
 		ResourceGroups: groups(nominal), Preemption: &kueue.ClusterQueuePreemption{},
 	}}, options)
 }
 
-func cohort(name string, nominal int64, options ...holderOption) *Holder {
+func cohort(name string, nominal int64, options ...holderOption) *QuotaOwner {
 	return follower(&kueue.Cohort{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: kueue.CohortSpec{ResourceGroups: groups(nominal)}}, options)
 }
 
 func in(parent kueue.CohortReference) holderOption {
-	return func(h *Holder) {
-		h.queue().CohortName = parent
-		if c, is := h.Object.(*kueue.Cohort); is {
+	return func(owner *QuotaOwner) {
+		owner.queue().CohortName = parent
+		if c, is := owner.Object.(*kueue.Cohort); is {
 			c.Spec.ParentName = parent
 		}
 	}
 }
 
 func lends(n int64) holderOption {
-	return func(h *Holder) { quotaIn(h.Object).LendingLimit = count(n) }
+	return func(owner *QuotaOwner) { quotaIn(owner.Object).LendingLimit = count(n) }
 }
 
 func borrows(n int64) holderOption {
-	return func(h *Holder) { quotaIn(h.Object).BorrowingLimit = count(n) }
+	return func(owner *QuotaOwner) { quotaIn(owner.Object).BorrowingLimit = count(n) }
 }
 
-func fixed(h *Holder)  { h.Follows = false }
-func strict(h *Holder) { h.queue().QueueingStrategy = kueue.StrictFIFO }
-func preempts(h *Holder) {
-	h.queue().Preemption.WithinClusterQueue = kueue.PreemptionPolicyLowerPriority
+func fixed(owner *QuotaOwner)  { owner.Follows = false }
+func strict(owner *QuotaOwner) { owner.queue().QueueingStrategy = kueue.StrictFIFO }
+func preempts(owner *QuotaOwner) {
+	owner.queue().Preemption.WithinClusterQueue = kueue.PreemptionPolicyLowerPriority
 }
-func reclaims(h *Holder) { h.queue().Preemption.ReclaimWithinCohort = kueue.PreemptionPolicyAny }
+func reclaims(owner *QuotaOwner) {
+	owner.queue().Preemption.ReclaimWithinCohort = kueue.PreemptionPolicyAny
+}
 
-func backfills(h *Holder) { h.Object.GetAnnotations()["fleet.lucy.sh/backfill"] = "true" }
+func backfills(owner *QuotaOwner) { owner.Object.GetAnnotations()["fleet.lucy.sh/backfill"] = "true" }
 
-func sortsByUsage(h *Holder) {
-	h.queue().AdmissionScope = &kueue.AdmissionScope{AdmissionMode: kueue.UsageBasedAdmissionFairSharing}
+func sortsByUsage(owner *QuotaOwner) {
+	owner.queue().AdmissionScope = &kueue.AdmissionScope{AdmissionMode: kueue.UsageBasedAdmissionFairSharing}
 }
 
 // fallsBack adds a flavor whose supply is unknown.
-func fallsBack(h *Holder) {
+func fallsBack(owner *QuotaOwner) {
 	cloud := groups(512)[0].Flavors[0]
 	cloud.Name = "cloud"
-	group := &h.queue().ResourceGroups[0]
+	group := &owner.queue().ResourceGroups[0]
 	group.Flavors = append(group.Flavors, cloud)
 }
 
@@ -158,13 +160,13 @@ func aged(age time.Duration) workloadOption {
 }
 
 // inputOf gives each queue a LocalQueue with its name.
-func inputOf(supply int64, holders []*Holder, workloads []*kueue.Workload) Input {
+func inputOf(supply int64, holders []*QuotaOwner, workloads []*kueue.Workload) Input {
 	out := Input{
-		Holders: holders, Workloads: workloads, Supply: Amounts{gpus: supply},
+		Owners: holders, Workloads: workloads, Supply: Amounts{gpus: supply},
 		Flavors: map[string]*kueue.ResourceFlavor{"h100": {}}, LocalQueues: map[types.NamespacedName]kueue.ClusterQueueReference{},
 	}
-	for _, h := range holders {
-		name := h.Object.GetName()
+	for _, owner := range holders {
+		name := owner.Object.GetName()
 		out.LocalQueues[types.NamespacedName{Namespace: "ns", Name: name}] = kueue.ClusterQueueReference(name)
 	}
 	return out

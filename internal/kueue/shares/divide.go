@@ -13,8 +13,8 @@ import (
 
 // Input is what the quotas depend on.
 type Input struct {
-	// Holders are all ClusterQueues and Cohorts, in a stable order.
-	Holders     []*Holder
+	// Owners are all ClusterQueues and Cohorts, in a stable order.
+	Owners      []*QuotaOwner
 	Flavors     map[string]*kueue.ResourceFlavor
 	LocalQueues map[types.NamespacedName]kueue.ClusterQueueReference
 	Workloads   []*kueue.Workload
@@ -28,33 +28,33 @@ type Input struct {
 // Result is what has to be written.
 type Result struct {
 	// Quotas has the quotas of the followers.
-	Quotas map[*Holder]map[Cell]Quota
+	Quotas map[*QuotaOwner]map[Cell]Quota
 	// Requeue are workloads without machines that would not get their quota now. They have got it before it was lowered.
 	Requeue []*kueue.Workload
 }
 
 // Divide gives the followers the supply in the proportions of their written quotas. Kueue does the rest, as with any other quota.
 func Divide(in Input) Result {
-	d := division{Input: in, trees: link(in.Holders), free: Amounts{}, budget: Amounts{}, victims: map[preemptor]*victims{}}
-	d.count(claimsOf(&in))
-	followers := slices.DeleteFunc(slices.Clone(in.Holders), func(h *Holder) bool { return !h.Follows })
-	for h, share := range d.apportion(d.budget, followers) {
-		h.tree.share.add(share, 1)
+	d := division{Input: in, trees: link(in.Owners), free: Amounts{}, budget: Amounts{}, victims: map[preemptor]*victims{}}
+	d.count(workloadInfosOf(&in))
+	followers := slices.DeleteFunc(slices.Clone(in.Owners), func(owner *QuotaOwner) bool { return !owner.Follows })
+	for owner, share := range d.apportion(d.budget, followers) {
+		owner.tree.share.add(share, 1)
 	}
-	d.nominal = map[*Holder]Amounts{}
+	d.nominal = map[*QuotaOwner]Amounts{}
 	for t, total := range d.moveShares() {
 		maps.Copy(d.nominal, d.apportion(total, t.followers))
 	}
 	raised := d.raise()
-	d.refundOutrun()
+	d.refundSuperseded()
 
-	out := Result{Quotas: map[*Holder]map[Cell]Quota{}}
-	for _, h := range followers {
-		out.Quotas[h] = d.quotasOf(h)
+	out := Result{Quotas: map[*QuotaOwner]map[Cell]Quota{}}
+	for _, owner := range followers {
+		out.Quotas[owner] = d.quotasOf(owner)
 	}
-	for _, c := range d.stuck {
-		if !raised[c] && d.overdrawn(c) && c.mayRequeue(d.victimsOf(c).ofKueue) {
-			out.Requeue = append(out.Requeue, c.workload)
+	for _, w := range d.stuck {
+		if !raised[w] && d.overdrawn(w) && w.mayRequeue(d.victimsOf(w).ofKueue) {
+			out.Requeue = append(out.Requeue, w.workload)
 		}
 	}
 	return out
@@ -63,55 +63,56 @@ func Divide(in Input) Result {
 type division struct {
 	Input
 	trees []*tree
-	// These are the claims by state. stuck has only those that the free machines cannot carry, and next the queued ones that may be next.
-	running, stuck, next, unapproved, outrun []*claim
+	// These are the workloads by state. stuck has only the workloads that do not fit on the free machines. next has the queued workloads that
+	// may get quota next.
+	running, stuck, next, unapproved, superseded []*workloadInfo
 	// free is the supply that no workload uses, and budget the supply without what other queues than the followers pay for.
 	free, budget Amounts
-	nominal      map[*Holder]Amounts
+	nominal      map[*QuotaOwner]Amounts
 	victims      map[preemptor]*victims
 }
 
-// count sorts the claims, and adds up those that have machines or may get them.
-func (d *division) count(claims []*claim) {
+// count sorts the workloads by state, and adds up those that have machines or may get them.
+func (d *division) count(infos []*workloadInfo) {
 	d.free.add(d.Supply, 1)
 	d.budget.add(d.Supply, 1)
-	used := map[*Holder]Amounts{}
-	blocked := map[*Holder]bool{}
-	for _, h := range d.Holders {
-		used[h] = Amounts{}
+	used := map[*QuotaOwner]Amounts{}
+	blocked := map[*QuotaOwner]bool{}
+	for _, owner := range d.Owners {
+		used[owner] = Amounts{}
 	}
-	for _, c := range claims {
+	for _, w := range infos {
 		switch {
-		case c.state == queued && blocked[c.queue]:
-		case c.state == unapproved:
-			d.unapproved = append(d.unapproved, c)
-		case c.state == outrun:
-			d.outrun = append(d.outrun, c)
-		case c.state == queued:
-			d.next = append(d.next, c)
-			c.queue.tree.first = cmp.Or(c.queue.tree.first, c)
-			blocked[c.queue] = c.queue.queue().QueueingStrategy == kueue.StrictFIFO
-		case c.state == stuck && !d.fits(c.needs[0].all, d.free.of):
-			d.stuck = append(d.stuck, c)
+		case w.state == queued && blocked[w.queue]:
+		case w.state == unapproved:
+			d.unapproved = append(d.unapproved, w)
+		case w.state == superseded:
+			d.superseded = append(d.superseded, w)
+		case w.state == queued:
+			d.next = append(d.next, w)
+			w.queue.tree.first = cmp.Or(w.queue.tree.first, w)
+			blocked[w.queue] = w.queue.queue().QueueingStrategy == kueue.StrictFIFO
+		case w.state == stuck && !d.fits(w.needs[0].all, d.free.of):
+			d.stuck = append(d.stuck, w)
 		default:
-			used[c.queue].add(c.needs[0].all, 1)
-			d.free.add(c.needs[0].all, -1)
+			used[w.queue].add(w.needs[0].all, 1)
+			d.free.add(w.needs[0].all, -1)
 		}
-		if c.state == running {
-			d.running = append(d.running, c)
+		if w.state == running {
+			d.running = append(d.running, w)
 		}
 	}
-	for h, amounts := range used {
-		h.tree.reserved.add(amounts, 1)
+	for owner, amounts := range used {
+		owner.tree.reserved.add(amounts, 1)
 		for cell, amount := range amounts {
 			own := amount
-			if h.Follows {
+			if owner.Follows {
 				own = 0
-			} else if h.tree.written[cell] > 0 {
-				own = min(amount, h.written[cell]) // it borrows the rest from the followers
+			} else if owner.tree.written[cell] > 0 {
+				own = min(amount, owner.written[cell]) // it borrows the rest from the followers
 			}
 			d.budget[cell] = max(d.budget[cell]-own, 0)
-			h.tree.used[cell] += amount - own
+			owner.tree.used[cell] += amount - own
 		}
 	}
 }
@@ -126,39 +127,39 @@ func (d *division) fits(amounts Amounts, room func(Cell) int64) bool {
 	return true
 }
 
-// totalOf returns the nominal quota of some holders.
-func (d *division) totalOf(holders []*Holder, cell Cell) (total int64) {
-	for _, h := range holders {
-		if h.Follows {
-			total += d.nominal[h][cell]
+// totalOf returns the nominal quota of some owners.
+func (d *division) totalOf(owners []*QuotaOwner, cell Cell) (total int64) {
+	for _, owner := range owners {
+		if owner.Follows {
+			total += d.nominal[owner][cell]
 		} else {
-			total += h.written[cell]
+			total += owner.written[cell]
 		}
 	}
 	return total
 }
 
 // overdrawn reports whether a workload with quota would not get it now, because it was lowered.
-func (d *division) overdrawn(c *claim) bool {
-	t := c.queue.tree
-	return !d.fits(c.needs[0].all, func(cell Cell) int64 {
+func (d *division) overdrawn(w *workloadInfo) bool {
+	t := w.queue.tree
+	return !d.fits(w.needs[0].all, func(cell Cell) int64 {
 		if d.totalOf(t.followers, cell) == t.written[cell] {
-			return most
+			return maxAmount
 		}
 		return d.totalOf(t.members, cell) - t.reserved[cell]
 	})
 }
 
 // quotasOf lowers the lending limits of a follower like its nominal quotas. That of a Cohort is also for the quota of its members.
-func (d *division) quotasOf(h *Holder) map[Cell]Quota {
+func (d *division) quotasOf(owner *QuotaOwner) map[Cell]Quota {
 	out := map[Cell]Quota{}
-	eachQuota(h.Object, func(cell Cell, written *kueue.ResourceQuota) {
-		nominal, known := d.nominal[h][cell]
+	eachQuota(owner.Object, func(cell Cell, written *kueue.ResourceQuota) {
+		nominal, known := d.nominal[owner][cell]
 		part := nominal
-		whole := h.written[cell]
-		if _, is := h.Object.(*kueue.Cohort); is {
-			part = d.totalOf(h.tree.followers, cell)
-			whole = h.tree.written[cell]
+		whole := owner.written[cell]
+		if _, is := owner.Object.(*kueue.Cohort); is {
+			part = d.totalOf(owner.tree.followers, cell)
+			whole = owner.tree.written[cell]
 		}
 		if !known || part == whole {
 			return

@@ -17,7 +17,7 @@ import (
 )
 
 type (
-	holders = []*Holder
+	holders = []*QuotaOwner
 	jobs    = []*kueue.Workload
 )
 
@@ -25,7 +25,7 @@ type divideCase struct {
 	supply  int64
 	holders holders
 	jobs    jobs
-	// want has the numbers of each holder, in order.
+	// want has the numbers of each owner, in order.
 	want    string
 	requeue []string
 }
@@ -35,8 +35,8 @@ func runDivide(t *testing.T, cases map[string]divideCase) {
 		t.Run(name, func(t *testing.T) {
 			result := Divide(inputOf(test.supply, test.holders, test.jobs))
 			var got, requeue []string
-			for _, h := range test.holders {
-				got = append(got, numbers(Lower(h.Object, result.Quotas[h])))
+			for _, owner := range test.holders {
+				got = append(got, numbers(Lower(owner.Object, result.Quotas[owner])))
 			}
 			if text := strings.Join(got, " "); text != test.want {
 				t.Errorf("the quotas are %s, want %s", text, test.want)
@@ -82,7 +82,7 @@ func TestTheSupplyIsDividedAsWritten(t *testing.T) {
 func TestAnUnknownSupplyLowersNothing(t *testing.T) {
 	input := inputOf(0, holders{queue("a", 64)}, jobs{job("j", "a", 8, lacksMachines)})
 	input.Supply = nil
-	if result := Divide(input); len(result.Quotas[input.Holders[0]])+len(result.Requeue) > 0 {
+	if result := Divide(input); len(result.Quotas[input.Owners[0]])+len(result.Requeue) > 0 {
 		t.Errorf("got %+v, want nothing", result)
 	}
 }
@@ -265,7 +265,7 @@ func TestATeamGetsTheCPUsOfItsGPUs(t *testing.T) {
 	}
 	noGPUs := func(ac *fleetv1alpha1.AvailableCapacity) { delete(ac.Spec.Resources, gpus.Resource) }
 	fleet := Fleet{StaleAfter: staleAfter, Cluster: &booking.Cluster{
-		Available: []fleetv1alpha1.AvailableCapacity{hint("h100", 4, withCPUs), hint("cpu", 4, withCPUs, noGPUs)}, Nodes: func() []*corev1.Node { return nil },
+		Available: []fleetv1alpha1.AvailableCapacity{available("h100", 4, withCPUs), available("cpu", 4, withCPUs, noGPUs)}, Nodes: func() []*corev1.Node { return nil },
 	}}
 	for _, test := range []struct {
 		flavor kueue.ResourceFlavorReference
@@ -282,20 +282,20 @@ func TestATeamGetsTheCPUsOfItsGPUs(t *testing.T) {
 	} {
 		input := Input{Flavors: map[string]*kueue.ResourceFlavor{"h100": flavorsByKind["h100"], "any": {}}}
 		for _, q := range test.quotas {
-			h := queue("team", q[0], in("all"))
-			h.queue().ResourceGroups = append(h.queue().ResourceGroups, kueue.ResourceGroup{
+			owner := queue("team", q[0], in("all"))
+			owner.queue().ResourceGroups = append(owner.queue().ResourceGroups, kueue.ResourceGroup{
 				Flavors: []kueue.FlavorQuotas{{Name: test.flavor, Resources: []kueue.ResourceQuota{
 					{Name: corev1.ResourceCPU, NominalQuota: *count(q[1])}, {Name: "rdma/card", NominalQuota: *count(q[0] * q[1] / 200)},
 				}}},
 			})
-			input.Holders = append(input.Holders, h)
+			input.Owners = append(input.Owners, owner)
 		}
 		measured, _ := Measure(fleet, input.Cells(), input.Flavors, now)
-		input.Supply, _ = Steady{}.Update(measured, now)
+		input.Supply, _ = StableSupply{}.Update(measured, now)
 		result := Divide(input)
 		var got []string
-		for _, h := range input.Holders {
-			got = append(got, GroupsOf(Lower(h.Object, result.Quotas[h]))[1].Flavors[0].Resources[0].NominalQuota.String())
+		for _, owner := range input.Owners {
+			got = append(got, GroupsOf(Lower(owner.Object, result.Quotas[owner]))[1].Flavors[0].Resources[0].NominalQuota.String())
 		}
 		if strings.Join(got, " ") != test.want {
 			t.Errorf("%+v: the CPUs are %v", test, got)

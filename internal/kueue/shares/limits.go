@@ -29,7 +29,7 @@ func stockOf(offerings []offering, cell Cell) int64 {
 	}
 	var bound int64
 	for name, group := range byTightest {
-		bound = min(bound+within(name, group, cell), most)
+		bound = min(bound+within(name, group, cell), maxAmount)
 	}
 	for name := range names {
 		bound = min(bound, within(name, offerings, cell))
@@ -43,15 +43,15 @@ func within(limit string, offerings []offering, cell Cell) int64 {
 	shared := sharedLimit{left: math.Inf(1), leastPerNode: math.Inf(1)}
 	for _, o := range offerings {
 		each := cell.in(o.each)
-		amountOf := func(machines int64) int64 { return min(each, most/max(machines, 1)) * machines }
+		amountOf := func(machines int64) int64 { return min(each, maxAmount/max(machines, 1)) * machines }
 		exempt := o.machines
 		if i := slices.IndexFunc(o.limits, func(l fleetv1alpha1.OfferingLimit) bool { return l.Name == limit }); i >= 0 {
 			exempt = min(exempt, int64(o.limits[i].Exempt))
 			shared.add(o.limits[i], each, amountOf(o.machines-exempt))
 		}
-		free = min(free+amountOf(exempt), most)
+		free = min(free+amountOf(exempt), maxAmount)
 	}
-	return min(free+shared.bound(cell), most)
+	return min(free+shared.bound(cell), maxAmount)
 }
 
 // sharedLimit sums up the offerings under one limit.
@@ -71,7 +71,7 @@ func (s *sharedLimit) add(l fleetv1alpha1.OfferingLimit, each, stock int64) {
 	s.resource = l.Resource
 	s.left = min(s.left, l.Left)
 	s.leastPerNode = min(s.leastPerNode, l.PerNode)
-	s.stock = min(s.stock+stock, most)
+	s.stock = min(s.stock+stock, maxAmount)
 	s.largest = max(s.largest, each)
 	s.bestRate = max(s.bestRate, float64(each)/l.PerNode)
 }

@@ -96,13 +96,13 @@ func (m kueueModel) available(name string) int64 {
 }
 
 // faultOf returns what is wrong with a lowered object; empty if nothing is.
-func faultOf(h *Holder, lowered client.Object) string {
-	was := quotaIn(h.Object)
+func faultOf(owner *QuotaOwner, lowered client.Object) string {
+	was := quotaIn(owner.Object)
 	is := quotaIn(lowered)
 	_, isQueue := lowered.(*kueue.ClusterQueue)
 	restored, err := Written(lowered)
 	switch {
-	case !h.Follows && !equality.Semantic.DeepEqual(h.Object, lowered):
+	case !owner.Follows && !equality.Semantic.DeepEqual(owner.Object, lowered):
 		return "it has changed without the opt-in"
 	case is.NominalQuota.Cmp(was.NominalQuota) > 0, is.LendingLimit != nil && is.LendingLimit.Cmp(*was.LendingLimit) > 0:
 		return "it is above the written numbers"
@@ -110,7 +110,7 @@ func faultOf(h *Holder, lowered client.Object) string {
 		return "Kueue refuses a negative number"
 	case isQueue && is.LendingLimit != nil && is.LendingLimit.Cmp(is.NominalQuota) > 0:
 		return "Kueue refuses a lendingLimit above the nominalQuota"
-	case err != nil || !equality.Semantic.DeepEqual(h.Object, restored):
+	case err != nil || !equality.Semantic.DeepEqual(owner.Object, restored):
 		return fmt.Sprintf("it is restored as %s, with error %v", numbers(restored), err)
 	}
 	return ""
@@ -123,8 +123,8 @@ func TestRandomClusters(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		all, queues := randomHolders(r)
 		written := kueueModel{used: map[string]int64{}}
-		for _, h := range all {
-			written.objects = append(written.objects, h.Object)
+		for _, owner := range all {
+			written.objects = append(written.objects, owner.Object)
 		}
 		supply := r.Int64N(40)
 		free := supply
@@ -148,17 +148,17 @@ func TestRandomClusters(t *testing.T) {
 		var granted int64
 		// Limits hold as with a fixed quota. Policies allow more quota than supply.
 		var limits, policies bool
-		for _, h := range all {
-			object := Lower(h.Object, result.Quotas[h])
+		for _, owner := range all {
+			object := Lower(owner.Object, result.Quotas[owner])
 			lowered.objects = append(lowered.objects, object)
 			parent, quota := written.find(object.GetName())
-			changes = append(changes, fmt.Sprintf("%s in %q, borrows %v: %s to %s", object.GetName(), parent, quota.BorrowingLimit, numbers(h.Object), numbers(object)))
+			changes = append(changes, fmt.Sprintf("%s in %q, borrows %v: %s to %s", object.GetName(), parent, quota.BorrowingLimit, numbers(owner.Object), numbers(object)))
 			limits = limits || quota.BorrowingLimit != nil || quota.LendingLimit != nil
-			policies = policies || h.tree.preempts || h.queue().QueueingStrategy == kueue.StrictFIFO
-			if h.Follows {
+			policies = policies || owner.tree.preempts || owner.queue().QueueingStrategy == kueue.StrictFIFO
+			if owner.Follows {
 				granted += quotaIn(object).NominalQuota.Value()
 			}
-			if fault := faultOf(h, object); fault != "" {
+			if fault := faultOf(owner, object); fault != "" {
 				t.Fatalf("seed %d: %s: %s", seed, changes[len(changes)-1], fault)
 			}
 		}

@@ -45,7 +45,7 @@ type Supply struct {
 	Accounted time.Time
 }
 
-// Measure returns the supply of those cells for which it is known, and when the first hint on which that rests gets stale.
+// Measure returns the supply of those cells for which it is known, and when the first offering on which that rests gets stale.
 func Measure(f Fleet, cells []Cell, flavors map[string]*kueue.ResourceFlavor, now time.Time) (supply map[Cell]Supply, until time.Time) {
 	supply = map[Cell]Supply{}
 	nodes, launches := f.nodes()
@@ -71,7 +71,7 @@ func Measure(f Fleet, cells []Cell, flavors map[string]*kueue.ResourceFlavor, no
 		}
 		s := Supply{OnNodes: f.freeOn(nodes, flavor, cell, own), Accounted: inflight.Accounted(own[0].object)}
 		s.Total = s.OnNodes + f.freeOn(launches, flavor, cell, own)
-		s.Total = min(s.Total+stockOf(own, cell), most)
+		s.Total = min(s.Total+stockOf(own, cell), maxAmount)
 		for _, o := range own {
 			until = timeutil.Earliest(until, o.object.Status.ObservedTime.Add(f.StaleAfter))
 			if at := inflight.Accounted(o.object); at.Before(s.Accounted) {
@@ -101,7 +101,7 @@ func (c Cell) in(resources capacity.Resources) int64 {
 	if c.Beside != "" && resources[c.Beside] <= 0 {
 		return 0
 	}
-	return min(max(resources[c.Resource], 0), most)
+	return min(max(resources[c.Resource], 0), maxAmount)
 }
 
 func (f Fleet) freeOn(nodes []fit.Node, flavor *kueue.ResourceFlavor, cell Cell, offerings []offering) (amount int64) {
@@ -118,7 +118,7 @@ func (f Fleet) freeOn(nodes []fit.Node, flavor *kueue.ResourceFlavor, cell Cell,
 			published = offerings[j].devices.Clone()
 			maps.Copy(published, n.Free)
 		}
-		amount = min(amount+cell.in(classes.withQuotas(n.Free, published)), most)
+		amount = min(amount+cell.in(classes.withQuotas(n.Free, published)), maxAmount)
 	}
 	return amount
 }
@@ -177,7 +177,7 @@ func serves(t *podneeds.Template, flavor *kueue.ResourceFlavor) bool {
 	return true
 }
 
-// machinesOf returns the most machines that a hint may stand for. The count of an unknown stock is a limit, and 0 while it is sold out.
+// machinesOf returns the most machines that an offering may stand for. The count of an unknown stock is a limit, and 0 while it is sold out.
 func machinesOf(spec *fleetv1alpha1.AvailableCapacitySpec) int64 {
 	switch {
 	case spec.Availability == fleetv1alpha1.AvailabilityNone:

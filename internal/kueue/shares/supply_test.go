@@ -24,10 +24,10 @@ import (
 
 const staleAfter = 3 * time.Minute
 
-type hintOption func(*fleetv1alpha1.AvailableCapacity)
+type offeringOption func(*fleetv1alpha1.AvailableCapacity)
 
-// hint returns an offering with machines of 8 GPUs, which was observed a minute ago.
-func hint(kind string, machines int32, options ...hintOption) fleetv1alpha1.AvailableCapacity {
+// offering returns an offering with machines of 8 GPUs, which was observed a minute ago.
+func available(kind string, machines int32, options ...offeringOption) fleetv1alpha1.AvailableCapacity {
 	ac := builders.AvailableCapacity(kind, machines).Requires("kind", corev1.NodeSelectorOpIn, kind).Resources("nvidia.com/gpu", "8").Obj()
 	ac.Status.ObservedTime = new(metav1.NewTime(now.Add(-time.Minute)))
 	for _, option := range options {
@@ -56,14 +56,14 @@ func upcoming(phase fleetv1alpha1.UpcomingNodePhase, node string) []fleetv1alpha
 var flavorsByKind = map[string]*kueue.ResourceFlavor{"h100": {Spec: kueue.ResourceFlavorSpec{NodeLabels: map[string]string{"kind": "h100"}}}}
 
 func TestMeasureCountsTheStock(t *testing.T) {
-	type hints = []fleetv1alpha1.AvailableCapacity
+	type offerings = []fleetv1alpha1.AvailableCapacity
 	const unknown = -1
 	stale := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.ObservedTime.Time = now.Add(-time.Hour) }
 	unobserved := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Status.ObservedTime = nil }
 	rounded := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = fleetv1alpha1.StockRounded }
 	cloud := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Stock = fleetv1alpha1.StockUnknown }
 	soldOut := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Availability = fleetv1alpha1.AvailabilityNone }
-	under := func(name string, resource corev1.ResourceName, left, perNode float64) hintOption {
+	under := func(name string, resource corev1.ResourceName, left, perNode float64) offeringOption {
 		return func(ac *fleetv1alpha1.AvailableCapacity) {
 			ac.Spec.Limits = append(ac.Spec.Limits, fleetv1alpha1.OfferingLimit{Name: name, Resource: resource, Left: left, PerNode: perNode})
 		}
@@ -73,28 +73,28 @@ func TestMeasureCountsTheStock(t *testing.T) {
 	oneExempt := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Limits[0].Exempt = 1 }
 	noGPUs := func(ac *fleetv1alpha1.AvailableCapacity) { ac.Spec.Resources = nil }
 	for name, test := range map[string]struct {
-		hints hints
-		want  int64
+		offerings offerings
+		want      int64
 	}{
-		"the flavor's offerings":      {hints{hint("h100", 2), hint("h100", 1), hint("a100", 4)}, 24},
-		"a shared limit of machines":  {hints{hint("h100", 2, twoMachines), hint("h100", 2, twoMachines), hint("h100", 1)}, 24},
-		"a shared limit of GPUs":      {hints{hint("h100", 1, pool), hint("h100", 1, pool)}, 8},
-		"two separate limits":         {hints{hint("h100", 2, twoMachines), hint("h100", 2, twoMachines), hint("h100", 1, pool), hint("h100", 1, pool)}, 24},
-		"a limit above the others":    {hints{hint("h100", 1, pool, twoMachines), hint("h100", 2, twoMachines)}, 16},
-		"a limit of one zone":         {hints{hint("h100", 3, twoMachines, oneExempt), hint("h100", 3, twoMachines, oneExempt)}, 32},
-		"GPUs of one zone":            {hints{hint("h100", 2, pool, oneExempt), hint("h100", 1, pool)}, 16},
-		"a summary under a limit":     {hints{hint("h100", 1e6, cloud, under("pool", gpus.Resource, 4, 0))}, 4},
-		"a rounded count":             {hints{hint("h100", 16, rounded)}, 19 * 8},
-		"a cloud without a limit":     {hints{hint("h100", math.MaxInt32, cloud)}, math.MaxInt32 * 8},
-		"a sold-out cloud":            {hints{hint("h100", 5, cloud, soldOut)}, 0},
-		"a stale hint":                {hints{hint("h100", 2), hint("h100", 1, stale)}, unknown},
-		"a hint without a time":       {hints{hint("h100", 2, unobserved)}, unknown},
-		"a stale one of other nodes":  {hints{hint("h100", 2), hint("a100", 1, stale)}, 16},
-		"no offering":                 {hints{hint("a100", 2)}, unknown},
-		"no offering of the resource": {hints{hint("h100", 2, noGPUs)}, unknown},
+		"the flavor's offerings":      {offerings{available("h100", 2), available("h100", 1), available("a100", 4)}, 24},
+		"a shared limit of machines":  {offerings{available("h100", 2, twoMachines), available("h100", 2, twoMachines), available("h100", 1)}, 24},
+		"a shared limit of GPUs":      {offerings{available("h100", 1, pool), available("h100", 1, pool)}, 8},
+		"two separate limits":         {offerings{available("h100", 2, twoMachines), available("h100", 2, twoMachines), available("h100", 1, pool), available("h100", 1, pool)}, 24},
+		"a limit above the others":    {offerings{available("h100", 1, pool, twoMachines), available("h100", 2, twoMachines)}, 16},
+		"a limit of one zone":         {offerings{available("h100", 3, twoMachines, oneExempt), available("h100", 3, twoMachines, oneExempt)}, 32},
+		"GPUs of one zone":            {offerings{available("h100", 2, pool, oneExempt), available("h100", 1, pool)}, 16},
+		"a summary under a limit":     {offerings{available("h100", 1e6, cloud, under("pool", gpus.Resource, 4, 0))}, 4},
+		"a rounded count":             {offerings{available("h100", 16, rounded)}, 19 * 8},
+		"a cloud without a limit":     {offerings{available("h100", math.MaxInt32, cloud)}, math.MaxInt32 * 8},
+		"a sold-out cloud":            {offerings{available("h100", 5, cloud, soldOut)}, 0},
+		"a stale hint":                {offerings{available("h100", 2), available("h100", 1, stale)}, unknown},
+		"a hint without a time":       {offerings{available("h100", 2, unobserved)}, unknown},
+		"a stale one of other nodes":  {offerings{available("h100", 2), available("a100", 1, stale)}, 16},
+		"no offering":                 {offerings{available("a100", 2)}, unknown},
+		"no offering of the resource": {offerings{available("h100", 2, noGPUs)}, unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := Fleet{Cluster: &booking.Cluster{Available: test.hints, Nodes: func() []*corev1.Node { return nil }}, StaleAfter: staleAfter}
+			f := Fleet{Cluster: &booking.Cluster{Available: test.offerings, Nodes: func() []*corev1.Node { return nil }}, StaleAfter: staleAfter}
 			supply, until := Measure(f, []Cell{gpus, {Flavor: "no such flavor", Resource: gpus.Resource}}, flavorsByKind, now)
 			if test.want == unknown {
 				if len(supply) > 0 || !until.IsZero() {
@@ -139,7 +139,7 @@ func TestMeasureCountsWhatKueueCanUseOfANode(t *testing.T) {
 		"a launch that has succeeded": {node: ready, upcoming: upcoming(fleetv1alpha1.UpcomingNodeReady, "n"), want: 8},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := &booking.Cluster{Available: []fleetv1alpha1.AvailableCapacity{hint("h100", 1)}, Upcoming: test.upcoming}
+			c := &booking.Cluster{Available: []fleetv1alpha1.AvailableCapacity{available("h100", 1)}, Upcoming: test.upcoming}
 			c.Nodes = func() []*corev1.Node {
 				if test.node == nil {
 					return nil
@@ -163,21 +163,21 @@ func TestMeasureCountsTheDevicesOfMappedClasses(t *testing.T) {
 	}
 	cell := Cell{Flavor: "h100", Resource: "example.com/gpu"}
 	for name, test := range map[string]struct {
-		mapping string
-		hint    fleetv1alpha1.AvailableCapacity
-		want    int64
-		invalid bool
+		mapping  string
+		offering fleetv1alpha1.AvailableCapacity
+		want     int64
+		invalid  bool
 	}{
-		"the stock, a launch and a node": {"example.com/gpu=" + dratest.GPUClass, hint("h100", 2, described), 32, false},
-		"unknown devices":                {"example.com/gpu=" + dratest.GPUClass, hint("h100", 2), 0, false},
-		"no mapping":                     {"", hint("h100", 2, described), 0, false},
-		"no such class":                  {"example.com/gpu=other", hint("h100", 2, described), 0, true},
+		"the stock, a launch and a node": {"example.com/gpu=" + dratest.GPUClass, available("h100", 2, described), 32, false},
+		"unknown devices":                {"example.com/gpu=" + dratest.GPUClass, available("h100", 2), 0, false},
+		"no mapping":                     {"", available("h100", 2, described), 0, false},
+		"no such class":                  {"example.com/gpu=other", available("h100", 2, described), 0, true},
 	} {
 		scheme := runtime.NewScheme()
 		utilruntime.Must(errors.Join(clientgoscheme.AddToScheme(scheme), fleetv1alpha1.AddToScheme(scheme)))
 		launch := upcoming(fleetv1alpha1.UpcomingNodeProvisioning, "")[0]
 		launch.Spec.Resources = nil
-		objects := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&test.hint, &launch,
+		objects := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&test.offering, &launch,
 			builders.Node("n").Label("kind", "h100").Ready().Obj(), devices.Slices(dratest.GPUs("H100"), "n")[0])
 		for _, class := range dratest.Classes() {
 			objects.WithObjects(class)

@@ -13,32 +13,32 @@ import (
 // tree has queues that can borrow from each other. A queue without a cohort is a tree of its own. Kueue moves unused quota within a tree,
 // and this file moves it between trees.
 type tree struct {
-	members, followers []*Holder
+	members, followers []*QuotaOwner
 	// written is the sum of the followers' quotas, and share their part of the supply.
 	written, share Amounts
 	// ceiling is the sum of the written quotas of all members.
 	ceiling Amounts
 	// reserved is the quota of its workloads with machines, and used the part of it that the followers pay for.
 	reserved, used Amounts
-	// due is used, and what is set aside for its queued workloads.
+	// due is used, and what is earmarked for its queued workloads.
 	due Amounts
 	// preempts: Kueue may preempt in it. fallsBack: a queue has several flavors for a resource.
 	preempts, fallsBack bool
 	// first is its queued workload with the highest priority; nil if there is none.
-	first *claim
+	first *workloadInfo
 }
 
-func (t *tree) add(h *Holder) {
-	h.tree = t
-	h.written = Amounts{}
-	eachQuota(h.Object, func(cell Cell, q *kueue.ResourceQuota) { h.written[cell] = cell.amount(q.NominalQuota) })
-	t.ceiling.add(h.written, 1)
-	t.members = append(t.members, h)
-	t.preempts = t.preempts || flavors.PreemptsWithin(h.queue()) || flavors.Reclaims(h.queue())
-	t.fallsBack = t.fallsBack || slices.ContainsFunc(h.queue().ResourceGroups, func(g kueue.ResourceGroup) bool { return len(g.Flavors) > 1 })
-	if h.Follows {
-		t.followers = append(t.followers, h)
-		t.written.add(h.written, 1)
+func (t *tree) add(owner *QuotaOwner) {
+	owner.tree = t
+	owner.written = Amounts{}
+	eachQuota(owner.Object, func(cell Cell, q *kueue.ResourceQuota) { owner.written[cell] = cell.amount(q.NominalQuota) })
+	t.ceiling.add(owner.written, 1)
+	t.members = append(t.members, owner)
+	t.preempts = t.preempts || flavors.PreemptsWithin(owner.queue()) || flavors.Reclaims(owner.queue())
+	t.fallsBack = t.fallsBack || slices.ContainsFunc(owner.queue().ResourceGroups, func(g kueue.ResourceGroup) bool { return len(g.Flavors) > 1 })
+	if owner.Follows {
+		t.followers = append(t.followers, owner)
+		t.written.add(owner.written, 1)
 	}
 }
 
@@ -51,10 +51,10 @@ func (d *division) moveShares() map[*tree]Amounts {
 		spare.add(t.used, -1)
 		totals[t] = Amounts{}
 	}
-	beyondShares := d.setAside(d.next, spare, func(t *tree, cell Cell) int64 { return t.share[cell] - t.due[cell] })
+	beyondShares := d.earmark(d.next, spare, func(t *tree, cell Cell) int64 { return t.share[cell] - t.due[cell] })
 	// A service would never return the share.
-	beyondShares = slices.DeleteFunc(beyondShares, func(c *claim) bool { return workloads.Serves(c.workload) })
-	d.setAside(beyondShares, spare, func(t *tree, cell Cell) int64 { return min(spare[cell], t.ceiling[cell]-t.due[cell]) })
+	beyondShares = slices.DeleteFunc(beyondShares, func(w *workloadInfo) bool { return workloads.IsServiceWorkload(w.workload) })
+	d.earmark(beyondShares, spare, func(t *tree, cell Cell) int64 { return min(spare[cell], t.ceiling[cell]-t.due[cell]) })
 	for cell := range d.Supply {
 		unused := make([]int64, len(d.trees))
 		for i, t := range d.trees {
@@ -74,16 +74,16 @@ func (d *division) moveShares() map[*tree]Amounts {
 	return totals
 }
 
-// setAside adds the queued workloads that fit some room to what is due to their trees, and returns the others.
-func (d *division) setAside(queued []*claim, spare Amounts, room func(*tree, Cell) int64) (others []*claim) {
-	for _, c := range queued {
-		t := c.queue.tree
-		i := slices.IndexFunc(c.needs, func(n need) bool { return d.fits(n.least, func(cell Cell) int64 { return room(t, cell) }) })
+// earmark adds the queued workloads that fit some room to what is due to their trees, and returns the others.
+func (d *division) earmark(queued []*workloadInfo, spare Amounts, room func(*tree, Cell) int64) (others []*workloadInfo) {
+	for _, w := range queued {
+		t := w.queue.tree
+		i := slices.IndexFunc(w.needs, func(n need) bool { return d.fits(n.least, func(cell Cell) int64 { return room(t, cell) }) })
 		if i < 0 {
-			others = append(others, c)
+			others = append(others, w)
 			continue
 		}
-		for cell, all := range c.needs[i].all {
+		for cell, all := range w.needs[i].all {
 			amount := max(min(all, room(t, cell)), 0)
 			t.due[cell] += amount
 			spare[cell] -= amount
@@ -101,7 +101,7 @@ func (d *division) total(t *tree, cell Cell, spare, part int64) int64 {
 	case spare >= 0:
 		return due + part
 	case !t.preempts:
-	case t.first == nil || slices.ContainsFunc(d.victimsOf(t.first).ofKueue, func(c *claim) bool { return c.priority() < t.first.priority() }):
+	case t.first == nil || slices.ContainsFunc(d.victimsOf(t.first).ofKueue, func(w *workloadInfo) bool { return w.priority() < t.first.priority() }):
 		return due // a preemption would evict all workloads that are above the quota
 	default:
 		spare = -1 // that is enough to keep the next workload out

@@ -61,7 +61,7 @@ func jobSetOf(wl *kueue.Workload) string {
 	if len(wl.Spec.PodSets) < 2 || len(wl.Status.AdmissionChecks) == 0 || owner == nil || (owner.Kind != "JobSet" && owner.Kind != "TrainJob") {
 		return ""
 	}
-	if !workloads.Reserved(wl) && wl.Annotations[flavorfallback.Annotation] == "" {
+	if !workloads.HasActiveQuota(wl) && wl.Annotations[flavorfallback.Annotation] == "" {
 		return ""
 	}
 	return owner.Name
@@ -85,5 +85,5 @@ func read(ctx context.Context, live client.Reader, key client.ObjectKey, now tim
 	if !apierrors.IsNotFound(err) {
 		ctrl.LoggerFrom(ctx).Error(err, "Cannot read a JobSet, so all of its pods count at the same time", "jobSet", key)
 	}
-	return result{again: now.Add(booking.Review)}
+	return result{again: now.Add(booking.ResyncPeriod)}
 }

@@ -25,32 +25,34 @@ type Estimate struct {
 	By, Free time.Time
 	// shownFree is the Free on which By rests.
 	shownFree time.Time
-	// doubted is since when no pass has confirmed it, and improved since when all have found a much earlier start; zero: the last one has not.
-	doubted, improved time.Time
+	// unconfirmedSince is since when no pass has confirmed the start. earlierSince is since when all passes have found a much earlier start.
+	// Each is zero if it does not apply to the last pass.
+	unconfirmedSince, earlierSince time.Time
 }
 
-// Made reports whether there is an estimate.
-func (e *Estimate) Made() bool { return !e.By.IsZero() }
+// Exists reports whether there is an estimate.
+func (e *Estimate) Exists() bool { return !e.By.IsZero() }
 
-// Patience is how long a shown start usually outlasts passes that do not confirm it.
-const Patience = time.Minute
+// Grace is how long a shown start usually outlasts passes that do not confirm it.
+const Grace = time.Minute
 
-// Follow takes the result of a pass. For a moment, a machine that is launched or returned may be in no list, or in two. So a later start
-// counts only when it has lasted for the patience, and an earlier one after settle. Backfill never relies on a later time than the shown one.
-func (e *Estimate) Follow(slot Slot, found bool, now time.Time, patience time.Duration) {
+// Update applies the result of a pass. For a moment, a machine that is launched or returned may be in no list, or in two. So a later start
+// counts only when it has lasted for the grace period, and an earlier one after settle. Backfill never relies on a later time than the shown
+// one.
+func (e *Estimate) Update(slot Slot, found bool, now time.Time, grace time.Duration) {
 	fresh := Estimate{By: slot.Start.Add(margin).Truncate(time.Second), Free: slot.Free, shownFree: slot.Free}
 	confirmed := found && !slot.Start.After(e.By)
-	e.doubted = since(e.doubted, !confirmed, now)
-	e.improved = since(e.improved, confirmed && e.By.Sub(fresh.By) >= step, now)
+	e.unconfirmedSince = since(e.unconfirmedSince, !confirmed, now)
+	e.earlierSince = since(e.earlierSince, confirmed && e.By.Sub(fresh.By) >= step, now)
 	switch {
-	case !e.improved.IsZero() && now.Sub(e.improved) >= min(settle, patience):
+	case !e.earlierSince.IsZero() && now.Sub(e.earlierSince) >= min(settle, grace):
 		*e = fresh
 	case confirmed && now.Before(e.By):
 		e.Free = e.shownFree
 		if slot.Free.Before(e.Free) {
 			e.Free = slot.Free
 		}
-	case now.Before(e.By) && now.Sub(e.doubted) < patience:
+	case now.Before(e.By) && now.Sub(e.unconfirmedSince) < grace: // the shown start stays for now
 	case found && now.Before(fresh.By):
 		*e = fresh
 	default:
@@ -59,8 +61,8 @@ func (e *Estimate) Follow(slot Slot, found bool, now time.Time, patience time.Du
 }
 
 // since returns since when something has been true; zero if it is not.
-func since(before time.Time, holds bool, now time.Time) time.Time {
-	if !holds {
+func since(before time.Time, isTrue bool, now time.Time) time.Time {
+	if !isTrue {
 		return time.Time{}
 	}
 	return cmp.Or(before, now)

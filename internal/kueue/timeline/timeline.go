@@ -1,9 +1,9 @@
 // Package timeline computes when pods find room if all running pods last as long as they may. The admission check and the dispatcher show
 // that time to a waiting workload, and lend its idle machines until then. The package does no I/O, and takes no capacity: package ledger does.
 //
-// A workload is shown a start only while it holds or collects its machines: a time that later jobs can break is of no use for planning.
-// Jobs usually end before their limits, so a gang might have started sooner without lending. The check guesses where earlier workloads will
-// run. If one gets another rack, a later one may start after its time. The dispatcher's times are too late for nodes that jobs share.
+// A workload is shown a start only while it has reserved or collects its machines: a time that later jobs can break is of no use for planning.
+// Jobs usually end before their limits, so a gang might have started sooner without lending. The check guesses where earlier workloads will run.
+// If one gets another rack, a later one may start after its time. The dispatcher's times are too late for nodes that jobs share.
 //
 // Start reading at Timeline.Earliest, then at Estimate.
 package timeline
@@ -75,16 +75,16 @@ func (p *place) runsAt(at time.Time) bool { return !p.from.After(at) && p.until.
 type node struct {
 	Node
 	ofStock bool
-	// closed is until when it is kept for an earlier workload.
-	closed time.Time
-	taken  []place
+	// blockedUntil is until when it is kept for an earlier workload.
+	blockedUntil time.Time
+	taken        []place
 }
 
 // pool is a Pool whose machines become nodes when pods could use them.
 type pool struct {
 	Pool
-	closed time.Time
-	nodes  int32
+	blockedUntil time.Time
+	nodes        int32
 }
 
 // Timeline has the nodes, and what the workloads before the next one take of them. It is for one pass.
@@ -149,7 +149,7 @@ func (t *Timeline) Earliest(sets []nodefit.PodSet, stock Stock) (slot Slot, foun
 	times := t.changes(nodes)
 	var open []candidate
 	fitsAt := func(i int) bool {
-		open = slices.DeleteFunc(append(open[:0], nodes...), func(n candidate) bool { return n.closed.After(times[i]) })
+		open = slices.DeleteFunc(append(open[:0], nodes...), func(n candidate) bool { return n.blockedUntil.After(times[i]) })
 		earlier, fits := t.place(sets, open, times[i])
 		if fits {
 			slot = earlier
@@ -157,6 +157,7 @@ func (t *Timeline) Earliest(sets []nodefit.PodSet, stock Stock) (slot Slot, foun
 		return fits
 	}
 	// Room only grows over time: a booking begins when its nodes open. Early times are cheap to try, as few nodes have room then.
+	// So the search tries ranges of times that double in length, and then bisects the first range in which the pods fit.
 	for first, last := 0, 0; first < len(times); first, last = last+1, min(2*last+1, len(times)-1) {
 		if fitsAt(last) {
 			sort.Search(last-first, func(i int) bool { return fitsAt(first + i) })
@@ -180,14 +181,14 @@ func (t *Timeline) HasEnds(sets []nodefit.PodSet) bool {
 // Book gives a slot to pods that run for some time. Later workloads get none of the nodes that suit them before that, as these are collected.
 func (t *Timeline) Book(sets []nodefit.PodSet, slot Slot, until time.Time) {
 	t.steps = append(t.steps, func() {
-		t.close(sets, slot.Free)
+		t.block(sets, slot.Free)
 		take(slot, until)
 	})
 }
 
 // Block is Book for pods whose slot is unknown.
 func (t *Timeline) Block(sets []nodefit.PodSet) {
-	t.steps = append(t.steps, func() { t.close(sets, Never) })
+	t.steps = append(t.steps, func() { t.block(sets, Never) })
 }
 
 // Occupy gives room to pods that have got it already, also on nodes that are collected.
@@ -196,7 +197,7 @@ func (t *Timeline) Occupy(sets []nodefit.PodSet, until time.Time) {
 		if slot, found := t.place(sets, t.usable(sets, WithStock), t.now); found {
 			take(slot, until)
 		} else {
-			t.close(sets, Never) // it is not known which pods they replace
+			t.block(sets, Never) // it is not known which pods they replace
 		}
 	})
 }
@@ -209,16 +210,16 @@ func take(slot Slot, until time.Time) {
 	}
 }
 
-func (t *Timeline) close(sets []nodefit.PodSet, until time.Time) {
+func (t *Timeline) block(sets []nodefit.PodSet, until time.Time) {
 	t.work += len(t.nodes)
 	for i, s := range t.suitedFor(sets) {
-		if n := t.nodes[i]; s.whenEmpty && until.After(n.closed) {
-			n.closed = until
+		if n := t.nodes[i]; s.whenEmpty && until.After(n.blockedUntil) {
+			n.blockedUntil = until
 		}
 	}
 	for _, p := range t.pools {
-		if until.After(p.closed) && nodefit.Suits(&p.Node, sets) {
-			p.closed = until
+		if until.After(p.blockedUntil) && nodefit.Suits(&p.Node, sets) {
+			p.blockedUntil = until
 		}
 	}
 }
@@ -253,7 +254,7 @@ func (t *Timeline) open(p *pool, sets []nodefit.PodSet) {
 			state := p.State
 			state.Node.Name = fmt.Sprint("stock-", len(t.nodes))
 			state.Node.Labels = labels.Merge(state.Node.Labels, labels.Set{corev1.LabelHostname: state.Node.Name})
-			t.nodes = append(t.nodes, &node{Node: Node{States: []State{state}, Launch: p.Launch}, ofStock: true, closed: p.closed})
+			t.nodes = append(t.nodes, &node{Node: Node{States: []State{state}, Launch: p.Launch}, ofStock: true, blockedUntil: p.blockedUntil})
 			p.nodes++
 		}
 	}
@@ -268,7 +269,7 @@ func (t *Timeline) changes(nodes []candidate) []time.Time {
 		}
 	}
 	for _, n := range nodes {
-		add(n.closed)
+		add(n.blockedUntil)
 		for i := range n.States {
 			add(n.States[i].From)
 		}

@@ -118,7 +118,7 @@ func TestAnEstimateFollowsOnlyChangesThatMatter(t *testing.T) {
 			}
 			return now.Add(time.Duration(seconds) * time.Second)
 		}
-		p.Follow(Slot{Free: at(step.free), Start: at(step.free)}, step.free != unknown, at(step.now), time.Minute)
+		p.Update(Slot{Free: at(step.free), Start: at(step.free)}, step.free != unknown, at(step.now), time.Minute)
 		if !p.By.Equal(at(step.wantBy)) || !p.Free.Equal(at(step.wantFree)) {
 			t.Fatalf("%s: by %s, free at %s", step.rule, p.By, p.Free)
 		}

@@ -17,8 +17,8 @@ const alternatives = 4
 
 // Nodes answers the questions about the room of one preemptor.
 type Nodes interface {
-	// InTheWay reports whether the preemptor has room without the pods of the workloads. If so, it returns those of them that run on the
-	// nodes of that room.
+	// InTheWay reports whether the preemptor has room without the pods of the workloads. If so, it returns the workloads that run on the nodes
+	// of that room.
 	InTheWay(evicted []*kueue.Workload) (onItsNodes []*kueue.Workload, fits bool)
 	// Neighbours returns how many pods share the fullest node of a workload.
 	Neighbours(*kueue.Workload) int
@@ -67,7 +67,8 @@ func fewest(candidates []*kueue.Workload, nodes Nodes) []*kueue.Workload {
 	if len(candidates) == 0 || !fits(candidates) {
 		return nil
 	}
-	taken := candidates[:1+sort.Search(len(candidates)-1, func(i int) bool { return fits(candidates[:i+1]) })]
+	last := sort.Search(len(candidates)-1, func(i int) bool { return fits(candidates[:i+1]) })
+	taken := candidates[:last+1]
 	victims, _ := nodes.InTheWay(taken)
 	if !fits(victims) { // a pod elsewhere matters, as in a spread
 		victims = taken
@@ -87,7 +88,7 @@ func (p *Policy) compareHarm(a, b []*kueue.Workload) int {
 	}
 	size := func(victims []*kueue.Workload) (sum int64) {
 		usage := usageOf(victims...)
-		for _, c := range p.contested {
+		for _, c := range p.contended {
 			sum += usage[c]
 		}
 		return sum

@@ -24,8 +24,8 @@ import (
 // Cluster has the workloads and the queues that a policy depends on.
 type Cluster struct {
 	queues map[kueue.ClusterQueueReference]*kueue.ClusterQueue
-	// holders have quota, and are not evicted.
-	holders map[kueue.ClusterQueueReference][]*kueue.Workload
+	// withQuota has the workloads that have quota and are not evicted.
+	withQuota map[kueue.ClusterQueueReference][]*kueue.Workload
 	// preempted are queued again after a preemption.
 	preempted []*kueue.Workload
 	// isChecked reports whether a workload has a check for capacity.
@@ -35,7 +35,7 @@ type Cluster struct {
 // NewCluster indexes the workloads. The queues have the quotas that Kueue sees.
 func NewCluster(queues []kueue.ClusterQueue, all []kueue.Workload, isChecked func(*kueue.Workload) bool) *Cluster {
 	c := &Cluster{
-		queues: map[kueue.ClusterQueueReference]*kueue.ClusterQueue{}, holders: map[kueue.ClusterQueueReference][]*kueue.Workload{}, isChecked: isChecked,
+		queues: map[kueue.ClusterQueueReference]*kueue.ClusterQueue{}, withQuota: map[kueue.ClusterQueueReference][]*kueue.Workload{}, isChecked: isChecked,
 	}
 	for i := range queues {
 		if q := &queues[i]; admits(q) { // in other queues, Kueue preempts nothing
@@ -45,8 +45,8 @@ func NewCluster(queues []kueue.ClusterQueue, all []kueue.Workload, isChecked fun
 	for i := range all {
 		switch wl := &all[i]; {
 		case workloads.IsParent(wl): // its variants have the quota
-		case workloads.Reserved(wl):
-			c.holders[queueOf(wl)] = append(c.holders[queueOf(wl)], wl)
+		case workloads.HasActiveQuota(wl):
+			c.withQuota[queueOf(wl)] = append(c.withQuota[queueOf(wl)], wl)
 		case awaitsQuotaAfterPreemption(wl):
 			c.preempted = append(c.preempted, wl)
 		}
@@ -76,9 +76,9 @@ type cell struct {
 // amounts are in thousandths.
 type amounts map[cell]int64
 
-func usageOf(holders ...*kueue.Workload) amounts {
+func usageOf(withQuota ...*kueue.Workload) amounts {
 	sum := amounts{}
-	for _, wl := range holders {
+	for _, wl := range withQuota {
 		for _, a := range wl.Status.Admission.PodSetAssignments {
 			for name, flavor := range a.Flavors {
 				amount := a.ResourceUsage[name]
@@ -91,7 +91,7 @@ func usageOf(holders ...*kueue.Workload) amounts {
 
 // borrowed returns by how much a queue exceeds its nominal quota.
 func (c *Cluster) borrowed(queue kueue.ClusterQueueReference) amounts {
-	over := usageOf(c.holders[queue]...)
+	over := usageOf(c.withQuota[queue]...)
 	for _, group := range c.queues[queue].Spec.ResourceGroups {
 		for _, flavor := range group.Flavors {
 			for _, quota := range flavor.Resources {
@@ -110,22 +110,22 @@ type Policy struct {
 
 	cluster   *Cluster
 	preemptor *kueue.Workload
-	// contested is the quota that stands for the nodes: the preemptor's devices, or else all that it uses.
-	contested []cell
+	// contended is the quota that represents the nodes: the preemptor's devices, or else all that it uses.
+	contended []cell
 	// allowances has the quota that other queues may lose.
 	allowances map[kueue.ClusterQueueReference]amounts
 }
 
 // PolicyFor returns the policy of a workload that has quota.
 func (c *Cluster) PolicyFor(preemptor *kueue.Workload) *Policy {
-	p := &Policy{cluster: c, preemptor: preemptor, contested: contestedBy(preemptor), allowances: map[kueue.ClusterQueueReference]amounts{}}
+	p := &Policy{cluster: c, preemptor: preemptor, contended: contendedBy(preemptor), allowances: map[kueue.ClusterQueueReference]amounts{}}
 	own := c.queues[queueOf(preemptor)]
 	// With a gate, the manager of MultiKueue decides in which cluster the workload preempts.
 	if own == nil || own.Spec.Preemption == nil || len(preemptor.Spec.PreemptionGates) > 0 {
 		return p
 	}
 	rules := own.Spec.Preemption
-	p.addCandidates(c.holders[queueOf(preemptor)], func(wl *kueue.Workload) bool { return permits(rules.WithinClusterQueue, preemptor, wl) })
+	p.addCandidates(c.withQuota[queueOf(preemptor)], func(wl *kueue.Workload) bool { return permits(rules.WithinClusterQueue, preemptor, wl) })
 	if !flavors.Reclaims(&own.Spec) {
 		return p
 	}
@@ -143,7 +143,7 @@ func (c *Cluster) PolicyFor(preemptor *kueue.Workload) *Policy {
 		}
 		if p.touches(allowance) {
 			p.allowances[name] = allowance
-			p.addCandidates(c.holders[name], func(wl *kueue.Workload) bool {
+			p.addCandidates(c.withQuota[name], func(wl *kueue.Workload) bool {
 				return priorityOf(wl) <= highest && permits(rules.ReclaimWithinCohort, preemptor, wl)
 			})
 		}
@@ -151,7 +151,7 @@ func (c *Cluster) PolicyFor(preemptor *kueue.Workload) *Policy {
 	return p
 }
 
-func contestedBy(wl *kueue.Workload) []cell {
+func contendedBy(wl *kueue.Workload) []cell {
 	all := slices.Collect(maps.Keys(usageOf(wl)))
 	devices := slices.DeleteFunc(slices.Clone(all), func(c cell) bool { return !describe.IsDevice(c.resource) })
 	if len(devices) > 0 {
@@ -160,23 +160,23 @@ func contestedBy(wl *kueue.Workload) []cell {
 	return all
 }
 
-// touches reports whether some of the amounts are contested.
+// touches reports whether some of the amounts are contended.
 func (p *Policy) touches(a amounts) bool {
-	return slices.ContainsFunc(p.contested, func(c cell) bool { return a[c] > 0 })
+	return slices.ContainsFunc(p.contended, func(c cell) bool { return a[c] > 0 })
 }
 
-func (p *Policy) addCandidates(holders []*kueue.Workload, allowed func(*kueue.Workload) bool) {
-	for _, wl := range holders {
+func (p *Policy) addCandidates(withQuota []*kueue.Workload, allowed func(*kueue.Workload) bool) {
+	for _, wl := range withQuota {
 		runs := apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted)
-		if runs && allowed(wl) && p.touches(usageOf(wl)) && p.staysAway(wl) {
+		if runs && allowed(wl) && p.touches(usageOf(wl)) && p.leavesItsNodes(wl) {
 			p.Candidates = append(p.Candidates, wl)
 		}
 	}
 }
 
-// staysAway reports whether a victim would leave its nodes to the preemptor. It may get quota again at once, and then only a check holds
+// leavesItsNodes reports whether a victim would leave its nodes to the preemptor. It may get quota again at once, and then only a check holds
 // it back. The job of a variant would move to another flavor.
-func (p *Policy) staysAway(wl *kueue.Workload) bool {
+func (p *Policy) leavesItsNodes(wl *kueue.Workload) bool {
 	return p.cluster.isChecked(wl) && flavors.Parent(wl) == nil && !p.wasVictim(wl)
 }
 
@@ -208,7 +208,7 @@ func (p *Policy) takenByKueue(queue kueue.ClusterQueueReference) (taken amounts,
 	highest = math.MinInt32
 	count := func(wl *kueue.Workload, sign int64) {
 		requests := flavors.Requests(wl)
-		for _, c := range p.contested {
+		for _, c := range p.contended {
 			amount := requests[c.resource]
 			taken[c] += sign * amount.MilliValue()
 		}

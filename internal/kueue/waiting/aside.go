@@ -20,7 +20,7 @@ func SetAside(wl *kueue.Workload, until time.Time, text string, now time.Time) {
 	Show(wl, Start{Reason: reasonSetAside, Text: text}, now)
 }
 
-// IsSetAside reports whether the workload's requeueAt is that of SetAside, and not that of a back-off.
+// IsSetAside reports whether the workload's requeueAt was set by SetAside, and not by a back-off.
 func IsSetAside(wl *kueue.Workload) bool {
 	shown := apimeta.FindStatusCondition(wl.Status.Conditions, ConditionExpectedStart)
 	return shown != nil && shown.Reason == reasonSetAside && !RequeueAt(wl).IsZero()

@@ -32,7 +32,7 @@ func UndoMove(wl *kueue.Workload) {
 	}
 }
 
-// IsMoved reports whether the workload's condition Evicted is that of Move, and not an eviction.
+// IsMoved reports whether the workload's condition Evicted was set by Move, and not by an eviction.
 func IsMoved(wl *kueue.Workload) bool {
 	evicted := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadEvicted)
 	return evicted != nil && evicted.Status == metav1.ConditionTrue && evicted.Message == movedText

@@ -63,7 +63,7 @@ func format(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 // Wording returns the text without the time.
 func (s Start) Wording() string { return strings.Replace(s.Text, format(s.At), "", 1) }
 
-// Show writes the start of a workload without quota. The time of the condition is that of the write.
+// Show writes the start of a workload without quota. The time of the condition is the time of the write.
 func Show(wl *kueue.Workload, start Start, now time.Time) {
 	shown := metav1.Condition{
 		Type: ConditionExpectedStart, Status: metav1.ConditionFalse, Reason: start.Reason, Message: start.Text,
@@ -94,7 +94,7 @@ func startAtCheck(wl *kueue.Workload) (Start, bool) {
 	return parse(chosen.Reason, text), true
 }
 
-// timePattern finds the time in the texts of timeline.Estimate, and in those of ConditionExpectedStart.
+// timePattern finds the time in the texts of timeline.Estimate, and in the texts of ConditionExpectedStart.
 var timePattern = regexp.MustCompile(`(?:^it starts by|^it is expected to start at|\(if none does:) (\d{4}-[\d-]+T[\d:]+Z)`)
 
 func parse(reason, text string) Start {

@@ -30,7 +30,8 @@ const (
 	backOffText = "Drover has released its quota, as its flavors have no capacity for it"
 )
 
-// indefinitely is the end of the back-off of a dormant workload. A time in the past would not hold a workload with ResourceClaimTemplates.
+// indefinitely is the end of the back-off of an inadmissible workload. A time in the past would not keep a workload with ResourceClaimTemplates
+// out of its queue.
 var indefinitely = time.Date(2100, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 func hasReason(wl *kueue.Workload, condition string, status metav1.ConditionStatus, reason string) bool {
@@ -38,8 +39,8 @@ func hasReason(wl *kueue.Workload, condition string, status metav1.ConditionStat
 	return c != nil && c.Status == status && c.Reason == reason
 }
 
-// isEvictedForBackOff is false once the workload is queued again, although Kueue resets Evicted only with the next quota. Any requeueAt is
-// then that of another writer.
+// isEvictedForBackOff is false once the workload is queued again, although Kueue resets Evicted only with the next quota. Any requeueAt then
+// comes from another writer.
 func isEvictedForBackOff(wl *kueue.Workload) bool {
 	queuedAgain := wl.Status.Admission == nil && apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadRequeued)
 	return hasReason(wl, kueue.WorkloadEvicted, metav1.ConditionTrue, ReasonBackOff) && !queuedAgain
@@ -83,8 +84,8 @@ func QueuedAgainAt(wl *kueue.Workload) time.Time {
 // InBackoff reports whether the workload is in a back-off, and not due yet.
 func InBackoff(wl *kueue.Workload, now time.Time) bool { return QueuedAgainAt(wl).After(now) }
 
-// IsDormant reports whether a workload's back-off lasts until the nodes or the stock change, as it could not start now.
-func IsDormant(wl *kueue.Workload) bool { return QueuedAgainAt(wl).Equal(indefinitely) }
+// IsInadmissible reports whether a workload's back-off lasts until the nodes or the stock change, as it could not start now.
+func IsInadmissible(wl *kueue.Workload) bool { return QueuedAgainAt(wl).Equal(indefinitely) }
 
 // IsStopped reports whether a user or Kueue has deactivated the workload.
 func IsStopped(wl *kueue.Workload) bool {
@@ -102,8 +103,8 @@ func letKueueRequeue(wl *kueue.Workload) {
 // queueAgain ends the back-off of a workload without quota. The new condition also makes Kueue look at a workload that it has set aside for
 // lack of quota, which a changed annotation does not. A workload that waits for another reason stays as it is.
 func queueAgain(wl *kueue.Workload, now time.Time) {
-	heldByOthers := apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued) || !requeueAt(wl).IsZero()
-	if !ptr.Deref(wl.Spec.Active, true) || wl.Status.Admission != nil || (heldByOthers && !isEvictedForBackOff(wl)) {
+	delayedByOthers := apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued) || !requeueAt(wl).IsZero()
+	if !ptr.Deref(wl.Spec.Active, true) || wl.Status.Admission != nil || (delayedByOthers && !isEvictedForBackOff(wl)) {
 		return
 	}
 	message := "Drover has queued it again"
@@ -120,7 +121,7 @@ func Released(wl *kueue.Workload, now time.Time) *kueue.Workload {
 	after := wl.DeepCopy()
 	activate(after)
 	delete(after.Annotations, AnnotationRetries)
-	flavorfallback.Set(after, flavorfallback.Course{})
+	flavorfallback.Set(after, flavorfallback.State{})
 	if isEvictedForBackOff(after) {
 		if evictedWithoutJob(after) {
 			releaseQuota(after, now)
@@ -151,7 +152,7 @@ func RetriesOf(wl *kueue.Workload) int32 {
 	return int32(n)
 }
 
-// IsSentBack reports whether a workload is in a back-off, or has the annotations of one, or a course.
+// IsSentBack reports whether a workload is in a back-off, or has the annotations of one, or a fallback state.
 func IsSentBack(wl *kueue.Workload) bool {
 	a := wl.Annotations
 	if a[messages.AnnotationQueuedAgain] != "" || a[AnnotationRetries] != "" || a[flavorfallback.Annotation] != "" {

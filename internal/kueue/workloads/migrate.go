@@ -32,17 +32,17 @@ func activate(wl *kueue.Workload) {
 
 // takeOver turns the deactivation of a workload without quota into a back-off that ends at the given time.
 //
-// Kueue removes requeueAt from an inactive workload. So the condition Requeued alone holds it at first: with quota, it might preempt in vain.
-// The parent of variants cannot be held. These get quota, and back off themselves.
+// Kueue removes requeueAt from an inactive workload. So at first, only the condition Requeued keeps the workload out of its queue. If it got
+// quota, it might preempt others in vain. That does not work for the parent of variants. The variants get quota, and back off themselves.
 func (s *Store) takeOver(ctx context.Context, wl *kueue.Workload, until, now time.Time) error {
-	hold := func(wl *kueue.Workload) {
+	keepOutOfQueue := func(wl *kueue.Workload) {
 		setCondition(wl, metav1.Condition{Type: kueue.WorkloadEvicted, Status: metav1.ConditionTrue, Reason: ReasonBackOff, Message: backOffText}, now)
 		setCondition(wl, metav1.Condition{Type: kueue.WorkloadRequeued, Status: metav1.ConditionFalse, Reason: ReasonBackOff, Message: backOffText}, now)
 	}
 	if IsParent(wl) {
 		return s.change(ctx, wl, activate)
 	}
-	if err := s.changeStatus(ctx, wl, hold); err != nil {
+	if err := s.changeStatus(ctx, wl, keepOutOfQueue); err != nil {
 		return err
 	}
 	if err := s.change(ctx, wl, activate); err != nil {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 )
 
 // Kueue's labels or annotations in which a pod names its Workload before that has the pod as an owner.
@@ -100,7 +100,7 @@ func KeysOfPod(pod *corev1.Pod) iter.Seq[string] {
 				return
 			}
 		}
-		for _, mark := range promisemark.OfPod(pod) { // last, as decoding is costly
+		for _, mark := range reservationmark.OfPod(pod) { // last, as decoding is costly
 			if mark.Workload != "" && !yield(string(mark.Workload)) {
 				return
 			}
@@ -109,7 +109,7 @@ func KeysOfPod(pod *corev1.Pod) iter.Seq[string] {
 }
 
 // IsOfOtherJob reports whether a pod shows that it does not belong to a workload. The pods of a copied job have the annotations of the
-// original, so a promise alone does not prove that they do.
+// original, so a reservation alone does not prove that they do.
 func IsOfOtherJob(pod *corev1.Pod, wl *kueue.Workload) bool {
 	if pod.Namespace != wl.Namespace {
 		return true
@@ -129,14 +129,13 @@ func IsOfOtherJob(pod *corev1.Pod, wl *kueue.Workload) bool {
 // IsService reports whether a pod belongs to a service.
 func (o *Owners) IsService(pod *corev1.Pod) bool { return isService(&pod.Spec, o.Of(pod)) }
 
-// Serves reports whether a workload is a service.
-func Serves(wl *kueue.Workload) bool {
+// IsServiceWorkload reports whether a workload is a service.
+func IsServiceWorkload(wl *kueue.Workload) bool {
 	return len(wl.Spec.PodSets) > 0 && isService(&wl.Spec.PodSets[0].Template.Spec, wl)
 }
 
-// isService reports whether a pod runs until somebody stops it, so that no workload should wait for its end. The restart policy alone does
-// not show that: the pods of a RayJob may be restarted until the job ends, and those of a RayService may be replaced instead.
-// wl may be nil.
+// isService reports whether a pod runs until somebody stops it, so that no workload should wait for its end. The restart policy alone does not
+// show that: the pods of a RayJob may be restarted until the job ends, and the pods of a RayService may be replaced instead. wl may be nil.
 func isService(spec *corev1.PodSpec, wl *kueue.Workload) bool {
 	ownedBy := func(suffixes ...string) bool {
 		return slices.ContainsFunc(wl.OwnerReferences, func(owner metav1.OwnerReference) bool {

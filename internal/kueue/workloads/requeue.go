@@ -31,8 +31,8 @@ const TemplatePoll = 200 * time.Millisecond
 type Return struct {
 	// After is the back-off. A workload without quota stays in the one that it has, unless this is zero.
 	After time.Duration
-	// Course is written to the workload; nil: it stays as it is.
-	Course *flavorfallback.Course
+	// FallbackState is written to the workload; nil: it stays as it is.
+	FallbackState *flavorfallback.State
 	// Moves: the workload goes to other flavors, which does not count as a retry.
 	Moves bool
 }
@@ -42,8 +42,8 @@ type Return struct {
 func (s *Store) SendBack(ctx context.Context, read *kueue.Workload, r Return, retries int32, now time.Time) error {
 	wl := new(*read)
 	err := s.change(ctx, wl, func(wl *kueue.Workload) {
-		if r.Course != nil {
-			flavorfallback.Set(wl, *r.Course)
+		if r.FallbackState != nil {
+			flavorfallback.Set(wl, *r.FallbackState)
 		}
 		if !r.Moves {
 			metav1.SetMetaDataAnnotation(&wl.ObjectMeta, AnnotationRetries, strconv.Itoa(int(retries)))
@@ -52,7 +52,7 @@ func (s *Store) SendBack(ctx context.Context, read *kueue.Workload, r Return, re
 	switch {
 	case err != nil:
 		return err
-	case Reserved(wl):
+	case HasActiveQuota(wl):
 		return s.changeStatus(ctx, wl, func(wl *kueue.Workload) {
 			evict(wl, ReasonBackOff, backOffText, now)
 			setRequeueAt(wl, now.Add(r.After))
@@ -65,10 +65,10 @@ func (s *Store) SendBack(ctx context.Context, read *kueue.Workload, r Return, re
 	return s.changeStatus(ctx, wl, func(wl *kueue.Workload) { queueAgain(wl, now) })
 }
 
-// EndCourse lifts the restriction of a workload, so that it starts at the queue's first flavor after a later eviction.
-func (s *Store) EndCourse(ctx context.Context, read *kueue.Workload, now time.Time) error {
+// ClearFallbackState lifts the restriction of a workload's flavors, so that it starts at the queue's first flavor after a later eviction.
+func (s *Store) ClearFallbackState(ctx context.Context, read *kueue.Workload, now time.Time) error {
 	wl := new(*read)
-	err := s.change(ctx, wl, func(wl *kueue.Workload) { flavorfallback.Set(wl, flavorfallback.Course{}) })
+	err := s.change(ctx, wl, func(wl *kueue.Workload) { flavorfallback.Set(wl, flavorfallback.State{}) })
 	if err != nil || flavorfallback.Of(read).Move == nil {
 		return err
 	}
@@ -83,19 +83,19 @@ func (s *Store) extend(ctx context.Context, wl *kueue.Workload, until time.Time)
 	})
 }
 
-// EndBackoffs queues the workloads again whose back-off has expired and whose quota is released, even if their check was deleted. It extends
-// the back-offs of the dormant ones, and ends those of workloads that are no longer dormant. It returns when the next one is due.
+// EndBackoffs queues the workloads again whose back-off has expired and whose quota is released, even if their check was deleted. It extends the
+// back-offs of inadmissible workloads, and ends the back-offs of workloads that are no longer inadmissible. It returns when the next one is due.
 //
 // all is a result of All, and gets the new versions. mayWrite is asked before each write. If it refuses, the caller has to call again.
 func (s *Store) EndBackoffs(
-	ctx context.Context, all []kueue.Workload, dormant map[types.UID]bool, mayWrite func() bool, now time.Time,
+	ctx context.Context, all []kueue.Workload, inadmissible map[types.UID]bool, mayWrite func() bool, now time.Time,
 ) (next time.Time, err error) {
 	var errs []error
 	for _, wl := range SentBack(all) {
 		until := QueuedAgainAt(wl)
-		if dormant[wl.UID] {
+		if inadmissible[wl.UID] {
 			until = indefinitely
-		} else if IsDormant(wl) {
+		} else if IsInadmissible(wl) {
 			until = now
 		}
 		write, due := s.nextStep(ctx, wl, until, now)
@@ -127,7 +127,7 @@ func (s *Store) nextStep(ctx context.Context, wl *kueue.Workload, until, now tim
 	case until.After(now) && (onlyDroverRequeues(wl) || !until.Equal(requeueAt(wl))):
 		write = func() error { return s.extend(ctx, wl, until) }
 	case until.After(now):
-		if !IsDormant(wl) {
+		if !IsInadmissible(wl) {
 			due = until
 		}
 	case s.hasOldTemplates(ctx, wl, now):
@@ -139,9 +139,9 @@ func (s *Store) nextStep(ctx context.Context, wl *kueue.Workload, until, now tim
 }
 
 func (s *Store) endBackoff(ctx context.Context, wl *kueue.Workload, now time.Time) error {
-	if c := flavorfallback.Of(wl); c.Queue != "" && c.Move == nil {
-		c.Requeued = now.UTC().Truncate(time.Second)
-		if err := s.change(ctx, wl, func(wl *kueue.Workload) { flavorfallback.Set(wl, c) }); err != nil {
+	if state := flavorfallback.Of(wl); state.Queue != "" && state.Move == nil {
+		state.Requeued = now.UTC().Truncate(time.Second)
+		if err := s.change(ctx, wl, func(wl *kueue.Workload) { flavorfallback.Set(wl, state) }); err != nil {
 			return err
 		}
 	}
@@ -150,8 +150,8 @@ func (s *Store) endBackoff(ctx context.Context, wl *kueue.Workload, now time.Tim
 
 // hasOldTemplates reports whether a workload that moves still has PodTemplates for its earlier flavors. Kueue would use them again.
 func (s *Store) hasOldTemplates(ctx context.Context, wl *kueue.Workload, now time.Time) bool {
-	c := flavorfallback.Of(wl)
-	return c.InTransit(now) && slices.ContainsFunc(c.Move.Templates, func(name string) bool {
+	state := flavorfallback.Of(wl)
+	return state.InTransit(now) && slices.ContainsFunc(state.Move.Templates, func(name string) bool {
 		return !apierrors.IsNotFound(s.live.Get(ctx, client.ObjectKey{Namespace: wl.Namespace, Name: name}, &corev1.PodTemplate{}))
 	})
 }
@@ -186,7 +186,7 @@ func (s *Store) removeLeftovers(ctx context.Context, wl *kueue.Workload, now tim
 // workloads with ResourceClaimTemplates. After the next eviction, the field would keep the workload out of its queue.
 func hasOutlastedBackoff(wl *kueue.Workload, now time.Time) bool {
 	at := requeueAt(wl)
-	return Reserved(wl) && !at.IsZero() && !at.After(now)
+	return HasActiveQuota(wl) && !at.IsZero() && !at.After(now)
 }
 
 func isAdmitted(wl *kueue.Workload) bool {

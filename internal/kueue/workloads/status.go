@@ -18,11 +18,11 @@ const (
 	ReasonPodsTerminating = "PodsTerminating"
 )
 
-// ReasonOtherCheck is that of a workload that keeps no machines, as it waits for another check.
+// ReasonOtherCheck is the reason for a workload that keeps no machines, as it waits for another check.
 const ReasonOtherCheck = "OtherCheck"
 
-// Reserved reports whether a workload may be written to: it has quota, and is not evicted, finished or inactive.
-func Reserved(wl *kueue.Workload) bool {
+// HasActiveQuota reports whether a workload may be written to: it has quota, and is not evicted, finished or inactive.
+func HasActiveQuota(wl *kueue.Workload) bool {
 	is := func(condition string) bool { return apimeta.IsStatusConditionTrue(wl.Status.Conditions, condition) }
 	return wl.DeletionTimestamp == nil && wl.Status.Admission != nil && is(kueue.WorkloadQuotaReserved) &&
 		!is(kueue.WorkloadEvicted) && !is(kueue.WorkloadFinished) && ptr.Deref(wl.Spec.Active, true)
@@ -62,7 +62,7 @@ func StateOf(wl *kueue.Workload, check string) *kueue.AdmissionCheckState {
 
 // HasPassed reports whether a workload has quota, and is admitted or has passed the check.
 func HasPassed(wl *kueue.Workload, check string) bool {
-	return Reserved(wl) && (apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) ||
+	return HasActiveQuota(wl) && (apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadAdmitted) ||
 		slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool {
 			return string(s.Name) == check && s.State == kueue.CheckStateReady
 		}))

@@ -33,7 +33,7 @@ func NewStore(c client.Client, live client.Reader, owner string) *Store {
 }
 
 // All returns all workloads, whose fields must not be changed. A pass reads them once: between two reads, one could get its quota, and would
-// then count neither as resting nor as waiting.
+// then count neither as without quota nor as waiting.
 func (s *Store) All(ctx context.Context) ([]kueue.Workload, error) {
 	var all kueue.WorkloadList
 	if err := s.client.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {

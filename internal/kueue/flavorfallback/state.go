@@ -1,5 +1,5 @@
 // Package flavorfallback has what the fallback of the admission check stores on a Workload: to which flavors it moves, and where it has failed.
-// The package changes only the annotations of a Workload in memory. It does no I/O and chooses no flavors. Start reading at Course.
+// The package changes only the annotations of a Workload in memory. It does no I/O and chooses no flavors. Start reading at State.
 package flavorfallback
 
 import (
@@ -14,14 +14,14 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/flavors"
 )
 
-// Annotation has the course of a workload, as JSON. It is removed when the workload is admitted.
+// Annotation has the State of a workload, as JSON. It is removed when the workload is admitted.
 const Annotation = "fleet.lucy.sh/fallback"
 
-// Transit is how long capacity is kept for a workload that moves to another flavor. Kueue usually needs a second for a move.
-const Transit = 30 * time.Second
+// TransitTimeout is how long capacity is kept for a workload that moves to another flavor. Kueue usually needs a second for a move.
+const TransitTimeout = 30 * time.Second
 
-// Course is what the fallback remembers about a workload. It is always written together with Kueue's annotation of allowed flavors.
-type Course struct {
+// State is what the fallback remembers about a workload. It is always written together with Kueue's annotation of allowed flavors.
+type State struct {
 	// Queue is the ClusterQueue behind LocalQueue, and Requests what it charges. The status has them only while the workload has quota.
 	LocalQueue kueue.LocalQueueName  `json:"localQueue"`
 	Queue      string                `json:"queue"`
@@ -37,15 +37,16 @@ type Course struct {
 	Moved time.Time `json:"moved,omitzero"`
 	// Requeued is when its last back-off has ended.
 	Requeued time.Time `json:"requeued,omitzero"`
-	// Failed has, for each choice of flavors in which a launch has failed although the hints had nodes, until when it is not tried again.
+	// Failed has, for each choice of flavors in which a launch has failed although the offerings had nodes, until when it is not tried again.
 	Failed map[string]time.Time `json:"failed,omitempty"`
 	// NoQuota has, for each choice of flavors in which the workload has waited for quota in vain, until when it does not move there.
 	NoQuota map[string]time.Time `json:"noQuota,omitempty"`
 	// TooLarge is true if its last back-off began because a pod fits no node and no offering.
 	TooLarge bool `json:"tooLarge,omitempty"`
-	// Turn is nil unless the workload has moved in its turn at collecting. InVain has the choices in which it has spent a whole turn.
-	Turn   *Turn    `json:"turn,omitempty"`
-	InVain []string `json:"inVain,omitempty"`
+	// Collection is nil unless the workload has moved during its collection period. FailedCollections has the choices in which it has collected
+	// for a whole period without success.
+	Collection        *CollectionPeriod `json:"turn,omitempty"`
+	FailedCollections []string          `json:"inVain,omitempty"`
 }
 
 // Move is a restriction of a workload's flavors.
@@ -63,25 +64,25 @@ type Move struct {
 	Templates []string `json:"templates,omitempty"`
 }
 
-// Of reads the course of a workload. It is empty if there is none, or if it cannot be read.
-func Of(wl *kueue.Workload) (c Course) {
-	if text := wl.Annotations[Annotation]; text == "" || json.Unmarshal([]byte(text), &c) != nil {
-		return Course{}
+// Of reads the state of a workload. It is empty if there is none, or if it cannot be read.
+func Of(wl *kueue.Workload) (s State) {
+	if text := wl.Annotations[Annotation]; text == "" || json.Unmarshal([]byte(text), &s) != nil {
+		return State{}
 	}
-	if c.Move != nil && c.Move.Allowed != wl.Annotations[flavors.AnnotationAllowed] {
-		c.Move = nil // a user has written the annotation since
+	if s.Move != nil && s.Move.Allowed != wl.Annotations[flavors.AnnotationAllowed] {
+		s.Move = nil // a user has written the annotation since
 	}
-	return c
+	return s
 }
 
 // Clone returns a copy that may be changed.
-func (c *Course) Clone() Course {
-	out := *c
-	out.Failed = maps.Clone(c.Failed)
-	out.NoQuota = maps.Clone(c.NoQuota)
-	out.InVain = slices.Clip(c.InVain)
-	if c.Move != nil {
-		out.Move = new(*c.Move)
+func (s *State) Clone() State {
+	out := *s
+	out.Failed = maps.Clone(s.Failed)
+	out.NoQuota = maps.Clone(s.NoQuota)
+	out.FailedCollections = slices.Clip(s.FailedCollections)
+	if s.Move != nil {
+		out.Move = new(*s.Move)
 	}
 	return out
 }
@@ -97,13 +98,13 @@ func OwnRestriction(wl *kueue.Workload) *string {
 	return nil
 }
 
-// Set changes the annotations of a workload. Without a move, the user's own restriction applies again. An empty course is removed.
-func Set(wl *kueue.Workload, c Course) {
+// Set changes the annotations of a workload. Without a move, the user's own restriction applies again. An empty state is removed.
+func Set(wl *kueue.Workload, s State) {
 	allowed := OwnRestriction(wl)
-	if c.Move != nil {
-		m := *c.Move
+	if s.Move != nil {
+		m := *s.Move
 		m.Own = allowed
-		c.Move = &m
+		s.Move = &m
 		allowed = &m.Allowed
 	}
 	delete(wl.Annotations, flavors.AnnotationAllowed)
@@ -111,29 +112,29 @@ func Set(wl *kueue.Workload, c Course) {
 	if allowed != nil {
 		metav1.SetMetaDataAnnotation(&wl.ObjectMeta, flavors.AnnotationAllowed, *allowed)
 	}
-	if text, err := json.Marshal(c); err == nil && c.Queue != "" {
+	if text, err := json.Marshal(s); err == nil && s.Queue != "" {
 		metav1.SetMetaDataAnnotation(&wl.ObjectMeta, Annotation, string(text))
 	}
 }
 
-// Continued returns the course of a workload that has quota, brought up to date with its admission. c is the result of Of.
-func Continued(c Course, wl *kueue.Workload, check string, class bool) Course {
-	c.LocalQueue = wl.Spec.QueueName
-	c.Queue = string(wl.Status.Admission.ClusterQueue)
-	c.Check = check
-	c.Class = class
-	c.Requests = nil
+// WithAdmission returns the state of a workload that has quota, updated from its admission. s is the result of Of.
+func WithAdmission(s State, wl *kueue.Workload, check string, class bool) State {
+	s.LocalQueue = wl.Spec.QueueName
+	s.Queue = string(wl.Status.Admission.ClusterQueue)
+	s.Check = check
+	s.Class = class
+	s.Requests = nil
 	for i, a := range wl.Status.Admission.PodSetAssignments {
 		if i < len(wl.Spec.PodSets) && a.Count != nil && *a.Count == wl.Spec.PodSets[i].Count {
-			c.Requests = append(c.Requests, kueue.PodSetRequest{Name: a.Name, Resources: a.ResourceUsage})
+			s.Requests = append(s.Requests, kueue.PodSetRequest{Name: a.Name, Resources: a.ResourceUsage})
 		}
 	}
-	if c.Move != nil {
+	if s.Move != nil {
 		// Kueue has no API for its feature gates. But if it evicts the workload and then assigns a flavor that is not allowed, the gate is off.
 		assigned := flavors.Assigned(wl.Status.Admission, flavors.Queue{})
-		c.Move.Ignored = Evictions(wl) > c.Move.Evictions && !flavors.Permits(flavors.Parse(c.Move.Allowed), assigned.Flavors...)
+		s.Move.Ignored = Evictions(wl) > s.Move.Evictions && !flavors.Permits(flavors.Parse(s.Move.Allowed), assigned.Flavors...)
 	}
-	return c
+	return s
 }
 
 // Evictions returns how often Kueue has evicted the workload.
@@ -147,69 +148,71 @@ func Evictions(wl *kueue.Workload) (n int32) {
 }
 
 // Ignored reports whether Kueue is known to ignore the restriction.
-func (c *Course) Ignored() bool { return c.Move != nil && c.Move.Ignored }
+func (s *State) Ignored() bool { return s.Move != nil && s.Move.Ignored }
 
 // InTransit reports whether capacity is kept for the workload.
-func (c *Course) InTransit(now time.Time) bool {
-	return c.Move != nil && !c.Move.Ignored && now.Before(c.Moved.Add(Transit))
+func (s *State) InTransit(now time.Time) bool {
+	return s.Move != nil && !s.Move.Ignored && now.Before(s.Moved.Add(TransitTimeout))
 }
 
 // GoesFirst reports whether the workload is on its way to capacity. One that moves to collect keeps its place in the order.
-func (c *Course) GoesFirst(now time.Time) bool { return c.InTransit(now) && !c.CollectsIn(c.Move.To) }
+func (s *State) GoesFirst(now time.Time) bool { return s.InTransit(now) && !s.CollectsIn(s.Move.To) }
 
 // NextMove returns when the workload may move again. After two moves for each choice, it moves only once in a period, so that nothing can
 // make Kueue evict it in a tight loop.
-func (c *Course) NextMove(choices int, period time.Duration) time.Time {
-	if c.Moves < 2*choices {
+func (s *State) NextMove(choices int, period time.Duration) time.Time {
+	if s.Moves < 2*choices {
 		return time.Time{}
 	}
-	return c.Moved.Add(period)
+	return s.Moved.Add(period)
 }
 
-// Fail notes that a launch in a choice has failed.
-func (c *Course) Fail(choice string, now, until time.Time) {
-	c.Failed = Bar(c.Failed, choice, now, until)
+// RecordFailure notes that a launch in a choice has failed.
+func (s *State) RecordFailure(choice string, now, until time.Time) {
+	s.Failed = Exclude(s.Failed, choice, now, until)
 }
 
-// Bar adds a choice to those that are barred until some time, and removes those whose time is over.
-func Bar(barred map[string]time.Time, choice string, now, until time.Time) map[string]time.Time {
-	maps.DeleteFunc(barred, func(_ string, t time.Time) bool { return !t.After(now) })
-	if barred == nil {
-		barred = map[string]time.Time{}
+// Exclude adds a choice to the choices that are excluded until some time. It removes the choices whose time is over.
+func Exclude(excluded map[string]time.Time, choice string, now, until time.Time) map[string]time.Time {
+	maps.DeleteFunc(excluded, func(_ string, t time.Time) bool { return !t.After(now) })
+	if excluded == nil {
+		excluded = map[string]time.Time{}
 	}
-	barred[choice] = until.UTC().Truncate(time.Second)
-	return barred
+	excluded[choice] = until.UTC().Truncate(time.Second)
+	return excluded
 }
 
 // MoveTo restricts the workload to the choices, best first. Without any, it lifts the restriction.
-func (c *Course) MoveTo(wl *kueue.Workload, choices []flavors.Choice, now time.Time) {
-	before := c.Move
-	c.Move = nil
+func (s *State) MoveTo(wl *kueue.Workload, choices []flavors.Choice, now time.Time) {
+	before := s.Move
+	s.Move = nil
 	if len(choices) == 0 {
 		return
 	}
-	c.Moves++
-	c.Moved = now.UTC().Truncate(time.Second)
-	c.Move = &Move{To: choices[0].Name(), Allowed: flavors.AnyOf(flavors.Compatible(choices)...), Evictions: Evictions(wl)}
+	s.Moves++
+	s.Moved = now.UTC().Truncate(time.Second)
+	s.Move = &Move{To: choices[0].Name(), Allowed: flavors.AnyOf(flavors.Compatible(choices)...), Evictions: Evictions(wl)}
 	if before != nil {
-		c.Move.Templates = before.Templates
+		s.Move.Templates = before.Templates
 	}
 }
 
-// Turn is a turn at collecting in which the workload has moved. It ends with the next back-off.
-type Turn struct {
+// CollectionPeriod is a collection period in which the workload has moved. It ends with the next back-off.
+type CollectionPeriod struct {
 	// In is the choice of flavors whose nodes it collects.
 	In    string    `json:"in"`
 	Since time.Time `json:"since"`
 }
 
 // CollectsIn reports whether the workload collects the nodes of a choice.
-func (c *Course) CollectsIn(choice string) bool { return c.Turn != nil && c.Turn.In == choice }
+func (s *State) CollectsIn(choice string) bool {
+	return s.Collection != nil && s.Collection.In == choice
+}
 
-// EndTurn is called when a back-off begins. spentIn is the choice in which the workload has spent a whole turn; empty: none.
-func (c *Course) EndTurn(spentIn string) {
-	c.Turn = nil
-	if spentIn != "" && !slices.Contains(c.InVain, spentIn) {
-		c.InVain = append(c.InVain, spentIn)
+// EndCollection is called when a back-off begins. spentIn is the choice in which the workload has collected for a whole period; empty: none.
+func (s *State) EndCollection(spentIn string) {
+	s.Collection = nil
+	if spentIn != "" && !slices.Contains(s.FailedCollections, spentIn) {
+		s.FailedCollections = append(s.FailedCollections, spentIn)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	kueue "sigs.k8s.io/kueue/apis/kueue/v1beta2"
 )
 
-// Holder is a ClusterQueue or a Cohort.
-type Holder struct {
+// QuotaOwner is a ClusterQueue or a Cohort.
+type QuotaOwner struct {
 	// Object has the administrator's numbers.
 	Object  client.Object
 	Follows bool
@@ -18,33 +18,33 @@ type Holder struct {
 }
 
 // queue returns the spec of a ClusterQueue, and an empty one for a cohort.
-func (h *Holder) queue() *kueue.ClusterQueueSpec {
-	if cq, is := h.Object.(*kueue.ClusterQueue); is {
+func (owner *QuotaOwner) queue() *kueue.ClusterQueueSpec {
+	if cq, is := owner.Object.(*kueue.ClusterQueue); is {
 		return &cq.Spec
 	}
 	return &kueue.ClusterQueueSpec{}
 }
 
-func (h *Holder) parent() string {
-	if cohort, is := h.Object.(*kueue.Cohort); is {
+func (owner *QuotaOwner) parent() string {
+	if cohort, is := owner.Object.(*kueue.Cohort); is {
 		return string(cohort.Spec.ParentName)
 	}
-	return string(h.queue().CohortName)
+	return string(owner.queue().CohortName)
 }
 
-// link reads the quotas of the holders, and joins them to trees.
-func link(holders []*Holder) (trees []*tree) {
+// link reads the quotas of the owners, and joins them to trees.
+func link(owners []*QuotaOwner) (trees []*tree) {
 	parents := map[string]string{} // of cohorts
-	for _, h := range holders {
-		if _, is := h.Object.(*kueue.Cohort); is {
-			parents[h.Object.GetName()] = h.parent()
+	for _, owner := range owners {
+		if _, is := owner.Object.(*kueue.Cohort); is {
+			parents[owner.Object.GetName()] = owner.parent()
 		}
 	}
 	byRoot := map[string]*tree{}
-	for _, h := range holders {
-		root := h.parent()
-		if _, is := h.Object.(*kueue.Cohort); is {
-			root = h.Object.GetName()
+	for _, owner := range owners {
+		root := owner.parent()
+		if _, is := owner.Object.(*kueue.Cohort); is {
+			root = owner.Object.GetName()
 		}
 		for range parents { // this also ends in a cycle, in which Kueue admits nothing
 			root = cmp.Or(parents[root], root)
@@ -53,7 +53,7 @@ func link(holders []*Holder) (trees []*tree) {
 			byRoot[root] = &tree{written: Amounts{}, share: Amounts{}, ceiling: Amounts{}, reserved: Amounts{}, used: Amounts{}, due: Amounts{}}
 			trees = append(trees, byRoot[root])
 		}
-		byRoot[root].add(h)
+		byRoot[root].add(owner)
 	}
 	return trees
 }

@@ -8,7 +8,7 @@ import (
 // A writer restores the numbers with some period, for ten minutes.
 func TestOnlyAWriterThatKeepsRestoringStopsTheLowering(t *testing.T) {
 	for period, want := range map[int]int{3: 3 + 1, 50: 3 + 1, 180: 3 + 1, 90: 6 + 1} {
-		var rival Rival
+		var rival RestoreDetector
 		written := queue("a", 512).Object
 		object := written
 		lowerings := 0

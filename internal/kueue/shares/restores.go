@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	// A writer keeps restoring an object if it has done so this many times in a row, each within rivalTime after it was lowered.
-	rivalRestores = 3
-	rivalTime     = time.Minute
+	// A writer keeps restoring an object if it has done so this many times in a row, each within restoreWindow after it was lowered.
+	maxRestores   = 3
+	restoreWindow = time.Minute
 )
 
-// Rival detects another writer that keeps restoring the numbers of an object, such as a GitOps tool. Kueue would give too much quota each
+// RestoreDetector detects another writer that keeps restoring the numbers of an object, such as a GitOps tool. Kueue would give too much quota each
 // time, and preempt for it afterwards. The zero value is ready to use.
 //
 // Such a writer is invisible while the numbers are its own. So after a pause, a probe lowers them by one unit.
-type Rival struct {
+type RestoreDetector struct {
 	// lowered is the result of Drover's last write; nil if that has lowered nothing, or if another writer has changed the numbers since.
 	lowered client.Object
 	// changed is when the present lowering or pause began.
@@ -29,37 +29,37 @@ type Rival struct {
 }
 
 // Wrote records a write of Drover.
-func (r *Rival) Wrote(object client.Object, now time.Time) {
-	if r.lowered == nil {
-		r.changed = now
+func (d *RestoreDetector) Wrote(object client.Object, now time.Time) {
+	if d.lowered == nil {
+		d.changed = now
 	}
-	r.lowered = nil
+	d.lowered = nil
 	if object.GetAnnotations()[messages.AnnotationWrittenQuota] != "" {
-		r.lowered = object
+		d.lowered = object
 	}
 }
 
 // Observe takes the present version of the object, and reports whether a writer keeps restoring it.
-func (r *Rival) Observe(object client.Object, now time.Time) bool {
+func (d *RestoreDetector) Observe(object client.Object, now time.Time) bool {
 	switch {
-	case r.lowered == nil || object.GetGeneration() < r.lowered.GetGeneration():
-	case !sameGroups(object, r.lowered):
-		before, _ := Written(r.lowered)
+	case d.lowered == nil || object.GetGeneration() < d.lowered.GetGeneration():
+	case !sameGroups(object, d.lowered):
+		before, _ := Written(d.lowered)
 		after, _ := Written(object)
-		restores := r.restores + 1
+		restores := d.restores + 1
 		if !sameGroups(before, after) {
 			restores = 0 // it has new numbers
 		}
-		*r = Rival{changed: now, restores: restores}
-	case now.Sub(r.changed) >= rivalTime:
-		r.restores = 0
+		*d = RestoreDetector{changed: now, restores: restores}
+	case now.Sub(d.changed) >= restoreWindow:
+		d.restores = 0
 	}
-	return r.restores >= rivalRestores
+	return d.restores >= maxRestores
 }
 
-// Probe returns the quotas for an object with a rival: none in the pause, and then one that is lower by a unit.
-func (r *Rival) Probe(written client.Object, now time.Time) map[Cell]Quota {
-	if r.lowered == nil && now.Sub(r.changed) < rivalTime {
+// Probe returns the quotas for an object that another writer keeps restoring: none during the pause, and then one that is lower by a unit.
+func (d *RestoreDetector) Probe(written client.Object, now time.Time) map[Cell]Quota {
+	if d.lowered == nil && now.Sub(d.changed) < restoreWindow {
 		return nil
 	}
 	probe := map[Cell]Quota{}

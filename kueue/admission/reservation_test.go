@@ -47,7 +47,7 @@ func consuming(request string) map[string]string {
 	}
 }
 
-func TestCopiesOfAJobGetPromisesOfTheirOwn(t *testing.T) {
+func TestCopiesOfAJobGetReservationsOfTheirOwn(t *testing.T) {
 	// finished lets a job with these annotations pass and end, and returns what a copy of it has.
 	finished := func(l *fleetOverTime, name string, annotations map[string]string) map[string]string {
 		l.submit(changed(reservedFor(name, 2, 0), withPodAnnotations(annotations)))
@@ -79,7 +79,7 @@ func TestCopiesOfAJobGetPromisesOfTheirOwn(t *testing.T) {
 				l.create(pod)
 			}
 			l.after(time.Minute)
-			l.expect("third", kueue.CheckStateReady, "2 × gpu-h100") // the count of the hint has stayed, and the promise has ended
+			l.expect("third", kueue.CheckStateReady, "2 × gpu-h100") // the count of the offering has stayed, and the reservation has ended
 		})
 	}
 }
@@ -88,7 +88,7 @@ func ownedByJob(uid types.UID) []metav1.OwnerReference {
 	return []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: string(uid), UID: uid, Controller: new(true)}}
 }
 
-func TestThePodsOfACopyDoNotEndThePromiseOfTheOriginal(t *testing.T) {
+func TestThePodsOfACopyDoNotEndTheReservationOfTheOriginal(t *testing.T) {
 	for name, ofCopy := range map[string]func(*corev1.Pod){
 		"its own pod":       func(*corev1.Pod) {},
 		"another Job":       func(pod *corev1.Pod) { pod.OwnerReferences = ownedByJob("copy") },
@@ -107,8 +107,8 @@ func TestThePodsOfACopyDoNotEndThePromiseOfTheOriginal(t *testing.T) {
 			ofCopy(pod)
 			l.create(pod)
 			l.after(time.Minute)
-			if promised := l.memory.Ledger.Totals()["gpu-h100"]; (promised == 0) != (name == "its own pod") {
-				t.Errorf("%d machines are promised", promised)
+			if reserved := l.memory.Ledger.Totals()["gpu-h100"]; (reserved == 0) != (name == "its own pod") {
+				t.Errorf("%d machines are promised", reserved)
 			}
 		})
 	}
@@ -211,8 +211,8 @@ func TestAWaitingWorkloadIsToldThatAJobOfTheClassHoldsTheRoom(t *testing.T) {
 		Resources:    capacity.Resources{"nvidia.com/gpu": 8},
 	}}
 	l.class = classOf(func() *recordingClass {
-		held := nodefit.Holding{PodSets: []nodefit.PodSet{pods}, Nodes: []string{"n1"}}
-		return &recordingClass{booked: []booking.Booked{{Holding: held, Workload: l.workload("typo")}}}
+		held := nodefit.ReservedRoom{PodSets: []nodefit.PodSet{pods}, Nodes: []string{"n1"}}
+		return &recordingClass{booked: []booking.Booked{{ReservedRoom: held, Workload: l.workload("typo")}}}
 	})
 	l.submit(reservedFor("good", 1, 0))
 	l.after(15 * time.Second)

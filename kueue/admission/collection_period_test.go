@@ -109,13 +109,13 @@ func TestAGangDoesNotMoveToCollectWithoutGain(t *testing.T) {
 	}
 }
 
-func TestAGangThatHasMovedToCollectStillTakesABackOffAfterItsTurn(t *testing.T) {
+func TestAGangThatHasMovedToCollectStillBacksOffAfterItsCollectionPeriod(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 0, 0)
 	r.occupied("b", 6)
 	r.submitOld("gang")
 	r.settle("gang")
 	r.is("gang", "waits in b", 1)
-	r.wait(firstTurn + collectAfter)
+	r.wait(firstPeriod + collectAfter)
 	r.settle("gang")
 	r.is("gang", "backs off", 2)
 }
@@ -186,7 +186,7 @@ func TestAGangKeepsItsNodesWhileItTriesALaunchInAnotherFlavor(t *testing.T) {
 }
 
 // The launches in flavor a never deliver, and the pods in flavor b never end.
-func TestLaunchesThatTimeOutNeitherPreventNorProlongATurn(t *testing.T) {
+func TestLaunchesThatTimeOutNeitherPreventNorProlongACollectionPeriod(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 0, 0)
 	r.stock("a", 1000, fleetv1alpha1.StockUnknown)
 	r.end(r.occupied("b", 6)[0])
@@ -203,7 +203,7 @@ func TestLaunchesThatTimeOutNeitherPreventNorProlongATurn(t *testing.T) {
 		r.submit(small, 1, onlyInB)
 		r.pass()
 		got := r.workload(small).Status.AdmissionChecks[0]
-		over := r.clock.Since(now) >= firstTurn+collectAfter
+		over := r.clock.Since(now) >= firstPeriod+collectAfter
 		if (got.State == kueue.CheckStateReady) != over {
 			t.Fatalf("after %s, a small job in flavor b is %s: %s", r.clock.Since(now), got.State, got.Message)
 		}
@@ -240,7 +240,7 @@ func TestOnlyInAStrictQueueAGangMovesToCollectWhereRunningJobsHaveTheQuota(t *te
 	}
 	r.wait(time.Hour)
 	r.settle("gang")
-	r.is("gang", "waits in a", 1) // its turn is over, and it no longer blocks the queue
+	r.is("gang", "waits in a", 1) // its collection period is over, and it no longer blocks the queue
 
 	r.wait(fleetv1alpha1.DefaultCheckTimeout)
 	r.settle("gang")
@@ -261,14 +261,14 @@ func TestTwoGangsCollectInDifferentFlavors(t *testing.T) {
 	r.is("second", "waits in c", 1)
 }
 
-func TestAGangTakesItsNextTurnInAnotherFlavor(t *testing.T) {
+func TestAGangSpendsItsNextCollectionPeriodInAnotherFlavor(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 0, 0)
 	r.occupied("a", 5)
 	r.occupied("c", 5)
 	r.submitOld("gang")
 	r.settle("gang")
 	r.is("gang", "waits in a", 0)
-	r.wait(firstTurn)
+	r.wait(firstPeriod)
 	r.settle("gang")
 	r.is("gang", "backs off", 1)
 	r.wait(fleetv1alpha1.DefaultCheckBackoffMax)
@@ -298,7 +298,7 @@ func TestAGangOfTheClassMovesToCollect(t *testing.T) {
 	r.is("gang", "backs off", 1)
 }
 
-func TestAVariantThatCollectsKeepsTheLeadForItsTurn(t *testing.T) {
+func TestAVariantThatCollectsKeepsTheLeadForItsCollectionPeriod(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 0, 0)
 	r.occupied("a", 3)
 	r.occupied("b", 4)
@@ -322,16 +322,16 @@ func TestAVariantThatCollectsKeepsTheLeadForItsTurn(t *testing.T) {
 	collects("b")
 	r.stock("a", 1, "") // now a is large enough, too
 	collects("b")
-	r.wait(firstTurn)
+	r.wait(firstPeriod)
 	collects()
 	r.wait(time.Hour)
 	collects("a")
-	r.wait(firstTurn + time.Hour) // the second turn is twice as long
+	r.wait(firstPeriod + time.Hour) // the second period is twice as long
 	collects("a")
 }
 
 // The gang goes from one launch to the next, and never has a back-off.
-func TestAGangKeepsNoNodesDuringALaunchAfterItsTurn(t *testing.T) {
+func TestAGangKeepsNoNodesDuringALaunchAfterItsCollectionPeriod(t *testing.T) {
 	spec := hintMode
 	spec.LaunchTimeout = &metav1.Duration{Duration: time.Hour}
 	r := newFlavorRig(t, spec, 0, 0, 0)
@@ -341,7 +341,7 @@ func TestAGangKeepsNoNodesDuringALaunchAfterItsTurn(t *testing.T) {
 	r.stock("a", 1000, fleetv1alpha1.StockUnknown)
 	r.stock("c", 1000, fleetv1alpha1.StockUnknown)
 	r.settle("gang")
-	for range firstTurn / time.Hour {
+	for range firstPeriod / time.Hour {
 		r.wait(time.Hour)
 		r.settle("gang")
 	}
@@ -352,7 +352,7 @@ func TestAGangKeepsNoNodesDuringALaunchAfterItsTurn(t *testing.T) {
 }
 
 // The gang has moved from b to a for a launch, and cannot return, as other workloads have taken the quota of b.
-func TestATurnCountsAgainstTheFlavorInWhichTheGangHasSpentIt(t *testing.T) {
+func TestACollectionPeriodCountsAgainstTheFlavorInWhichTheGangHasSpentIt(t *testing.T) {
 	r := newFlavorRig(t, hintMode, 0, 0, 0)
 	r.occupied("b", 5)
 	r.submitOld("gang")
@@ -367,7 +367,7 @@ func TestATurnCountsAgainstTheFlavorInWhichTheGangHasSpentIt(t *testing.T) {
 	r.stock("a", 0, fleetv1alpha1.StockUnknown)
 	r.settle("gang")
 	r.is("gang", "waits in a", 2)
-	r.wait(firstTurn)
+	r.wait(firstPeriod)
 	r.settle("gang")
 	r.is("gang", "backs off", 3)
 

@@ -28,8 +28,8 @@ const (
 	queued state = iota
 	// unapproved: it has quota, and keeps no machines while it waits for another check.
 	unapproved
-	// outrun: it is a variant that keeps its quota and gets no machines, as another variant of its workload runs.
-	outrun
+	// superseded: it is a variant that keeps its quota and gets no machines, as another variant of its workload runs.
+	superseded
 	// stuck: it has quota, and the check has found no machines for it.
 	stuck
 	// starting: it has quota, and gets machines or has not been checked yet.
@@ -38,10 +38,10 @@ const (
 	running
 )
 
-// claim is what a workload has or wants of the quota.
-type claim struct {
+// workloadInfo is a workload with the quota that it has or wants.
+type workloadInfo struct {
 	workload *kueue.Workload
-	queue    *Holder
+	queue    *QuotaOwner
 	state    state
 	// needs has one entry for each choice of flavors, the best first. A workload with quota has only its own.
 	needs []need
@@ -50,28 +50,29 @@ type claim struct {
 	podsPreempt bool
 }
 
-func newClaim(wl *kueue.Workload, queue *Holder, classes podsets.Priorities) *claim {
-	c := &claim{workload: wl, queue: queue, podPriority: math.MaxInt32, podsPreempt: true}
+func newWorkloadInfo(wl *kueue.Workload, queue *QuotaOwner, classes podsets.Priorities) *workloadInfo {
+	w := &workloadInfo{workload: wl, queue: queue, podPriority: math.MaxInt32, podsPreempt: true}
 	for i := range wl.Spec.PodSets {
 		spec := &wl.Spec.PodSets[i].Template.Spec
 		priority, preempts := classes.Of(spec)
-		c.podPriority = min(c.podPriority, priority)
-		c.podsPreempt = c.podsPreempt && preempts && len(spec.ResourceClaims) == 0 // the scheduler does not preempt for claims
+		w.podPriority = min(w.podPriority, priority)
+		w.podsPreempt = w.podsPreempt && preempts && len(spec.ResourceClaims) == 0 // the scheduler does not preempt for claims
 	}
-	return c
+	return w
 }
 
 // need is the quota for all pods of a workload, and that for the fewest with which Kueue admits it.
 type need struct{ all, least Amounts }
 
-func (c *claim) priority() int32 { return ptr.Deref(c.workload.Spec.Priority, 0) }
+func (w *workloadInfo) priority() int32 { return ptr.Deref(w.workload.Spec.Priority, 0) }
 
-// claimsOf returns the claims of all workloads that have quota, and of those that wait for it beside followers, by state, priority and age.
-func claimsOf(in *Input) (claims []*claim) {
-	queues := map[kueue.ClusterQueueReference]*Holder{}
-	for _, h := range in.Holders {
-		if cq, is := h.Object.(*kueue.ClusterQueue); is {
-			queues[kueue.ClusterQueueReference(cq.Name)] = h
+// workloadInfosOf returns all workloads that have quota, and the workloads that wait for it in a tree with followers. They are sorted by state,
+// priority and age.
+func workloadInfosOf(in *Input) (infos []*workloadInfo) {
+	queues := map[kueue.ClusterQueueReference]*QuotaOwner{}
+	for _, owner := range in.Owners {
+		if cq, is := owner.Object.(*kueue.ClusterQueue); is {
+			queues[kueue.ClusterQueueReference(cq.Name)] = owner
 		}
 	}
 	reserved := map[string]Amounts{} // by namespace/name
@@ -81,39 +82,43 @@ func claimsOf(in *Input) (claims []*claim) {
 		}
 		own := needOf(wl, wl.Status.Admission.PodSetAssignments)
 		reserved[client.ObjectKeyFromObject(wl).String()] = own.all
-		c := newClaim(wl, queues[wl.Status.Admission.ClusterQueue], in.Priorities)
-		c.state = stateOf(wl)
-		c.needs = []need{own}
-		claims = append(claims, c)
+		w := newWorkloadInfo(wl, queues[wl.Status.Admission.ClusterQueue], in.Priorities)
+		w.state = stateOf(wl)
+		w.needs = []need{own}
+		infos = append(infos, w)
 	}
 	for _, wl := range in.Workloads {
 		queue := queues[in.LocalQueues[types.NamespacedName{Namespace: wl.Namespace, Name: string(wl.Spec.QueueName)}]]
-		if wl.Status.Admission != nil || ended(wl) || held(wl) || queue == nil || len(queue.tree.followers) == 0 ||
+		if wl.Status.Admission != nil || ended(wl) || getsNoQuota(wl) {
+			continue
+		}
+		if queue == nil || len(
+			queue.tree.followers) == 0 ||
 			ptr.Deref(queue.queue().StopPolicy, kueue.None) != kueue.None {
 			continue
 		}
-		c := newClaim(wl, queue, in.Priorities)
-		c.addChoices(in.Flavors, reserved[wl.Annotations[messages.AnnotationReplaces]])
-		claims = append(claims, c)
+		w := newWorkloadInfo(wl, queue, in.Priorities)
+		w.addChoices(in.Flavors, reserved[wl.Annotations[messages.AnnotationReplaces]])
+		infos = append(infos, w)
 	}
-	markOutrun(claims)
-	slices.SortStableFunc(claims, func(a, b *claim) int {
+	markSuperseded(infos)
+	slices.SortStableFunc(infos, func(a, b *workloadInfo) int {
 		return cmp.Or(cmp.Compare(b.state, a.state), cmp.Compare(b.priority(), a.priority()),
 			a.workload.CreationTimestamp.Compare(b.workload.CreationTimestamp.Time), cmp.Compare(a.workload.Name, b.workload.Name))
 	})
-	return claims
+	return infos
 }
 
-func markOutrun(claims []*claim) {
+func markSuperseded(infos []*workloadInfo) {
 	runs := map[types.UID]bool{} // by parent
-	for _, c := range claims {
-		if parent := flavors.Parent(c.workload); parent != nil && c.state == running {
+	for _, w := range infos {
+		if parent := flavors.Parent(w.workload); parent != nil && w.state == running {
 			runs[parent.UID] = true
 		}
 	}
-	for _, c := range claims {
-		if parent := flavors.Parent(c.workload); parent != nil && c.state == stuck && runs[parent.UID] {
-			c.state = outrun
+	for _, w := range infos {
+		if parent := flavors.Parent(w.workload); parent != nil && w.state == stuck && runs[parent.UID] {
+			w.state = superseded
 		}
 	}
 }
@@ -123,8 +128,8 @@ func ended(wl *kueue.Workload) bool {
 	return apimeta.IsStatusConditionTrue(wl.Status.Conditions, kueue.WorkloadFinished) || workloads.IsParent(wl)
 }
 
-// held reports whether a workload gets no quota, however much there is.
-func held(wl *kueue.Workload) bool {
+// getsNoQuota reports whether a workload gets no quota, however much there is.
+func getsNoQuota(wl *kueue.Workload) bool {
 	reasons := []string{kueue.WorkloadInadmissible, kueue.WorkloadQuotaReservedReasonMisconfigured, kueue.WorkloadQuotaReservedReasonSuspended}
 	quota := apimeta.FindStatusCondition(wl.Status.Conditions, kueue.WorkloadQuotaReserved)
 	return !ptr.Deref(wl.Spec.Active, true) || apimeta.IsStatusConditionFalse(wl.Status.Conditions, kueue.WorkloadRequeued) ||
@@ -151,15 +156,15 @@ func stateOf(wl *kueue.Workload) state {
 }
 
 // addChoices sets the needs of a queued workload. An elastic job that grows has a part of them already.
-func (c *claim) addChoices(all map[string]*kueue.ResourceFlavor, has Amounts) {
+func (w *workloadInfo) addChoices(all map[string]*kueue.ResourceFlavor, has Amounts) {
 	var allowed []string
-	if list, restricted := c.workload.Annotations[flavors.AnnotationAllowed]; restricted {
+	if list, restricted := w.workload.Annotations[flavors.AnnotationAllowed]; restricted {
 		allowed = flavors.Parse(list)
 	}
-	queue := flavors.Queue{Groups: GroupsOf(c.queue.Object), Flavors: all, Borrows: c.queue.parent() != ""}
-	choices, _ := flavors.Choices(c.workload, queue, allowed)
+	queue := flavors.Queue{Groups: GroupsOf(w.queue.Object), Flavors: all, Borrows: w.queue.parent() != ""}
+	choices, _ := flavors.Choices(w.workload, queue, allowed)
 	for _, choice := range choices {
-		n := needOf(c.workload, choice.Assignments)
+		n := needOf(w.workload, choice.Assignments)
 		keepsFlavors := true
 		for cell, amount := range has {
 			_, used := n.all[cell]
@@ -168,7 +173,7 @@ func (c *claim) addChoices(all map[string]*kueue.ResourceFlavor, has Amounts) {
 			n.least[cell] = max(n.least[cell]-amount, 0)
 		}
 		if keepsFlavors {
-			c.needs = append(c.needs, n)
+			w.needs = append(w.needs, n)
 		}
 	}
 }
@@ -205,28 +210,28 @@ func reclaimable(wl *kueue.Workload, set kueue.PodSetReference) (pods int32) {
 }
 
 // mayPreempt reports whether the policies of the queue let Kueue preempt another workload for this one.
-func (c *claim) mayPreempt(other *claim) bool {
-	policies := c.queue.queue().Preemption
-	if policies == nil || other.queue.tree != c.queue.tree {
+func (w *workloadInfo) mayPreempt(other *workloadInfo) bool {
+	policies := w.queue.queue().Preemption
+	if policies == nil || other.queue.tree != w.queue.tree {
 		return false
 	}
 	policy := policies.ReclaimWithinCohort
-	if other.queue == c.queue {
+	if other.queue == w.queue {
 		policy = policies.WithinClusterQueue
 	}
-	return policy == kueue.PreemptionPolicyAny || (policy != "" && policy != kueue.PreemptionPolicyNever && other.priority() < c.priority())
+	return policy == kueue.PreemptionPolicyAny || (policy != "" && policy != kueue.PreemptionPolicyNever && other.priority() < w.priority())
 }
 
 // mayRequeue reports whether the workload can lose its quota without harm.
-func (c *claim) mayRequeue(victims []*claim) bool {
-	wl := c.workload
+func (w *workloadInfo) mayRequeue(victims []*workloadInfo) bool {
+	wl := w.workload
 	switch {
-	case !workloads.Reserved(wl) || podsets.Replaces(wl) || workloads.IsCopy(wl) || flavors.Parent(wl) != nil:
+	case !workloads.HasActiveQuota(wl) || podsets.Replaces(wl) || workloads.IsCopy(wl) || flavors.Parent(wl) != nil:
 		return false // Kueue would stop the pods of an elastic job, MultiKueue would replace a copy, and Kueue itself activates variants
 	case podsets.LacksPods(wl):
 		return false
 	case len(victims) > 0:
-		return !slices.ContainsFunc(victims, c.preemptedInVain)
+		return !slices.ContainsFunc(victims, w.preemptedInVain)
 	}
 	// Kueue would reset an approval.
 	return !slices.ContainsFunc(wl.Status.AdmissionChecks, func(s kueue.AdmissionCheckState) bool { return s.State == kueue.CheckStateReady })
@@ -234,13 +239,13 @@ func (c *claim) mayRequeue(victims []*claim) bool {
 
 // preemptedInVain reports whether a victim has got quota again while this workload held its own. So this one could not use the machines,
 // for example as they are in the wrong zone. To queue it again would repeat the preemption without end.
-func (c *claim) preemptedInVain(victim *claim) bool {
-	condition := func(of *claim, kind string) *metav1.Condition {
+func (w *workloadInfo) preemptedInVain(victim *workloadInfo) bool {
+	condition := func(of *workloadInfo, kind string) *metav1.Condition {
 		return apimeta.FindStatusCondition(of.workload.Status.Conditions, kind)
 	}
 	again := condition(victim, kueue.WorkloadQuotaReserved)
 	return condition(victim, kueue.WorkloadPreempted) != nil && again != nil &&
-		!again.LastTransitionTime.Before(&condition(c, kueue.WorkloadQuotaReserved).LastTransitionTime)
+		!again.LastTransitionTime.Before(&condition(w, kueue.WorkloadQuotaReserved).LastTransitionTime)
 }
 
 // QuotaOf returns the quota that the pod sets of the assignments need: for all pods that have not succeeded, and for the fewest with which

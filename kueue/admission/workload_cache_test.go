@@ -88,10 +88,10 @@ func (c *crowd) changeAnything() {
 			})
 		},
 		func() {
-			edit(c, "AvailableCapacity", func(hint *fleetv1alpha1.AvailableCapacity) {
-				hint.Spec.Stock = anyOf(c.dice, exact, rounded, unknown)
-				hint.Spec.NodeTemplate.Taints = anyOf(c.dice, nil, []corev1.Taint{taint})
-				hint.Spec.AvailableCount = c.dice.Int32N(3)
+			edit(c, "AvailableCapacity", func(offering *fleetv1alpha1.AvailableCapacity) {
+				offering.Spec.Stock = anyOf(c.dice, exact, rounded, unknown)
+				offering.Spec.NodeTemplate.Taints = anyOf(c.dice, nil, []corev1.Taint{taint})
+				offering.Spec.AvailableCount = c.dice.Int32N(3)
 			})
 		},
 		func() {
@@ -131,14 +131,14 @@ func (c *crowd) changeAnything() {
 	)()
 }
 
-// passTime also confirms the hints, except for some long pauses.
+// passTime also confirms the offerings, except for some long pauses.
 func (c *crowd) passTime() {
 	c.clock.SetTime(c.clock.Now().Add(anyOf(c.dice, 0, time.Second, 6*time.Second, 40*time.Second, 4*time.Minute)))
-	for _, hint := range objectsOf[*fleetv1alpha1.AvailableCapacity](c, "AvailableCapacity") {
+	for _, offering := range objectsOf[*fleetv1alpha1.AvailableCapacity](c, "AvailableCapacity") {
 		if c.dice.IntN(8) > 0 {
-			hint = hint.DeepCopy()
-			hint.Status.ObservedTime = new(metav1.NewTime(c.clock.Now()))
-			c.put(hint)
+			offering = offering.DeepCopy()
+			offering.Status.ObservedTime = new(metav1.NewTime(c.clock.Now()))
+			c.put(offering)
 		}
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/inflight"
 )
 
-// Steady follows the supply, but only in changes that last. A count, UpcomingNodes and Nodes are separate objects, so for a moment a machine
+// StableSupply follows the supply, but only in changes that last. A count, UpcomingNodes and Nodes are separate objects, so for a moment a machine
 // may be in none of them, or in two. Kueue would preempt for the first, and give quota for the second.
-type Steady map[Cell]*level
+type StableSupply map[Cell]*level
 
 type level struct {
 	// Supply is in effect.
@@ -27,7 +27,7 @@ type change struct {
 
 // Update takes a measurement. It returns the supply that is in effect, and when that may change next; zero: not by itself. A cell that
 // is no longer known has no supply, at once.
-func (s Steady) Update(measured map[Cell]Supply, now time.Time) (supply Amounts, next time.Time) {
+func (s StableSupply) Update(measured map[Cell]Supply, now time.Time) (supply Amounts, next time.Time) {
 	maps.DeleteFunc(s, func(cell Cell, _ *level) bool {
 		_, known := measured[cell]
 		return !known
@@ -35,13 +35,13 @@ func (s Steady) Update(measured map[Cell]Supply, now time.Time) (supply Amounts,
 	supply = Amounts{}
 	for cell, m := range measured {
 		s[cell] = cmp.Or(s[cell], &level{Supply: m})
-		next = timeutil.Earliest(next, s[cell].follow(m, now))
+		next = timeutil.Earliest(next, s[cell].update(m, now))
 		supply[cell] = s[cell].Total
 	}
 	return supply, next
 }
 
-func (l *level) follow(m Supply, now time.Time) (due time.Time) {
+func (l *level) update(m Supply, now time.Time) (due time.Time) {
 	side := cmp.Compare(m.Total, l.Total)
 	if side == 0 {
 		*l = level{Supply: m}

@@ -18,22 +18,23 @@ import (
 // placedSet has where an assessment has put the pods of a set.
 type placedSet struct {
 	*PodSet
-	nodes []*fit.Node
-	hints []*Hint
+	nodes     []*fit.Node
+	offerings []*Offering
 }
 
-// apart returns a node selector that keeps a set off the nodes on which it would displace other pods; nil if there are none, or if no label
-// tells them from its own. Of the labels that do, it takes the one that leaves a lost pod most offerings.
-func apart(set placedSet, shares []nodefit.Share, world World) labels.Set {
-	barred := displaces(set, shares)
+// separatingSelector returns a node selector that keeps a pod set off the nodes on which it would displace other pods. It returns nil if there
+// are no such nodes, or if no label distinguishes them from the set's own nodes. If several labels do, it takes the label that matches most
+// offerings, so that a lost pod can still get a node.
+func separatingSelector(set placedSet, shares []nodefit.Share, world World) labels.Set {
+	avoided := displaces(set, shares)
 	var own []map[string]string
 	for _, n := range set.nodes {
 		own = append(own, n.Labels)
 	}
-	for _, h := range set.hints {
-		own = append(own, h.Template.Labels)
+	for _, o := range set.offerings {
+		own = append(own, o.Template.Labels)
 	}
-	if len(barred) == 0 || len(own) == 0 {
+	if len(avoided) == 0 || len(own) == 0 {
 		return nil
 	}
 	var best labels.Set
@@ -41,9 +42,12 @@ func apart(set placedSet, shares []nodefit.Share, world World) labels.Set {
 	for _, key := range slices.Concat([]string{corev1.LabelInstanceTypeStable}, slices.Sorted(maps.Keys(own[0]))) {
 		value := own[0][key]
 		_, pinned := set.Pinned[key]
-		if value == "" || pinned || key == corev1.LabelHostname || key == fleetv1alpha1.LabelMachine ||
-			slices.ContainsFunc(own, func(of map[string]string) bool { return of[key] != value }) ||
-			slices.ContainsFunc(barred, func(n *fit.Node) bool { return n.Labels[key] == value }) {
+		isUniqueToNode := key == corev1.LabelHostname || key == fleetv1alpha1.LabelMachine
+		if value == "" || pinned || isUniqueToNode {
+			continue
+		}
+		differsOnOwnNodes := slices.ContainsFunc(own, func(of map[string]string) bool { return of[key] != value })
+		if differsOnOwnNodes || slices.ContainsFunc(avoided, func(n *fit.Node) bool { return n.Labels[key] == value }) {
 			continue
 		}
 		if offerings := world.offeringsWith(key, value); offerings > most {
@@ -55,15 +59,15 @@ func apart(set placedSet, shares []nodefit.Share, world World) labels.Set {
 }
 
 func (w *World) offeringsWith(key, value string) (n int) {
-	for i := range w.Hints {
-		if w.Hints[i].Template.Labels[key] == value {
+	for i := range w.Offerings {
+		if w.Offerings[i].Template.Labels[key] == value {
 			n++
 		}
 	}
 	return n
 }
 
-// displaces returns the nodes on which a pod of the set fits only in place of pods that could not use the set's own nodes.
+// displaces returns the nodes on which a pod of the set would take the place of other pods, which cannot use the set's own nodes instead.
 func displaces(set placedSet, shares []nodefit.Share) (nodes []*fit.Node) {
 	pods := []nodefit.PodSet{set.OnNodes(fleetv1alpha1.AtomicWaive)}
 	filled := map[*fit.Node]*fit.Node{}

@@ -1,4 +1,4 @@
-package promisemark
+package reservationmark
 
 import (
 	"fmt"

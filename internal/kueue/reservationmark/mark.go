@@ -1,6 +1,6 @@
-// Package promisemark has the stored form of the admission check's promise: an annotation that Kueue copies from the check's state to the pods
-// of a workload. The package does no I/O, and does not decide how long a promise lasts. Start reading at Mark.
-package promisemark
+// Package reservationmark has the stored form of the admission check's reservation: an annotation that Kueue copies from the check's state to the pods
+// of a workload. The package does no I/O, and does not decide how long a reservation lasts. Start reading at Mark.
+package reservationmark
 
 import (
 	"cmp"
@@ -16,18 +16,19 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/booking"
 )
 
-// Prefix begins the name of an annotation on the pods of a workload with its promise, followed by the check's ID. A new leader
-// reads the promises from it, and pods with a node are counted by it. It also shows users on which nodes the pods are expected.
+// Prefix begins the name of the annotation on the pods of a workload with a reservation. The check's ID follows it. A new leader reads the
+// reservations from the annotation, and the check uses it to count the pods that have a node. It also shows users on which nodes the pods are
+// expected.
 const Prefix = "fleet.lucy.sh/promise-"
 
-// Mark is the value of the annotation. Reserved is when the workload got its quota, as the creation time of a pod may be
-// earlier: Kueue gates pods without a controller. Only the first pod set has the promised nodes.
+// Mark is the value of the annotation. QuotaReservedAt identifies the admission. The creation time of a pod cannot do that, as it may be
+// earlier: Kueue gates pods without a controller. Only the first pod set has the reserved nodes.
 type Mark struct {
-	Workload types.UID        `json:"workload"`
-	Reserved int64            `json:"reserved,omitempty"` // seconds since 1970
-	PodSet   string           `json:"podSet"`
-	Nodes    map[string]int32 `json:"nodes,omitempty"`
-	Started  int32            `json:"started,omitempty"` // pods that an elastic job had before
+	Workload        types.UID        `json:"workload"`
+	QuotaReservedAt int64            `json:"reserved,omitempty"` // seconds since 1970
+	PodSet          string           `json:"podSet"`
+	Nodes           map[string]int32 `json:"nodes,omitempty"`
+	Started         int32            `json:"started,omitempty"` // pods that an elastic job had before
 }
 
 // Annotation returns the name of a check's annotation.
@@ -63,21 +64,21 @@ func (m Mark) Put(us []kueue.PodSetUpdate, name string) []kueue.PodSetUpdate {
 	return us
 }
 
-// ReadPromise returns the promised nodes in the updates of a check. made is false if there is no annotation of the check.
-func ReadPromise(us []kueue.PodSetUpdate, check string) (nodes map[string]int32, made bool) {
+// ReadNodes returns the reserved nodes in the updates of a check. exists is false if there is no annotation of the check.
+func ReadNodes(us []kueue.PodSetUpdate, check string) (nodes map[string]int32, exists bool) {
 	for _, u := range us {
 		m, ok := Read(cmp.Or(u.Annotations[Annotation(check)], u.Annotations[EarlierAnnotation(check)]))
-		made = made || ok
+		exists = exists || ok
 		maps.DeleteFunc(m.Nodes, func(_ string, n int32) bool { return n <= 0 })
 		if len(m.Nodes) > 0 {
 			nodes = m.Nodes
 		}
 	}
-	return nodes, made
+	return nodes, exists
 }
 
-// Promised reports whether a pod has a promise of a check.
-func Promised(pod client.Object) bool {
+// IsMarked reports whether a pod has the annotation of any check.
+func IsMarked(pod client.Object) bool {
 	for name := range pod.GetAnnotations() {
 		if strings.HasPrefix(name, Prefix) {
 			return true
@@ -94,12 +95,12 @@ func OfPod(pod client.Object) (marks map[string]Mark) {
 			continue
 		}
 		m, valid := Read(text)
-		if !valid || m.Reserved < latest {
+		if !valid || m.QuotaReservedAt < latest {
 			continue
 		}
-		if marks == nil || m.Reserved > latest {
+		if marks == nil || m.QuotaReservedAt > latest {
 			marks = map[string]Mark{}
-			latest = m.Reserved
+			latest = m.QuotaReservedAt
 		}
 		marks[name] = m
 	}

@@ -13,15 +13,15 @@ import (
 	"github.com/drover-sh/drover/internal/kueue/assess"
 	"github.com/drover-sh/drover/internal/kueue/nodefit"
 	"github.com/drover-sh/drover/internal/kueue/podsets"
-	"github.com/drover-sh/drover/internal/kueue/promisemark"
+	"github.com/drover-sh/drover/internal/kueue/reservationmark"
 )
 
-// census counts the pods of a set.
-type census struct {
+// podCounts counts the pods of a set.
+type podCounts struct {
 	// nodes has the node of each pod that has a working one.
 	nodes []*corev1.Node
-	// homeless have no working node, and absent are wanted and do not exist.
-	homeless, absent int32
+	// unplaced counts the pods that have no working node. absent counts the pods that are wanted and do not exist.
+	unplaced, absent int32
 }
 
 // count finds the lacking pods.
@@ -30,34 +30,34 @@ func (a *admitted) count(c *cluster, now time.Time) {
 		a.seen = max(a.seen, somePods)
 	}
 	a.present = map[string][]*corev1.Node{}
-	counts := make([]census, len(a.w.PodSets))
-	var short int32
+	counts := make([]podCounts, len(a.w.PodSets))
+	var incomplete int32
 	for i := range a.w.PodSets {
-		counts[i] = a.censusOf(&a.w.PodSets[i], c)
+		counts[i] = a.countPods(&a.w.PodSets[i], c)
 		a.present[a.w.PodSets[i].Name] = counts[i].nodes
-		short += counts[i].homeless + counts[i].absent
+		incomplete += counts[i].unplaced + counts[i].absent
 	}
-	if short != a.short {
-		a.short = short
-		a.changed = now
+	if incomplete != a.incomplete {
+		a.incomplete = incomplete
+		a.changedAt = now
 		a.offeredSince = time.Time{}
 	}
-	if a.holds && a.seen != allPods {
-		a.offeredSince = a.passedAt // its promise is the offer
+	if a.hasReservation && a.seen != allPods {
+		a.offeredSince = a.passedAt // it has had capacity since its reservation began
 	}
-	if a.seen == somePods && short == 0 {
+	if a.seen == somePods && incomplete == 0 {
 		a.seen = allPods
 	}
 	a.lacking = nil
 	a.absent = 0
 	for i := range a.w.PodSets {
 		set := &a.w.PodSets[i]
-		pods := counts[i].homeless
-		if now.Before(a.changed.Add(recreation)) {
+		pods := counts[i].unplaced
+		if now.Before(a.changedAt.Add(recreationTimeout)) {
 			pods += counts[i].absent
 			a.absent += counts[i].absent
 		}
-		if a.holds {
+		if a.hasReservation {
 			pods = max(pods, a.missing[set.Name])
 		}
 		if pods > 0 {
@@ -69,7 +69,7 @@ func (a *admitted) count(c *cluster, now time.Time) {
 	}
 }
 
-func (a *admitted) censusOf(set *assess.PodSet, c *cluster) (n census) {
+func (a *admitted) countPods(set *assess.PodSet, c *cluster) (n podCounts) {
 	if !set.Concerned || a.seen == noPods || podsets.Replaced(a.object) {
 		return n
 	}
@@ -79,16 +79,18 @@ func (a *admitted) censusOf(set *assess.PodSet, c *cluster) (n census) {
 		case pod.Status.Phase == corev1.PodSucceeded:
 			succeeded++
 		case podneeds.IsTerminal(pod):
-		case a.works(node), node != nil && pod.Annotations[fleetv1alpha1.AnnotationReleased] != "":
-			// A released pod needs no other node. Its successor has its own Workload, which would wait for the room that is held here.
+		case a.isUsable(node), node != nil && pod.Annotations[fleetv1alpha1.AnnotationReleased] != "":
+			// A released pod needs no other node. Its successor has its own Workload, which would wait for the room that is assumed here.
 			n.nodes = append(n.nodes, node)
 		default:
-			n.homeless++
+			n.unplaced++
 		}
 	}
-	open := max(0, podsets.Unfinished(a.object, set.Name, set.Count+set.Started, succeeded)-int32(len(n.nodes)))
-	n.homeless = min(n.homeless, max(0, set.Count+set.Started-int32(len(n.nodes))))
-	n.absent = max(0, open-n.homeless)
+	total := set.Count + set.Started
+	placed := int32(len(n.nodes))
+	needed := max(0, podsets.Unfinished(a.object, set.Name, total, succeeded)-placed)
+	n.unplaced = min(n.unplaced, max(0, total-placed))
+	n.absent = max(0, needed-n.unplaced)
 	return n
 }
 
@@ -102,13 +104,13 @@ func (a *admitted) podsOf(set *assess.PodSet, c *cluster) []*corev1.Pod {
 		return a.pods
 	}
 	return slices.DeleteFunc(slices.Clone(a.pods), func(pod *corev1.Pod) bool {
-		m, _ := promisemark.Read(pod.Annotations[promisemark.Annotation(a.w.Promiser(a.check))])
+		m, _ := reservationmark.Read(pod.Annotations[reservationmark.Annotation(a.w.ReservationID(a.check))])
 		return cmp.Or(m.PodSet, pod.Labels[podsets.LabelPodSet]) != set.Name
 	})
 }
 
-// works reports whether a node exists, and its end is not announced.
-func (a *admitted) works(n *corev1.Node) bool {
+// isUsable reports whether a node exists, and its end is not announced.
+func (a *admitted) isUsable(n *corev1.Node) bool {
 	if n == nil || n.DeletionTimestamp != nil || !podneeds.IsReady(n) {
 		return false
 	}

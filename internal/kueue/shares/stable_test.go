@@ -20,7 +20,7 @@ func TestSteadyFollowsOnlyChangesThatLast(t *testing.T) {
 		"a lost node that returns":      {{1, 7, 3, 8, 301}, {30, 8, 3, 8, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			steady := Steady{}
+			steady := StableSupply{}
 			for _, s := range append([]step{{0, 8, 4, 8, 0}}, steps...) {
 				supply, due := steady.Update(map[Cell]Supply{gpus: {Total: s.total, OnNodes: s.onNodes}}, now.Add(time.Duration(s.at)*time.Second))
 				var next int64
@@ -36,7 +36,7 @@ func TestSteadyFollowsOnlyChangesThatLast(t *testing.T) {
 }
 
 func TestSteadyForgetsAnUnknownSupplyAtOnce(t *testing.T) {
-	steady := Steady{}
+	steady := StableSupply{}
 	steady.Update(map[Cell]Supply{gpus: {Total: 8}}, now)
 	if supply, next := steady.Update(nil, now); len(supply) > 0 || !next.IsZero() {
 		t.Errorf("got %v until %s, want no supply", supply, next)
