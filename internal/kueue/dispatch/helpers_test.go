@@ -193,3 +193,17 @@ func mentions(t *testing.T, text string, parts ...string) {
 		}
 	}
 }
+
+// charge counts reserved machines against the limits of a cluster, as the autoscaler does.
+func (f *fleet) charge(cluster string, reserved *fleetpb.PoolMachines, sign int32) {
+	pools := f.views[cluster].Pools
+	i := slices.IndexFunc(pools, func(p *fleetpb.Pool) bool { return p.Offering == reserved.Offering && p.Domain == reserved.Domain })
+	for _, p := range pools {
+		for _, l := range p.Limits {
+			if len(pools[i].Limits) > 0 {
+				l.Left -= float64(sign * reserved.Count)
+			}
+			p.Available = min(p.Free, int32(l.Left))
+		}
+	}
+}
