@@ -18,13 +18,15 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/drover-sh/drover/bench/commands/internal/load"
 )
 
 const (
-	// factor is the ratio of the nodes of the two sizes. The ratio of their pods depends on the seed.
+	// factor is the ratio of the two sizes.
 	factor = 10
-	// slack is how much faster than its input a cost may grow.
-	slack = 1.2
+	// maxGrowth is how many times the CPU time and the memory of the usual size the large one may take.
+	maxGrowth = 12
 )
 
 // bench has the settings of a run.
@@ -79,23 +81,23 @@ func (b *bench) run(names []string) (err error) {
 	defer stop()
 	selected := slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return !slices.Contains(names, p.name) })
 	results := &table{hasOther: b.beside != ""}
-	err = b.measureAll(ctx, selected, b.nodes, results)
+	err = b.measureAll(ctx, selected, 1, results)
 	if err == nil && !b.usualOnly {
-		err = b.measureAll(ctx, selected, factor*b.nodes, results)
+		err = b.measureAll(ctx, selected, factor, results)
 	}
 	fmt.Print(results)
 	return errors.Join(err, results.checkGrowth())
 }
 
-// measureAll measures the parts at one size. Parts with the same input follow each other, and share it.
-func (b *bench) measureAll(ctx context.Context, selected []part, nodes int, results *table) error {
+// measureAll measures the parts at a multiple of the usual size. Parts with the same input follow each other, and share it.
+func (b *bench) measureAll(ctx context.Context, selected []part, times int, results *table) error {
 	for len(selected) > 0 {
 		source := selected[0].input
 		shared := 1
 		for shared < len(selected) && selected[shared].input == source {
 			shared++
 		}
-		if err := b.measureOn(ctx, source, selected[:shared], nodes, results); err != nil {
+		if err := b.measureOn(ctx, source, selected[:shared], times, results); err != nil {
 			return err
 		}
 		selected = selected[shared:]
@@ -103,12 +105,12 @@ func (b *bench) measureAll(ctx context.Context, selected []part, nodes int, resu
 	return nil
 }
 
-func (b *bench) measureOn(ctx context.Context, source *source, selected []part, nodes int, results *table) error {
-	dir := filepath.Join(b.dir, fmt.Sprint(nodes))
+func (b *bench) measureOn(ctx context.Context, source *source, selected []part, times int, results *table) error {
+	dir := filepath.Join(b.dir, fmt.Sprint(times*b.nodes))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	in, err := source.open(b.seed, nodes, filepath.Join(dir, source.name))
+	in, err := source.open(b.seed, load.Scale{Nodes: b.nodes, Times: times}, filepath.Join(dir, source.name))
 	if err != nil {
 		return fmt.Errorf("generating the input %s: %w", source.name, err)
 	}
@@ -124,7 +126,7 @@ func (b *bench) measureOn(ctx context.Context, source *source, selected []part, 
 				log.Println(err) // an older build may lack the command, or exceed the time limit
 			}
 		}
-		log.Println(p.name, "with", in.size.text, "took", seconds(r.own.CPU))
+		log.Println(p.name, "with", in.size, "took", seconds(r.own.CPU))
 		results.rows = append(results.rows, r)
 	}
 	return nil

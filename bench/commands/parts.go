@@ -50,24 +50,13 @@ func partNames() (names []string) {
 // source generates the input of a program.
 type source struct {
 	name, program string
-	// open returns an input whose size is in proportion to nodes. The names of its files start with path.
-	open func(seed uint64, nodes int, path string) (*input, error)
-}
-
-// size describes an input.
-type size struct {
-	text string
-	// amount is what grows: pods, workloads, services, or the days of all services.
-	amount int
-}
-
-func sizeOf(amount int, format string, args ...any) size {
-	return size{text: fmt.Sprintf(format, args...), amount: amount}
+	// open returns an input whose size is in proportion to the scale. The names of its files start with path.
+	open func(seed uint64, scale load.Scale, path string) (*input, error)
 }
 
 // input is a file or a running API server.
 type input struct {
-	size size
+	size string
 	// args give it to a command.
 	args  []string
 	close func()
@@ -78,42 +67,43 @@ var (
 	withKarpenter  = clusterSource("karpenter", load.Karpenter)
 	withDrover     = clusterSource("drover", load.Drover)
 
-	withKueue = &source{name: "kueue", program: "kubectl-drover", open: func(seed uint64, nodes int, path string) (*input, error) {
-		objects := load.Queue(seed, 5*nodes, time.Now())
-		return serve(objects, sizeOf(len(objects), "%d workloads", len(objects)), path)
+	withKueue = &source{name: "kueue", program: "kubectl-drover", open: func(seed uint64, scale load.Scale, path string) (*input, error) {
+		objects := load.Queue(seed, 5*scale.AllNodes(), time.Now())
+		return serve(objects, fmt.Sprintf("%d workloads", len(objects)), path)
 	}}
-	manifests = &source{name: "manifests", program: "drover-autoscaler", open: func(seed uint64, nodes int, path string) (*input, error) {
-		return writeFile(load.Manifests(seed, nodes), sizeOf(nodes, "%d services", nodes), path)
+	manifests = &source{name: "manifests", program: "drover-autoscaler", open: func(seed uint64, scale load.Scale, path string) (*input, error) {
+		services := scale.AllNodes()
+		return writeFile(load.Manifests(seed, services), fmt.Sprintf("%d services", services), path)
 	}}
-	moreServices = scenarioSource("services", func(nodes int) (int, int) { return nodes / 10, 1 })
-	moreDays     = scenarioSource("days", func(nodes int) (int, int) { return 20, max(1, nodes/200) })
+	moreServices = scenarioSource("services", func(s load.Scale) (int, int) { return s.Times * (s.Nodes / 10), 1 })
+	moreDays     = scenarioSource("days", func(s load.Scale) (int, int) { return 20, s.Times * max(1, s.Nodes/200) })
 )
 
 func clusterSource(name string, owner load.Owner) *source {
-	return &source{name: name, program: "kubectl-drover", open: func(seed uint64, nodes int, path string) (*input, error) {
-		objects := load.Cluster(seed, nodes, owner, time.Now())
+	return &source{name: name, program: "kubectl-drover", open: func(seed uint64, scale load.Scale, path string) (*input, error) {
+		objects := load.Cluster(seed, scale, owner, time.Now())
 		pods := 0
 		for _, object := range objects {
 			if _, isPod := object.(*corev1.Pod); isPod {
 				pods++
 			}
 		}
-		return serve(objects, sizeOf(pods, "%d nodes, %d pods", nodes, pods), path)
+		return serve(objects, fmt.Sprintf("%d nodes, %d pods", scale.AllNodes(), pods), path)
 	}}
 }
 
-func scenarioSource(name string, extent func(nodes int) (services, days int)) *source {
-	return &source{name: name, program: "drover-autoscaler", open: func(seed uint64, nodes int, path string) (*input, error) {
-		services, days := extent(nodes)
+func scenarioSource(name string, extent func(load.Scale) (services, days int)) *source {
+	return &source{name: name, program: "drover-autoscaler", open: func(seed uint64, scale load.Scale, path string) (*input, error) {
+		services, days := extent(scale)
 		scenario, err := load.Scenario(seed, services, days)
 		if err != nil {
 			return nil, err
 		}
-		return writeFile(scenario, sizeOf(services*days, "%d services, %d h", services, 24*days), path)
+		return writeFile(scenario, fmt.Sprintf("%d services, %d h", services, 24*days), path)
 	}}
 }
 
-func writeFile(content any, size size, path string) (*input, error) {
+func writeFile(content any, size, path string) (*input, error) {
 	data, err := json.Marshal(content)
 	if err != nil {
 		return nil, err
@@ -123,7 +113,7 @@ func writeFile(content any, size size, path string) (*input, error) {
 }
 
 // serve starts an API server with the objects. It has only those custom kinds of which there are objects.
-func serve(objects []client.Object, size size, path string) (*input, error) {
+func serve(objects []client.Object, size, path string) (*input, error) {
 	custom := runtime.NewScheme()
 	builder := runtime.NewSchemeBuilder(fleetv1alpha1.AddToScheme, kueue.AddToScheme)
 	if err := builder.AddToScheme(custom); err != nil {

@@ -11,7 +11,7 @@ import (
 // row is one part at one size.
 type row struct {
 	part string
-	size size
+	size string
 	// other is from the programs of -beside. It is zero if the command has failed there.
 	own, other usage
 }
@@ -54,7 +54,7 @@ func (t *table) String() string {
 			if i > 0 {
 				growth = ratios("%.1f, %.1f", r.own, rows[0].own)
 			}
-			cells := []string{"`" + part + "`", r.size.text, seconds(r.own.CPU), mebibytes(r.own.Peak), growth}
+			cells := []string{"`" + part + "`", r.size, seconds(r.own.CPU), mebibytes(r.own.Peak), growth}
 			if t.hasOther {
 				cells = append(cells, r.comparison()...)
 			}
@@ -74,11 +74,9 @@ func (t *table) checkGrowth() error {
 		}
 		usual := rows[0].own
 		large := rows[1].own
-		times := float64(rows[1].size.amount) / float64(rows[0].size.amount)
-		limit := slack * times
-		if large.CPU.Seconds() > limit*usual.CPU.Seconds() || float64(large.Peak) > limit*float64(usual.Peak) {
-			errs = append(errs, fmt.Errorf("%s: %.1f times the input costs %s; the limit is %.1f times", part, times,
-				ratios("%.1f times the CPU time and %.1f times the memory", large, usual), limit))
+		if large.CPU > maxGrowth*usual.CPU || large.Peak > maxGrowth*usual.Peak {
+			errs = append(errs, fmt.Errorf("%s: %d times the input costs %s; the limit is %d times", part, factor,
+				ratios("%.1f times the CPU time and %.1f times the memory", large, usual), maxGrowth))
 		}
 	}
 	return errors.Join(errs...)

@@ -6,7 +6,7 @@ import (
 )
 
 func TestTenTimesTheInputMayCostTwelveTimesAsMuch(t *testing.T) {
-	usual := row{part: "plan", size: size{amount: 20}, own: usage{CPU: time.Second, Peak: 100}}
+	usual := row{part: "plan", own: usage{CPU: time.Second, Peak: 100}}
 	for name, c := range map[string]struct {
 		large usage
 		fails bool
@@ -15,7 +15,7 @@ func TestTenTimesTheInputMayCostTwelveTimesAsMuch(t *testing.T) {
 		"more time":    {large: usage{CPU: 13 * time.Second, Peak: 100}, fails: true},
 		"more memory":  {large: usage{CPU: time.Second, Peak: 1300}, fails: true},
 	} {
-		results := &table{rows: []row{usual, {part: "plan", size: size{amount: 200}, own: c.large}}}
+		results := &table{rows: []row{usual, {part: "plan", own: c.large}}}
 		if err := results.checkGrowth(); (err != nil) != c.fails {
 			t.Errorf("%s: got the error %v", name, err)
 		}

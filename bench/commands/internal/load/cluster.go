@@ -3,6 +3,7 @@ package load
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,13 +76,20 @@ type host struct {
 	free capacity.Resources
 }
 
-// Cluster returns the objects of a cluster with about 22 pods for each node. They were created two days before now.
-func Cluster(seed uint64, nodes int, owner Owner, now time.Time) []client.Object {
+// Scale is a multiple of a cluster with a number of nodes.
+type Scale struct{ Nodes, Times int }
+
+// AllNodes returns the nodes of that multiple.
+func (s Scale) AllNodes() int { return s.Times * s.Nodes }
+
+// Cluster returns the objects of a cluster with about 25 pods for each node. They were created two days before now.
+// Its nodes, services, pods and requested cores are all in proportion to Scale.Times. Each service has its own memory, rules and places.
+func Cluster(seed uint64, scale Scale, owner Owner, now time.Time) []client.Object {
 	g := &generator{random: workloads.NewRandom(seed), owner: owner, now: now, created: metav1.NewTime(now.Add(-48 * time.Hour))}
 	for i := range namespaces {
 		g.add(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespaceOf(i)}})
 	}
-	for i := range nodes {
+	for i := range scale.AllNodes() {
 		g.addNode(i)
 	}
 	if owner == Karpenter {
@@ -91,13 +99,20 @@ func Cluster(seed uint64, nodes int, owner Owner, now time.Time) []client.Object
 	for i := range 3 {
 		g.addDaemonSet(fmt.Sprint("agent-", i))
 	}
-	left := int64(nodes) * milliCoresPerNode
-	for i := 0; left > 0 || i < 20; i++ {
-		service := newService(g.random, i, min(nodes/2, g.random.OneOf(2, 2, 3, 3, 6, 9, 12, 24, 48, 90)))
-		g.addService(service, i)
-		left -= int64(*service.Spec.Replicas) * podneeds.RequestsOf(&service.Spec.Template.Spec)[corev1.ResourceCPU]
+	for i, size := range slices.Repeat(sizesFor(g.random, scale.Nodes), scale.Times) {
+		g.addService(newService(g.random, i, size), i)
 	}
 	return g.objects
+}
+
+// sizesFor returns the sizes of the services for a number of nodes.
+func sizesFor(random workloads.Random, nodes int) (sizes []serviceSize) {
+	for left := nodes * milliCoresPerNode; left > 0 || len(sizes) < 20; {
+		size := newServiceSize(random, min(nodes/2, random.OneOf(2, 2, 3, 3, 6, 9, 12, 24, 48, 90)))
+		sizes = append(sizes, size)
+		left -= size.replicas * size.milliCores
+	}
+	return sizes
 }
 
 func (g *generator) add(object client.Object) {

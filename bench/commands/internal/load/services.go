@@ -17,11 +17,17 @@ const namespaces = 40
 
 func namespaceOf(index int) string { return fmt.Sprint("team-", index%namespaces) }
 
+// serviceSize is the number of a service's pods, and the CPU that each requests.
+type serviceSize struct{ replicas, milliCores int }
+
+func newServiceSize(random workloads.Random, replicas int) serviceSize {
+	return serviceSize{replicas: replicas, milliCores: random.OneOf(100, 100, 250, 250, 500, 500, 1000, 2000)}
+}
+
 // newService returns a Deployment. Two of five have a hard rule.
-func newService(random workloads.Random, index, replicas int) *appsv1.Deployment {
+func newService(random workloads.Random, index int, size serviceSize) *appsv1.Deployment {
 	name := fmt.Sprint("app-", index)
-	milliCores := random.OneOf(100, 100, 250, 250, 500, 500, 1000, 2000)
-	pods := workloads.Template(name, milliCores, milliCores*random.OneOf(1, 2, 3)+32*random.IntN(8))
+	pods := workloads.Template(name, size.milliCores, size.milliCores*random.OneOf(1, 2, 3)+32*random.IntN(8))
 	selector := &metav1.LabelSelector{MatchLabels: map[string]string{workloads.AppLabel: name}}
 	switch random.IntN(5) {
 	case 0:
@@ -35,10 +41,10 @@ func newService(random workloads.Random, index, replicas int) *appsv1.Deployment
 	return &appsv1.Deployment{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespaceOf(index), Name: name, UID: types.UID(name)},
-		Spec:       appsv1.DeploymentSpec{Replicas: new(int32(replicas)), Selector: selector, Template: pods},
+		Spec:       appsv1.DeploymentSpec{Replicas: new(int32(size.replicas)), Selector: selector, Template: pods},
 	}
 }
 
 func newSmallService(random workloads.Random, index int) *appsv1.Deployment {
-	return newService(random, index, random.OneOf(2, 2, 3, 3, 6, 9, 12, 24))
+	return newService(random, index, newServiceSize(random, random.OneOf(2, 2, 3, 3, 6, 9, 12, 24)))
 }
