@@ -155,6 +155,7 @@ func machineWith(node *corev1.Node, free capacity.Resources, daemons fit.Cluster
 }
 
 // barUsedPorts keeps pods off the kept nodes on which their host ports are in use. The planner knows only the ports of the pods that it places.
+// The planner also checks resources and labels, so this function does not.
 func (pb *planBuilder) barUsedPorts(needs []podneeds.Need) {
 	var hosts []fit.Node
 	for _, node := range pb.nodes {
@@ -167,7 +168,7 @@ func (pb *planBuilder) barUsedPorts(needs []podneeds.Need) {
 		if len(need.Profile.AntiAffinity) == 0 { // a profile has its host ports there
 			continue
 		}
-		pod := &fit.Pod{Profile: need.Profile}
+		pod := &fit.Pod{Profile: podneeds.Profile{AntiAffinity: need.Profile.AntiAffinity, Tolerations: need.Profile.Tolerations}}
 		barred := slices.Clip(need.Barred[corev1.LabelHostname])
 		for j := range hosts {
 			if pods, _ := hosts[j].Fits(pod); pods == 0 {

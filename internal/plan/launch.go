@@ -120,49 +120,6 @@ func (p *placer) mostPreferred(d *model.Demand, options []option, cheapest optio
 	return highest(options, func(pl *model.Pool) int { return pl.Shape.Score(d) })
 }
 
-// listOptions sets the options, each with the cost of one node.
-func (p *placer) listOptions(d *model.Demand, want int32, w model.Where, limit int32) {
-	p.options = p.options[:0]
-	clear(p.classRoom)
-	for pl := range p.LaunchablePools(model.Load{Demand: d}) {
-		sh := pl.Shape
-		stock := p.Launchable(pl)
-		if pl.Tier < w.Tier || !pl.Open(d.Profile.Priority) {
-			continue
-		}
-		room := p.roomOnNewWithin(sh, d, w)
-		if room == 0 {
-			continue
-		}
-		pods, nodes := p.ExpectedOf(pl, d)
-		per := min(limit, pods, room)
-		if per == 0 || nodes == 0 {
-			continue
-		}
-		o := option{pool: pl, nodes: max(1, min(want/per, stock, nodes)), per: per, cost: pl.Cost}
-		if slices.ContainsFunc(d.Avoids, func(r model.Rule) bool { return r.Self && r.Key != model.HostnameKey }) ||
-			slices.ContainsFunc(d.Joins, func(r model.Rule) bool { return r.Key == model.HostnameKey && r.Self }) {
-			o.nodes = 1
-		}
-		p.options = append(p.options, o)
-	}
-}
-
-// roomOnNewWithin returns how many pods of d a new node may get. Only its resources differ among the many shapes of a class.
-func (p *placer) roomOnNewWithin(sh *model.Shape, d *model.Demand, w model.Where) int32 {
-	most, known := p.classRoom[sh.Class]
-	if !known {
-		if w.Allows(sh) {
-			most = p.RoomOnNew(sh, d, (model.ForEmptyNode|model.BetweenPods)&^model.CheckResources)
-		}
-		p.classRoom[sh.Class] = most
-	}
-	if most == 0 {
-		return 0
-	}
-	return min(most, model.FitCount(sh.Room, d))
-}
-
 // listRests sets the rests: the options for which no other one holds as many pods at the same cost or less.
 func (p *placer) listRests() {
 	p.rests = p.rests[:0]

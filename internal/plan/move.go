@@ -36,10 +36,13 @@ type mover struct {
 	// visited are the indexes of hosts that the last move has examined. Their entries in free are set when the next move begins,
 	// so a move may be undone only until then.
 	visited []int
+	// firstRoom has, by Demand.Index, an index in to before which no host has the resources for a pod. Only moves without launches use it.
+	firstRoom []int
 }
 
 func newMover(p *placer) *mover {
-	m := &mover{placer: p, to: model.FullestFirst(p.Hosts, model.EveryHost), free: model.NewRoomTree(len(p.Hosts), len(p.Space.Names))}
+	m := &mover{placer: p, to: model.FullestFirst(p.Hosts, model.EveryHost), free: model.NewRoomTree(len(p.Hosts), len(p.Space.Names)),
+		firstRoom: make([]int, len(p.Demands))}
 	for i, h := range m.to {
 		m.free.Set(i, h.Host)
 	}
@@ -56,7 +59,12 @@ func (m *mover) vacate(from *model.Host, launch bool, guards ...model.Guard) boo
 	if !m.Spend(len(from.Loads)) {
 		return false
 	}
-	loads := slices.SortedFunc(slices.Values(from.Loads), model.ByDemand)
+	if !launch && from.Has(func(d *model.Demand) bool { return !m.hasResourcesFor(d, from) }) {
+		from.SortLoadsAsAfterFailedMove()
+		return false
+	}
+	loads := slices.Clone(from.Loads)
+	slices.SortFunc(loads, model.ByDemand)
 	always := []model.Guard{alternatives.KeepsSpotApart(m.Placement, from, loads), m.KeepsWidths(loads), m.KeepsServices, alternatives.KeepsSaving(m.Placement, from)}
 	return m.Improve(model.Revision{
 		Removes: []*model.Host{from},
@@ -64,6 +72,25 @@ func (m *mover) vacate(from *model.Host, launch bool, guards ...model.Guard) boo
 		Better:  m.pays(from, m.PriceFor(from.Cost, from.Shape, loads...)),
 		Guards:  append(always, guards...),
 	})
+}
+
+// hasResourcesFor reports whether any host but from has the resources for a pod of d. In a full cluster, that ends most moves before they
+// begin. Free room only shrinks between the moves, so each call goes on where the last one has found some.
+func (m *mover) hasResourcesFor(d *model.Demand, from *model.Host) bool {
+	fits := func(h *model.Host) bool { return !h.Reclaiming() && model.FitCount(h.Free, d) > 0 }
+	next := func(start int) int {
+		i := start
+		for i < len(m.to) && !fits(m.to[i].Host) {
+			i = m.free.Next(i+1, d.Request)
+		}
+		return i
+	}
+	i := next(m.firstRoom[d.Index])
+	m.firstRoom[d.Index] = i
+	if i < len(m.to) && m.to[i].Host == from {
+		i = next(i + 1)
+	}
+	return i < len(m.to) || slices.ContainsFunc(m.Static, fits)
 }
 
 // supposeVacated calls look after the pods of the sources have moved to free room as far as possible, and then undoes it all. They do not get
@@ -104,7 +131,7 @@ func (m *mover) setRoomAside(from *model.Host) {
 	}
 }
 
-// moveAll moves the loads off a host, and reports whether all pods have a place.
+// moveAll moves the loads off a host, and reports whether all pods have a place. It gives up when the new nodes cost too much for a saving.
 func (m *mover) moveAll(from *model.Host, loads []model.Load, launch bool) bool {
 	for _, l := range loads {
 		m.Place(from, l.Demand, -l.Pods)
@@ -118,6 +145,9 @@ func (m *mover) moveAll(from *model.Host, loads []model.Load, launch bool) bool 
 			move = m.moveSpread
 		}
 		if l.Demand.Unit.SameHost || move(from, l, launch) > 0 {
+			return false
+		}
+		if launched := m.Hosts[before:]; from.Cost-model.TotalCost(launched) < leastSavingOf(from) {
 			return false
 		}
 	}

@@ -110,7 +110,7 @@ func (p preparation) addMachines(machines []model.Machine, shapes *model.Shapes)
 			n.Tier = pl.MachineTier
 			n.Prepaid = pl.Prepaid
 			capacity = pl.Shape.Capacity
-			labels = p.in.withoutUnconfirmed(pl.Menu.Without(pl.AppendLabels(labels), m.Labels))
+			labels = p.in.withoutUnconfirmed(pl.AppendMachineLabels(labels, m.Labels))
 		}
 		labels = append(labels, m.Labels)
 		if m.Labels[model.HostnameKey] == "" {

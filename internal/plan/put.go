@@ -22,8 +22,8 @@ type placer struct {
 	enlarging model.Budget
 	// staticRoom is a cache of staticRoomFor.
 	staticRoom map[*model.Demand]int32
-	// classRoom is a buffer of listOptions.
-	classRoom map[*model.Class]int32
+	// classes is a buffer of listOptions, by Class.Index.
+	classes []classOptions
 	// searches are those for merges. The search within the limits on moves asks about the same machines as that for the whole saving.
 	searches packers.Searches
 }
@@ -37,7 +37,7 @@ type reason struct {
 
 func newPlacer(p *model.Placement, in *Cluster, evictionPrice float64) *placer {
 	return &placer{Placement: p, in: in, evictionPrice: evictionPrice, reasons: make([]reason, len(p.Demands)),
-		enlarging: model.Budget{Effort: model.MaxEffort / 2}, staticRoom: map[*model.Demand]int32{}, classRoom: map[*model.Class]int32{}}
+		enlarging: model.Budget{Effort: model.MaxEffort / 2}, staticRoom: map[*model.Demand]int32{}}
 }
 
 // machineOf returns the input for a host that exists or is on its way.

@@ -150,8 +150,11 @@ func newSpreadRoom(p *model.Placement) spreadRoom {
 func (r spreadRoom) markNeeded(d *model.Demand, needed map[*model.Host]bool) {
 	running := map[int]int32{} // by zone
 	for h := range r.PlacesOf(d) {
-		if h.Active() {
-			r.has[r.position[h.Machine.Index]] = d
+		if !h.Active() {
+			continue
+		}
+		r.has[r.position[h.Machine.Index]] = d
+		if d.SpreadRules.Zones {
 			running[h.Zone] += h.Machine.Running[d.ID]
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/capacity/nodelabels"
 	"github.com/drover-sh/drover/internal/plan/mathutil"
 )
@@ -18,6 +19,8 @@ type Menu struct {
 	// byLabels has each choice once. byClass has those that pods want for nodes of a class.
 	byLabels map[string]*Choice
 	byClass  map[*Class][]*Choice
+	// otherLabels is a cache of AppendMachineLabels.
+	otherLabels map[*Pool]map[string]string
 }
 
 // Choice is values for labels of a menu. A pool with these labels is a copy, which shares the stock of the original. nil changes no label.
@@ -139,16 +142,21 @@ func sharedRequirements(u *Unit) (all []capacity.Requirement) {
 	return all
 }
 
-// Without returns the layers without the labels of the menu. A machine has its own values of these, or none.
-func (m *Menu) Without(layers []map[string]string, own map[string]string) []map[string]string {
+// AppendMachineLabels is AppendLabels for a machine with its own labels. It leaves out those of the menu: the machine has its own values of
+// these, or none.
+func (pl *Pool) AppendMachineLabels(layers []map[string]string, own map[string]string) []map[string]string {
+	m := pl.Menu
 	if m == nil || !slices.ContainsFunc(m.rules, func(r capacity.Requirement) bool { return own[r.Key] == "" }) {
-		return layers
+		return pl.AppendLabels(layers)
 	}
-	labels := MergeLabels(layers)
-	for _, r := range m.rules {
-		delete(labels, r.Key)
+	if m.otherLabels[pl] == nil {
+		labels := MergeLabels(pl.AppendLabels(nil))
+		for _, r := range m.rules {
+			delete(labels, r.Key)
+		}
+		maputil.Put(&m.otherLabels, pl, labels)
 	}
-	return []map[string]string{labels}
+	return append(layers, m.otherLabels[pl])
 }
 
 // CompareChoices sorts choices by name, and nil first.

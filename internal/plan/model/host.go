@@ -151,6 +151,12 @@ func (h *Host) SortLoadsByID() {
 	slices.SortFunc(h.Loads, func(a, b Load) int { return a.Demand.byID - b.Demand.byID })
 }
 
+// SortLoadsAsAfterFailedMove gives the loads the order that Try leaves after they were removed in the order of ByDemand. It breaks ties, so
+// a plan then does not depend on whether a move that must fail was tried.
+func (h *Host) SortLoadsAsAfterFailedMove() {
+	slices.SortFunc(h.Loads, func(a, b Load) int { return ByDemand(b, a) })
+}
+
 // HostLoad is a load on a host.
 type HostLoad struct {
 	Host *Host

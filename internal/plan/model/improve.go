@@ -49,6 +49,7 @@ func hasPods(h *Host) bool { return h.Pods > 0 }
 // placesOfPodsOn returns, for each load of the hosts, how many places its demand has in the whole plan.
 func (p *Placement) placesOfPodsOn(hosts []*Host) (places []Load) {
 	for _, h := range hosts {
+		places = slices.Grow(places, len(h.Loads))
 		for _, l := range h.Loads {
 			places = append(places, Load{Demand: l.Demand, Pods: p.TallyOf(l.Demand).Placed})
 		}

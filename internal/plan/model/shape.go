@@ -22,6 +22,8 @@ type Shape struct {
 
 // Class is the part of a shape that does not depend on the size of the node. Most offerings share a few classes.
 type Class struct {
+	// Index numbers the classes of pools and machines.
+	Index int
 	// Labels are those of its first node. The other nodes meet the same requirements, and have the same values of topology keys.
 	Labels     map[string]string
 	Taints     []corev1.Taint
@@ -135,7 +137,8 @@ func (s *Shapes) ignoreExpected() {
 }
 
 func (s *Shapes) newClass(labels map[string]string, taints []corev1.Taint) *Class {
-	c := &Class{Labels: labels, Taints: taints, zone: labels[corev1.LabelTopologyZone], matches: make([]Match, s.demands), ports: map[string]bool{}}
+	c := &Class{Index: len(s.classes), Labels: labels, Taints: taints, zone: labels[corev1.LabelTopologyZone], matches: make([]Match, s.demands),
+		ports: map[string]bool{}}
 	c.softTaints = softTaintsIn(taints)
 	for _, d := range s.daemons {
 		if !d.RunsOn(labels, taints) {

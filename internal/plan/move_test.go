@@ -1,0 +1,54 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/drover-sh/drover/capacity"
+	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/plan/model"
+)
+
+// moverOf returns a mover for machines with 8 cores. Each has pods of 3 and 1 cores, and the number of further pods of 2 cores in its entry.
+func moverOf(further ...int32) *mover {
+	offerings := []capacity.Offering{{Name: "c8", Cost: 8, Allocatable: capacity.Resources{"cpu": 8000}, Domains: []capacity.Domain{{Name: "a", Available: 9}}}}
+	c := &Cluster{ID: "c", Needs: []podneeds.Need{cpuNeedOf(3, 0), cpuNeedOf(2, 0), cpuNeedOf(1, 0)}}
+	for i, n := range further {
+		pods := map[string]int32{}
+		for j, count := range []int32{1, n, 1} {
+			pods[c.Needs[j].ID] = count
+			c.Needs[j].Count += count
+		}
+		c.Machines = append(c.Machines, Machine{ID: fmt.Sprint(i), Offering: "c8", Domain: "a", State: MachineActive, Allotment: Allotment{Pods: pods}})
+	}
+	p := plannerFor(offerings, c)
+	p.keepLastPlan()
+	return newMover(p.placer)
+}
+
+func TestRoomThatEarlierMovesHaveTakenDoesNotCount(t *testing.T) {
+	m := moverOf(0, 0, 0)
+	large := m.Demands[0]
+	if !m.hasResourcesFor(large, m.Hosts[0]) || !m.vacate(m.Hosts[0], false) {
+		t.Fatal("the pods of the first machine have not moved")
+	}
+	if m.hasResourcesFor(large, m.Hosts[2]) {
+		t.Error("the third machine has found room, but only it has any")
+	}
+	if !m.hasResourcesFor(large, m.Hosts[1]) {
+		t.Error("the second machine has not found the room of the third")
+	}
+}
+
+func TestASkippedMoveLeavesTheSameOrderOfLoadsAsAFailedOne(t *testing.T) {
+	m := moverOf(1, 1)
+	skipped := m.Hosts[0]
+	tried := m.Hosts[1]
+	if m.hasResourcesFor(m.Demands[0], skipped) || m.vacate(skipped, false) || m.vacate(tried, true) {
+		t.Fatal("a machine has room for the largest pod, or was vacated")
+	}
+	if !slices.EqualFunc(skipped.Loads, tried.Loads, func(a, b model.Load) bool { return a.Demand == b.Demand }) {
+		t.Error("the loads of the two machines have different orders")
+	}
+}
