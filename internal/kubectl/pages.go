@@ -10,6 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/pager"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/drover-sh/drover/internal/providers/karpenter/poolset"
 )
 
 // pageSize is that of kubectl.
@@ -51,7 +53,9 @@ func (r pagedReader) listPage(ctx context.Context, page client.ObjectList, opts 
 }
 
 func dropUnused(object client.Object) {
-	object.SetManagedFields(nil)
+	if object.GetObjectKind().GroupVersionKind().Kind != poolset.NodePoolKind.Kind { // argoCDAdvice reads the managers of a NodePool
+		object.SetManagedFields(nil)
+	}
 	if node, isNode := object.(*corev1.Node); isNode {
 		node.Status.Images = nil
 	}

@@ -73,6 +73,16 @@ func TestListsComeInPagesWithoutManagedFields(t *testing.T) {
 	}
 }
 
+func TestAListedNodePoolStillShowsThatArgoCDWritesIt(t *testing.T) {
+	pool := &unstructured.Unstructured{}
+	pool.SetKind("NodePool")
+	pool.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: "argocd-controller"}})
+	dropUnused(pool)
+	if argoCDAdvice(pool) == "" {
+		t.Error("there is no advice on Argo CD")
+	}
+}
+
 func TestAListIsRepeatedIfItsConnectionBreaks(t *testing.T) {
 	const page = `{"items": []}`
 	var requests atomic.Int32
