@@ -19,7 +19,9 @@ import (
 	"github.com/drover-sh/drover/internal/autoscaler/engine/lifecycle"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/machine"
 	"github.com/drover-sh/drover/internal/autoscaler/engine/rollups"
+	"github.com/drover-sh/drover/internal/capacity/devices"
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
+	"github.com/drover-sh/drover/internal/plan"
 )
 
 // correctionRig is an engine with the cluster east, and one offering in the zones a and b.
@@ -262,6 +264,20 @@ func TestOneNodeJustifiesOnlyOneLaunchOfAnAtomicOffering(t *testing.T) {
 	r.pend("cpu:3 disk=ssd", 5)
 	if got := len(r.starting()); got != 1 {
 		t.Errorf("%d launches, want 1", got)
+	}
+}
+
+func TestTheDevicesOfClaimsNeedNoSecondNode(t *testing.T) {
+	for class, want := range map[corev1.ResourceName]int32{"x/t4": 5, "x/other": 1} {
+		r := newCorrectionRig(t)
+		r.report("b cpu:1 x/t4:1")
+		needs := []podneeds.Need{{ID: "n", Profile: parsePod("cpu:3 x/t4:1", nil), Count: 5, Pending: 5}}
+		in := &plan.Cluster{Needs: needs, Allocatable: map[string]capacity.Resources{}}
+		classes := map[corev1.ResourceName]devices.Class{class: {}}
+		r.east().Corrections.TryUnconfirmed(in, &rollups.RollUp{Needs: needs, Devices: &rollups.Devices{Classes: classes}})
+		if got := in.Needs[0].Pending; got != want {
+			t.Errorf("with the class %s, the plan is for %d pods, want %d", class, got, want)
+		}
 	}
 }
 

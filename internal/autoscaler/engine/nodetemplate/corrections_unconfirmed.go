@@ -100,6 +100,19 @@ func (u unconfirmed) usedBy(p *podneeds.Profile) unconfirmed {
 	return used
 }
 
+// needsTrial reports whether u has anything but the devices of DRA. DeviceTemplates learns those from one node.
+func (u unconfirmed) needsTrial(reported *rollups.Devices) bool {
+	for name := range u.resources {
+		if reported == nil {
+			return true
+		}
+		if _, ofClass := reported.Classes[name]; !ofClass {
+			return true
+		}
+	}
+	return len(u.labels) > 0
+}
+
 // Possible returns what the cluster's new nodes of an offering may be like: the result of Apply, and that with what a single node shows.
 func (s *Corrections) Possible(o provider.Offering) []provider.Offering {
 	o = s.Apply(o)
@@ -128,7 +141,7 @@ func (s *Corrections) TryUnconfirmed(in *plan.Cluster, r *rollups.RollUp) {
 		if n.Pending == 0 {
 			continue
 		}
-		at, used, found := s.poolToTry(names, &n.Profile, in)
+		at, used, found := s.poolToTry(names, &n.Profile, in, r.Devices)
 		if !found || s.isOffered(&n.Profile, r) {
 			continue
 		}
@@ -143,10 +156,11 @@ func (s *Corrections) TryUnconfirmed(in *plan.Cluster, r *rollups.RollUp) {
 
 // poolToTry returns a pool of one of the offerings whose nodes take a pod if they have the unconfirmed resources and labels that it uses. The
 // domain of the node that shows these comes first, as labels may depend on it.
-func (s *Corrections) poolToTry(offerings []string, p *podneeds.Profile, in *plan.Cluster) (at inventory.Pool, used unconfirmed, found bool) {
+func (s *Corrections) poolToTry(offerings []string, p *podneeds.Profile, in *plan.Cluster, devices *rollups.Devices) (
+	at inventory.Pool, used unconfirmed, found bool) {
 	for _, name := range offerings {
 		used = s.unconfirmed[name].usedBy(p)
-		if len(used.resources)+len(used.labels) == 0 || s.Offering(name) == nil {
+		if !used.needsTrial(devices) || s.Offering(name) == nil {
 			continue
 		}
 		o := s.Apply(*s.Offering(name))
