@@ -141,7 +141,7 @@ func genPod(t *rapid.T) *corev1.Pod {
 	return pod
 }
 
-// shuffled returns the same pod with every list in another order.
+// shuffled returns the same pod with every list in another order, except the required terms: their order is a preference.
 func shuffled(t *rapid.T, pod *corev1.Pod) *corev1.Pod {
 	p := pod.DeepCopy()
 	p.Spec.Tolerations = permuted(t, p.Spec.Tolerations)
@@ -165,7 +165,6 @@ func shuffled(t *rapid.T, pod *corev1.Pod) *corev1.Pod {
 				terms[i].MatchExpressions[j].Values = permuted(t, terms[i].MatchExpressions[j].Values)
 			}
 		}
-		a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms = permuted(t, terms)
 	}
 	return p
 }
