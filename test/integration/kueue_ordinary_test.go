@@ -32,6 +32,9 @@ func waitingJobOutlastsTheRetriesOfTheClass(n *tenant) {
 	n.kubectl("patch", "provisioningrequestconfig", n.ns, "--type=merge",
 		`--patch={"spec":{"parameters":{"ValidUntilSeconds":"1"},"retryStrategy":{"backoffBaseSeconds":1,"backoffMaxSeconds":2}}}`)
 	n.addJob("gang", 2, requiresRack, withoutScheduler)
+	for retry := range int32(3) { // one at a time, as all of them can take longer than one wait on a busy machine
+		n.await(fmt.Sprint("Kueue retries gang ", retry+1, " times"), func(s tenantState) bool { return evictionsOf(orEmpty(s.workloads["gang"])) > retry })
+	}
 	n.await("Drover has let gang back off, and has named the limit", func(s tenantState) bool {
 		wl := orEmpty(s.workloads["gang"])
 		return wl.Annotations["fleet.lucy.sh/retries"] != "" &&

@@ -68,6 +68,8 @@ func (n *tenant) offerNodes(kind stockKind, nodes int32) {
 	if kind == soldOutCloud {
 		o.StockUnknown = true
 		o.Domains = []configv1alpha1.OfferingDomain{{Name: "a", HiddenStock: &nodes}}
+		// The tests' delay is shorter than Kueue can take to admit a job again. The nodes would go just before that, and launches are paused.
+		o.KeepIdleFor = of(time.Minute)
 	}
 	n.offer(o)
 }
