@@ -247,9 +247,12 @@ func startSharded(t *testing.T, members ...string) *shardedFleet {
 	s.configureCoordinator()
 	for _, name := range members {
 		s.configure(name)
+	}
+	s.fleet.launch(members[0])
+	s.unready(t, members[0])
+	for _, name := range members[1:] {
 		s.fleet.launch(name)
 	}
-	s.unready(t, members[0])
 	s.fleet.start("coordinator")
 	for _, name := range members {
 		s.fleet.waitReady(name)
@@ -341,7 +344,8 @@ func (s *shardedFleet) configure(member string) {
 	})
 }
 
-// unready waits until a replica runs without being ready, as it owns no Virtual Nodes.
+// unready waits until the only replica runs without being ready, as it owns no Virtual Nodes. A replica whose election is slow waits for
+// another leader, and is ready from then on. So it is started again.
 func (s *shardedFleet) unready(t *testing.T, member string) {
 	t.Helper()
 	eventually(t, member+" is not ready", func(ctx context.Context) (bool, string) {
@@ -355,6 +359,12 @@ func (s *shardedFleet) unready(t *testing.T, member string) {
 		}
 		defer answer.Body.Close()
 		text, err := io.ReadAll(answer.Body)
+		if answer.StatusCode == http.StatusOK {
+			if err := s.fleet.running[member].Stop(20 * time.Second); err != nil {
+				t.Fatal(err)
+			}
+			s.fleet.launch(member)
+		}
 		return answer.StatusCode != http.StatusOK && strings.Contains(string(text), "[-]sharding") &&
 			strings.Contains(string(text), "[+]rollup"), fmt.Sprint(string(text), err)
 	})
