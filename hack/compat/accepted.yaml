@@ -338,10 +338,10 @@ breaks:
     Go: api/fleet/v1alpha1.StaleFailOpen: removed
     Go: api/fleet/v1alpha1.StalePolicy: removed
     CRD: capacitycheckconfigs.fleet.lucy.sh/v1alpha1 .spec.onStale: removed
+  "Allow `ApplyDelta` in a proxy": |
+    Go: api/rpc/fleet/v1alpha1.RollUpChangesClient.ApplyDelta: added to an interface that users implement
 
 # Changes of a rule or default that no user can notice, each with the fields change and why.
 harmless:
   - change: 'flag: cmd/autoscaler state restore --max-size: default changed from 256Mi to "256Mi"'
     why: The flag takes the same quantities. Only the help now shows the default in quotes.
-  - change: 'Go: api/rpc/fleet/v1alpha1.RollUpChangesClient.ApplyDelta: added to an interface that users implement'
-    why: The generated client implements this interface. A server implements RollUpChangesServer, which has a default for new methods.
