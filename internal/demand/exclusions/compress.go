@@ -84,6 +84,10 @@ func valuesOf(nodes []verdict, key string) (accepted, rejected sets.Set[string])
 // wholeDomains covers the zones and racks in which all nodes are rejected.
 func wholeDomains(nodes []verdict, keys []string) (out [][]capacity.Requirement) {
 	for _, key := range keys {
+		// A label that accepted templates lack may have been learned from other nodes. Their real nodes can have it, too.
+		if slices.ContainsFunc(nodes, func(v verdict) bool { return !v.rejected && v.labels()[key] == "" }) {
+			continue
+		}
 		_, rejected := valuesOf(nodes, key)
 		for values := range slices.Chunk(sets.List(rejected), maxValues) {
 			out = append(out, cover(nodes, capacity.Requirement{Key: key, Operator: capacity.OperatorIn, Values: values}))

@@ -70,6 +70,20 @@ func TestExclusionsAreShortAndHaveOnlyRejectedNodes(t *testing.T) {
 	}
 }
 
+func TestALabelThatOnlyRejectedOfferingsHaveShownIsNoDomain(t *testing.T) {
+	offered := catalogue(2, "m7i")
+	offered[0].Spec.Requirements = append(offered[0].Spec.Requirements,
+		fleetv1alpha1.NodeSelectorRequirement{Key: "agent", Operator: "In", Values: []string{"ready"}})
+	all := templatesOf(offered)
+	var rejected []bool
+	for _, node := range all.nodes {
+		rejected = append(rejected, node.offering.Name == offered[0].Name)
+	}
+	if got := compress(all, rejected); len(got) != 1 || !slices.Equal(got[0].Offerings, []string{offered[0].Name}) {
+		t.Errorf("got %+v, want only the offering %s", got, offered[0].Name)
+	}
+}
+
 func TestTemplatesAreBounded(t *testing.T) {
 	var racks []string
 	for i := range 200 {
