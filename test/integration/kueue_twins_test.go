@@ -199,6 +199,7 @@ func (w *twins) playBurst(earlier, burst []twinJob, fits func(twinJob) bool) set
 	}
 
 	ran := map[*tenant]sets.Set[string]{w.plain: {}, w.checked: {}}
+	podsHaveEnded := false
 	for !ran[w.checked].IsSuperset(possible) {
 		if w.endNextJobs(all, ran) {
 			continue
@@ -206,6 +207,11 @@ func (w *twins) playBurst(earlier, burst []twinJob, fits func(twinJob) bool) set
 		s := w.checked.state()
 		if stuck := w.admittedWithoutPods(s, all, ran[w.checked]); len(stuck) > 0 {
 			w.t.Fatalf("the check has admitted %v, whose pods do not start:%s", stuck, s)
+		}
+		if w.plan.collects && !podsHaveEnded {
+			podsHaveEnded = true
+			w.endPodsOfDeployments(s, all)
+			continue
 		}
 		w.t.Logf("%v fit in the stock, but do not start with the check:%s", sets.List(possible.Difference(ran[w.checked])), s)
 		break
@@ -224,6 +230,19 @@ func (w *twins) playBurst(earlier, burst []twinJob, fits func(twinJob) bool) set
 	}
 	w.endJobs()
 	return ran[w.checked]
+}
+
+// endPodsOfDeployments ends their running pods on the side with the check. A gang may collect the node that a Deployment's last pod needs, and
+// wait for the nodes of its other pods. The test ends a job only when all its pods run, so these would otherwise run for ever.
+func (w *twins) endPodsOfDeployments(s tenantState, all []twinJob) {
+	for _, j := range all {
+		if j.kind != queuedDeployment {
+			continue
+		}
+		for _, pod := range s.running(j.name) {
+			w.checked.kubectl("delete", "pod", pod.Name, "--wait=false", "--ignore-not-found")
+		}
+	}
 }
 
 // endNextJobs waits until more jobs run on any side, ends them there, and adds them to ran. It reports whether there were any.
