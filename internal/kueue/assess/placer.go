@@ -186,7 +186,7 @@ func (p *placer) takeRoom(unit []*PodSet) (domain []capacity.Requirement) {
 	return domain
 }
 
-// takeNodes takes nodes for the pods of the set that have no free room. If the offerings have too few, it takes nothing and says so.
+// takeNodes takes nodes for the pods of the set that have no free room. If the offerings have too few, it takes nothing and reports the shortage.
 func (p *placer) takeNodes(set *PodSet, eligible []*Offering) (shortage string) {
 	s := p.stock
 	usable := slices.DeleteFunc(slices.Clone(eligible), func(o *Offering) bool { return !s.usable(o) })
