@@ -12,7 +12,7 @@ import (
 
 // loan is a Ready node on which waiting workloads lend the room that they have assumed.
 type loan struct {
-	// node is a copy on which the lent room is free.
+	// node is a copy on which the capacity that a backfill may use counts as free.
 	node *fit.Node
 	// until is the first time at which one of these workloads needs its room.
 	until time.Time
@@ -35,7 +35,7 @@ func (s *Snapshot) BorrowsUntil() time.Time { return s.podsEnd }
 // Lends reports whether any assumption or block lends its capacity.
 func (s *Snapshot) Lends() bool { return len(s.loanEnds) > 0 }
 
-// borrows reports whether the pods end in time to borrow capacity that is lent until the given time.
+// borrows reports whether the pods end by the given time, so that they may use capacity that an earlier workload collects.
 func (s *Snapshot) borrows(until time.Time) bool {
 	return !s.podsEnd.IsZero() && !s.podsEnd.After(until)
 }
@@ -59,7 +59,7 @@ func (s *Snapshot) lend(a *Assumption) {
 			continue
 		}
 		switch l := s.loans[n]; {
-		case l == nil && a.LendsUntil.IsZero(): // nothing is lent on this node
+		case l == nil && a.LendsUntil.IsZero(): // no backfill may use this node's capacity
 		case l == nil:
 			s.loans[n] = &loan{node: fit.Together([]fit.Node{*n})[0], until: a.LendsUntil}
 		case a.LendsUntil.IsZero():
@@ -78,7 +78,7 @@ func (s *Snapshot) withLoans(n *fit.Node) *fit.Node {
 	return n
 }
 
-// withoutLoans returns the node with all lent room free. No pods can use more room than that.
+// withoutLoans returns the node as if all capacity for backfills were free. No pods can use more than that.
 func (s *Snapshot) withoutLoans(n *fit.Node) *fit.Node {
 	if l := s.loans[n]; l != nil {
 		return l.node

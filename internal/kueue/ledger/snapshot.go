@@ -92,7 +92,8 @@ type sharedState struct {
 	assumptions []Assumption
 	stock       map[Kind]Stock // the sums of the assumptions
 
-	// loans are by Ready node. lentStock has the assumptions that lend stock. loanEnds has the times until which anything is lent, sorted.
+	// loans has the capacity that backfills may use, by Ready node. lentStock has the assumptions whose stock they may use.
+	// loanEnds has the times by which backfills have to end, sorted.
 	loans     map[*fit.Node]*loan
 	lentStock []Assumption
 	loanEnds  []time.Time

@@ -126,7 +126,7 @@ func (e *entry) protectStart() {
 
 // backfill returns the world in which a workload is assessed. That is usually the world of the pass. But a workload without capacity may borrow
 // the nodes that earlier workloads collect, if its pods end before these workloads could start. If that gives it capacity, backfill returns a
-// world in which the lent nodes are free.
+// world in which these nodes are free.
 func (e *entry) backfill() assess.World {
 	world := e.world
 	e.history.borrowsUntil = time.Time{}
