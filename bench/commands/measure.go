@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -27,8 +29,40 @@ type usage struct {
 // so the process that holds the generated cluster must not be that parent.
 const launcherArgument = "launch"
 
-// measure runs a command with Go's default settings, and writes its output to a file.
+const (
+	// A command that takes less CPU time than shortRun is run shortRuns times, as single times can differ by a half.
+	shortRun  = 3 * time.Second
+	shortRuns = 5
+)
+
+// measure returns the usage of a command, and writes its output to a file.
 func (b *bench) measure(ctx context.Context, program string, args []string, outputFile string) (usage, error) {
+	return medianOf(func() (usage, error) { return b.measureOnce(ctx, program, args, outputFile) })
+}
+
+// medianOf repeats a run if it is short. It returns the median of the CPU times, the median of the peaks, and the last output.
+func medianOf(run func() (usage, error)) (usage, error) {
+	var times []time.Duration
+	var peaks []int64
+	for {
+		used, err := run()
+		if err != nil {
+			return usage{}, err
+		}
+		times = append(times, used.CPU)
+		peaks = append(peaks, used.Peak)
+		if times[0] >= shortRun || len(times) == shortRuns {
+			return usage{CPU: median(times), Peak: median(peaks), output: used.output}, nil
+		}
+	}
+}
+
+func median[T cmp.Ordered](values []T) T {
+	return slices.Sorted(slices.Values(values))[len(values)/2]
+}
+
+// measureOnce runs a command with Go's default settings.
+func (b *bench) measureOnce(ctx context.Context, program string, args []string, outputFile string) (usage, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return usage{}, err
