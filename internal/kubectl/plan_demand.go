@@ -3,6 +3,7 @@ package kubectl
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -146,8 +147,9 @@ func (d *demandCount) rollUpPresent(c *plannedCluster) {
 	d.countPods(rollup, c.objects)
 	d.snapshot = rollup.Snapshot()
 	d.survey = rollup.SurveyAt(c.now)
-	for _, pods := range d.survey.Pods {
-		delete(pods, "")
+	for machine, pods := range d.survey.Pods {
+		d.survey.Pods[machine] = maps.Clone(pods)
+		delete(d.survey.Pods[machine], "")
 	}
 	d.setNeeds(rollup.CurrentNeedOf)
 }

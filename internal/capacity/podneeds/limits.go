@@ -308,6 +308,16 @@ type entry struct {
 // and what some of them do not use is divided among the others. A namespace uses its share in the order of the entries. An
 // entry with several namespaces is kept if it fits into the share of one.
 func withinShares(entries []entry, total int) []bool {
+	keep := make([]bool, len(entries))
+	askedByAll := 0
+	for i, e := range entries {
+		askedByAll += e.size * len(e.namespaces)
+		keep[i] = len(e.namespaces) > 0
+	}
+	if askedByAll <= total/namespaceShare { // the usual case
+		return keep
+	}
+	clear(keep)
 	asked := map[string]int{}
 	for _, e := range entries {
 		for _, ns := range e.namespaces {
@@ -315,7 +325,6 @@ func withinShares(entries []entry, total int) []bool {
 		}
 	}
 	share := min(equalShare(asked, total), total/namespaceShare)
-	keep := make([]bool, len(entries))
 	used := map[string]int{}
 	for i, e := range entries {
 		for _, ns := range e.namespaces {

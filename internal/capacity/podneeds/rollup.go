@@ -101,7 +101,9 @@ type row struct {
 	volumes counter[int32]
 	// namespaces counts by namespace.
 	namespaces counter[string]
-	queues     map[queue]*waiting
+	// namespaceList is the result of listNamespaces. It is nil after a change of the counts.
+	namespaceList []string
+	queues        map[queue]*waiting
 	// omitted: the last Snapshot did not include the row.
 	omitted bool
 	// hasRules: it has a hard rule between pods.

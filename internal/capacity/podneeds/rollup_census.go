@@ -40,13 +40,13 @@ type question struct {
 
 // takeCensus completes the needs and DaemonSets of a snapshot. They belong to the rows and daemonSets with the same index.
 func takeCensus(x *podSets, v *views, s *Snapshot, rows []*row, daemonSets []*daemonSet, lacking map[*row][]string) {
-	c := census{sets: x, views: v, members: map[*row][]Membership{}, daemons: map[objectID]*Daemon{},
-		counts: map[question]map[string]int32{}, lacking: lacking}
+	c := census{sets: x, views: v, members: make(map[*row][]Membership, len(x.byID)), daemons: map[objectID]*Daemon{},
+		counts: make(map[question]map[string]int32, len(x.byID)), lacking: lacking}
 	defer v.dropUnused()
 	var needs []*Need
 	var described []*row
 	var all [][]Membership
-	costs := setCosts{}
+	costs := make(setCosts, len(x.byID))
 	for i, w := range rows {
 		if w.hasRules || len(w.shares)+len(lacking[w]) > 0 {
 			in := c.memberships(w)
@@ -103,7 +103,7 @@ func (c *census) describe(needs []*Need, rows []*row, all [][]Membership) (short
 				put(&n.Elsewhere, a.TopologyKey, n.Others[PodTerm(a)])
 			}
 		}
-		namespaces := slices.Collect(maps.Keys(w.namespaces))
+		namespaces := w.listNamespaces()
 		counts[i] = entry{size: censusSize(&Need{Elsewhere: n.Elsewhere, Others: n.Others, NodeAffinity: n.NodeAffinity}), namespaces: namespaces}
 		barred[i] = entry{size: censusSize(&Need{Barred: n.Barred}), namespaces: namespaces}
 		for _, m := range n.Sets {

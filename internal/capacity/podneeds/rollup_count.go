@@ -54,6 +54,7 @@ func (r *Rollup) recount(o *owner) {
 	if p.node != nil {
 		p.node.invalidate()
 	}
+	r.evictions.listings.forget(p.terms.Workload)
 	var counted contribution
 	var listed listing
 	requested := len(o.requests) > 0
@@ -197,6 +198,7 @@ func (c *contribution) add(n int32) {
 		c.row.podless.add(c.namespace, n)
 	}
 	c.row.namespaces.add(c.namespace, n)
+	c.row.namespaceList = nil
 	c.row.minCounts.add(c.minCount, n)
 	if c.volumes > 0 {
 		c.row.volumes.add(c.volumes, n)
@@ -269,6 +271,7 @@ func (r *Rollup) bind(p *pod, name string) {
 	if old != nil && old.name == name {
 		return
 	}
+	r.evictions.listings.forget(p.terms.Workload)
 	if old != nil {
 		p.node = nil
 		old.invalidate()

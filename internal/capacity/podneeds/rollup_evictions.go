@@ -15,6 +15,8 @@ type evictions struct {
 	cluster eviction.Cluster
 	// serving has the Ready pods of each workload that has one, in no order.
 	serving map[eviction.Workload][]*pod
+	// listings has what the last survey has said about these workloads.
+	listings listings
 	// down has the replicas that are not available, with the time from which they are broken.
 	down map[eviction.Workload]map[*pod]time.Time
 	// scales has the Deployments and StatefulSets that state their replicas.
@@ -38,7 +40,7 @@ type scale struct {
 
 func newEvictions() evictions {
 	store := eviction.NewStore()
-	return evictions{store: store, cluster: store.Cluster(), serving: map[eviction.Workload][]*pod{},
+	return evictions{store: store, cluster: store.Cluster(), serving: map[eviction.Workload][]*pod{}, listings: newListings(),
 		scales: map[eviction.Workload]scale{}, selectHost: sets.New[eviction.Workload](), down: map[eviction.Workload]map[*pod]time.Time{}}
 }
 
@@ -62,6 +64,7 @@ func (e *evictions) set(p *pod, next eviction.Pod) {
 }
 
 func (e *evictions) join(p *pod) {
+	e.listings.forget(p.terms.Workload)
 	pods := append(e.serving[p.terms.Workload], p)
 	e.serving[p.terms.Workload] = pods
 	p.servingIndex = len(pods) - 1
@@ -74,6 +77,7 @@ func (e *evictions) join(p *pod) {
 }
 
 func (e *evictions) leave(p *pod) {
+	e.listings.forget(p.terms.Workload)
 	pods := e.serving[p.terms.Workload]
 	last := len(pods) - 1
 	pods[p.servingIndex] = pods[last]

@@ -2,8 +2,8 @@ package podneeds
 
 import (
 	"cmp"
-	"maps"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 )
@@ -28,7 +28,7 @@ func (c setCosts) addRow(w *row, in []Membership) {
 		named = append(named, t.Set)
 	}
 	for _, set := range named {
-		c.of(set).namespaces = slices.AppendSeq(c.of(set).namespaces, maps.Keys(w.namespaces))
+		c.of(set).namespaces = append(c.of(set).namespaces, w.listNamespaces()...)
 	}
 }
 
@@ -46,15 +46,23 @@ func (c setCosts) of(set string) *entry { return entryOf(c, set, entry{}) }
 // withinShares returns the sets that are named and whose members are sent, and how many named ones are not. A namespace loses its
 // largest sets first.
 func (c setCosts) withinShares() (kept sets.Set[string], dropped int) {
-	names := slices.SortedFunc(maps.Keys(c), func(a, b string) int { return cmp.Or(cmp.Compare(c[a].size, c[b].size), cmp.Compare(a, b)) })
-	entries := make([]entry, len(names))
-	for i, set := range names {
-		entries[i] = entry{size: c[set].size, namespaces: sortedUnique(c[set].namespaces)}
+	type setCost struct {
+		set string
+		*entry
 	}
-	kept = sets.New[string]()
+	sorted := make([]setCost, 0, len(c))
+	for set, cost := range c {
+		sorted = append(sorted, setCost{set: set, entry: cost})
+	}
+	slices.SortFunc(sorted, func(a, b setCost) int { return cmp.Or(cmp.Compare(a.size, b.size), strings.Compare(a.set, b.set)) })
+	entries := make([]entry, len(sorted))
+	for i, cost := range sorted {
+		entries[i] = entry{size: cost.size, namespaces: sortedUnique(cost.namespaces)}
+	}
+	kept = make(sets.Set[string], len(c))
 	for i, keep := range withinShares(entries, maxMembersSize) {
 		if keep {
-			kept.Insert(names[i])
+			kept.Insert(sorted[i].set)
 		} else if len(entries[i].namespaces) > 0 {
 			dropped++
 		}

@@ -27,6 +27,8 @@ type node struct {
 	features    []string // its status.declaredFeatures
 	created     time.Time
 	pods        map[types.NamespacedName]*pod
+	// isManaged is IsManaged of the labels. Each survey asks that for the node of each pod.
+	isManaged bool
 	// survey is its part of the last SurveyAt. It is nil after a change of the node or its pods.
 	survey *nodeSurvey
 	// room is the result of free. It is nil after such a change, too.
@@ -41,7 +43,7 @@ func (n *node) invalidate() {
 	n.sized = false
 }
 
-func (n *node) managed() bool { return n != nil && IsManaged(n.labels) }
+func (n *node) managed() bool { return n != nil && n.isManaged }
 
 func (n *node) lost() bool { return n.managed() && !n.known }
 
@@ -107,6 +109,7 @@ func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints [
 	changed := n.known != known || !maps.Equal(n.labels, labels) || !slices.EqualFunc(n.taints, taints, sameTaint)
 	n.known = known
 	n.labels = labels
+	n.isManaged = IsManaged(labels)
 	n.taints = taints
 	r.attempts.setNode(n)
 	n.draining = n.managed() && slices.ContainsFunc(taints, func(t corev1.Taint) bool { return t.Key == fleetv1alpha1.TaintReclaiming })
@@ -121,6 +124,9 @@ func (r *Rollup) setNode(n *node, known bool, labels map[string]string, taints [
 	}
 	if changed {
 		r.mirrorPods.invalidate()
+		for _, p := range n.pods {
+			r.evictions.listings.forget(p.terms.Workload)
+		}
 	}
 	if changed && (r.NeedsSurvey() || len(r.sets.byID)+len(r.features) > 0) {
 		r.version++

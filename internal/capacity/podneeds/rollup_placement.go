@@ -1,7 +1,6 @@
 package podneeds
 
 import (
-	"maps"
 	"math"
 	"time"
 
@@ -59,7 +58,7 @@ type nodeSurvey struct {
 	weighed, timed bool
 }
 
-// SurveyAt returns the survey of all machines that have a Node.
+// SurveyAt returns the survey of all machines that have a Node. The maps of single machines are shared with other surveys, and must not be modified.
 func (r *Rollup) SurveyAt(now time.Time) Survey {
 	budgets := &budgetIndex{all: r.budgets}
 	short := r.evictions.shortages(budgets, now)
@@ -68,7 +67,7 @@ func (r *Rollup) SurveyAt(now time.Time) Survey {
 	for p := range unsteerable.Union(sets.KeySet(short.lasting)) {
 		dependent.Insert(p.node)
 	}
-	out := Survey{Pods: map[string]map[string]int32{}, Unprotected: map[string]int32{}, EvictionWeights: map[string]float64{}}
+	out := Survey{Pods: make(map[string]map[string]int32, len(r.nodes)), Unprotected: map[string]int32{}, EvictionWeights: map[string]float64{}}
 	out.Replicas = r.replicas()
 	for _, n := range r.nodes {
 		machine := n.labels[fleetv1alpha1.LabelMachine]
@@ -79,7 +78,7 @@ func (r *Rollup) SurveyAt(now time.Time) Survey {
 			n.survey = r.surveyNode(n, now, short, unsteerable)
 			n.survey.timed = n.survey.timed || dependent.Has(n)
 		}
-		out.Pods[machine] = maps.Clone(n.survey.pods)
+		out.Pods[machine] = n.survey.pods
 		if n.survey.unprotected > 0 {
 			out.Unprotected[machine] = n.survey.unprotected
 		}

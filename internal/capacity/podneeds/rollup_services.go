@@ -3,9 +3,11 @@ package podneeds
 import (
 	"cmp"
 	"hash/fnv"
+	"maps"
 	"slices"
 
 	fleetv1alpha1 "github.com/drover-sh/drover/api/fleet/v1alpha1"
+	"github.com/drover-sh/drover/internal/base/maputil"
 	"github.com/drover-sh/drover/internal/capacity/eviction"
 )
 
@@ -22,31 +24,76 @@ type Replicas = map[ServiceID]string
 // enough for the whole service. With more than three, the removal of one or two machines needs no such care.
 const listedMachines = 4
 
-// replicas returns Survey.Replicas.
-func (r *Rollup) replicas() (byMachine map[string]Replicas) {
-	listed := make([]*pod, 0, listedMachines+1)
-	for workload, pods := range r.evictions.serving {
-		listed = listReplicas(listed[:0], pods)
-		if len(listed) < 2 {
-			continue
-		}
-		id := serviceIDOf(workload)
-		for _, p := range listed {
-			byMachine = withReplica(byMachine, p, id)
-		}
-	}
-	return byMachine
+// listings keeps Survey.Replicas between surveys, so that a survey reads only the pods of the services that have changed.
+type listings struct {
+	// machines has the machines for which each service is listed. It lacks the services that have changed since the last survey.
+	machines map[eviction.Workload][]string
+	// byMachine shares its values with earlier surveys, so they are replaced and never modified.
+	byMachine map[string]Replicas
+	// epoch is Rollup.surveyEpoch at the last survey.
+	epoch uint64
 }
 
-// listReplicas appends one pod for each of the first machines of a service, by node name. It returns none for a service with a pod on a
+func newListings() listings {
+	return listings{machines: map[eviction.Workload][]string{}, byMachine: map[string]Replicas{}}
+}
+
+// replicas returns Survey.Replicas.
+func (r *Rollup) replicas() map[string]Replicas {
+	l := &r.evictions.listings
+	if l.epoch != r.surveyEpoch {
+		*l = newListings()
+		l.epoch = r.surveyEpoch
+	}
+	for workload, pods := range r.evictions.serving {
+		if _, current := l.machines[workload]; !current {
+			l.add(workload, listReplicas(pods))
+		}
+	}
+	if len(l.byMachine) == 0 {
+		return nil
+	}
+	return maps.Clone(l.byMachine)
+}
+
+// add takes the result of listReplicas for a service.
+func (l *listings) add(service eviction.Workload, listed []*pod) {
+	l.machines[service] = nil
+	if len(listed) < 2 {
+		return
+	}
+	id := serviceIDOf(service)
+	for _, p := range listed {
+		machine := p.node.labels[fleetv1alpha1.LabelMachine]
+		replicas := maps.Clone(l.byMachine[machine])
+		maputil.Put(&replicas, id, p.countedIn().id)
+		l.byMachine[machine] = replicas
+		l.machines[service] = append(l.machines[service], machine)
+	}
+}
+
+// forget is for a change of a service's pods, or of one of their nodes.
+func (l *listings) forget(service eviction.Workload) {
+	for _, machine := range l.machines[service] {
+		replicas := maps.Clone(l.byMachine[machine])
+		delete(replicas, serviceIDOf(service))
+		l.byMachine[machine] = replicas
+		if len(replicas) == 0 {
+			delete(l.byMachine, machine)
+		}
+	}
+	delete(l.machines, service)
+}
+
+// listReplicas returns one pod for each of the first machines of a service, by node name. It returns none for a service with a pod on a
 // static node. That pod stays, and staticRules keeps the last other pod off its node.
-func listReplicas(listed, pods []*pod) []*pod {
+func listReplicas(pods []*pod) (listed []*pod) {
 	for _, p := range pods {
 		need := p.countedIn()
 		switch {
 		case !p.wish.Default || p.node == nil:
 		case p.node.static():
-			return listed[:0]
+			return nil
 		case need != nil && !need.omitted && p.node.labels[fleetv1alpha1.LabelMachine] != "":
 			listed = insertByNode(listed, p)
 		}
@@ -63,18 +110,6 @@ func insertByNode(listed []*pod, p *pod) []*pod {
 		listed[i] = p
 	}
 	return listed[:min(len(listed), listedMachines)]
-}
-
-func withReplica(byMachine map[string]Replicas, p *pod, id ServiceID) map[string]Replicas {
-	machine := p.node.labels[fleetv1alpha1.LabelMachine]
-	if byMachine == nil {
-		byMachine = map[string]Replicas{}
-	}
-	if byMachine[machine] == nil {
-		byMachine[machine] = Replicas{}
-	}
-	byMachine[machine][id] = p.countedIn().id
-	return byMachine
 }
 
 func serviceIDOf(w eviction.Workload) ServiceID {

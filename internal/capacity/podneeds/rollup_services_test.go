@@ -3,11 +3,14 @@ package podneeds_test
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/drover-sh/drover/internal/capacity/podneeds"
 	"github.com/drover-sh/drover/internal/harness/builders"
@@ -65,5 +68,46 @@ func TestAReplicaThatBecomesReadyOnASecondNodeChangesTheVersion(t *testing.T) {
 	upsertReplica(t, r, "ReplicaSet", "second", "a1", corev1.ConditionTrue)
 	if r.Version() == before {
 		t.Error("the version is the same, so the autoscaler would keep a survey without the service")
+	}
+}
+
+func TestTheListedServicesFollowPodsAndNodesAndLeaveEarlierSurveysUnchanged(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(values ...string) string { return values[random.IntN(len(values))] }
+	r := podneeds.NewRollup()
+	latest := map[string]func(*podneeds.Rollup){}
+	var earlier, earlierFromScratch map[string]podneeds.Replicas
+	listed := 0
+	for step := range 2000 {
+		node := pick("n1", "n2", "n3", "n4", "n5")
+		name := fmt.Sprint("p", random.IntN(10))
+		switch random.IntN(10) {
+		case 0:
+			name = node
+			object := builders.Node(node).Machine(pick(node, node, node, node+"-again", "")).Obj()
+			latest[name] = func(r *podneeds.Rollup) { r.UpsertNode(object) }
+		case 1:
+			latest[name] = func(r *podneeds.Rollup) { r.DeletePod(types.NamespacedName{Namespace: "ns", Name: name}) }
+		default:
+			ready := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionStatus(pick("True", "True", "True", "False"))}
+			pod := builders.Pod("ns", name).UID(name).Owner("ReplicaSet", pick("web", "api")).Requests("cpu", pick("1", "2")).Node(node).Condition(ready).Obj()
+			latest[name] = func(r *podneeds.Rollup) { _ = r.UpsertPod(pod) }
+		}
+		latest[name](r)
+		fresh := podneeds.NewRollup()
+		for _, apply := range latest {
+			apply(fresh)
+		}
+		got := surveyOf(r).Replicas
+		want := surveyOf(fresh).Replicas
+		if diff := cmp.Diff(want, got) + cmp.Diff(earlierFromScratch, earlier); diff != "" {
+			t.Fatalf("step %d changed %s (-from scratch +cached):\n%s", step, name, diff)
+		}
+		earlier = got
+		earlierFromScratch = want
+		listed += len(got)
+	}
+	if listed == 0 {
+		t.Error("no survey has listed a service")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -70,12 +71,13 @@ func (r *Rollup) Snapshot() Snapshot {
 		r.forgetSurvey()
 	}
 	slices.SortFunc(rows, func(a, b *row) int {
-		return cmp.Or(CompareBools(b.running(), a.running()), cmp.Compare(b.profile.Priority, a.profile.Priority), cmp.Compare(a.id, b.id))
+		return cmp.Or(CompareBools(b.running(), a.running()), cmp.Compare(b.profile.Priority, a.profile.Priority), strings.Compare(a.id, b.id))
 	})
 	entries := make([]entry, len(rows))
 	for i, row := range rows {
-		entries[i] = entry{size: row.size, namespaces: slices.Collect(maps.Keys(row.namespaces))}
+		entries[i] = entry{size: row.size, namespaces: row.listNamespaces()}
 	}
+	s.Needs = slices.Grow(s.Needs, len(rows))
 	for i, keep := range withinShares(entries, MaxNeedsSize) {
 		if rows[i].omitted == keep {
 			r.forgetSurvey()
@@ -94,10 +96,21 @@ func (r *Rollup) Snapshot() Snapshot {
 		}
 	}
 	takeCensus(r.sets, &r.views, &s, sent, daemonSets, r.lackingFeatures())
-	slices.SortFunc(s.Needs, func(a, b Need) int {
-		return cmp.Or(cmp.Compare(b.Profile.Priority, a.Profile.Priority), cmp.Compare(a.ID, b.ID))
-	})
+	slices.SortFunc(s.Needs, func(a, b Need) int { return CompareNeeds(&a, &b) })
 	return s
+}
+
+// CompareNeeds is the order of Snapshot.Needs.
+func CompareNeeds(a, b *Need) int {
+	return cmp.Or(cmp.Compare(b.Profile.Priority, a.Profile.Priority), strings.Compare(a.ID, b.ID))
+}
+
+// listNamespaces returns the namespaces in which the row counts pods. The caller must not modify the list.
+func (w *row) listNamespaces() []string {
+	if w.namespaceList == nil {
+		w.namespaceList = slices.Collect(maps.Keys(w.namespaces))
+	}
+	return w.namespaceList
 }
 
 // running reports whether a pod of the row has a node.

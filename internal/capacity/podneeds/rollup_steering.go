@@ -169,8 +169,31 @@ func (c *steeringCheck) reachOf(p *pod) func(*node) bool {
 	return func(n *node) bool { return profile.MatchesLabels(n.labels) }
 }
 
-// unsteerable returns such pods.
+// canSteerAllPods reports whether the manager could taint all nodes that take pods, and no pod tolerates that taint.
+func (r *Rollup) canSteerAllPods() bool {
+	open := 0
+	for _, n := range r.nodes {
+		if n.cordoned || n.retiring {
+			continue
+		}
+		open++
+		if n.static() || open > podspread.MaxSteered {
+			return false
+		}
+	}
+	for _, w := range r.rows {
+		if podspread.IgnoresSteering(w.profile.Tolerations) {
+			return false
+		}
+	}
+	return true
+}
+
+// unsteerable returns the pods whose successors might go to a node from which they cannot be steered away.
 func (r *Rollup) unsteerable() sets.Set[*pod] {
+	if r.canSteerAllPods() {
+		return nil
+	}
 	check := sync.OnceValue(r.newSteeringCheck)
 	atRisk := func(p *pod) bool { return p.wish.Nodes && p.node.managed() && !p.node.draining }
 	out := sets.New[*pod]()

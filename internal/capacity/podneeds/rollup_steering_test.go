@@ -59,6 +59,25 @@ func TestAPodStaysWhileTooManyNodesWouldNarrowItsWorkload(t *testing.T) {
 	}
 }
 
+func TestAPodThatToleratesTheSteeringTaintStaysAlsoInASmallCluster(t *testing.T) {
+	for key, want := range map[string]int32{podspread.Steering.Key: 1, "another": 0} {
+		r := podneeds.NewRollup()
+		for _, node := range []*builders.NodeBuilder{machineIn("a", 0), machineIn("b", 0), machineIn("b", 1)} {
+			r.UpsertNode(node.Obj())
+		}
+		addApart(t, r, "web", "b0", "1")
+		pod := builders.Pod("ns", "tolerant").Label("app", "web").Owner("ReplicaSet", "web").Requests("cpu", "1").Node("a0").
+			Tolerates(key, podspread.Steering.Effect).PrefersApart(corev1.LabelTopologyZone, "app", "web").
+			Condition(corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue})
+		if err := r.UpsertPod(pod.Obj()); err != nil {
+			t.Fatal(err)
+		}
+		if got := surveyOf(r).Pods["a0"][""]; got != want {
+			t.Errorf("with a toleration of %s, %d pods stay, want %d", key, got, want)
+		}
+	}
+}
+
 // A survey of 3,000 nodes, and 1,000 workloads of different sizes whose pods all need steering.
 func BenchmarkSurveyWithSteering(b *testing.B) {
 	for name, millicores := range map[string]int{"room": 500, "full": 2500} {

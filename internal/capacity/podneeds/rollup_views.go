@@ -72,7 +72,10 @@ func (x *views) of(origin, p *Profile, s Spread) *view {
 	}
 	var e digest.Encoder
 	e.Texts(v.keys)
-	e.Texts([]string{s.TopologyKey, strconv.FormatBool(s.HonorTaints), v.nodes.id()})
+	e.Texts([]string{s.TopologyKey, strconv.FormatBool(s.HonorTaints)})
+	if len(v.nodes.Requirements)+len(v.nodes.Alternatives)+len(v.nodes.Tolerations) > 0 { // most have none, and a hash takes time
+		e.Text(v.nodes.id())
+	}
 	known := x.byID[string(e)]
 	if known == nil {
 		known = &v

@@ -66,18 +66,21 @@ func (o *Options) Obstacle() string {
 }
 
 // IgnoresSteering reports whether the pod tolerates the taint.
-func (o *Options) IgnoresSteering() bool { return o.tolerates(Steering) }
+func (o *Options) IgnoresSteering() bool { return IgnoresSteering(o.tolerations) }
+
+// IgnoresSteering reports whether a pod with these tolerations tolerates the taint.
+func IgnoresSteering(tolerations []corev1.Toleration) bool { return tolerates(tolerations, Steering) }
 
 // softTaints counts the lasting taints that lower a node's score.
 func (o *Options) softTaints(taints []corev1.Taint) (n int) {
 	for _, t := range taints {
-		if t.Effect == Steering.Effect && t.Key != Steering.Key && !o.tolerates(t) {
+		if t.Effect == Steering.Effect && t.Key != Steering.Key && !tolerates(o.tolerations, t) {
 			n++
 		}
 	}
 	return n
 }
 
-func (o *Options) tolerates(taint corev1.Taint) bool {
-	return slices.ContainsFunc(o.tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &taint, true) })
+func tolerates(tolerations []corev1.Toleration, taint corev1.Taint) bool {
+	return slices.ContainsFunc(tolerations, func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &taint, true) })
 }
