@@ -34,6 +34,8 @@ type manager struct {
 	sequence uint64
 	sent     content
 	session  string
+	// converter lets consecutive roll-ups share what has not changed.
+	converter wire.Converter
 	// unsent are the observations that the autoscaler lacks. reporting: others are on their way.
 	unsent    []rollups.Observation
 	reporting bool
@@ -190,7 +192,7 @@ func (m *manager) nextRollUp() *fleetpb.ClusterCapacityNeeds {
 // rollUpOf returns the roll-up of a manager that has this feed.
 func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds {
 	snapshot := c.rollup.Snapshot()
-	message := wire.SnapshotToProto(snapshot)
+	message := c.manager.converter.Snapshot(snapshot)
 	message.ClusterId = c.ID
 	message.ClusterUid = c.ID
 	message.Successors = c.drains.successors
@@ -198,13 +200,14 @@ func rollUpOf(c *cluster, feed *fleetpb.FeedState) *fleetpb.ClusterCapacityNeeds
 	attachLimits := attachLimitsOf(c.objects)
 	message.StaticRoom = wire.StaticRoomToProto(c.rollup.StaticRoomForSavings(snapshot.Needs, fit.OnStaticNode, attachLimits.LowestOn))
 	message.IgnoresPlans = c.scheduler.planned == nil && len(c.waiting) > 0
-	message.Nodes = nodeStatesOf(c, c.drains.Nodes(), feed)
-	message.Nodes.Ready.AttachDriver, message.Nodes.Ready.AttachLimits = attachLimits.ByInstanceType(slices.Values(c.drains.Nodes()))
+	nodes := c.drains.Nodes()
+	message.Nodes = nodeStatesOf(c, nodes, feed)
+	message.Nodes.Ready.AttachDriver, message.Nodes.Ready.AttachLimits = attachLimits.ByInstanceType(slices.Values(nodes))
 	machineOf := func(node *corev1.Node) string { return c.nodes[node.Name].machine }
-	message.Nodes.Kept = convert.KeptNodes(c.rollup, slices.Values(c.drains.Nodes()), machineOf, c.now())
+	message.Nodes.Kept = convert.KeptNodes(c.rollup, slices.Values(nodes), machineOf, c.now())
 	wire.SetAttempts(message, c.rollup.Attempts(func(node string) string { return c.nodes[node].machine }))
 	if feed.GetSurvey() || c.rollup.NeedsSurvey() {
-		message.Standing = wire.SurveyToProto(c.rollup.SurveyAt(c.now()))
+		message.Standing = c.manager.converter.Survey(c.rollup.SurveyAt(c.now()))
 	}
 	return message
 }

@@ -74,6 +74,9 @@ type Demand struct {
 	// asked is the result of Asked.
 	asked map[string]int32
 
+	// converter is used only by snapshot, which only the sender calls. So it needs no lock.
+	converter wire.Converter
+
 	// changed holds one token after a change of the roll-up.
 	changed chan struct{}
 }
@@ -346,9 +349,9 @@ func (d *Demand) snapshot(now time.Time, unplanned []string) (msg *fleetpb.Clust
 	offered := d.feed.DeviceTemplates
 	machines := d.machinesWithDevices()
 	d.mu.Unlock()
-	msg = wire.SnapshotToProto(snapshot)
+	msg = d.converter.Snapshot(snapshot)
 	msg.Devices = d.supplies(snapshot.Needs, offered, machines)
-	msg.Standing = wire.SurveyToProto(survey)
+	msg.Standing = d.converter.Survey(survey)
 	msg.StaticRoom = wire.StaticRoomToProto(staticRoom)
 	msg.IgnoresPlans = ignoresPlans
 	msg.ClusterUid = string(clusterUID)
