@@ -50,6 +50,8 @@ type cluster struct {
 	nodes   map[string]*node
 	pods    map[types.NamespacedName]*pod
 	created int
+	// readyPods counts those of the pods that are in the phase ready.
+	readyPods int
 	// moves counts the changes that a survey or the room on static nodes may show.
 	moves int
 	// waiting has the pods of workloads without a node, in the order in which the scheduler tries them.

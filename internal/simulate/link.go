@@ -18,6 +18,8 @@ type link struct {
 	runner *runner
 	// served is the session of the last roll-up that the autoscaler has accepted.
 	served string
+	// converted is the last roll-up that the manager has sent. The next one shares its unchanged parts, as in the autoscaler.
+	converted *rollups.RollUp
 	// feed is the last one that the autoscaler has published. feeds counts them.
 	feed  *fleetpb.FeedState
 	feeds uint64
@@ -79,7 +81,7 @@ func (l *link) beat() {
 
 // hasNewlyBrokenPod reports whether a pod has begun to count as broken since the last beat. That changes a survey without any event.
 func (l *link) hasNewlyBrokenPod() bool {
-	if !l.c.manager.sent.survey {
+	if !l.c.manager.sent.survey || l.c.readyPods == len(l.c.pods) {
 		return false
 	}
 	for _, p := range l.c.pods {
@@ -116,10 +118,11 @@ func (l *link) send() error {
 		return nil
 	}
 	message.Period = durationpb.New(l.runner.heartbeat)
-	rollUp, err := rollups.RollUpFromProto(message)
+	rollUp, err := rollups.RollUpAfter(l.converted, message)
 	if err != nil {
 		return err
 	}
+	l.converted = rollUp
 	failed := func() { m.heard = false }
 	l.carry(func() {
 		if !l.deliver(rollUp) {

@@ -120,6 +120,7 @@ func (c *cluster) enter(p *pod, next phase) {
 	last := p.phase
 	p.phase = next
 	p.since = c.now()
+	c.readyPods += count(next == ready) - count(last == ready)
 	if next != ready && last != stopping {
 		c.moves++
 	}

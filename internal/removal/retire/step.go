@@ -13,6 +13,21 @@ type step struct {
 	view  View
 	sets  map[setKey]costRule
 	costs map[string]int32 // by node
+	// staying has the results of stays.
+	staying map[string]bool
+	// positions is the memory that replicasByNode uses for each ReplicaSet.
+	positions map[string]int
+}
+
+// stays reports whether a node exists, and neither retires nor leaves.
+func (s *step) stays(name string) bool {
+	stays, known := s.staying[name]
+	if !known {
+		node := s.view.Node(name)
+		stays = node != nil && !leaves(node) && s.figuresFor(node) == nil
+		s.staying[name] = stays
+	}
+	return stays
 }
 
 // figuresFor returns nil if the node is not retiring.
