@@ -188,8 +188,10 @@ func isVerdict(event *corev1.Event) bool {
 
 // shortfallOf returns why the autoscaler has too few nodes for a need, or "". The request with the event may be in any namespace.
 func (s *clusterSnapshot) shortfallOf(need string) string {
+	isShort := s.short[need] != ""
 	for _, event := range all[*corev1.Event](s.objects) {
-		if isVerdict(event) {
+		// An event CapacityFound can only end a shortfall, so it does not matter without one.
+		if isVerdict(event) && (isShort || event.Reason == "CapacityShort") {
 			want[*fleetv1alpha1.CapacityRequest](s.objects, named(event.InvolvedObject.Namespace, event.InvolvedObject.Name))
 		}
 	}

@@ -69,16 +69,33 @@ func TestWhyReadsOnlyWhatItsAnswerNeeds(t *testing.T) {
 	}
 }
 
-func TestWhyFindsTheVerdictOnARequestOfAnotherNamespace(t *testing.T) {
-	waiting := func(namespace, name string) string {
-		pod, _, _ := strings.Cut(yamlPod(name, "", "ReplicaSet", "", ""), "status: {")
-		owner := fmt.Sprintf("namespace: shop, ownerReferences: [{apiVersion: v1, kind: Pod, name: %s, uid: %[1]s}]", name)
-		request := yamlObject("fleet.lucy.sh/v1alpha1", "CapacityRequest", owner, "spec: {resources: {requests: {cpu: '1'}}}\nstatus: {phase: Acknowledged}")
-		return strings.ReplaceAll(join(pod+"status: {phase: Pending}", request), "shop", namespace)
+// yamlRequestedPod returns a pending pod and its request.
+func yamlRequestedPod(namespace, name string) string {
+	pod, _, _ := strings.Cut(yamlPod(name, "", "ReplicaSet", "", ""), "status: {")
+	owner := fmt.Sprintf("namespace: shop, ownerReferences: [{apiVersion: v1, kind: Pod, name: %s, uid: %[1]s}]", name)
+	request := yamlObject("fleet.lucy.sh/v1alpha1", "CapacityRequest", owner, "spec: {resources: {requests: {cpu: '1'}}}\nstatus: {phase: Acknowledged}")
+	return strings.ReplaceAll(join(pod+"status: {phase: Pending}", request), "shop", namespace)
+}
+
+func TestWhyReadsTheRequestOfACapacityFoundOnlyIfItMayEndAShortfall(t *testing.T) {
+	verdict := func(namespace, request, reason, at string) string {
+		return yamlObject("v1", "Event", "namespace: "+namespace+", name: verdict", fmt.Sprintf(
+			"involvedObject: {kind: CapacityRequest, namespace: %s, name: %s}\nreason: %s\nmessage: no stock left\nlastTimestamp: %q", namespace, request, reason, at))
 	}
+	objects := join(yamlRequestedPod("other", "first"), yamlRequestedPod("shop", "second"), verdict("other", "first", "CapacityFound", "2026-01-01T00:01:00Z"))
+	large := &largeCluster{testCluster: clusterOf(t, objects)}
+	wantLines(t, runIn(large, "why", "second", "-n=shop"), "has 1 pod", "not no stock left")
+	if slices.Contains(large.read, "other/first") {
+		t.Error("without a shortfall, why has read the request of another namespace")
+	}
+	large = &largeCluster{testCluster: clusterOf(t, objects, verdict("shop", "second", "CapacityShort", "2026-01-01T00:00:00Z"))}
+	wantLines(t, runIn(large, "why", "second", "-n=shop"), "has 1 pod", "not no stock left")
+}
+
+func TestWhyFindsTheVerdictOnARequestOfAnotherNamespace(t *testing.T) {
 	event := yamlObject("v1", "Event", "namespace: other, name: short",
 		"involvedObject: {kind: CapacityRequest, namespace: other, name: first}\nreason: CapacityShort\nmessage: no stock left")
-	c := clusterOf(t, waiting("other", "first"), waiting("shop", "second"), event)
+	c := clusterOf(t, yamlRequestedPod("other", "first"), yamlRequestedPod("shop", "second"), event)
 	wantLines(t, runIn(c, "why", "second", "-n=shop"), "no stock left", "has 2 pods", "not These numbers")
 	wantLines(t, runIn(&largeCluster{testCluster: c}, "why", "second", "-n=shop"), "no stock left", "has 1 pod", "Pods of other namespaces may be missing")
 }
