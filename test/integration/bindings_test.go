@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/discovery"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -53,7 +55,45 @@ func (f *fleet) checks(source, result string) int {
 	return int(n)
 }
 
-// occupancy follows the pods of a namespace, and fails the test if a node ever has more of them than its room.
+// failedOpen matches the API server's count of the bindings that it has admitted without an answer of the webhook.
+var failedOpen = regexp.MustCompile(`(?m)^apiserver_admission_webhook_fail_open_count\{name="bindings.drover.sh".*$`)
+
+// uncheckedBindings returns a text that changes whenever a binding is admitted without a check.
+func (f *fleet) uncheckedBindings() string {
+	f.t.Helper()
+	metrics, err := discovery.NewDiscoveryClientForConfigOrDie(env.cp.Config()).RESTClient().Get().AbsPath("/metrics").DoRaw(f.t.Context())
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return fmt.Sprint(failedOpen.FindAllString(string(metrics), -1), f.checks("webhook", "unchecked"))
+}
+
+// compete plays a case in its own namespace, and fails if a node ever has more pods than its room. On an overloaded machine, the webhook can
+// miss its deadline, and the API server then admits the binding. Such an attempt shows nothing, so it is repeated.
+func (f *fleet) compete(name string, room int, play func(t *testing.T, ns string, seen *occupancy)) {
+	f.t.Helper()
+	const attempts = 3
+	for attempt := 1; ; attempt++ {
+		before := f.uncheckedBindings()
+		var excess []string
+		f.t.Run(name, func(t *testing.T) {
+			ns := namespace(t, fmt.Sprint(strings.ReplaceAll(name, " ", "-"), "-", attempt))
+			seen := followOccupancy(t, ns, room)
+			defer func() { excess = seen.excess() }()
+			play(t, ns, seen)
+		})
+		if len(excess) == 0 {
+			return
+		}
+		if attempt == attempts || f.uncheckedBindings() == before {
+			f.t.Errorf("%s, in attempt %d:\n%s", name, attempt, strings.Join(excess, "\n"))
+			return
+		}
+		f.t.Logf("%s is repeated, as the webhook has missed its deadline", name)
+	}
+}
+
+// occupancy follows the pods of a namespace, and records when a node has more of them than its room.
 type occupancy struct {
 	t    *testing.T
 	room int
@@ -62,6 +102,8 @@ type occupancy struct {
 	onNode map[string]sets.Set[string]
 	// bound has the names of all pods that were ever bound, in that order.
 	bound []string
+	// overfull describes each binding that exceeded a node's room.
+	overfull []string
 }
 
 func followOccupancy(t *testing.T, ns string, room int) *occupancy {
@@ -91,8 +133,14 @@ func (b *occupancy) add(object any) {
 	b.onNode[node] = b.onNode[node].Clone().Insert(p.Name)
 	b.bound = append(b.bound, p.Name)
 	if n := b.onNode[node].Len(); n > b.room {
-		b.t.Errorf("with %s, node %s has %d pods, and room for %d", p.Name, node, n, b.room)
+		b.overfull = append(b.overfull, fmt.Sprintf("with %s, node %s has %d pods, and room for %d", p.Name, node, n, b.room))
 	}
+}
+
+func (b *occupancy) excess() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.overfull)
 }
 
 // await waits until so many pods were bound, and returns their names.
@@ -143,18 +191,14 @@ func TestTwoSchedulersNeverBookTheSameRoom(t *testing.T) {
 			pod(t, ns, fmt.Sprint("old-", i), requests("cpu", "1"), func(s *corev1.PodSpec) { s.NodeName = fmt.Sprint("shared-", i%nodeCount) })
 		}
 	}
-	t.Run("on new nodes", func(t *testing.T) {
-		ns := namespace(t, "new-nodes")
-		seen := followOccupancy(t, ns, room)
+	f.compete("on new nodes", room, func(t *testing.T, ns string, seen *occupancy) {
 		pendingOfBoth(t, ns, places)
 		addNodes(t)
 		seen.await(places)
 		awaitUnschedulable(t, ns, places) // the refused pods, too, so that they can preempt or get a node
 	})
-	t.Run("when running pods end", func(t *testing.T) {
+	f.compete("when running pods end", room, func(t *testing.T, ns string, seen *occupancy) {
 		const gaps = 6
-		ns := namespace(t, "gaps")
-		seen := followOccupancy(t, ns, room)
 		fillNodes(t, ns)
 		pendingOfBoth(t, ns, gaps)
 		for i := range gaps {
@@ -163,10 +207,8 @@ func TestTwoSchedulersNeverBookTheSameRoom(t *testing.T) {
 		}
 		awaitUnschedulable(t, ns, gaps)
 	})
-	t.Run("in a busy cluster", func(t *testing.T) {
+	f.compete("in a busy cluster", room, func(t *testing.T, ns string, seen *occupancy) {
 		const arrivals = 60
-		ns := namespace(t, "busy")
-		seen := followOccupancy(t, ns, room)
 		fillNodes(t, ns)
 		random := rand.New(rand.NewPCG(1, 1))
 		for i := range arrivals {
