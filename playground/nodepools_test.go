@@ -64,8 +64,9 @@ func TestKueueCountsTheLimitOfANodePool(t *testing.T) {
 	must(t, p.client.Create(t.Context(), queuedJob("urgent", 4, "urgent")))
 	w = await("urgent runs", runs("urgent", 4))
 	if preemptionsOf(w, "low") != 1 || len(w.Nodes) != 4 || podsOfJobs(w)["later Pending"]+podsOfJobs(w)["later Running"] > 0 {
-		t.Errorf("low was preempted %d times, and there are %d nodes and the pods %v; want once, 4 nodes, and no pod of later",
-			preemptionsOf(w, "low"), len(w.Nodes), podsOfJobs(w))
+		events, err := p.kubectl(t.Context(), "get", "events", "--field-selector=involvedObject.kind=Workload", "--sort-by=.metadata.resourceVersion")
+		t.Errorf("low was preempted %d times, and there are %d nodes and the pods %v; want once, 4 nodes, and no pod of later\n%s%v",
+			preemptionsOf(w, "low"), len(w.Nodes), podsOfJobs(w), events, err)
 	}
 }
 
